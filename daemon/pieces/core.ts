@@ -6,6 +6,7 @@ import type { Geometry } from './geometry.ts';
 import type { PieceMessage } from './messages.ts';
 import type { Neighbour, NeighbourTable } from './neighbour-table.ts';
 import { News } from './news.ts';
+import { Resting } from './resting.ts';
 import type { BanReason, LinkRole, NeighbourId, TransferAction } from './types.ts';
 
 export class Core {
@@ -14,15 +15,18 @@ export class Core {
   /** Uniform in [0, 1). */
   readonly random: () => number;
   readonly news: News;
+  readonly resting: Resting;
   /** The clock of the current step. */
   nowMs = 0;
   private actions: TransferAction[] = [];
-  private readonly condemned = new Map<Neighbour, BanReason>();
+  /** Who is to be banned at the end of the event. */
+  readonly condemned = new Map<Neighbour, BanReason>();
 
   constructor(geometry: Geometry, table: NeighbourTable, random: () => number) {
     this.geometry = geometry;
     this.table = table;
     this.random = random;
+    this.resting = new Resting(table);
     this.news = new News(this);
   }
 
@@ -37,12 +41,6 @@ export class Core {
   /** Takes effect at the end of the event, so that nobody's entry vanishes while it is being looked at. */
   ban(neighbour: Neighbour, reason: BanReason): void {
     this.condemned.set(neighbour, reason);
-  }
-
-  takeCondemned(): [Neighbour, BanReason][] {
-    const taken = [...this.condemned];
-    this.condemned.clear();
-    return taken;
   }
 
   takeActions(): TransferAction[] {

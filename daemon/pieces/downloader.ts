@@ -147,7 +147,7 @@ export class Downloader {
     this.verifying.delete(piece);
     this.soleSource.delete(piece);
     this.core.table.addMine(piece);
-    this.core.news.have(piece);
+    this.core.news.tell('have', piece);
   }
 
   /** The hash was bad (`isBlamed`), or the disk did not take the piece. */
@@ -156,7 +156,7 @@ export class Downloader {
     if (!assembly) return;
     this.verifying.delete(piece);
     this.core.table.setNeeded(piece, true);
-    this.core.news.want(piece);
+    this.core.news.tell('want', piece);
     if (isBlamed) this.blame(assembly);
   }
 
@@ -177,6 +177,7 @@ export class Downloader {
   tick(): void {
     const { nowMs } = this.core;
     for (const source of this.sources.values()) {
+      if (source.accepted.size === 0 && source.deferred.size === 0) continue;
       const pieceMs = source.accepted.size > 0 ? this.paces.expectedMs(source) : 0;
       if (source.hasFailed(nowMs)) this.takeBack(source, [...source.accepted.keys()]);
       else if (source.isSilent(nowMs, pieceMs) || source.isIdling(nowMs, pieceMs)) {
@@ -244,7 +245,7 @@ export class Downloader {
     const reverse = assembly.sources.size > 0;
     if (!reverse) {
       assembly.progressAtMs = core.nowMs;
-      core.news.getting(piece);
+      core.news.tell('getting', piece);
     }
     if (this.soleSource.has(piece) && !assembly.isEmpty) assembly = this.restart(assembly);
     assembly.sources.add(id);
@@ -268,6 +269,7 @@ export class Downloader {
       source.accepted.delete(piece);
       this.core.send(id, 'download', { type: source === last ? 'got' : 'cancel', piece });
     }
+    this.core.resting.noteArrival(piece, last.neighbour, this.core.nowMs);
     this.core.act({ type: 'verify', piece });
     for (const id of assembly.sources) this.answerDeferred(this.sources.get(id)!);
   }
@@ -303,7 +305,7 @@ export class Downloader {
     if (isTold) this.core.send(source.neighbour.id, 'download', { type: 'cancel', piece });
     if (assembly.sources.size > 0) return;
     this.core.table.setNeeded(piece, true);
-    this.core.news.want(piece);
+    this.core.news.tell('want', piece);
     if (assembly.isEmpty) {
       this.assemblies.delete(piece);
       return;

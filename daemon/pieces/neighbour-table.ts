@@ -43,7 +43,9 @@ export class NeighbourTable {
   readonly mine: Bitfield;
   /** Those of them that I can read: all, unless the disk fails or somebody changed the file. */
   readonly servable: Bitfield;
-  /** Servable pieces that some receiver neither has nor is getting. */
+  /** Not to be offered yet: see resting.ts. */
+  readonly resting: Bitfield;
+  /** Servable pieces that do not rest, and that some receiver neither has nor is getting. */
   readonly offerable: RarityIndex;
   /** Pieces that I lack and have asked of nobody. */
   readonly needed: RarityIndex;
@@ -59,6 +61,7 @@ export class NeighbourTable {
   constructor(mine: Bitfield) {
     this.mine = mine;
     this.servable = Bitfield.fromBytes(mine.toBytes(), mine.size)!;
+    this.resting = new Bitfield(mine.size);
     this.rarity = new Uint16Array(mine.size);
     this.covered = new Uint16Array(mine.size);
     this.offerable = new RarityIndex(mine.size);
@@ -75,19 +78,17 @@ export class NeighbourTable {
     const neighbour = this.neighbours.get(id) ?? newNeighbour(id, userId, this.mine.size);
     this.neighbours.set(id, neighbour);
     if (rttMs !== null) this.noteRtt(id, rttMs);
-    this.countSource(neighbour, () => {
-      neighbour[role] = true;
-    });
+    neighbour[role] = true;
     if (role === 'upload') this.countReceiver(neighbour, 1);
+    else if (neighbour.usefulCount > 0) this.sourceCount++;
     return neighbour;
   }
 
   /** Forgets the neighbour with its last link. Answers whether it is forgotten. */
   linkDown(neighbour: Neighbour, role: LinkRole): boolean {
-    this.countSource(neighbour, () => {
-      neighbour[role] = false;
-    });
+    neighbour[role] = false;
     if (role === 'upload') this.countReceiver(neighbour, -1);
+    else if (neighbour.usefulCount > 0) this.sourceCount--;
     if (neighbour.download || neighbour.upload) return false;
     for (const piece of neighbour.known.pieces()) this.addRarity(neighbour, piece, -1);
     this.neighbours.delete(neighbour.id);
@@ -106,9 +107,7 @@ export class NeighbourTable {
   markHave(neighbour: Neighbour, piece: number): boolean {
     if (!neighbour.have.set(piece)) return false;
     neighbour.getting.delete(piece);
-    this.countSource(neighbour, () => {
-      if (!this.mine.has(piece)) neighbour.usefulCount++;
-    });
+    if (!this.mine.has(piece) && ++neighbour.usefulCount === 1 && neighbour.download) this.sourceCount++;
     this.know(neighbour, piece);
     return true;
   }
@@ -144,10 +143,7 @@ export class NeighbourTable {
     this.servable.set(piece);
     this.needed.remove(piece);
     for (const neighbour of this.neighbours.values()) {
-      if (!neighbour.have.has(piece)) continue;
-      this.countSource(neighbour, () => {
-        neighbour.usefulCount--;
-      });
+      if (neighbour.have.has(piece) && --neighbour.usefulCount === 0 && neighbour.download) this.sourceCount--;
     }
     this.refresh(piece);
   }
@@ -158,6 +154,12 @@ export class NeighbourTable {
     this.offerable.remove(piece);
   }
 
+  setResting(piece: number, isResting: boolean): void {
+    if (isResting) this.resting.set(piece);
+    else this.resting.clear(piece);
+    this.refresh(piece);
+  }
+
   setNeeded(piece: number, isNeeded: boolean): void {
     if (isNeeded) this.needed.put(piece, this.rarity[piece]!);
     else this.needed.remove(piece);
@@ -166,8 +168,7 @@ export class NeighbourTable {
   private know(neighbour: Neighbour, piece: number): void {
     if (!neighbour.known.set(piece)) return;
     this.addRarity(neighbour, piece, 1);
-    if (neighbour.upload) this.covered[piece]!++;
-    this.refresh(piece);
+    if (neighbour.upload && ++this.covered[piece]! === this.receiverCount) this.offerable.remove(piece);
   }
 
   private addRarity(neighbour: Neighbour, piece: number, change: 1 | -1): void {
@@ -180,7 +181,7 @@ export class NeighbourTable {
 
   private refresh(piece: number): void {
     const lacked = this.servable.has(piece) && this.covered[piece]! < this.receiverCount;
-    if (lacked) this.offerable.put(piece, this.rarity[piece]!);
+    if (lacked && !this.resting.has(piece)) this.offerable.put(piece, this.rarity[piece]!);
     else this.offerable.remove(piece);
   }
 
@@ -188,12 +189,6 @@ export class NeighbourTable {
     this.receiverCount += change;
     for (const piece of neighbour.known.pieces()) this.covered[piece]! += change;
     for (const piece of this.servable.pieces()) this.refresh(piece);
-  }
-
-  private countSource(neighbour: Neighbour, change: () => void): void {
-    if (neighbour.download && neighbour.usefulCount > 0) this.sourceCount--;
-    change();
-    if (neighbour.download && neighbour.usefulCount > 0) this.sourceCount++;
   }
 }
 

@@ -82,11 +82,15 @@ function pickExhaustively<C extends Candidate>(core: Core, eligible: readonly C[
   const rest = [...eligible];
   for (let tries = 0; tries < EXHAUSTIVE_RECEIVERS_MAX && rest.length > 0; tries++) {
     const receiver = preferred(core, rest);
-    const piece = rarest(core, core.table.servable.without(receiver.neighbour.known));
+    const piece = rarest(core, offerableTo(core, receiver.neighbour));
     if (piece !== null) return { receiver, piece };
     rest.splice(rest.indexOf(receiver), 1);
   }
   return null;
+}
+
+function* offerableTo({ table }: Core, { known }: Neighbour): Generator<number> {
+  for (const piece of table.servable.without(known)) if (table.offerable.has(piece)) yield piece;
 }
 
 /** The rarest of the pieces, ties at random; null if there are none. */

@@ -21,7 +21,6 @@ import type {
   TransferOptions,
   TransferPolicy,
   TransferStats,
-  UploadJob,
 } from './types.ts';
 import { Uploader } from './uploader.ts';
 import { UserFiles, UserShares } from './user-shares.ts';
@@ -60,12 +59,13 @@ export class Transfer implements TransferPolicy {
   step(event: TransferEvent, nowMs: number): TransferAction[] {
     this.core.nowMs = nowMs;
     this.take(event);
-    if (nowMs >= this.tickedAtMs + TICK_BUSY_MS) this.tick();
-    this.dropCondemned();
-    // A block changes nothing that the giving half looks at.
-    if (event.type !== 'block' && event.type !== 'alive') this.uploader.work();
+    const isTickDue = nowMs >= this.tickedAtMs + TICK_BUSY_MS;
+    if (isTickDue) this.tick();
+    if (this.core.condemned.size > 0) this.dropCondemned();
+    if (!isTickDue && event.type === 'upload-sent') this.uploader.pump();
+    else if (isTickDue || this.mayGiveMore(event)) this.uploader.work();
     this.core.news.flushIfDue();
-    this.sayWhatChanged();
+    if (event.type === 'verified') this.sayIfComplete();
     return this.core.takeActions();
   }
 
@@ -78,14 +78,10 @@ export class Transfer implements TransferPolicy {
     return role === 'download' ? this.downloader.isSlow(neighbour) : this.uploader.isSlow(neighbour);
   }
 
-  upcomingJobs(limit: number): UploadJob[] {
-    return this.uploader.upcomingJobs(limit);
-  }
-
   wakeAtMs(): number {
-    const isBusy = this.downloader.isReceiving || this.uploader.isSending;
+    const isBusy = this.downloader.isReceiving || this.core.resting.isAny || this.uploader.isSending;
     const tickAtMs = this.tickedAtMs + (isBusy ? TICK_BUSY_MS : TICK_IDLE_MS);
-    return Math.min(tickAtMs, this.core.news.dueAtMs());
+    return Math.min(tickAtMs, this.uploader.dueAtMs, this.core.news.dueAtMs());
   }
 
   bitfieldBytes(): Uint8Array {
@@ -154,11 +150,20 @@ export class Transfer implements TransferPolicy {
     }
   }
 
+  /** What others have or get matters only to an uploader that has run out of work. A busy one looks again with the next tick. */
+  private mayGiveMore(event: TransferEvent): boolean {
+    if (event.type !== 'message') return event.type !== 'block' && event.type !== 'alive';
+    const { type } = event.message;
+    const isAboutOthers = type === 'have' || type === 'getting' || type === 'offer' || type === 'alive';
+    return !isAboutOthers || !(this.core.resting.isAny || this.uploader.isSending);
+  }
+
   private tick(): void {
     this.tickedAtMs = this.core.nowMs;
     // First: what is held in the window is not forgotten, whatever pause there was.
     this.uploader.tick();
     this.table.expireGetting(this.core.nowMs);
+    this.core.resting.wake(this.core.nowMs);
     this.downloader.tick();
   }
 
@@ -199,9 +204,7 @@ export class Transfer implements TransferPolicy {
       case 'have':
       case 'getting':
       case 'want':
-        if (!message.pieces.every((piece) => this.exists(piece))) return false;
-        for (const piece of message.pieces) this.onNews(neighbour, message.type, piece);
-        return true;
+        return this.onNews(neighbour, message.type, message.pieces);
       case 'alive':
         return true;
       default:
@@ -249,11 +252,18 @@ export class Transfer implements TransferPolicy {
     return true;
   }
 
-  private onNews(neighbour: Neighbour, type: 'have' | 'getting' | 'want', piece: number): void {
-    if (type !== 'want') this.uploader.onNews(neighbour.id, piece);
-    if (type === 'getting') this.table.markGetting(neighbour, piece, this.core.nowMs);
-    else if (type === 'want') this.table.markWant(neighbour, piece);
-    else if (this.table.markHave(neighbour, piece)) this.uploader.onHave(neighbour.id, piece, true);
+  private onNews(neighbour: Neighbour, type: 'have' | 'getting' | 'want', pieces: readonly number[]): boolean {
+    const { table, uploader } = this;
+    const { geometry, nowMs } = this.core;
+    const { id } = neighbour;
+    for (const piece of pieces) {
+      if (pieceIndex(geometry, piece) === null) return false;
+      if (type !== 'want') uploader.onNews(id, piece);
+      if (type === 'getting') table.markGetting(neighbour, piece, nowMs);
+      else if (type === 'want') table.markWant(neighbour, piece);
+      else if (table.markHave(neighbour, piece)) uploader.onHave(id, piece, true);
+    }
+    return true;
   }
 
   private onVerified(piece: number): void {
@@ -268,15 +278,16 @@ export class Transfer implements TransferPolicy {
   }
 
   private dropCondemned(): void {
-    for (const [{ id }, reason] of this.core.takeCondemned()) {
+    for (const [{ id }, reason] of this.core.condemned) {
       this.banned.set(id, reason);
       this.linkDown(id, 'download');
       this.linkDown(id, 'upload');
       this.core.act({ type: 'ban', neighbour: id, reason });
     }
+    this.core.condemned.clear();
   }
 
-  private sayWhatChanged(): void {
+  private sayIfComplete(): void {
     if (this.complete && !this.saidComplete) {
       this.saidComplete = true;
       this.core.act({ type: 'complete' });

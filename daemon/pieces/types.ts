@@ -159,8 +159,6 @@ export interface TransferPolicy {
    * @param mayBeAhead it came over another connection than what is said, and may have overtaken its offer.
    */
   wantsBlock(neighbour: NeighbourId, claim: BlockClaim, mayBeAhead?: boolean): boolean;
-  /** The jobs likely to start next, for read-ahead; changes nothing. */
-  upcomingJobs(limit: number): UploadJob[];
   /** When the next `tick` is due at the latest, on the clock of `step`. */
   wakeAtMs(): number;
   /** The verified pieces, as a `bitfield` message carries them. */

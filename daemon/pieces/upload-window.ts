@@ -10,6 +10,7 @@ import { LineSpeed } from './line-speed.ts';
 import type { BlockRun } from './messages.ts';
 import type { Neighbour } from './neighbour-table.ts';
 import type { Candidate } from './offer-picker.ts';
+import { Pacer } from './pacer.ts';
 import type { NeighbourId } from './types.ts';
 import type { UserShares } from './user-shares.ts';
 
@@ -57,7 +58,7 @@ export interface Slot {
   state: SlotState;
   /** When the state began. */
   sinceMs: number;
-  /** Blocks to send; empty until accepted or sent blind. */
+  /** Blocks to send; empty: all. */
   runs: readonly BlockRun[];
   reverse: boolean;
   /** Nobody else can be sending the piece to its receiver: it may follow its offer at once. */
@@ -72,7 +73,7 @@ export interface Receiver extends Candidate {
   deficit: number;
   /** Since when its socket is full; null: it is not. */
   blockedAtMs: number | null;
-  /** When it last heard `alive`. */
+  /** When it last heard `alive`, or an offer. */
   aliveAtMs: number;
   /** Pieces that it got from here, and did not say yet that it has. */
   readonly fromHere: Set<number>;
@@ -88,9 +89,15 @@ function isFar({ rttMs }: Neighbour): boolean {
 
 export class UploadWindow {
   readonly receivers = new Map<NeighbourId, Receiver>();
+  /** Invariant: those with slots. */
+  readonly busy = new Set<Receiver>();
   /** Bytes a second that this node sends in total, limited or measured; 0: unknown. */
   bytesPerS = 0;
   readonly line: LineSpeed;
+  /** A small file, of which nothing has arrived yet. */
+  isCautious: boolean;
+  /** null: somebody near takes pieces, perhaps over another line. */
+  pacer: Pacer | null = null;
   /** When a receiver had a piece that somebody else had sent it. */
   private passedOnAtMs = Number.NEGATIVE_INFINITY;
   /** When a receiver left that had everything: it passes that on, and nobody here can see it. */
@@ -104,6 +111,7 @@ export class UploadWindow {
     this.core = core;
     this.shares = shares;
     this.line = new LineSpeed(core);
+    this.isCautious = core.geometry.sizeBytes <= SMALL_BYTES;
   }
 
   join(neighbour: Neighbour): void {
@@ -142,12 +150,27 @@ export class UploadWindow {
     };
     receiver.slots.set(piece, slot);
     this.shares.serve(receiver.neighbour.userId, this.core.geometry.pieceSizeBytes);
+    this.busy.add(receiver);
     return slot;
   }
 
+  close({ receiver, piece }: Slot): void {
+    receiver.slots.delete(piece);
+    if (receiver.slots.size === 0) this.busy.delete(receiver);
+  }
+
+  /** A receiver accepted or declined the offer. */
+  noteAnswer({ receiver: { neighbour }, openedAtMs }: Slot): void {
+    const { nowMs } = this.core;
+    this.pacer = isFar(neighbour) ? (this.pacer ?? new Pacer()) : null;
+    this.pacer?.noteAnswer(neighbour, { tookMs: nowMs - openedAtMs, nowMs });
+  }
+
   /** A receiver has every block of the piece. */
-  noteArrival({ receiver, piece, openedAtMs }: Slot): void {
+  noteArrival({ receiver, piece, openedAtMs, sinceMs }: Slot): void {
     this.line.noteArrival(openedAtMs);
+    this.pacer?.noteArrival({ sentAtMs: sinceMs, nowMs: this.core.nowMs });
+    this.isCautious = false;
     receiver.fromHere.add(piece);
   }
 
@@ -156,15 +179,11 @@ export class UploadWindow {
     if (!fromHere.delete(piece) && !slots.has(piece)) this.passedOnAtMs = this.core.nowMs;
   }
 
-  get isEmpty(): boolean {
-    for (const receiver of this.receivers.values()) if (receiver.slots.size > 0) return false;
-    return true;
-  }
-
   /** Pieces that may be offered now. */
   get room(): number {
     if (this.receivers.size === 0) return 0;
-    return Math.max(this.size() - this.outstandingCount, this.isSomebodyLeftOut ? 1 : 0);
+    const room = this.size() - this.outstandingCount;
+    return room > 0 ? room : this.isSomebodyLeftOut ? 1 : 0;
   }
 
   /** Somebody who is here, or was a moment ago, has the piece or is getting it. */
@@ -223,7 +242,7 @@ export class UploadWindow {
   /** Slots that count: those of receivers that take what they get. */
   get outstandingCount(): number {
     let count = 0;
-    for (const receiver of this.receivers.values()) if (!this.isClogged(receiver)) count += receiver.slots.size;
+    for (const receiver of this.busy) if (!this.isClogged(receiver)) count += receiver.slots.size;
     return count;
   }
 
@@ -236,7 +255,7 @@ export class UploadWindow {
     const userCount = new Set(takers.map(({ neighbour }) => neighbour.userId)).size;
     // The first one may be slow, or gone.
     const isEachToHaveOne = this.isCautious && this.receivers.size > 1;
-    const shareMax = isEachToHaveOne ? 1 : Math.ceil((2 * this.size()) / Math.max(1, userCount));
+    const shareMax = isEachToHaveOne ? 1 : Math.ceil((2 * this.pieces) / Math.max(1, userCount));
     const isFree = (receiver: Receiver) =>
       receiver.slots.size < shareMax && receiver.neighbour.cameComplete !== null && !this.isStuck(receiver);
     const { pieceSizeBytes } = this.core.geometry;
@@ -266,24 +285,18 @@ export class UploadWindow {
     return this.pieces;
   }
 
-  /** A small file, of which nothing has arrived yet. */
-  get isCautious(): boolean {
-    return this.line.arrivedAtMs === 0 && this.core.geometry.sizeBytes <= SMALL_BYTES;
-  }
-
   /** All that is under way goes to others, and moves slowly: perhaps it is they who are slow, and not this line. */
   private get isSomebodyLeftOut(): boolean {
-    let isLeftOut = false;
-    for (const { slots, blockedAtMs, neighbour } of this.receivers.values()) {
-      if (slots.size === 0) isLeftOut ||= !neighbour.have.complete && neighbour.cameComplete !== null;
-      else if ((blockedAtMs === null || this.isCautious) && !this.isLate(slots, this.answerMs(neighbour))) return false;
-    }
-    return isLeftOut;
+    for (const { slots, blockedAtMs, neighbour } of this.busy)
+      if ((blockedAtMs === null || this.isCautious) && !this.isLate(slots, this.answerMs(neighbour))) return false;
+    for (const { slots, neighbour } of this.receivers.values())
+      if (slots.size === 0 && !neighbour.have.complete && neighbour.cameComplete !== null) return true;
+    return false;
   }
 
   /** Slow to take what it was given. */
   private isClogged({ slots, neighbour, blockedAtMs }: Receiver): boolean {
-    if (slots.size === 0) return false;
+    if (slots.size === 0 || (blockedAtMs === null && !this.isLate(slots, CLOGGED_MS))) return false;
     const mayBeSlow = this.line.isSlow || this.isCautious;
     // On a slow line every socket is full, and a far one takes nothing between two answers.
     const fullMs = blockedAtMs === null || mayBeSlow ? -1 : this.core.nowMs - blockedAtMs;

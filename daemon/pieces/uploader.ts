@@ -1,18 +1,19 @@
 /**
- * The giving half of policy R: moves pieces from offer to `got`, one upload at a time. Which piece is offered to whom is decided
- * in offer-picker.ts, how many at once in upload-window.ts.
+ * The giving half of policy R: moves pieces from offer to `got`. Which piece is offered to whom is decided
+ * in offer-picker.ts, how many at once in upload-window.ts, which one leaves next in upload-queue.ts.
  *
  *     offered ──accept──▶ queued ──▶ running ──sent──▶ sent ──got──▶ (free)
  *        └───────────────blind──────────▲                              any state: decline, cancel, link down ──▶ (free)
  */
 import type { Core } from './core.ts';
-import { blockCount, type PieceIndex, pieceIndex } from './geometry.ts';
+import { blockCount, pieceIndex } from './geometry.ts';
 import { GivenFresh } from './given-fresh.ts';
 import type { AcceptMessage, BlockRun } from './messages.ts';
 import { GETTING_LIFETIME_MS, type Neighbour } from './neighbour-table.ts';
 import { pickEndgameOffer, pickOffer } from './offer-picker.ts';
-import type { NeighbourId, UploadJob } from './types.ts';
-import { type Receiver, type Slot, type SlotState, UploadWindow } from './upload-window.ts';
+import type { NeighbourId } from './types.ts';
+import { UploadQueue } from './upload-queue.ts';
+import { type Receiver, type Slot, UploadWindow } from './upload-window.ts';
 import type { UserShares } from './user-shares.ts';
 
 /** An offer nobody answered for so long is withdrawn. */
@@ -30,10 +31,7 @@ export class Uploader {
   offersDeclined = 0;
   private readonly core: Core;
   private readonly window: UploadWindow;
-  /** Invariant: the slots in state `queued`, in order of acceptance. */
-  private readonly queue: Slot[] = [];
-  /** Invariant: the slots in state `running`. */
-  private readonly running = new Set<Slot>();
+  private readonly queue: UploadQueue;
   private readonly givenFresh: GivenFresh;
   /** Where the fresh pieces go on. */
   private freshNext = 0;
@@ -43,11 +41,17 @@ export class Uploader {
   constructor(core: Core, userShares: UserShares) {
     this.core = core;
     this.window = new UploadWindow(core, userShares);
+    this.queue = new UploadQueue(core, this.window);
     this.givenFresh = new GivenFresh(this.window.receivers);
   }
 
+  /** When a piece is to leave though nothing happens; Infinity: never. */
+  get dueAtMs(): number {
+    return this.queue.dueAtMs;
+  }
+
   get isSending(): boolean {
-    return !this.window.isEmpty;
+    return this.window.busy.size > 0;
   }
 
   isSlow(id: NeighbourId): boolean {
@@ -91,6 +95,7 @@ export class Uploader {
     const piece = pieceIndex(this.core.geometry, accept.piece);
     if (piece === null || !areRunsValid(runs, blockCount(this.core.geometry, piece))) return false;
     const offered = receiver.slots.get(accept.offered);
+    if (offered) this.window.noteAnswer(offered);
     // The receiver chose another piece. It may have been offered too, and crossed the answer: then the receiver ignores that offer.
     if (offered && piece !== accept.offered) {
       if (offered.isFresh) this.rivalAtMs = this.core.nowMs;
@@ -103,11 +108,9 @@ export class Uploader {
     }
     const isBlind = slot.state === 'running' || slot.state === 'sent';
     if (slot.state === 'queued' || (isBlind && runs.length === 0)) return true;
-    this.stop(slot);
-    slot.runs = runs.length > 0 ? runs : this.allBlocks(piece);
+    slot.runs = runs;
     slot.reverse = accept.reverse;
-    this.enter(slot, 'queued');
-    this.queue.push(slot);
+    this.queue.add(slot);
     return true;
   }
 
@@ -115,6 +118,7 @@ export class Uploader {
     const slot = this.window.receivers.get(id)!.slots.get(piece);
     if (!slot) return;
     this.offersDeclined++;
+    this.window.noteAnswer(slot);
     this.refuse(slot);
   }
 
@@ -129,9 +133,7 @@ export class Uploader {
 
   onSent(id: NeighbourId, piece: number): void {
     const slot = this.window.receivers.get(id)?.slots.get(piece);
-    if (slot?.state !== 'running') return;
-    this.running.delete(slot);
-    this.enter(slot, 'sent');
+    if (slot) this.queue.noteSent(slot);
   }
 
   /** The piece cannot be read: nobody gets it from here any more. */
@@ -155,29 +157,33 @@ export class Uploader {
   tick(): void {
     const { nowMs } = this.core;
     for (const receiver of this.window.receivers.values()) {
+      if (receiver.endgamePause.size > 0) forgetPauses(receiver, nowMs);
+      if (receiver.slots.size === 0) continue;
       const slots = [...receiver.slots.values()];
       this.keepGetting(receiver);
       for (const slot of slots)
         if (slot.state === 'offered' && nowMs - slot.sinceMs >= OFFER_LIFETIME_MS) this.withdraw(slot);
-      for (const [piece, untilMs] of receiver.endgamePause) if (untilMs <= nowMs) receiver.endgamePause.delete(piece);
       if (nowMs - receiver.aliveAtMs < ALIVE_INTERVAL_MS || !slots.some(isWaiting)) continue;
       receiver.aliveAtMs = nowMs;
       this.core.send(receiver.neighbour.id, 'upload', { type: 'alive' });
     }
   }
 
-  /** Offers while the window has room, then starts the next job if the line is free. */
+  /** Offers while the window has room, and sends. */
   work(): void {
     this.fillWindow();
     this.pump();
   }
 
-  /** Running jobs are not listed: they have been announced. */
-  upcomingJobs(limit: number): UploadJob[] {
-    return this.queue.slice(0, limit).map(toJob);
+  /** Starts the next job if the line is free. */
+  pump(): void {
+    this.queue.pump(!this.hasRival());
   }
 
   private fillWindow(): void {
+    // While pieces rest, there is soon more to offer: it is no time for an endgame.
+    const isCalm = this.core.resting.isAny;
+    if (isCalm && this.core.table.offerable.count === 0) return;
     let { room } = this.window;
     const isComplete = this.core.table.mine.complete;
     while (room > 0 && this.core.table.offerable.count > 0) {
@@ -193,7 +199,7 @@ export class Uploader {
       this.offer(receiver, piece, false);
       room--;
     }
-    if (room <= 0 || this.window.outstandingCount > 0 || (isComplete && this.window.isPassedOn)) return;
+    if (isCalm || room <= 0 || this.window.outstandingCount > 0 || (isComplete && this.window.isPassedOn)) return;
     const eligible = this.window.eligible().filter(({ endgameFromMs }) => endgameFromMs <= this.core.nowMs);
     const offer = pickEndgameOffer(this.core, eligible, (receiver, piece) => this.isEndgameOpen(receiver, piece));
     if (offer) this.offer(offer.receiver, offer.piece, true);
@@ -222,6 +228,7 @@ export class Uploader {
       this.freshNext = piece + 1;
     }
     this.offersSent++;
+    receiver.aliveAtMs = nowMs;
     this.core.send(receiver.neighbour.id, 'upload', { type: 'offer', piece, endgame });
   }
 
@@ -242,56 +249,8 @@ export class Uploader {
     return this.window.open(receiver, piece);
   }
 
-  /**
-   * One upload at a time, whole pieces, first accepted first. What does not hold up the line: a full socket, and a user that takes
-   * other files at the same time, so that the upload limit gives it a part of its share here.
-   */
-  private pump(): void {
-    while (
-      [...this.running].every(({ receiver }) => receiver.blockedAtMs !== null || this.window.takesOthers(receiver))
-    ) {
-      const next = this.queue.findIndex(({ receiver }) => this.isFree(receiver));
-      const slot = next >= 0 ? this.queue.splice(next, 1)[0]! : this.blindSlot();
-      if (!slot) return;
-      this.enter(slot, 'running');
-      this.running.add(slot);
-      this.core.act({ type: 'upload', ...toJob(slot) });
-    }
-  }
-
-  /** Its socket has room, and nothing is on its way to its user. */
-  private isFree({ blockedAtMs, neighbour: { userId } }: Receiver): boolean {
-    if (blockedAtMs !== null) return false;
-    for (const { receiver } of this.running)
-      if (receiver.blockedAtMs === null && receiver.neighbour.userId === userId) return false;
-    return true;
-  }
-
-  /** What nobody else can be sending follows its offer at once. */
-  private blindSlot(): Slot | null {
-    if (this.hasRival()) return null;
-    for (const receiver of this.window.receivers.values()) {
-      if (!this.isFree(receiver)) continue;
-      for (const slot of receiver.slots.values()) {
-        if (slot.state !== 'offered' || !slot.isSole) continue;
-        slot.runs = this.allBlocks(pieceIndex(this.core.geometry, slot.piece)!);
-        return slot;
-      }
-    }
-    return null;
-  }
-
-  private allBlocks(piece: PieceIndex): BlockRun[] {
-    return [{ first: 0, count: blockCount(this.core.geometry, piece) }];
-  }
-
   private isEndgameOpen(receiver: Receiver, piece: number): boolean {
     return !receiver.slots.has(piece) && (receiver.endgamePause.get(piece) ?? 0) <= this.core.nowMs;
-  }
-
-  private enter(slot: Slot, state: SlotState): void {
-    slot.state = state;
-    slot.sinceMs = this.core.nowMs;
   }
 
   /** The receiver has the piece or gets it elsewhere: it counts as getting it, for a while. */
@@ -313,25 +272,18 @@ export class Uploader {
     slot.isFresh = false;
   }
 
-  private stop(slot: Slot): void {
-    if (!this.running.delete(slot)) return;
-    this.core.act({ type: 'upload-stop', neighbour: slot.receiver.neighbour.id, piece: slot.piece });
-  }
-
   private free(slot: Slot): void {
-    this.stop(slot);
-    const index = this.queue.indexOf(slot);
-    if (index >= 0) this.queue.splice(index, 1);
-    slot.receiver.slots.delete(slot.piece);
+    this.queue.remove(slot);
+    this.window.close(slot);
   }
+}
+
+function forgetPauses({ endgamePause }: Receiver, nowMs: number): void {
+  for (const [piece, untilMs] of endgamePause) if (untilMs <= nowMs) endgamePause.delete(piece);
 }
 
 function isWaiting(slot: Slot): boolean {
   return slot.state === 'queued' || slot.state === 'running';
-}
-
-function toJob({ receiver, piece, runs, reverse }: Slot): UploadJob {
-  return { neighbour: receiver.neighbour.id, piece, runs, reverse };
 }
 
 /** Ascending, disjoint, within the piece. */

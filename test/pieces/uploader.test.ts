@@ -57,9 +57,6 @@ test('accepted pieces go first in, first out, one at a time', () => {
   assert.equal(scene.hears(1, accept(2)), ['upload 2 to 1']);
   assert.equal(scene.hears(1, accept(0)), []);
   assert.equal(scene.hears(1, accept(1)), []);
-  assert.equal(scene.transfer.upcomingJobs(1), [
-    { neighbour: 1, piece: 0, runs: [{ first: 0, count: 4 }], reverse: false },
-  ]);
   assert.equal(sent(scene, 1, 2), ['upload 0 to 1']);
   assert.equal(sent(scene, 1, 0), ['upload 1 to 1']);
 });
@@ -132,8 +129,8 @@ test('far away, a seeder sends what nobody else can have yet to the next one wit
       lines.push(...sent(scene, receiver, piece));
       if (piece >= last) continue;
       scene.nowMs += pieceMs;
-      lines.push(...scene.hears(receiver, got(piece)));
       for (const neighbour of [1, 2]) lines.push(...scene.hears(neighbour, have(piece), 'upload'));
+      lines.push(...scene.hears(receiver, got(piece)));
     }
     return [last, last + 1].filter((piece) => times.get(piece) === 2).length;
   };

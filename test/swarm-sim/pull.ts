@@ -73,10 +73,6 @@ export class PullPolicy implements TransferPolicy {
     return isOpen && !this.blocks.get(piece)?.has(offset);
   }
 
-  upcomingJobs(): UploadJob[] {
-    return [];
-  }
-
   wakeAtMs(): number {
     return Number.POSITIVE_INFINITY;
   }

@@ -43,6 +43,13 @@ test('on a thin line the seeder sends hardly anything twice', () => {
   assert.ok(copies[2]! <= 1.1 && copies[4]! <= 1.15, told);
 });
 
+test('a piece costs each leecher of a crowd few messages, near and far', () => {
+  for (const name of ['base', 'far-200']) {
+    const { messagesPerPiece } = run(name, 1);
+    assert.ok(messagesPerPiece < 7, `${name}, seed 1: ${messagesPerPiece}`);
+  }
+});
+
 test('the same seed gives the same run', () => {
   assert.equal(run('churn', 3), run('churn', 3));
 });

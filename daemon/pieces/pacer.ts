@@ -1,0 +1,126 @@
+/**
+ * When the next piece may leave over a far line. Each TCP connection looks for the speed of the line by itself, so several of them overfill
+ * the router's queue: at 200 ms a quarter of all packets were lost, and each loss held up the pieces behind it. So pieces go to the sockets
+ * as fast as they arrive, a little faster while the queue is short, and a little slower while it is long (as in LEDBAT, RFC 6817 §2.4).
+ *
+ * Nothing is held back before a queue was seen. A line that stays empty is soon as free as it was before. And where packets are
+ * lost however gently they are sent, the pacer rests: there a full socket keeps the line busiest.
+ */
+import type { Neighbour } from './neighbour-table.ts';
+import { QUEUE_MS_WANTED, QueueDelay } from './queue-delay.ts';
+
+// Times are counted in round trips, since it takes one to see what a change has done.
+/** A queue of another length is brought to the wanted one in this time. Any quicker, it would swing. */
+const STEERING_ROUNDS = 2.5;
+/** Lost packets look like a very long queue, and the line must not run dry for them. */
+const GAIN_MIN = 0.8;
+/** Arrivals are counted over this time. Less than the minimum says nothing. */
+const ARRIVAL_ROUNDS = 5;
+const ARRIVAL_ROUNDS_MIN = 2;
+const ARRIVALS_MIN = 8;
+/** In each round, the pace moves this part of the way to that of the arrivals. */
+const FOLLOWING = 0.3;
+/** In the nth round with an empty line, the pace grows by n times this. */
+const GROWTH = 0.025;
+/** After more rounds of growth, the pace is far ahead of the line when the queue shows. It falls back to just above the arrivals. */
+const OVERSHOOT_ROUNDS = 2;
+const FALL_BACK_GAIN = 1.05;
+/** A timer may be so late without costing any of the line. */
+const LATE_MS = 20;
+/** What was sent before the pacing began is out of the way after the first; each trial takes the second; a failed one is repeated after the third. */
+const SETTLING_ROUNDS = 5;
+const TRIAL_ROUNDS = 5;
+const REST_ROUNDS = 150;
+
+export class Pacer {
+  private readonly queue = new QueueDelay();
+  /** When pieces arrived lately, the earliest first. */
+  private readonly arrivalsMs: number[] = [];
+  /** What the line is believed to carry; 0: no queue was seen. */
+  private piecesPerMs = 0;
+  private rttMs = 0;
+  private emptyRounds = 0;
+  private answeredAtMs = 0;
+  private measuredAtMs = 0;
+  private heldAtMs = Number.NEGATIVE_INFINITY;
+  /** Of the pieces that were sent since then: how many more came late than in time. */
+  private trial = { fromMs: 0, moreLate: 0 };
+  private restsUntilMs = 0;
+  /** When the next piece may leave. */
+  dueAtMs = 0;
+
+  /** Whether a piece may leave now; then it counts as sent. */
+  take(nowMs: number): boolean {
+    if (this.piecesPerMs === 0) return true;
+    if (nowMs < this.dueAtMs) {
+      this.heldAtMs = nowMs;
+      return false;
+    }
+    const gain = Math.max(GAIN_MIN, 1 + (QUEUE_MS_WANTED - this.queue.ms) / (STEERING_ROUNDS * this.rttMs));
+    this.dueAtMs = Math.max(this.dueAtMs, nowMs - LATE_MS) + 1 / (gain * this.piecesPerMs);
+    return true;
+  }
+
+  /** A receiver has a whole piece, which left at `sentAtMs`. */
+  noteArrival({ sentAtMs, nowMs }: { sentAtMs: number; nowMs: number }): void {
+    this.arrivalsMs.push(nowMs);
+    while (this.arrivalsMs[0]! < nowMs - ARRIVAL_ROUNDS * this.rttMs) this.arrivalsMs.shift();
+    if (this.piecesPerMs === 0 || sentAtMs < this.trial.fromMs) return;
+    // A lost packet costs a round trip more. The answer has a queue to pass, too.
+    const usualMs = this.rttMs + 2 * QUEUE_MS_WANTED + 1 / this.piecesPerMs;
+    this.trial.moreLate += nowMs - sentAtMs > usualMs + this.rttMs / 2 ? 1 : -1;
+    if (sentAtMs < this.trial.fromMs + TRIAL_ROUNDS * this.rttMs) return;
+    if (this.trial.moreLate > 0) {
+      this.piecesPerMs = 0;
+      this.restsUntilMs = nowMs + REST_ROUNDS * this.rttMs;
+    }
+    this.trial = { fromMs: sentAtMs, moreLate: 0 };
+  }
+
+  /** A far receiver answered an offer after `tookMs`. */
+  noteAnswer(from: Pick<Neighbour, 'id' | 'rttMs'>, { tookMs, nowMs }: { tookMs: number; nowMs: number }): void {
+    this.queue.noteAnswer(from, { tookMs, nowMs });
+    this.rttMs = this.rttMs === 0 ? from.rttMs : this.rttMs + (from.rttMs - this.rttMs) / ARRIVALS_MIN;
+    const rounds = Math.min(1, (nowMs - this.answeredAtMs) / this.rttMs);
+    this.answeredAtMs = nowMs;
+    const arriving = this.arrivingPerMs;
+    if (arriving === null) {
+      if (nowMs - this.measuredAtMs > ARRIVAL_ROUNDS * this.rttMs) this.piecesPerMs = 0;
+      return;
+    }
+    this.measuredAtMs = nowMs;
+    if (this.piecesPerMs === 0) this.beginIfQueued(arriving, nowMs);
+    else if (this.queue.ms > QUEUE_MS_WANTED / 2) this.follow(arriving, rounds);
+    else if (nowMs - this.heldAtMs < this.rttMs / 4) this.grow(arriving, rounds);
+  }
+
+  private beginIfQueued(arriving: number, nowMs: number): void {
+    if (this.queue.ms <= QUEUE_MS_WANTED || nowMs < this.restsUntilMs) return;
+    this.piecesPerMs = arriving;
+    this.emptyRounds = 0;
+    this.trial = { fromMs: nowMs + SETTLING_ROUNDS * this.rttMs, moreLate: 0 };
+  }
+
+  /** The line is busy, so what arrives is what it carries. */
+  private follow(arriving: number, rounds: number): void {
+    if (this.emptyRounds > OVERSHOOT_ROUNDS) this.piecesPerMs = Math.min(this.piecesPerMs, FALL_BACK_GAIN * arriving);
+    this.emptyRounds = 0;
+    if (arriving > this.piecesPerMs || this.queue.ms > QUEUE_MS_WANTED)
+      this.piecesPerMs += (arriving - this.piecesPerMs) * FOLLOWING * rounds;
+  }
+
+  /** The line is empty, and yet pieces wait here. */
+  private grow(arriving: number, rounds: number): void {
+    this.emptyRounds += rounds;
+    const probing = this.piecesPerMs * Math.min(1, GROWTH * this.emptyRounds);
+    this.piecesPerMs += Math.max(probing, (arriving - this.piecesPerMs) * FOLLOWING) * rounds;
+  }
+
+  /** null: too few pieces arrive to tell, as on a thin line. */
+  private get arrivingPerMs(): number | null {
+    const { arrivalsMs } = this;
+    if (arrivalsMs.length < ARRIVALS_MIN) return null;
+    const spanMs = arrivalsMs.at(-1)! - arrivalsMs[0]!;
+    return spanMs < ARRIVAL_ROUNDS_MIN * this.rttMs ? null : (arrivalsMs.length - 1) / spanMs;
+  }
+}

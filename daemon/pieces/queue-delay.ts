@@ -1,0 +1,57 @@
+/**
+ * How long packets wait on their way out of here, as the answers to offers tell. That queue delays every answer; a lost packet, a slow
+ * receiver or a liar delays only some. So the quickest of the last answers counts (the filters of RFC 6817 §2.4.2).
+ */
+import type { Neighbour } from './neighbour-table.ts';
+import type { NeighbourId } from './types.ts';
+
+/** Long enough that the line never runs dry, and shorter than what home routers hold. */
+export const QUEUE_MS_WANTED = 45;
+/** The last answers are those of this part of a round trip, and at least so many. */
+const RECENT_ROUNDS = 0.75;
+const RECENT_MIN = 4;
+const RECENT_MAX = 64;
+/** The last one of each receiver counts for longer, so that a bunch of late ones from another says nothing. */
+const LAST_ROUNDS = 3;
+/** A queue that was never shorter in this time, though we held back, is somebody else's. To yield to it would starve us. */
+const BASE_ROUNDS = 12;
+
+interface Answer {
+  readonly atMs: number;
+  /** Beyond the round trip. */
+  readonly waitMs: number;
+}
+
+export class QueueDelay {
+  /** Of our own making. */
+  ms = 0;
+  private readonly recent: Answer[] = [];
+  private readonly lastOf = new Map<NeighbourId, Answer>();
+  /** The wait that is there without us. Below 0: the round trips were measured too long. */
+  private baseMs = 0;
+  private shortest: { sinceMs: number; waitMs: number } | null = null;
+
+  noteAnswer(
+    { id, rttMs }: Pick<Neighbour, 'id' | 'rttMs'>,
+    { tookMs, nowMs }: { tookMs: number; nowMs: number },
+  ): void {
+    const answer = { atMs: nowMs, waitMs: Math.max(-QUEUE_MS_WANTED / 2, tookMs - rttMs) };
+    const { recent, lastOf } = this;
+    if (recent.push(answer) > RECENT_MAX) recent.shift();
+    while (recent.length > RECENT_MIN && recent[0]!.atMs < nowMs - RECENT_ROUNDS * rttMs) recent.shift();
+    lastOf.set(id, answer);
+    for (const [other, { atMs }] of lastOf) if (atMs < nowMs - LAST_ROUNDS * rttMs) lastOf.delete(other);
+    const waitMs = Math.min(...[...recent, ...lastOf.values()].map((one) => one.waitMs));
+    this.noteBase({ atMs: nowMs, waitMs }, rttMs);
+    this.ms = waitMs - this.baseMs;
+  }
+
+  private noteBase({ atMs, waitMs }: Answer, rttMs: number): void {
+    this.baseMs = Math.min(this.baseMs, waitMs);
+    this.shortest ??= { sinceMs: atMs, waitMs };
+    this.shortest.waitMs = Math.min(this.shortest.waitMs, waitMs);
+    if (atMs - this.shortest.sinceMs < BASE_ROUNDS * rttMs) return;
+    if (this.shortest.waitMs - this.baseMs > QUEUE_MS_WANTED) this.baseMs = this.shortest.waitMs;
+    this.shortest = null;
+  }
+}

@@ -1,0 +1,100 @@
+/**
+ * Which piece leaves next: rule 3 of policy R. One upload at a time, whole pieces, first accepted first. What does not hold up the line: a
+ * full socket, and a user that takes other files at the same time, so that the upload limit gives it a part of its share here.
+ */
+import type { Core } from './core.ts';
+import { blockCount, pieceIndex } from './geometry.ts';
+import type { Receiver, Slot, SlotState, UploadWindow } from './upload-window.ts';
+
+export class UploadQueue {
+  /** When a piece may leave that the pacer holds back; Infinity: there is none. */
+  dueAtMs = Number.POSITIVE_INFINITY;
+  private readonly core: Core;
+  private readonly window: UploadWindow;
+  /** Invariant: the slots in state `queued`, in order of acceptance. */
+  private readonly queued = new Set<Slot>();
+  /** Invariant: the slots in state `running`. */
+  private readonly running = new Set<Slot>();
+
+  constructor(core: Core, window: UploadWindow) {
+    this.core = core;
+    this.window = window;
+  }
+
+  /** It was accepted. If it is being sent blind, that stops. */
+  add(slot: Slot): void {
+    this.remove(slot);
+    this.enter(slot, 'queued');
+    this.queued.add(slot);
+  }
+
+  /** No more of it is sent. */
+  remove(slot: Slot): void {
+    this.queued.delete(slot);
+    if (this.running.delete(slot))
+      this.core.act({ type: 'upload-stop', neighbour: slot.receiver.neighbour.id, piece: slot.piece });
+  }
+
+  /** The socket has its last byte. */
+  noteSent(slot: Slot): void {
+    if (this.running.delete(slot)) this.enter(slot, 'sent');
+  }
+
+  /** Starts uploads while the line is free. @param mayGoBlind what nobody else can be sending may follow its offer at once. */
+  pump(mayGoBlind: boolean): void {
+    this.dueAtMs = Number.POSITIVE_INFINITY;
+    while (this.isLineFree) {
+      const slot = this.nextQueued() ?? (mayGoBlind ? this.nextBlind() : null);
+      if (!slot) return;
+      const { pacer } = this.window;
+      if (pacer && !pacer.take(this.core.nowMs)) {
+        this.dueAtMs = pacer.dueAtMs;
+        return;
+      }
+      this.start(slot);
+    }
+  }
+
+  private start(slot: Slot): void {
+    const { geometry } = this.core;
+    const { receiver, piece, reverse } = slot;
+    const runs =
+      slot.runs.length > 0 ? slot.runs : [{ first: 0, count: blockCount(geometry, pieceIndex(geometry, piece)!) }];
+    this.queued.delete(slot);
+    this.enter(slot, 'running');
+    this.running.add(slot);
+    this.core.act({ type: 'upload', neighbour: receiver.neighbour.id, piece, runs, reverse });
+  }
+
+  private get isLineFree(): boolean {
+    for (const { receiver } of this.running)
+      if (receiver.blockedAtMs === null && !this.window.takesOthers(receiver)) return false;
+    return true;
+  }
+
+  private nextQueued(): Slot | null {
+    for (const slot of this.queued) if (this.isFree(slot.receiver)) return slot;
+    return null;
+  }
+
+  private nextBlind(): Slot | null {
+    for (const receiver of this.window.busy) {
+      if (!this.isFree(receiver)) continue;
+      for (const slot of receiver.slots.values()) if (slot.state === 'offered' && slot.isSole) return slot;
+    }
+    return null;
+  }
+
+  /** Its socket has room, and nothing is on its way to its user. */
+  private isFree({ blockedAtMs, neighbour: { userId } }: Receiver): boolean {
+    if (blockedAtMs !== null) return false;
+    for (const { receiver } of this.running)
+      if (receiver.blockedAtMs === null && receiver.neighbour.userId === userId) return false;
+    return true;
+  }
+
+  private enter(slot: Slot, state: SlotState): void {
+    slot.state = state;
+    slot.sinceMs = this.core.nowMs;
+  }
+}

@@ -1,0 +1,49 @@
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { have, offer, picture, type Scene } from './picture.ts';
+
+const test = suite('resting');
+const [SEEDER, LEECHER] = [1, 2];
+
+/** A seeder and so many leechers that have nothing, as this node has. */
+function crowd({ pieces = 64, leechers = 3 } = {}): Scene {
+  const none = '.'.repeat(pieces);
+  return picture({ have: none, peers: ['#'.repeat(pieces), ...Array.from({ length: leechers }, () => none)] });
+}
+
+const offers = (lines: readonly string[]) => lines.filter((line) => line.includes('offer')).sort();
+
+/** @returns the offers that follow at once. */
+function receive(scene: Scene, from: number, piece = 0): string[] {
+  scene.hears(from, offer(piece));
+  scene.gets(from, piece);
+  return offers(scene.on({ type: 'verified', piece }));
+}
+
+test('a piece from a seeder is offered to all at once', () => {
+  assert.equal(receive(crowd(), SEEDER), ['→2 offer 0', '→3 offer 0', '→4 offer 0']);
+});
+
+test('a piece from a leecher is offered later, to those who lack it still', () => {
+  const scene = crowd();
+  assert.equal(receive(scene, LEECHER), []);
+  assert.equal(offers(scene.waits(300)), []);
+  scene.hears(3, have(0));
+  assert.equal(offers(scene.waits(150)), ['→4 offer 0']);
+});
+
+test('nothing rests near the end, or among few', () => {
+  assert.equal(receive(crowd({ pieces: 8 }), LEECHER), ['→3 offer 0', '→4 offer 0']);
+  assert.equal(receive(crowd({ leechers: 2 }), LEECHER), ['→3 offer 0']);
+});
+
+test('meanwhile the seeder hears the news soon, and leechers before the rest is over', () => {
+  const scene = crowd();
+  receive(scene, LEECHER);
+  scene.waits(100);
+  assert.equal(scene.told, ['→1 have 0']);
+  scene.waits(150);
+  assert.equal(scene.told, ['→2 have 0', '→3 have 0', '→4 have 0']);
+});
+
+test.run();
