@@ -11,6 +11,7 @@ import { type RunningDaemon, startDaemon, VERSION } from './daemon.ts';
 import { type DaemonArguments, parseArguments, USAGE } from './process/arguments.ts';
 import { detach } from './process/detach.ts';
 import { noteStart } from './process/last-start.ts';
+import { optimiseLater } from './system/compiler.ts';
 import { keepHeapSmall } from './system/garbage.ts';
 
 /** A clean stop takes milliseconds; a disk that hangs may not keep us. */
@@ -27,6 +28,7 @@ async function main(): Promise<void> {
 
 async function run(args: DaemonArguments): Promise<void> {
   keepHeapSmall();
+  optimiseLater();
   const log = createLog(args.logLevel, {});
   const fatal = (error: unknown) => {
     log.fatal({ err: error }, 'mt-peerd cannot go on');
