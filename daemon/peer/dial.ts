@@ -192,15 +192,22 @@ class Dial {
     const inlet = this.#makeInlet();
     const socket = inlet.connect(address, this.#options.dialler.context);
     const attempt: Attempt = { address, socket, inlet, isRelayed: false, strands: null };
-    const beganMs = performance.now();
-    socket.on('connect', () => {
-      const { isBulk, dialler, peer } = this.#options;
-      const isFar = performance.now() - beganMs >= FAR_MS;
-      if (isBulk && isFar) attempt.strands = new Strands(address, dialler.context, peer.fingerprint);
-    });
+    if (this.#options.isBulk) this.#addStrandsIfFar(attempt);
     socket.on('secureConnect', () => this.#onSecure(attempt));
     this.#watchEnd(attempt);
     return attempt;
+  }
+
+  /** At the main address of a peer that can be dialled, an answer that is still missing tells that it is far. Other addresses may be dead. */
+  #addStrandsIfFar(attempt: Attempt): void {
+    const { dialler, peer } = this.#options;
+    const { socket, address } = attempt;
+    const add = (): void => {
+      if (!socket.destroyed) attempt.strands = new Strands(address, dialler.context, peer.fingerprint);
+    };
+    const isLikely = peer.reach?.open !== false && formatAddress(address) === formatAddress(peer.address);
+    const timer = setTimeout(() => (isLikely ? add() : socket.once('connect', add)), FAR_MS);
+    socket.once('connect', () => clearTimeout(timer));
   }
 
   #watchEnd(attempt: Attempt): void {

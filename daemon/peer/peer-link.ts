@@ -87,6 +87,8 @@ export class PeerLink {
   /** Smallest round trip seen: what the line takes, without what waits in it. */
   rttMs: number | null;
   owner: LinkOwner | null = null;
+  /** Called when it has another connection: content that waits may leave there. */
+  onJoined: (() => void) | null = null;
   /** When the ticket of the dialler ends, Unix ms, and the group epoch it was made in; of an upload link. */
   ticket: { expiresAtMs: number; epoch: number } | null = null;
   readonly #sockets: TLSSocket[];
@@ -214,6 +216,7 @@ export class PeerLink {
     this.#sockets.push(socket);
     if (inlet) this.#inlets.push(inlet);
     else this.#outlets.add(new Outlet(socket, () => this.fail(new MtError('CLOSED', 'The peer does not read'))));
+    this.onJoined?.();
   }
 
   /** Others fetch as well. They fill the line with a connection each: more would only push each other aside. */

@@ -68,15 +68,10 @@ export class UploadRunner {
   }
 
   linkUp(neighbour: NeighbourId, link: PeerLink): void {
-    this.#lanes.set(neighbour, {
-      neighbour,
-      link,
-      jobs: [],
-      awaitsBuffer: false,
-      blockedTimer: null,
-      isBlocked: false,
-    });
-    if (this.#lanes.size > 1) for (const lane of this.#lanes.values()) lane.link.narrow();
+    const lane: Lane = { neighbour, link, jobs: [], awaitsBuffer: false, blockedTimer: null, isBlocked: false };
+    this.#lanes.set(neighbour, lane);
+    link.onJoined = () => this.#pump(lane);
+    if (this.#lanes.size > 1) for (const other of this.#lanes.values()) other.link.narrow();
   }
 
   linkDown(neighbour: NeighbourId): void {
