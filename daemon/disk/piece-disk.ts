@@ -1,18 +1,19 @@
 // Chooses which threads hash and write received pieces, by the size of the file. Starting a thread costs as much as hashing 64 MiB (50
 // ms of a core, 20 MiB of memory), and each job costs two messages. So a small file gets no thread.
 //
-//   up to 256 MiB  the main thread hashes a piece at a time (a millisecond at most), and the kernel's threads write
+//   up to 256 MiB  the main thread hashes a piece at a time (a millisecond at most), and writes it as piece-io.ts says
 //   up to 512 MiB  one thread verifies and writes; the main thread, which has less to do, follows with the SHA-1 of the whole file
 //   beyond         one thread verifies and writes, one follows, so that the whole hash never holds up the pieces
 //
 // An older copy on this disk gives its pieces faster than any line: beyond 32 MiB a thread follows, while the main thread verifies.
-import { read, write } from 'node:fs';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Slot, SlotPool } from '../transfer/slots.ts';
 import { JobThread, type Unnumbered } from './job-thread.ts';
-import { type HashAlgorithm, type PieceAnswer, type PieceIo, type PieceJob, PieceJobs } from './piece-jobs.ts';
+import { NOT_BLOCKING, type PieceIo } from './piece-io.ts';
+import { type HashAlgorithm, type PieceAnswer, type PieceJob, PieceJobs } from './piece-jobs.ts';
 
 const MIB = 1024 * 1024;
-const WITHOUT_THREAD_BYTES_MAX = 256 * MIB;
+export const WITHOUT_THREAD_BYTES_MAX = 256 * MIB;
 const ONE_THREAD_BYTES_MAX = 512 * MIB;
 const UPDATE_WITHOUT_THREAD_BYTES_MAX = 32 * MIB;
 
@@ -23,11 +24,12 @@ type OnAnswer = (answer: PieceAnswer) => void;
 interface Lane {
   /** Jobs will come. */
   start(): void;
-  post(job: NewJob, onAnswer: OnAnswer): void;
+  /** @param io how the main thread reaches the disk; default: it never waits for it. */
+  post(job: NewJob, onAnswer: OnAnswer, io?: PieceIo): void;
   close(): Promise<void>;
 }
 
-/** The main thread itself: it hashes and marks pieces, but never waits for content on its way to the disk. */
+/** The main thread itself. */
 class OwnLane implements Lane {
   readonly #jobs: PieceJobs;
   #last: Promise<void> = Promise.resolve();
@@ -35,13 +37,17 @@ class OwnLane implements Lane {
   #verifying: [Promise<void>, Promise<void>] = [Promise.resolve(), Promise.resolve()];
 
   constructor(memory: SharedArrayBuffer) {
-    this.#jobs = new PieceJobs(memory, NOT_BLOCKING);
+    this.#jobs = new PieceJobs(memory);
   }
 
   start(): void {}
 
-  post(job: NewJob, onAnswer: OnAnswer): void {
-    const run = async () => onAnswer(await this.#jobs.answer({ ...job, id: 0 }));
+  post(job: NewJob, onAnswer: OnAnswer, io = NOT_BLOCKING): void {
+    const run = async () => {
+      // Long stretches follow each other, and plain calls leave no gap for others between them.
+      if (job.op === 'follow' && job.size > MIB) await nextTurn();
+      onAnswer(await this.#jobs.answer({ ...job, id: 0 }, io));
+    };
     const [next, other] = this.#verifying;
     if (job.op === 'verify') this.#verifying = [other, next.then(run)];
     else this.#last = this.#last.then(run);
@@ -51,19 +57,6 @@ class OwnLane implements Lane {
     await Promise.all([this.#last, ...this.#verifying]);
   }
 }
-
-const NOT_BLOCKING: PieceIo = {
-  // Each read takes a turn of a busy loop: with 1 MiB the whole SHA-1 fell behind the line, and a quarter of a second came after the last piece.
-  readSize: 4 * MIB,
-  read: (fd, into, size, position) =>
-    new Promise((resolve, reject) => {
-      read(fd, into, 0, size, position, (error, count) => (error ? reject(error) : resolve(count)));
-    }),
-  write: (fd, bytes, position) =>
-    new Promise((resolve, reject) => {
-      write(fd, bytes, 0, bytes.length, position, (error, count) => (error ? reject(error) : resolve(count)));
-    }),
-};
 
 /** A thread, started when a download begins and kept as long as the daemon lives: one that only serves needs none. */
 class ThreadLane implements Lane {
@@ -94,6 +87,8 @@ export interface PieceTarget {
   readonly map: number;
   /** Of the whole file. */
   readonly fileBytes: number;
+  /** How the main thread writes a verified piece. */
+  readonly io?: PieceIo;
 }
 
 /** A hash that is being made: the SHA-1 of a whole file, or the SHA-256 of a piece that lies elsewhere. */
@@ -136,9 +131,9 @@ export class PieceDisk {
 
   /** Hashes the piece in `slot`; when it matches, writes and marks it. */
   verify(target: PieceTarget, place: PiecePlace, sha256: Uint8Array, slot: Slot, onAnswer: OnAnswer): void {
-    const { fileBytes, ...files } = target;
-    const job = { op: 'verify', at: slot.offset, ...files, ...place, sha256 } as const;
-    this.#verifierOf(fileBytes).post(job, this.#counted(place.size, onAnswer));
+    const { fileBytes, fd, map, io } = target;
+    const job = { op: 'verify', at: slot.offset, fd, map, ...place, sha256 } as const;
+    this.#verifierOf(fileBytes).post(job, this.#counted(place.size, onAnswer), io);
   }
 
   /** Writes part of a piece that is too large for a slot; `check` follows when all of it is there. */
@@ -149,8 +144,8 @@ export class PieceDisk {
 
   /** Hashes a piece that is in the file already, and marks it when it matches. */
   check(target: PieceTarget, place: PiecePlace, sha256: Uint8Array, onAnswer: OnAnswer): void {
-    const { fileBytes, ...files } = target;
-    this.#verifierOf(fileBytes).post({ op: 'check', ...files, ...place, sha256 }, onAnswer);
+    const { fileBytes, fd, map } = target;
+    this.#verifierOf(fileBytes).post({ op: 'check', fd, map, ...place, sha256 }, onAnswer);
   }
 
   /** Hashes a piece that is in the file already, and marks nothing. */
@@ -180,11 +175,11 @@ export class PieceDisk {
   /** Adds the next bytes of the file: from a slot, or (null) read back from the file. */
   follow(
     { id, lane }: Follower,
-    part: { fd: number; position: number; size: number },
+    { io, ...part }: { fd: number; position: number; size: number; io?: PieceIo },
     slot: Slot | null,
     onAnswer: OnAnswer,
   ): void {
-    lane.post({ op: 'follow', follower: id, at: slot === null ? null : slot.offset, ...part }, onAnswer);
+    lane.post({ op: 'follow', follower: id, at: slot === null ? null : slot.offset, ...part }, onAnswer, io);
   }
 
   /** The hash of all that was followed or added; forgets the follower. */

@@ -1,17 +1,19 @@
 // A file on the disk as pieces: the `.part` file of a download, or a complete share. It owns the descriptor, the map of verified pieces
 // and their sync in the background. disk/piece-disk.ts does the hashing.
 import assert from 'node:assert';
-import { type BigIntStats, constants, read } from 'node:fs';
+import { type BigIntStats, constants } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { type Manifest, pieceSha256 } from '../../codec/manifest.ts';
 import { attributesOf, type FileAttributes } from '../system/attributes.ts';
 import { fileError } from '../system/disk-error.ts';
 import { HeldDirectory, openInPlace } from '../system/held-directory.ts';
+import { isLocal } from '../system/own-disks.ts';
 import { readTreeIndex } from '../tree/tree-index.ts';
 import { TreeSource } from '../tree/tree-source.ts';
 import type { Lender } from './lender.ts';
-import type { PiecePlace, PieceTarget } from './piece-disk.ts';
+import { type PiecePlace, type PieceTarget, WITHOUT_THREAD_BYTES_MAX } from './piece-disk.ts';
+import { BlockingWhileQuick, NOT_BLOCKING } from './piece-io.ts';
 import { type Owner, ResumeMap, type ResumeState } from './resume.ts';
 
 /** Power loss costs at most what was verified in this time (ARCHITECTURE.md, decision 17). */
@@ -24,6 +26,8 @@ export interface PieceFileContent {
 
 export class PieceFile {
   readonly content: PieceFileContent;
+  /** For pieces that come from peers and go on to others. */
+  io = NOT_BLOCKING;
   readonly #file: FileHandle;
   readonly #map: ResumeMap | null;
   /** The files of a shared directory; `#file` is the directory itself then. */
@@ -86,7 +90,9 @@ export class PieceFile {
       if (!stat.isFile()) throw new MtError('PERMISSION', `"${partPath}" is in the way: it is not a regular file`);
       const { pieceCount } = manifest;
       const { map, state, doubtful } = await ResumeMap.open(mapPath, { manifestHash, pieceCount }, ownerOf(stat));
-      return { file: new PieceFile(content, handle, map), state, doubtful, sizeBytes: Number(stat.size) };
+      const file = new PieceFile(content, handle, map);
+      if (manifest.size <= WITHOUT_THREAD_BYTES_MAX && (await isLocal(partPath))) file.io = new BlockingWhileQuick();
+      return { file, state, doubtful, sizeBytes: Number(stat.size) };
     } catch (error) {
       await handle?.close();
       if (isMtError(error)) throw error;
@@ -203,27 +209,25 @@ export class PieceFile {
   }
 
   /** Reads `size` bytes at `position` into `into` at `at`. */
-  read(part: { into: Buffer; at: number; size: number; position: number }, done: (error: Error | null) => void): void {
+  read(
+    { into, at, size, position }: { into: Buffer; at: number; size: number; position: number },
+    done: (error: Error | null) => void,
+    io = NOT_BLOCKING,
+  ): void {
     if (this.#closed) return done(new MtError('CLOSED', 'The file is closed'));
     this.hold();
-    const { into, at, size, position } = part;
-    if (this.#tree || this.#lender) {
-      (this.#tree?.read(into, at, size, position) ?? this.readAll(into.subarray(at, at + size), position))
-        .then(() => null, toError)
-        .then((error) => {
-          this.release();
-          done(error);
-        });
-      return;
-    }
-    const step = (at: number, size: number, position: number) => {
-      read(this.#file.fd, into, at, size, position, (error, count) => {
-        if (!error && count > 0 && count < size) return step(at + count, size - count, position + count);
-        this.release();
-        done(error ?? (count === 0 ? new MtError('NO_SUCH_SHARE', 'The file is shorter than it was') : null));
-      });
+    const part = into.subarray(at, at + size);
+    const reading =
+      this.#tree?.read(into, at, size, position) ??
+      (this.#lender ? this.readAll(part, position) : this.#readOwn(part, position, io));
+    const end = (error: Error | null): void => {
+      this.release();
+      done(error);
     };
-    step(at, size, position);
+    reading.then(
+      () => end(null),
+      (cause: unknown) => end(toError(cause)),
+    );
   }
 
   /** Fills `into` from `position` on, of a file that is at its full size. @throws LentChanged */
@@ -233,14 +237,17 @@ export class PieceFile {
       const piece = Math.floor((position + done) / pieceSize);
       const part = into.subarray(done, (piece + 1) * pieceSize - position);
       if (this.isLent(piece)) await this.#lender!.read(part, position + done);
-      else await this.#readOwn(part, position + done);
+      else {
+        this.hold();
+        await this.#readOwn(part, position + done).finally(() => this.release());
+      }
       done += part.length;
     }
   }
 
-  async #readOwn(into: Uint8Array, position: number): Promise<void> {
+  async #readOwn(into: Uint8Array, position: number, io = NOT_BLOCKING): Promise<void> {
     for (let done = 0; done < into.length; ) {
-      const { bytesRead } = await this.#file.read(into, done, into.length - done, position + done);
+      const bytesRead = await io.read(this.fd, into.subarray(done), into.length - done, position + done);
       if (bytesRead === 0) throw new MtError('CLOSED', 'The file is shorter than it was');
       done += bytesRead;
     }

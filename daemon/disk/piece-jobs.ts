@@ -1,9 +1,10 @@
 // The work for every received byte: hashing, comparing, writing, and adding to the SHA-1 of the whole file. Each job brings its file
-// descriptor, positions and expected hashes. The jobs run one after the other, in a worker thread with blocking calls or on the main
-// thread without (see disk/piece-disk.ts).
+// descriptor, positions and expected hashes. The jobs run one after the other, in a worker thread or on the main thread
+// (see disk/piece-disk.ts).
 import { createHash, type Hash } from 'node:crypto';
 import { writeSync } from 'node:fs';
 import { sameBytes } from '../system/same-bytes.ts';
+import type { PieceIo } from './piece-io.ts';
 
 /** `at`: where in the shared memory; `position`: where in the file; `map`, `mark`: the resume file and the piece's byte in it. */
 export type PieceJob =
@@ -42,59 +43,49 @@ export interface PieceAnswer {
   error?: { code: string; message: string };
 }
 
-/** One read or write; answers how many bytes it did. */
-export interface PieceIo {
-  /** Bytes that are read back at a time. */
-  readonly readSize: number;
-  read(fd: number, into: Uint8Array, size: number, position: number): number | Promise<number>;
-  write(fd: number, bytes: Uint8Array, position: number): number | Promise<number>;
-}
-
 export class PieceJobs {
   readonly #memory: Uint8Array;
-  readonly #io: PieceIo;
   /** Hashes under way, by the number that the main thread gave them. */
   readonly #followers = new Map<number, Hash>();
   readonly #mark = Uint8Array.of(1);
-  #scratch: Uint8Array | null = null;
+  #scratch: Uint8Array = new Uint8Array();
 
-  constructor(memory: SharedArrayBuffer, io: PieceIo) {
+  constructor(memory: SharedArrayBuffer) {
     this.#memory = new Uint8Array(memory);
-    this.#io = io;
   }
 
   /** Never throws: what the disk says goes into the answer. */
-  async answer(job: PieceJob): Promise<PieceAnswer> {
+  async answer(job: PieceJob, io: PieceIo): Promise<PieceAnswer> {
     try {
-      return { id: job.id, ...(await this.#perform(job)) };
+      return { id: job.id, ...(await this.#perform(job, io)) };
     } catch (error) {
       const { code = 'UNKNOWN', message } = error as NodeJS.ErrnoException;
       return { id: job.id, ok: false, error: { code, message } };
     }
   }
 
-  async #perform(job: PieceJob): Promise<{ ok: boolean; digest?: Uint8Array }> {
+  async #perform(job: PieceJob, io: PieceIo): Promise<{ ok: boolean; digest?: Uint8Array }> {
     switch (job.op) {
       case 'verify': {
         const bytes = this.#memory.subarray(job.at, job.at + job.size);
         if (!sameBytes(createHash('sha256').update(bytes).digest(), job.sha256)) return { ok: false };
-        await this.#write(job.fd, bytes, job.position);
+        await this.#write(io, job.fd, bytes, job.position);
         this.#markIn(job.map, job.mark);
         return { ok: true };
       }
       case 'write':
-        await this.#write(job.fd, this.#memory.subarray(job.at, job.at + job.size), job.position);
+        await this.#write(io, job.fd, this.#memory.subarray(job.at, job.at + job.size), job.position);
         return { ok: true };
       case 'check': {
         const hash = createHash('sha256');
-        if (!(await this.#readThrough(job, hash)) || !sameBytes(hash.digest(), job.sha256)) return { ok: false };
+        if (!(await this.#readThrough(io, job, hash)) || !sameBytes(hash.digest(), job.sha256)) return { ok: false };
         if (job.map !== null) this.#markIn(job.map, job.mark);
         return { ok: true };
       }
       case 'follow': {
         const hash = this.#followers.get(job.follower) ?? createHash('sha1');
         this.#followers.set(job.follower, hash);
-        if (job.at === null) return { ok: await this.#readThrough(job, hash) };
+        if (job.at === null) return { ok: await this.#readThrough(io, job, hash) };
         hash.update(this.#memory.subarray(job.at, job.at + job.size));
         return { ok: true };
       }
@@ -120,18 +111,18 @@ export class PieceJobs {
     writeSync(map, this.#mark, 0, 1, at);
   }
 
-  async #write(fd: number, bytes: Uint8Array, position: number): Promise<void> {
+  async #write(io: PieceIo, fd: number, bytes: Uint8Array, position: number): Promise<void> {
     for (let done = 0; done < bytes.length; ) {
-      done += await this.#io.write(fd, bytes.subarray(done), position + done);
+      done += await io.write(fd, bytes.subarray(done), position + done);
     }
   }
 
   /** Answers false when the file is shorter. */
-  async #readThrough({ fd, size, position }: { fd: number; size: number; position: number }, hash: Hash) {
-    const { readSize } = this.#io;
-    this.#scratch ??= Buffer.allocUnsafeSlow(readSize);
+  async #readThrough(io: PieceIo, { fd, size, position }: { fd: number; size: number; position: number }, hash: Hash) {
     for (let done = 0; done < size; ) {
-      const read = await this.#io.read(fd, this.#scratch, Math.min(readSize, size - done), position + done);
+      const { readSize } = io;
+      if (this.#scratch.length < readSize) this.#scratch = Buffer.allocUnsafeSlow(readSize);
+      const read = await io.read(fd, this.#scratch, Math.min(readSize, size - done), position + done);
       if (read === 0) return false;
       hash.update(this.#scratch.subarray(0, read));
       done += read;

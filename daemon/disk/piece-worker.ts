@@ -1,16 +1,12 @@
 // The worker thread for received pieces. It does the jobs of disk/piece-jobs.ts in their order and answers each one.
-import { readSync, writeSync } from 'node:fs';
 import { parentPort, workerData } from 'node:worker_threads';
 import { yieldToMain } from '../../codec/system/processes.ts';
+import { BLOCKING } from './piece-io.ts';
 import { type PieceJob, PieceJobs } from './piece-jobs.ts';
 
 const port = parentPort!;
-const jobs = new PieceJobs(workerData as SharedArrayBuffer, {
-  readSize: 1024 * 1024,
-  read: (fd, into, size, position) => readSync(fd, into, 0, size, position),
-  write: (fd, bytes, position) => writeSync(fd, bytes, 0, bytes.length, position),
-});
+const jobs = new PieceJobs(workerData as SharedArrayBuffer);
 
 yieldToMain();
 // Nothing in a job waits for an event here, so that it is over before the next message comes.
-port.on('message', async (job: PieceJob) => port.postMessage(await jobs.answer(job)));
+port.on('message', async (job: PieceJob) => port.postMessage(await jobs.answer(job, BLOCKING)));

@@ -104,8 +104,9 @@ export class WholeHash {
         if (!ok) this.#isBroken = true;
         this.#readOn();
       };
+      const { fd, io } = this.#file;
       if (isLent) this.#readLent({ position, size }, onRead);
-      else this.#disk.follow(this.#follower, { fd: this.#file.fd, position, size }, null, ({ ok }) => onRead(ok));
+      else this.#disk.follow(this.#follower, { fd, io, position, size }, null, ({ ok }) => onRead(ok));
     }
     const wake = this.#onEnd;
     this.#onEnd = null;

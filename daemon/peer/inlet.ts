@@ -8,10 +8,8 @@ import { FrameReader, readByCopying } from './frame-reader.ts';
 import type { PeerLink } from './peer-link.ts';
 
 /**
- * A TLS record brings at most 16 KiB, and each is a call: what is told of content is gathered to so many bytes, or for so long, or to
- * the end of its block.
+ * A TLS record brings at most 16 KiB, and each is a call: what is told of content is gathered for so long, or to the end of its block.
  */
-const CONTENT_BYTES_TOLD = 64 * 1024;
 const CONTENT_TOLD_MS = 20;
 
 /** No memory for the content that comes, or no tokens left in the download limit. */
@@ -37,6 +35,8 @@ export class Inlet {
   /** Content that the link's owner has not been told of, and when it was told last. */
   #untoldBytes = 0;
   #toldAtMs = 0;
+  /** As the owner said then. */
+  #isLimited = true;
 
   constructor(handlers: InletHandlers) {
     this.#handlers = handlers;
@@ -79,7 +79,12 @@ export class Inlet {
 
   /** `count` bytes are in the reader's buffer. Answers whether the socket should read on. */
   #onRead(count: number): boolean {
-    return this.isHeard && this.#guarded(() => this.#onBytes(count));
+    try {
+      return this.isHeard && this.#onBytes(count);
+    } catch (error) {
+      this.#fail(error);
+      return false;
+    }
   }
 
   pause(reason: PauseReason): void {
@@ -95,11 +100,12 @@ export class Inlet {
 
   /** See FrameReader. */
   place(body: Buffer | null): void {
-    this.#guarded(() => {
+    try {
       this.#reader.place(body);
       if (!this.#reader.isWaiting) this.resume('memory');
-      return true;
-    });
+    } catch (error) {
+      this.#fail(error);
+    }
   }
 
   /** See FrameReader. */
@@ -117,33 +123,21 @@ export class Inlet {
     this.#untoldBytes += this.#reader.taken(count);
     const { link } = this;
     if (!link?.isOpen) return true;
-    if (this.#untoldBytes > 0 && this.#isTellingDue(link, nowMs)) {
+    const isDue = this.#isLimited || nowMs - this.#toldAtMs >= CONTENT_TOLD_MS || this.#reader.block === null;
+    if (isDue && this.#untoldBytes > 0) {
       const bytes = this.#untoldBytes;
       this.#untoldBytes = 0;
       this.#toldAtMs = nowMs;
+      this.#isLimited = link.owner?.isContentLimited === true;
       link.owner?.onContent(link, bytes);
     }
     if (this.#reader.isWaiting) this.pause('memory');
     return !this.isPaused;
   }
 
-  #isTellingDue(link: PeerLink, nowMs: number): boolean {
-    return (
-      this.#untoldBytes >= CONTENT_BYTES_TOLD ||
-      nowMs - this.#toldAtMs >= CONTENT_TOLD_MS ||
-      this.#reader.block === null ||
-      link.owner?.isContentLimited === true
-    );
-  }
-
   /** What the other side did wrong ends the link; what we did wrong ends the process. */
-  #guarded(work: () => boolean): boolean {
-    try {
-      return work();
-    } catch (error) {
-      if (!isMtError(error)) throw error;
-      this.#handlers.onBroken(error);
-      return false;
-    }
+  #fail(error: unknown): void {
+    if (!isMtError(error)) throw error;
+    this.#handlers.onBroken(error);
   }
 }

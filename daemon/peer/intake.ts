@@ -115,7 +115,7 @@ export class Intake {
       if (answer.error) this.#options.onDiskError(answer.error);
       this.#options.report({ type: answer.error ? 'write-failed' : 'rejected', piece });
     };
-    if (slot) disk.verify(file.target, place, file.sha256(piece), slot, onAnswer);
+    if (slot) disk.verify({ ...file.target, io: file.io }, place, file.sha256(piece), slot, onAnswer);
     else disk.check(file.target, place, file.sha256(piece), onAnswer);
   }
 

@@ -160,12 +160,13 @@ export class UploadRunner {
       const part: Part = { offset, size, buffer, isRead: false, isDropped: false };
       job.ahead.push(part);
       const position = file.place(job.piece).position + offset;
-      file.read({ into: buffer, at: BLOCK_FRAME_HEADER_SIZE, size, position }, (error) => {
+      const onRead = (error: Error | null): void => {
         if (part.isDropped) return buffers.give(buffer, userId);
         part.isRead = true;
         if (error) return this.#failed(job);
         if (job.lane.jobs[0] === job) this.#pump(job.lane);
-      });
+      };
+      file.read({ into: buffer, at: BLOCK_FRAME_HEADER_SIZE, size, position }, onRead, file.io);
     }
   }
 

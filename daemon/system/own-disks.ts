@@ -10,10 +10,13 @@ const OWN: ReadonlySet<number> = new Set([
 /** @param devices on which its subdirectories are. */
 export async function isOnOwnDisk({ root, handle }: HeldDirectory, devices: Iterable<bigint>): Promise<boolean> {
   const { dev } = await handle.stat({ bigint: true });
-  // Some disks do not say what they are.
-  const isOwn = await statfs(root).then(
+  return (await isLocal(root)) && new Set([dev, ...devices]).size === 1;
+}
+
+/** Whether the path is on such a disk. Some disks do not say what they are. */
+export function isLocal(path: string): Promise<boolean> {
+  return statfs(path).then(
     ({ type }) => OWN.has(type),
     () => false,
   );
-  return isOwn && new Set([dev, ...devices]).size === 1;
 }

@@ -7,6 +7,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { PieceDisk } from '../../daemon/disk/piece-disk.ts';
 import { PieceFile } from '../../daemon/disk/piece-file.ts';
+import { BlockingWhileQuick } from '../../daemon/disk/piece-io.ts';
 import { type PieceAnswer, PieceJobs } from '../../daemon/disk/piece-jobs.ts';
 import { identityOf } from '../../daemon/system/file-identity.ts';
 import { SlotPool } from '../../daemon/transfer/slots.ts';
@@ -100,12 +101,36 @@ test('what is read back comes in parts of the size that suits who reads, however
     asked.push(size);
     return bytes.copy(into, 0, position, position + Math.min(size, 300));
   };
-  const jobs = new PieceJobs(new SharedArrayBuffer(0), { readSize: 400, read, write: async () => 0 });
+  const io = { readSize: 400, read, write: async () => 0 };
+  const jobs = new PieceJobs(new SharedArrayBuffer(0));
   const back = { id: 1, op: 'follow', follower: 1, fd: 0, at: null, size: 1_000, position: 0 } as const;
-  assert.ok((await jobs.answer(back)).ok);
-  const { digest } = await jobs.answer({ id: 2, op: 'digest', follower: 1 });
+  assert.ok((await jobs.answer(back, io)).ok);
+  const { digest } = await jobs.answer({ id: 2, op: 'digest', follower: 1 }, io);
   assert.equal(Buffer.from(digest!), createHash('sha1').update(bytes).digest());
   assert.equal(asked, [400, 400, 400, 100]);
+});
+
+test('the main thread writes by itself while the disk is quick, and leaves a slow one to the threads for a while', async () => {
+  const dir = mkdtempSync(join(tmpdir(), 'mt-piece-io-'));
+  const fd = openSync(join(dir, 'data'), 'w+');
+  const clock = { nowMs: 0, callMs: 0 };
+  const io = new BlockingWhileQuick(() => (clock.nowMs += clock.callMs));
+  let size = 0;
+  /** How many of these calls the main thread made by itself. */
+  const plainOf = async (count: number, callMs: number): Promise<number> => {
+    clock.callMs = callMs;
+    const answers = Array.from({ length: count }, () => io.write(fd, Uint8Array.of(7), size++));
+    await Promise.all(answers);
+    return answers.filter((answer) => typeof answer === 'number').length;
+  };
+  assert.is((await plainOf(1, 60)) + (await plainOf(99, 1)), 100, 'one late call says nothing');
+  assert.is(await plainOf(100, 60), 3);
+  clock.nowMs += 60_000;
+  assert.is(await plainOf(10, 1), 10);
+  assert.is(await plainOf(10, 2_000), 1);
+  assert.equal(readFileSync(join(dir, 'data')), Buffer.alloc(size, 7));
+  closeSync(fd);
+  rmSync(dir, { recursive: true });
 });
 
 test.run();
