@@ -1,7 +1,7 @@
 // Limits how fast a relay passes bytes on, in all and for each user. Users take turns: each waiting one is served before anybody gets
 // a second turn.
 
-/** Turns are given out so often; a bucket holds what two of them may take. */
+/** While a bucket is empty, turns are given out so often; a bucket holds what two of them may take. */
 const TURN_MS = 20;
 
 interface Waiting {
@@ -38,6 +38,7 @@ export class Rates {
   readonly #perUser: number;
   readonly #users = new Map<string, { readonly bucket: Bucket; readonly queue: Waiting[] }>();
   #timer: NodeJS.Timeout | null = null;
+  #soon: NodeJS.Immediate | null = null;
 
   /** Bytes a second; 0: no limit. */
   constructor({ all, perUser }: { readonly all: number; readonly perUser: number }) {
@@ -52,6 +53,11 @@ export class Rates {
     this.#users.set(user, waiting);
     waiting.queue.push({ bytes, go });
     this.#timer ??= setInterval(() => this.#turn(), TURN_MS);
+    // A connection brings one chunk at a time, far less than a turn may take. Not at once: the others are to have brought theirs, too.
+    this.#soon ??= setImmediate(() => {
+      this.#soon = null;
+      this.#turn();
+    });
   }
 
   #turn(): void {
@@ -73,7 +79,7 @@ export class Rates {
       }
     }
     if ([...this.#users.values()].some(({ queue }) => queue.length > 0)) return;
-    clearInterval(this.#timer!);
+    clearInterval(this.#timer ?? undefined);
     this.#timer = null;
   }
 }

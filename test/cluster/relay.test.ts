@@ -54,4 +54,28 @@ test('who has a pass meets the other one, and nobody else comes in; bytes pass a
   }
 });
 
+/** Each user sends one chunk after the other, as a connection does, until the first is done. @returns their rates, in bytes a second. */
+async function ratesOf(rates: Rates, users: readonly string[]): Promise<number[]> {
+  const [chunk, total] = [65_536, 20 * RATE];
+  const sent = users.map(() => 0);
+  const beganAtMs = performance.now();
+  const send = async (user: string, i: number) => {
+    for (; Math.max(...sent) < total; sent[i]! += chunk) await new Promise<void>((go) => rates.pass(user, chunk, go));
+  };
+  await Promise.all(users.map(send));
+  return sent.map((bytes) => (bytes * 1_000) / (performance.now() - beganAtMs));
+}
+
+for (const [what, limits, users] of [
+  ['one connection has all of a high rate', { all: 20 * RATE, perUser: 0 }, ['ann']],
+  ['two users have half of it each', { all: 40 * RATE, perUser: 0 }, ['ann', 'bob']],
+  ['each user has a rate of their own', { all: 0, perUser: 20 * RATE }, ['ann', 'bob']],
+] as const) {
+  test(what, async () => {
+    // A busy machine misses turns. With one chunk in each, it would be a sixth.
+    for (const rate of await ratesOf(new Rates(limits), users))
+      assert.ok(rate > 7 * RATE && rate < 21 * RATE, `${rate}`);
+  });
+}
+
 test.run();
