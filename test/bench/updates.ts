@@ -35,6 +35,7 @@ const EDITS = [
   { what: `one small file of ${TREE_FILES}, synced`, file: `${SYNCED}/${TREE_FILES / 2}`, change: editSmallFile },
   { what: '… in a directory shared as one', file: `tree/${TREE_FILES / 2}`, change: editSmallFile },
 ].filter(({ what }) => what.includes(values.only ?? ''));
+const DIRECTORIES = ['tree', SYNCED].filter((name) => EDITS.some(({ file }) => dirname(file) === name));
 
 interface Side {
   readonly name: string;
@@ -100,14 +101,14 @@ async function syncthingSide(): Promise<Side> {
 
 async function measure(side: Side): Promise<string[]> {
   makeFile(join(side.from, 'file'), FILE_SIZE, 'updates');
-  for (const directory of ['tree', SYNCED]) {
+  for (const directory of DIRECTORIES) {
     mkdirSync(join(side.from, directory), { recursive: true });
     for (let i = 0; i < TREE_FILES; i++)
       makeFile(join(side.from, directory, String(i)), TREE_FILE_SIZE, `${directory}${i}`);
   }
   await (await side.send('file')).settled;
-  await (await side.send('tree/0')).settled;
-  const areAll = () => ['tree', SYNCED].every((name) => countIn(join(side.to, name)) === TREE_FILES);
+  if (DIRECTORIES.includes('tree')) await (await side.send('tree/0')).settled;
+  const areAll = () => DIRECTORIES.every((name) => countIn(join(side.to, name)) === TREE_FILES);
   await until('all of it is there', areAll, { timeoutMs: 300_000, everyMs: 500 });
   await new Promise((resolve) => setTimeout(resolve, 3_000)); // what comes after the last file
   const cells: string[] = [];

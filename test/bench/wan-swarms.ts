@@ -28,6 +28,8 @@ export interface Moved {
   readonly seconds: number | null;
   /** What the seeder's line carried, headers and all, ÷ the file. */
   readonly copies: number;
+  /** Packets that the seeder had to repeat, for each one that it sent. */
+  readonly lost: number;
 }
 
 const FILE = { group_id: 'wan', file_name: 'payload' };
@@ -129,10 +131,13 @@ export async function moveByLibtorrent(network: WideNetwork, wan: WanCase, timeo
 
 async function measured(network: WideNetwork, wan: WanCase, move: () => Promise<boolean>): Promise<Moved> {
   const before = await network.sent(SEEDER);
+  const packets = network.packets(SEEDER);
   const from = performance.now();
   const isDone = await move();
   const seconds = (performance.now() - from) / 1000;
-  return { seconds: isDone ? seconds : null, copies: ((await network.sent(SEEDER)) - before) / wan.sizeBytes };
+  const copies = ((await network.sent(SEEDER)) - before) / wan.sizeBytes;
+  const { sent, repeated } = network.packets(SEEDER);
+  return { seconds: isDone ? seconds : null, copies, lost: (repeated - packets.repeated) / (sent - packets.sent) };
 }
 
 /** Whether it was done in time. */

@@ -1,4 +1,4 @@
-// npm run bench:wan [-- --only one-20,four-20,…,thin] [--rounds 1] [--rate MB/S] [--ours]
+// npm run bench:wan [-- --only one-20,four-20,…,thin] [--rounds 1] [--rate MB/S] [--loss PERCENT] [--ours]
 // One person's file on its way to others over lines as people have them, beside libtorrent in the same hosts: time ÷ the least that the
 // lines allow, and how often the seeder's line carried the file. Needs root, `ip` and a C compiler; nothing leaves the network it makes.
 import { readFileSync } from 'node:fs';
@@ -12,6 +12,7 @@ const { values } = parseArgs({
     only: { type: 'string', default: '' },
     rounds: { type: 'string', default: '1' },
     rate: { type: 'string', default: '10' },
+    loss: { type: 'string', default: '0' },
     ours: { type: 'boolean', default: false },
   },
 });
@@ -22,7 +23,12 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exi
  * are under way for as long.
  */
 const rate = Number(values.rate);
-const line = { bytesPerS: rate * 1e6, sizeBytes: Math.round(6.4 * rate) * MIB, queueMs: 100, lossPercent: 0 };
+const line = {
+  bytesPerS: rate * 1e6,
+  sizeBytes: Math.round(6.4 * rate) * MIB,
+  queueMs: 100,
+  lossPercent: Number(values.loss),
+};
 /** Each with the most that mini-torrent may take, time ÷ bound. */
 const CASES: Readonly<Record<string, WanCase & { readonly ratioMax: number }>> = {
   'one-20': { ...line, rttMs: 20, leechers: 1, ratioMax: 1.1 },
@@ -54,21 +60,21 @@ function busyAndIdle(): { busy: number; idle: number } {
 
 async function cellOf(bound: number, move: () => Promise<Moved>): Promise<string> {
   const before = busyAndIdle();
-  const { seconds, copies } = await move();
+  const { seconds, copies, lost } = await move();
   const after = busyAndIdle();
   const busy = after.busy - before.busy;
   const share = Math.round((100 * busy) / (busy + after.idle - before.idle));
   const time = seconds === null ? 'not done' : (seconds / bound).toFixed(2);
-  return `${time} (${copies.toFixed(2)}×, ${share} %)`;
+  return `${time} (${copies.toFixed(2)}×, ${Math.round(100 * lost)} %, ${share} %)`;
 }
 
 const refusal = values.ours ? 'libtorrent is left out, as wished.' : libtorrentRefusal();
 if (refusal) console.log(refusal);
 console.log(
-  'time ÷ bound (how often the seeder’s line carried the file, busy processors: above 90 % they may be the limit)',
+  'time ÷ bound (how often the seeder’s line carried the file, its lost packets, busy processors: above 90 % they may be the limit)',
 );
 const row = (...cells: readonly (string | number)[]) =>
-  console.log(cells.map((cell) => String(cell).padEnd(24)).join(''));
+  console.log(cells.map((cell) => String(cell).padEnd(27)).join(''));
 row('case', 'at most', 'mini-torrent', 'libtorrent');
 for (const name of values.only ? values.only.split(',') : Object.keys(CASES)) {
   const wan = CASES[name];

@@ -59,6 +59,16 @@ export class WideNetwork {
     return Number(this.#output);
   }
 
+  /** TCP packets that the host has sent, and how many more it sent again because they seemed lost. */
+  packets(host: number): { sent: number; repeated: number } {
+    const table = execFileSync('ip', ['netns', 'exec', this.netns(host), 'cat', '/proc/net/snmp'], {
+      encoding: 'utf8',
+    });
+    const [names, counts] = table.match(/^Tcp:.*/gm)!.map((line) => line.split(' ')) as [string[], string[]];
+    const count = (name: string) => Number(counts[names.indexOf(name)]);
+    return { sent: count('OutSegs'), repeated: count('RetransSegs') };
+  }
+
   close(): void {
     process.off('exit', this.#atExit);
     this.#lines?.kill('SIGKILL');
