@@ -8,12 +8,11 @@ import { type Manifest, pieceSha256 } from '../../codec/manifest.ts';
 import { attributesOf, type FileAttributes } from '../system/attributes.ts';
 import { fileError } from '../system/disk-error.ts';
 import { HeldDirectory, openInPlace } from '../system/held-directory.ts';
-import { isLocal } from '../system/own-disks.ts';
 import { readTreeIndex } from '../tree/tree-index.ts';
 import { TreeSource } from '../tree/tree-source.ts';
 import type { Lender } from './lender.ts';
-import { type PiecePlace, type PieceTarget, WITHOUT_THREAD_BYTES_MAX } from './piece-disk.ts';
-import { BlockingWhileQuick, NOT_BLOCKING } from './piece-io.ts';
+import type { PiecePlace, PieceTarget } from './piece-disk.ts';
+import { NOT_BLOCKING } from './piece-io.ts';
 import { type Owner, ResumeMap, type ResumeState } from './resume.ts';
 
 /** Power loss costs at most what was verified in this time (ARCHITECTURE.md, decision 17). */
@@ -90,9 +89,7 @@ export class PieceFile {
       if (!stat.isFile()) throw new MtError('PERMISSION', `"${partPath}" is in the way: it is not a regular file`);
       const { pieceCount } = manifest;
       const { map, state, doubtful } = await ResumeMap.open(mapPath, { manifestHash, pieceCount }, ownerOf(stat));
-      const file = new PieceFile(content, handle, map);
-      if (manifest.size <= WITHOUT_THREAD_BYTES_MAX && (await isLocal(partPath))) file.io = new BlockingWhileQuick();
-      return { file, state, doubtful, sizeBytes: Number(stat.size) };
+      return { file: new PieceFile(content, handle, map), state, doubtful, sizeBytes: Number(stat.size) };
     } catch (error) {
       await handle?.close();
       if (isMtError(error)) throw error;

@@ -2,10 +2,12 @@
 // sure that it is the right file. After a disk was not mounted, or an old copy was put back, another file may have its name.
 import { constants, type FileHandle, lstat, rm } from 'node:fs/promises';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import type { PieceDisk } from '../disk/piece-disk.ts';
+import { type PieceDisk, WITHOUT_THREAD_BYTES_MAX } from '../disk/piece-disk.ts';
 import { PieceFile, type PieceFileContent } from '../disk/piece-file.ts';
+import { BlockingWhileQuick } from '../disk/piece-io.ts';
 import { fileError } from '../system/disk-error.ts';
 import { openInPlace } from '../system/held-directory.ts';
+import { isLocal } from '../system/own-disks.ts';
 import type { Slot } from '../transfer/slots.ts';
 
 /** Looked at together: enough to keep a disk busy. */
@@ -35,6 +37,8 @@ export async function openPartFile(
     // Just made, or as a power loss left it.
     if (sizeBytes === 0 && (takesAnything || verified.length === 0)) {
       await file.begin([]);
+      const isSmall = content.manifest.size <= WITHOUT_THREAD_BYTES_MAX;
+      if (isSmall && (await isLocal(partPath))) file.io = new BlockingWhileQuick();
       return { file, verified: [] };
     }
     if (sizeBytes !== content.manifest.size) throw notThatFile(partPath);

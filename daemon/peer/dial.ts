@@ -208,6 +208,7 @@ class Dial {
     const isLikely = peer.reach?.open !== false && formatAddress(address) === formatAddress(peer.address);
     const timer = setTimeout(() => (isLikely ? add() : socket.once('connect', add)), FAR_MS);
     socket.once('connect', () => clearTimeout(timer));
+    socket.once('close', () => attempt.strands?.close());
   }
 
   #watchEnd(attempt: Attempt): void {

@@ -8,6 +8,7 @@ import type { WantHello } from '../../codec/peer-messages.ts';
 import type { PeerCall } from '../../codec/reach.ts';
 import type { Ticket } from '../../codec/ticket.ts';
 import { PieceFile } from '../disk/piece-file.ts';
+import { NOT_BLOCKING } from '../disk/piece-io.ts';
 import { Bitfield } from '../pieces/bitfield.ts';
 import type { ServableShare } from '../store/share-store.ts';
 import { passingError } from '../system/disk-error.ts';
@@ -119,6 +120,7 @@ export class Serving implements Gate {
   becomeShare(file: FileRef, swarm: Swarm, share: ServableShare): void {
     const served = this.#served.get(keyOf(file, share.manifestHash));
     if (served?.swarm === swarm) served.share = share;
+    swarm.file.io = NOT_BLOCKING; // it will not stay in the kernel's cache
   }
 
   /** The download ended otherwise; its owner closes the swarm. */

@@ -78,7 +78,7 @@ export class News {
     const { nowMs, table, resting } = this.teller;
     if (nowMs < this.dueAtMs()) return;
     this.dueMs = nowMs + this.batchMs();
-    const mayWait = resting.isAny && nowMs - this.forLeechers.toldAtMs < BATCH_MS_RESTING;
+    const mayWait = table.neighbours.size > 0 && resting.isAny && nowMs - this.forLeechers.toldAtMs < BATCH_MS_RESTING;
     const toSeeders = this.forSeeders.take(nowMs);
     const toLeechers = mayWait ? [] : this.forLeechers.take(nowMs);
     for (const neighbour of table.neighbours.values()) {

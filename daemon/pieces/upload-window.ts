@@ -46,6 +46,8 @@ const LAST_PIECES = 6;
 const DEAF_MS = 10_000;
 /** A receiver that let a piece wait so long beyond two round trips is slow; its slots no longer hold up the others. */
 const CLOGGED_MS = 500;
+/** Who joins later has so long to show how much it can take. */
+const NEWCOMER_MS = 6_000;
 /** Nothing has arrived yet over a far line: nobody knows how fast it is. */
 const FIRST_ARRIVAL_MS = 3_000;
 
@@ -96,12 +98,13 @@ export class UploadWindow {
   readonly line: LineSpeed;
   /** A small file, of which nothing has arrived yet. */
   isCautious: boolean;
-  /** null: somebody near takes pieces, perhaps over another line. */
+  /** Only for several far receivers. With one, nobody can tell its line from ours; a near one may be on another line. */
   pacer: Pacer | null = null;
   /** When a receiver had a piece that somebody else had sent it. */
   private passedOnAtMs = Number.NEGATIVE_INFINITY;
   /** When a receiver left that had everything: it passes that on, and nobody here can see it. */
   private leftWholeAtMs = Number.NEGATIVE_INFINITY;
+  private pacedFromMs = 0;
   /** As `size` said last. */
   private pieces = WINDOW_BASE;
   private readonly core: Core;
@@ -115,6 +118,9 @@ export class UploadWindow {
   }
 
   join(neighbour: Neighbour): void {
+    // The pace may be that of slow receivers, and not of the line.
+    this.pacer = null;
+    if (this.line.arrivedAtMs > 0) this.pacedFromMs = this.core.nowMs + NEWCOMER_MS;
     this.shares.join(neighbour.userId);
     this.receivers.set(neighbour.id, {
       neighbour,
@@ -162,7 +168,8 @@ export class UploadWindow {
   /** A receiver accepted or declined the offer. */
   noteAnswer({ receiver: { neighbour }, openedAtMs }: Slot): void {
     const { nowMs } = this.core;
-    this.pacer = isFar(neighbour) ? (this.pacer ?? new Pacer()) : null;
+    const isPaced = isFar(neighbour) && this.receivers.size > 1 && nowMs >= this.pacedFromMs;
+    this.pacer = isPaced ? (this.pacer ?? new Pacer()) : null;
     this.pacer?.noteAnswer(neighbour, { tookMs: nowMs - openedAtMs, nowMs });
   }
 
