@@ -62,8 +62,7 @@ export class Transfer implements TransferPolicy {
     const isTickDue = nowMs >= this.tickedAtMs + TICK_BUSY_MS;
     if (isTickDue) this.tick();
     if (this.core.condemned.size > 0) this.dropCondemned();
-    if (!isTickDue && event.type === 'upload-sent') this.uploader.pump();
-    else if (isTickDue || this.mayGiveMore(event)) this.uploader.work();
+    if (isTickDue || this.mayGiveMore(event)) this.uploader.work();
     this.core.news.flushIfDue();
     if (event.type === 'verified') this.sayIfComplete();
     return this.core.takeActions();

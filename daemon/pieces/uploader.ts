@@ -172,11 +172,6 @@ export class Uploader {
   /** Offers while the window has room, and sends. */
   work(): void {
     this.fillWindow();
-    this.pump();
-  }
-
-  /** Starts the next job if the line is free. */
-  pump(): void {
     this.queue.pump(!this.hasRival());
   }
 
