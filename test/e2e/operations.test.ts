@@ -5,7 +5,7 @@ import { createServer, request } from 'node:http';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { BINS, PROJECT, type Program } from '../harness/program.ts';
+import { BINS, metricsPort, PROJECT } from '../harness/program.ts';
 import { testOrSkip } from '../harness/skip.ts';
 import { until } from '../harness/until.ts';
 import { type Daemon, inWorld, type World } from '../harness/world.ts';
@@ -30,11 +30,6 @@ function get(port: number, path: string, headers: Record<string, string> = {}): 
     asked.on('error', reject);
     asked.end();
   });
-}
-
-/** Where a program that chose a free port says that it serves its metrics. */
-function metricsPort(program: Program): Promise<number> {
-  return until('it says its port', () => Number(/"port":(\d+),"msg":"metrics/.exec(program.stderr)?.[1] ?? 0));
 }
 
 /** The value of a sample: its name with its labels, as Prometheus writes it. */

@@ -59,6 +59,38 @@ async function filesOf(daemon: Daemon): Promise<string[]> {
   return (JSON.parse(stdout) as { files: { file_name: string }[] }).files.map(({ file_name }) => file_name);
 }
 
+/** Old trackers know no versions: the group's file stays what it was. */
+async function cannotReplace(publisher: Daemon, name: string): Promise<void> {
+  const listed = async () => {
+    const { files } = await publisher.ok<{ files: { file_name: string; sha1: string }[] }>('list_files', 'team');
+    return files.map(({ file_name, sha1 }) => `${file_name} ${sha1}`);
+  };
+  const before = await listed();
+  const { path } = publisher.file(name, 2_000_001, 'too early');
+  const { message } = await publisher.fails(
+    'PROTOCOL_VERSION',
+    'upload_file',
+    path,
+    'team',
+    '--replace',
+    '--timeout',
+    '60',
+  );
+  assert.match(message, /tracker/);
+  assert.equal(await listed(), before);
+}
+
+/** A file gets a new version while an old daemon has the first one: that copy stays, and the daemon lists and fetches the new one. */
+async function replace(publisher: Daemon, name: string, old: Daemon): Promise<void> {
+  const first = sha1Of(old.path(`got-${name}`));
+  const { path, sha1 } = publisher.file(name, 2_000_002, 'second version');
+  assert.is((await publisher.ok('upload_file', path, 'team', '--replace')).version, 2);
+  const { files } = await old.ok<{ files: { file_name: string; sha1: string }[] }>('list_files', 'team');
+  assert.is(files.find(({ file_name }) => file_name === name)?.sha1, sha1);
+  await old.ok('download_file', 'team', name, old.path(`new-${name}`), '--force');
+  assert.equal([sha1Of(old.path(`got-${name}`)), sha1Of(old.path(`new-${name}`))], [first, sha1]);
+}
+
 test(
   'from release 0.1.0, under load',
   inWorld(async (world) => {
@@ -87,6 +119,7 @@ test(
     assert.equal(await filesOf(carol), shared);
     const early = await carol.mt('invite', '--json');
     assert.match(early.stdout, /PROTOCOL_VERSION/, 'what old trackers cannot apply is refused, with a sentence');
+    await cannotReplace(carol, 'carol-for-bob');
 
     // An old tracker that is started again meets the new one, and an old `mt` the new daemon.
     const ofCarol = load(carol);
@@ -100,6 +133,7 @@ test(
     await restartTracker(world, 2, bob);
     await restartTracker(world, 3, bob);
     await until('what is new works', async () => (await carol.mt('invite', '--json')).code === 0, SLOW);
+    await replace(carol, 'carol-for-bob', bob);
     await exchange(bob, ann);
 
     // Daemons follow, each when its user likes: they are who they were.

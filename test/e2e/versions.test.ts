@@ -1,16 +1,20 @@
-// Files change: a new version takes the place of the one before it, and only what differs travels. Bytes are those that the sending
-// daemon counts.
+// Files change: a new version takes the place of the one before it, and only what differs travels. Bytes are counted on the
+// wire, both ways, with handshakes and hints.
 import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { SETTLE_MS } from '../../daemon/watch/watch-plan.ts';
 import { sha1Of } from '../harness/files.ts';
-import { inLab } from '../harness/lab.ts';
+import { inLab, inWiredLab } from '../harness/lab.ts';
+import { BINS } from '../harness/program.ts';
 import { makeTree, pictureOf } from '../harness/trees.ts';
 import { until } from '../harness/until.ts';
 import type { Daemon } from '../harness/world.ts';
 
 const MIB = 1024 * 1024;
+const PAGE = 4096;
+/** On the wire beside the content; 1 MiB is promised. */
+const TALK_BYTES_MAX = 256 * 1024;
 const test = suite('versions');
 
 interface Fetched {
@@ -18,17 +22,23 @@ interface Fetched {
   bytes_fetched: number;
   sha1: string;
 }
-/** Content that left this daemon so far. */
-const sentBy = async (who: Daemon) => (await who.ok<{ bytes_uploaded: number }>('status')).bytes_uploaded;
 
 function edit(path: string, change: (content: Buffer) => Buffer): void {
   writeFileSync(path, change(readFileSync(path)));
 }
 
+/** The content is random, so it says which ones: the same in every run. */
+function changePages(content: Buffer, count: number): Buffer {
+  const pages = new Set<number>();
+  for (let at = 0; pages.size < count; at += 4) pages.add(content.readUInt32BE(at) % (content.length / PAGE));
+  for (const page of pages) content.subarray(page * PAGE, (page + 1) * PAGE).reverse();
+  return content;
+}
+
 test(
   'an edited file becomes its new version, and whoever has the old one fetches what differs',
-  inLab(['alice', 'bob'], async ({ alice, bob }) => {
-    const { path } = alice.file('report.bin', 16 * MIB);
+  inWiredLab(async ({ alice, bob, wire }) => {
+    const { path } = alice.file('report.bin', 64 * MIB);
     assert.is((await alice.ok('upload_file', path, 'lab')).version, 1);
     await bob.ok('download_file', 'lab', 'report.bin', '.');
     const edits: { what: string; change: (content: Buffer) => Buffer; least: number; most: number }[] = [
@@ -39,6 +49,7 @@ test(
         least: 1,
         most: 16 * 1024,
       },
+      { what: '100 random pages', change: (content) => changePages(content, 100), least: 100 * PAGE, most: 110 * PAGE },
       {
         what: '1 MiB at the end',
         change: (content) => Buffer.concat([content, Buffer.alloc(MIB, 7)]),
@@ -59,15 +70,15 @@ test(
       },
     ];
     for (const [i, { what, change, least, most }] of edits.entries()) {
+      const before = wire.bytes;
       edit(path, change);
       const shared = await alice.ok('upload_file', path, 'lab', '--replace');
       assert.is(shared.version, i + 2, what);
-      const before = await sentBy(alice);
       const fetched = await bob.ok<Fetched>('download_file', 'lab', 'report.bin', '.');
-      const sent = (await sentBy(alice)) - before;
+      const sent = wire.bytes - before;
       assert.is(fetched.version, i + 2, what);
       assert.is(sha1Of(bob.path('report.bin')), sha1Of(path), what);
-      assert.ok(sent >= least && sent <= most, `${what}: ${sent} bytes were sent`);
+      assert.ok(sent >= fetched.bytes_fetched && sent <= most + TALK_BYTES_MAX, `${what}: ${sent} bytes on the wire`);
       assert.ok(
         fetched.bytes_fetched >= least && fetched.bytes_fetched <= most,
         `${what}: ${fetched.bytes_fetched} bytes came`,
@@ -105,10 +116,19 @@ const historyOf = async (who: Daemon, ...file: string[]) =>
   );
 const newerOf = async (who: Daemon) =>
   (await who.ok<{ downloads: { newer_version: number | null }[] }>('show_downloads')).downloads[0]?.newer_version;
+/** Whether `status` and `list_files` tell of one older copy, to programs and to people. */
+async function toldAsOlder(who: Daemon): Promise<boolean[]> {
+  return [
+    (await who.ok('status')).outdated === 1,
+    (await who.ok<{ files: { outdated?: boolean }[] }>('list_files', 'lab')).files[0]!.outdated === true,
+    (await who.mt('status')).stdout.includes('1 of them with a newer version'),
+    (await who.mt('list_files', 'lab')).stdout.includes('yours is older'),
+  ];
+}
 
 test(
   'versions are told, fetched, restored and brought back; nobody overwrites what they have not seen',
-  inLab(['alice', 'bob', 'carol'], async ({ alice, bob, carol }) => {
+  inLab(['alice', 'bob', 'carol'], async ({ alice, bob, carol }, world) => {
     const text = (who: Daemon, name = 'notes.txt') => readFileSync(who.path(name), 'utf8');
     writeFileSync(bob.path('notes.txt'), 'one');
     await bob.ok('upload_file', 'notes.txt', 'lab');
@@ -119,6 +139,10 @@ test(
     await bob.ok('upload_file', 'notes.txt', 'lab', '--replace');
     await hasVersions(carol, 'notes.txt', ['2 bob 1', '1 bob 2']);
     await until('carol hears of it', async () => (await newerOf(carol)) === 2);
+    assert.equal(await toldAsOlder(carol), [true, true, true, true]);
+    const follow = ['history', 'lab', 'notes.txt', '--follow', '--json', '--socket', carol.socket];
+    const following = world.spawn('mt history', BINS.mt, follow);
+    await until('it has told what was before', () => following.stdout.includes('replaced'));
 
     // An edited copy is never touched; one that was not is brought up to date.
     writeFileSync(alice.path('notes.txt'), 'mine');
@@ -128,6 +152,7 @@ test(
     assert.is((await carol.ok<Fetched>('download_file', 'lab', 'notes.txt')).version, 2);
     assert.equal([text(alice), text(carol)], ['mine', 'two']);
     assert.is(await newerOf(carol), null);
+    assert.equal(await toldAsOlder(carol), [false, false, false, false]);
     assert.is((await alice.ok('upload_file', 'notes.txt', 'lab', '--force')).version, 3);
 
     // An earlier version to another place stays beside the newest.
@@ -169,12 +194,18 @@ test(
       'publisher_changed carol notes.txt',
     ]);
     assert.equal((await historyOf(carol)).slice(0, 2), ['joined bob', 'joined carol']);
+    await until('it has followed to the end', () => /publisher_changed.*\n/.test(following.stdout));
+    const followed = following.stdout.trimEnd().split('\n');
+    assert.equal(
+      followed.map((line) => JSON.parse(line)),
+      (await carol.ok('history', 'lab', 'notes.txt')).events,
+    );
   }),
 );
 
 test(
   'a directory is brought up to date as a whole, and what was edited or added is never lost',
-  inLab(['alice', 'bob'], async ({ alice, bob }) => {
+  inWiredLab(async ({ alice, bob, wire }) => {
     const plan = Object.fromEntries(Array.from({ length: 12 }, (_, i) => [`data/${String.fromCharCode(97 + i)}`, MIB]));
     makeTree(alice.path('tree'), { ...plan, 'data/small': 'before', 'bin/run*': '#!/bin/sh' });
     await alice.ok('upload_file', 'tree', 'lab');
@@ -186,10 +217,11 @@ test(
     writeFileSync(alice.path('tree', 'data', 'small'), 'after all');
     writeFileSync(alice.path('tree', 'a new one'), 'hello');
     assert.is((await alice.ok('upload_file', 'tree', 'lab', '--replace')).version, 2);
-    const before = await sentBy(alice);
+    const before = wire.bytes;
     const fetched = await bob.ok<Fetched>('download_file', 'lab', 'tree');
     assert.is(fetched.version, 2);
-    assert.ok((await sentBy(alice)) - before <= 64 * 1024, `${fetched.bytes_fetched} bytes came`);
+    const sent = wire.bytes - before;
+    assert.ok(sent > 0 && sent <= 64 * 1024, `${sent} bytes on the wire`);
     assert.equal(pictureOf(bob.path('tree')), pictureOf(alice.path('tree')));
 
     writeFileSync(bob.path('tree', 'my notes'), 'keep me');

@@ -12,7 +12,7 @@ export function makeFile(path: string, size: number, seed: string): string {
   const stream = createCipheriv('aes-256-ctr', key, Buffer.alloc(16));
   const sha1 = createHash('sha1');
   const zeros = Buffer.alloc(CHUNK_SIZE);
-  const file = openSync(path, 'wx');
+  const file = openSync(path, 'w');
   for (let left = size; left > 0; ) {
     const chunk = stream.update(zeros.subarray(0, Math.min(left, CHUNK_SIZE)));
     sha1.update(chunk);

@@ -137,3 +137,8 @@ export class Program {
     return `── ${this.name} (${this.isRunning ? 'running' : JSON.stringify(this.#exit)})\n${this.stdout}${tail}`;
   }
 }
+
+/** Where a program that chose a free port says that it serves its metrics. */
+export function metricsPort(program: Program): Promise<number> {
+  return until('it says its port', () => Number(/"port":(\d+),"msg":"metrics/.exec(program.stderr)?.[1] ?? 0));
+}

@@ -14,6 +14,8 @@ export class Relay {
   /** Passed on so far, both ways. */
   bytes = 0;
   connections = 0;
+  /** From so many `bytes` on, nothing more arrives. */
+  stallsAt = Number.POSITIVE_INFINITY;
 
   private constructor(to: Address) {
     // A wire holds nothing back.
@@ -37,6 +39,7 @@ export class Relay {
         });
         one.on('data', (chunk) => {
           this.bytes += chunk.length;
+          if (this.bytes >= this.stallsAt) other.cork();
         });
         one.pipe(other);
       }
@@ -73,7 +76,21 @@ export class Relay {
     });
   }
 
+  /**
+   * Holds large requests back, until it is mended.
+   * @param onHeld gets what lets one arrive after all. Its answer gets lost, with all that comes after it on that connection.
+   */
+  holds(onHeld: (passOn: () => void) => void): void {
+    this.#onRequest = (near, far) => {
+      if (far.writableCorked > 0) return;
+      far.cork();
+      onHeld(() => far.unpipe(near).resume().uncork());
+    };
+  }
+
   mend(): void {
+    this.#onRequest = null;
+    this.stallsAt = Number.POSITIVE_INFINITY;
     this.#isCut = false;
   }
 
@@ -84,13 +101,17 @@ export class Relay {
 }
 
 /**
- * Starts the first tracker behind a wire. Its own address is the wire's, so that daemons know no other one.
+ * Starts a tracker behind a wire. Its own address is the wire's, so that daemons know no other one.
  * @returns `real`: where it listens.
  */
-export async function trackerBehindWire(world: World): Promise<{ relay: Relay; real: Address }> {
-  const near = world.trackerAddress(1);
+export async function trackerBehindWire(
+  world: World,
+  number = 1,
+  ...more: string[]
+): Promise<{ relay: Relay; real: Address }> {
+  const near = world.trackerAddress(number);
   const real = { host: near.host, port: near.port + 1 };
   const relay = await Relay.open(near, real);
-  await world.launchTracker(1, '--listen', `${real.host}:${real.port}`).ready();
+  await world.launchTracker(number, '--listen', `${real.host}:${real.port}`, ...more).ready();
   return { relay, real };
 }
