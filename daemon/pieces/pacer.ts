@@ -18,7 +18,7 @@ const GAIN_MIN = 0.8;
 const ARRIVAL_ROUNDS = 5;
 const ARRIVAL_ROUNDS_MIN = 2;
 const ARRIVALS_MIN = 8;
-/** The last round brought so much more than the average. */
+/** The last round brought so much more than the average, beside a bunch that a lost packet may have held up. */
 const SPEEDING_UP = 1.25;
 /** In each round, the pace moves this part of the way to that of the arrivals. */
 const FOLLOWING = 0.3;
@@ -100,7 +100,7 @@ export class Pacer {
     if (this.queue.ms <= QUEUE_MS_WANTED || nowMs < this.restsUntilMs) return;
     // While TCP still speeds up, pieces wait in the sockets, and the line may be empty.
     const lastRound = this.arrivalsMs.filter((atMs) => atMs > nowMs - this.rttMs).length;
-    if (lastRound > SPEEDING_UP * arriving * this.rttMs) return;
+    if (lastRound > SPEEDING_UP * arriving * this.rttMs + ARRIVALS_MIN) return;
     this.piecesPerMs = arriving;
     this.emptyRounds = 0;
     this.trial = { fromMs: nowMs + SETTLING_ROUNDS * this.rttMs, moreLate: 0 };
