@@ -1,0 +1,87 @@
+// The part of the control socket about synced folders.
+import * as v from 'valibot';
+import { change, pathSchema, read } from './control-method.ts';
+import { groupPathSchema } from './group-path.ts';
+import { countSchema, idSchema } from './ids.ts';
+import { ofGroup } from './logged-commands.ts';
+import { ignoreRulesSchema } from './tree-rpc.ts';
+
+const pathsSchema = v.pipe(v.array(groupPathSchema), v.maxLength(1_000));
+/** A path is selected if it is in `only` (or `only` is empty) and not in `skip`. The most specific entry decides. */
+const selectionSchema = v.strictObject({ only: pathsSchema, skip: pathsSchema });
+export type Selection = v.InferOutput<typeof selectionSchema>;
+
+const folderEntries = {
+  ...ofGroup,
+  path: v.string(),
+  mode: v.picklist(['two-way', 'send', 'receive']),
+  status: v.picklist(['up_to_date', 'syncing', 'offline', 'paused', 'held', 'attention']),
+  /** The values of release 0.2.0. `complete` only when `status` is `up_to_date`. */
+  state: v.picklist(['complete', 'fetching', 'sharing', 'full', 'waiting']),
+  /** Selected files of the group whose current version is not here. */
+  missing: countSchema,
+  /** Paths that wait to be published or fetched. */
+  pending: countSchema,
+  conflicts: countSchema,
+  ignored: countSchema,
+  /** Every path that should sync and does not. `file` null: the whole folder. */
+  troubles: v.array(v.strictObject({ file: v.nullable(v.string()), message: v.string() })),
+  /** Advice that needs no attention, such as a kernel limit that scanning makes up for. */
+  notes: v.array(v.string()),
+};
+const folderRowSchema = v.strictObject(folderEntries);
+export type FolderRow = v.InferOutput<typeof folderRowSchema>;
+
+const ruleSchema = v.strictObject({ pattern: v.string(), source: v.picklist(['fixed', 'default', 'group', 'local']) });
+export type IgnoreRule = v.InferOutput<typeof ruleSchema>;
+const rulesSchema = v.strictObject({ rules: v.array(ruleSchema) });
+
+export const folderApi = {
+  /** Starts a two-way folder, or follows one that was moved. `path` null: changes only the selection or the pause of the existing folder. */
+  sync: change(
+    {
+      ...ofGroup,
+      path: v.nullable(pathSchema),
+      selection: v.nullable(selectionSchema),
+      paused: v.nullable(v.boolean()),
+    },
+    v.strictObject({ ...ofGroup, path: v.string(), new_sync: v.boolean() }),
+  ),
+  unsync: change(ofGroup, v.strictObject({ ...ofGroup, path: v.string() })),
+  /** Folders of all three modes. Empty if nobody is logged in and `or_none` is set. */
+  list_folders: read({ or_none: v.optional(v.boolean()) }, v.strictObject({ folders: v.array(folderRowSchema) })),
+  /** The group's two-way or receiving folder. */
+  show_folder: read(
+    ofGroup,
+    v.strictObject({
+      ...folderEntries,
+      ...selectionSchema.entries,
+      conflict_files: v.array(v.strictObject({ path: v.string(), original: v.string() })),
+      ignored_paths: v.array(v.strictObject({ path: v.string(), rule: v.string() })),
+      /** Archived files that the trackers cannot restore. `file` is absolute. */
+      archived: v.array(v.strictObject({ path: v.string(), file: v.string(), until: countSchema })),
+      /** Empty while no tracker answers. */
+      devices: v.array(
+        v.strictObject({
+          user_id: idSchema,
+          name: v.string(),
+          online: v.boolean(),
+          up_to_date: v.boolean(),
+          last_seen: countSchema,
+        }),
+      ),
+    }),
+  ),
+  /** Without `timeout_ms` it has no time limit. */
+  wait_for_folder: read(
+    { ...ofGroup, user_id: v.nullable(idSchema), everyone: v.boolean() },
+    v.strictObject({ ...ofGroup, revision: countSchema }),
+  ),
+  /** Adds and removes rules, and lists all that apply. With nothing to add or remove it only lists. */
+  ignore: change({ ...ofGroup, add: ignoreRulesSchema, remove: ignoreRulesSchema, local: v.boolean() }, rulesSchema),
+  /** `path`: in the group, or absolute in its folder. */
+  explain_ignore: read(
+    { ...ofGroup, path: pathSchema },
+    v.strictObject({ path: v.string(), ignored: v.boolean(), rule: v.nullable(v.string()) }),
+  ),
+} as const;

@@ -1,0 +1,63 @@
+// Paths in a group's tree: what is valid, and how a path maps to the flat `file_name` of tickets, listings and older programs.
+import * as v from 'valibot';
+import { isValidFileName } from './ids.ts';
+import { TREE_DEPTH_MAX, TREE_PATH_BYTES_MAX } from './limits.ts';
+
+/** U+2215 stands for `/` in a file name. */
+const SEPARATOR = '\u2215';
+const encoder = new TextEncoder();
+
+/** `notes/plan.txt` is `notes∕plan.txt`. */
+export function fileNameOfPath(path: string): string {
+  return path.replaceAll('/', SEPARATOR);
+}
+
+/** The inverse. A name that does not split into valid names (`a∕∕b`, `∕a`, `a∕..`) is one top-level name. */
+export function pathOfFileName(fileName: string): string {
+  if (!fileName.includes(SEPARATOR)) return fileName;
+  const names = fileName.split(SEPARATOR);
+  return names.every(isValidFileName) ? names.join('/') : fileName;
+}
+
+/** Why a group cannot have this path; null if it can. */
+export function pathProblem(path: string): string | null {
+  if (path.length > TREE_PATH_BYTES_MAX / 3 && encoder.encode(path).length > TREE_PATH_BYTES_MAX) {
+    return `Its path is longer than ${TREE_PATH_BYTES_MAX} bytes`;
+  }
+  const names = path.split('/');
+  if (names.length > TREE_DEPTH_MAX) return `It is more than ${TREE_DEPTH_MAX} levels deep`;
+  if (!names.every(isValidFileName)) return 'Its name has a backslash or a control character, or is too long';
+  if (path.includes(SEPARATOR) && pathOfFileName(fileNameOfPath(path)) !== path) {
+    return 'Its name has a division slash (U+2215), which groups use to separate directories';
+  }
+  return null;
+}
+
+export const groupPathSchema = v.pipe(
+  v.string(),
+  v.maxLength(TREE_PATH_BYTES_MAX),
+  v.check((path) => pathProblem(path) === null, 'a path in a group'),
+);
+
+/** '' for a top-level path. */
+export function parentOf(path: string): string {
+  return path.slice(0, Math.max(0, path.lastIndexOf('/')));
+}
+
+export function isBelow(path: string, directory: string): boolean {
+  return (
+    directory === '' || (path.length > directory.length && path[directory.length] === '/' && path.startsWith(directory))
+  );
+}
+
+/**
+ * Whether a symbolic link at `path` resolves inside the folder. `..` may only lead the target: after another name it could follow a second
+ * link and leave from there.
+ */
+export function isInsideLink(path: string, target: string): boolean {
+  if (target === '' || target.startsWith('/') || /^[a-z]:|[\\\0]/i.test(target) || !target.isWellFormed()) return false;
+  if (encoder.encode(target).length > TREE_PATH_BYTES_MAX) return false;
+  const names = target.split('/').filter((name) => name !== '' && name !== '.');
+  const ups = names.filter((name) => name === '..').length;
+  return ups < path.split('/').length && names.slice(0, ups).every((name) => name === '..');
+}

@@ -1,0 +1,71 @@
+// The interfaces between synced folders and the data plane. A folder asks for content and serves content; the data plane never changes a
+// folder's files or rows, and registers no share for them.
+import type { MtError } from '../../codec/errors.ts';
+import type { ServableShare } from '../store/share-store.ts';
+import type { FileAttributes } from '../system/attributes.ts';
+import type { FileIdentity } from '../system/file-identity.ts';
+
+/** One version of a group's file. */
+export interface WantedContent {
+  readonly fileName: string;
+  /** Manifest hash, in hex. */
+  readonly hash: string;
+  readonly sizeBytes: number;
+  /** The manifest hash of a similar content on this computer, for a delta transfer. */
+  readonly basis: string | null;
+}
+
+export interface FetchedContent {
+  /** Encoded, and checked against the wanted hash. */
+  readonly manifest: Uint8Array;
+  /** As the source reported them. Used only for versions whose entry has none. */
+  readonly attributes: FileAttributes | null;
+}
+
+export interface BatchRequest {
+  readonly groupId: string;
+  /** At most BATCH_ITEMS_MAX files of 1 to SMALL_FILE_BYTES_MAX bytes, each content once. */
+  readonly items: readonly WantedContent[];
+  readonly signal: AbortSignal;
+  /** Receives each verified file. `bytes` is valid only during the call. If it throws, the batch ends with that error. */
+  readonly onContent: (index: number, bytes: Uint8Array, content: FetchedContent) => void;
+}
+
+export interface StagingRequest extends WantedContent {
+  readonly groupId: string;
+  /** Absolute, in the folder's staging area. The same request after an abort or a restart resumes the transfer. */
+  readonly destination: string;
+  /** Aborting stops the transfer and keeps its verified pieces. */
+  readonly signal: AbortSignal;
+}
+
+export interface StagedContent extends FetchedContent {
+  /** The tree index, if the content is a directory. */
+  readonly tree: Uint8Array | null;
+}
+
+export interface FolderTransfers {
+  /** @returns the error of each item that did not arrive, by index. @throws MtError if the trackers cannot be asked. */
+  fetchBatch(request: BatchRequest): Promise<ReadonlyMap<number, MtError>>;
+  /** Resolves when the verified content is durable at `destination`. @throws MtError NO_SEEDERS, DISK_FULL, CANCELLED, INTEGRITY … */
+  fetchToStaging(request: StagingRequest): Promise<StagedContent>;
+  /** Deletes the unfinished transfers into a staging area, except those to `wanted` destinations. */
+  discardStaging(directory: string, wanted: ReadonlySet<string>): Promise<void>;
+}
+
+/** A file that held a content when it was last scanned. */
+export interface ContentFile extends FileIdentity {
+  /** The folder's root: absolute, without links. */
+  readonly root: string;
+  /** Below `root`, as the disk spells it, with `/` between the names. No link on the way may be followed. */
+  readonly relative: string;
+}
+
+/** What the logged-in user's folders can serve, by content and under any name. */
+export interface FolderContents {
+  /** Without the manifest, for batches. null for a directory content. @param hash in hex */
+  findFile(groupId: string, hash: string): ContentFile | null;
+  findShare(groupId: string, fileName: string, hash: string): ServableShare | null;
+  /** The file was not as `findFile` or `findShare` described it. */
+  reportChanged(groupId: string, hash: string): void;
+}
