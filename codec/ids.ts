@@ -1,7 +1,15 @@
 // Schemas for names and identifiers that people type or programs pass on. A value that passes is safe to show, to store and to compare.
 import * as v from 'valibot';
 import { MtError } from './errors.ts';
-import { FILE_NAME_BYTES_MAX, HOST_LENGTH_MAX, ID_LENGTH_MAX, PASSWORD_BYTES_MAX } from './limits.ts';
+import {
+  FILE_NAME_BYTES_MAX,
+  FLAT_NAME_BYTES_MAX,
+  HOST_LENGTH_MAX,
+  ID_LENGTH_MAX,
+  PASSWORD_BYTES_MAX,
+  TREE_DEPTH_MAX,
+  TREE_PATH_BYTES_MAX,
+} from './limits.ts';
 
 const ID_PATTERN = /^[A-Za-z0-9][A-Za-z0-9._-]*$/;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what it refuses (C0, DEL, C1)
@@ -33,12 +41,36 @@ export interface FileRef {
   readonly fileName: string;
 }
 
-/** A file's name in a group: 1–255 bytes of UTF-8 in NFC, no path, no control characters. */
+/** A single name, or a path of a group's tree with U+2215 for each `/` (codec/group-path.ts). */
+function isValidFlatName(name: string): boolean {
+  if (isValidFileName(name)) return true;
+  const names = name.split('\u2215');
+  if (names.length > TREE_DEPTH_MAX || !names.every(isValidFileName)) return false;
+  return encoder.encode(names.join('/')).length <= TREE_PATH_BYTES_MAX;
+}
+
+/** A file's name in a group: UTF-8 in NFC without slashes or control characters; 1–255 bytes unless it stands for a path. */
 export const fileNameSchema = v.pipe(
   v.string(),
-  v.maxLength(FILE_NAME_BYTES_MAX),
-  v.check(isValidFileName, 'a file name'),
+  v.maxLength(TREE_PATH_BYTES_MAX),
+  v.check(isValidFlatName, 'a file name'),
 );
+
+/** How many rows a file name counts as. Row limits of frames assume 255 bytes for a name. */
+export function rowsOfName(name: string): number {
+  if (name.length * 3 <= FILE_NAME_BYTES_MAX) return 1;
+  return Math.ceil(Math.min(encoder.encode(name).length, FLAT_NAME_BYTES_MAX) / FILE_NAME_BYTES_MAX);
+}
+
+/** The leading rows that fit a frame with room for `rowsMax` rows. */
+export function rowsThatFit<R extends { readonly file_name: string }>(rows: readonly R[], rowsMax: number): R[] {
+  let room = rowsMax;
+  const end = rows.findIndex(({ file_name }) => {
+    room -= rowsOfName(file_name);
+    return room < 0;
+  });
+  return rows.slice(0, end < 0 ? rows.length : end);
+}
 
 export const passwordSchema = v.pipe(
   v.string(),

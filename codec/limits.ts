@@ -7,10 +7,10 @@ const MiB = 1024 * KiB;
 /**
  * The protocol versions this build speaks; each conversation's hello carries them. 1: release 0.1.0, which refuses whatever it does not
  * know. 2: error codes, fields and values that only a newer program knows are passed over (codec/lenient.ts). 3: long lists are packed
- * (codec/columns.ts).
+ * (codec/columns.ts). 4: groups are trees (codec/tree-rpc.ts), so a file name may stand for a long or hidden path.
  */
 export const PROTOCOL_VERSION_MIN = 1;
-export const PROTOCOL_VERSION_MAX = 3;
+export const PROTOCOL_VERSION_MAX = 4;
 
 /** Longest user or group id, in characters (all ASCII). */
 export const ID_LENGTH_MAX = 64;
@@ -47,6 +47,8 @@ export const TREE_BYTES_MIN = 12;
 export const TREE_PATH_BYTES_MAX = 2_048;
 /** Directories within directories: no tree that people made is deeper, and it bounds recursion. */
 export const TREE_DEPTH_MAX = 64;
+/** A path as a flat file name, in which each separator takes three bytes (codec/group-path.ts). */
+export const FLAT_NAME_BYTES_MAX = TREE_PATH_BYTES_MAX + 2 * (TREE_DEPTH_MAX - 1);
 /** Content travels in blocks of at most this; 256 KiB measured best (1 MiB blocks stall, 16 KiB ones cost calls). */
 export const BLOCK_SIZE = 256 * KiB;
 /** A file up to this may be fetched over a link that is about another one: for larger ones a connection of their own costs little. */
@@ -137,10 +139,12 @@ assert(MANIFEST_BYTES_MAX < RPC_PAYLOAD_BYTES_MAX);
 assert(RPC_PAYLOAD_BYTES_MAX < RAFT_PAYLOAD_BYTES_MAX);
 assert(Math.ceil(PIECE_COUNT_MAX / 8) * 4 < PEER_PAYLOAD_BYTES_MAX);
 assert(RPC_UNSENT_BYTES_MAX + RAFT_PAYLOAD_BYTES_MAX < RPC_UNSENT_BYTES_HARD_MAX);
+// A longer name counts as several rows (codec/ids.ts, rowsOfName).
 assert((SHORTFALLS_MAX + PARTIALS_MAX) * (ID_LENGTH_MAX + FILE_NAME_BYTES_MAX + 64) < RPC_PAYLOAD_BYTES_MAX);
 assert(
   PEERS_TOLD_MAX * (ID_LENGTH_MAX + HOST_LENGTH_MAX + 192) + REACH_TOLD_MAX * (OTHER_ADDRESSES_MAX * 64 + 32) <
     RPC_PAYLOAD_BYTES_MAX,
 );
+assert(FILES_NAMED_MAX * (FLAT_NAME_BYTES_MAX + 8) < RPC_PAYLOAD_BYTES_MAX);
 assert(HEARTBEAT_MS * 3 < LEASE_MS);
 assert(KEEP_ALIVE_MS * 2 < KEEP_ALIVE_LOST_MS);

@@ -154,7 +154,7 @@ const PLAIN: ReadonlySet<string> = new Set('have getting want offer accept decli
 const headers = new Map<PeerFrameType, Buffer>();
 const SHORT_BYTES_MAX = 32;
 const REFUSED_BYTES_MAX = 16 * 1024;
-const HELLO_BYTES_MAX = 4_096;
+const HELLO_BYTES_MAX = 8_192;
 const CALLED_BYTES_MAX = 128;
 
 /** Bytes before the content in a block frame. */

@@ -8,7 +8,8 @@ import { bytesSchema, countSchema, fileNameSchema, fingerprintSchema, idSchema, 
 
 /** Keeps a ticket's signature apart from everything else that the cluster key signs. */
 const DOMAIN = Buffer.from('mini-torrent ticket v1\0');
-export const TICKET_BYTES_MAX = 2_048;
+/** The longest file name (FLAT_NAME_BYTES_MAX) and about 500 bytes of other fields. */
+export const TICKET_BYTES_MAX = 3_072;
 /** Clocks of trackers and daemons may differ by this much. */
 export const CLOCK_SKEW_MS = 60_000;
 

@@ -1,7 +1,7 @@
 // What a daemon tells its tracker again and again: that it lives, what can be had from it, and how others reach it.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Address } from '../codec/ids.ts';
-import { HEARTBEAT_MS, PARTIALS_MAX } from '../codec/limits.ts';
+import { type Address, rowsThatFit } from '../codec/ids.ts';
+import { HEARTBEAT_MS, PARTIALS_MAX, SHORTFALLS_MAX } from '../codec/limits.ts';
 import type { Shares } from './shares/registry.ts';
 import type { TrackerClient } from './trackers/client.ts';
 import type { Downloads } from './transfer/ports.ts';
@@ -62,11 +62,11 @@ export class Heartbeats {
 
   #content(epoch: number) {
     const { client, shares, dataPlane, whereabouts, ownPort } = this.#parts;
-    const shortfalls = shares.shortfalls();
+    const shortfalls = rowsThatFit(shares.shortfalls(), SHORTFALLS_MAX);
     const tellsReach = (client.link?.version ?? 0) >= REACH_VERSION_MIN;
     return {
       epoch,
-      downloads: dataPlane.partials().slice(0, PARTIALS_MAX),
+      downloads: rowsThatFit(dataPlane.partials(), PARTIALS_MAX),
       // A tracker of an earlier version knows no shortfalls.
       ...(shortfalls.length > 0 && { shortfalls }),
       ...(tellsReach && { reach: { addresses: [...whereabouts.others], open: ownPort.isOpen } }),
