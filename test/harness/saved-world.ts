@@ -1,0 +1,96 @@
+// A stopped world as one file (test/fixtures/*.json.br): the data directories of its programs and its users' folders.
+// A daemon's database records absolute paths, inodes and mtimes, which no copy keeps. Restoring rewrites them, so that the daemon finds
+// every file as it left it.
+import {
+  chmodSync,
+  existsSync,
+  globSync,
+  linkSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { brotliCompressSync, brotliDecompressSync } from 'node:zlib';
+import Database from 'better-sqlite3';
+
+interface SavedEntry {
+  readonly path: string;
+  readonly mode: number;
+  /** Decimal, as in the database. */
+  readonly inode: string;
+  readonly mtimeNs: string;
+  /** Base64; null: a directory. */
+  readonly content: string | null;
+}
+
+interface SavedWorld {
+  readonly root: string;
+  /** Parents first. */
+  readonly entries: readonly SavedEntry[];
+}
+
+/** Saves the directories and regular files below `root`. No program may be running there. @param keeps takes a path relative to `root`. */
+export function saveWorld(root: string, archive: string, keeps: (path: string) => boolean): void {
+  const entries: SavedEntry[] = [];
+  const visit = (directory: string) => {
+    for (const name of readdirSync(join(root, directory)).sort()) {
+      const path = join(directory, name);
+      const stats = lstatSync(join(root, path), { bigint: true });
+      if (!keeps(path) || !(stats.isFile() || stats.isDirectory())) continue;
+      const content = stats.isFile() ? readFileSync(join(root, path), 'base64') : null;
+      const mode = Number(stats.mode) & 0o777;
+      entries.push({ path, mode, inode: String(stats.ino), mtimeNs: String(stats.mtimeNs), content });
+      if (content === null) visit(path);
+    }
+  };
+  visit('');
+  writeFileSync(archive, brotliCompressSync(JSON.stringify({ root, entries } satisfies SavedWorld)));
+}
+
+export function restoreWorld(archive: string, root: string): void {
+  const saved = JSON.parse(brotliDecompressSync(readFileSync(archive)).toString()) as SavedWorld;
+  const byInode = new Map<string, SavedEntry>();
+  for (const entry of saved.entries) {
+    const path = join(root, entry.path);
+    const twin = byInode.get(entry.inode);
+    byInode.set(entry.inode, entry);
+    if (twin) linkSync(join(root, twin.path), path);
+    else if (entry.content !== null) writeFileSync(path, entry.content, 'base64');
+    else if (!existsSync(path)) mkdirSync(path);
+    chmodSync(path, entry.mode);
+    const seconds = Number(entry.mtimeNs) / 1e9;
+    utimesSync(path, seconds, seconds);
+  }
+  for (const database of globSync('*/data/peerd.sqlite', { cwd: root })) {
+    relocate(join(root, database), { from: saved.root, to: root }, byInode);
+  }
+}
+
+function relocate(path: string, roots: { from: string; to: string }, byInode: ReadonlyMap<string, SavedEntry>): void {
+  const statOf = (entry: SavedEntry) => lstatSync(join(roots.to, entry.path), { bigint: true });
+  const db = new Database(path);
+  db.pragma('foreign_keys = OFF');
+  db.function('new_inode', (inode: unknown) => {
+    const entry = byInode.get(inode as string);
+    return entry ? String(statOf(entry).ino) : inode;
+  });
+  // A file that was edited after the daemon last saw it must still differ.
+  db.function('new_mtime', (inode: unknown, mtimeNs: unknown) => {
+    const entry = byInode.get(inode as string);
+    return entry && entry.mtimeNs === mtimeNs ? String(statOf(entry).mtimeNs) : mtimeNs;
+  });
+  for (const table of db.prepare("SELECT name FROM sqlite_schema WHERE type = 'table'").pluck().all() as string[]) {
+    const columns = db.prepare("SELECT name FROM pragma_table_info(?) WHERE type = 'TEXT'").pluck().all(table);
+    const updates = (columns as string[]).map((column) => {
+      if (column === 'inode') return 'inode = new_inode(inode)';
+      if (column === 'mtime_ns') return 'mtime_ns = new_mtime(inode, mtime_ns)';
+      return `"${column}" = replace("${column}", :from, :to)`;
+    });
+    if (updates.length > 0) db.prepare(`UPDATE "${table}" SET ${updates.join(', ')}`).run(roots);
+  }
+  db.close();
+}
