@@ -5,9 +5,9 @@ import { dirname } from 'node:path';
 import * as Args from '@oclif/core/args';
 import * as v from 'valibot';
 import { MtError } from '../codec/errors.ts';
-import { nameOfPath } from '../codec/folder-names.ts';
 import { idSchema } from '../codec/ids.ts';
 import { homeDir } from '../codec/system/places.ts';
+import { fileNameOfTyped } from './group-paths.ts';
 import { quoted } from './render/quoted.ts';
 
 /**
@@ -37,7 +37,7 @@ const required = { required: true, ignoreStdin: true } as const;
 export const groupArg = Args.string({ ...required, description: 'The group' });
 export const userArg = Args.string({ ...required, description: 'The user' });
 /** People type `notes/plan.txt` for what the group calls `notes∕plan.txt`. What no file can be called is refused later, as it was typed. */
-const nameOf = async (typed: string) => nameOfPath(typed) ?? typed;
+const nameOf = async (typed: string) => fileNameOfTyped(typed);
 /** The same without the slash that lists show behind a directory. */
 const parse = (typed: string) => nameOf(typed.replace(/(?<=[^/])\/$/, ''));
 const ofFile = { ...required, description: "The file's name in the group" } as const;

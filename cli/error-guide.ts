@@ -23,7 +23,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   },
   INVALID_NAME: {
     means: 'A user, group or file cannot have this name.',
-    why: 'Names of users and groups have 1 to 64 letters, digits, `.`, `_` or `-`, and begin with a letter or digit. File names have 1 to 255 bytes, without `/`, `\\` and control characters.',
+    why: 'Names of users and groups have 1 to 64 letters, digits, `.`, `_` or `-`, and begin with a letter or digit. File names have 1 to 255 bytes, without `/`, `\\` and control characters. A path in a folder has at most 2,048 bytes and 64 levels.',
     todo: 'Choose another name. To share a file under another name, rename it on your disk first.',
   },
   INVALID_ARGUMENT: {
@@ -180,6 +180,11 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
     means: 'Another daemon already uses this data directory.',
     why: "Two daemons would damage each other's data.",
     todo: 'Use the daemon that runs. To start a second one, copy the line in the message.',
+  },
+  NEEDS_ATTENTION: {
+    means: 'A folder cannot become up to date until a person acts.',
+    why: 'Examples are a missing or paused folder, an edit that you may not publish, and a name that this disk cannot store.',
+    todo: '`mt sync <group_id>` lists each problem with its reason. Syncing continues by itself once the cause is gone.',
   },
   USER_EXISTS: {
     means: 'This user name is taken.',

@@ -32,7 +32,8 @@ class MtCommandHelp extends CommandHelp {
   }
 
   protected override arg(arg: Command.Arg.Any): string {
-    return arg.required ? `<${arg.name}>` : `[${arg.name}]`;
+    const name = arg.multiple ? `${arg.name}...` : arg.name;
+    return arg.required ? `<${name}>` : `[${name}]`;
   }
 
   protected override args(args: Command.Arg.Any[]): [string, string | undefined][] | undefined {

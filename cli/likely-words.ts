@@ -24,6 +24,8 @@ const MEANT: Readonly<Record<string, readonly string[]>> = {
   upload_file: ['upload', 'share', 'add', 'publish', 'send', 'push', 'seed', 'share_file', 'add_file'],
   sync: ['synchronize', 'folder', 'team_folder', 'mount'],
   unsync: ['stop_sync', 'unsynchronize'],
+  wait: ['await', 'flush', 'wait_for'],
+  ignore: ['exclude', 'gitignore', 'unignore'],
   watch: ['auto', 'watch_directory'],
   keep: ['mirror', 'replicate', 'backup', 'store', 'hoard'],
   unkeep: ['stop_keeping', 'unmirror'],

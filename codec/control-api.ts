@@ -6,6 +6,7 @@ import { careApi } from './care-api.ts';
 import { change, pathSchema, rate, read, wait } from './control-method.ts';
 import { ofKind, versionMethods } from './control-versions.ts';
 import { errorWireSchema } from './errors.ts';
+import { folderApi } from './folder-api.ts';
 import { countSchema, idSchema, passwordSchema, tokenSchema } from './ids.ts';
 import { invitationIdSchema } from './invitation.ts';
 import { keepApi } from './keep-api.ts';
@@ -287,6 +288,7 @@ export const controlApi = {
   },
   ...careApi,
   ...keepApi,
+  ...folderApi,
   tracker_status: read({}, trackerStatusSchema),
 
   /** Ends the daemon. No answer comes: the connection ends with the process. */

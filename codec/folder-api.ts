@@ -6,7 +6,9 @@ import { countSchema, idSchema } from './ids.ts';
 import { ofGroup } from './logged-commands.ts';
 import { ignoreRulesSchema } from './tree-rpc.ts';
 
-const pathsSchema = v.pipe(v.array(groupPathSchema), v.maxLength(1_000));
+export const SELECTED_PATHS_MAX = 1_000;
+
+const pathsSchema = v.pipe(v.array(groupPathSchema), v.maxLength(SELECTED_PATHS_MAX));
 /** A path is selected if it is in `only` (or `only` is empty) and not in `skip`. The most specific entry decides. */
 const selectionSchema = v.strictObject({ only: pathsSchema, skip: pathsSchema });
 export type Selection = v.InferOutput<typeof selectionSchema>;
@@ -81,7 +83,22 @@ export const folderApi = {
   ignore: change({ ...ofGroup, add: ignoreRulesSchema, remove: ignoreRulesSchema, local: v.boolean() }, rulesSchema),
   /** `path`: in the group, or absolute in its folder. */
   explain_ignore: read(
-    { ...ofGroup, path: pathSchema },
+    { ...ofGroup, path: v.union([groupPathSchema, pathSchema]) },
     v.strictObject({ path: v.string(), ignored: v.boolean(), rule: v.nullable(v.string()) }),
+  ),
+  /** The group's entries at these paths, sorted by path. */
+  list_tree: read(
+    { ...ofGroup, paths: pathsSchema, descendants: v.boolean() },
+    v.strictObject({
+      entries: v.array(
+        v.strictObject({
+          path: groupPathSchema,
+          kind: v.picklist(['file', 'bundle', 'directory', 'link']),
+          size: countSchema,
+          executable: v.boolean(),
+          target: v.string(),
+        }),
+      ),
+    }),
   ),
 } as const;

@@ -129,7 +129,7 @@ export function requireId(kind: 'user' | 'group', text: string): string {
 /** The name under which a file is known in a group: normalised to NFC, then checked. */
 export function requireFileName(text: string): string {
   const name = text.normalize('NFC');
-  if (isValidFileName(name)) return name;
+  if (isValidFlatName(name)) return name;
   throw new MtError(
     'INVALID_NAME',
     `"${printable(text)}" cannot be the name of a shared file`,

@@ -1,19 +1,37 @@
+import * as Flags from '@oclif/core/flags';
+import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { groupArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
 
+/** A daemon of an earlier protocol version would drop `team` and create an ordinary group. */
+const TEAM_SINCE = 4;
+
 export default class CreateGroup extends BaseCommand {
-  static override description = 'Creates a group. You become its owner and its first member.';
-  static override examples = ['mt create_group lab'];
+  static override description = `Creates a group. You become its owner and its first member.
+
+With --team, the group is set up for a shared folder: every member may edit every file, and hidden files sync too. Without it, only a file's publisher and the owner may change the file.`;
+  static override examples = [
+    'mt create_group lab',
+    { description: 'For a shared folder:', command: 'mt create_group lab --team' },
+  ];
   static override args = { group_id: groupArg };
+  static override flags = {
+    team: Flags.boolean({ description: 'Let every member edit, and sync hidden files' }),
+  };
   static override errors = [...CHANGE_ERRORS, 'INVALID_NAME', 'GROUP_EXISTS'] as const;
   static override subject = 'GROUPS' as const;
 
   override async run(): Promise<void> {
-    const { args } = await this.parseLine(CreateGroup);
+    const { args, flags } = await this.parseLine(CreateGroup);
     const group_id = requireId('group', args.group_id);
-    await this.ask('create_group', { group_id });
-    this.done({ group_id }, `Created group ${group_id}.`);
+    if (flags.team && (await this.client()).protocolVersion < TEAM_SINCE) {
+      const suggestion = 'Restart it: mt daemon stop, then mt daemon start';
+      throw new MtError('DAEMON_VERSION', 'The running daemon is too old for --team', suggestion);
+    }
+    await this.ask('create_group', { group_id, ...(flags.team && { team: true }) });
+    const next = flags.team ? ` Sync a folder with it: mt sync ${group_id} <directory>` : '';
+    this.done({ group_id }, `Created ${flags.team ? 'team ' : ''}group ${group_id}.${next}`);
   }
 }

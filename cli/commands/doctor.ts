@@ -1,6 +1,7 @@
 import { EXIT_OF, isMtError, type MtError } from '../../codec/errors.ts';
 import { BaseCommand } from '../base-command.ts';
 import * as checks from '../doctor/checks.ts';
+import { checkFolders } from '../doctor/folders.ts';
 import { DAEMON_ERRORS } from '../error-sets.ts';
 import { harmless } from '../render/harmless.ts';
 import { paint } from '../render/paint.ts';
@@ -16,7 +17,7 @@ const LEVEL_COLUMNS = 9;
 export default class Doctor extends BaseCommand {
   static override description = `Checks everything that sharing needs, and says how to mend what is broken.
 
-It looks at the daemon, your login, the trackers, the clocks, the port that other members use, disk space, open files, keys and shares. A warning means that everything still works. If something is broken, the exit number is that of the first broken thing.`;
+It looks at the daemon, your login, the trackers, the clocks, the port that other members use, disk space, open files, keys, shares and folders. A warning means that everything still works. If something is broken, the exit number is that of the first broken thing.`;
   static override examples = ['mt doctor', 'mt doctor --json'];
   static override errors = [
     ...DAEMON_ERRORS,
@@ -29,6 +30,7 @@ It looks at the daemon, your login, the trackers, the clocks, the port that othe
     'DISK_FULL',
     'PERMISSION',
     'ADDRESS_IN_USE',
+    'NEEDS_ATTENTION',
   ] as const;
   static override subject = 'STATE' as const;
 
@@ -63,6 +65,7 @@ It looks at the daemon, your login, the trackers, the clocks, the port that othe
       await attempt('open files', () => checks.checkOpenFiles(status)),
       await attempt('keys', () => checks.checkKeys(status)),
       await attempt('shares', async () => checks.checkShares((await this.ask('show_shares', {})).shares)),
+      ...(await checkFolders(this.ask.bind(this)).catch((error: unknown) => [failed('folder', error)])),
     ];
   }
 

@@ -2,10 +2,13 @@ import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import type { DownloadRow } from '../../codec/control-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
+import { pathOfFileName } from '../../codec/group-path.ts';
 import { requireFileName, requireId } from '../../codec/ids.ts';
-import { fileArg, groupArg } from '../arguments.ts';
+import { fileOrDirectoryArg, groupArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
+import { downloadSubdirectory, type SubdirectoryRequest, subdirectoryText } from '../download-subdirectory.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
+import { fileNameOfTyped } from '../group-paths.ts';
 import { harmless } from '../render/harmless.ts';
 import { ProgressBar, progressText } from '../render/progress.ts';
 import { quoted } from '../render/quoted.ts';
@@ -19,7 +22,9 @@ A progress bar shows how far it is. The download belongs to the daemon: it conti
 
 If you have an earlier version, only what differs is fetched, and the new file takes the place of the old one in one step. A copy that you changed is never touched.
 
-A directory needs twice its size on the disk while it is fetched for the first time, and a newer version of it only room for what changed. It is never merged with an existing directory; one that you have an earlier version of is replaced as a whole, and with --force also one that you changed: that stays beside it as <name>.old.`;
+A directory needs twice its size on the disk while it is fetched for the first time, and a newer version of it only room for what changed. It is never merged with an existing directory; one that you have an earlier version of is replaced as a whole, and with --force also one that you changed: that stays beside it as <name>.old.
+
+A path that ends with a slash fetches that subdirectory of a synced folder once, file by file. Run it again to fetch what is new; nothing is deleted.`;
   static override examples = [
     'mt download_file lab node.tar',
     {
@@ -27,12 +32,13 @@ A directory needs twice its size on the disk while it is fetched for the first t
       command: 'mt download_file lab node.tar ~/n.tar --force',
     },
     { description: 'An earlier version:', command: 'mt download_file lab report.pdf old.pdf --version 3' },
+    { description: 'A subdirectory of a synced folder:', command: 'mt download_file lab photos/2026/' },
     { description: 'In the background:', command: 'mt download_file lab node.tar --detach' },
   ];
   static override aliases = ['get'];
   static override args = {
     group_id: groupArg,
-    file_name: fileArg,
+    file_name: fileOrDirectoryArg,
     destination_path: Args.string({
       ignoreStdin: true,
       description: 'The directory to put it in, or a path with a new name (default: where you are)',
@@ -67,7 +73,7 @@ A directory needs twice its size on the disk while it is fetched for the first t
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(DownloadFile);
     const group_id = requireId('group', args.group_id);
-    const file_name = requireFileName(args.file_name);
+    const file_name = requireFileName(fileNameOfTyped(args.file_name.replace(/(?<=[^/])\/$/, '')));
     const peer = flags.peer === undefined ? null : requireId('user', flags.peer);
     const destination = this.absolutePath(args.destination_path ?? '.');
     const version = flags.version === undefined ? null : parseVersion(flags.version);
@@ -86,8 +92,21 @@ A directory needs twice its size on the disk while it is fetched for the first t
       this.done(result, sentence);
     } catch (error) {
       bar.stop();
+      if (isMtError(error, 'NO_SUCH_FILE') && args.file_name.endsWith('/') && version === null) {
+        const request = { group_id, path: pathOfFileName(file_name), destination, force, detach, peer };
+        if (await this.#fetchSubdirectory(request, bar)) return;
+      }
       throw isMtError(error, 'INTERRUPTED') ? goesOn(group_id, file_name) : error;
     }
+  }
+
+  /** @returns false if the group has no such directory. */
+  async #fetchSubdirectory(request: SubdirectoryRequest, bar: ProgressBar): Promise<boolean> {
+    const fetching = downloadSubdirectory(this.ask.bind(this), request, (progress) => bar.update(progress));
+    const result = await fetching.finally(() => bar.stop());
+    if (result?.warning) this.warning(harmless(result.warning));
+    if (result) this.done(result, harmless(subdirectoryText(result)));
+    return result !== null;
   }
 
   #report(row: DownloadRow): void {

@@ -6,6 +6,7 @@ import type { Result } from '../../codec/rpc.ts';
 import { groupArg, optionalFileArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { READ_ERRORS } from '../error-sets.ts';
+import { withPath } from '../group-paths.ts';
 import { harmless } from '../render/harmless.ts';
 import { formatTime } from '../render/units.ts';
 
@@ -45,9 +46,9 @@ It tells who published, replaced, restored, removed or fetched a file, and who j
       });
       if (!flags.follow) {
         if (events.length === 0) this.note('Nothing has happened yet.');
-        return this.answer({ events }, () => events.map(lineOf).join('\n'));
+        return this.answer({ events: events.map(withPath) }, () => events.map(lineOf).join('\n'));
       }
-      const lines = events.map((event) => (this.globals.json ? JSON.stringify(event) : lineOf(event)));
+      const lines = events.map((event) => (this.globals.json ? JSON.stringify(withPath(event)) : lineOf(event)));
       if (lines.length > 0) process.stdout.write(`${lines.join('\n')}\n`);
       after = cursor;
       await sleep(FOLLOW_MS);

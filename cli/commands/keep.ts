@@ -11,13 +11,13 @@ import { formatSize } from '../render/units.ts';
 
 export default class Keep extends BaseCommand {
   static override description =
-    `Keeps a group's files on this computer, so that others can fetch them when their owners are offline. It fetches what is there and what comes, new versions too, until mt unkeep.
+    `Keeps a copy of a group's files in a directory, so that members can fetch them while their publishers are offline. It receives every file and every new version until mt unkeep. Local changes in the directory are neither overwritten nor published.
 
-With --room, the files with the fewest copies come first. When the room is used up, removed files and earlier versions go first, then files that at least two others have. Two computers that keep a group never drop the last copies of a file together.
+Removed files and earlier versions stay in the archive, the hidden directory .mt-kept, for 30 days if there is room. mt restore_file brings them back.
 
-What others remove or replace stays for 30 days if there is room, and mt restore_file brings it back. It lies in the hidden directory .mt-kept. Your own changes in the directory are neither overwritten nor shared. Files that you share from elsewhere on this computer are not copied.
+--room is a quota. Files with the fewest copies are fetched first. When the quota is reached, archived versions are evicted first, then files that at least two other computers have. A last copy is never evicted.
 
-Run it again to change a limit, or the directory: what is kept moves there, also to another disk. What people download here comes first.`;
+Run the command again to change a limit. With another directory it moves the folder there, also to another disk; a synced folder stays two-way.`;
   static override examples = [
     'mt keep lab /srv/lab',
     { description: 'In at most 500 GB:', command: 'mt keep lab /srv/lab --room 500G' },
@@ -31,13 +31,19 @@ Run it again to change a limit, or the directory: what is kept moves there, also
     directory: Args.string({
       required: true,
       ignoreStdin: true,
-      description: 'Where to keep them; it is made if need be',
+      description: 'The directory; it is created if missing',
     }),
   };
   static override flags = {
-    room: Flags.string({ description: 'Never take more than this, such as 500G', helpValue: 'SIZE' }),
-    copies: Flags.string({ description: 'Only files that fewer than so many others keep', helpValue: 'NUMBER' }),
-    versions: Flags.string({ description: 'Keep so many earlier versions for good', helpValue: 'NUMBER' }),
+    room: Flags.string({ description: 'Use at most this much disk space, such as 500G', helpValue: 'SIZE' }),
+    copies: Flags.string({
+      description: 'Only files that fewer than this many other keepers have',
+      helpValue: 'NUMBER',
+    }),
+    versions: Flags.string({
+      description: 'Keep this many earlier versions without a time limit',
+      helpValue: 'NUMBER',
+    }),
   };
   static override errors = [...DIRECTORY_ERRORS, 'DISK_FULL'] as const;
   static override subject = 'FILES' as const;
@@ -52,7 +58,7 @@ Run it again to change a limit, or the directory: what is kept moves there, also
       versions: flags.versions === undefined ? 0 : countOf('versions', flags.versions, 0),
     });
     const room = kept.room === null ? '' : `, in at most ${formatSize(kept.room)}`;
-    this.done(kept, `Keeping ${kept.group_id} in ${harmless(kept.directory)}${room}. See how far it is: mt show_kept`);
+    this.done(kept, `Keeping ${kept.group_id} in ${harmless(kept.directory)}${room}. See its status: mt show_kept`);
   }
 }
 

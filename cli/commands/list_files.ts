@@ -5,6 +5,7 @@ import { requireId } from '../../codec/ids.ts';
 import { groupArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { READ_ERRORS } from '../error-sets.ts';
+import { withGroupPath } from '../group-paths.ts';
 import { Listing } from '../render/table.ts';
 import { formatSize, shortHash } from '../render/units.ts';
 
@@ -46,7 +47,7 @@ A name that ends with a slash is a directory; its size is that of all files in i
       const empty = 'There are no files yet. Share one with: mt upload_file <path> <group_id>';
       this.note(flags.removed ? 'There is nothing to bring back.' : empty);
     }
-    this.answer({ files }, () => listing.text());
+    this.answer({ files: files.map(withGroupPath) }, () => listing.text());
   }
 
   /** Page after page, so that a list of 100,000 is read here while the daemon still makes it. */

@@ -1,7 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import type { ControlApi } from '../../codec/control-api.ts';
 import { MtError, toMtError } from '../../codec/errors.ts';
-import { pathOfName } from '../../codec/folder-names.ts';
+import { pathOfFileName } from '../../codec/group-path.ts';
 import { requireFileName, requireId } from '../../codec/ids.ts';
 import type { Result } from '../../codec/rpc-types.ts';
 import { fileOrDirectoryArg, groupArg } from '../arguments.ts';
@@ -105,5 +105,5 @@ The publisher of the file and the owner of the group can do this, as long as som
 
 /** Where it lies below the group's directory; one that is shared as a whole is listed with a slash at its end. */
 function placeOf({ file_name, kind }: Row): string {
-  return `${pathOfName(file_name)}${kind === 'directory' ? '/' : ''}`;
+  return `${pathOfFileName(file_name)}${kind === 'directory' ? '/' : ''}`;
 }

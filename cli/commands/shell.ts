@@ -1,5 +1,6 @@
 import { BaseCommand } from '../base-command.ts';
 import { onlyHere, waitingRequests } from '../render/units.ts';
+import { hasFlag } from '../run.ts';
 import { socketPath } from '../socket-path.ts';
 
 export default class Shell extends BaseCommand {
@@ -12,7 +13,7 @@ Tab completes commands, groups and file names. quit or Ctrl-D leaves the prompt.
 
   override async run(): Promise<void> {
     const { flags } = await this.parseLine(Shell);
-    const inherited = [['--timeout', flags.timeout]];
+    const inherited = hasFlag(this.argv, '--timeout') ? [['--timeout', flags.timeout]] : [];
     if (flags.socket !== undefined) inherited.push(['--socket', flags.socket]);
     for (const name of ['json', 'quiet', 'no-input'] as const) if (flags[name]) inherited.push([`--${name}`]);
     const [{ runShell }, { daemonLists }] = await Promise.all([

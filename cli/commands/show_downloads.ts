@@ -2,6 +2,7 @@ import * as Flags from '@oclif/core/flags';
 import { MtError } from '../../codec/errors.ts';
 import { BaseCommand } from '../base-command.ts';
 import { DAEMON_ERRORS } from '../error-sets.ts';
+import { withPath } from '../group-paths.ts';
 import { downloadLine } from '../render/downloads.ts';
 import { columnsOf } from '../render/screen.ts';
 
@@ -30,6 +31,8 @@ export default class ShowDownloads extends BaseCommand {
     }
     const { downloads } = await this.ask('show_downloads', {});
     if (downloads.length === 0) this.note('There are no downloads.');
-    this.answer({ downloads }, () => downloads.map((row) => downloadLine(row, columnsOf(process.stdout))).join('\n'));
+    this.answer({ downloads: downloads.map(withPath) }, () =>
+      downloads.map((row) => downloadLine(row, columnsOf(process.stdout))).join('\n'),
+    );
   }
 }

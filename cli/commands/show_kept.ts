@@ -9,9 +9,9 @@ import { formatSize } from '../render/units.ts';
 type Kept = Result<ControlApi, 'show_kept'>['kept'][number];
 
 export default class ShowKept extends BaseCommand {
-  static override description = `Lists the groups that this computer keeps, and how far it is.
+  static override description = `Lists the groups that this computer keeps or syncs, and their state.
 
-complete: everything is here. fetching: files are on their way. full: there is no room for the rest. waiting: something is in the way, and the lines below say what.`;
+complete: everything is here. fetching: files are being transferred. full: there is no room for the rest. waiting: it is blocked, and the lines below the table say why.`;
   static override examples = ['mt show_kept', 'mt show_kept --json'];
   static override errors = [...DAEMON_ERRORS, 'NOT_LOGGED_IN'] as const;
   static override subject = 'FILES' as const;

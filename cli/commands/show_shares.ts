@@ -1,6 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../base-command.ts';
 import { READ_ERRORS } from '../error-sets.ts';
+import { withGroupPath } from '../group-paths.ts';
 import { harmless } from '../render/harmless.ts';
 import { table } from '../render/table.ts';
 
@@ -28,7 +29,7 @@ shared: all is well. pending: the trackers do not know about it yet. missing or 
     const notes = shares.flatMap(({ file_name, note }) =>
       note === undefined ? [] : [`${harmless(file_name)}: ${harmless(note)}`],
     );
-    this.answer({ shares }, () =>
+    this.answer({ shares: shares.map(withGroupPath) }, () =>
       [table(['group', 'file', { left: 'state', whole: true }, { left: 'path', spare: 1 }], rows), ...notes].join('\n'),
     );
   }

@@ -2,6 +2,8 @@ import type { ControlApi } from '../../codec/control-api.ts';
 import type { Result } from '../../codec/rpc.ts';
 import { BaseCommand } from '../base-command.ts';
 import { DAEMON_ERRORS } from '../error-sets.ts';
+import { foldersIfKnown } from '../folders.ts';
+import { folderFacts } from '../render/folders.ts';
 import { facts } from '../render/table.ts';
 import { formatDuration, formatRate, onlyHere, routerSays, waitingRequests, waitingUpdates } from '../render/units.ts';
 import { VERSION } from '../version.ts';
@@ -10,7 +12,7 @@ type Answer = Result<ControlApi, 'status'>;
 
 export default class Status extends BaseCommand {
   static override description =
-    'Shows the state of this daemon: the user, the trackers, shares and transfers. It also works when no tracker answers.';
+    'Shows the state of this daemon: the user, the trackers, shares, transfers and folders. It also works when no tracker answers.';
   static override examples = ['mt status', 'mt status --json'];
   static override errors = DAEMON_ERRORS;
   static override subject = 'STATE' as const;
@@ -23,7 +25,10 @@ export default class Status extends BaseCommand {
         `mt has version ${VERSION}, but the daemon has ${status.version}. Restart it: mt daemon stop, then start.`,
       );
     }
-    this.answer(status, () => facts(rows(status)));
+    const folders = await foldersIfKnown(this.ask.bind(this));
+    this.answer({ ...status, ...(folders && { folders }) }, () =>
+      facts([...rows(status), ...folderFacts(folders ?? [])]),
+    );
   }
 }
 

@@ -1,69 +1,145 @@
 import * as Args from '@oclif/core/args';
-import { MtError } from '../../codec/errors.ts';
+import * as Flags from '@oclif/core/flags';
+import { isMtError, MtError } from '../../codec/errors.ts';
+import { type FolderRow, SELECTED_PATHS_MAX, type Selection } from '../../codec/folder-api.ts';
 import { requireId } from '../../codec/ids.ts';
 import { requireNotEverything } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { DIRECTORY_ERRORS } from '../error-sets.ts';
+import { groupPathOf } from '../group-paths.ts';
+import { askLine } from '../passwords.ts';
+import { folderDetails, folderList, selectionText } from '../render/folders.ts';
 import { harmless } from '../render/harmless.ts';
-import { quoted } from '../render/quoted.ts';
-import { table } from '../render/table.ts';
-import { type Ask, type GroupFolder, listFolders, sync } from '../syncing.ts';
+
+interface SelectionFlags {
+  readonly only?: string[] | undefined;
+  readonly skip?: string[] | undefined;
+}
 
 export default class Sync extends BaseCommand {
   static override description =
-    `Makes a directory a folder of the whole group: it is the same for everybody who syncs it. Without arguments, it lists these directories, and what in them is not the same as the others'.
+    `Syncs a directory with a group in both directions. With only a group, it shows that folder's status, problems, conflict copies, ignored paths and the other computers. Without arguments, it lists the synced folders.
 
-All files of the group come into it, except those that you watch in another directory. What you put there, edit, rename or delete reaches the others within seconds. If two people edit a file at the same moment, the second one's gets a name of its own. What was deleted can be brought back for 30 days: mt restore_file. Hidden and temporary files, links and empty directories stay on their own computer.
+Files, directories, relative links, modification times and the executable bit sync within seconds. If two members edit a file at once, both versions are kept: plan.txt and "plan (bob 2026-12-25).txt". mt restore_file brings back deleted files and earlier versions for 30 days. mt ignore lists what does not sync.
 
-Whoever shared a file can change and delete it, and the owner of the group can edit it. What others delete comes back. To let everybody do all of that: mt allow_edits.
+In a group made with --team, every member may edit every file. Otherwise only a file's publisher and the owner may, until the owner runs mt allow_edits.
 
-The directory is synced until mt unsync, also after a restart. mt keep and mt watch do the same with one half each: what comes, and what goes.`;
-  static override examples = ['mt sync lab ~/Team', { description: 'See what is synced:', command: 'mt sync' }];
+--only, --skip and --all replace this computer's selection. Deselected files leave this disk, but not the group. Unpublished changes and last copies stay.
+
+Syncing continues across restarts until mt unsync. If you move the folder, run the command again with the new path. For one direction only, use mt watch (send) or mt keep (receive).`;
+  static override examples = [
+    'mt sync lab ~/Team',
+    { description: 'List the synced folders:', command: 'mt sync' },
+    { description: 'Show one folder in detail:', command: 'mt sync lab' },
+    { description: 'Keep a large directory off this computer:', command: 'mt sync lab --skip video/raw' },
+    { description: 'Stop transfers until --resume:', command: 'mt sync lab --pause' },
+  ];
   static override args = {
     group_id: Args.string({ ignoreStdin: true, description: 'The group' }),
-    directory: Args.string({ ignoreStdin: true, description: 'The directory; it is made if need be' }),
+    directory: Args.string({ ignoreStdin: true, description: 'The directory; it is created if missing' }),
   };
-  static override errors = [...DIRECTORY_ERRORS, 'TOO_LARGE', 'DISK_FULL'] as const;
+  static override flags = {
+    only: Flags.string({ description: 'Sync only these paths', multiple: true, helpValue: 'PATH' }),
+    skip: Flags.string({ description: 'Do not sync these paths', multiple: true, helpValue: 'PATH' }),
+    all: Flags.boolean({ description: 'Sync everything again' }),
+    pause: Flags.boolean({ description: 'Stop transfers in both directions' }),
+    resume: Flags.boolean({ description: 'Continue after --pause' }),
+  };
+  static override errors = [...DIRECTORY_ERRORS, 'NO_SUCH_SHARE', 'TOO_LARGE', 'DISK_FULL'] as const;
   static override subject = 'FILES' as const;
 
   override async run(): Promise<void> {
-    const { args } = await this.parseLine(Sync);
-    // The daemon counts what is in the directory: on a slow disk that takes a while.
-    const ask: Ask = (method, params) => this.ask(method, params, { unbounded: true });
-    if (args.group_id === undefined) return this.#list(await listFolders(ask));
+    const { args, flags } = await this.parseLine(Sync);
+    const hasPaths = flags.only !== undefined || flags.skip !== undefined;
+    if (flags.pause && flags.resume) throw new MtError('USAGE', '--pause and --resume cannot be combined');
+    if (flags.all && hasPaths) throw new MtError('USAGE', '--all cannot be combined with --only or --skip');
+    const paused = flags.pause || flags.resume ? flags.pause : null;
+    const selects = hasPaths || flags.all;
+    const isQuery = args.directory === undefined && paused === null && !selects;
+    if (args.group_id === undefined) {
+      if (isQuery) return await this.#list();
+      throw new MtError('USAGE', 'sync needs <group_id> before these flags', 'For example: mt sync lab --skip video');
+    }
     const group_id = requireId('group', args.group_id);
-    if (args.directory === undefined) {
-      throw new MtError('USAGE', 'sync needs <directory>', `For example: mt sync ${group_id} ~/${group_id}`);
-    }
-    const typed = this.absolutePath(args.directory);
-    const known = (await listFolders(ask)).find((folder) => folder.group_id === group_id);
-    const path = await requireNotEverything(typed);
-    if (known && known.path !== path) {
-      throw new MtError(
-        'INVALID_ARGUMENT',
-        `The files of ${group_id} are kept in ${known.path} already`,
-        `Sync that one: mt sync ${group_id} ${quoted(known.path)}. Or move them first: mt keep ${group_id} ${quoted(path)}`,
-      );
-    }
-    const synced = { group_id, path: await sync(ask, { group_id, path }), new_sync: known?.is_synced !== true };
-    const how = synced.new_sync ? 'is now' : 'is already';
-    this.done(synced, `${harmless(synced.path)} ${how} the folder of ${group_id}. See how far it is: mt sync`);
-    if (this.globals.json || this.globals.quiet) return;
-    const { everyone_edits } = await this.ask('list_members', { group_id });
-    if (everyone_edits) return;
-    this.note(
-      `A file in it can be edited and deleted by who shared it. The group's owner can let everybody do that: mt allow_edits ${group_id} everyone`,
-    );
+    if (isQuery) return await this.#show(group_id);
+
+    const path = args.directory === undefined ? null : await requireNotEverything(this.absolutePath(args.directory));
+    const selection = selects ? await this.#selectionOf(flags, group_id, path) : null;
+    const synced = await this.ask('sync', { group_id, path, selection, paused }, { unbounded: true });
+    const where = harmless(synced.path);
+    const verb = synced.new_sync ? 'is now' : 'is';
+    const lines = [
+      ...(path === null ? [] : [`${where} ${verb} synced with ${group_id}. See its status: mt sync ${group_id}`]),
+      ...(selection === null ? [] : [`Selected in ${where}: ${harmless(selectionText(selection))}.`]),
+      ...(paused === true ? [`${where} is paused. To continue: mt sync ${group_id} --resume`] : []),
+      ...(paused === false ? [`${where} is no longer paused.`] : []),
+    ];
+    this.done(synced, lines.join('\n'));
+    if (selection !== null) await this.#warnOfUnknown(group_id, selection);
+    if (path !== null) await this.#explainEditRights(group_id, synced.new_sync);
   }
 
-  #list(folders: readonly GroupFolder[]): void {
-    const synced = folders.filter(({ is_synced }) => is_synced).map(({ is_synced: _, ...folder }) => folder);
-    if (synced.length === 0) this.note('No directory is synced. Start with: mt sync <group_id> <directory>');
-    const rows = synced.map(({ group_id, state, missing, path }) => [group_id, state, String(missing), path]);
-    const columns = ['group', { left: 'state', whole: true }, { right: 'missing' }, 'directory'];
-    const remarks = synced.flatMap(({ group_id, troubles }) =>
-      troubles.map(({ file, message }) => `${harmless(file ?? group_id)}: ${harmless(message)}`),
-    );
-    this.answer({ synced }, () => [table(columns, rows), ...remarks].join('\n'));
+  async #list(): Promise<void> {
+    const folders = (await this.ask('list_folders', {})).folders.filter(({ mode }) => mode === 'two-way');
+    if (folders.length === 0) this.note('No directory is synced. Start with: mt sync <group_id> <directory>');
+    this.answer({ synced: folders.map(syncedRow) }, () => folderList(folders));
   }
+
+  async #show(group_id: string): Promise<void> {
+    const folder = await this.ask('show_folder', { group_id });
+    this.answer(folder, () => folderDetails(folder));
+  }
+
+  async #selectionOf({ only = [], skip = [] }: SelectionFlags, group: string, path: string | null): Promise<Selection> {
+    if (Math.max(only.length, skip.length) > SELECTED_PATHS_MAX) {
+      throw new MtError('TOO_LARGE', `A selection has at most ${SELECTED_PATHS_MAX} paths`, 'Name their directories.');
+    }
+    const { folders } = await this.ask('list_folders', {});
+    const known = folders.filter(({ group_id, mode }) => group_id === group && mode !== 'send');
+    const roots = path === null ? known.map((folder) => folder.path) : [path];
+    const pathsOf = (typed: string[]) => [
+      ...new Set(typed.map((one) => groupPathOf(one, roots, (local) => this.absolutePath(local)))),
+    ];
+    return { only: pathsOf(only), skip: pathsOf(skip) };
+  }
+
+  /** A path may be selected before it exists, but more often it is mistyped. */
+  async #warnOfUnknown(group_id: string, { only, skip }: Selection): Promise<void> {
+    for (const paths of [only, skip].filter((list) => list.length > 0)) {
+      const tree = await this.ask('list_tree', { group_id, paths, descendants: false }).catch(unanswered);
+      const unknown = paths.filter((path) => tree?.entries.every((entry) => entry.path !== path));
+      if (unknown.length > 0) this.warning(`${group_id} has nothing at ${harmless(unknown.join(', '))} yet.`);
+    }
+  }
+
+  async #explainEditRights(group_id: string, isNew: boolean): Promise<void> {
+    if (this.globals.json || this.globals.quiet) return;
+    const group = await this.ask('list_members', { group_id }).catch(unanswered);
+    if (group === null || group.everyone_edits) return;
+    const { user_id } = await this.ask('whoami', {});
+    const owner = group.members.find((member) => member.owner)?.user_id;
+    const command = `mt allow_edits ${group_id} everyone`;
+    if (owner !== user_id) {
+      this.note(
+        `In ${group_id}, you may edit only the files that you published. To change that, ask ${owner} to run: ${command}`,
+      );
+      return;
+    }
+    this.note(`In ${group_id}, other members may edit only the files that they published.`);
+    const canAsk = isNew && !this.globals['no-input'] && process.stdin.isTTY && process.stderr.isTTY;
+    if (canAsk && /^y(es)?$/i.test(await askLine('Let every member edit every file? (y/n)', 'n', this.signal))) {
+      await this.ask('allow_edits', { group_id, everyone: true });
+      this.note(`Every member of ${group_id} may now edit every file.`);
+    } else this.note(`To let every member edit every file: ${command}`);
+  }
+}
+
+function syncedRow({ mode: _, notes, ...row }: FolderRow): object {
+  return notes.length === 0 ? row : { ...row, notes };
+}
+
+/** The change was made. Advice that cannot be looked up does not make the command fail. */
+function unanswered(error: unknown): null {
+  if (isMtError(error) && error.code !== 'INTERRUPTED') return null;
+  throw error;
 }

@@ -22,6 +22,8 @@ The files stay on this computer, and stay shared. mt stop_share ends that.`;
     if (this.globals.json || this.globals.quiet) return;
     const { watches } = await this.ask('list_watches', {});
     if (!watches.some((watch) => watch.group_id === group_id && watch.path === directory)) return;
-    this.note(`What you put there is still shared. To end that, too: mt unwatch ${quoted(directory)} ${group_id}`);
+    this.note(
+      `Files that you put there are still published. To stop that too: mt unwatch ${quoted(directory)} ${group_id}`,
+    );
   }
 }

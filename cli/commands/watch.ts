@@ -11,11 +11,11 @@ import { table } from '../render/table.ts';
 
 export default class Watch extends BaseCommand {
   static override description =
-    `Shares every file in a directory and its subdirectories with a group, now and in future. Without arguments, it lists the directories that are watched.
+    `Publishes every file in a directory and its subdirectories to a group, and keeps doing so. Without arguments, it lists the watched directories.
 
-A new file is shared once it has not changed for 2 s, and one that changes later becomes its new version. A renamed or moved file gets its new name in the group too; a deleted one stays in the group. Symbolic links, hidden files and directories, and unfinished files (.part, .tmp, .crdownload, ~ and the like) are left out. The daemon keeps watching until mt unwatch, even after a restart.
+A new or edited file is published once it has not changed for 2 s. A rename is published too; a deletion is not. Nothing is fetched, and nothing is written into the directory. Hidden and temporary files are ignored; mt ignore lists the rules.
 
-The group calls a file in a subdirectory notes∕plan.txt, also when you share it with mt upload_file, and you can type notes/plan.txt. Whoever keeps the group has it in the same subdirectory.`;
+Watching continues across restarts until mt unwatch. For both directions, use mt sync.`;
   static override examples = [
     'mt watch ~/outbox lab',
     { description: 'Only the files at its top:', command: 'mt watch ~/outbox lab --no-subdirectories' },

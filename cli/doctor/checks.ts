@@ -55,11 +55,11 @@ const DISCARD_PORT = 9;
 /** Half of what tickets bear. */
 const CLOCK_AHEAD_MS_GOOD = CLOCK_SKEW_MS / 2;
 
-function good(check: string, detail: string): Finding {
+export function good(check: string, detail: string): Finding {
   return { check, level: 'good', ok: true, detail, advice: null, code: null };
 }
 
-function warn(check: string, code: ErrorCode, detail: string, advice: string): Finding {
+export function warn(check: string, code: ErrorCode, detail: string, advice: string): Finding {
   return { check, level: 'warning', ok: false, detail, advice, code };
 }
 

@@ -1,7 +1,7 @@
 // Finds the words that may come next on a line: commands, flags, and the groups, files and users that the daemon knows. `mt shell` and
 // the completions of bash, zsh and fish use it.
 import type { DownloadRow, ShareRow } from '../../codec/control-api.ts';
-import { pathOfName } from '../../codec/folder-names.ts';
+import { pathOfFileName } from '../../codec/group-path.ts';
 import type { MtCommandClass } from '../base-command.ts';
 import { BaseCommand } from '../base-command.ts';
 import { COMMAND_NAMES, commandNamed, loadCommand } from '../command-table.ts';
@@ -81,7 +81,7 @@ async function valuesOf(
       return lists.groups();
     case 'file_name':
       // As people type them.
-      return (await filesOf()).map(pathOfName);
+      return (await filesOf()).map(pathOfFileName);
     case 'user_id':
       if (name.endsWith('_request')) return lists.requests(group);
       return given.length === 0 ? [] : lists.members(group);

@@ -19,6 +19,7 @@ import { listenPrivately } from './listen.ts';
 import { shareHandlers } from './shares.ts';
 import { statusHandlers } from './status.ts';
 import { transferHandlers } from './transfers.ts';
+import { treeHandlers } from './tree.ts';
 import { watchHandlers } from './watches.ts';
 
 /** Commands at once; a user's scripts stay far below. */
@@ -48,6 +49,7 @@ export class ControlServer {
       ...groupHandlers(context),
       ...invitationHandlers(context),
       ...fileHandlers(context),
+      ...treeHandlers(context),
       ...shareHandlers(context),
       ...transferHandlers(context),
       ...watchHandlers(context),

@@ -12,6 +12,8 @@ const lab = { group_id: 'lab' };
 const labBob = { group_id: 'lab', user_id: 'bob' };
 const labFile = { group_id: 'lab', file_name: 'a b.txt' };
 
+const withGroupPath = (row: { file_name: string }) => ({ ...row, group_path: row.file_name });
+
 const groups = [{ group_id: 'lab', owner: 'alice', members: 2, standing: 'member' as const }];
 const members = [{ user_id: 'alice', owner: true, online: false }];
 const invitations = [
@@ -187,7 +189,7 @@ const CASES: Case[] = [
     words: ['list_files', 'lab'],
     params: { ...lab, in_pages: true, brief: true },
     inJson: { brief: false },
-    json: { files },
+    json: { files: files.map(withGroupPath) },
     shows: /a b\.txt +2\.0 MB +1 +1 +da39/,
   },
   {
@@ -195,7 +197,7 @@ const CASES: Case[] = [
     method: 'list_files',
     params: { ...lab, in_pages: true, brief: true },
     inJson: { brief: false },
-    json: { files },
+    json: { files: files.map(withGroupPath) },
     shows: /a b\.txt/,
   },
   { words: ['ls'], method: 'list_groups', params: {}, json: { groups }, shows: /lab +alice/ },
@@ -204,7 +206,7 @@ const CASES: Case[] = [
     method: 'list_files',
     params: { ...lab, in_pages: true, brief: true },
     inJson: { brief: false },
-    json: { files },
+    json: { files: files.map(withGroupPath) },
     shows: /a b\.txt/,
   },
   {
@@ -222,7 +224,7 @@ const CASES: Case[] = [
   {
     words: ['history', 'lab', 'a b.txt'],
     params: { ...labFile, after: null },
-    json: { events },
+    json: { events: events.map((event) => ({ ...event, path: 'a b.txt' })) },
     shows: /alice published a b\.txt\n.* bob replaced a b\.txt \(version 2\)/,
   },
   { words: ['list_seeders', 'lab', 'a b.txt'], params: labFile, json: { seeders }, shows: /alice +32 +complete/ },
@@ -249,7 +251,7 @@ const CASES: Case[] = [
   {
     words: ['show_downloads'],
     params: {},
-    json: { downloads: [row] },
+    json: { downloads: [{ ...row, path: row.file_name }] },
     shows: /^\[D\] \[lab\] a b\.txt {2}42% 18\.1 MB\/s 4 peers\n$/,
   },
   {
@@ -346,7 +348,7 @@ const CASES: Case[] = [
   {
     words: ['show_shares'],
     params: {},
-    json: { shares },
+    json: { shares: shares.map(withGroupPath) },
     shows: /a b\.txt +shared +\/tmp\/a b\.txt\n.*\nlost\.bin: put it back\n$/,
   },
   {
@@ -368,7 +370,6 @@ const CASES: Case[] = [
     json: scrubbing,
     shows: /checking now +lab a b\.txt, 50%\n[\s\S]*2 pieces damaged, 1 repaired\n[\s\S]*lab +a b\.txt +not yet +2\n$/,
   },
-  { words: ['status'], params: {}, json: status, shows: /leader +tracker 2/ },
   { words: ['tracker_status'], params: {}, json: trackers, shows: /1 +127\.0\.0\.1:5353 +leader +3 +9/ },
 ];
 
@@ -442,7 +443,20 @@ for (const { words, method = words[0]!, params, inJson: other, json, shows, inpu
 
 test('every command that asks the daemon has a case here', () => {
   const seen = new Set(CASES.map(({ words }) => words[0]));
-  const elsewhere = new Set(['shell', 'completion', 'doctor', 'daemon', 'web', 'invite', 'join', 'sync', 'unsync']);
+  const elsewhere = new Set([
+    'shell',
+    'completion',
+    'doctor',
+    'daemon',
+    'web',
+    'invite',
+    'join',
+    'sync',
+    'unsync',
+    'wait',
+    'ignore',
+    'status',
+  ]);
   assert.equal(
     COMMAND_NAMES.filter((name) => !seen.has(name) && !elsewhere.has(name)),
     [],
@@ -455,6 +469,12 @@ test('upload_file --copies says how many have it, in both forms, and nothing of 
   assert.match((await mt(words, options)).stdout, /^Shared .*\n3 others have it now/);
   assert.equal(JSON.parse((await mt([...words, '--json'], options)).stdout), { ...uploaded, copies: 3 });
   assert.is((await mt([...words.slice(0, 4), '0'], options)).exit, 2);
+});
+
+test('mt status', async () => {
+  assert.match((await mt(['status'], { socket: server.socketPath })).stdout, /leader +tracker 2/);
+  const { stdout } = await mtHere(['status', '--json'], { socket: server.socketPath });
+  assert.equal(JSON.parse(stdout), { ...status, folders: [] });
 });
 
 test('the status names files that exist on this computer only, a few of many', async () => {
@@ -518,7 +538,7 @@ test('a newer daemon says more than this mt knows: what is known of it is shown,
     assert.is(exit, 0);
     assert.match(stdout, `${row.file_name} (archive)`);
     const json = await mt(['list_files', 'lab', '--json'], { socket: newer.socketPath });
-    assert.equal(JSON.parse(json.stdout), { files: [{ ...files[0]!, kind: 'archive' }, ...files] });
+    assert.equal(JSON.parse(json.stdout), { files: [{ ...files[0]!, kind: 'archive' }, ...files].map(withGroupPath) });
   } finally {
     await newer.stop();
   }

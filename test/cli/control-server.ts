@@ -31,7 +31,7 @@ export class ControlServer {
   private constructor(handlers: Partial<Handlers<ControlApi>>, version: string) {
     this.folder = mkdtempSync(join(tmpdir(), 'mt-cli-'));
     this.socketPath = join(this.folder, 'peerd.sock');
-    this.#handlers = handlers;
+    this.#handlers = { list_folders: () => ({ folders: [] }), ...handlers };
     this.#version = version;
     this.#server = createServer((socket) => this.#serve(socket));
   }

@@ -9,8 +9,10 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Finding } from '../../cli/doctor/checks.ts';
 import { VERSION } from '../../cli/version.ts';
+import type { FolderRow } from '../../codec/folder-api.ts';
 import { netnsRefusal } from '../harness/netns.ts';
 import { ControlServer, refuses } from './control-server.ts';
+import { folderRow } from './folder-row.ts';
 import { MT, mt } from './run-mt.ts';
 
 const test = suite('mt doctor');
@@ -24,6 +26,7 @@ let ailment: {
   leader?: number | null;
   reachable?: boolean;
   share?: string;
+  folder?: Partial<FolderRow>;
   clocks?: { number: number; ahead_ms: number }[];
   outside?: { verdict: 'unreachable' | 'somebody_else' | 'not_tried'; why: string };
 };
@@ -75,6 +78,7 @@ test.before.each(async () => {
       why: null,
       ...ailment.outside,
     }),
+    list_folders: () => ({ folders: ailment.folder ? [folderRow(ailment.folder)] : [] }),
     show_shares: () => ({
       shares: [{ group_id: 'lab', file_name: 'f', path: '/f', state: (ailment.share ?? 'shared') as 'shared' }],
     }),
@@ -106,6 +110,11 @@ test('all is well', async () => {
 test('what is broken has its advice and its exit number; a warning ends with 0', async () => {
   const cases: [string, number, typeof ailment][] = [
     ['version', 0, { status: { version: '9.9.9' } }],
+    ['folder', 9, { folder: { status: 'attention', troubles: [{ file: 'a', message: 'It is not yours' }] } }],
+    ['folder', 9, { folder: { status: 'held' } }],
+    ['folder', 0, { folder: { status: 'paused' } }],
+    ['folder', 0, { folder: { status: 'offline' } }],
+    ['folder', 0, { folder: { notes: ['Raise the inotify limit.'] } }],
     ['login', 4, { status: { user_id: null } }],
     ['tracker', 7, { tracker: { connected: false } }],
     ['quorum', 7, { leader: null }],

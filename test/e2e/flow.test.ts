@@ -41,7 +41,7 @@ test(
     const uploaded = await alice.ok('upload_file', path, 'lab');
     assert.is(uploaded.sha1, sha1);
     assert.is(uploaded.size, 20 * MiB + 12_345);
-    const listed = { file_name: 'data.bin', size: 20 * MiB + 12_345, sha1, piece_count: 321 };
+    const listed = { file_name: 'data.bin', group_path: 'data.bin', size: 20 * MiB + 12_345, sha1, piece_count: 321 };
     const { files } = await bob.ok<{ files: { changed_at: number }[] }>('list_files', 'lab');
     const { changed_at } = files[0]!;
     assert.equal(files, [{ ...listed, seeders: 1, copies: 1, version: 1, publisher: 'alice', changed_at }]);
@@ -83,7 +83,9 @@ test(
       ['complete', listed.size, listed.size],
     );
     const { shares } = await carol.ok<{ shares: unknown[] }>('show_shares');
-    assert.equal(shares, [{ group_id: 'lab', file_name: 'data.bin', path: carol.path('data.bin'), state: 'shared' }]);
+    assert.equal(shares, [
+      { group_id: 'lab', file_name: 'data.bin', group_path: 'data.bin', path: carol.path('data.bin'), state: 'shared' },
+    ]);
 
     for (const daemon of world.daemons) await daemon.program.stop();
     for (const tracker of world.trackers.values()) await tracker.stop();

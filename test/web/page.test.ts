@@ -9,6 +9,7 @@ import type { ControlApi } from '../../codec/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import type { Handlers, Result } from '../../codec/rpc.ts';
 import { type RecordedCall, refuses } from '../cli/control-server.ts';
+import { folderRow } from '../cli/folder-row.ts';
 import { testOrSkip } from '../harness/skip.ts';
 import { until } from '../harness/until.ts';
 import { findBrowser, openBrowser } from './browser.ts';
@@ -411,11 +412,9 @@ for (const everyone_edits of [false, true]) {
 
 let isSynced = false;
 const refused = {
-  ...{ file: 'plan.txt', code: 'FORBIDDEN' },
+  file: 'plan.txt',
   message: 'Only the owner of lab and the publisher of "plan.txt" can publish a new version of it',
 };
-const inFolder = { group_id: 'lab', room: null };
-const whole = { files: 1, bytes: 1, used: 1, missing: 0, state: 'complete' as const, reason: null, troubles: [] };
 testOrSkip(
   test,
   'a folder of this computer becomes the folder of the group, and ceases to be',
@@ -423,21 +422,16 @@ testOrSkip(
   inLab(
     [file('a.txt')],
     {
-      show_kept: () => ({ kept: isSynced ? [{ ...inFolder, ...whole, directory: join(home, 'lab') }] : [] }),
-      list_watches: () => ({
-        watches: isSynced
-          ? [{ path: join(home, 'lab'), group_id: 'lab', shared: 1, waiting: 0, failed: [refused], problem: null }]
-          : [],
+      list_folders: () => ({
+        folders: isSynced ? [folderRow({ path: join(home, 'lab'), status: 'attention', troubles: [refused] })] : [],
       }),
-      keep: ({ path }) => ({ ...inFolder, directory: path, copies: null, versions: 0, new_keep: true }),
-      watch: ({ path }) => {
+      sync: ({ path }) => {
         isSynced = true;
-        return { path, group_id: 'lab', new_watch: true };
+        return { group_id: 'lab', path: path!, new_sync: true };
       },
-      unwatch: ({ path }) => ({ path, group_ids: ['lab'] }),
-      unkeep: () => {
+      unsync: () => {
         isSynced = false;
-        return { group_id: 'lab', directory: join(home, 'lab') };
+        return { group_id: 'lab', path: join(home, 'lab') };
       },
     },
     async ({ tab, asked }) => {
@@ -446,17 +440,16 @@ testOrSkip(
       await dialog.getByRole('button', { name: 'New folder “lab” here' }).waitFor();
       assert.is(await dialog.getByText('Use this folder').count(), 0, 'all of the home directory is not offered');
       await dialog.getByRole('button', { name: 'New folder “lab” here' }).click();
-      await tab.getByText('Nearly the same as your folder ~/lab').waitFor();
+      await tab.getByText('Your folder ~/lab: needs attention, 1 problem').waitFor();
       await tab.getByText(`plan.txt: ${refused.message}`).waitFor();
-      for (const method of ['keep', 'watch'])
-        assert.equal(
-          asked(method).map(({ path }) => path),
-          [join(home, 'lab')],
-        );
+      assert.equal(
+        asked('sync').map(({ path }) => path),
+        [join(home, 'lab')],
+      );
       await tab.getByRole('button', { name: 'Stop syncing ~/lab' }).click();
       await tab.getByRole('dialog').getByRole('button', { name: 'Stop', exact: true }).click();
       await tab.getByRole('button', { name: 'Sync a folder' }).waitFor();
-      assert.is(asked('unwatch').length, 1);
+      assert.is(asked('unsync').length, 1);
     },
   ),
 );

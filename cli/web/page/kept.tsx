@@ -1,6 +1,5 @@
 // The groups whose files this computer keeps for everybody, and how far it is.
 import { formatSize, plural } from '../../render/numbers.ts';
-import { listFolders, unsync } from '../../syncing.ts';
 import { ConfirmButton } from './dialog.tsx';
 import { Icon } from './icons.tsx';
 import { useAnswer } from './live.tsx';
@@ -41,8 +40,9 @@ export function KeptGroups() {
 }
 
 async function endFolder(group_id: string): Promise<void> {
-  const folder = (await listFolders(ask)).find((one) => one.group_id === group_id);
-  await (folder?.is_synced ? unsync(ask, folder) : ask('unkeep', { group_id }));
+  const { folders } = await ask('list_folders', {});
+  const isSynced = folders.some((folder) => folder.group_id === group_id && folder.mode === 'two-way');
+  await ask(isSynced ? 'unsync' : 'unkeep', { group_id });
 }
 
 function sentenceOf({ files, missing, used, room, state, reason }: Kept[number]): string {

@@ -1,4 +1,4 @@
-// Names of files in subdirectories: `notes∕plan.txt`, with U+2215 for the slash (codec/folder-names.ts).
+// Names of files in subdirectories: `notes∕plan.txt`, with U+2215 for the slash (codec/group-path.ts).
 const DIVISION_SLASH = '\u2215';
 
 /** What it is called on a disk, without its subdirectory. */

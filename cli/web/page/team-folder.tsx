@@ -1,7 +1,8 @@
 // A folder on this computer that is the same for everybody who syncs it with the group.
 import { useEffect, useState } from 'preact/hooks';
+import type { FolderRow } from '../../../codec/folder-api.ts';
+import { statusSummary } from '../../render/folder-status.ts';
 import { plural } from '../../render/numbers.ts';
-import { type GroupFolder, listFolders, sync, unsync } from '../../syncing.ts';
 import { Chooser } from './chooser.tsx';
 import { ConfirmButton, Dialog } from './dialog.tsx';
 import { shortPath } from './fetching.ts';
@@ -18,31 +19,39 @@ const TROUBLES_SHOWN = 3;
 
 export function TeamFolder({ groupId }: { groupId: string }) {
   /** Null: there is none; undefined: not known yet. */
-  const [known, setKnown] = useState<GroupFolder | null | undefined>();
+  const [known, setKnown] = useState<FolderRow | null | undefined>();
   const [isOpen, setIsOpen] = useState(false);
   const look = async () => {
-    const folders = await listFolders(ask).catch(() => null);
-    if (folders) setKnown(folders.find(({ group_id }) => group_id === groupId) ?? null);
+    const answer = await ask('list_folders', {}).catch(() => null);
+    if (answer) setKnown(answer.folders.find(({ group_id, mode }) => group_id === groupId && mode !== 'send') ?? null);
   };
   useEffect(() => keepFresh(look, LOOK_MS), [groupId]);
   const start = async (folder: string, isNew: boolean) => {
     setIsOpen(false);
     if (!isNew && !(await isSure(groupId, folder))) return;
     const done = `${shortPath(folder)} is the folder of ${groupId} now.`;
-    await attempt(() => sync(ask, { group_id: groupId, path: folder }), done);
+    await attempt(() => ask('sync', { group_id: groupId, path: folder, selection: null, paused: null }), done);
     await look();
   };
   if (known === undefined) return null;
-  if (known?.is_synced) {
+  if (known?.mode === 'two-way') {
     const { path } = known;
-    const stop = () => attempt(() => unsync(ask, known), 'Its files stay on this computer.').then(look);
+    const stop = () =>
+      attempt(() => ask('unsync', { group_id: groupId }), 'Its files stay on this computer.').then(look);
+    const resume = () =>
+      attempt(() => ask('sync', { group_id: groupId, path: null, selection: null, paused: false })).then(look);
     return (
       <div class="team-folder">
-        <Icon name="folder" />
+        <Icon name={known.status === 'attention' || known.status === 'held' ? 'warning' : 'folder'} />
         <span class="name">
-          {known.troubles.length === 0 ? 'The same as' : 'Nearly the same as'} your folder <b>{shortPath(path)}</b>
+          Your folder <b>{shortPath(path)}</b>: {statusSummary(known)}
           <Troubles of={known} />
         </span>
+        {known.status === 'paused' && (
+          <button type="button" class="quiet-button" onClick={resume}>
+            Resume
+          </button>
+        )}
         <ConfirmButton
           action="Stop"
           of={`syncing ${shortPath(path)}`}
@@ -87,7 +96,7 @@ export function TeamFolder({ groupId }: { groupId: string }) {
   );
 }
 
-function Troubles({ of: { troubles } }: { of: GroupFolder }) {
+function Troubles({ of: { troubles } }: { of: FolderRow }) {
   return (
     <>
       {troubles.slice(0, TROUBLES_SHOWN).map(({ file, message }) => (

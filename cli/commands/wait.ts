@@ -1,0 +1,48 @@
+import * as Flags from '@oclif/core/flags';
+import { MtError } from '../../codec/errors.ts';
+import { requireId } from '../../codec/ids.ts';
+import { groupArg } from '../arguments.ts';
+import { BaseCommand } from '../base-command.ts';
+import { READ_ERRORS } from '../error-sets.ts';
+import { hasFlag } from '../run.ts';
+
+export default class Wait extends BaseCommand {
+  static override description = `Waits until a group's folder is up to date.
+
+It scans the folder, then returns once this computer has published all its changes and has everything that the group had at that moment. Ignored and deselected paths do not count, nor do files that exceed a keeper's --room.
+
+There is no time limit unless you give --timeout. If only a person can unblock the folder, it fails with NEEDS_ATTENTION and says why.`;
+  static override examples = [
+    'mt wait lab',
+    { description: 'Until bob has your changes too:', command: 'mt wait lab --for bob' },
+    { description: 'Until every computer has them, for 10 minutes:', command: 'mt wait lab --everyone --timeout 600' },
+  ];
+  static override args = { group_id: groupArg };
+  static override flags = {
+    for: Flags.string({ description: 'Also wait for one computer of this member', helpValue: 'USER_ID' }),
+    everyone: Flags.boolean({ description: 'Also wait for every computer that syncs or keeps the group' }),
+  };
+  static override errors = [
+    ...READ_ERRORS,
+    'INVALID_NAME',
+    'NOT_MEMBER',
+    'NO_SUCH_GROUP',
+    'NO_SUCH_MEMBER',
+    'NO_SUCH_SHARE',
+    'NEEDS_ATTENTION',
+  ] as const;
+  static override subject = 'FILES' as const;
+
+  override async run(): Promise<void> {
+    const { args, flags } = await this.parseLine(Wait);
+    const group_id = requireId('group', args.group_id);
+    const { everyone } = flags;
+    const user_id = flags.for === undefined ? null : requireId('user', flags.for);
+    if (everyone && user_id !== null) throw new MtError('USAGE', '--for and --everyone cannot be combined');
+    const unbounded = !hasFlag(this.argv, '--timeout');
+    const params = { group_id, user_id, everyone, timeout_ms: unbounded ? undefined : this.timeoutMs };
+    const reached = await this.ask('wait_for_folder', params, { unbounded });
+    const where = everyone ? 'on every computer' : user_id === null ? 'here' : `here and for ${user_id}`;
+    this.done(reached, `${group_id} is up to date ${where} (revision ${reached.revision}).`);
+  }
+}

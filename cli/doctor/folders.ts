@@ -1,0 +1,27 @@
+// The folder check of `mt doctor`: one finding for each folder, from the status that `mt sync` shows.
+import type { FolderRow } from '../../codec/folder-api.ts';
+import { type Ask, foldersIfKnown } from '../folders.ts';
+import { detailsCommand, statusSummary, troubleText } from '../render/folder-status.ts';
+import { bad, type Finding, good, warn } from './checks.ts';
+
+export async function checkFolders(ask: Ask): Promise<Finding[]> {
+  return ((await foldersIfKnown(ask)) ?? []).map(checkFolder);
+}
+
+function checkFolder(folder: FolderRow): Finding {
+  const { group_id, path, status, troubles, notes } = folder;
+  const summary = `${group_id} in ${path}: ${statusSummary(folder)}`;
+  const detail = troubles[0] ? `${summary}. ${troubleText(troubles[0])}` : summary;
+  const advise = (advice: string) => [...notes, advice].join(' ');
+  switch (status) {
+    case 'attention':
+    case 'held':
+      return bad('folder', 'NEEDS_ATTENTION', detail, advise(`See the details: ${detailsCommand(folder)}`));
+    case 'paused':
+      return warn('folder', 'NEEDS_ATTENTION', detail, advise(`To continue: mt sync ${group_id} --resume`));
+    case 'offline':
+      return warn('folder', 'TRACKER_UNREACHABLE', detail, advise('It continues by itself when it is back online.'));
+    default:
+      return notes.length === 0 ? good('folder', detail) : warn('folder', 'NEEDS_ATTENTION', detail, notes.join(' '));
+  }
+}

@@ -1,0 +1,31 @@
+// A folder's status in words, for `mt sync`, `mt status`, `mt doctor` and the page.
+import type { FolderRow } from '../../codec/folder-api.ts';
+import { plural } from './numbers.ts';
+
+export const STATUS_NAMES: Readonly<Record<FolderRow['status'], string>> = {
+  up_to_date: 'up to date',
+  syncing: 'syncing',
+  offline: 'offline',
+  paused: 'paused',
+  held: 'held',
+  attention: 'needs attention',
+};
+
+/** `syncing, 12 pending, 1 conflict copy` */
+export function statusSummary({ status, pending, conflicts, troubles }: FolderRow): string {
+  return [
+    STATUS_NAMES[status],
+    ...(pending > 0 ? [`${pending} pending`] : []),
+    ...(troubles.length > 0 ? [plural(troubles.length, 'problem')] : []),
+    ...(conflicts > 0 ? [plural(conflicts, 'conflict copy', 'conflict copies')] : []),
+  ].join(', ');
+}
+
+export function troubleText({ file, message }: FolderRow['troubles'][number]): string {
+  return file === null ? message : `${file}: ${message}`;
+}
+
+/** The command that lists everything about a folder. */
+export function detailsCommand({ mode, group_id }: FolderRow): string {
+  return mode === 'send' ? 'mt watch' : `mt sync ${group_id}`;
+}

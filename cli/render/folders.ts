@@ -1,0 +1,97 @@
+// The text output of `mt sync`, and the folder lines of `mt status`.
+import type { ControlApi } from '../../codec/control-api.ts';
+import type { FolderRow, Selection } from '../../codec/folder-api.ts';
+import type { Result } from '../../codec/rpc.ts';
+import { detailsCommand, STATUS_NAMES, statusSummary, troubleText } from './folder-status.ts';
+import { harmless } from './harmless.ts';
+import { facts, table } from './table.ts';
+import { formatTime } from './units.ts';
+
+type FolderDetails = Result<ControlApi, 'show_folder'>;
+type Fact = [name: string, value: string];
+
+/** For each folder in a list of folders. `mt sync <group_id>` shows all. */
+const TROUBLES_LISTED_MAX = 10;
+const MODE_NAMES: Readonly<Record<FolderRow['mode'], string>> = { 'two-way': 'sync', send: 'watch', receive: 'keep' };
+
+export function folderList(folders: readonly FolderRow[]): string {
+  const columns = [
+    'group',
+    { left: 'state', whole: true, spare: 3 },
+    { right: 'missing', spare: 2 },
+    'directory',
+    { left: 'status', whole: true },
+    { right: 'pending' },
+    { right: 'conflicts', spare: 1 },
+  ];
+  const rows = folders.map(({ group_id, state, missing, path, status, pending, conflicts }) =>
+    [group_id, state, missing, path, STATUS_NAMES[status], pending, conflicts].map(String),
+  );
+  const remarks = folders.flatMap((folder) =>
+    remarksOn(folder, TROUBLES_LISTED_MAX).map((remark) => `${folder.group_id}: ${harmless(remark)}`),
+  );
+  return [table(columns, rows), ...remarks].join('\n');
+}
+
+export function folderDetails(folder: FolderDetails): string {
+  const { group_id, troubles, notes, conflict_files, ignored_paths, archived, devices } = folder;
+  const summary = facts([
+    ['directory', folder.path],
+    ['mode', folder.mode === 'two-way' ? 'two-way' : 'receive only (mt keep)'],
+    ['status', statusSummary(folder)],
+    ['selected', selectionText(folder)],
+    ...when(folder.missing > 0, ['missing', `${folder.missing} of the group's files`]),
+    ...when(folder.status === 'paused', ['', `To continue: mt sync ${group_id} --resume`]),
+    ...troubles.map((trouble): Fact => ['problem', troubleText(trouble)]),
+    ...notes.map((note): Fact => ['note', note]),
+  ]);
+  const tables = [
+    table(
+      ['user', 'computer', { left: 'status', whole: true }, { left: 'last seen', whole: true, spare: 1 }],
+      devices.map(({ user_id, name, online, up_to_date, last_seen }) => [
+        user_id,
+        name,
+        up_to_date ? 'up to date' : 'behind',
+        online ? 'online' : formatTime(last_seen),
+      ]),
+    ),
+    table(
+      ['conflict copy', 'original'],
+      conflict_files.map(({ path, original }) => [path, original]),
+    ),
+    table(
+      ['ignored', 'rule'],
+      ignored_paths.map(({ path, rule }) => [path, rule]),
+    ),
+    table(
+      ['archived only here', 'file', { left: 'until', whole: true }],
+      archived.map(({ path, file, until }) => [path, file, formatTime(until)]),
+    ),
+  ];
+  return [summary, ...tables.filter((text) => text !== '')].join('\n\n');
+}
+
+export function folderFacts(folders: readonly FolderRow[]): Fact[] {
+  return folders.flatMap((folder): Fact[] => [
+    [MODE_NAMES[folder.mode], `${folder.group_id} in ${folder.path}: ${statusSummary(folder)}`],
+    ...remarksOn(folder, 1).map((remark): Fact => ['', remark]),
+  ]);
+}
+
+export function selectionText({ only, skip }: Selection): string {
+  const selected = only.length === 0 ? 'everything' : `only ${only.join(', ')}`;
+  return skip.length === 0 ? selected : `${selected} except ${skip.join(', ')}`;
+}
+
+function remarksOn(folder: FolderRow, troublesMax: number): string[] {
+  const more = folder.troubles.length - troublesMax;
+  return [
+    ...folder.troubles.slice(0, troublesMax).map(troubleText),
+    ...(more > 0 ? [`and ${more} more. See all: ${detailsCommand(folder)}`] : []),
+    ...folder.notes,
+  ];
+}
+
+function when(condition: boolean, fact: Fact): Fact[] {
+  return condition ? [fact] : [];
+}

@@ -1,0 +1,29 @@
+// The control method that lists a part of a group's tree, directories and links included. It needs no folder.
+import type { ControlApi } from '../../codec/control-api.ts';
+import { parentOf } from '../../codec/group-path.ts';
+import type { Handlers, Result } from '../../codec/rpc.ts';
+import { type ControlContext, waitOf } from './context.ts';
+
+type Entry = Result<ControlApi, 'list_tree'>['entries'][number];
+
+export function treeHandlers({ client }: ControlContext): Pick<Handlers<ControlApi>, 'list_tree'> {
+  return {
+    list_tree: async ({ group_id, paths, descendants, ...rest }, { signal }) => {
+      const wanted = new Set(paths);
+      const isWanted = (path: string): boolean =>
+        wanted.has(path) || (descendants && path !== '' && isWanted(parentOf(path)));
+      const entries = new Map<string, Entry>();
+      let after: string | null = null;
+      do {
+        const params: { group_id: string; since: number; after: string | null } = { group_id, since: 0, after };
+        const page = await client.read('changes', params, waitOf(rest, signal));
+        for (const { path, kind, size, executable, target } of page.changes) {
+          if (kind === 'removed') entries.delete(path);
+          else if (isWanted(path)) entries.set(path, { path, kind, size, executable, target });
+        }
+        after = page.next;
+      } while (after !== null);
+      return { entries: [...entries.values()].sort((a, b) => (a.path < b.path ? -1 : 1)) };
+    },
+  };
+}
