@@ -10,6 +10,7 @@
 //     describe, parts ──▶   ◀── outline, block                  of a piece whose older version the dialler has: codec/outline.ts
 //     fetch {number, ticket, outline} ──▶                       on a link for small files: one of them. Its number stands for the piece's
 //                ◀── attributes, reuse and blocks, or refetch    reuse: what of it lies in the older copy that was outlined
+//     batch {number, ticket, hashes, wanted} ──▶                on a link for small files: many of them (codec/batch.ts)
 //     join {link} ──▶   ◀── block                                on another connection: from then on, blocks come there
 //
 // A block frame carries raw bytes behind a fixed header, never copied into an encoder:
@@ -21,6 +22,7 @@
 //
 // A block (BLOCK_SIZE bytes of a piece) may come in several consecutive frames, so that a slow line has room for news between.
 import * as v from 'valibot';
+import { HASH_SIZE } from './batch.ts';
 import { decodeCbor, encodeCbor } from './cbor.ts';
 import { errorWireSchema, MtError } from './errors.ts';
 import { encodeFrame, encodeFrameHeader, FRAME_PRELUDE_SIZE } from './frames.ts';
@@ -31,6 +33,7 @@ import { BLOCK_SIZE, PEER_PAYLOAD_BYTES_MAX, PIECE_COUNT_MAX } from './limits.ts
 import { OUTLINE_BYTES_MAX, REUSED_MAX } from './outline.ts';
 import { decodePlain, encodePlainInto, type Plain, plainSizeMax } from './plain-cbor.ts';
 import { TICKET_BYTES_MAX } from './ticket.ts';
+import { BATCH_ITEMS_MAX } from './tree-rpc.ts';
 
 const byteString = v.custom<Uint8Array>((value) => value instanceof Uint8Array, 'bytes');
 const ticketBytes = v.pipe(
@@ -73,6 +76,8 @@ export const welcomeSchema = v.strictObject({
   versions: versionRangeSchema,
   describes: v.optional(v.boolean()),
   gives: v.optional(v.boolean()),
+  /** With `gives`: it knows `batch`. */
+  batches: v.optional(v.boolean()),
   link: v.optional(countSchema),
   modified_at: v.optional(countSchema),
   executable: v.optional(v.boolean()),
@@ -94,6 +99,11 @@ const PARTS_MAX = 512;
 const part = v.tuple([countSchema, v.pipe(countSchema, v.minValue(1))]);
 /** Offset in the new file, bytes, and offset in the older copy. */
 const reused = v.tuple([countSchema, v.pipe(countSchema, v.minValue(1)), countSchema]);
+const BATCH_HASHES_BYTES_MAX = BATCH_ITEMS_MAX * HASH_SIZE;
+const batchHashes = v.pipe(
+  byteString,
+  v.check(({ length }) => length <= BATCH_HASHES_BYTES_MAX && length % HASH_SIZE === 0, 'a list of hashes'),
+);
 const run = v.tuple([countSchema, v.pipe(countSchema, v.minValue(1))]);
 
 /** Payload of each frame but `block`. The code that knows the file checks the pieces against it. */
@@ -119,6 +129,7 @@ const payloads = {
   fetch: v.tuple([piece, ticketBytes, outlineBytes, countSchema]),
   reuse: v.tuple([piece, v.pipe(v.array(reused), v.minLength(1), v.maxLength(REUSED_MAX))]),
   refetch: v.tuple([piece]),
+  batch: v.tuple([piece, ticketBytes, batchHashes, bitfieldBytes]),
   attributes: v.tuple([piece, countSchema, v.boolean()]),
 } as const;
 export type PeerFrameType = keyof typeof payloads;
@@ -134,6 +145,7 @@ const FROM_DIALLER: ReadonlySet<string> = new Set([
   'describe',
   'parts',
   'fetch',
+  'batch',
 ]);
 const FROM_ACCEPTOR: ReadonlySet<string> = new Set([
   ...NEWS,
@@ -174,6 +186,7 @@ export function peerPayloadMax(type: string, from: 'dialler' | 'acceptor', hello
   if (type === 'refused') return REFUSED_BYTES_MAX;
   if (type === 'ticket') return TICKET_BYTES_MAX + SHORT_BYTES_MAX;
   if (type === 'fetch') return TICKET_BYTES_MAX + OUTLINE_BYTES_MAX + SHORT_BYTES_MAX;
+  if (type === 'batch') return TICKET_BYTES_MAX + BATCH_HASHES_BYTES_MAX + BATCH_ITEMS_MAX / 8 + SHORT_BYTES_MAX;
   if (type === 'outline' || type === 'parts' || type === 'reuse') return OUTLINE_BYTES_MAX + SHORT_BYTES_MAX;
   return LONG.has(type) ? PEER_PAYLOAD_BYTES_MAX : SHORT_BYTES_MAX;
 }

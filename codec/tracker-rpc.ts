@@ -2,6 +2,7 @@
 // that a repeated one is applied only once; most are declared in logged-commands.ts. A read sees everything that was acknowledged before
 // it. The TLS key says which daemon is calling, and `session` says which user is logged in there.
 import * as v from 'valibot';
+import { batchReads } from './batch.ts';
 import { copyReads, fileListing, listing, versionReads } from './file-reads.ts';
 import {
   addressSchema,
@@ -220,6 +221,7 @@ export const trackerApi = {
       index: countSchema,
     }),
   },
+  ...batchReads,
   get_manifest: {
     params: v.strictObject({ session: tokenSchema, ...ofVersion }),
     result: v.strictObject({ manifest: v.instance(Uint8Array) }),

@@ -95,6 +95,7 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
       ports: {
         trackers: makeTrackerPort(client, log),
         shares,
+        folders: { findFile: () => null, findShare: () => null, reportChanged: () => {} },
         identity: identityPort(identity, trust, client, () => session),
       },
       listen: args.listen,

@@ -11,10 +11,13 @@ import type { PeerCall } from '../codec/reach.ts';
 import type { AdmissionLimits } from '../codec/service/admission.ts';
 import { PieceDisk } from './disk/piece-disk.ts';
 import type { PieceFile } from './disk/piece-file.ts';
+import { BatchFetcher } from './download/batch/fetcher.ts';
 import type { FetchContext } from './download/context.ts';
 import { DownloadManager } from './download/manager.ts';
 import { fetchPieces } from './download/piece-fetch.ts';
 import { SmallFileFetcher } from './download/small-files.ts';
+import type { StagedDownload } from './download/staged/staged-download.ts';
+import { StagedDownloads } from './download/staged/staged-downloads.ts';
 import { Answering } from './peer/answering.ts';
 import { Calling } from './peer/calling.ts';
 import { Door, type KeptPort } from './peer/door.ts';
@@ -24,8 +27,10 @@ import { peerTlsOptions } from './peer/tls.ts';
 import { UserFiles } from './pieces/user-shares.ts';
 import { DownloadStore } from './store/download-store.ts';
 import type { Sqlite } from './store/store.ts';
+import { notLoggedIn } from './trackers/errors.ts';
 import { BufferPool } from './transfer/buffer-pool.ts';
 import { Courtesy } from './transfer/courtesy.ts';
+import type { BatchRequest, StagedContent, StagingRequest } from './transfer/folder-ports.ts';
 import { Limiter } from './transfer/limiter.ts';
 import type {
   DataPlane,
@@ -80,6 +85,8 @@ class PeerDataPlane implements DataPlane {
   readonly #answering: Answering;
   readonly #manager: DownloadManager;
   readonly #smallFiles: SmallFileFetcher;
+  readonly #staged: StagedDownloads;
+  readonly #batches: BatchFetcher;
   readonly #log: Logger;
   /** Users come and go one after the other. */
   #turn: Promise<void> = Promise.resolve();
@@ -127,6 +134,11 @@ class PeerDataPlane implements DataPlane {
       log,
       mapPath: ({ id }) => join(maps, `${id}.map`),
     });
+    this.#staged = new StagedDownloads(
+      { ...this.#fetching, serving: this.#serving },
+      join(dirname(db.name), 'staging'),
+    );
+    this.#batches = new BatchFetcher(this.#fetching, { smallFiles: this.#smallFiles, staged: this.#staged });
   }
 
   download(request: DownloadRequest, options: DownloadCallOptions): Promise<DownloadAnswer> {
@@ -134,7 +146,7 @@ class PeerDataPlane implements DataPlane {
   }
 
   list() {
-    return this.#manager.list();
+    return [...this.#manager.list(), ...this.#staged.list()];
   }
 
   listKept(groupId: string) {
@@ -142,23 +154,41 @@ class PeerDataPlane implements DataPlane {
   }
 
   pieces(file: FileRef) {
-    return this.#manager.pieces(file);
+    return this.#stagedOf(file)[0]?.pieceMap() ?? this.#manager.pieces(file);
   }
 
-  pause(file: FileRef): Promise<void> {
-    return this.#manager.pause(file);
+  async pause(file: FileRef): Promise<void> {
+    const staged = this.#stagedOf(file);
+    for (const download of staged) download.pause();
+    if (staged.length === 0) await this.#manager.pause(file);
   }
 
-  resume(file: FileRef): Promise<void> {
-    return this.#manager.resume(file);
+  async resume(file: FileRef): Promise<void> {
+    const staged = this.#stagedOf(file);
+    for (const download of staged) download.resume();
+    if (staged.length === 0) await this.#manager.resume(file);
   }
 
-  cancel(file: FileRef): Promise<boolean> {
-    return this.#manager.cancel(file);
+  async cancel(file: FileRef): Promise<boolean> {
+    const staged = this.#stagedOf(file);
+    await Promise.all(staged.map((download) => download.cancel()));
+    return staged.length === 0 && (await this.#manager.cancel(file));
   }
 
   fetchPieces(request: FetchRequest): Promise<PieceFile> {
     return fetchPieces(this.#fetching, request);
+  }
+
+  fetchBatch(request: BatchRequest): Promise<ReadonlyMap<number, MtError>> {
+    return this.#batches.fetch(request);
+  }
+
+  fetchToStaging(request: StagingRequest): Promise<StagedContent> {
+    return this.#staged.fetch(request);
+  }
+
+  discardStaging(directory: string, wanted: ReadonlySet<string>): Promise<void> {
+    return this.#staged.discard(directory, wanted);
   }
 
   fetchSmall(request: SmallFileRequest) {
@@ -166,7 +196,7 @@ class PeerDataPlane implements DataPlane {
   }
 
   partials() {
-    return this.#manager.partials();
+    return [...this.#manager.partials(), ...this.#staged.partials()];
   }
 
   limits({ up, down }: { readonly up: number | null; readonly down: number | null }): TransferLimits {
@@ -188,6 +218,8 @@ class PeerDataPlane implements DataPlane {
 
   onSession(userId: string | null): void {
     if (userId === null) this.#serving.stop(null);
+    this.#staged.onSession(userId);
+    if (userId === null) this.#batches.stop(notLoggedIn());
     this.#turn = this.#turn
       .then(() => this.#manager.setUser(userId))
       .catch((error: unknown) => this.#log.error({ err: error }, 'downloads could not follow the session'));
@@ -200,6 +232,7 @@ class PeerDataPlane implements DataPlane {
   onEpoch(groupId: string, epoch: number, isGap: boolean): void {
     this.#serving.noteEpoch(groupId, epoch, isGap);
     this.#manager.renewTickets(groupId);
+    this.#staged.renewTickets(groupId);
   }
 
   onGap(): void {
@@ -220,16 +253,24 @@ class PeerDataPlane implements DataPlane {
     this.#serving.stop({ groupId, fileName: null });
     const error = new MtError('NOT_MEMBER', `You are no longer a member of group ${groupId}; ${ONCE_BACK}`);
     this.#manager.withdraw({ groupId, fileName: null }, error);
+    this.#staged.stopGroup(groupId, error);
   }
 
   onCalled(call: PeerCall): void {
     this.#answering.answer(call);
   }
 
+  /** The folder downloads that a command about this file means: none while a person downloads it too. */
+  #stagedOf(file: FileRef): StagedDownload[] {
+    return this.#manager.isFetching(file) ? [] : this.#staged.find(file);
+  }
+
   async close(): Promise<void> {
     const { upLimiter, downLimiter, keepLimiter, disk } = this.#resources;
     this.#answering.close();
     this.#smallFiles.close();
+    this.#batches.close();
+    await this.#staged.close();
     await this.#turn;
     await this.#manager.close();
     await this.#serving.close();

@@ -7,6 +7,7 @@ import { isMtError, MtError } from '../../codec/errors.ts';
 import { type Manifest, pieceSha256 } from '../../codec/manifest.ts';
 import { attributesOf, type FileAttributes } from '../system/attributes.ts';
 import { fileError } from '../system/disk-error.ts';
+import { identityOf, sameFile } from '../system/file-identity.ts';
 import { HeldDirectory, openInPlace } from '../system/held-directory.ts';
 import { readTreeIndex } from '../tree/tree-index.ts';
 import { TreeSource } from '../tree/tree-source.ts';
@@ -109,31 +110,31 @@ export class PieceFile {
   /**
    * Opens a finished file, or a directory, to serve it, if it is still the one that was hashed: of a directory, each file is looked
    * at when it is read.
+   * @param options `followsLinks` false: no link may lead to its directory either.
    * @returns null when it is another file now.
-   * @throws NodeJS.ErrnoException when it cannot be opened.
+   * @throws NodeJS.ErrnoException or MtError when it cannot be opened.
    */
   static async openShare(
     path: string,
     content: PieceFileContent,
     expected: { inode: bigint; sizeBytes: number; mtimeNs: bigint; tree?: Uint8Array | null },
+    { followsLinks } = { followsLinks: true },
   ): Promise<PieceFile | null> {
     if (expected.tree) {
-      const directory = await HeldDirectory.again({ path, inode: expected.inode }).catch((error: unknown) => {
+      const inode = followsLinks ? expected.inode : null;
+      const directory = await HeldDirectory.again({ path, inode }).catch((error: unknown) => {
         if (isMtError(error)) return null;
         throw error;
       });
       if (!directory) return null;
+      if (!followsLinks && directory.inode !== expected.inode) return await directory.close().then(() => null);
       return new PieceFile(content, directory.handle, null, new TreeSource(directory, readTreeIndex(expected.tree)));
     }
     // Not following a link and not waiting for a pipe that took the file's place.
-    const handle = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+    const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
+    const handle = await (followsLinks ? open : openInPlace)(path, flags);
     const stat = await handle.stat({ bigint: true });
-    const isSame =
-      stat.isFile() &&
-      stat.ino === expected.inode &&
-      Number(stat.size) === expected.sizeBytes &&
-      stat.mtimeNs === expected.mtimeNs;
-    if (isSame) return new PieceFile(content, handle, null);
+    if (stat.isFile() && sameFile(identityOf(stat), expected)) return new PieceFile(content, handle, null);
     await handle.close();
     return null;
   }

@@ -14,10 +14,13 @@ export interface FetchContext {
   readonly log: Logger;
 }
 
-export interface DownloadContext extends FetchContext {
-  readonly store: DownloadStore;
+export interface OpenContext extends FetchContext {
   readonly serving: Serving;
   readonly mapPath: (record: DownloadRecord) => string;
+}
+
+export interface DownloadContext extends OpenContext {
+  readonly store: DownloadStore;
 }
 
 /** The newest version is not named: whoever fetches that follows when there is another. */

@@ -14,13 +14,14 @@ import { fileError, isErrno } from '../system/disk-error.ts';
 import type { LocatedFile } from '../transfer/ports.ts';
 import type { DownloadContext } from './context.ts';
 import { findSpaceProblem } from './destination.ts';
+import { findCopy } from './earlier/reuse-earlier.ts';
 import { finishWhole, giveFinalName, hadFinalName, shareOf } from './finish.ts';
 import { discardStaging, lenderOf, roomToFinish } from './finish-tree.ts';
 import { beginNewer, newerVersion } from './newer-version.ts';
 import { OpenDownload } from './open-download.ts';
 import { Waiters } from './outcome.ts';
 import { removePart } from './place.ts';
-import { askAgain, noSourceError, type Reason, reasonOf } from './reasons.ts';
+import { askAgain, type Reason, reasonOf } from './reasons.ts';
 import { LONG_PAUSE_MS_MAX, Retry } from './retry.ts';
 import { downloadRow } from './row.ts';
 import { settleLate, settleNow } from './settling.ts';
@@ -159,14 +160,9 @@ export class Download {
       bytesVerified: open?.swarm.stats.bytesVerified ?? this.#bytesKnown,
       rate: open?.swarm.meter.rate() ?? 0,
       ...(open?.sourcesNow ?? { peers: 0, via: null }),
-      reason: this.#reason(),
+      reason: this.reason(),
       newerVersion: newerVersion(this.record, this.#context.ports.shares),
     });
-  }
-
-  /** The error after waiting long enough without a source. */
-  noSource(): MtError {
-    return noSourceError(this.record.fileName, this.#reason());
   }
 
   /** Keeps `sourcelessSinceMs`. */
@@ -176,7 +172,8 @@ export class Download {
     this.sourcelessSinceMs = hasSource ? null : (this.sourcelessSinceMs ?? performance.now());
   }
 
-  #reason(): Reason | null {
+  /** Why nothing moves; null if it does. */
+  reason(): Reason | null {
     const known = reasonOf(this.record, this.#isStopped);
     return known === undefined ? (this.#open?.standstill() ?? null) : known;
   }
@@ -227,6 +224,7 @@ export class Download {
     const open = await OpenDownload.open(this.#context, this.record, this.manifest, events, {
       signal: this.#opening.signal,
       located: this.#located,
+      basis: findCopy(this.#context.ports.shares, this.record, this.record.manifestHash),
     });
     this.#mustReopen = false;
     return open;

@@ -80,7 +80,8 @@ export async function requireListedNames(record: DownloadRecord): Promise<void> 
   await inPlaceOf(record, (place) => requireNames(place, record.destination, paths));
 }
 
-async function blamingPublisher<T>({ fileName, publisher }: DownloadRecord, work: () => Promise<T>): Promise<T> {
+/** A content that is no valid directory is an INTEGRITY error of its publisher. */
+export async function blamingPublisher<T>({ fileName, publisher }: DownloadRecord, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {
@@ -209,7 +210,7 @@ async function documentOf(record: DownloadRecord): ReturnType<typeof readDocumen
   });
 }
 
-function packedOf(record: DownloadRecord, fd: number): PackedTree {
+export function packedOf(record: DownloadRecord, fd: number): PackedTree {
   return { fd, size: record.sizeBytes, treeSize: decodeManifest(record.manifest).treeSize! };
 }
 

@@ -93,7 +93,11 @@ async function ownAttributes(
  * @returns whether it is right; false: some pieces changed on the disk since they were verified, and are marked missing now.
  * @throws MtError INTEGRITY when all pieces are right and the whole is not: its publisher announced a SHA-1 of something else.
  */
-async function checkWhole(record: DownloadRecord, { file, hash, lending }: Whole, disk: PieceDisk): Promise<boolean> {
+export async function checkWhole(
+  record: DownloadRecord,
+  { file, hash, lending }: Whole,
+  disk: PieceDisk,
+): Promise<boolean> {
   const { manifest } = file.content;
   const digest = await hash.digest();
   if (digest && Buffer.compare(digest, manifest.sha1) === 0) return true;

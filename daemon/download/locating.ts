@@ -82,8 +82,13 @@ async function locateNewest(
 }
 
 /** @throws MtError as the trackers decide; PROTOCOL when their manifest is not the one that they named. */
-export async function locate(trackers: TrackerPort, file: VersionRef, timeoutMs: number | undefined): Promise<Found> {
-  const options = waitOf(timeoutMs);
+export async function locate(
+  trackers: TrackerPort,
+  file: VersionRef,
+  timeoutMs: number | undefined,
+  signal?: AbortSignal,
+): Promise<Found> {
+  const options = { ...waitOf(timeoutMs), ...(signal && { signal }) };
   // Both at once: a short file is fetched in less time than a round trip to a far tracker takes.
   const [located, manifest] = await Promise.all([
     trackers.locateFile(file, options),

@@ -27,6 +27,7 @@ import { requireNames } from './names.ts';
 import { isEnding, isLost, isReplaced } from './newer-version.ts';
 import type { Outcome } from './outcome.ts';
 import type { PieceMap } from './piece-map.ts';
+import { noSourceError } from './reasons.ts';
 
 const PROGRESS_MS = 200;
 /** Without any source for so long, a caller is told; the download goes on. */
@@ -98,6 +99,11 @@ export class DownloadManager implements Managed {
         ...download.record,
         treeBytes: download.isActive ? (download.manifest.treeSize ?? 0) : 0,
       }));
+  }
+
+  /** Whether the logged-in user has an unfinished download of this file. */
+  isFetching(file: FileRef): boolean {
+    return this.#downloads.get(keyOf(this.#userId ?? '', file))?.isActive === true;
   }
 
   pieces(file: FileRef): PieceMap {
@@ -326,7 +332,8 @@ export class DownloadManager implements Managed {
         onProgress(download.row());
         const sinceMs = download.sourcelessSinceMs;
         if (sinceMs === null || download.record.phase === 'paused') return;
-        if (performance.now() - Math.max(sinceMs, beganMs) >= SOURCELESS_MS_MAX) settle({ error: download.noSource() });
+        if (performance.now() - Math.max(sinceMs, beganMs) < SOURCELESS_MS_MAX) return;
+        settle({ error: noSourceError(download.record.fileName, download.reason()) });
       }, PROGRESS_MS);
       signal.addEventListener('abort', onAbort, { once: true });
       if (signal.aborted) return onAbort();

@@ -1,5 +1,6 @@
 // The open parts of a download: its file, its swarm, and its sources while it runs. They are made from the record and the map of pieces,
 // and closing them loses nothing. download.ts decides when they are needed.
+import { setTimeout as sleep } from 'node:timers/promises';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import type { Manifest } from '../../codec/manifest.ts';
 import { type PieceFile, partIsGone } from '../disk/piece-file.ts';
@@ -8,10 +9,11 @@ import type { PeerLink } from '../peer/peer-link.ts';
 import { Swarm } from '../peer/swarm.ts';
 import { Bitfield } from '../pieces/bitfield.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
+import type { ServableShare } from '../store/share-store.ts';
 import type { FileAttributes } from '../system/attributes.ts';
 import { fileError } from '../system/disk-error.ts';
 import type { LocatedFile } from '../transfer/ports.ts';
-import { type DownloadContext, versionRef } from './context.ts';
+import { type OpenContext, versionRef } from './context.ts';
 import type { Lending } from './earlier/lending.ts';
 import type { OnGained } from './earlier/passing.ts';
 import { reuseEarlier } from './earlier/reuse-earlier.ts';
@@ -57,7 +59,9 @@ export class OpenDownload {
   readonly lending: Lending | null;
   /** As a source told them; null: none has. */
   attributes: FileAttributes | null = null;
-  readonly #context: DownloadContext;
+  /** The trackers may know this daemon as a partial source. */
+  isAnnounced = false;
+  readonly #context: OpenContext;
   readonly #record: DownloadRecord;
   readonly #events: OpenDownloadEvents;
   #sources: Sources | null = null;
@@ -69,7 +73,7 @@ export class OpenDownload {
   readonly #fetchedBefore: number;
 
   private constructor(
-    context: DownloadContext,
+    context: OpenContext,
     record: DownloadRecord,
     events: OpenDownloadEvents,
     opened: { file: PieceFile; hash: WholeHash; verified: readonly number[]; reused: Reused },
@@ -93,11 +97,11 @@ export class OpenDownload {
    * @throws MtError DISK_FULL, PERMISSION, PATH_NOT_FOUND
    */
   static async open(
-    context: DownloadContext,
+    context: OpenContext,
     record: DownloadRecord,
     manifest: Manifest,
     events: OpenDownloadEvents,
-    { signal, located }: { signal: AbortSignal; located: LocatedFile | null },
+    { signal, located, basis }: { signal: AbortSignal; located: LocatedFile | null; basis: ServableShare | null },
   ): Promise<OpenDownload> {
     const content = { manifest, manifestHash: record.manifestHash };
     const paths = { partPath: record.partPath, mapPath: context.mapPath(record) };
@@ -105,8 +109,7 @@ export class OpenDownload {
     try {
       await events.onOpened(file);
       // It follows while an earlier version is looked through.
-      const isUpdate = context.ports.shares.copyOf(record) !== null;
-      const hash = new WholeHash(file, context.resources.disk, verified, isUpdate);
+      const hash = new WholeHash(file, context.resources.disk, verified, basis !== null);
       const gained: number[] = [];
       let bytesVerified = verified.reduce((sum, piece) => sum + file.place(piece).size, 0);
       const onGained: OnGained = (piece, slot, done) => {
@@ -116,8 +119,8 @@ export class OpenDownload {
         hash.onVerified(piece, slot, done);
       };
       // Of an earlier version nobody would hear that it was fetched, if all of it is made from the newer one.
-      if (record.isEarlier) await announceOnce(context, record, signal);
-      const reused = await reuseEarlier(context, record, { file, verified }, { onGained, signal, located });
+      if (record.isEarlier && !record.isKept) await announceOnce(context, record, signal);
+      const reused = await reuseEarlier(context, record, { file, verified }, { basis, onGained, signal, located });
       return new OpenDownload(context, record, events, { file, hash, reused, verified: verified.concat(gained) });
     } catch (error) {
       await file.close();
@@ -180,8 +183,8 @@ export class OpenDownload {
     return Math.max(0, Math.min(missing, size - Number(blocks) * 512));
   }
 
-  /** Dials, and tells the trackers that this daemon is a partial source. */
-  connect(located: LocatedFile | null): void {
+  /** Dials, and after `announceAfterMs` tells the trackers that this daemon is a partial source. */
+  connect(located: LocatedFile | null, announceAfterMs = 0): void {
     const { manifestHash, peer, isEarlier } = this.#record;
     this.swarm.step({ type: 'resume' });
     this.#sources = new Sources(
@@ -200,7 +203,7 @@ export class OpenDownload {
     this.#looking = setInterval(() => void this.#lookForFile(), LOOK_MS);
     this.#looking.unref();
     this.#announcing = new AbortController();
-    void this.#announce(this.#announcing.signal);
+    void this.#announce(this.#announcing.signal, announceAfterMs);
   }
 
   #join(link: PeerLink): void {
@@ -279,11 +282,13 @@ export class OpenDownload {
     if (!(await this.isInPlace()) && this.isConnected) this.#events.onDiskError(partIsGone(partPath));
   }
 
-  async #announce(signal: AbortSignal): Promise<void> {
+  async #announce(signal: AbortSignal, afterMs: number): Promise<void> {
     const { trackers } = this.#context.ports;
     const { groupId, fileName, manifestHash } = this.#record;
+    if (afterMs > 0) await sleep(afterMs, null, { signal, ref: false }).catch(() => {});
     while (!signal.aborted) {
       try {
+        this.isAnnounced = true;
         return await trackers.beginDownload({ groupId, fileName }, manifestHash, { signal });
       } catch (error) {
         if (signal.aborted || isMtError(error, 'ALREADY_SHARED')) return;
@@ -295,7 +300,7 @@ export class OpenDownload {
   }
 }
 
-async function announceOnce({ ports }: DownloadContext, record: DownloadRecord, signal: AbortSignal): Promise<void> {
+async function announceOnce({ ports }: OpenContext, record: DownloadRecord, signal: AbortSignal): Promise<void> {
   await ports.trackers.beginDownload(record, record.manifestHash, { signal }).catch((error: unknown) => {
     if (!isMtError(error)) throw error;
   });

@@ -119,6 +119,11 @@ export function noSourceError(fileName: string, reason: Reason | null): MtError 
   );
 }
 
+/** For a folder, which retries by itself. */
+export function noSeeders(fileName: string, why = 'Nobody who has this file is online'): MtError {
+  return new MtError('NO_SEEDERS', `"${fileName}" cannot be fetched right now. ${why}`);
+}
+
 /** What the record alone says of a standstill; null: there is none, undefined: it is being fetched, and others know more. */
 export function reasonOf(
   { phase, reason, reasonCode, userId }: DownloadRecord,

@@ -73,7 +73,7 @@ export class SmallFileLink implements LinkOwner {
         link.close();
         resolve(null);
       };
-      dial({ peer, dialler: context.dialler, ...first, isForGroup: true }, onLink, (error) => {
+      dial({ peer, dialler: context.dialler, ...first, isForGroup: true, isByContent: true }, onLink, (error) => {
         this.giveUp(error);
         resolve(null);
       });

@@ -45,7 +45,7 @@ export class SmallFileFetcher {
   async fetch({ groupId, fileName, manifestHash, earlier, signal }: SmallFileRequest): Promise<SmallFile | null> {
     const { trackers } = this.#context.ports;
     const file = { groupId, fileName };
-    const { located, manifest: encoded } = await locate(trackers, file, undefined);
+    const { located, manifest: encoded } = await locate(trackers, { ...file, manifestHash }, undefined);
     const manifest = decodeManifest(encoded);
     const isSmall = manifest.treeSize === undefined && manifest.size > 0 && manifest.size <= SMALL_FILE_BYTES_MAX;
     if (!isSmall || !sameBytes(located.file.manifest_hash, manifestHash)) return null;

@@ -261,6 +261,7 @@ export class Sources {
         dialler,
         ...file,
         manifestHash,
+        isByContent: file.manifestHash !== undefined,
         ticket,
         ...(have && { have }),
         mayRelay: !isBetterOne,

@@ -44,6 +44,8 @@ export interface DialOptions {
   /** Absent: the newest. */
   readonly version?: number;
   readonly manifestHash: Uint8Array;
+  /** The trackers know the file by this hash: it may be an earlier version, or a removed file. */
+  readonly isByContent?: boolean;
   readonly ticket: Uint8Array;
   /** The pieces that are here, as in a bitfield message. */
   readonly have?: () => Uint8Array;
@@ -157,8 +159,9 @@ class Dial {
     if (this.#isOver || this.#chosen || this.#stopCalling || !peer.reach || !dialler.calling) return;
     clearTimeout(this.#callTimer);
     clearTimeout(this.#timer);
+    const { manifestHash, isByContent } = this.#options;
     this.#stopCalling = dialler.calling.call(
-      { groupId, fileName, ...(version !== undefined && { version }) },
+      { groupId, fileName, ...(version !== undefined && { version }), ...(isByContent && { manifestHash }) },
       { fingerprint: peer.fingerprint, ticket, mayRelay },
       (socket, isRelayed) => this.#onCalled(socket, isRelayed),
       (error) => {

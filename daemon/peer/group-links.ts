@@ -1,11 +1,14 @@
-// Links over which somebody fetches small files of a group, one by one (small-files.ts). They are about no file in particular, so they stay
-// open while the group's files change: who edits a file again and again is not dialled each time.
+// Links over which a peer fetches small files of a group, in batches (batch-sender.ts) or one by one (small-files.ts). They belong to no
+// particular file, so they stay open while the group's files change.
+import { HASH_SIZE } from '../../codec/batch.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../codec/limits.ts';
-import { decodeManifest } from '../../codec/manifest.ts';
-import { PieceFile } from '../disk/piece-file.ts';
-import { isErrno } from '../system/disk-error.ts';
-import type { SharePort } from '../transfer/ports.ts';
+import type { Grant } from '../../codec/ticket.ts';
+import type { PieceFile } from '../disk/piece-file.ts';
+import { Bitfield } from '../pieces/bitfield.ts';
+import type { PieceMessage } from '../pieces/messages.ts';
+import { BatchReader, type BatchSources } from './batch-reader.ts';
+import { BatchSender } from './batch-sender.ts';
 import type { Holders } from './holders.ts';
 import type { Detail } from './link-messages.ts';
 import type { LinkOwner, PeerLink } from './peer-link.ts';
@@ -13,8 +16,7 @@ import { SmallFileSender } from './small-files.ts';
 import type { SwarmResources } from './swarm-resources.ts';
 import type { TicketCheck } from './ticket-check.ts';
 
-export interface GroupLinksParts {
-  readonly shares: SharePort;
+export interface GroupLinksParts extends BatchSources {
   readonly tickets: TicketCheck;
   readonly holders: Holders;
   readonly resources: SwarmResources;
@@ -23,7 +25,7 @@ export interface GroupLinksParts {
 export class GroupLinks implements LinkOwner {
   readonly #parts: GroupLinksParts;
   readonly #sender: SmallFileSender;
-  readonly #groups = new Map<PeerLink, string>();
+  readonly #links = new Map<PeerLink, { readonly groupId: string; readonly batches: BatchSender }>();
 
   constructor(parts: GroupLinksParts) {
     this.#parts = parts;
@@ -33,12 +35,12 @@ export class GroupLinks implements LinkOwner {
   /** Takes a link whose hello is done, in the turn in which it was done. */
   add(link: PeerLink, groupId: string): void {
     link.owner = this;
-    this.#groups.set(link, groupId);
+    this.#links.set(link, { groupId, batches: new BatchSender(link, this.#parts.resources) });
   }
 
   /** With the group of each. */
   entries(): [PeerLink, string][] {
-    return [...this.#groups];
+    return [...this.#links].map(([link, { groupId }]) => [link, groupId]);
   }
 
   /** @param groupId null: of all groups */
@@ -47,35 +49,58 @@ export class GroupLinks implements LinkOwner {
   }
 
   onDetail(link: PeerLink, detail: Detail): void {
+    const { groupId, batches } = this.#links.get(link)!;
+    if (detail.type === 'batch') return batches.add(detail.piece, () => this.#admitBatch(link, groupId, detail));
     if (detail.type !== 'fetch')
       return link.fail(new MtError('PROTOCOL', `${detail.type}: this link is for small files`));
     const { piece: number, ticket, outline, outlinedBytes } = detail;
-    this.#sender.give(link, { number, outline, outlinedBytes, open: () => this.#open(link, ticket) });
+    this.#sender.give(link, { number, outline, outlinedBytes, open: () => this.#open(link, groupId, ticket) });
   }
 
-  /** null: what is in the way is said to those who ask for it alone. */
-  async #open(link: PeerLink, bytes: Uint8Array): Promise<PieceFile | null> {
-    const { shares, tickets, holders } = this.#parts;
-    const groupId = this.#groups.get(link);
-    if (groupId === undefined) return null;
+  onMessage(link: PeerLink, message: PieceMessage): void {
+    if (message.type === 'cancel') this.#links.get(link)?.batches.cancel(message.piece);
+  }
+
+  /** @throws MtError PROTOCOL, FORBIDDEN */
+  async #admitBatch(
+    link: PeerLink,
+    groupId: string,
+    { ticket, hashes, wanted }: Extract<Detail, { type: 'batch' }>,
+  ): Promise<BatchReader> {
+    const indexes = Bitfield.fromBytes(wanted, hashes.length / HASH_SIZE);
+    if (!indexes?.count) throw new MtError('PROTOCOL', 'batch: expected one bit for each hash, at least one set');
+    await this.#accept(link, this.#parts.tickets.readBatch(ticket, { groupId, fingerprint: link.fingerprint, hashes }));
+    const chosen = [...indexes.pieces()].map((index) => hashes.subarray(index * HASH_SIZE, (index + 1) * HASH_SIZE));
+    return new BatchReader(this.#parts, groupId, chosen);
+  }
+
+  /** null: the peer learns the reason if it asks for the file on a link of its own. */
+  async #open(link: PeerLink, groupId: string, bytes: Uint8Array): Promise<PieceFile | null> {
+    const { contents, tickets } = this.#parts;
     try {
       const ticket = tickets.read(bytes, { groupId, fingerprint: link.fingerprint });
-      await holders.confirm(ticket);
-      tickets.requireValid(ticket);
-      const share = shares.find({ groupId, fileName: ticket.file_name }, ticket.manifest_hash);
-      const isSmall = share && !share.tree && !share.rotten && share.sizeBytes <= SMALL_FILE_BYTES_MAX;
-      if (!isSmall || ticket.user_id !== link.userId) return null;
-      link.ticket = { expiresAtMs: ticket.expires_at, epoch: ticket.epoch };
-      const { path, manifest, manifestHash } = share;
-      return await PieceFile.openShare(path, { manifest: decodeManifest(manifest), manifestHash }, share);
+      await this.#accept(link, ticket);
+      const opened = await contents.open({ groupId, fileName: ticket.file_name }, ticket.manifest_hash);
+      if (!opened) return null;
+      const { tree, rotten, sizeBytes } = opened.content.share;
+      if (!tree && !rotten && sizeBytes <= SMALL_FILE_BYTES_MAX) return opened.pieceFile;
+      await opened.pieceFile.close();
+      return null;
     } catch (error) {
-      if (isMtError(error) || isErrno(error)) return null;
+      if (isMtError(error)) return null;
       throw error;
     }
   }
 
+  /** A valid ticket keeps the link open until it expires. @throws MtError FORBIDDEN */
+  async #accept(link: PeerLink, grant: Grant): Promise<void> {
+    await this.#parts.holders.confirm(grant);
+    this.#parts.tickets.extend(link, grant);
+  }
+
   onClose(link: PeerLink): void {
-    this.#groups.delete(link);
+    this.#links.get(link)?.batches.close();
+    this.#links.delete(link);
   }
 
   readonly isContentLimited = false;
@@ -84,7 +109,6 @@ export class GroupLinks implements LinkOwner {
   }
   onBlockEnd(): void {}
   onContent(): void {}
-  onMessage(): void {}
   onTicket(): void {}
   onRtt(): void {}
 }

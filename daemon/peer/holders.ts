@@ -3,7 +3,7 @@
 // an older ticket. Without trackers, a ticket is good until it expires.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MtError } from '../../codec/errors.ts';
-import { CLOCK_SKEW_MS, type Ticket } from '../../codec/ticket.ts';
+import { CLOCK_SKEW_MS, type Grant } from '../../codec/ticket.ts';
 import type { TrackerPort } from '../transfer/ports.ts';
 import type { Holder, Revocation, Revocations } from './revocations.ts';
 
@@ -49,7 +49,7 @@ export class Holders {
    * missed, nobody waits for a far tracker: it may only confirm it, and whoever should not be here is cut off then.
    * @throws MtError FORBIDDEN when the trackers say so.
    */
-  async confirm(ticket: Ticket): Promise<void> {
+  async confirm(ticket: Grant): Promise<void> {
     const holder = { userId: ticket.user_id, fingerprint: ticket.fingerprint, groupId: ticket.group_id };
     const age = { epoch: ticket.epoch, madeAtMs: ticket.not_before };
     const isRevoked = this.#revocations.isRevoked(holder, age);

@@ -18,6 +18,14 @@ export type Detail =
       readonly outline: Uint8Array;
       readonly outlinedBytes: number;
     }
+  // See codec/batch.ts. Its number stands for the piece's.
+  | {
+      readonly type: 'batch';
+      readonly piece: number;
+      readonly ticket: Uint8Array;
+      readonly hashes: Uint8Array;
+      readonly wanted: Uint8Array;
+    }
   | { readonly type: 'reuse'; readonly piece: number; readonly parts: readonly Reused[] }
   | { readonly type: 'refetch'; readonly piece: number }
   | ({ readonly type: 'attributes'; readonly piece: number } & FileAttributes);
@@ -80,6 +88,10 @@ export function toDetail(type: Detail['type'], payload: Buffer): Detail {
     return { type, piece, parts: parts.map(([offset, size, from]) => ({ offset, size, from })) };
   }
   // Copies: the payload is only ours during this call.
+  if (type === 'batch') {
+    const [piece, ticket, hashes, wanted] = decodePeerFrame(type, Buffer.from(payload));
+    return { type, piece, ticket, hashes, wanted };
+  }
   if (type === 'fetch') {
     const [piece, ticket, outline, outlinedBytes] = decodePeerFrame(type, payload);
     return { type, piece, ticket: Uint8Array.from(ticket), outline: Uint8Array.from(outline), outlinedBytes };

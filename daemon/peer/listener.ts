@@ -185,7 +185,7 @@ export class PeerListener {
       const mayJoin = isLone && onOpen !== null;
       const skills = {
         describes: true,
-        ...(hello.small_files && { gives: true }),
+        ...(hello.small_files && { gives: true, batches: true }),
         ...(mayJoin && { link: hello.link! }),
         ...(attributes && { modified_at: attributes.modifiedAtMs, executable: attributes.isExecutable }),
       };

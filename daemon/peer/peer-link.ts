@@ -157,6 +157,7 @@ export class PeerLink {
       case 'outline':
       case 'parts':
       case 'fetch':
+      case 'batch':
       case 'refetch':
       case 'reuse':
       case 'attributes':
@@ -196,6 +197,7 @@ export class PeerLink {
     if (type === 'describe' || type === 'refetch') this.#say(type, [piece]);
     else if (type === 'outline') this.#say(type, [piece, detail.bytes]);
     else if (type === 'fetch') this.#say(type, [piece, detail.ticket, detail.outline, detail.outlinedBytes]);
+    else if (type === 'batch') this.#say(type, [piece, detail.ticket, detail.hashes, detail.wanted]);
     else if (type === 'reuse')
       this.#say(type, [
         piece,

@@ -1,23 +1,21 @@
 // Decides who gets which file from this daemon. It checks new connections, keeps the swarms behind them, and watches open links for
 // expired tickets, removed users and changed files. A running download serves from its own swarm; other shares get one when asked for.
 import type { Logger } from 'pino';
-import { isMtError, MtError } from '../../codec/errors.ts';
+import { MtError } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
-import { decodeManifest } from '../../codec/manifest.ts';
 import type { WantHello } from '../../codec/peer-messages.ts';
 import type { PeerCall } from '../../codec/reach.ts';
 import type { Ticket } from '../../codec/ticket.ts';
-import { PieceFile } from '../disk/piece-file.ts';
 import { NOT_BLOCKING } from '../disk/piece-io.ts';
 import { Bitfield } from '../pieces/bitfield.ts';
 import type { ServableShare } from '../store/share-store.ts';
-import { passingError } from '../system/disk-error.ts';
 import { sameBytes } from '../system/same-bytes.ts';
 import type { DataPlanePorts } from '../transfer/ports.ts';
 import { compareShare } from '../tree/tree-index.ts';
 import { GroupLinks } from './group-links.ts';
 import { Holders } from './holders.ts';
 import type { Admitted, Gate } from './listener.ts';
+import { hexOf, type LocalContent, LocalContents } from './local-contents.ts';
 import type { PeerLink } from './peer-link.ts';
 import { isMatch, type Revocation } from './revocations.ts';
 import { Swarm } from './swarm.ts';
@@ -35,7 +33,7 @@ interface Served extends FileRef {
   readonly swarm: Swarm;
   readonly manifestHash: Uint8Array;
   /** The finished file behind it; null while it is a download. */
-  share: ServableShare | null;
+  content: LocalContent | null;
   idleWatches: number;
   /** On the clock of performance.now(). */
   lookAtMs: number;
@@ -45,7 +43,9 @@ export class Serving implements Gate {
   readonly #ports: DataPlanePorts;
   readonly #resources: SwarmResources;
   readonly #log: Logger;
-  readonly #served = new Map<string, Served>();
+  readonly #contents: LocalContents;
+  /** By `keyOf`. A person and a folder may download the same version at once: a finished copy answers, else the first one. */
+  readonly #served = new Map<string, Served[]>();
   /** Shares being opened: the second comer waits for the first. */
   readonly #opening = new Map<string, Promise<Served>>();
   readonly #tickets: TicketCheck;
@@ -57,10 +57,12 @@ export class Serving implements Gate {
     this.#ports = ports;
     this.#resources = resources;
     this.#log = log;
-    const { shares, trackers, identity } = ports;
+    const { folders, trackers, identity } = ports;
+    const contents = new LocalContents(ports);
+    this.#contents = contents;
     this.#tickets = new TicketCheck(identity);
     this.#holders = new Holders(trackers, this.#tickets.revocations, (revocation) => this.revoke(revocation));
-    this.#groupLinks = new GroupLinks({ shares, tickets: this.#tickets, holders: this.#holders, resources });
+    this.#groupLinks = new GroupLinks({ folders, contents, tickets: this.#tickets, holders: this.#holders, resources });
     this.#timer = setInterval(() => this.#watch(), WATCH_MS);
     this.#timer.unref();
   }
@@ -72,16 +74,15 @@ export class Serving implements Gate {
     await this.#holders.confirm(ticket);
     this.#tickets.requireValid(ticket);
     if (hello.small_files) return this.#admitToGroup(ticket);
-    const served =
-      this.#served.get(keyOf(file, hello.manifest_hash)) ?? (await this.#openOnce(file, hello.manifest_hash));
+    const served = this.#find(file, hello.manifest_hash) ?? (await this.#openOnce(file, hello.manifest_hash));
     return {
       ticket,
-      attributes: served.share && (await served.swarm.file.attributes()),
+      attributes: served.content && (await served.swarm.file.attributes()),
       isLone: served.swarm.links('upload').next().done === true, // now
       enter: (link) => {
         served.idleWatches = 0;
         // Thrown out, or the share ended, while the door was opening.
-        if (this.#served.get(keyOf(served, served.manifestHash)) !== served || this.#tickets.isVoid(ticket)) {
+        if (!this.#isServed(served) || this.#tickets.isVoid(ticket)) {
           link.close(NO_LONGER_VALID);
           return;
         }
@@ -101,32 +102,32 @@ export class Serving implements Gate {
     const file = { groupId, fileName };
     const ticket = this.#tickets.read(bytes, { ...file, fingerprint });
     this.#tickets.requireValid(ticket);
-    const manifestHash = ticket.manifest_hash;
-    if (this.#served.has(keyOf(file, manifestHash)) || this.#ports.shares.find(file, manifestHash)) return;
-    throw new MtError('NO_SUCH_SHARE', 'The file is not shared from here');
+    if (!this.has(file, ticket.manifest_hash)) throw notShared();
+  }
+
+  /** Whether all or a part of that content can be served. */
+  has(file: FileRef, manifestHash: Uint8Array): boolean {
+    return this.#find(file, manifestHash) !== undefined || this.#contents.find(file, manifestHash) !== null;
   }
 
   /** A download serves what it has. */
   add(file: FileRef, swarm: Swarm, manifestHash: Uint8Array): void {
     const { groupId, fileName } = file;
-    const key = keyOf(file, manifestHash);
-    const before = this.#served.get(key);
-    before?.swarm.close();
-    if (before?.share) this.#close(key, before);
-    this.#served.set(key, { groupId, fileName, swarm, manifestHash, share: null, idleWatches: 0, lookAtMs: 0 });
+    for (const before of this.#entries(file, manifestHash)) if (before.content) this.#close(before);
+    this.#insert({ groupId, fileName, swarm, manifestHash, content: null, idleWatches: 0, lookAtMs: 0 });
   }
 
   /** The download is a share now: from here on its swarm and file are closed by this class. */
   becomeShare(file: FileRef, swarm: Swarm, share: ServableShare): void {
-    const served = this.#served.get(keyOf(file, share.manifestHash));
-    if (served?.swarm === swarm) served.share = share;
+    const served = this.#entries(file, share.manifestHash).find((entry) => entry.swarm === swarm);
+    if (served) served.content = { share, isInFolder: false };
     swarm.file.io = NOT_BLOCKING; // it will not stay in the kernel's cache
   }
 
   /** The download ended otherwise; its owner closes the swarm. */
   remove(file: FileRef, swarm: Swarm): void {
-    const key = keyOf(file, swarm.file.content.manifestHash);
-    if (this.#served.get(key)?.swarm === swarm) this.#served.delete(key);
+    const served = this.#entries(file, swarm.file.content.manifestHash).find((entry) => entry.swarm === swarm);
+    if (served) this.#delete(served);
   }
 
   /** What a fresh ticket on an open link must be; else the link ends. */
@@ -139,9 +140,7 @@ export class Serving implements Gate {
     this.#tickets.revoke(revocation);
     const isMeant = ({ userId, fingerprint }: PeerLink, groupId: string) =>
       isMatch(revocation, { userId, fingerprint, groupId });
-    const served = [...this.#served.values()].flatMap(({ swarm, groupId }) =>
-      allLinks(swarm).map((link) => [link, groupId] as const),
-    );
+    const served = this.#all().flatMap(({ swarm, groupId }) => allLinks(swarm).map((link) => [link, groupId] as const));
     for (const [link, groupId] of [...served, ...this.#groupLinks.entries()])
       if (isMeant(link, groupId)) link.close(new MtError('FORBIDDEN', 'The ticket was revoked'));
   }
@@ -158,7 +157,7 @@ export class Serving implements Gate {
 
   /** Of all who may fetch here, with the group of each. */
   #uploadLinks(): [PeerLink, string][] {
-    const served = [...this.#served.values()].flatMap(({ swarm, groupId }) =>
+    const served = this.#all().flatMap(({ swarm, groupId }) =>
       [...swarm.links('upload')].map((link): [PeerLink, string] => [link, groupId]),
     );
     return [...served, ...this.#groupLinks.entries()];
@@ -170,10 +169,11 @@ export class Serving implements Gate {
 
   /** Ends what is served of finished shares: one file, a group, or (null) all of them. Downloads are their manager's. `but`: this content stays. */
   stop(which: { groupId: string; fileName: string | null } | null, but?: Uint8Array): void {
-    for (const [key, served] of this.#served) {
-      if (!served.share || (but && sameBytes(but, served.manifestHash))) continue;
+    for (const served of this.#all()) {
+      if (!served.content || (but && sameBytes(but, served.manifestHash))) continue;
       const isOfGroup = which === null || served.groupId === which.groupId;
-      if (isOfGroup && (!which?.fileName || served.fileName === which.fileName)) this.#close(key, served);
+      const names = [served.fileName, served.content.share.fileName];
+      if (isOfGroup && (!which?.fileName || names.includes(which.fileName))) this.#close(served);
     }
     if (!which?.fileName)
       this.#groupLinks.close(
@@ -200,28 +200,13 @@ export class Serving implements Gate {
   }
 
   async #open(file: FileRef, wanted: Uint8Array): Promise<Served> {
-    const { shares } = this.#ports;
-    const notShared = (): MtError => new MtError('NO_SUCH_SHARE', 'The file is not shared from here');
-    const share = shares.find(file, wanted);
-    if (!share) throw notShared();
-    const manifest = decodeManifest(share.manifest);
-    let pieceFile: PieceFile | null;
-    try {
-      pieceFile = await PieceFile.openShare(share.path, { manifest, manifestHash: share.manifestHash }, share);
-    } catch (error) {
-      if (isMtError(error)) throw error;
-      // Nothing is known of the file then; and a path is no word for strangers.
-      if (passingError(error, '')) throw new MtError('OVERLOADED', 'The file cannot be opened there at the moment');
-      shares.reportChanged(file, 'missing', wanted);
-      throw notShared();
-    }
-    if (!pieceFile) {
-      shares.reportChanged(file, 'changed', wanted);
-      throw notShared();
-    }
+    const opened = await this.#contents.open(file, wanted);
+    if (!opened) throw notShared();
+    const { pieceFile } = opened;
     // Stopped, or a download of the same file began, while it was opened.
-    const other = this.#served.get(keyOf(file, wanted));
-    if (other || !shares.find(file, wanted)) {
+    const other = this.#find(file, wanted);
+    const content = this.#contents.current(opened.content);
+    if (other || !content) {
       await pieceFile.close();
       if (other) return other;
       throw notShared();
@@ -230,7 +215,7 @@ export class Serving implements Gate {
     const swarm = new Swarm({
       ...this.#resources,
       file: pieceFile,
-      have: servablePieces(manifest.pieceCount, share.rotten),
+      have: servablePieces(pieceFile.content.manifest.pieceCount, content.share.rotten),
       hash: null,
       events: {
         onComplete: () => {},
@@ -238,40 +223,74 @@ export class Serving implements Gate {
         onDiskError: () => {},
         onBanned: ({ userId }, reason) =>
           this.#log.warn({ user: userId, group: groupId, file: fileName, reason }, 'a peer broke the protocol'),
-        onTicket: (link, ticket) => this.renewTicket(file, share.manifestHash, link, ticket),
+        onTicket: (link, ticket) => this.renewTicket(file, wanted, link, ticket),
       },
     });
-    const served: Served = { groupId, fileName, swarm, manifestHash: wanted, share, idleWatches: 0, lookAtMs: 0 };
-    this.#served.set(keyOf(file, wanted), served);
+    const served: Served = { groupId, fileName, swarm, manifestHash: wanted, content, idleWatches: 0, lookAtMs: 0 };
+    this.#insert(served);
     return served;
   }
 
   #watch(): void {
     for (const [link, groupId] of this.#uploadLinks()) this.#tickets.watch(link, groupId);
-    for (const [key, served] of this.#served) {
-      if (!served.share) continue;
+    for (const served of this.#all()) {
+      if (!served.content) continue;
       served.idleWatches = served.swarm.linkCount > 0 ? 0 : served.idleWatches + 1;
-      if (served.idleWatches > IDLE_WATCHES_MAX) this.#close(key, served);
+      if (served.idleWatches > IDLE_WATCHES_MAX) this.#close(served);
       else if (served.swarm.linkCount > 0 && performance.now() >= served.lookAtMs) {
-        void this.#checkFile(key, served, served.share);
+        void this.#checkFile(served, served.content);
       }
     }
   }
 
   /** Noticed within a second, in a large directory a little later: the file is not what was shared any more. */
-  async #checkFile(key: string, served: Served, share: ServableShare): Promise<void> {
+  async #checkFile(served: Served, content: LocalContent): Promise<void> {
     const beganMs = performance.now();
     served.lookAtMs = Number.POSITIVE_INFINITY;
-    const found = await compareShare(share);
+    const found = await compareShare(content.share);
     const tookMs = performance.now() - beganMs;
     served.lookAtMs = beganMs + tookMs / LOOKING_SHARE;
-    if (found === 'intact' || this.#served.get(key) !== served) return;
-    this.#ports.shares.reportChanged(served, found, served.manifestHash);
-    this.#close(key, served);
+    if (!this.#isServed(served)) return;
+    // A folder renames and releases files without telling. The descriptor follows a rename, and the next check uses the new path.
+    const current = content.isInFolder ? this.#contents.current(content) : content;
+    if (current && (found === 'intact' || current.share.path !== content.share.path)) {
+      served.content = current;
+      return;
+    }
+    if (current && found !== 'intact') this.#contents.report(content, found);
+    this.#close(served);
   }
 
-  #close(key: string, served: Served): void {
-    if (this.#served.get(key) === served) this.#served.delete(key);
+  #all(): Served[] {
+    return [...this.#served.values()].flat();
+  }
+
+  #entries(file: FileRef, manifestHash: Uint8Array): readonly Served[] {
+    return this.#served.get(keyOf(file, manifestHash)) ?? [];
+  }
+
+  #find(file: FileRef, manifestHash: Uint8Array): Served | undefined {
+    const entries = this.#entries(file, manifestHash);
+    return entries.find(({ content }) => content) ?? entries[0];
+  }
+
+  #isServed(served: Served): boolean {
+    return this.#entries(served, served.manifestHash).includes(served);
+  }
+
+  #insert(served: Served): void {
+    this.#served.set(keyOf(served, served.manifestHash), [...this.#entries(served, served.manifestHash), served]);
+  }
+
+  #delete(served: Served): void {
+    const key = keyOf(served, served.manifestHash);
+    const others = this.#entries(served, served.manifestHash).filter((entry) => entry !== served);
+    if (others.length > 0) this.#served.set(key, others);
+    else this.#served.delete(key);
+  }
+
+  #close(served: Served): void {
+    this.#delete(served);
     served.swarm.close(new MtError('NO_SUCH_SHARE', 'The file is no longer shared from here'));
     served.swarm.file.close().catch((error: unknown) => this.#log.error({ err: error }, 'a file could not be closed'));
   }
@@ -289,7 +308,11 @@ function allLinks(swarm: Swarm): PeerLink[] {
   return [...swarm.links('upload'), ...swarm.links('download')];
 }
 
+function notShared(): MtError {
+  return new MtError('NO_SUCH_SHARE', 'The file is not shared from here');
+}
+
 /** Each version by itself. */
 function keyOf({ groupId, fileName }: FileRef, manifestHash: Uint8Array): string {
-  return `${groupId}/${fileName}/${Buffer.from(manifestHash).toString('hex')}`;
+  return `${groupId}/${fileName}/${hexOf(manifestHash)}`;
 }

@@ -4,11 +4,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { MtError } from '../../codec/errors.ts';
 import { BLOCK_SIZE, PIECE_SIZE_MIN, SMALL_FILE_BYTES_MAX } from '../../codec/limits.ts';
 import { type Chunk, decodeOutline, findReused, partsBetween, type Reused } from '../../codec/outline.ts';
-import { BLOCK_FRAME_HEADER_SIZE, writeBlockFrameHeader } from '../../codec/peer-messages.ts';
+import { BLOCK_FRAME_HEADER_SIZE } from '../../codec/peer-messages.ts';
 import type { PieceFile } from '../disk/piece-file.ts';
 import { WAITING_MAX } from './describer.ts';
-import { type PeerLink, UNSENT_BLOCKS_MAX } from './peer-link.ts';
-import type { SwarmResources } from './swarm-resources.ts';
+import type { PeerLink } from './peer-link.ts';
+import { type SendResources, sendBlock } from './send-block.ts';
 
 /** A file that looks much like itself takes long to compare: this thread rests so many times as long, for everybody else. */
 const RESTS = 4;
@@ -25,13 +25,13 @@ interface Asked {
 }
 
 export class SmallFileSender {
-  readonly #resources: Pick<SwarmResources, 'buffers' | 'upLimiter' | 'upMeter'>;
+  readonly #resources: SendResources;
   readonly #waiting = new Map<PeerLink, Asked[]>();
   /** Files are compared one at a time, in the same memory. */
   #comparing: Promise<unknown> = Promise.resolve();
   #memory: Buffer | null = null;
 
-  constructor(resources: Pick<SwarmResources, 'buffers' | 'upLimiter' | 'upMeter'>) {
+  constructor(resources: SendResources) {
     this.#resources = resources;
   }
 
@@ -104,10 +104,10 @@ export class SmallFileSender {
     file: PieceFile,
     part: { piece: number; offset: number; size: number },
   ): Promise<boolean> {
-    const { buffers, upLimiter, upMeter } = this.#resources;
+    const { buffers } = this.#resources;
     const { userId } = link;
     const { offset, size } = part;
-    const into = await this.#takeBuffer(userId);
+    const into = await buffers.takeWhenFree(userId);
     const isRead = await new Promise<boolean>((resolve) =>
       file.read({ into, at: BLOCK_FRAME_HEADER_SIZE, size, position: offset }, (error) => resolve(error === null)),
     );
@@ -115,28 +115,7 @@ export class SmallFileSender {
       buffers.give(into, userId);
       return false;
     }
-    await new Promise<void>((resolve) => {
-      if (upLimiter.take(size, userId, resolve)) resolve();
-    });
-    writeBlockFrameHeader(into, part);
-    upMeter.add(size);
-    await new Promise<void>((resolve) => {
-      link.sendContent(into.subarray(0, BLOCK_FRAME_HEADER_SIZE + size), () => {
-        buffers.give(into, userId);
-        resolve();
-      });
-      // The next one is read meanwhile.
-      if (link.unsentBlocks < UNSENT_BLOCKS_MAX) resolve();
-    });
+    await sendBlock(link, this.#resources, into, part);
     return true;
-  }
-
-  async #takeBuffer(userId: string): Promise<Buffer> {
-    const { buffers } = this.#resources;
-    for (;;) {
-      const buffer = buffers.take(userId);
-      if (buffer) return buffer;
-      await new Promise<void>((resolve) => buffers.whenFree(userId, resolve));
-    }
   }
 }

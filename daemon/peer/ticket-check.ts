@@ -1,8 +1,10 @@
 // Whether a ticket lets its holder in: the cluster signed it, it is for this file and that daemon, and nobody took its right back since.
 
+import type { KeyObject } from 'node:crypto';
+import { contentsDigest } from '../../codec/batch.ts';
 import { MtError } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
-import { openTicket, type Ticket } from '../../codec/ticket.ts';
+import { type Grant, openBatchTicket, openTicket, type Ticket } from '../../codec/ticket.ts';
 import { sameBytes } from '../system/same-bytes.ts';
 import type { IdentityPort } from '../transfer/ports.ts';
 import type { PeerLink } from './peer-link.ts';
@@ -25,25 +27,34 @@ export class TicketCheck {
 
   /** @throws MtError FORBIDDEN, saying which check failed. */
   read(bytes: Uint8Array, expected: Expected): Ticket {
-    if (this.#identity.userId() === null) throw new MtError('FORBIDDEN', 'Nobody is logged in here');
-    const ticket = openTicket(bytes, this.#identity.clusterKeys(), this.#identity.nowMs());
+    const ticket = this.#open(openTicket, bytes);
     const isMeant =
-      ticket.group_id === expected.groupId &&
       ticket.file_name === (expected.fileName ?? ticket.file_name) &&
       sameBytes(ticket.manifest_hash, expected.manifestHash ?? ticket.manifest_hash);
-    if (!isMeant) throw new MtError('FORBIDDEN', 'The ticket is for another file');
-    if (ticket.fingerprint !== expected.fingerprint) {
-      throw new MtError('FORBIDDEN', 'The ticket was given to another daemon');
-    }
+    requireMatch(ticket, expected, isMeant);
     return ticket;
   }
 
+  /** As `read`. @param expected `hashes`: all manifest hashes of the batch, concatenated. */
+  readBatch(bytes: Uint8Array, expected: { groupId: string; fingerprint: string; hashes: Uint8Array }): Grant {
+    const ticket = this.#open(openBatchTicket, bytes);
+    requireMatch(ticket, expected, sameBytes(ticket.contents, contentsDigest(expected.hashes)));
+    return ticket;
+  }
+
+  /** Lets an open link live on under this ticket. @throws MtError FORBIDDEN */
+  extend(link: PeerLink, ticket: Grant): void {
+    this.requireValid(ticket);
+    if (ticket.user_id !== link.userId) throw new MtError('FORBIDDEN', 'The ticket is of another user');
+    link.ticket = { expiresAtMs: ticket.expires_at, epoch: ticket.epoch };
+  }
+
   /** @throws MtError FORBIDDEN */
-  requireValid(ticket: Ticket): void {
+  requireValid(ticket: Grant): void {
     if (this.isVoid(ticket)) throw new MtError('FORBIDDEN', 'The ticket is no longer valid');
   }
 
-  isVoid(ticket: Ticket): boolean {
+  isVoid(ticket: Grant): boolean {
     const { user_id: userId, fingerprint, group_id: groupId, epoch, not_before: madeAtMs } = ticket;
     return (
       this.revocations.isRevoked({ userId, fingerprint, groupId }, { epoch, madeAtMs }) ||
@@ -54,10 +65,7 @@ export class TicketCheck {
   /** What a fresh ticket on an open link must be; else the link ends. */
   renew(link: PeerLink, bytes: Uint8Array, expected: Omit<Expected, 'fingerprint'>): void {
     try {
-      const ticket = this.read(bytes, { ...expected, fingerprint: link.fingerprint });
-      this.requireValid(ticket);
-      if (ticket.user_id !== link.userId) throw new MtError('FORBIDDEN', 'The ticket is of another user');
-      link.ticket = { expiresAtMs: ticket.expires_at, epoch: ticket.epoch };
+      this.extend(link, this.read(bytes, { ...expected, fingerprint: link.fingerprint }));
     } catch (error) {
       link.fail(error);
     }
@@ -79,6 +87,11 @@ export class TicketCheck {
     this.revocations.revoke(revocation, epoch, this.#identity.nowMs());
   }
 
+  #open<T>(open: (bytes: Uint8Array, keys: readonly KeyObject[], nowMs: number) => T, bytes: Uint8Array): T {
+    if (this.#identity.userId() === null) throw new MtError('FORBIDDEN', 'Nobody is logged in here');
+    return open(bytes, this.#identity.clusterKeys(), this.#identity.nowMs());
+  }
+
   #isOutdated(groupId: string, epoch: number): boolean {
     this.#noteSessionEpoch(groupId);
     return this.revocations.isOutdated(groupId, epoch, this.#identity.nowMs());
@@ -89,4 +102,9 @@ export class TicketCheck {
     const known = this.#identity.groupEpoch(groupId);
     if (known !== null) this.revocations.noteEpoch(groupId, known, this.#identity.nowMs(), true);
   }
+}
+
+function requireMatch(ticket: Grant, { groupId, fingerprint }: Expected, isForContent: boolean): void {
+  if (ticket.group_id !== groupId || !isForContent) throw new MtError('FORBIDDEN', 'The ticket is for another file');
+  if (ticket.fingerprint !== fingerprint) throw new MtError('FORBIDDEN', 'The ticket was given to another daemon');
 }

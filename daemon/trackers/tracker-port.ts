@@ -13,11 +13,21 @@ const AGAIN_MS = 1_000;
 export function makeTrackerPort(client: TrackerClient, log: Logger): TrackerPort {
   return {
     locateFile: (file, options) => client.read('locate_file', ofVersion(file), options),
+    locateBatch: (groupId, items, options) => {
+      const rows = items.map(({ fileName, manifestHash }) => ({
+        file_name: fileName,
+        manifest_hash: manifestHash as Uint8Array<ArrayBuffer>,
+      }));
+      return client.read('locate_batch', { group_id: groupId, items: rows }, options);
+    },
     getManifest: async (file, options) => (await client.read('get_manifest', ofVersion(file), options)).manifest,
     hasVersion: (file, content, options) => hasVersion(client, file, content, options),
     beginDownload: async (file, manifestHash, options) => {
       const manifest_hash = manifestHash as Uint8Array<ArrayBuffer>;
       await client.command('begin_download', { ...ofFile(file), manifest_hash }, options);
+    },
+    dropCopy: async (file, manifestHash, options) => {
+      await client.command('drop_copy', { ...ofFile(file), manifest_hash: Uint8Array.from(manifestHash) }, options);
     },
     checkHolders: async (holders, options) => {
       const rows = holders.map(({ userId, fingerprint, groupId }) => ({

@@ -23,6 +23,15 @@ export class BufferPool {
     return buffer;
   }
 
+  /** As `take`, but waits for a free buffer. */
+  async takeWhenFree(userId: string): Promise<Buffer> {
+    for (;;) {
+      const buffer = this.take(userId);
+      if (buffer) return buffer;
+      await new Promise<void>((resolve) => this.whenFree(userId, resolve));
+    }
+  }
+
   /** @param userId who had it. */
   give(buffer: Buffer, userId: string): void {
     const left = this.#held.get(userId)! - 1;

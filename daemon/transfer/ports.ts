@@ -12,6 +12,7 @@ import type { PieceFile } from '../disk/piece-file.ts';
 import type { BanReason } from '../pieces/types.ts';
 import type { ServableShare } from '../store/share-store.ts';
 import type { FileAttributes } from '../system/attributes.ts';
+import type { FolderContents, FolderTransfers } from './folder-ports.ts';
 
 export type DownloadRequest = Params<ControlApi, 'download_file'> & {
   /** A keeper wants it (keep/): people's downloads come first. */
@@ -23,6 +24,7 @@ export type DownloadRequest = Params<ControlApi, 'download_file'> & {
 };
 export type DownloadAnswer = Result<ControlApi, 'download_file'>;
 export type LocatedFile = Result<TrackerApi, 'locate_file'>;
+export type LocatedBatch = Result<TrackerApi, 'locate_batch'>;
 
 /** What a keeper began to fetch. */
 export interface KeptDownload extends FileRef {
@@ -123,7 +125,7 @@ export interface FetchRequest {
   readonly onNews: (why: string | null) => void;
 }
 
-/** The newest version of a file, if it is this content. */
+/** One content of a file. */
 export interface SmallFileRequest extends FileRef {
   readonly manifestHash: Uint8Array;
   /** What is here in an older version, if anything: only what differs comes. At most SMALL_FILE_BYTES_MAX. */
@@ -139,7 +141,7 @@ export interface SmallFile {
   readonly manifest: Uint8Array;
 }
 
-export interface DataPlane extends Downloads, DataPlaneEvents {
+export interface DataPlane extends Downloads, DataPlaneEvents, FolderTransfers {
   /** Fetches a small file into memory. @returns null: to be fetched by `download`. @throws MtError as the trackers cannot be asked. */
   fetchSmall(request: SmallFileRequest): Promise<SmallFile | null>;
   /** Fetches pieces to mend a shared file with (piece-fetch.ts). */
@@ -169,6 +171,11 @@ export interface VersionStanding {
 export interface TrackerPort {
   /** Of this and the next two: `version` of the file; absent: the newest. */
   locateFile(file: VersionRef, options?: { signal?: AbortSignal; timeoutMs?: number }): Promise<LocatedFile>;
+  locateBatch(
+    groupId: string,
+    items: readonly { readonly fileName: string; readonly manifestHash: Uint8Array }[],
+    options: { signal: AbortSignal },
+  ): Promise<LocatedBatch>;
   /** The encoded manifest, not yet checked against its hash. */
   getManifest(file: VersionRef, options?: { signal?: AbortSignal; timeoutMs?: number }): Promise<Uint8Array>;
   /** Whether this content is the listed file's, or was one of its earlier versions. */
@@ -182,6 +189,8 @@ export interface TrackerPort {
     manifestHash: Uint8Array,
     options?: { signal?: AbortSignal; timeoutMs?: number },
   ): Promise<void>;
+  /** Takes back `beginDownload`, at once and not through the outbox: delivered late, it could end a complete copy. */
+  dropCopy(file: FileRef, manifestHash: Uint8Array, options: { timeoutMs: number }): Promise<void>;
   /** Whether these holders of tickets are still logged in on their daemons and members of their groups; in their order. */
   checkHolders(
     holders: readonly { readonly userId: string; readonly fingerprint: string; readonly groupId: string }[],
@@ -254,5 +263,6 @@ export interface IdentityPort {
 export interface DataPlanePorts {
   readonly trackers: TrackerPort;
   readonly shares: SharePort;
+  readonly folders: FolderContents;
   readonly identity: IdentityPort;
 }

@@ -250,7 +250,9 @@ function portsOf(
         index: 1,
       }),
       getManifest: async () => new Uint8Array(manifest),
+      locateBatch: () => Promise.reject(new Error('no batches are measured here')),
       beginDownload: async () => {},
+      dropCopy: async () => {},
       checkHolders: async (holders) => holders.map(() => 'valid' as const),
       callPeer: () => Promise.reject(new Error('nobody can be called here')),
       localEnd: () => null,
@@ -269,6 +271,7 @@ function portsOf(
       addDownloaded: async () => null,
       giveUp: () => {},
     },
+    folders: { findFile: () => null, findShare: () => null, reportChanged: () => {} },
     identity: {
       ...identity,
       userId: () => user,

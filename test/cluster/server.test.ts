@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { parseClusterKeyPem } from '../../codec/identity.ts';
-import { encodeManifest } from '../../codec/manifest.ts';
+import { encodeManifest, manifestHash } from '../../codec/manifest.ts';
 import type { EventOf } from '../../codec/rpc.ts';
-import { openTicket } from '../../codec/ticket.ts';
+import { openBatchTicket, openTicket } from '../../codec/ticket.ts';
 import type { TrackerApi } from '../../codec/tracker-rpc.ts';
 import { codeOf, type TestClient, TestCluster, until } from './harness.ts';
 
@@ -86,6 +86,38 @@ test('a file is shared, located with a ticket that the cluster key vouches for, 
   const eve = await user(3);
   assert.is(await codeOf(eve.read('locate_file', { group_id, file_name: 'a file.bin' })), 'NOT_MEMBER');
   assert.is(await codeOf(eve.command('share_file', share)), 'NOT_MEMBER');
+});
+
+test('locate_batch names who has which content, under one ticket for exactly the contents that the caller may have', async () => {
+  const [ann, bob, cy] = [await user(1, 18_001), await user(2, 18_002), await user(3, 18_003)];
+  const group_id = await group(ann, bob, cy);
+  const files = { one: manifest(10, 1), two: manifest(200_000, 2), large: manifest(2_000_000, 3) };
+  const item = (file_name: string, bytes: Uint8Array) => ({
+    file_name,
+    manifest_hash: new Uint8Array(manifestHash(bytes)),
+  });
+  for (const [file_name, bytes] of Object.entries(files)) {
+    await ann.command('share_file', { group_id, file_name, manifest: bytes });
+  }
+  await cy.command('share_file', { group_id, file_name: 'two', manifest: files.two });
+  await cy.command('begin_download', { group_id, ...item('one', files.one) });
+  const [one, two] = [item('one', files.one), item('two', files.two)];
+  const items = [item('none', files.one), one, item('one', files.two), item('large', files.large), two];
+  const found = await bob.read('locate_batch', { group_id, items });
+  assert.equal([...found.piece_shifts], [0, 16, 0, 0, 16]);
+  assert.equal(Object.fromEntries(found.sources.map(({ peer, items: bits }) => [peer.user_id, [...bits]])), {
+    [ann.name]: [0b0100_1000],
+    [cy.name]: [0b0000_1000],
+  });
+  const pem = readFileSync(join(cluster.dir, 'mini-torrent/cluster.key'), 'utf8');
+  const keys = parseClusterKeyPem(pem).map((key) => createPublicKey(key));
+  const ticket = openBatchTicket(found.ticket, keys, Date.now());
+  assert.equal([ticket.user_id, ticket.fingerprint, ticket.group_id], [bob.name, bob.identity.fingerprint, group_id]);
+  assert.ok(createHash('sha256').update(one.manifest_hash).update(two.manifest_hash).digest().equals(ticket.contents));
+  assert.throws(() => openTicket(found.ticket, keys, Date.now()), /not signed/);
+  const eve = await user(3);
+  assert.is(await codeOf(eve.read('locate_batch', { group_id, items })), 'NOT_MEMBER');
+  assert.is(await codeOf(eve.read('locate_batch', { group_id, items: [] })), 'NOT_MEMBER');
 });
 
 test('a session is worth nothing under another key', async () => {

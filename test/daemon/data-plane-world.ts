@@ -4,13 +4,22 @@ import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { contentsDigest } from '../../codec/batch.ts';
 import { MtError } from '../../codec/errors.ts';
 import { makeDaemonIdentity, type TlsIdentity } from '../../codec/identity.ts';
 import type { Address, FileRef } from '../../codec/ids.ts';
 import { encodeManifest, type Manifest, manifestHash } from '../../codec/manifest.ts';
 import type { PeerInfo } from '../../codec/reach.ts';
-import { CLOCK_SKEW_MS, signTicket } from '../../codec/ticket.ts';
-import type { DataPlanePorts, LocatedFile, TrackerPort, WatchFileEvent } from '../../daemon/transfer/ports.ts';
+import { CLOCK_SKEW_MS, type Grant, signBatchTicket, signTicket } from '../../codec/ticket.ts';
+import { Bitfield } from '../../daemon/pieces/bitfield.ts';
+import { sameBytes } from '../../daemon/system/same-bytes.ts';
+import type {
+  DataPlanePorts,
+  LocatedBatch,
+  LocatedFile,
+  TrackerPort,
+  WatchFileEvent,
+} from '../../daemon/transfer/ports.ts';
 import { type DaemonOptions, TestDaemon } from './test-daemon.ts';
 
 export type { TestDaemon };
@@ -45,6 +54,7 @@ export class World {
   onWhole = () => {};
   /** How often the trackers were asked who has a file. */
   locates = 0;
+  batchLocates = 0;
   /** Answers of the trackers fail with this while it is set. */
   trackerError: MtError | null = null;
   /** Why a daemon cannot note what it fetched. */
@@ -101,6 +111,12 @@ export class World {
     this.hold(daemon, name, true);
   }
 
+  /** The trackers know a file by another name from now on. */
+  rename(name: string, to: string): void {
+    this.files.set(to, { ...this.#file(name), name: to });
+    this.files.delete(name);
+  }
+
   hold(daemon: TestDaemon, name: string, complete: boolean): void {
     const file = this.#file(name);
     file.holders.set(daemon.identity.fingerprint, { complete });
@@ -117,19 +133,18 @@ export class World {
   }
 
   ticket(name: string, holder: { user: string; fingerprint: string }, change: object = {}): Uint8Array {
+    const file = { file_name: name, manifest_hash: new Uint8Array(this.#file(name).hash) };
+    return signTicket({ ...this.#grant(holder), ...file, ...change }, this.clusterKey);
+  }
+
+  batchTicket(hashes: Uint8Array, holder: { user: string; fingerprint: string }, change: object = {}): Uint8Array {
+    return signBatchTicket({ ...this.#grant(holder), contents: contentsDigest(hashes), ...change }, this.clusterKey);
+  }
+
+  #grant({ user, fingerprint }: { user: string; fingerprint: string }): Grant {
     const nowMs = Date.now() + this.aheadMs;
-    const ticket = {
-      user_id: holder.user,
-      fingerprint: holder.fingerprint,
-      group_id: GROUP,
-      epoch: this.epoch,
-      file_name: name,
-      manifest_hash: new Uint8Array(this.#file(name).hash),
-      not_before: nowMs - CLOCK_SKEW_MS,
-      expires_at: nowMs + this.ticketLifeMs,
-      ...change,
-    };
-    return signTicket(ticket, this.clusterKey);
+    const life = { not_before: nowMs - CLOCK_SKEW_MS, expires_at: nowMs + this.ticketLifeMs };
+    return { user_id: user, fingerprint, group_id: GROUP, epoch: this.epoch, ...life };
   }
 
   portsOf(daemon: TestDaemon): DataPlanePorts {
@@ -141,7 +156,8 @@ export class World {
           const share = daemon.shares.get(fileName);
           return share && (!manifestHash || Buffer.compare(share.manifestHash, manifestHash) === 0) ? share : null;
         },
-        namesOf: () => [],
+        namesOf: (_groupId, hash) =>
+          [...daemon.shares].filter(([, share]) => sameBytes(share.manifestHash, hash)).map(([name]) => name),
         copyOf: ({ fileName }: FileRef) => daemon.shares.get(fileName) ?? null,
         copiesAt: (_file, path) => {
           this.onWhole();
@@ -158,6 +174,7 @@ export class World {
         },
         giveUp: ({ fileName }) => void this.files.get(fileName)?.holders.delete(fingerprint),
       },
+      folders: daemon.folder,
       identity: {
         keyPem,
         certPem,
@@ -181,6 +198,13 @@ export class World {
         this.locates++;
         return this.#locate(this.outdated.get(fileName) ?? check(fileName), daemon);
       },
+      locateBatch: async (_groupId, items) => {
+        this.batchLocates++;
+        if (this.trackerError) throw this.trackerError;
+        if (this.removed.has(daemon.user)) throw new MtError('NOT_MEMBER', `${daemon.user} is not a member`);
+        return this.#locateBatch(items, daemon);
+      },
+      dropCopy: async ({ fileName }) => void this.files.get(fileName)?.holders.delete(daemon.identity.fingerprint),
       hasVersion: async () => true,
       getManifest: async ({ fileName }) => new Uint8Array((this.outdated.get(fileName) ?? check(fileName)).encoded),
       beginDownload: async ({ fileName }) => {
@@ -233,6 +257,26 @@ export class World {
       ticket: new Uint8Array(this.ticket(name, holder, { manifest_hash: new Uint8Array(hash) })),
       ticket_expires_at: nowMs + this.ticketLifeMs,
       index: 1,
+    };
+  }
+
+  #locateBatch(items: readonly { fileName: string; manifestHash: Uint8Array }[], daemon: TestDaemon): LocatedBatch {
+    const files = items.map(({ fileName, manifestHash }) => {
+      const file = this.files.get(fileName);
+      return file?.hash.equals(manifestHash) ? file : null;
+    });
+    const sources = new Map<string, { peer: PeerInfo; has: Bitfield }>();
+    for (const [index, file] of files.entries()) {
+      for (const peer of file ? this.#peersOf(file).filter(({ complete }) => complete) : []) {
+        if (!sources.has(peer.fingerprint)) sources.set(peer.fingerprint, { peer, has: new Bitfield(items.length) });
+        sources.get(peer.fingerprint)!.has.set(index);
+      }
+    }
+    const hashes = Buffer.concat(files.flatMap((file) => file?.hash ?? []));
+    return {
+      piece_shifts: Uint8Array.from(files, (file) => (file ? Math.log2(file.manifest.pieceSize) : 0)),
+      sources: [...sources.values()].map(({ peer, has }) => ({ peer, items: new Uint8Array(has.toBytes()) })),
+      ticket: new Uint8Array(this.batchTicket(hashes, { user: daemon.user, fingerprint: daemon.identity.fingerprint })),
     };
   }
 

@@ -2,6 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import pino, { type Logger } from 'pino';
+import * as assert from 'uvu/assert';
 import type { DownloadRow } from '../../codec/control-api.ts';
 import type { TlsIdentity } from '../../codec/identity.ts';
 import type { Address } from '../../codec/ids.ts';
@@ -9,9 +10,11 @@ import type { Manifest } from '../../codec/manifest.ts';
 import { startDataPlane } from '../../daemon/data-plane.ts';
 import type { ServableShare } from '../../daemon/store/share-store.ts';
 import { openStore, type Sqlite } from '../../daemon/store/store.ts';
+import type { FetchedContent, WantedContent } from '../../daemon/transfer/folder-ports.ts';
 import type { DataPlane, DownloadAnswer, DownloadRequest, TransferLimits } from '../../daemon/transfer/ports.ts';
 import { manifestOf } from '../harness/files.ts';
 import { GROUP, type World } from './data-plane-world.ts';
+import { TestFolder } from './test-folder.ts';
 
 /** What a daemon is started with; a restart takes the same again. */
 export interface DaemonOptions {
@@ -23,6 +26,7 @@ export class TestDaemon {
   readonly dir: string;
   readonly identity: TlsIdentity;
   readonly shares = new Map<string, ServableShare>();
+  readonly folder: TestFolder;
   readonly log: string[] = [];
   plane!: DataPlane;
   address!: Address;
@@ -36,6 +40,7 @@ export class TestDaemon {
     this.identity = identity;
     this.dir = dir;
     this.session = user;
+    this.folder = new TestFolder(join(dir, 'folder'));
   }
 
   async start({ limits = { up: 0, down: 0 } }: DaemonOptions = {}): Promise<void> {
@@ -71,6 +76,20 @@ export class TestDaemon {
     return path;
   }
 
+  /** A file in its synced folder, published as the newest version of `name`. */
+  sync(
+    name: string,
+    content: Buffer,
+    { relative = name, pieceSize = 65_536, more = {} as Partial<Manifest> } = {},
+  ): WantedContent {
+    const manifest = { ...manifestOf(content, pieceSize), ...more };
+    const { hash, path } = this.folder.put(relative, content, manifest);
+    if (this.#world.files.get(name)?.hash.toString('hex') !== hash) this.#world.files.delete(name);
+    this.#world.publish(this, name, manifest, path);
+    this.shares.delete(name);
+    return { fileName: name, hash, sizeBytes: content.length, basis: null };
+  }
+
   download(name: string, more: Partial<Omit<DownloadRequest, 'group_id' | 'file_name'>> = {}) {
     const rows: DownloadRow[] = [];
     const controller = new AbortController();
@@ -82,6 +101,20 @@ export class TestDaemon {
     });
     answer.catch(() => {});
     return { answer, rows, giveUp: () => controller.abort() };
+  }
+
+  /** @returns what arrived by file name, and the error code of each item that did not. */
+  async batch(items: readonly WantedContent[], signal: AbortSignal = new AbortController().signal) {
+    const got = new Map<string, FetchedContent & { bytes: Buffer }>();
+    const errors = await this.plane.fetchBatch({
+      ...{ groupId: GROUP, items, signal },
+      onContent: (index, bytes, content) => {
+        assert.not(got.has(items[index]!.fileName), 'each item arrives once');
+        got.set(items[index]!.fileName, { ...content, bytes: Buffer.from(bytes) });
+      },
+    });
+    assert.is(got.size + errors.size, items.length);
+    return { got, errors: Object.fromEntries([...errors].map(([at, { code }]) => [items[at]!.fileName, code])) };
   }
 
   row(name: string): DownloadRow | undefined {

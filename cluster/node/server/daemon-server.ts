@@ -11,6 +11,7 @@ import { callPeer } from './call-peer.ts';
 import { commandHandlers } from './commands.ts';
 import type { Caller, HandlerTable, ServerContext } from './context.ts';
 import { invitationHandlers } from './invitations.ts';
+import { locateBatch } from './locate-batch.ts';
 import { peerHandlers } from './peers.ts';
 import { readHandlers } from './reads.ts';
 import { selfCheckHandlers } from './self-check.ts';
@@ -25,6 +26,7 @@ const HANDLERS = {
   ...peerHandlers,
   ...selfCheckHandlers,
   call_peer: callPeer,
+  locate_batch: locateBatch,
   watch_file: watchFile,
   watch_session: watchSession,
 } as HandlerTable;

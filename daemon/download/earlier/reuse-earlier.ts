@@ -8,7 +8,7 @@ import type { DownloadRecord } from '../../store/download-store.ts';
 import type { ServableShare } from '../../store/share-store.ts';
 import { fileError } from '../../system/disk-error.ts';
 import type { LocatedFile, SharePort } from '../../transfer/ports.ts';
-import { type DownloadContext, versionRef } from '../context.ts';
+import { type OpenContext, versionRef } from '../context.ts';
 import { fetchInto } from '../piece-fetch.ts';
 import { DetailLinks } from './detail-links.ts';
 import { Lending } from './lending.ts';
@@ -20,22 +20,29 @@ import { reuseOldCopy } from './reuse.ts';
 /** Without a piece for so long, the download goes on like others. */
 const PATIENCE_MS = 5_000;
 
+interface ReuseCall {
+  /** The copy to look through, if any. */
+  readonly basis: ServableShare | null;
+  /** Hears of each piece that is there as well now. */
+  readonly onGained: OnGained;
+  readonly signal: AbortSignal;
+  readonly located: LocatedFile | null;
+}
+
 /**
  * @param opened the download's file, and the pieces that are in it.
- * @param onGained hears of each piece that is there as well now.
  * @returns bytes that some of them took from peers; of a directory, what its older copy lends until the end.
  * @throws MtError DISK_FULL, PERMISSION
  */
 export async function reuseEarlier(
-  context: DownloadContext,
+  context: OpenContext,
   record: DownloadRecord,
   { file, verified }: { file: PieceFile; verified: readonly number[] },
-  { onGained, signal, located }: { onGained: OnGained; signal: AbortSignal; located: LocatedFile | null },
+  { basis, onGained, signal, located }: ReuseCall,
 ): Promise<{ bytesFetched: number; lending: Lending | null }> {
   const { manifest, manifestHash } = file.content;
-  const { shares } = context.ports;
   const isWhole = verified.length === manifest.pieceCount;
-  const share = isWhole ? null : findCopy(shares, record, manifestHash);
+  const share = isWhole ? null : basis;
   const old = share && (await OldCopy.open(share));
   if (!share || !old) return { bytesFetched: 0, lending: null };
   const { disk, pool } = context.resources;
@@ -75,7 +82,7 @@ export async function reuseEarlier(
 }
 
 /** What is most like it of all that is here. */
-function findCopy(shares: SharePort, file: FileRef, manifestHash: Uint8Array): ServableShare | null {
+export function findCopy(shares: SharePort, file: FileRef, manifestHash: Uint8Array): ServableShare | null {
   const { groupId } = file;
   for (const fileName of [file.fileName, ...shares.namesOf(groupId, manifestHash)]) {
     const same = shares.find({ groupId, fileName }, manifestHash);

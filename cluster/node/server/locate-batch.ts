@@ -1,0 +1,98 @@
+// Locates many small files in one read, under the access rules of locate_file, and signs one ticket for all of them.
+import { randomInt } from 'node:crypto';
+import { BATCH_PEERS_MAX, contentsDigest } from '../../../codec/batch.ts';
+import { isMtError } from '../../../codec/errors.ts';
+import { PEERS_TOLD_MAX, SMALL_FILE_BYTES_MAX, TICKET_LIFE_MS } from '../../../codec/limits.ts';
+import type { PeerInfo } from '../../../codec/reach.ts';
+import { CLOCK_SKEW_MS, signBatchTicket } from '../../../codec/ticket.ts';
+import { requireGroup, requireMember, requireSession } from '../../state/guards.ts';
+import { type Located, locateFile, type OfContent } from '../../state/locating.ts';
+import type { Actor } from '../../state/types.ts';
+import type { Handler, ServerContext } from './context.ts';
+import { inOwnTurn } from './turns.ts';
+import { withReach } from './with-reach.ts';
+
+/** An item with this many sources in the answer brings no further peer into it. */
+const ITEM_SOURCES_ENOUGH = 6;
+
+export const locateBatch: Handler<'locate_batch'> = async (context, caller, params, { timeoutMs }) => {
+  await context.engine.readBarrier(timeoutMs);
+  const { session, group_id, items } = params;
+  const actor = { fingerprint: caller.fingerprint, session };
+  return inOwnTurn(() => {
+    const { user } = requireSession(context.state(), actor).daemon;
+    const group = requireGroup(context.state(), group_id);
+    requireMember(group, user);
+    const piece_shifts = new Uint8Array(items.length);
+    const granted: Uint8Array[] = [];
+    const sources = new SourceTable(items.length);
+    for (const [index, item] of items.entries()) {
+      const located = locateOrNull(context, actor, { group_id, ...item });
+      if (!located || located.file.size > SMALL_FILE_BYTES_MAX) continue;
+      piece_shifts[index] = Math.log2(located.file.piece_size);
+      granted.push(item.manifest_hash);
+      sources.add(index, located.peers);
+    }
+    const nowMs = context.calendar.nowMs();
+    const ticket = {
+      user_id: user.id,
+      fingerprint: caller.fingerprint,
+      group_id,
+      epoch: group.epoch,
+      contents: contentsDigest(Buffer.concat(granted)),
+      not_before: nowMs - CLOCK_SKEW_MS,
+      expires_at: nowMs + TICKET_LIFE_MS,
+    };
+    const rows = [...sources.rows.values()];
+    const peers = withReach(
+      context,
+      caller,
+      rows.map(({ peer }) => peer),
+    );
+    return {
+      piece_shifts,
+      sources: rows.map((row, at) => ({ peer: peers[at]!, items: row.items })),
+      ticket: Uint8Array.from(signBatchTicket(ticket, context.key.signing)),
+    };
+  });
+};
+
+/** null unless the caller may have exactly that content under that name. */
+function locateOrNull(context: ServerContext, actor: Actor, item: OfContent): Located | null {
+  try {
+    const located = locateFile(context.state(), actor, item, context.leases.shortfallOf);
+    return Buffer.compare(located.file.manifest_hash, item.manifest_hash!) === 0 ? located : null;
+  } catch (error) {
+    if (isMtError(error, 'NO_SUCH_FILE')) return null;
+    throw error;
+  }
+}
+
+/** Which peer has which items. */
+class SourceTable {
+  /** By fingerprint. */
+  readonly rows = new Map<string, { readonly peer: PeerInfo; readonly items: Uint8Array<ArrayBuffer> }>();
+  readonly #itemCount: number;
+  /** Each answer starts at another place in the lists of peers, which spreads the load. */
+  readonly #start = randomInt(PEERS_TOLD_MAX);
+
+  constructor(itemCount: number) {
+    this.#itemCount = itemCount;
+  }
+
+  add(index: number, peers: readonly PeerInfo[]): void {
+    let count = 0;
+    for (let at = 0; at < peers.length; at++) {
+      const peer = peers[(this.#start + at) % peers.length]!;
+      if (!peer.complete) continue;
+      let row = this.rows.get(peer.fingerprint);
+      if (!row) {
+        if (count >= ITEM_SOURCES_ENOUGH || this.rows.size >= BATCH_PEERS_MAX) continue;
+        row = { peer, items: new Uint8Array(Math.ceil(this.#itemCount / 8)) };
+        this.rows.set(peer.fingerprint, row);
+      }
+      row.items[index >> 3]! |= 0x80 >> (index & 7);
+      count++;
+    }
+  }
+}

@@ -1,0 +1,57 @@
+// Gives a complete staged download its destination. The content is durable before it has that name.
+import { lstat, rename, unlink } from 'node:fs/promises';
+import { basename, dirname } from 'node:path';
+import { syncDirectory } from '../../../codec/system/durable.ts';
+import { decodeTree } from '../../../codec/tree.ts';
+import type { DownloadRecord } from '../../store/download-store.ts';
+import { readTreeIndex } from '../../tree/tree-index.ts';
+import { syncTree, unpackTree } from '../../tree/unpack.ts';
+import { findSpaceProblem } from '../destination.ts';
+import { blamingPublisher, packedOf } from '../finish-tree.ts';
+import type { OpenDownload } from '../open-download.ts';
+import { wasReplaced } from '../place.ts';
+import { inStaging, PART_SUFFIX, UNPACK_SUFFIX } from './staging-files.ts';
+
+/** Closes the download. */
+export async function finishFile({ destination, partPath }: DownloadRecord, open: OpenDownload): Promise<void> {
+  const { ino } = await open.file.stat();
+  await open.file.sync();
+  await open.close();
+  await inStaging(dirname(destination), async (place) => {
+    const part = place.at(basename(partPath));
+    if ((await lstat(part, { bigint: true })).ino !== ino) throw wasReplaced(partPath);
+    await rename(part, place.at(basename(destination)));
+    await syncDirectory(place.root);
+  });
+}
+
+/**
+ * Closes the download. The new directory shares no file with its basis, which stays the folder's.
+ * @returns its tree index. @throws the signal's reason; LentChanged if the basis changed meanwhile.
+ */
+export async function finishDirectory(
+  record: DownloadRecord,
+  open: OpenDownload,
+  signal: AbortSignal,
+): Promise<Uint8Array> {
+  const name = basename(record.destination);
+  const requireRoom = async (bytes: number) => {
+    const problem = await findSpaceProblem(record.partPath, bytes);
+    if (problem) throw problem;
+  };
+  return await inStaging(dirname(record.destination), async (parent) => {
+    const staging = { parent, name: name + UNPACK_SUFFIX, inode: null };
+    const call = { onMade: () => {}, isCancelled: () => signal.aborted, requireRoom };
+    const unpacked = await blamingPublisher(record, () =>
+      unpackTree(packedOf(record, open.file.fd), open.lending?.asTwins(false) ?? null, staging, call),
+    );
+    if (!unpacked) throw signal.reason;
+    const root = await parent.enter(staging.name);
+    await syncTree(root, decodeTree(readTreeIndex(unpacked.index).document)).finally(() => root.close());
+    await open.close();
+    await rename(parent.at(staging.name), parent.at(name));
+    await unlink(parent.at(name + PART_SUFFIX));
+    await syncDirectory(parent.root);
+    return unpacked.index;
+  });
+}

@@ -1,0 +1,119 @@
+// The files of staged downloads. They are their only stored state, so nothing runs again by itself after a restart.
+//
+//   <destination>.mt-part       the content, sparse until complete
+//   <destination>.mt-unpack     a directory content while it is unpacked
+//   <data directory>/staging/<digest of the directory>-<digest of the name>.map       the verified pieces (disk/resume.ts)
+//
+// A lost map costs only a hash of the part file.
+import { hash } from 'node:crypto';
+import { constants, lstat, readdir, rename, rm, unlink } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { isMtError } from '../../../codec/errors.ts';
+import type { Manifest } from '../../../codec/manifest.ts';
+import { HeldDirectory } from '../../system/held-directory.ts';
+import { removeStaging } from '../../tree/unpack.ts';
+
+export const PART_SUFFIX = '.mt-part';
+export const UNPACK_SUFFIX = '.mt-unpack';
+/** An older map belongs to a staging area that no longer exists, most likely. */
+const MAP_AGE_MS_MAX = 30 * 24 * 60 * 60_000;
+
+export class StagingFiles {
+  readonly #maps: string;
+
+  /** @param maps a private directory. */
+  constructor(maps: string) {
+    this.#maps = maps;
+  }
+
+  mapPath(destination: string): string {
+    return join(this.#maps, `${digest(dirname(destination))}-${digest(basename(destination))}.map`);
+  }
+
+  /** Deletes everything in the directory of the maps but recent maps. */
+  async tidy(): Promise<void> {
+    for (const name of await readdir(this.#maps)) {
+      const path = join(this.#maps, name);
+      const isRecentMap = name.endsWith('.map') && Date.now() - (await lstat(path)).mtimeMs < MAP_AGE_MS_MAX;
+      if (!isRecentMap) await rm(path, { force: true });
+    }
+  }
+
+  /** Whether an earlier attempt left content. */
+  async hasContent(destination: string): Promise<boolean> {
+    const found = await Promise.all([destination, destination + PART_SUFFIX].map((path) => statOf(path)));
+    return found.some((stats) => stats?.isFile() && stats.size > 0n);
+  }
+
+  /**
+   * Leaves a part file that is empty or has the content's size, and a free destination. A file that an earlier attempt finished becomes the
+   * part file again, and is verified instead of fetched.
+   */
+  async prepare(destination: string, { size }: Manifest): Promise<void> {
+    const name = basename(destination);
+    await inStaging(dirname(destination), async (place) => {
+      const part = place.at(name + PART_SUFFIX);
+      await removeEntry(place, name + UNPACK_SUFFIX);
+      if ((await statOf(place.at(name)))?.isFile()) {
+        await rm(this.mapPath(destination), { force: true });
+        await removeEntry(place, name + PART_SUFFIX);
+        await rename(place.at(name), part);
+      } else await removeEntry(place, name);
+      const found = await statOf(part);
+      // A file with a second name may be the user's by now: it is never written.
+      if (found?.isFile() && found.size === BigInt(size) && found.nlink === 1n) return;
+      await removeEntry(place, name + PART_SUFFIX);
+      await rm(this.mapPath(destination), { force: true });
+      const { O_WRONLY, O_CREAT, O_EXCL } = constants;
+      await (await place.openFile(name + PART_SUFFIX, O_WRONLY | O_CREAT | O_EXCL, 0o666)).close();
+    });
+  }
+
+  /** Deletes the unfinished transfer to one destination. */
+  async discardOne(destination: string): Promise<void> {
+    await inStaging(dirname(destination), async (place) => {
+      for (const suffix of [PART_SUFFIX, UNPACK_SUFFIX]) await removeEntry(place, basename(destination) + suffix);
+    }).catch(ignoreMissing);
+    await rm(this.mapPath(destination), { force: true });
+  }
+
+  /** Deletes the unfinished transfers into `directory`, except those to `wanted` destinations. */
+  async discardAll(directory: string, wanted: ReadonlySet<string>): Promise<void> {
+    await inStaging(directory, async (place) => {
+      for (const name of await readdir(place.root)) {
+        const suffix = [PART_SUFFIX, UNPACK_SUFFIX].find((end) => name.endsWith(end));
+        if (suffix && !wanted.has(join(directory, name.slice(0, -suffix.length)))) await removeEntry(place, name);
+      }
+    }).catch(ignoreMissing);
+    const prefix = digest(directory);
+    const wantedMaps = new Set([...wanted].map((destination) => this.mapPath(destination)));
+    for (const name of await readdir(this.#maps)) {
+      const path = join(this.#maps, name);
+      if (name.startsWith(prefix) && !wantedMaps.has(path)) await rm(path, { force: true });
+    }
+  }
+}
+
+function ignoreMissing(error: unknown): void {
+  if ((error as NodeJS.ErrnoException).code !== 'ENOENT' && !isMtError(error, 'PATH_NOT_FOUND')) throw error;
+}
+
+/** Holds the staging area, to which no link may lead. */
+export async function inStaging<T>(directory: string, work: (place: HeldDirectory) => Promise<T>): Promise<T> {
+  const place = await HeldDirectory.again({ path: directory, inode: null });
+  return await work(place).finally(() => place.close());
+}
+
+async function removeEntry(place: HeldDirectory, name: string): Promise<void> {
+  const stats = await statOf(place.at(name));
+  if (stats?.isDirectory()) await removeStaging({ parent: place, name, inode: stats.ino });
+  else if (stats) await unlink(place.at(name));
+}
+
+function statOf(path: string) {
+  return lstat(path, { bigint: true }).catch(() => null);
+}
+
+function digest(text: string): string {
+  return hash('sha256', text).slice(0, 24);
+}
