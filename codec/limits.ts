@@ -11,6 +11,8 @@ const MiB = 1024 * KiB;
  */
 export const PROTOCOL_VERSION_MIN = 1;
 export const PROTOCOL_VERSION_MAX = 4;
+/** The first protocol version whose daemons know long and hidden paths. */
+export const TREE_PROTOCOL_MIN = 4;
 
 /** Longest user or group id, in characters (all ASCII). */
 export const ID_LENGTH_MAX = 64;

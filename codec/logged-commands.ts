@@ -10,12 +10,13 @@ import { addressSchema, countSchema, fileNameSchema, idSchema, sha256Schema, tok
 import { invitationIdSchema } from './invitation.ts';
 import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from './limits.ts';
 import type { Schema } from './rpc-types.ts';
+import { ignoreChangeEntries } from './tree-rpc.ts';
 
 /**
  * The newest rules of the log that this program knows. A cluster follows rules N once every member knows them (cluster/node/upgrade.ts),
  * so that no tracker meets an entry that it cannot apply. The first new command after a release raises it; later ones share the number.
  */
-export const RULES_VERSION = 2;
+export const RULES_VERSION = 3;
 
 export const ofGroup = { group_id: idSchema };
 export const ofMember = { group_id: idSchema, user_id: idSchema };
@@ -42,7 +43,8 @@ function command<const E extends v.ObjectEntries, R extends Schema = typeof noth
 
 /** What people say, through `mt` and their daemon. */
 export const userCommands = {
-  create_group: command(ofGroup),
+  /** `team` (since rules 3): a group for a shared folder, in which every member may edit. */
+  create_group: command({ ...ofGroup, team: v.optional(v.boolean()) }),
   join_group: command(ofGroup),
   leave_group: command(ofGroup),
   accept_request: command(ofMember),
@@ -95,6 +97,8 @@ const daemonCommands = {
   unkeep_group: command(ofGroup, { since: 2 }),
   /** As drop_copy, but only while at least `others` other daemons have all of it: of two that ask at once, one is refused. */
   give_up_copy: command({ ...ofContent, others: countSchema }, { since: 2 }),
+  /** By the owner. Removes, then appends; a pattern that the group has already moves to the end. */
+  change_ignore_rules: command(ignoreChangeEntries, { since: 3 }),
 };
 
 export const loggedCommands = { ...userCommands, ...daemonCommands };

@@ -22,6 +22,7 @@ import { loggedCommands, methodsOf, nothing, ofFile, ofGroup } from './logged-co
 import { callSchema, meetingSchema, peerSchema, reachSchema, seederSchema } from './reach.ts';
 import type { Api } from './rpc.ts';
 import { newsMethods, ofVersion } from './tracker-news.ts';
+import { commitEntries, commitResultSchema, treeReads } from './tree-rpc.ts';
 
 /** What each side says of itself. A tracker that has not joined a cluster yet has no cluster id. */
 export const trackerHelloSchema = v.strictObject({
@@ -164,6 +165,10 @@ export const trackerApi = {
     }),
     result: v.strictObject({ new_file: v.boolean(), version: countSchema }),
   },
+
+  /** Since rules 3: see tree-rpc.ts. */
+  commit: { params: v.strictObject({ ...ofSession, ...commitEntries }), result: commitResultSchema },
+  ...treeReads,
 
   list_groups: listing(
     {},

@@ -137,6 +137,13 @@ export const ignoreRulesSchema = v.pipe(
   v.maxLength(IGNORE_RULES_MAX),
 );
 
+/** The parameters of `change_ignore_rules`. A pattern is one line of a .gitignore file. */
+const patternsSchema = v.pipe(
+  ignoreRulesSchema,
+  v.check((patterns) => patterns.every((pattern) => pattern.isWellFormed() && !/\p{Cc}/u.test(pattern)), 'patterns'),
+);
+export const ignoreChangeEntries = { group_id: idSchema, add: patternsSchema, remove: patternsSchema };
+
 export const groupSettingsSchema = v.strictObject({
   created_at: countSchema,
   owner: idSchema,

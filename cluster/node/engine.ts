@@ -10,7 +10,7 @@ export type Proposed = Command extends infer C ? (C extends Command ? Omit<C, 'a
 export interface ProposeOptions {
   /** From now to the answer, in ms; 0: COMMAND_MS_DEFAULT. */
   readonly timeoutMs: number;
-  /** The manifest that the command names, for share_file. */
+  /** The manifest that share_file names, or the pack of those that a commit names. */
   readonly manifest?: { readonly hash: Uint8Array; readonly bytes: Uint8Array };
 }
 

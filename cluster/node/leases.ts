@@ -1,6 +1,7 @@
 // Knows which daemons are online. This is not in the log: each daemon has a lease, which its heartbeats extend, and the trackers tell
 // each other about them. When a lease runs out, the leader logs that the daemon is offline. A new leader starts all leases again.
 // Heartbeats also tell how far downloads are.
+import { rowsOfName } from '../../codec/ids.ts';
 import { LEASE_MS } from '../../codec/limits.ts';
 import { EXPIRED_PER_COMMAND_MAX } from '../state/limits.ts';
 
@@ -94,7 +95,7 @@ export class Leases {
       const [session] = lease;
       const progress = rowsOf(session, this.#progress);
       const shortfalls = rowsOf(session, this.#shortfalls);
-      const more = progress.length + shortfalls.length;
+      const more = [...progress, ...shortfalls].reduce((sum, [, , file]) => sum + rowsOfName(file), 0);
       let report = reports[reports.length - 1];
       if (!report || report.leases.length === leasesMax || rows + more > rowsMax) {
         report = { leases: [], progress: [], shortfalls: [] };

@@ -28,6 +28,7 @@ import type { ServerContext } from './server/context.ts';
 import { KeptGroups } from './server/kept-groups.ts';
 import { PeerReports } from './server/peer-reports.ts';
 import { WatchHub } from './server/watch-hub.ts';
+import { TreeWatches } from './server/watch-tree.ts';
 import { COMMAND_MS_DEFAULT, type SnapshotSettings } from './settings.ts';
 import { SnapshotMaker } from './snapshot-maker.ts';
 import { SnapshotReceiver, SnapshotSender } from './snapshot-transfer.ts';
@@ -102,11 +103,15 @@ export class Member {
     this.#clock = new LogClock(this.engine, this.calendar);
     this.leases = new Leases((session, group, file) => {
       const daemon = this.engine.state.sessions.get(session)?.daemon;
-      if (daemon) this.context.watches.availabilityChanged(group, file, daemon);
+      if (!daemon) return;
+      this.context.watches.availabilityChanged(group, file, daemon);
+      this.context.treeWatches.notify(group, true);
     });
     this.reaches = new Reaches((session) => {
       const daemon = this.engine.state.sessions.get(session)?.daemon;
-      if (daemon) this.context.watches.reachChanged(daemon);
+      if (!daemon) return;
+      this.context.watches.reachChanged(daemon);
+      this.context.treeWatches.reachChanged(daemon.user.id);
     });
     this.calls = new Calls(links);
     this.administrator = new Administrator(this.engine, links);
@@ -118,6 +123,7 @@ export class Member {
     this.context = {
       engine: this.engine,
       state: () => this.engine.state,
+      epoch: cluster_id!,
       clock: this.#clock,
       calendar: this.calendar,
       manifests: store.manifests,
@@ -129,6 +135,7 @@ export class Member {
       passwords: new Passwords(),
       key,
       watches: new WatchHub(this.engine),
+      treeWatches: new TreeWatches(this.engine, () => this.engine.state),
       budgets: new AddressBudgets(),
       reports: new PeerReports(),
       log,

@@ -1,12 +1,8 @@
 // The timing and limits of a tracker, each with its reason. Values that depend on each other are checked when this file is loaded.
 import assert from 'node:assert';
-import {
-  MANIFEST_BYTES_MAX,
-  RAFT_PAYLOAD_BYTES_MAX,
-  RPC_PAYLOAD_BYTES_MAX,
-  RPC_UNSENT_BYTES_HARD_MAX,
-} from '../../codec/limits.ts';
+import { RAFT_PAYLOAD_BYTES_MAX, RPC_PAYLOAD_BYTES_MAX, RPC_UNSENT_BYTES_HARD_MAX } from '../../codec/limits.ts';
 import type { AdmissionLimits } from '../../codec/service/admission.ts';
+import { BATCH_ITEMS_MAX } from '../../codec/tree-rpc.ts';
 import type { RaftConfig } from '../raft/types.ts';
 
 const KiB = 1024;
@@ -25,8 +21,8 @@ export const ROUND_TRIP_TICKS = 3;
  */
 export const ELECTION_TICKS = 20;
 
-/** A command with a manifest. */
-export const ENTRY_BYTES_MAX = MANIFEST_BYTES_MAX + 64 * KiB;
+/** A command with its manifests: the largest request, and for each step of a commit what its manifest says. */
+export const ENTRY_BYTES_MAX = RPC_PAYLOAD_BYTES_MAX + BATCH_ITEMS_MAX * 160;
 export const APPEND_BYTES_MAX = 1 * MiB;
 export const INFLIGHT_MESSAGES_MAX = 64;
 /** Per follower: what it writes in one transaction at most. More would keep a slow disk from answering heartbeats in time. */
@@ -112,6 +108,5 @@ export const LINK_KEEP_ALIVE = { probeMs: 500, lostMs: 2_000 } as const;
 
 assert(FORWARD_BYTES_MAX + ENTRY_BYTES_MAX < RAFT_PAYLOAD_BYTES_MAX);
 assert(APPEND_BYTES_MAX + ENTRY_BYTES_MAX < RAFT_PAYLOAD_BYTES_MAX);
-assert(RPC_PAYLOAD_BYTES_MAX <= ENTRY_BYTES_MAX + 64 * KiB);
 assert(INFLIGHT_BYTES_MAX + ENTRY_BYTES_MAX < RPC_UNSENT_BYTES_HARD_MAX);
 assert(ELECTION_TICKS >= 3 * (HEARTBEAT_TICKS + ROUND_TRIP_TICKS));

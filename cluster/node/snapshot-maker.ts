@@ -55,8 +55,13 @@ export class SnapshotMaker {
   look(): void {
     const { state, isDiskFull: noRoom } = this.#driver;
     if (this.#making || noRoom || state.witness !== null || performance.now() < this.#retryAtMs) return;
-    const due = Math.max(this.#settings.everyEntries, countRecords(state) / ROWS_PER_ENTRY);
-    if (state.index - this.#store.snapshots.newest().meta.index < due) return;
+    // A commit writes thousands of rows, and takes as long to replay as hundreds of other entries.
+    const entries = Math.max(
+      state.index - this.#store.snapshots.newest().meta.index,
+      state.rowsWritten / ROWS_PER_ENTRY,
+    );
+    if (entries < this.#settings.everyEntries || entries < countRecords(state) / ROWS_PER_ENTRY) return;
+    if (state.index === this.#store.snapshots.newest().meta.index) return;
     this.#making = {
       snapshot: takeSnapshot(state, sha256),
       term: this.#store.log.term(state.index)!,

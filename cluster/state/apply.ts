@@ -8,9 +8,11 @@ import { invariant } from './bytes.ts';
 import { admit, forgetIdleClients, registerClient, remember } from './clients.ts';
 import { passTime } from './clock.ts';
 import { clusterRules } from './cluster.ts';
+import { commitRules } from './commit.ts';
 import { fileRules } from './files.ts';
 import { groupRules } from './groups.ts';
 import { rememberEvents } from './history.ts';
+import { ignoreRules } from './ignore-rules.ts';
 import { invitationRules } from './invitations.ts';
 import { keeperRules } from './keeping.ts';
 import { operatorRules } from './operators.ts';
@@ -22,6 +24,8 @@ const RULES: Rules = {
   ...accountRules,
   ...groupRules,
   ...fileRules,
+  ...commitRules,
+  ...ignoreRules,
   ...invitationRules,
   ...keeperRules,
   ...operatorRules,

@@ -3,6 +3,9 @@ import type { Row } from './content-hash.ts';
 import type { Linked } from './recency.ts';
 import { type StateRecord, TABLE } from './records.ts';
 
+/** How the reply to a refused commit begins. Its refusals have messages, as errors do. */
+const REFUSED_COMMIT = '{"ok":true,"result":{"outcome":"refused"';
+
 /** An exactly-once client: the replies that it has not acknowledged yet. */
 export class Client implements StateRecord, Linked<Client> {
   readonly id: string;
@@ -48,6 +51,9 @@ export class StoredReply implements StateRecord {
 
   /** Without an error's sentences since rules 2: programs of two releases may word them in two ways, and have one state all the same. */
   hashedRow(version: number): Row {
+    if (this.json.startsWith(REFUSED_COMMIT)) {
+      return [TABLE.reply, this.client.id, this.seq, this.json.replaceAll(/,"message":"(?:[^"\\]|\\.)*"/g, '')];
+    }
     const end = version >= 2 && this.json.startsWith('{"ok":false') ? this.json.indexOf(',"message"') : -1;
     return end < 0 ? this.row() : [TABLE.reply, this.client.id, this.seq, this.json.slice(0, end)];
   }

@@ -25,6 +25,8 @@ export abstract class Callers {
   /** The rules in force: codec/logged-commands.ts. */
   version = 1;
   witness: Witness | null = null;
+  /** Rows written since the last snapshot began or was restored. Local to this node, not content. */
+  rowsWritten = 0;
   readonly hash = new ContentHash();
 
   readonly clients = new Map<string, Client>();
@@ -116,6 +118,7 @@ export abstract class Callers {
 
   came(record: StateRecord): void {
     this.hash.add(record.row());
+    this.rowsWritten++;
   }
 
   /** Before a record changes, and before it goes. */

@@ -3,6 +3,7 @@ import { RULES_VERSION } from '../../codec/logged-commands.ts';
 import { UnknownCommandError } from './commands.ts';
 import { Policy } from './policy.ts';
 import { beginRules2 } from './rules-2.ts';
+import { beginRules3 } from './rules-3.ts';
 import type { Rules } from './transaction.ts';
 
 export const clusterRules = {
@@ -11,7 +12,8 @@ export const clusterRules = {
     const { state } = tx;
     state.limits = { groupsPerUser: groups_per_user, filesPerUser: files_per_user };
     const { metadata_per_user = state.policy.metadataPerUser, by_invitation = state.policy.byInvitation } = more;
-    if (Object.keys(more).length > 0) state.setPolicy(new Policy(metadata_per_user, by_invitation));
+    const { entries_total = state.policy.entriesTotal } = more;
+    if (Object.keys(more).length > 0) state.setPolicy(new Policy(metadata_per_user, by_invitation, entries_total));
     tx.emit({ type: 'limits_changed', groups_per_user, files_per_user, ...more });
     return {};
   },
@@ -23,6 +25,7 @@ export const clusterRules = {
       const before = tx.state.version;
       tx.state.version = version;
       if (before < 2) beginRules2(tx.state);
+      if (before < 3 && version >= 3) beginRules3(tx.state, before);
       tx.emit({ type: 'upgraded', version });
     }
     return {};

@@ -1,12 +1,12 @@
 // Reads about copies, in the shapes of codec/file-reads.ts: what keepers look after, and what nobody else has.
 import { ONLY_HERE_NAMED } from '../../codec/limits.ts';
 import { fromHex, toHex } from './bytes.ts';
+import { FilePage, isVisible } from './file-pages.ts';
 import { requireSession } from './guards.ts';
 import { compareText } from './ordered.ts';
 import {
   leftOf,
   membersGroup,
-  nextOf,
   noShortfall,
   noTree,
   type OfFile,
@@ -17,7 +17,7 @@ import {
 } from './queries.ts';
 import type { Daemon, File, Group, Share } from './records.ts';
 import type { State } from './state.ts';
-import type { Actor } from './types.ts';
+import type { Actor, Reader } from './types.ts';
 import { allWith } from './versions.ts';
 
 /** No log has this index. */
@@ -26,7 +26,7 @@ const BEFORE_ALL = -1;
 /** Every content of a group that somebody has whole; with `file_names`, of these files. */
 export function listContents(
   state: State,
-  actor: Actor,
+  actor: Reader,
   {
     group_id,
     after,
@@ -39,14 +39,14 @@ export function listContents(
   const group = membersGroup(state, actor, group_id);
   const { daemon } = requireSession(state, actor);
   const keepers = new Set(state.keepers.of(group).map((keeper) => keeper.daemon));
-  const files: File[] = [];
+  const page = new FilePage<File>(actor, limit);
   const all = () => contentsOf(state, group, after === null ? { name: '', retired: BEFORE_ALL } : placeAt(after));
   for (const file of file_names ? named(state, group, file_names, after) : all()) {
-    if (files.length === limit) break;
-    if (file.completeCount > 0) files.push(file);
+    if (page.isFull) break;
+    if (file.completeCount > 0) page.add(file, file.name);
   }
   return {
-    contents: files.map((file) => {
+    contents: page.rows.map((file) => {
       const holders = holdersOf(file, shortfallOf);
       const others = holders.filter((holder) => holder !== daemon);
       const kept = others.filter((holder) => keepers.has(holder));
@@ -67,22 +67,26 @@ export function listContents(
         here: others.length < holders.length,
       };
     }),
-    next: nextOf(files, limit, keyOf),
+    next: page.next(keyOf),
   };
 }
 
 /** Of what this daemon shares, the files of which no other has all. */
-export function listOnlyHere(state: State, actor: Actor, { after, limit }: PageParams, shortfallOf = noShortfall) {
+export function listOnlyHere(state: State, actor: Reader, { after, limit }: PageParams, shortfallOf = noShortfall) {
   const alone = filesAlone(requireSession(state, actor).daemon, shortfallOf);
   const from = after === null ? 0 : alone.findIndex((file) => isBehind(file, after));
-  const files = from < 0 ? [] : alone.slice(from, from + limit);
-  return { files: files.map(placeOf), next: nextOf(files, limit, ({ group, name }) => `${group.id}/${name}`) };
+  const page = new FilePage<File>(actor, limit);
+  for (const file of from < 0 ? [] : alone.slice(from)) {
+    if (page.isFull) break;
+    page.add(file, file.name);
+  }
+  return { files: page.rows.map(placeOf), next: page.next(({ group, name }) => `${group.id}/${name}`) };
 }
 
 /** How many those are, and how many people wait for the user's decision. */
-export function overview(state: State, actor: Actor, _params: unknown, shortfallOf = noShortfall) {
+export function overview(state: State, actor: Reader, _params: unknown, shortfallOf = noShortfall) {
   const { daemon } = requireSession(state, actor);
-  const alone = filesAlone(daemon, shortfallOf);
+  const alone = filesAlone(daemon, shortfallOf).filter((file) => isVisible(file, actor));
   let requests = 0;
   for (const group of daemon.user.groups) if (group.owner === daemon.user) requests += group.requests.size;
   return { only_here: alone.length, files: alone.slice(0, ONLY_HERE_NAMED).map(placeOf), requests };
@@ -110,7 +114,7 @@ export function copyNumbers({ groups, keepers }: State) {
   const files = { 1: 0, 2: 0, more: 0 };
   for (const group of groups.values()) {
     group.files.each(({ completeCount }) => {
-      files[completeCount === 1 || completeCount === 2 ? completeCount : 'more']++;
+      if (completeCount > 0) files[completeCount === 1 || completeCount === 2 ? completeCount : 'more']++;
     });
   }
   const daemons = new Set(keepers.items().map(({ daemon }) => daemon));

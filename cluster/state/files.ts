@@ -1,17 +1,23 @@
-// Files of a group and who has them. A file is listed while at least one daemon has it whole, whether that daemon is online or not;
+// Files of a group and who has them. A file is listed while at least one daemon has it whole, online or not (a folder's file may outlast that);
 // a daemon that is still downloading is a sharer in part. Content never comes here, only what the manifest says. What follows from a
 // file's having versions is in versions.ts.
 
 import { MtError } from '../../codec/errors.ts';
+import { isValidFileName } from '../../codec/ids.ts';
 import { fromHex, toHex } from './bytes.ts';
 import { requireFile, requireGroup, requireMember, requireMemberNamed } from './guards.ts';
-import { KEPT_FACTOR } from './limits.ts';
+import { fallBack, inheritHolders, shareLimitOf, shareWhole } from './holding.ts';
 import { hasMetadataRoom, makeMetadataRoom, requireMetadataRoom } from './metadata-room.ts';
-import { type Content, type Daemon, File, type Group, Share } from './records.ts';
-import { unretireFile } from './retired.ts';
+import { requirePlace } from './places.ts';
+import { type Attributes, type Content, type Daemon, File, type Group, Share, type User } from './records.ts';
+import { changeFile, unretireFile } from './retired.ts';
+import type { State } from './state.ts';
 import type { Rules, Transaction } from './transaction.ts';
+import { createFileEntry, entryOf, removeEntry, touchEntry } from './tree.ts';
+import { TREE_SINCE } from './tree-records.ts';
 import type { Payloads } from './types.ts';
 import {
+  addVersion,
   allWith,
   endEarlierShares,
   endLatestEarlierShare,
@@ -21,6 +27,7 @@ import {
   isRemoved,
   makeRoom,
   mayHave,
+  placeOf,
   requireEditor,
   requirePublisher,
   retire,
@@ -29,6 +36,9 @@ import {
   versionMeant,
   versionsOf,
 } from './versions.ts';
+
+/** Of a version that a command without attributes published. */
+const NO_ATTRIBUTES = { mtime: null, executable: false } as const;
 
 export const fileRules = {
   share_file(tx, payload) {
@@ -62,8 +72,7 @@ export const fileRules = {
     const { daemon, group } = memberOf(tx, payload.group_id);
     const listed = group.files.get(payload.file_name);
     if (listed === undefined) {
-      publishFirst(tx, group, daemon, payload);
-      return { new_file: true, version: 1 };
+      return { new_file: true, version: publishFirst(tx, group, daemon, payload).version };
     }
     const content = contentIn(payload);
     if (listed.content.manifestHash === content.manifestHash) {
@@ -74,10 +83,14 @@ export const fileRules = {
     if (payload.replaces !== null && toHex(payload.replaces) !== listed.content.manifestHash) throw conflict(listed);
     if (!listed.sharers.has(daemon)) requireRoom(tx, daemon);
     requireMetadataRoom(tx.state, listed.publisher, content, listed);
-    const file = succeed(tx, listed, content, daemon, listed.publisher);
+    const file = succeed(tx, listed, content, daemon.user, listed.publisher, {
+      ...NO_ATTRIBUTES,
+      hidden: listed.hidden,
+    });
     tellVersion(tx, 'file_replaced', file, daemon);
     if (!file.sharers.get(daemon)?.complete) becomeSharer(tx, file, daemon, true);
     endLatestEarlierShare(tx.state, file, daemon);
+    inheritHolders(tx, file);
     makeRoom(tx.state, file);
     makeMetadataRoom(tx.state, file.publisher);
     return { new_file: false, version: file.version };
@@ -111,10 +124,15 @@ export const fileRules = {
     }
     const { publisher } = listed ?? target;
     requireMetadataRoom(tx.state, publisher, target.content, listed);
-    if (target.removed) unretireFile(tx.state, target);
-    const file = target.retired === 0 ? target : succeed(tx, newest, target.content, daemon, publisher);
+    if (!listed) requirePlace(tx.state, group, file_name);
+    if (target.removed) bringBack(tx.state, target);
+    const file =
+      target.retired === 0
+        ? target
+        : succeed(tx, newest, target.content, daemon.user, publisher, { ...target, hidden: newest.hidden });
     makeMetadataRoom(tx.state, publisher);
     tellVersion(tx, 'file_restored', file, daemon);
+    inheritHolders(tx, file);
     return { version: file.version };
   },
 
@@ -153,7 +171,7 @@ export const fileRules = {
     }
     tx.emit({ type: 'share_stopped', ...placeOf(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint });
     endEarlierShares(tx.state, file, daemon);
-    if (share.file === file) endShare(tx, share);
+    if (share.file === file) endShare(tx, share, 'stopped');
     return {};
   },
 
@@ -187,7 +205,7 @@ export const fileRules = {
       );
     }
     for (const version of [...versionsOf(tx.state, group, file.name).earlier, file])
-      tx.state.setPublisher(version, user);
+      setPublisher(tx.state, version, user);
     makeMetadataRoom(tx.state, user);
     tx.emit({ type: 'publisher_changed', ...placeOf(file), user_id, previous: previous.id });
     return {};
@@ -199,18 +217,39 @@ export function dropShares(tx: Transaction, daemon: Daemon, files: readonly File
   const { user, fingerprint } = daemon;
   for (const share of files.flatMap(({ sharers }) => sharers.get(daemon) ?? [])) {
     tx.emit({ type: 'share_stopped', ...placeOf(share.file), user_id: user.id, fingerprint });
-    endShare(tx, share);
+    endShare(tx, share, 'dropped');
   }
 }
 
-/** Ends one share; the file leaves the group with its last complete one. Tells of the file only: see types.ts, share_stopped. */
-export function endShare(tx: Transaction, share: Share): void {
+/**
+ * Ends one share. The file leaves the group with its last complete one, unless an earlier version can stand in for a member who `left`, or
+ * a copy of a committed file was only `dropped`. Tells of the file only: see types.ts, share_stopped.
+ */
+export function endShare(tx: Transaction, share: Share, how: 'stopped' | 'dropped' | 'left'): void {
   const { file } = share;
   // Gone already with an earlier share of the same leaving member.
   if (file.sharers.get(share.daemon) !== share) return;
   tx.state.removeShare(share);
-  if (file.retired > 0) forgetLost(tx.state, file);
-  else if (file.completeCount === 0) dropFile(tx, file, 'last_share');
+  if (file.retired > 0) return forgetLost(tx.state, file);
+  if (file.completeCount > 0 || (!share.complete && tx.state.version >= TREE_SINCE)) return;
+  if (how === 'dropped' && file.mtime !== null) return;
+  if (how === 'left' && fallBack(tx, file, share.daemon.user)) return;
+  dropFile(tx, file, 'last_share');
+}
+
+/** The change feed names the publisher of a current version. */
+export function setPublisher(state: State, file: File, publisher: User): void {
+  state.setPublisher(file, publisher);
+  const entry = file.retired === 0 ? entryOf(file) : undefined;
+  if (entry !== undefined) touchEntry(state, entry);
+}
+
+/** A removed file is listed again, as the version that it was. */
+function bringBack(state: State, file: File): void {
+  unretireFile(state, file);
+  if (state.version < TREE_SINCE) return;
+  changeFile(state, file, { began: state.index });
+  createFileEntry(state, file, file.publisher);
 }
 
 function remove(tx: Transaction, file: File, daemon: Daemon): void {
@@ -219,33 +258,67 @@ function remove(tx: Transaction, file: File, daemon: Daemon): void {
   dropFile(tx, file, 'removed');
 }
 
-function dropFile(tx: Transaction, file: File, reason: 'removed' | 'last_share'): void {
+export function dropFile(tx: Transaction, file: File, reason: 'removed' | 'last_share'): void {
   const { version } = file;
+  const entry = entryOf(file);
+  if (entry !== undefined) removeEntry(tx.state, entry, file.content.manifestHash);
   if (tx.state.version >= VERSIONS_SINCE) retire(tx.state, file);
   else tx.state.removeFile(file);
   const manifest_hash = fromHex(file.content.manifestHash);
   tx.emit({ type: 'file_removed', ...placeOf(file), reason, manifest_hash, version });
 }
 
-function contentIn(payload: Payloads['share_file']): Content {
+export function contentIn(payload: Omit<Payloads['share_file'], 'group_id' | 'file_name'>): Content {
   const { size, piece_size: pieceSize, piece_count: pieceCount } = payload;
   return { size, sha1: toHex(payload.sha1), pieceSize, pieceCount, manifestHash: toHex(payload.manifest_hash) };
 }
 
-/** The name is free. */
-function publishFirst(tx: Transaction, group: Group, daemon: Daemon, payload: Payloads['share_file']): void {
+/** No file is listed under the name. */
+function publishFirst(tx: Transaction, group: Group, daemon: Daemon, payload: Payloads['share_file']): File {
+  const { file_name: name } = payload;
   requireRoom(tx, daemon);
-  const { file_name, size, manifest_hash } = payload;
   const content = contentIn(payload);
   requireMetadataRoom(tx.state, daemon.user, content);
-  const file = new File(group, file_name, content, daemon.user, tx.now);
-  tx.state.addFile(file);
-  tx.emit({ type: 'file_added', ...placeOf(file), user_id: daemon.user.id, size, manifest_hash });
-  startShare(tx, file, daemon, true);
+  requirePlace(tx.state, group, name);
+  const file = publish(tx, group, name, content, daemon.user, { ...NO_ATTRIBUTES, hidden: !isValidFileName(name) });
+  shareWhole(tx, file, daemon);
+  inheritHolders(tx, file);
   makeMetadataRoom(tx.state, daemon.user);
+  return file;
 }
 
-function tellVersion(tx: Transaction, type: 'file_replaced' | 'file_restored', file: File, { user }: Daemon): void {
+/** Lists a file under a free name. Since rules 3 it continues the versions of a removed file of that name, which stays restorable. */
+export function publish(
+  tx: Transaction,
+  group: Group,
+  name: string,
+  content: Content,
+  user: User,
+  attributes: Attributes,
+): File {
+  const { state } = tx;
+  const removed = state.version < TREE_SINCE ? undefined : versionsOf(state, group, name).removed.at(-1);
+  const file = removed
+    ? succeed(tx, removed, content, user, user, attributes)
+    : new File(group, name, content, user, tx.now);
+  if (removed) makeRoom(state, file);
+  else addVersion(state, file, attributes);
+  const about = {
+    ...placeOf(file),
+    user_id: user.id,
+    size: content.size,
+    manifest_hash: fromHex(content.manifestHash),
+  };
+  tx.emit({ type: 'file_added', ...about, ...(removed && { version: file.version }) });
+  return file;
+}
+
+export function tellVersion(
+  tx: Transaction,
+  type: 'file_replaced' | 'file_restored',
+  file: File,
+  { user }: Daemon,
+): void {
   const { size, manifestHash } = file.content;
   const content = { version: file.version, size, manifest_hash: fromHex(manifestHash) };
   tx.emit({ type, ...placeOf(file), user_id: user.id, ...content });
@@ -331,17 +404,13 @@ function contentOf(
 }
 
 function requireRoom(tx: Transaction, daemon: Daemon): void {
-  const filesPerUser = tx.state.limits.filesPerUser * (tx.state.keepers.areOf(daemon.user) ? KEPT_FACTOR : 1);
+  const filesPerUser = shareLimitOf(tx.state, daemon.user);
   if (daemon.user.shareCount < filesPerUser) return;
   throw new MtError(
     'FORBIDDEN',
     `You already share ${daemon.user.shareCount} files, and at most ${filesPerUser} are allowed`,
     'Stop sharing some of them: mt stop_share <group_id> <file_name>',
   );
-}
-
-function placeOf(file: File): { group_id: string; file_name: string } {
-  return { group_id: file.group.id, file_name: file.name };
 }
 
 /** A name as it can be pasted into a shell. */

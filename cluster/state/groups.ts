@@ -1,16 +1,18 @@
 // Groups: creating them, asking to join, accepting, leaving. When a membership ends, the member's shares in this group end too.
 import { MtError } from '../../codec/errors.ts';
-import { endShare } from './files.ts';
-import { requireGroup, requireMember, requireMemberNamed, requireOwner } from './guards.ts';
+import { dropFile, endShare } from './files.ts';
+import { requireGroup, requireMember, requireMemberNamed, requireOwner, requireTreeRules } from './guards.ts';
 import { endInvitationsInto } from './invitations.ts';
 import { endKeeping } from './keeping.ts';
 import { Group, Member, Request, type Share, type User } from './records.ts';
 import type { Rules, Transaction } from './transaction.ts';
+import { changeTree, raiseRevision, removeTree, treeOf } from './tree.ts';
 import { forgetRetired } from './versions.ts';
 
 export const groupRules = {
-  create_group(tx, { group_id }) {
+  create_group(tx, { group_id, team }) {
     const { state } = tx;
+    if (team) requireTreeRules(state, 'A team group');
     const { user } = tx.session().daemon;
     if (state.groups.has(group_id)) {
       throw new MtError(
@@ -28,7 +30,9 @@ export const groupRules = {
       );
     }
     const group = new Group(group_id, tx.now, user, tx.index);
+    group.everyoneEdits = team === true;
     state.addGroup(group);
+    if (team) changeTree(state, treeOf(state, group), { team, revision: tx.index });
     state.addMember(new Member(group, user, tx.index));
     tx.emit({ type: 'group_created', group_id: group.id, user_id: user.id });
     return {};
@@ -102,6 +106,7 @@ export const groupRules = {
     requireOwner(group, user);
     if (group.everyoneEdits === everyone) return {};
     tx.state.setEveryoneEdits(group, everyone);
+    raiseRevision(tx.state, group);
     tx.emit({ type: 'edits_allowed', group_id: group.id, everyone });
     return {};
   },
@@ -125,6 +130,7 @@ export const groupRules = {
     }
     endInvitationsInto(tx, group, previous);
     tx.state.setOwner(group, member.user);
+    raiseRevision(tx.state, group);
     tx.emit({ type: 'owner_changed', group_id: group.id, user_id: member.user.id, previous: previous.id });
     return {};
   },
@@ -171,16 +177,20 @@ export function endMembership(tx: Transaction, member: Member, removed: boolean)
   state.setEpoch(group, tx.index);
   tx.emit({ type: 'member_left', group_id: group.id, user_id: user.id, removed, epoch: group.epoch });
   // Copies of removed files first: a file that leaves now takes over who has the same content from before.
-  for (const share of shares) if (share.file.retired > 0) endShare(tx, share);
-  for (const share of shares) endShare(tx, share);
+  for (const share of shares) if (share.file.retired > 0) endShare(tx, share, 'left');
+  for (const share of shares) endShare(tx, share, 'left');
   if (group.members.size === 0) {
     for (const request of [...group.requests.values()]) state.removeRequest(request);
+    // A folder's files stay listed without a holder.
+    for (const file of group.files.items()) dropFile(tx, file, 'last_share');
     forgetRetired(state, group);
+    removeTree(state, group);
     state.removeGroup(group);
     tx.emit({ type: 'group_ended', group_id: group.id });
   } else if (group.owner === user) {
     const heir = longestStanding(group);
     state.setOwner(group, heir);
+    raiseRevision(state, group);
     tx.emit({ type: 'owner_changed', group_id: group.id, user_id: heir.id, previous: user.id });
   }
 }

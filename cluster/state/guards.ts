@@ -3,6 +3,7 @@
 import { MtError } from '../../codec/errors.ts';
 import type { File, Group, Member, Session, User } from './records.ts';
 import type { State } from './state.ts';
+import { TREE_SINCE } from './tree-records.ts';
 import type { Actor } from './types.ts';
 
 /** The session that is named, if it is this daemon's. */
@@ -60,5 +61,17 @@ export function requireFile(group: Group, name: string): File {
     'NO_SUCH_FILE',
     `The group ${group.id} has no file named "${name}"`,
     `List its files with: mt list_files ${group.id}`,
+  );
+}
+
+export function requireTreeRules(state: State, what: string): void {
+  if (state.version < TREE_SINCE) throw needsNewerTrackers(what);
+}
+
+export function needsNewerTrackers(what: string): MtError {
+  return new MtError(
+    'PROTOCOL_VERSION',
+    `${what} needs newer trackers: one of them still runs an older version, or has not answered yet`,
+    'Update all trackers; see which answer with: mt tracker_status. Then it works by itself.',
   );
 }

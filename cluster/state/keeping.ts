@@ -3,6 +3,7 @@
 import { MtError } from '../../codec/errors.ts';
 import { toHex } from './bytes.ts';
 import { dropShares, memberOf } from './files.ts';
+import { foldersOf, receives, removeFolder } from './folders.ts';
 import { addKeeper, Keeper, removeKeeper } from './keepers.ts';
 import { KEEPERS_PER_MEMBER_MAX } from './limits.ts';
 import type { Daemon, Group, User } from './records.ts';
@@ -14,19 +15,16 @@ export const keeperRules = {
   /** Again: nothing changes. */
   keep_group(tx, { group_id }) {
     const { daemon, group } = memberOf(tx, group_id);
-    if (tx.state.keepers.get(group, daemon)) return {};
-    makeRoom(tx.state, group, daemon);
-    addKeeper(tx.state, new Keeper(group, daemon));
-    tellOf(tx, 'keeping_began', group, daemon);
+    setKeeping(tx, group, daemon, true);
     return {};
   },
 
   unkeep_group(tx, { group_id }) {
     const { daemon, group } = memberOf(tx, group_id);
-    const keeper = tx.state.keepers.get(group, daemon);
-    if (keeper === undefined) return {};
-    removeKeeper(tx.state, keeper);
-    tellOf(tx, 'keeping_ended', group, daemon);
+    // A receiving folder makes its daemon a keeper until a commit reports that it has ended.
+    if (!daemon.folders.some((folder) => folder.group === group && receives(folder.mode))) {
+      setKeeping(tx, group, daemon, false);
+    }
     return {};
   },
 
@@ -50,8 +48,20 @@ export const keeperRules = {
   },
 } satisfies Partial<Rules>;
 
+/** @throws MtError FORBIDDEN, before any change, when too many of the user's daemons keep the group. */
+export function setKeeping(tx: Transaction, group: Group, daemon: Daemon, keeps: boolean): void {
+  const keeper = tx.state.keepers.get(group, daemon);
+  if (keeps === (keeper !== undefined)) return;
+  if (keeper === undefined) {
+    makeRoom(tx.state, group, daemon);
+    addKeeper(tx.state, new Keeper(group, daemon));
+  } else removeKeeper(tx.state, keeper);
+  tellOf(tx, keeps ? 'keeping_began' : 'keeping_ended', group, daemon);
+}
+
 /** The user is no member any more. */
 export function endKeeping(state: State, group: Group, user: User): void {
+  for (const folder of foldersOf(state, group, user)) removeFolder(state, folder);
   for (const keeper of state.keepers.of(group, user)) removeKeeper(state, keeper);
 }
 

@@ -12,13 +12,22 @@ export const GROUPS_PER_USER_AT_FIRST = 100_000;
 export const FILES_PER_USER_DEFAULT = 100_000;
 /** Bytes that a user's files take at the trackers, earlier versions and removed ones too: some 5 TB in files of 1 GB, or 400,000 small ones. */
 export const METADATA_PER_USER_DEFAULT = 256 * 1024 * 1024;
-/** Of that, what each file takes besides its pieces: name, hashes, who shares it … */
+/** The limits of a cluster that begins with rules 3: 1,000,000 files with their directories, and 5 TB. */
+export const FILES_PER_USER_NEW = 1_000_000;
+export const METADATA_PER_USER_NEW = 1024 * 1024 * 1024;
+/** Its files, directories and links over all accounts: about 2 GiB of memory. */
+export const ENTRIES_TOTAL_NEW = 2_000_000;
+/** Of a user's metadata, what each file takes besides its pieces: name, hashes, who shares it … */
 export const FILE_METADATA_BYTES = 512;
 /** … and for each piece: SHA-1 and SHA-256. */
 export const PIECE_METADATA_BYTES = 52;
 /** What a file takes at the trackers, for its publisher. */
 export function metadataSizeOf({ pieceCount }: { readonly pieceCount: number }): number {
   return FILE_METADATA_BYTES + pieceCount * PIECE_METADATA_BYTES;
+}
+/** What a directory or link takes at the trackers, for the user who made it. */
+export function entrySizeOf({ target }: { readonly target: string }): number {
+  return FILE_METADATA_BYTES + target.length;
 }
 /** Accounts in all: several times what a cluster serves, and some 100 MB of memory. */
 export const USERS_MAX = 100_000;
@@ -42,9 +51,30 @@ export const LATEST_KEPT = 20;
 /** Of all files, those of removed files too: some 70 MiB. A large group that is emptied by mistake can be brought back. */
 export const RETIRED_FILES_MAX = 100_000;
 
+/** Folder records of one user in one group: several for each of the computers that may keep it. */
+export const FOLDERS_PER_MEMBER_MAX = 256;
+/** Removed paths that the change feed remembers, at about 250 bytes each. A folder that missed older ones reloads the tree. */
+export const TOMBSTONES_PER_GROUP_MAX = 200_000;
+export const TOMBSTONES_MAX = 1_000_000;
+/** What a group may keep even when all groups together have too many. */
+export const TOMBSTONES_PER_GROUP_MIN = 1_000;
+/** Earlier contents that a path remembers by hash prefix. An older one makes a conflict copy, which loses nothing. */
+export const PAST_CONTENTS_MAX = 32;
+/** Entries and shares that one commit may move: it is applied in one turn of the event loop. */
+export const MOVED_ROWS_MAX = 500_000;
+/** A move of more entries emits two events in all, instead of two for each file. */
+export const MOVE_EVENTS_MAX = 200;
+/** Refused steps that one reply names: it is stored, and must fit a snapshot's chunk. */
+export const REFUSALS_MAX = 64;
+/** Characters of all ignore rules of a group: they fit the first page of the change feed. */
+export const IGNORE_RULES_LENGTH_MAX = 64 * 1024;
+
 /** Events that members are told of their group's past, in all: some 5 MiB. One group cannot push out all others. */
 export const HISTORY_EVENTS_MAX = 32_768;
 export const HISTORY_PER_GROUP_MAX = 8_192;
+/** Since rules 3, at most this many of a group's events are fetches, so that they do not push out its changes. */
+export const FETCHED_PER_GROUP_MAX = 2_048;
+export const FETCHED_PER_COMMIT_MAX = 100;
 
 /** Exactly-once clients in all: several times the daemons that a cluster serves. Who makes room: clients.ts. */
 export const CLIENTS_MAX = 65_536;

@@ -4,7 +4,7 @@ import { MtError } from '../../codec/errors.ts';
 import { EVICTED_SHARE, metadataSizeOf } from './limits.ts';
 import type { Content, File, User } from './records.ts';
 import type { State } from './state.ts';
-import { forgetVersion, VERSIONS_SINCE } from './versions.ts';
+import { forgetVersion, inOrderOfForgetting, VERSIONS_SINCE } from './versions.ts';
 
 /** @param instead the listed file that this content replaces. */
 export function hasMetadataRoom({ policy, version }: State, user: User, content: Content, instead?: File): boolean {
@@ -34,7 +34,7 @@ export function makeMetadataRoom(state: State, user: User): void {
   });
   // A little more than needed, since looking at all of them takes time.
   const enough = metadataPerUser - Math.floor(user.retiredBytes / EVICTED_SHARE);
-  for (const file of own.sort((a, b) => a.retired - b.retired)) {
+  for (const file of inOrderOfForgetting(state, own)) {
     if (user.metadataBytes <= enough) return;
     forgetVersion(state, file);
   }

@@ -2,6 +2,7 @@
 import { MtError } from '../../codec/errors.ts';
 import { endSession, storedPassword } from './accounts.ts';
 import { forgiveUser } from './attempts.ts';
+import { setPublisher } from './files.ts';
 import { endMembership } from './groups.ts';
 import { requireGroup } from './guards.ts';
 import { endInvitation } from './invitations.ts';
@@ -9,6 +10,7 @@ import { makeMetadataRoom } from './metadata-room.ts';
 import type { File, User } from './records.ts';
 import type { State } from './state.ts';
 import type { Rules, Transaction } from './transaction.ts';
+import { touchEntry } from './tree.ts';
 
 export const operatorRules = {
   /** Groups and files pass on as if the user had left; the name is free again, and inherits nothing. */
@@ -20,7 +22,7 @@ export const operatorRules = {
     for (const group of [...user.groups]) endMembership(tx, group.members.get(user.id)!, true);
     const heirs = new Set<User>();
     const inherit = (file: File) => {
-      state.setPublisher(file, file.group.owner);
+      setPublisher(state, file, file.group.owner);
       heirs.add(file.group.owner);
     };
     // Of groups that the user is no member of, nothing but a look at all of them tells; it is done once in a blue moon.
@@ -32,6 +34,9 @@ export const operatorRules = {
       }
       if (user.metadataBytes === 0) continue;
       for (const file of group.files.values()) if (file.publisher === user) inherit(file);
+      for (const entry of group.tree?.entries.items() ?? []) {
+        if (entry.maker === user) touchEntry(state, entry, { maker: group.owner });
+      }
     }
     for (const file of state.retired.items()) if (file.publisher === user) inherit(file);
     for (const heir of heirs) makeMetadataRoom(state, heir);

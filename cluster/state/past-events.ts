@@ -23,6 +23,8 @@ interface HistoryContent {
   readonly file: string | null;
   /** 0: none. */
   readonly version: number;
+  /** As `File.hidden`. */
+  readonly hidden: boolean;
 }
 
 /** Ids instead of records: it outlives what it is about. */
@@ -35,10 +37,11 @@ export class HistoryEvent implements StateRecord, HistoryKey, HistoryContent, Li
   readonly user: string;
   readonly file: string | null;
   readonly version: number;
+  readonly hidden: boolean;
   older: HistoryEvent | null = null;
   newer: HistoryEvent | null = null;
 
-  constructor({ group, index, position }: HistoryKey, { at, type, user, file, version }: HistoryContent) {
+  constructor({ group, index, position }: HistoryKey, { at, type, user, file, version, hidden }: HistoryContent) {
     this.group = group;
     this.index = index;
     this.position = position;
@@ -47,11 +50,13 @@ export class HistoryEvent implements StateRecord, HistoryKey, HistoryContent, Li
     this.user = user;
     this.file = file;
     this.version = version;
+    this.hidden = hidden;
   }
 
   row(): Row {
     const { group, index, position, at, type, user, file, version } = this;
-    return [TABLE.event, group, index, position, at, type, user, file ?? '', version];
+    const row = [TABLE.event, group, index, position, at, type, user, file ?? '', version];
+    return this.hidden ? [...row, true] : row;
   }
 }
 
@@ -59,6 +64,8 @@ export class PastEvents {
   readonly #events = new Ordered<HistoryEvent, HistoryKey>(byEvent);
   readonly #byAge = new Recency<HistoryEvent>();
   readonly #counts = new Map<string, number>();
+  /** The events of type `fetched`, by group. */
+  readonly #fetches = new Map<string, Ordered<HistoryEvent, HistoryKey>>();
 
   get size(): number {
     return this.#events.size;
@@ -76,6 +83,12 @@ export class PastEvents {
     return this.#events.values({ group, index: 0, position: 0 }).next().value!;
   }
 
+  /** The group's oldest fetch, if it has more than `count`. */
+  fetchBeyond(group: string, count: number): HistoryEvent | undefined {
+    const fetches = this.#fetches.get(group);
+    return fetches !== undefined && fetches.size > count ? fetches.values().next().value : undefined;
+  }
+
   /** Oldest first. */
   values(): IterableIterator<HistoryEvent> {
     return this.#byAge.values();
@@ -90,6 +103,9 @@ export class PastEvents {
     this.#events.insert(event, event);
     this.#byAge.add(event);
     this.#counts.set(event.group, this.countOf(event.group) + 1);
+    if (event.type !== 'fetched') return;
+    if (!this.#fetches.has(event.group)) this.#fetches.set(event.group, new Ordered(byEvent));
+    this.#fetches.get(event.group)!.insert(event, event);
   }
 
   delete(event: HistoryEvent): void {
@@ -98,5 +114,7 @@ export class PastEvents {
     const left = this.countOf(event.group) - 1;
     if (left === 0) this.#counts.delete(event.group);
     else this.#counts.set(event.group, left);
+    const fetches = this.#fetches.get(event.group);
+    if (fetches?.delete(event) && fetches.size === 0) this.#fetches.delete(event.group);
   }
 }

@@ -15,6 +15,7 @@ import {
 import { invitationIdSchema } from '../../codec/invitation.ts';
 import { HOST_LENGTH_MAX, PIECE_COUNT_MAX, PIECE_SIZE_MAX, PIECE_SIZE_MIN } from '../../codec/limits.ts';
 import { loggedCommands, ofFile, payloadsOf } from '../../codec/logged-commands.ts';
+import { BATCH_ITEMS_MAX, commitEntries, stepSchema } from '../../codec/tree-rpc.ts';
 import { EXPIRED_PER_COMMAND_MAX } from './limits.ts';
 
 /** Where a login attempt came from: the IP address of its connection, without the port. */
@@ -35,14 +36,19 @@ const passwordHashSchema = v.strictObject({
 export type PasswordHash = v.InferOutput<typeof passwordHashSchema>;
 
 /** What the manifest says, checked against it by the receiving tracker. */
-const ofManifest = {
-  ...ofFile,
+const ofContent = {
   manifest_hash: sha256Schema,
   size: countSchema,
   sha1: sha1Schema,
   piece_size: v.pipe(countSchema, v.minValue(PIECE_SIZE_MIN), v.maxValue(PIECE_SIZE_MAX)),
   piece_count: v.pipe(countSchema, v.maxValue(PIECE_COUNT_MAX)),
 };
+const ofManifest = { ...ofFile, ...ofContent };
+
+const [putSchema, ...otherSteps] = stepSchema.options;
+const { manifest: _manifest, ...ofPut } = putSchema.entries;
+const { epoch: _epoch, ...ofCommit } = commitEntries;
+const loggedStepSchema = v.variant('op', [v.strictObject({ ...ofPut, ...ofContent }), ...otherSteps]);
 
 export const payloads = {
   register_client: v.strictObject({ client_id: tokenSchema }),
@@ -91,6 +97,8 @@ export const payloads = {
   share_file: v.strictObject(ofManifest),
   /** `replaces`: the content that it takes the place of; null: whatever is there. */
   replace_file: v.strictObject({ ...ofManifest, replaces: v.nullable(sha256Schema) }),
+  /** Since rules 3: commit-payload.ts. */
+  commit: v.strictObject({ ...ofCommit, steps: v.pipe(v.array(loggedStepSchema), v.maxLength(BATCH_ITEMS_MAX)) }),
 
   /** From an operator, who holds the cluster key: how much one user may have. */
   set_limits: v.strictObject({
@@ -99,6 +107,8 @@ export const payloads = {
     /** Since rules 2. */
     metadata_per_user: v.optional(countSchema),
     by_invitation: v.optional(v.boolean()),
+    /** Since rules 3. */
+    entries_total: v.optional(countSchema),
   }),
   /** From an operator, who holds the cluster key. */
   remove_user: v.strictObject({ user_id: idSchema }),

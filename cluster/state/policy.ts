@@ -8,14 +8,18 @@ export class Policy implements StateRecord {
   readonly metadataPerUser: number;
   /** Accounts are made with an invitation only. */
   readonly byInvitation: boolean;
+  /** Files, directories and links over all groups; 0: no limit. Since rules 3. */
+  readonly entriesTotal: number;
 
-  constructor(metadataPerUser: number, byInvitation: boolean) {
+  constructor(metadataPerUser: number, byInvitation: boolean, entriesTotal = 0) {
     this.metadataPerUser = metadataPerUser;
     this.byInvitation = byInvitation;
+    this.entriesTotal = entriesTotal;
   }
 
   row(): Row {
-    return [TABLE.policy, this.metadataPerUser, this.byInvitation];
+    const row = [TABLE.policy, this.metadataPerUser, this.byInvitation];
+    return this.entriesTotal === 0 ? row : [...row, this.entriesTotal];
   }
 }
 

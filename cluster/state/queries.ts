@@ -6,11 +6,12 @@ import type { listedFile } from '../../codec/file-reads.ts';
 import type { PeerInfo } from '../../codec/reach.ts';
 import { addressOf } from './accounts.ts';
 import { fromHex } from './bytes.ts';
+import { FilePage } from './file-pages.ts';
 import { requireFile, requireGroup, requireMember, requireOwner, requireSession } from './guards.ts';
 import { isOver } from './invitations.ts';
 import type { File, Group, Share, User } from './records.ts';
 import type { State } from './state.ts';
-import type { Actor } from './types.ts';
+import type { Actor, Reader } from './types.ts';
 
 /** Which page: behind the key `after` (null: from the start), `limit` rows at most. */
 export interface PageParams {
@@ -135,12 +136,17 @@ export function listInvitations(
 /** @param treeSizeOf bytes of a directory's tree document, by its manifest; null: it is a file. */
 export function listFiles(
   state: State,
-  actor: Actor,
+  actor: Reader,
   { group_id, after, limit, manifest_hashes = false }: PageParams & OfGroup & { readonly manifest_hashes?: boolean },
   shortfallOf = noShortfall,
   treeSizeOf = noTree,
 ) {
-  const files = membersGroup(state, actor, group_id).files.page(after, limit);
+  const page = new FilePage<File>(actor, limit);
+  for (const file of membersGroup(state, actor, group_id).files.values(after ?? undefined)) {
+    if (page.isFull) break;
+    if (file.name !== after) page.add(file, file.name);
+  }
+  const files = page.rows;
   const hashes = manifest_hashes && fromHex(files.map(({ content }) => content.manifestHash).join(''));
   const columns: FileColumns = {
     ...fileColumns(files, shortfallOf, treeSizeOf),
@@ -148,7 +154,7 @@ export function listFiles(
   };
   return {
     columns,
-    next: nextOf(files, limit, (file) => file.name),
+    next: page.next((file) => file.name),
   };
 }
 

@@ -9,6 +9,7 @@
  */
 import type { Row } from './content-hash.ts';
 import { type Compare, compareText, Ordered } from './ordered.ts';
+import type { Folder, Tree } from './tree-records.ts';
 
 /** The tables, by the first number of each row. Numbers are in snapshots: never reuse one. */
 export const TABLE = {
@@ -29,6 +30,11 @@ export const TABLE = {
   versionShare: 16,
   event: 17,
   keeper: 18,
+  tree: 19,
+  entry: 20,
+  ignoreRule: 21,
+  folder: 22,
+  treeVersion: 23,
 } as const;
 
 export interface StateRecord {
@@ -73,6 +79,7 @@ export interface FileKey {
 /** Most groups have none: all of those share one empty list, which nobody writes to, until they get one of their own (state.ts). */
 export const NO_REQUESTS = new Ordered<Request, string>(byRequest);
 export const NO_FILES = new Ordered<File, string>(byFile);
+const NO_FOLDERS: readonly Folder[] = [];
 export const requestList = () => new Ordered<Request, string>(byRequest);
 export const fileList = () => new Ordered<File, string>(byFile);
 
@@ -122,6 +129,7 @@ export class Group implements StateRecord {
   readonly members = new Ordered<Member, string>(byMember);
   requests = NO_REQUESTS;
   files = NO_FILES;
+  tree: Tree | null = null;
 
   constructor(id: string, createdAt: number, owner: User, epoch: number) {
     this.id = id;
@@ -179,10 +187,19 @@ export interface Content {
   readonly manifestHash: string;
 }
 
+/** What a version carries beside its content, since rules 3. */
+export interface Attributes {
+  /** Unix ms; null unless a commit set it. */
+  readonly mtime: number | null;
+  readonly executable: boolean;
+  /** Daemons of protocol 3 or lower are not told of it. */
+  readonly hidden: boolean;
+}
+
 /** One version of a file. The group lists the newest; earlier ones, and those of removed files, are in `State.retired`. */
-export class File implements StateRecord {
+export class File implements StateRecord, Attributes {
   readonly group: Group;
-  readonly name: string;
+  name: string;
   readonly content: Content;
   /** May replace, restore and remove the file. At first who shared version 1; change_publisher names another member, for all versions. */
   publisher: User;
@@ -197,8 +214,13 @@ export class File implements StateRecord {
   retiredAt = 0;
   /** It was the newest when the file left the group. */
   removed = false;
+  /** Log index at which it became current; 0 if it was retired before rules 3. */
+  began = 0;
+  mtime: number | null = null;
+  executable = false;
+  hidden = false;
 
-  /** Derived. Invariant after each command: at least one sharer is complete. */
+  /** Derived. Before rules 3, a listed file has at least one complete sharer after each command. */
   readonly sharers = new Ordered<Share, DaemonKey>(bySharer);
   completeCount = 0;
 
@@ -223,6 +245,16 @@ export class File implements StateRecord {
   row(): Row {
     const { size, sha1, pieceSize, pieceCount, manifestHash } = this.content;
     const { group, name, publisher, publishedAt, version, by, retired, retiredAt, removed } = this;
+    const { began, mtime, executable, hidden } = this;
+    if (began > 0 || hidden) {
+      // biome-ignore format: one line for each group of fields
+      return [
+        TABLE.treeVersion, group.id, name, retired, removed, version,
+        size, sha1, pieceSize, pieceCount, manifestHash,
+        publisher.id, by, publishedAt, retiredAt,
+        began, mtime !== null, mtime ?? 0, executable, hidden,
+      ];
+    }
     if (version > 1 || retired > 0) {
       const content = [size, sha1, pieceSize, pieceCount, manifestHash];
       const told = retiredAt === 0 ? [publishedAt] : [publishedAt, retiredAt];
@@ -264,6 +296,8 @@ export class Daemon implements DaemonKey {
   readonly fingerprint: string;
   session: Session | null = null;
   device: Device | null = null;
+  /** Of all groups, in no order that anybody may rely on. */
+  folders: readonly Folder[] = NO_FOLDERS;
   /** By group, then name, then version. */
   readonly shares = new Ordered<Share, FileKey>(byPlace);
 

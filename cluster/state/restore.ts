@@ -6,9 +6,12 @@ import { MtError } from '../../codec/errors.ts';
 import type { HistoryType } from '../../codec/file-reads.ts';
 import { countSchema } from '../../codec/ids.ts';
 import { RULES_VERSION } from '../../codec/logged-commands.ts';
+import { folderModeSchema } from '../../codec/tree-rpc.ts';
 import { Client, FAILURE_KINDS, Failures, StoredReply } from './caller-records.ts';
 import { UnknownCommandError } from './commands.ts';
+import { addFolder } from './folders.ts';
 import { addEvent } from './history.ts';
+import { addIgnoreRule } from './ignore-rules.ts';
 import { addKeeper, Keeper } from './keepers.ts';
 import { SNAPSHOT_CHUNK_BYTES_MAX } from './limits.ts';
 import { HistoryEvent } from './past-events.ts';
@@ -17,6 +20,8 @@ import { Device, File, Group, Invitation, Member, Request, Session, Share, TABLE
 import { addRetired } from './retired.ts';
 import { extendDigest, SNAPSHOT_FORMAT } from './snapshot.ts';
 import { emptyState, type State } from './state.ts';
+import { addEntry, addTree } from './tree.ts';
+import { ENTRY_KINDS, Entry, Folder, IgnoreRule, Tree } from './tree-records.ts';
 import type { Sha256 } from './types.ts';
 
 const word = v.pipe(v.number(), v.safeInteger());
@@ -72,6 +77,10 @@ class Found {
     this.#group = next?.id === id ? next : known(this.state.groups.get(id));
     return this.#group;
   }
+
+  tree(groupId: string): Tree {
+    return known(this.group(groupId).tree ?? undefined);
+  }
 }
 
 /**
@@ -95,6 +104,25 @@ function fits(row: readonly unknown[], { kinds, isOpen }: Table): boolean {
     } else if (typeof value !== 'boolean') return false;
   }
   return true;
+}
+
+const VERSION_KINDS = [
+  ...(['text', 'text', 'count', 'flag', 'count'] as const),
+  ...(['count', 'text', 'count', 'count', 'text'] as const),
+  ...(['text', 'text', 'count', 'count'] as const),
+] as const;
+
+function versionIn(found: Found, row: readonly [...RowOf<typeof VERSION_KINDS>, ...unknown[]]): File {
+  const [, group, name, retired, removed, version, size, sha1, pieceSize, pieceCount, manifestHash] = row;
+  const [publisher, by, publishedAt, retiredAt = 0] = [found.user(row[11]), row[12], row[13], row[14]];
+  const content = { size, sha1, pieceSize, pieceCount, manifestHash };
+  const file = new File(found.group(group), name, content, publisher, publishedAt, { version, publisher });
+  return Object.assign(file, { by: by === publisher.id ? publisher.id : by, retired, retiredAt, removed });
+}
+
+function addVersion(state: State, file: File): void {
+  if (file.retired > 0) addRetired(state, file);
+  else state.addFile(file);
 }
 
 /** `row()` of each record, read back. */
@@ -142,22 +170,7 @@ const TABLES: Readonly<Record<number, Table>> = {
     },
   ),
   [TABLE.version]: {
-    ...table(
-      [
-        ...(['text', 'text', 'count', 'flag', 'count'] as const),
-        ...(['count', 'text', 'count', 'count', 'text'] as const),
-        ...(['text', 'text', 'count', 'count'] as const),
-      ],
-      (found, row) => {
-        const [, group, name, retired, removed, version, size, sha1, pieceSize, pieceCount, manifestHash] = row;
-        const [publisher, by, publishedAt, retiredAt = 0] = [found.user(row[11]), row[12], row[13], row[14]];
-        const content = { size, sha1, pieceSize, pieceCount, manifestHash };
-        const file = new File(found.group(group), name, content, publisher, publishedAt, { version, publisher });
-        Object.assign(file, { by, retired, retiredAt, removed });
-        if (retired > 0) addRetired(found.state, file);
-        else found.state.addFile(file);
-      },
-    ),
+    ...table(VERSION_KINDS, (found, row) => addVersion(found.state, versionIn(found, row))),
     isOpen: true,
   },
   [TABLE.versionShare]: table(
@@ -168,13 +181,16 @@ const TABLES: Readonly<Record<number, Table>> = {
       found.state.addShare(new Share(file, daemon, complete));
     },
   ),
-  [TABLE.event]: table(
-    ['text', 'count', 'count', 'count', 'text', 'text', 'text', 'count'],
-    ({ state }, [, group, index, position, at, type, user, file, version]) => {
-      const content = { at, type: type as HistoryType, user, file: file === '' ? null : file, version };
-      addEvent(state, new HistoryEvent({ group, index, position }, content));
-    },
-  ),
+  [TABLE.event]: {
+    ...table(
+      ['text', 'count', 'count', 'count', 'text', 'text', 'text', 'count', 'flag'],
+      ({ state }, [, group, index, position, at, type, user, file, version, hidden = false]) => {
+        const content = { at, type: type as HistoryType, user, file: file === '' ? null : file, version, hidden };
+        addEvent(state, new HistoryEvent({ group, index, position }, content));
+      },
+    ),
+    isOpen: true,
+  },
   [TABLE.session]: table(
     ['text', 'text', 'text', 'count', 'text', 'count', 'flag', 'count'],
     (found, [, id, user, fingerprint, since, host, port, online, epoch]) => {
@@ -219,10 +235,49 @@ const TABLES: Readonly<Record<number, Table>> = {
   [TABLE.keeper]: table(['text', 'text', 'text'], (found, [, group, user, fingerprint]) =>
     addKeeper(found.state, new Keeper(found.group(group), found.state.daemonOf(found.user(user), fingerprint))),
   ),
-  [TABLE.policy]: table(['count', 'flag'], ({ state }, [, metadataPerUser, byInvitation]) => {
-    if (state.ownPolicy !== null) throw damaged('operators have set everything twice');
-    state.setPolicy(new Policy(metadataPerUser, byInvitation));
+  [TABLE.policy]: {
+    ...table(['count', 'flag', 'count'], ({ state }, [, metadataPerUser, byInvitation, entriesTotal]) => {
+      if (state.ownPolicy !== null) throw damaged('operators have set everything twice');
+      state.setPolicy(new Policy(metadataPerUser, byInvitation, entriesTotal));
+    }),
+    isOpen: true,
+  },
+  [TABLE.tree]: table(
+    ['text', 'count', 'count', 'count', 'flag'],
+    (found, [, group, revision, horizon, lastId, team]) => {
+      addTree(found.state, Object.assign(new Tree(found.group(group)), { revision, horizon, lastId, team }));
+    },
+  ),
+  [TABLE.entry]: table(
+    ['text', 'text', 'count', 'count', 'count', 'count', 'text', 'text', 'text'],
+    (found, [, group, path, revision, code, id, origin, target, maker, past]) => {
+      const fields = {
+        kind: known(ENTRY_KINDS[code]),
+        id,
+        origin,
+        target,
+        maker: maker === '' ? null : found.user(maker),
+        past,
+      };
+      addEntry(found.state, new Entry(found.tree(group), path, revision, fields));
+    },
+  ),
+  [TABLE.treeVersion]: table([...VERSION_KINDS, 'count', 'flag', 'count', 'flag', 'flag'], (found, row) => {
+    const file = versionIn(found, row);
+    Object.assign(file, { began: row[15], mtime: row[16] ? row[17] : null, executable: row[18], hidden: row[19] });
+    addVersion(found.state, file);
   }),
+  [TABLE.ignoreRule]: table(['text', 'count', 'text'], (found, [, group, position, pattern]) =>
+    addIgnoreRule(found.state, new IgnoreRule(found.tree(group), position, pattern)),
+  ),
+  [TABLE.folder]: table(
+    ['text', 'text', 'text', 'text', 'text', 'text', 'count', 'count', 'count', 'count'],
+    (found, [, group, user, fingerprint, id, mode, name, token, revision, applied, seenAt]) => {
+      if (!v.is(folderModeSchema, mode)) throw damaged('a folder has an unknown mode');
+      const folder = new Folder(found.group(group), found.state.daemonOf(found.user(user), fingerprint), id);
+      addFolder(found.state, Object.assign(folder, { mode, name, token, revision, applied, seenAt }));
+    },
+  ),
 };
 
 /** Takes the chunks in order; then `finish` gives the state. Throws at the first chunk that is wrong, and is of no use after that. */
@@ -260,6 +315,7 @@ export class SnapshotReader {
     const [, , , , , , , a, b, rows] = this.#head;
     if (this.#rows !== rows) throw damaged(`${this.#rows} rows instead of ${rows}`);
     if (state.hash.a !== a || state.hash.b !== b) throw damaged('its content does not have the hash that it names');
+    state.rowsWritten = 0;
     return state;
   }
 

@@ -11,11 +11,45 @@ export function retireFile(state: State, file: File, removed: boolean): void {
     files.delete(file.name);
     state.fileCount--;
     file.publisher.retiredBytes += metadataSizeOf(file.content);
-    file.retired = state.index;
+    file.retired = retirementOf(state, file);
     file.retiredAt = state.now;
     file.removed = removed;
     state.retired.insert(file, file);
   });
+}
+
+/** The log index, or the next free number above it: one commit may retire several versions of a name. */
+function retirementOf(state: State, { group, name }: File): number {
+  let retired = state.index;
+  for (const other of state.retired.values({ group, name, retired })) {
+    if (other.group !== group || other.name !== name) break;
+    retired = other.retired + 1;
+  }
+  return retired;
+}
+
+/** A current or retired version gets a name that has no versions of another file. */
+export function renameFile(state: State, file: File, name: string, hidden: boolean): void {
+  const { files } = file.group;
+  state.witness?.listChanging(files);
+  reshelve(state, file, () => {
+    if (file.retired === 0) files.delete(file.name);
+    else state.retired.delete(file);
+    file.name = name;
+    file.hidden = hidden;
+    if (file.retired === 0) files.insert(name, file);
+    else state.retired.insert(file, file);
+  });
+}
+
+export function changeFile(
+  state: State,
+  file: File,
+  change: Partial<Pick<File, 'began' | 'mtime' | 'executable'>>,
+): void {
+  state.changing(file);
+  Object.assign(file, change);
+  state.came(file);
 }
 
 /** Listed again, as the version that it was; the name is free. */
@@ -62,7 +96,7 @@ export function forgetFile(state: State, file: File): void {
   state.countManifest(file, -1);
 }
 
-/** Moves a file between the group's list and the retired ones: its row, those of its shares, and their order change with it. */
+/** Changes a file's key, which is its name and whether it is retired: its row, those of its shares, and their order change with it. */
 function reshelve(state: State, file: File, move: () => void): void {
   const shares = file.sharers.items();
   for (const share of shares) {
@@ -70,12 +104,15 @@ function reshelve(state: State, file: File, move: () => void): void {
     share.daemon.shares.delete(file);
   }
   state.changing(file);
-  const before = file.retired;
+  const wasListed = file.retired === 0;
+  const contents = file.group.tree?.contents;
+  contents?.delete(file);
   move();
+  contents?.insert(file, file);
   state.came(file);
   for (const share of shares) {
     share.daemon.shares.insert(file, share);
-    share.daemon.user.shareCount += before === 0 ? -1 : 1;
+    share.daemon.user.shareCount += Number(file.retired === 0) - Number(wasListed);
     state.came(share);
   }
 }

@@ -2,8 +2,9 @@
  * The state as a stream of chunks, each one CBOR document of at most 256 KiB:
  *
  *   ['head', format, index, now, version, groups per user, files per user, hash a, hash b, rows in all, elapsed]
- *   ['rows', [row, …]]   …        users, groups, members, requests, files, shares, retired versions, their shares, events,
- *                                 sessions, clients, replies, failures, devices, invitations, keepers, what operators set, in order
+ *   ['rows', [row, …]]   …        users, groups, trees, their entries, members, requests, files, shares, retired versions, their shares,
+ *                                 events, sessions, clients, replies, failures, devices, invitations, keepers, what operators set,
+ *                                 ignore rules, folders, in order
  *   ['end', SHA-256 over the SHA-256 so far and each chunk before this one]
  *
  * It is consistent although commands go on being applied between two chunks: at the start only the list of groups is copied (a few
@@ -45,6 +46,7 @@ export function takeSnapshot(state: State, sha256: Sha256): Snapshot {
   const records = recordsOf(state, lists);
   const head = headOf(state, countRecords(state));
   state.witness = witness;
+  state.rowsWritten = 0;
   const close = () => {
     if (state.witness === witness) state.witness = null;
     earlier.clear();
@@ -112,7 +114,9 @@ export function countRecords(state: State): number {
   const { users, groups, memberCount, requestCount, fileCount, shareCount, sessions, clients, replyCount } = state;
   const failureCount = Object.values(state.failures).reduce((sum, { size }) => sum + size, 0);
   const past = state.retired.size + state.past.size;
-  const inGroups = groups.size + memberCount + requestCount + fileCount + shareCount + past;
+  let inTrees = state.trees.size + state.entryCount + state.tombstoneCount + state.folders.size;
+  for (const { rules } of state.trees) inTrees += rules.length;
+  const inGroups = inTrees + groups.size + memberCount + requestCount + fileCount + shareCount + past;
   const ofOperators = state.ownPolicy === null ? 0 : 1;
   const ofCallers = sessions.size + clients.size + replyCount + failureCount + state.devices.size;
   return users.size + inGroups + ofCallers + state.invitations.size + state.keepers.size + ofOperators;
@@ -126,6 +130,8 @@ export function countRecords(state: State): number {
 function recordsOf(state: State, lists: ReadonlyMap<List, readonly StateRecord[]>): Generator<readonly StateRecord[]> {
   const users = [...state.users.values()];
   const groups = state.groupsInOrder.items();
+  const trees = groups.flatMap(({ tree }) => tree ?? []);
+  const entries = trees.map(({ feed }) => feed.items());
   const clients = [...state.clientsByUse.values()];
   const retired = state.retired.items();
   const rest: StateRecord[] = [];
@@ -137,6 +143,8 @@ function recordsOf(state: State, lists: ReadonlyMap<List, readonly StateRecord[]
   for (const device of state.devices) rest.push(device);
   rest.push(...state.invitations.values(), ...state.keepers.items());
   if (state.ownPolicy !== null) rest.push(state.ownPolicy);
+  for (const { rules } of trees) rest.push(...rules);
+  state.folders.each((folder) => rest.push(folder));
   let batch: StateRecord[] = [];
   const take = (record: StateRecord): void => {
     batch.push(record);
@@ -160,6 +168,8 @@ function recordsOf(state: State, lists: ReadonlyMap<List, readonly StateRecord[]
   return (function* () {
     yield users;
     yield groups;
+    yield trees;
+    yield* entries;
     const asked: Group[] = [];
     const sharing: Group[] = [];
     yield* inBatches(groups, (group) => {

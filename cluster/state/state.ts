@@ -32,6 +32,7 @@ import {
   type User,
 } from './records.ts';
 import { charge } from './retired.ts';
+import { byFolder, type Folder, type FolderKey, type Tree } from './tree-records.ts';
 import type { Sha256, UserLimits } from './types.ts';
 
 export class State extends Callers {
@@ -50,6 +51,11 @@ export class State extends Callers {
   readonly retired = new Ordered<File, FileKey>(byVersion);
   readonly past = new PastEvents();
   readonly keepers = new Keepers();
+  readonly trees = new Set<Tree>();
+  /** Over all trees. */
+  entryCount = 0;
+  tombstoneCount = 0;
+  readonly folders = new Ordered<Folder, FolderKey>(byFolder);
   readonly sessions = new Map<string, Session>();
   /** A daemon has one session at most. */
   readonly sessionsByFingerprint = new Map<string, Session>();
@@ -214,7 +220,7 @@ export class State extends Callers {
     this.came(file);
   }
 
-  /** The daemon of this user with this key, made when it is new. It stays while it has a session, a share, a device record or a group that it keeps. */
+  /** The daemon of this user with this key, made when it is new. It stays while it has a session, a share, a device record, a folder or a group that it keeps. */
   daemonOf(user: User, fingerprint: string): Daemon {
     let daemon = user.daemons.get(fingerprint);
     if (daemon === undefined) {
@@ -277,7 +283,7 @@ export class State extends Callers {
 
   setOffline(session: Session): void {
     this.changing(session);
-    if (session.online) this.#wentOffline(session.daemon.user);
+    if (session.online) this.#wentOffline(session.daemon);
     session.online = false;
     this.came(session);
   }
@@ -289,16 +295,21 @@ export class State extends Callers {
     this.sessions.delete(session.id);
     this.sessionsByFingerprint.delete(daemon.fingerprint);
     daemon.user.sessionCount--;
-    if (session.online) this.#wentOffline(daemon.user);
+    if (session.online) this.#wentOffline(daemon);
     this.dropIdle(daemon);
   }
 
-  #wentOffline(user: User): void {
+  #wentOffline({ user, folders }: Daemon): void {
     user.onlineCount--;
     if (this.version < 2) return;
     this.changing(user);
     user.seenAt = this.now;
     this.came(user);
+    for (const folder of folders) {
+      this.changing(folder);
+      folder.seenAt = this.now;
+      this.came(folder);
+    }
   }
 
   addDevice(device: Device): void {
@@ -317,6 +328,8 @@ export class State extends Callers {
   countManifest(file: File, by: 1 | -1): void {
     const { manifestHash } = file.content;
     charge(file, by);
+    if (by === 1) file.group.tree?.contents.insert(file, file);
+    else file.group.tree?.contents.delete(file);
     const count = (this.manifests.get(manifestHash) ?? 0) + by;
     if (count === 0) this.manifests.delete(manifestHash);
     else this.manifests.set(manifestHash, count);
@@ -324,8 +337,12 @@ export class State extends Callers {
 
   /** Forgets a daemon of which nothing is known any more. */
   dropIdle(daemon: Daemon): void {
-    const { session, device, shares, user, fingerprint } = daemon;
-    const isIdle = session === null && device === null && shares.size === 0 && this.keepers.groupsOf(daemon).size === 0;
+    const { session, device, shares, folders, user, fingerprint } = daemon;
+    const isIdle =
+      session === null &&
+      device === null &&
+      shares.size + folders.length === 0 &&
+      this.keepers.groupsOf(daemon).size === 0;
     if (isIdle) user.daemons.delete(fingerprint);
   }
 }

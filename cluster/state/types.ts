@@ -12,6 +12,7 @@
  *   apply.ts     apply(state, index, command) → Applied    for each `command` entry, in order
  *                advance(state, index)                     for each `noop` and `config` entry
  *   queries.ts   every read of codec/tracker-rpc.ts, with the checks of who may see what
+ *   tree-queries.ts  those of codec/tree-rpc.ts; commit-payload.ts turns a commit into its command
  *   lookups.ts   what a tracker needs for itself: logins, leases, watches, manifest storage
  *   snapshot.ts  takeSnapshot(state, sha256) → Snapshot    consistent though apply goes on between two chunks
  *   restore.ts   new SnapshotReader(sha256) .push(chunk) … .finish() → State
@@ -33,6 +34,12 @@ export interface Actor {
   readonly fingerprint: string | null;
   /** The session that the request names; `apply` checks that it is this daemon's. */
   readonly session: string | null;
+}
+
+/** The actor of a read. */
+export interface Reader extends Actor {
+  /** It speaks protocol 3 or lower, so listings leave out hidden files. */
+  readonly isLegacy?: boolean;
 }
 
 interface CommandOf<T extends CommandType> {
@@ -94,6 +101,8 @@ interface OfGroup {
 }
 interface OfFile extends OfGroup {
   readonly file_name: string;
+  /** Daemons of protocol 3 or lower are not told of this file. */
+  readonly hidden?: true;
 }
 
 /**
@@ -125,7 +134,25 @@ export type StateEvent =
   /** Another member looks after the file. */
   | ({ readonly type: 'publisher_changed'; readonly previous: string } & OfFile & OfUser)
   /** A new name in the group; the publisher's `share_started` follows. */
-  | ({ readonly type: 'file_added'; readonly size: number; readonly manifest_hash: Uint8Array } & OfFile & OfUser)
+  | ({
+      readonly type: 'file_added';
+      readonly size: number;
+      readonly manifest_hash: Uint8Array;
+      readonly version?: number;
+    } & OfFile &
+      OfUser)
+  /** A folder holds this current version now. At most FETCHED_PER_COMMIT_MAX in one commit. */
+  | ({ readonly type: 'file_fetched'; readonly version: number } & OfFile & OfUser)
+  /** The old and the new name of a large directory that moved, instead of `file_removed` and `file_added` for every file in it. */
+  | ({ readonly type: 'directory_removed' | 'directory_added'; readonly entries: number } & OfFile & OfUser)
+  /** The last event of an applied commit. `reported`: the folder's mode, name or applied revision changed. */
+  | ({ readonly type: 'committed'; readonly steps: number; readonly reported: boolean } & OfGroup & OfDaemon)
+  | ({
+      readonly type: 'ignore_rules_changed';
+      readonly added: readonly string[];
+      readonly removed: readonly string[];
+    } & OfGroup &
+      OfUser)
   /** A newer version of a listed file; an earlier one that is the newest again, or a removed file that is back. */
   | ({
       readonly type: 'file_replaced' | 'file_restored';
@@ -140,10 +167,10 @@ export type StateEvent =
   | ({ readonly type: 'share_completed' } & OfFile & OfDaemon)
   /** Not sent for each share when a member leaves or a file is removed: those events imply it. */
   | ({ readonly type: 'share_stopped' } & OfFile & OfDaemon)
-  /** The file left the group: by remove_file, or with its last complete sharer. */
+  /** The file left the group: by a removal, with its last complete sharer, or for another name. */
   | ({
       readonly type: 'file_removed';
-      readonly reason: 'removed' | 'last_share';
+      readonly reason: 'removed' | 'last_share' | 'moved';
       readonly manifest_hash: Uint8Array;
       readonly version?: number;
     } & OfFile)
@@ -163,6 +190,7 @@ export type StateEvent =
       readonly files_per_user: number;
       readonly metadata_per_user?: number | undefined;
       readonly by_invitation?: boolean | undefined;
+      readonly entries_total?: number | undefined;
     }
   | { readonly type: 'upgraded'; readonly version: number };
 

@@ -1,5 +1,6 @@
 // Reads by a session as those in queries.ts: of the versions of a file, of removed files, and of a group's past.
 import { fromHex } from './bytes.ts';
+import { FilePage, isVisible } from './file-pages.ts';
 import { requireFile } from './guards.ts';
 import { eventsOf } from './history.ts';
 import type { HistoryEvent } from './past-events.ts';
@@ -7,7 +8,6 @@ import {
   copiesOf,
   fileColumns,
   membersGroup,
-  nextOf,
   noShortfall,
   noTree,
   type OfFile,
@@ -17,7 +17,7 @@ import {
 } from './queries.ts';
 import type { File } from './records.ts';
 import type { State } from './state.ts';
-import type { Actor } from './types.ts';
+import type { Actor, Reader } from './types.ts';
 import { versionsOf } from './versions.ts';
 
 /** Versions that are looked at for one page. */
@@ -26,26 +26,28 @@ const LOOKED_MAX = 2_000;
 /** Removed files whose name is free, each as the newest version that somebody has. */
 export function listRemoved(
   state: State,
-  actor: Actor,
+  actor: Reader,
   { group_id, after, limit }: PageParams & OfGroup,
   shortfallOf = noShortfall,
   treeSizeOf = noTree,
 ) {
   const group = membersGroup(state, actor, group_id);
-  const found = new Map<string, File>();
-  const columnsOf = () => fileColumns([...found.values()], shortfallOf, treeSizeOf);
+  const page = new FilePage<File>(actor, limit);
+  const columnsOf = () => fileColumns(page.rows, shortfallOf, treeSizeOf);
   const from = { group, name: after ?? '', retired: 0 };
   let [looked, last] = [0, ''];
   for (const file of state.retired.values(from)) {
-    if (file.group !== group || (found.size === limit && !found.has(file.name))) break;
+    const isFound = page.rows.at(-1)?.name === file.name;
+    if (file.group !== group || (page.isFull && !isFound)) break;
     // Most names may be taken again. A page may be short then, and the next one goes on behind it.
     const isOther = file.name !== last && last !== after;
     if (looked++ >= LOOKED_MAX && isOther) return { columns: columnsOf(), next: last };
     last = file.name;
     if (file.name === after || group.files.has(file.name) || copiesOf(file, shortfallOf) === 0) continue;
-    found.set(file.name, file);
+    if (!isFound) page.add(file, file.name);
+    else if (isVisible(file, actor)) page.rows[page.rows.length - 1] = file;
   }
-  return { columns: columnsOf(), next: nextOf([...found.values()], limit, (file) => file.name) };
+  return { columns: columnsOf(), next: page.next((file) => file.name) };
 }
 
 /** Newest first. Of a removed file those that it had. */
@@ -74,19 +76,19 @@ export function listVersions(state: State, actor: Actor, { group_id, file_name }
 /** A group's past, oldest first; of one file, when it is named. */
 export function history(
   state: State,
-  actor: Actor,
+  actor: Reader,
   { group_id, file_name, after, limit }: PageParams & OfGroup & { readonly file_name: string | null },
 ) {
   membersGroup(state, actor, group_id);
   const [index = 0, position = 0] = (after ?? '').split('.').map((number) => Number.parseInt(number, 10) || 0);
-  const events: HistoryEvent[] = [];
+  const page = new FilePage<HistoryEvent>(actor, limit);
   for (const event of eventsOf(state, { group: group_id, index, position })) {
-    if (events.length === limit) break;
-    if (file_name === null || event.file === file_name) events.push(event);
+    if (page.isFull) break;
+    if (file_name === null || event.file === file_name) page.add(event, event.file ?? '');
   }
   const keyOf = (event: HistoryEvent) => `${event.index}.${event.position}`;
   return {
-    events: events.map((event) => ({
+    events: page.rows.map((event) => ({
       key: keyOf(event),
       at: event.at,
       type: event.type,
@@ -94,6 +96,6 @@ export function history(
       file_name: event.file,
       version: event.version || null,
     })),
-    next: nextOf(events, limit, keyOf),
+    next: page.next(keyOf),
   };
 }

@@ -1,11 +1,15 @@
 // The versions of a file: which follow which, who has them, and for how long the earlier ones are remembered. The group lists the
 // newest; `State.retired` has the others, those of a removed file too, as long as somebody has one of them.
 import { MtError } from '../../codec/errors.ts';
+import { isValidFileName } from '../../codec/ids.ts';
 import { EVICTED_SHARE, LATEST_KEPT, RETIRED_FILES_MAX, RETIRED_PER_FILE_MAX } from './limits.ts';
-import { type Content, type Daemon, File, type Group, Share, type User } from './records.ts';
+import { withPast } from './past-contents.ts';
+import { type Attributes, type Content, type Daemon, File, type Group, Share, type User } from './records.ts';
 import { forgetFile, renumber, retireFile, setRemoved } from './retired.ts';
 import type { State } from './state.ts';
 import type { Transaction } from './transaction.ts';
+import { createFileEntry, entryOf, touchEntry, treeOf } from './tree.ts';
+import { TREE_SINCE } from './tree-records.ts';
 
 /** The rules of the log (codec/logged-commands.ts, RULES_VERSION) that brought versions. */
 export const VERSIONS_SINCE = 2;
@@ -89,15 +93,52 @@ export function versionMeant(
  * Publishes a version after `before`, which may be the listed one or that with which the file was removed.
  * @param publisher of the file from now on
  */
-export function succeed(tx: Transaction, before: File, content: Content, by: Daemon, publisher: User): File {
+export function succeed(
+  tx: Transaction,
+  before: File,
+  content: Content,
+  by: { readonly id: string },
+  publisher: User,
+  attributes: Attributes,
+): File {
   const { state } = tx;
   const { group, name, version } = before;
-  if (before.retired === 0) retireFile(state, before, false);
+  const wasListed = before.retired === 0;
+  if (wasListed) retireFile(state, before, false);
   else setRemoved(state, before, false);
-  const next = new File(group, name, content, by.user, tx.now, { version: version + 1, publisher });
-  state.addFile(next);
+  const next = new File(group, name, content, publisher, tx.now, { version: version + 1, publisher });
+  next.by = by.id;
+  addVersion(state, next, attributes, wasListed ? before : undefined);
   gatherCopies(state, versionsOf(state, group, name).earlier, next);
   return next;
+}
+
+/** Lists a new version, and under rules 3 updates the tree. @param replaced the version that was listed until now. */
+export function addVersion(state: State, file: File, { mtime, executable, hidden }: Attributes, replaced?: File): void {
+  if (state.version < TREE_SINCE) return state.addFile(file);
+  treeOf(state, file.group);
+  file.began = state.index;
+  file.mtime = mtime;
+  file.executable = executable;
+  file.hidden = hidden;
+  state.addFile(file);
+  if (replaced === undefined) return createFileEntry(state, file, file.publisher);
+  const entry = entryOf(file)!;
+  touchEntry(state, entry, { past: withPast(entry.past, replaced.content.manifestHash) });
+}
+
+/** Whether older daemons must not see a file that a commit gave this name: they refuse long names and do not sync hidden paths. */
+export function isHiddenName(name: string): boolean {
+  return name.startsWith('.') || name.includes('\u2215.') || !isValidFileName(name);
+}
+
+/** How events name a file. */
+export function placeOf({ group, name, hidden }: Pick<File, 'group' | 'name' | 'hidden'>): {
+  group_id: string;
+  file_name: string;
+  hidden?: true;
+} {
+  return hidden ? { group_id: group.id, file_name: name, hidden } : { group_id: group.id, file_name: name };
 }
 
 /** Who has the same content from an earlier version has the later one. */
@@ -174,8 +215,25 @@ export function makeRoom(state: State, { group, name }: File): void {
     else byGroup.set(file.group, [file]);
   });
   const crowded = [...byGroup.values()].reduce((most, files) => (files.length > most.length ? files : most));
-  const oldest = crowded.sort((a, b) => a.retired - b.retired);
+  const oldest = inOrderOfForgetting(state, crowded);
   for (const file of oldest.slice(0, Math.ceil(oldest.length / EVICTED_SHARE))) forgetVersion(state, file);
+}
+
+/** Oldest first. Since rules 3, the version that a deleted file would be restored from comes after all others. */
+export function inOrderOfForgetting(state: State, retired: readonly File[]): File[] {
+  const byAge = (a: File, b: File) => a.retired - b.retired;
+  if (state.version < TREE_SINCE) return [...retired].sort(byAge);
+  const last = new Set<File | undefined>();
+  for (const [i, file] of retired.entries()) {
+    const { group, name } = file;
+    if (retired[i + 1]?.name === name && retired[i + 1]?.group === group) continue;
+    const { earlier, removed } = versionsOf(state, group, name);
+    const origin = earlier.length === 0 ? 0 : (entryOf(file)?.origin ?? 0);
+    const deleted = [...removed, ...earlier.filter(({ version }) => version < origin)];
+    last.add(deleted.filter(({ completeCount }) => completeCount > 0).at(-1));
+  }
+  const others = retired.filter((file) => !last.has(file)).sort(byAge);
+  return others.concat(retired.filter((file) => last.has(file)).sort(byAge));
 }
 
 /** One that no group lists. */
@@ -206,11 +264,11 @@ export function forgetRetired(state: State, group: Group): void {
   for (const file of files) forgetFile(state, file);
 }
 
-function looksAfter({ group, publisher }: File, user: User): boolean {
+function looksAfter({ group, publisher }: Pick<File, 'group' | 'publisher'>, user: User): boolean {
   return group.owner === user || publisher === user;
 }
 
-function mayEdit(file: File, user: User): boolean {
+export function mayEdit(file: Pick<File, 'group' | 'publisher'>, user: User): boolean {
   return file.group.everyoneEdits || looksAfter(file, user);
 }
 

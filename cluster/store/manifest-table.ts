@@ -3,6 +3,7 @@ import { hash as digest } from 'node:crypto';
 import type { Statement } from 'better-sqlite3';
 import type { Attachment } from './attachments.ts';
 import { DamageError, type Db, isBlob } from './database.ts';
+import { unpackManifests } from './manifest-pack.ts';
 
 /** Tree sizes that are remembered once their manifests' hashes were right. */
 const TREE_SIZES_MAX = 10_000;
@@ -38,8 +39,13 @@ export class ManifestTable {
     this.#trees = db.prepare(`SELECT hash FROM manifests INDEXED BY tree_manifests WHERE substr(data, 8, 1) = x'02'`);
   }
 
-  /** In the caller's transaction. */
-  put(manifest: Attachment): void {
+  /** A manifest, or a pack and every manifest in it. In the caller's transaction. */
+  put(attachment: Attachment): void {
+    this.#putOne(attachment);
+    for (const manifest of unpackManifests(attachment.bytes)) this.#putOne(manifest);
+  }
+
+  #putOne(manifest: Attachment): void {
     this.#insert.run(manifest.hash, manifest.bytes);
     // Should the transaction fail, its manifest is not found later, and that is all.
     if (manifest.bytes[VERSION_AT] === TREE_VERSION) this.#directories?.add(Buffer.from(manifest.hash).toString('hex'));
@@ -84,6 +90,14 @@ export class ManifestTable {
   /** Of log rows after `index`. */
   namedAfter(index: number): Set<string> {
     return new Set(this.#named.all(index).map(({ hash }) => hash.toString('hex')));
+  }
+
+  /** The manifests in the packs of log rows after `index`. */
+  *packedAfter(index: number): Generator<string> {
+    for (const { hash } of this.#named.all(index)) {
+      const data = this.#select.get(hash)?.data;
+      if (isBlob(data)) for (const manifest of unpackManifests(data)) yield Buffer.from(manifest.hash).toString('hex');
+    }
   }
 
   /**

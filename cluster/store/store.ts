@@ -144,6 +144,8 @@ export class Store {
         this.snapshots.complete(snapshot);
         // Rows a little before the log's start may still be in the core's memory, and on their way to a slow follower.
         const named = this.manifests.namedAfter(snapshot.meta.index - 2 * entriesKept);
+        // An entry that is not applied yet may publish a manifest that is unused now.
+        for (const hash of this.manifests.packedAfter(snapshot.meta.index)) named.add(hash);
         const dropped = unused.filter((hash) => !named.has(Buffer.from(hash).toString('hex')));
         this.manifests.delete(dropped);
         const start = snapshot.meta.index - entriesKept;

@@ -31,8 +31,8 @@ const RETRY_MS = 60;
 
 type MethodsWith<P> = { [M in keyof TrackerApi]: Params<TrackerApi, M> extends P ? M : never }[keyof TrackerApi];
 export type CommandMethod = MethodsWith<{ request: RequestId }>;
-export type WatchMethod = 'watch_file' | 'watch_session';
-export type ListMethod = MethodsWith<{ after: string | null }>;
+export type WatchMethod = Extract<keyof TrackerApi, `watch_${string}`>;
+export type ListMethod = MethodsWith<{ after: string | null; limit: number }>;
 export type ReadMethod = Exclude<keyof TrackerApi, CommandMethod | WatchMethod | ListMethod | 'register_client'>;
 /** Without what the client adds by itself. */
 export type CommandParams<M extends CommandMethod> = Omit<Params<TrackerApi, M>, 'request' | 'session'>;
@@ -168,7 +168,7 @@ export class TrackerClient {
   /** One read, answered by a tracker that is up to date. @throws MtError as `command`, but never OUTCOME_UNKNOWN. */
   async read<M extends ReadMethod>(
     method: M,
-    params: ReadParams<M>,
+    params: Omit<Params<TrackerApi, M>, 'session'>,
     settings: CallSettings = {},
   ): Promise<Result<TrackerApi, M>> {
     const session = WITHOUT_SESSION.has(method) ? {} : { session: this.#requireSession(settings) };

@@ -61,6 +61,23 @@ const PAYLOADS: Payloads = {
   remove_group: G,
   remove_user: { user_id: 'alice' },
   allow_edits: { ...G, everyone: true },
+  change_ignore_rules: { ...G, add: ['*.o', '!keep.o'], remove: ['build/'] },
+  commit: {
+    ...G,
+    created_at: START_MS,
+    folder: { id: tokenOf('folder'), mode: 'two-way', name: 'laptop', previous: 1, next: 2, applied: 3 },
+    steps: [
+      { op: 'put', path: 'a/Größe', expect: 0, mtime_ms: START_MS, executable: true, ...content },
+      { op: 'touch', path: 'b', expect: 4, mtime_ms: START_MS, executable: false },
+      { op: 'mkdir', path: 'c', expect: 0 },
+      { op: 'link', path: 'd', expect: 0, target: 'a/Größe' },
+      { op: 'move', path: 'e', expect: 5, to: 'f' },
+      { op: 'remove', path: 'g', expect: 6 },
+    ],
+    hold: [manifest_hash],
+    release: [contentOf('before').manifest_hash],
+    evict: [{ hash: manifest_hash, others: 2 }],
+  },
 };
 
 const CLUSTER: readonly CommandType[] = [

@@ -13,9 +13,9 @@ const F = { group_id: 'g', file_name: 'f' };
 const test = suite('cluster/state versions');
 
 /** alice owns g, bob published f in it, carol has a copy. */
-function team(): World {
+function team(version = RULES_VERSION): World {
   const world = new World().people('alice', 'bob', 'carol').group('g', 'alice', 'bob', 'carol');
-  world.runCluster('upgrade', { version: RULES_VERSION });
+  world.runCluster('upgrade', { version });
   ok(world.share('bob', 'g', 'f', 'one'));
   ok(world.recordShare('carol', 'g', 'f', 'one'));
   return world;
@@ -99,8 +99,8 @@ test('an earlier version is restored as the newest, while somebody has it', () =
   isKept(world);
 });
 
-test('a removed file can be brought back while somebody has it and its name is free', () => {
-  const world = team();
+test('under rules 2 a removed file can be brought back while somebody has it and its name is free', () => {
+  const world = team(2);
   ok(world.replace('bob', 'g', 'f', 'two', 'one'));
   assert.equal(told(ok(world.run('alice', 'remove_file', F))), ['file_removed g f removed']);
   assert.is(rowOf(world), undefined);

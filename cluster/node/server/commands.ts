@@ -1,14 +1,21 @@
 // Methods that become commands of the log. This file adds who is calling; it decides nothing.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MtError } from '../../../codec/errors.ts';
+import { isValidFileName } from '../../../codec/ids.ts';
 import { loggedCommands } from '../../../codec/logged-commands.ts';
 import { decodeManifest, manifestHash } from '../../../codec/manifest.ts';
 import type { Params } from '../../../codec/rpc.ts';
 import { shellWord } from '../../../codec/system/shell-word.ts';
 import type { RequestId, TrackerApi } from '../../../codec/tracker-rpc.ts';
 import { toHex } from '../../state/bytes.ts';
-import { requireGroup, requireMember as requireMemberOf, requireSession } from '../../state/guards.ts';
+import {
+  needsNewerTrackers,
+  requireGroup,
+  requireMember as requireMemberOf,
+  requireSession,
+} from '../../state/guards.ts';
 import { isMember, sessionInfo } from '../../state/lookups.ts';
+import { TREE_SINCE } from '../../state/tree-records.ts';
 import type { CommandType, Payloads, Reply, ResultOf } from '../../state/types.ts';
 import { listVersions } from '../../state/version-queries.ts';
 import { allWith, requireEditor, VERSIONS_SINCE, versionMeant } from '../../state/versions.ts';
@@ -69,11 +76,12 @@ export async function requireRules(
   const deadlineMs = performance.now() + Math.min(timeoutMs, RULES_MS_MAX);
   while (state().version < since && performance.now() < deadlineMs) await sleep(LOOK_MS);
   if (state().version >= since) return;
-  throw new MtError(
-    'PROTOCOL_VERSION',
-    `${what} needs newer trackers: one of them still runs an older version, or has not answered yet`,
-    'Update all trackers; see which answer with: mt tracker_status. Then it works by itself.',
-  );
+  throw needsNewerTrackers(what);
+}
+
+/** An older tracker would halt at an entry with a name that it cannot read. */
+async function requireRulesOfName(context: ServerContext, name: string, timeoutMs: number): Promise<void> {
+  if (!isValidFileName(name)) await requireRules(context, TREE_SINCE, 'A path of more than 255 bytes', timeoutMs);
 }
 
 const asSaid = Object.fromEntries(
@@ -81,6 +89,7 @@ const asSaid = Object.fromEntries(
     const type = name as AsSaid;
     const handler: Handler<AsSaid> = async (context, caller, params, { timeoutMs }) => {
       if (context.state().version < since) await requireRules(context, since, type, timeoutMs);
+      if ('file_name' in params) await requireRulesOfName(context, params.file_name, timeoutMs);
       const { request, session, ...payload } = params;
       const speaker = { request, session, fingerprint: caller.fingerprint };
       return proposeAs(context.engine, speaker, type, payload as Payloads[AsSaid], { timeoutMs });
@@ -88,6 +97,12 @@ const asSaid = Object.fromEntries(
     return [type, handler];
   }),
 ) as HandlerTable<AsSaid>;
+
+/** Without `team` it is the entry that every release reads. */
+const createGroup: Handler<'create_group'> = async (context, caller, { team, ...params }, call) => {
+  if (team) await requireRules(context, TREE_SINCE, 'A team group', call.timeoutMs);
+  return asSaid.create_group(context, caller, team ? { ...params, team } : params, call);
+};
 
 const registerClient: Handler<'register_client'> = async (
   { engine, budgets },
@@ -142,6 +157,7 @@ async function proposeManifest<T extends 'share_file' | 'replace_file'>(
 ): Promise<ResultOf<T>> {
   const { request, session, group_id, file_name, manifest: bytes } = params;
   const { size, sha1, pieceSize, pieceCount } = decodeManifest(bytes);
+  await requireRulesOfName(context, file_name, timeoutMs);
   await requireMember(context, caller, session, group_id, timeoutMs);
   const hash = manifestHash(bytes);
   const payload = {
@@ -164,7 +180,7 @@ async function proposeManifest<T extends 'share_file' | 'replace_file'>(
  * Keeps strangers from filling the log with manifests. The state machine decides anyway; here a refusal only needs to be right, so
  * it is checked again behind a read barrier before it is given.
  */
-async function requireMember(
+export async function requireMember(
   { engine, state }: ServerContext,
   { fingerprint }: Caller,
   session: string,
@@ -223,6 +239,7 @@ const giveUpCopy: Handler<'give_up_copy'> = async (context, caller, params, call
 
 export const commandHandlers = {
   ...asSaid,
+  create_group: createGroup,
   give_up_copy: giveUpCopy,
   register_client: registerClient,
   goodbye,

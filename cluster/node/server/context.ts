@@ -21,11 +21,14 @@ import type { AddressBudgets } from './address-budgets.ts';
 import type { KeptGroups } from './kept-groups.ts';
 import type { PeerReports } from './peer-reports.ts';
 import type { WatchHub } from './watch-hub.ts';
+import type { TreeWatches } from './watch-tree.ts';
 
 export interface ServerContext {
   readonly engine: Engine;
   /** The state as it is now; a snapshot may replace it, so it is asked for each time. */
   readonly state: () => State;
+  /** The cluster's id. A recovery from a backup changes it, so revisions compare only within one. */
+  readonly epoch: string;
   readonly clock: LogClock;
   readonly calendar: Calendar;
   readonly manifests: ManifestTable;
@@ -37,6 +40,7 @@ export interface ServerContext {
   readonly passwords: Passwords;
   readonly key: ClusterKey;
   readonly watches: WatchHub;
+  readonly treeWatches: TreeWatches;
   readonly budgets: AddressBudgets;
   readonly reports: PeerReports;
   readonly log: Logger;

@@ -15,6 +15,7 @@ import { locateBatch } from './locate-batch.ts';
 import { peerHandlers } from './peers.ts';
 import { readHandlers } from './reads.ts';
 import { selfCheckHandlers } from './self-check.ts';
+import { treeHandlers } from './tree.ts';
 import { watchFile } from './watch-file.ts';
 import { watchSession } from './watch-session.ts';
 
@@ -25,6 +26,7 @@ const HANDLERS = {
   ...readHandlers,
   ...peerHandlers,
   ...selfCheckHandlers,
+  ...treeHandlers,
   call_peer: callPeer,
   locate_batch: locateBatch,
   watch_file: watchFile,

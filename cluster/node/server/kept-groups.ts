@@ -57,7 +57,10 @@ export class KeptGroups {
       // Who comes may have what keepers lack; who goes matters to them if it is one of them.
       const groups = event.type === 'daemon_online' ? user?.groups : daemon && keepers.groupsOf(daemon);
       for (const { id } of groups ?? []) this.#changed.set(id, null);
-    } else if (CHANGES.has(event.type)) {
+    } else if (event.type === 'directory_added') {
+      this.#changed.set(event.group_id, null);
+    } else if (CHANGES.has(event.type) && !('hidden' in event)) {
+      // Only older daemons act on these names: folders follow the change feed.
       this.#note(event as { group_id: string; file_name?: string });
     }
     if (this.#changed.size === 0 || this.#timer !== null) return;

@@ -2,7 +2,8 @@
 // decides about the answers and about who may see them; this file signs the tickets.
 import { type Columns, PACKED_SINCE, pack, toColumns, toRows } from '../../../codec/columns.ts';
 import { groupContent } from '../../../codec/file-reads.ts';
-import { TICKET_LIFE_MS } from '../../../codec/limits.ts';
+import { rowsThatFit } from '../../../codec/ids.ts';
+import { PARTIALS_MAX, SHORTFALLS_MAX, TICKET_LIFE_MS, TREE_PROTOCOL_MIN } from '../../../codec/limits.ts';
 import type { CallContext } from '../../../codec/rpc.ts';
 import { CLOCK_SKEW_MS, signTicket } from '../../../codec/ticket.ts';
 import { countCopies, listContents, listOnlyHere, overview } from '../../state/copy-queries.ts';
@@ -22,7 +23,7 @@ import {
   type TreeSizeOf,
 } from '../../state/queries.ts';
 import type { State } from '../../state/state.ts';
-import type { Actor } from '../../state/types.ts';
+import type { Actor, Reader } from '../../state/types.ts';
 import { history, listRemoved, listVersions } from '../../state/version-queries.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
 import { inOwnTurn } from './turns.ts';
@@ -41,8 +42,8 @@ function reading<P, R>(query: (state: State, actor: Actor, params: P, elapsedMs:
   };
 }
 
-function actorOf({ fingerprint }: Caller, { session }: { session: string }): Actor {
-  return { fingerprint, session };
+function actorOf({ fingerprint, version }: Caller, { session }: { session: string }): Reader {
+  return { fingerprint, session, isLegacy: version() < TREE_PROTOCOL_MIN };
 }
 
 const seeders: Handler<'list_seeders'> = async (context, caller, params, { timeoutMs }) => {
@@ -147,7 +148,8 @@ const heartbeat: Handler<'heartbeat'> = async (context, caller, params, { timeou
   const info = requireSessionInfo(context.state(), actor);
   // This tracker may be behind by a moment: a session of a later epoch than it knows is kept alive as well.
   const online = epoch > info.epoch || (info.online && epoch === info.epoch);
-  if (online) context.leases.heartbeat(session, epoch, { downloads, shortfalls }, performance.now());
+  const told = { downloads: rowsThatFit(downloads, PARTIALS_MAX), shortfalls: rowsThatFit(shortfalls, SHORTFALLS_MAX) };
+  if (online) context.leases.heartbeat(session, epoch, told, performance.now());
   const now = context.calendar.nowMs();
   if (!reach) return { online, now };
   if (online) context.reaches.heartbeat(session, reach, performance.now());

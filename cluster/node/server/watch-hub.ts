@@ -92,15 +92,17 @@ export class WatchHub {
     }
     const { events } = applied;
     if (events.length === 0 || (this.#files.size === 0 && this.#sessions.size === 0)) return;
-    const areMany = events.length > NEWS_ROWS_MAX;
+    const areMany = events.length > NEWS_ROWS_MAX || events.some(({ type }) => type === 'directory_removed');
     if (areMany) this.#onManyRemoved(events);
     for (const event of events) this.#route(event, areMany);
   }
 
-  /** Someone with very many files left: to tell every daemon of each file would take the product of both. */
+  /** Very many files left or moved: to tell every daemon of each file would take the product of both. */
   #onManyRemoved(events: readonly StateEvent[]): void {
     const groups = new Set<string>();
-    for (const event of events) if (event.type === 'file_removed') groups.add(event.group_id);
+    for (const event of events) {
+      if (event.type === 'file_removed' || event.type === 'directory_removed') groups.add(event.group_id);
+    }
     for (const watcher of this.#sessions) {
       watcher.onManyRemoved(groups);
       this.#touch(watcher);
@@ -147,6 +149,14 @@ export class WatchHub {
         for (const watcher of this.#fileWatchers()) {
           if (watcher.group_id !== event.group_id) continue;
           watcher.memberLeft(event.user_id);
+          this.#touch(watcher);
+        }
+        return;
+      case 'directory_removed':
+        for (const watcher of this.#fileWatchers()) {
+          if (watcher.group_id !== event.group_id || !watcher.file_name.startsWith(`${event.file_name}\u2215`))
+            continue;
+          watcher.fileRemoved();
           this.#touch(watcher);
         }
         return;

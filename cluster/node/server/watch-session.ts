@@ -1,13 +1,14 @@
 // The watch_session stream: news that a logged-in daemon needs at once. It tells which users were removed, which groups changed their
 // epoch, which files and groups are gone, whether the daemon's own session ended, and which trackers there are.
 import type { MtError } from '../../../codec/errors.ts';
-import { FILES_NAMED_MAX, PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
+import { rowsOfName, rowsThatFit } from '../../../codec/ids.ts';
+import { FILES_NAMED_MAX, PAGE_ITEMS_MAX, TREE_PROTOCOL_MIN } from '../../../codec/limits.ts';
 import type { PeerCall } from '../../../codec/reach.ts';
 import type { CallContext, EventOf } from '../../../codec/rpc.ts';
 import type { TrackerApi } from '../../../codec/tracker-rpc.ts';
 import { requireSession } from '../../state/guards.ts';
 import { groupsOf, isMember, sessionInfo } from '../../state/lookups.ts';
-import type { Actor, StateEvent } from '../../state/types.ts';
+import type { Reader, StateEvent } from '../../state/types.ts';
 import { NEWS_ROWS_MAX } from '../settings.ts';
 import type { Handler, ServerContext } from './context.ts';
 import type { ChangedGroup } from './kept-groups.ts';
@@ -23,14 +24,14 @@ const CHANGED_GROUPS_MAX = PAGE_ITEMS_MAX / FILES_NAMED_MAX;
 
 class SessionStream implements SessionWatcher {
   readonly #context: ServerContext;
-  readonly #actor: Actor;
+  readonly #actor: Reader;
   readonly #userId: string;
   readonly #call: CallContext<News>;
   readonly #end: EndStream;
   #news: News | null = null;
   #fresh = true;
 
-  constructor(context: ServerContext, actor: Actor, call: CallContext<News>, end: EndStream) {
+  constructor(context: ServerContext, actor: Reader, call: CallContext<News>, end: EndStream) {
     this.#context = context;
     this.#actor = actor;
     this.#userId = requireSession(context.state(), actor).daemon.user.id;
@@ -40,6 +41,7 @@ class SessionStream implements SessionWatcher {
 
   onEvent(event: StateEvent): void {
     if (this.#fresh) return; // everything is told anyway
+    if ('hidden' in event && this.#actor.isLegacy) return;
     switch (event.type) {
       case 'group_created':
       case 'member_joined':
@@ -191,14 +193,19 @@ function* inParts(news: News): Generator<News> {
       room -= taken.length;
       return [taken, rows.slice(taken.length)];
     };
+    const takeFiles = <T extends OfFile>(rows: T[]): [taken: T[], left: T[]] => {
+      const taken = rowsThatFit(rows, room);
+      room -= taken.reduce((sum, { file_name }) => sum + rowsOfName(file_name), 0);
+      return [taken, rows.slice(taken.length)];
+    };
     const part = { ...rest };
     [part.epochs, rest.epochs] = take(rest.epochs);
     [part.revoked, rest.revoked] = take(rest.revoked);
-    [part.removed_files, rest.removed_files] = take(rest.removed_files);
+    [part.removed_files, rest.removed_files] = takeFiles(rest.removed_files);
     part.removed_files = part.removed_files.map(({ group_id, file_name }) => ({ group_id, file_name }));
     [part.left_groups, rest.left_groups] = take(rest.left_groups);
     if (rest.changed_files) {
-      const [taken, left] = take(rest.changed_files);
+      const [taken, left] = takeFiles(rest.changed_files);
       part.changed_files = taken.map(({ group_id, file_name, version, manifest_hash }) => {
         return { group_id, file_name, version, manifest_hash: Uint8Array.from(manifest_hash) };
       });
@@ -212,7 +219,11 @@ function* inParts(news: News): Generator<News> {
 }
 
 export const watchSession: Handler<'watch_session'> = async (context, caller, params, call) => {
-  const actor = { fingerprint: caller.fingerprint, session: params.session };
+  const actor = {
+    fingerprint: caller.fingerprint,
+    session: params.session,
+    isLegacy: caller.version() < TREE_PROTOCOL_MIN,
+  };
   return runStream(context, caller, call, (end) => {
     const stream = new SessionStream(context, actor, call, end);
     const stopWatching = context.watches.addSession(stream);

@@ -1,0 +1,87 @@
+// The methods of a synced folder (codec/tree-rpc.ts): its commits and its reads. The state decides; this file adds the epoch, the
+// manifests and what heartbeats tell.
+import { MtError } from '../../../codec/errors.ts';
+import { fileNameOfPath } from '../../../codec/group-path.ts';
+import type { CallContext } from '../../../codec/rpc.ts';
+import type { Commit } from '../../../codec/tree-rpc.ts';
+import { toHex } from '../../state/bytes.ts';
+import { payloadOfCommit } from '../../state/commit-payload.ts';
+import { leftOf } from '../../state/queries.ts';
+import { filesWith } from '../../state/tree.ts';
+import { changes, checkContents, checkPast, listDevices } from '../../state/tree-queries.ts';
+import { TREE_SINCE } from '../../state/tree-records.ts';
+import type { Actor } from '../../state/types.ts';
+import { packManifests } from '../../store/manifest-pack.ts';
+import { proposeAs, requireMember, requireRules } from './commands.ts';
+import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
+import { inOwnTurn } from './turns.ts';
+import { watchTree } from './watch-tree.ts';
+
+const commit: Handler<'commit'> = async (context, caller, { request, session, epoch, ...params }, { timeoutMs }) => {
+  await requireRules(context, TREE_SINCE, 'A synced folder', timeoutMs);
+  await requireMember(context, caller, session, params.group_id, timeoutMs);
+  if (epoch !== context.epoch) {
+    throw new MtError(
+      'VERSION_CONFLICT',
+      'The trackers were recovered from a backup, so the revisions of this commit no longer apply',
+      'The folder compares itself with the group again.',
+    );
+  }
+  if (params.evict.length > 0) await context.engine.readBarrier(timeoutMs);
+  const payload = payloadOfCommit({ ...params, evict: withoutDamaged(context, caller, params) });
+  const puts = params.steps.filter((step) => step.op === 'put');
+  const attached = puts.length === 0 ? {} : { manifest: packManifests(puts.map(({ manifest }) => manifest)) };
+  const speaker = { request, session, fingerprint: caller.fingerprint };
+  const result = await proposeAs(context.engine, speaker, 'commit', payload, { timeoutMs, ...attached });
+  if (result.outcome === 'applied' && !context.leases.areSharesWhole) {
+    for (const { path } of puts) context.leases.noteWhole(session, params.group_id, fileNameOfPath(path));
+  }
+  return result;
+};
+
+/** The state counts damaged copies (leases.ts) as whole, so an eviction asks for one more holder for each. */
+function withoutDamaged(
+  { state, leases }: ServerContext,
+  { fingerprint }: Caller,
+  { group_id, evict }: Pick<Commit, 'group_id' | 'evict'>,
+): Commit['evict'] {
+  const group = state().groups.get(group_id);
+  if (leases.areSharesWhole || group === undefined) return evict;
+  return evict.map(({ hash, others }) => {
+    const files = [...filesWith(group, toHex(hash))];
+    const shares = files.flatMap(({ sharers }) => sharers.items());
+    const damaged = new Set(
+      shares.filter((share) => leftOf(share, leases.shortfallOf) !== null).map(({ daemon }) => daemon.fingerprint),
+    );
+    damaged.delete(fingerprint);
+    const needed = Math.max(others, files.some(({ retired }) => retired === 0) ? 1 : 0);
+    return { hash, others: needed === 0 ? 0 : Math.min(needed + damaged.size, Number.MAX_SAFE_INTEGER) };
+  });
+}
+
+function reading<P, R>(query: (context: ServerContext, actor: Actor, params: P) => R) {
+  return async (
+    context: ServerContext,
+    { fingerprint }: Caller,
+    params: P & { session: string },
+    { timeoutMs }: Pick<CallContext, 'timeoutMs'>,
+  ): Promise<R> => {
+    await context.engine.readBarrier(timeoutMs);
+    await requireRules(context, TREE_SINCE, 'A synced folder', timeoutMs);
+    return inOwnTurn(() => query(context, { fingerprint, session: params.session }, params));
+  };
+}
+
+type TreeMethod = 'commit' | 'changes' | 'check_past' | 'check_contents' | 'list_devices' | 'watch_tree';
+
+export const treeHandlers: HandlerTable<TreeMethod> = {
+  commit,
+  changes: reading(({ state, epoch, manifests }, actor, params) => ({
+    epoch,
+    ...changes(state(), actor, params, (hash) => manifests.treeSize(hash)),
+  })),
+  check_past: reading(({ state }, actor, params) => checkPast(state(), actor, params)),
+  check_contents: reading(({ state }, actor, params) => checkContents(state(), actor, params)),
+  list_devices: reading(({ state, calendar }, actor, params) => listDevices(state(), actor, params, calendar.nowMs())),
+  watch_tree: watchTree,
+};

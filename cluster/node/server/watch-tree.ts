@@ -1,0 +1,135 @@
+// The watch_tree stream: tells a folder that its group has a new revision or new sources. An event carries no changes, so any number of
+// them collapse into one. The stream ends with an error when the watcher's session or membership does.
+import type { MtError } from '../../../codec/errors.ts';
+import type { CallContext, EventOf } from '../../../codec/rpc.ts';
+import type { TrackerApi } from '../../../codec/tracker-rpc.ts';
+import type { State } from '../../state/state.ts';
+import { syncedGroup } from '../../state/tree-queries.ts';
+import { TREE_SINCE } from '../../state/tree-records.ts';
+import type { Actor, StateEvent } from '../../state/types.ts';
+import type { Engine } from '../engine.ts';
+import { requireRules } from './commands.ts';
+import type { Handler } from './context.ts';
+import { type EndStream, runStream, tooSlow } from './watch-stream.ts';
+
+/** Between two events of one stream. */
+const PAUSE_MS = 50;
+
+const CHANGES_SOURCES: ReadonlySet<StateEvent['type']> = new Set([
+  'share_started',
+  'share_completed',
+  'share_stopped',
+  'member_left',
+  'keeping_began',
+  'keeping_ended',
+]);
+
+type Notify = (sources: boolean) => void;
+
+/** Routes applied commands to the streams of their group. */
+export class TreeWatches {
+  readonly #state: () => State;
+  readonly #byGroup = new Map<string, Set<Notify>>();
+
+  constructor(engine: Pick<Engine, 'watch'>, state: () => State) {
+    this.#state = state;
+    engine.watch((applied) => {
+      if (this.#byGroup.size === 0) return;
+      if (applied === null) for (const groupId of this.#byGroup.keys()) this.notify(groupId, true);
+      else this.#onEvents(applied.events);
+    });
+  }
+
+  /** @returns ends it. */
+  add(groupId: string, notify: Notify): () => void {
+    const watchers = this.#byGroup.get(groupId) ?? new Set();
+    this.#byGroup.set(groupId, watchers.add(notify));
+    return () => {
+      if (watchers.delete(notify) && watchers.size === 0) this.#byGroup.delete(groupId);
+    };
+  }
+
+  /** A daemon of this user can be reached at other addresses than before. */
+  reachChanged(userId: string): void {
+    for (const { id } of this.#state().users.get(userId)?.groups ?? []) this.notify(id, true);
+  }
+
+  #onEvents(events: readonly StateEvent[]): void {
+    const groups = new Map<string, boolean>();
+    const note = (groupId: string, sources: boolean) => groups.set(groupId, sources || groups.get(groupId) === true);
+    for (const event of events) {
+      if (event.type === 'daemon_online' || event.type === 'daemon_offline' || event.type === 'session_ended') {
+        for (const { id } of this.#state().users.get(event.user_id)?.groups ?? []) note(id, true);
+      } else if (event.type === 'user_removed') {
+        // Its files in groups that it had left pass to their owners.
+        for (const groupId of this.#byGroup.keys()) note(groupId, false);
+      } else if ('group_id' in event && event.group_id !== null) {
+        note(event.group_id, event.type === 'committed' ? event.reported : CHANGES_SOURCES.has(event.type));
+      }
+    }
+    for (const [groupId, sources] of groups) this.notify(groupId, sources);
+  }
+
+  notify(groupId: string, sources: boolean): void {
+    for (const notify of this.#byGroup.get(groupId) ?? []) notify(sources);
+  }
+}
+
+type Event = EventOf<TrackerApi, 'watch_tree'>;
+
+class TreeStream {
+  readonly #revision: () => number;
+  readonly #call: CallContext<Event>;
+  readonly #end: EndStream;
+  #sentRevision = -1;
+  #sentAtMs = Number.NEGATIVE_INFINITY;
+  /** True at first: a stream that restarts may have missed any change. */
+  #sources = true;
+  #timer: NodeJS.Timeout | null = null;
+
+  /** @param revision throws when the watcher may no longer see the group. */
+  constructor(revision: () => number, call: CallContext<Event>, end: EndStream) {
+    this.#revision = revision;
+    this.#call = call;
+    this.#end = end;
+  }
+
+  notify(sources: boolean): void {
+    this.#sources ||= sources;
+    this.#timer ??= setTimeout(() => this.deliver(), Math.max(0, this.#sentAtMs + PAUSE_MS - performance.now()));
+  }
+
+  deliver(): void {
+    this.stop();
+    try {
+      const event = { revision: this.#revision(), sources: this.#sources };
+      if (event.revision === this.#sentRevision && !event.sources) return;
+      this.#sentRevision = event.revision;
+      this.#sentAtMs = performance.now();
+      this.#sources = false;
+      if (!this.#call.emit(event)) this.#end(tooSlow());
+    } catch (error) {
+      this.#end(error as MtError);
+    }
+  }
+
+  stop(): void {
+    if (this.#timer !== null) clearTimeout(this.#timer);
+    this.#timer = null;
+  }
+}
+
+export const watchTree: Handler<'watch_tree'> = async (context, caller, { session, group_id }, call) => {
+  await requireRules(context, TREE_SINCE, 'A synced folder', call.timeoutMs || Number.POSITIVE_INFINITY);
+  const actor: Actor = { fingerprint: caller.fingerprint, session };
+  const revision = () => syncedGroup(context.state(), actor, group_id).tree?.revision ?? 0;
+  return runStream(context, caller, call, (end) => {
+    const stream = new TreeStream(revision, call, end);
+    const remove = context.treeWatches.add(group_id, (sources) => stream.notify(sources));
+    const stop = () => {
+      remove();
+      stream.stop();
+    };
+    return { deliver: () => stream.deliver(), stop };
+  });
+};

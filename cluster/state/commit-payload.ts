@@ -1,0 +1,23 @@
+// The log's form of a commit. As for share_file, the entry says what each manifest says and the manifests travel beside it; the epoch is
+// checked by the receiving tracker.
+import { printable } from '../../codec/ids.ts';
+import { decodeManifest, manifestHash } from '../../codec/manifest.ts';
+import type { Commit, CommitStep } from '../../codec/tree-rpc.ts';
+import type { Payloads } from './payloads.ts';
+
+export type LoggedStep = Payloads['commit']['steps'][number];
+
+/** @throws MtError PROTOCOL when a manifest is malformed. */
+export function payloadOfCommit(commit: Omit<Commit, 'epoch'>): Payloads['commit'] {
+  const { group_id, created_at, folder, steps, hold, release, evict } = commit;
+  const report = { ...folder, name: printable(folder.name) };
+  return { group_id, created_at, folder: report, steps: steps.map(logged), hold, release, evict };
+}
+
+function logged(step: CommitStep): LoggedStep {
+  if (step.op !== 'put') return step;
+  const { manifest, ...rest } = step;
+  const { size, sha1, pieceSize: piece_size, pieceCount: piece_count } = decodeManifest(manifest);
+  const hashes = { manifest_hash: new Uint8Array(manifestHash(manifest)), sha1: new Uint8Array(sha1) };
+  return { ...rest, ...hashes, size, piece_size, piece_count };
+}

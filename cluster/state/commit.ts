@@ -1,0 +1,150 @@
+// The command `commit` (codec/tree-rpc.ts): a folder's report, its steps, and what it holds, in one atomic log entry.
+import { MtError } from '../../codec/errors.ts';
+import { fileNameOfPath } from '../../codec/group-path.ts';
+import { toHex } from './bytes.ts';
+import type { LoggedStep } from './commit-payload.ts';
+import { refusalsOf } from './commit-plan.ts';
+import { contentIn, dropFile, memberOf, publish, tellVersion } from './files.ts';
+import { addFolder, folderToDrop, receives, removeFolder } from './folders.ts';
+import { requireTreeRules } from './guards.ts';
+import { fallBack, hold, inheritHolders, mayEvict, release, shareLimitOf, shareWhole } from './holding.ts';
+import { setKeeping } from './keeping.ts';
+import { FETCHED_PER_COMMIT_MAX } from './limits.ts';
+import { makeMetadataRoom } from './metadata-room.ts';
+import { move } from './moves.ts';
+import { NO_CONTENT } from './past-contents.ts';
+import type { Daemon, File, Group, User } from './records.ts';
+import { changeFile } from './retired.ts';
+import type { Rules, Transaction } from './transaction.ts';
+import { createDirectory, createLink, entryOf, fileOf, removeEntry, touchEntry, treeOf } from './tree.ts';
+import { Folder } from './tree-records.ts';
+import type { Payloads } from './types.ts';
+import { isHiddenName, makeRoom, placeOf, succeed } from './versions.ts';
+
+type Commit = Payloads['commit'];
+
+export const commitRules = {
+  commit(tx, commit) {
+    const { state } = tx;
+    requireTreeRules(state, 'A synced folder');
+    const { daemon, group } = memberOf(tx, commit.group_id);
+    if (group.createdAt !== commit.created_at) throw replacedGroup(group);
+    const report = commit.folder;
+    const known = state.folders.get({ group, daemon, id: report.id });
+    if (known !== undefined && known.token !== report.previous) {
+      return { outcome: 'other_token', token: known.token, revision: known.revision };
+    }
+    const others = daemon.folders.filter((other) => other.group === group && other !== known);
+    const keeps = [report, ...others].some(({ mode }) => receives(mode));
+    const shareLimit = shareLimitOf(state, daemon.user, keeps || state.keepers.areOf(daemon.user));
+    const refusals = refusalsOf(state, group, { daemon, shareLimit }, commit.steps);
+    if (refusals.length > 0) return { outcome: 'refused', refusals };
+
+    // The last thing that can throw, and it does so before it changes anything.
+    setKeeping(tx, group, daemon, keeps);
+    const folder = known ?? newFolder(tx, group, daemon, report.id);
+    const publishers = new Set<User>([daemon.user]);
+    for (const step of commit.steps) applyStep(tx, group, daemon, step, publishers);
+    const kept = applyHoldings(tx, group, daemon, commit, publishers);
+    for (const publisher of publishers) makeMetadataRoom(state, publisher);
+
+    const { mode, name, applied, next: token } = report;
+    const revision = group.tree?.revision ?? 0;
+    const reported = known === undefined || folder.mode !== mode || folder.name !== name || folder.applied !== applied;
+    state.changing(folder);
+    Object.assign(folder, { mode, name, applied, token, revision, seenAt: tx.now });
+    state.came(folder);
+    const author = { user_id: daemon.user.id, fingerprint: daemon.fingerprint };
+    tx.emit({ type: 'committed', group_id: group.id, ...author, steps: commit.steps.length, reported });
+    return { outcome: 'applied', revision, is_new: known === undefined, kept };
+  },
+} satisfies Partial<Rules>;
+
+function newFolder(tx: Transaction, group: Group, daemon: Daemon, id: string): Folder {
+  const dropped = folderToDrop(tx.state, group, daemon.user);
+  if (dropped !== undefined) {
+    const { daemon: other } = dropped;
+    removeFolder(tx.state, dropped);
+    const keeps = other.folders.some((folder) => folder.group === group && receives(folder.mode));
+    if (other !== daemon && !keeps) setKeeping(tx, group, other, false);
+  }
+  const folder = new Folder(group, daemon, id);
+  addFolder(tx.state, folder);
+  return folder;
+}
+
+/** Every step gives its path the commit's revision. @param publishers collects the users whose metadata may have grown. */
+function applyStep(tx: Transaction, group: Group, daemon: Daemon, step: LoggedStep, publishers: Set<User>): void {
+  const { state } = tx;
+  const tree = treeOf(state, group);
+  if (step.op === 'put') return void publishers.add(put(tx, group, daemon, step).publisher);
+  const entry = tree.entries.get(step.path);
+  if (step.op === 'move') return move(tx, entry!, step.to, daemon.user);
+  if (step.op === 'touch') return touch(tx, fileOf(entry!), step);
+  if (step.op === 'mkdir' && entry?.kind === 'directory') return touchEntry(state, entry);
+  if (step.op === 'link' && entry?.kind === 'link') {
+    return touchEntry(state, entry, { target: step.target, origin: tx.index });
+  }
+  if (entry?.kind === 'file') dropFile(tx, fileOf(entry), 'removed');
+  else if (entry !== undefined) removeEntry(state, entry, NO_CONTENT);
+  if (step.op === 'link') createLink(state, tree, step.path, step.target, daemon.user);
+  // A file with descendants has left a directory already.
+  if (step.op === 'mkdir' && !tree.entries.has(step.path)) createDirectory(state, tree, step.path, daemon.user);
+}
+
+function put(tx: Transaction, group: Group, daemon: Daemon, step: Extract<LoggedStep, { op: 'put' }>): File {
+  const name = fileNameOfPath(step.path);
+  const content = contentIn(step);
+  const attributes = { mtime: step.mtime_ms, executable: step.executable };
+  let file = group.files.get(name);
+  if (file === undefined) {
+    file = publish(tx, group, name, content, daemon.user, { ...attributes, hidden: isHiddenName(name) });
+  } else if (file.content.manifestHash === content.manifestHash) {
+    touch(tx, file, step);
+  } else {
+    file = succeed(tx, file, content, daemon.user, file.publisher, { ...attributes, hidden: file.hidden });
+    tellVersion(tx, 'file_replaced', file, daemon);
+    makeRoom(tx.state, file);
+  }
+  shareWhole(tx, file, daemon);
+  const twin = inheritHolders(tx, file);
+  // If the daemon holds one twin, it holds all: walking them for each of many identical files would be quadratic.
+  if (twin !== undefined && !twin.sharers.get(daemon)?.complete) hold(tx, group, daemon, content.manifestHash);
+  return file;
+}
+
+function touch({ state }: Transaction, file: File, step: { mtime_ms: number; executable: boolean }): void {
+  changeFile(state, file, { mtime: step.mtime_ms, executable: step.executable });
+  touchEntry(state, entryOf(file)!);
+}
+
+/** @returns the indexes of the evictions that were refused. */
+function applyHoldings(tx: Transaction, group: Group, daemon: Daemon, commit: Commit, publishers: Set<User>): number[] {
+  const fetched = [...new Set(commit.hold.map(toHex))].flatMap((hash) => hold(tx, group, daemon, hash));
+  for (const file of fetched.slice(0, FETCHED_PER_COMMIT_MAX)) {
+    tx.emit({ type: 'file_fetched', ...placeOf(file), user_id: daemon.user.id, version: file.version });
+  }
+  const kept: number[] = [];
+  const verdicts = new Map<string, boolean>();
+  for (const [index, eviction] of commit.evict.entries()) {
+    const hash = toHex(eviction.hash);
+    if (!verdicts.has(hash)) {
+      verdicts.set(hash, mayEvict(group, daemon, hash, eviction.others));
+      if (verdicts.get(hash)) release(tx, group, daemon, hash);
+    }
+    if (!verdicts.get(hash)) kept.push(index);
+  }
+  // After all releases, so that no version is chosen that the same commit releases.
+  const lost = [...new Set(commit.release.map(toHex))].flatMap((hash) => release(tx, group, daemon, hash));
+  if (commit.folder.mode !== 'two-way') return kept;
+  for (const file of lost) if (fallBack(tx, file, daemon.user)) publishers.add(file.publisher);
+  return kept;
+}
+
+function replacedGroup({ id }: Group): MtError {
+  return new MtError(
+    'NO_SUCH_GROUP',
+    `The group ${id} was deleted, and another group has its name now`,
+    `To sync with the new one: mt sync ${id} <directory>`,
+  );
+}

@@ -1,0 +1,115 @@
+// Holding by content (log rules 3): a daemon with a folder has a content under every name and version of it in the group. Each of those
+// still gets a Share, so every query that counts copies or finds sources works unchanged.
+import { fromHex } from './bytes.ts';
+import { hasFolder } from './folders.ts';
+import { KEPT_FACTOR } from './limits.ts';
+import { type Daemon, type File, type Group, Share, type User } from './records.ts';
+import type { State } from './state.ts';
+import type { Transaction } from './transaction.ts';
+import { entryOf, filesWith } from './tree.ts';
+import { forgetLost, makeRoom, placeOf, succeed, versionsOf } from './versions.ts';
+
+/** How many current versions the user's daemons may share in all. */
+export function shareLimitOf(state: State, user: User, keeps = state.keepers.areOf(user)): number {
+  return state.limits.filesPerUser * (keeps ? KEPT_FACTOR : 1);
+}
+
+/**
+ * A holding beyond the user's limit is not recorded: the group then counts fewer copies than it has, which is safe.
+ * @returns whether the daemon has become a complete sharer.
+ */
+function addHolder(tx: Transaction, file: File, daemon: Daemon): boolean {
+  const { state } = tx;
+  const { user } = daemon;
+  const share = file.sharers.get(daemon);
+  if (share?.complete) return false;
+  const isFull = user.shareCount >= state.limits.filesPerUser && user.shareCount >= shareLimitOf(state, user);
+  if (share === undefined && file.retired === 0 && isFull) return false;
+  shareWhole(tx, file, daemon);
+  return true;
+}
+
+/** The daemon becomes a complete sharer, whatever its limit. */
+export function shareWhole(tx: Transaction, file: File, daemon: Daemon): void {
+  const share = file.sharers.get(daemon);
+  if (share?.complete) return;
+  const about = { ...placeOf(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint };
+  if (share === undefined) {
+    tx.state.addShare(new Share(file, daemon, true));
+    tx.emit({ type: 'share_started', ...about, complete: true });
+  } else {
+    tx.state.completeShare(share);
+    tx.emit({ type: 'share_completed', ...about });
+  }
+}
+
+/** @returns the current versions that the daemon did not have before. */
+export function hold(tx: Transaction, group: Group, daemon: Daemon, hash: string): File[] {
+  const files = [...filesWith(group, hash)];
+  // Of several versions of one name with the same content, the newest counts the holders.
+  const counting = files.filter(({ name }, i) => files[i + 1]?.name !== name);
+  return counting.filter((file) => addHolder(tx, file, daemon) && file.retired === 0);
+}
+
+/**
+ * Gives a new version the holders that its content has under another name.
+ * @returns the version that they were taken from.
+ */
+export function inheritHolders(tx: Transaction, file: File): File | undefined {
+  for (const other of filesWith(file.group, file.content.manifestHash)) {
+    if (other === file || other.completeCount === 0) continue;
+    for (const { daemon, complete } of other.sharers.values()) {
+      if (complete && hasFolder(daemon, file.group)) addHolder(tx, file, daemon);
+    }
+    return other;
+  }
+  return undefined;
+}
+
+/** @returns the current versions whose last copy this was. */
+export function release(tx: Transaction, group: Group, daemon: Daemon, hash: string): File[] {
+  const lost: File[] = [];
+  for (const file of [...filesWith(group, hash)]) {
+    const share = file.sharers.get(daemon);
+    if (share === undefined) continue;
+    tx.emit({ type: 'share_stopped', ...placeOf(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint });
+    tx.state.removeShare(share);
+    if (file.retired > 0) forgetLost(tx.state, file);
+    else if (share.complete && file.completeCount === 0) lost.push(file);
+  }
+  return lost;
+}
+
+/** Whether enough other daemons have the content. A current version needs them under its own name, the only one that older daemons serve. */
+export function mayEvict(group: Group, daemon: Daemon, hash: string, others: number): boolean {
+  const files = [...filesWith(group, hash)];
+  const held = files.filter(({ sharers }) => sharers.get(daemon)?.complete);
+  const areEnough = (versions: readonly File[], needed: number) => {
+    const shares = versions.flatMap(({ sharers }) => sharers.items());
+    const holders = new Set(shares.filter((share) => share.complete).map((share) => share.daemon));
+    holders.delete(daemon);
+    return needed === 0 || (holders.size >= needed && [...holders].some(({ session }) => session?.online));
+  };
+  if (held.length === 0) return true;
+  const current = held.filter(({ retired }) => retired === 0);
+  return areEnough(files, others) && current.every((file) => areEnough([file], Math.max(others, 1)));
+}
+
+/**
+ * Nobody has the current version any more: publishes the newest earlier one that somebody has. Versions of a deleted file that had the
+ * same name do not count, or that file would come back.
+ * @param cause whose release or leaving lost the version. @returns false when there is no such version.
+ */
+export function fallBack(tx: Transaction, file: File, cause: User): boolean {
+  const entry = entryOf(file);
+  if (entry === undefined) return false;
+  const { earlier } = versionsOf(tx.state, file.group, file.name);
+  const held = earlier.filter(({ version, completeCount }) => version >= entry.origin && completeCount > 0).at(-1);
+  if (held === undefined) return false;
+  const next = succeed(tx, file, held.content, { id: held.by }, file.publisher, held);
+  const { size, manifestHash } = next.content;
+  const content = { version: next.version, size, manifest_hash: fromHex(manifestHash) };
+  tx.emit({ type: 'file_restored', ...placeOf(next), user_id: cause.id, ...content });
+  makeRoom(tx.state, next);
+  return true;
+}

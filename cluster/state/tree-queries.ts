@@ -1,0 +1,138 @@
+// The reads of a synced folder, in the shapes of codec/tree-rpc.ts. As in queries.ts, each checks who asks and changes nothing.
+import { fileNameOfPath } from '../../codec/group-path.ts';
+import { PAGE_ITEMS_MAX } from '../../codec/limits.ts';
+import type { Change, GroupSettings } from '../../codec/tree-rpc.ts';
+import { fromHex, toHex } from './bytes.ts';
+import { receives } from './folders.ts';
+import { requireSession, requireTreeRules } from './guards.ts';
+import { hasPast, NO_CONTENT } from './past-contents.ts';
+import { membersGroup, noTree, type OfGroup, type TreeSizeOf } from './queries.ts';
+import type { Group } from './records.ts';
+import type { State } from './state.ts';
+import { fileOf, filesWith, recordAt } from './tree.ts';
+import type { Entry, FeedKey } from './tree-records.ts';
+import type { Actor } from './types.ts';
+import { versionsOf } from './versions.ts';
+
+/** With the longest ignore rules (192 KiB), a page still fits a frame. */
+const PAGE_BYTES_MAX = 272 * 1024;
+/** A change without its path and target. */
+const CHANGE_BYTES_MAX = 256;
+
+/** The result of `changes` without `epoch`, which the state does not know. */
+export function changes(
+  state: State,
+  actor: Actor,
+  { group_id, since, after }: OfGroup & { readonly since: number; readonly after: string | null },
+  treeSizeOf = noTree,
+) {
+  const group = syncedGroup(state, actor, group_id);
+  const { tree } = group;
+  const from = after === null ? { revision: since + 1, path: '' } : keyAt(after);
+  const rows: Change[] = [];
+  let next: string | null = null;
+  let bytes = 0;
+  for (const entry of tree?.feed.values(from) ?? []) {
+    bytes += CHANGE_BYTES_MAX + 3 * (entry.path.length + entry.target.length);
+    if (bytes > PAGE_BYTES_MAX) {
+      next = `${entry.revision}/${entry.path}`;
+      break;
+    }
+    rows.push(changeOf(entry, treeSizeOf));
+  }
+  const settings = after === null ? settingsOf(group) : null;
+  return { revision: tree?.revision ?? 0, horizon: tree?.horizon ?? 0, settings, changes: rows, next };
+}
+
+/** A cursor names the first row of the next page. */
+function keyAt(cursor: string): FeedKey {
+  return { revision: Number.parseInt(cursor, 10) || 0, path: cursor.slice(cursor.indexOf('/') + 1) };
+}
+
+function settingsOf({ createdAt, owner, everyoneEdits, tree }: Group): GroupSettings {
+  const rules = tree?.rules.map(({ pattern }) => pattern) ?? [];
+  return { created_at: createdAt, owner: owner.id, team: tree?.team ?? false, everyone_edits: everyoneEdits, rules };
+}
+
+function changeOf(entry: Entry, treeSizeOf: TreeSizeOf): Change {
+  const { path, kind, revision, id, origin, target, maker } = entry;
+  const file = kind === 'file' ? fileOf(entry) : null;
+  return {
+    path,
+    kind: file && treeSizeOf(file.content.manifestHash) !== null ? 'bundle' : kind,
+    revision,
+    id,
+    began: file?.began ?? origin,
+    version: file?.version ?? 0,
+    size: file?.content.size ?? 0,
+    hash: file && fromHex(file.content.manifestHash),
+    mtime_ms: file?.mtime ?? null,
+    executable: file?.executable ?? false,
+    target,
+    publisher: (kind === 'link' ? maker : file?.publisher)?.id ?? '',
+  };
+}
+
+interface PastItem {
+  readonly path: string;
+  readonly hash: Uint8Array | null;
+}
+
+export function checkPast(state: State, actor: Actor, params: OfGroup & { readonly items: readonly PastItem[] }) {
+  const group = syncedGroup(state, actor, params.group_id);
+  const past = params.items.map(({ path, hash }) => {
+    const hex = hash === null ? NO_CONTENT : toHex(hash);
+    if (group.tree && hasPast(recordAt(group.tree, path)?.past ?? '', hex)) return true;
+    const { earlier, removed } = versionsOf(state, group, fileNameOfPath(path));
+    return [...earlier, ...removed].some(({ content }) => content.manifestHash === hex);
+  });
+  return { past };
+}
+
+export function checkContents(
+  state: State,
+  actor: Actor,
+  params: OfGroup & { readonly hashes: readonly Uint8Array[] },
+) {
+  const group = syncedGroup(state, actor, params.group_id);
+  const retiredAt = (hash: string) => {
+    let latest = 0;
+    for (const file of filesWith(group, hash)) {
+      if (file.retired === 0) return null;
+      latest = Math.max(latest, file.retiredAt, file.publishedAt, 1);
+    }
+    return latest;
+  };
+  const hashes = params.hashes.map(toHex);
+  const known = new Map([...new Set(hashes)].map((hash) => [hash, retiredAt(hash)]));
+  return { retired_at: hashes.map((hash) => known.get(hash) as number | null) };
+}
+
+/** Every daemon with a receiving folder is a keeper, so the keepers are the devices. @param nowMs when those online were last seen. */
+export function listDevices(state: State, actor: Actor, { group_id }: OfGroup, nowMs = state.now) {
+  const group = syncedGroup(state, actor, group_id);
+  const caller = requireSession(state, actor).daemon;
+  const devices = state.keepers.of(group).map(({ daemon }) => {
+    const folders = daemon.folders.filter((folder) => folder.group === group && receives(folder.mode));
+    const [newest] = folders.sort((a, b) => b.seenAt - a.seenAt || (a.id < b.id ? -1 : 1));
+    const online = daemon.session?.online ?? false;
+    return {
+      user_id: daemon.user.id,
+      name: newest?.name ?? '',
+      is_caller: daemon === caller,
+      online,
+      applied: newest ? Math.min(...folders.map(({ applied }) => applied)) : null,
+      last_seen: online ? nowMs : (newest?.seenAt ?? daemon.user.seenAt),
+    };
+  });
+  // A frame holds one page. Those furthest behind matter most to whoever waits for them.
+  if (devices.length > PAGE_ITEMS_MAX) {
+    devices.sort((a, b) => Number(b.is_caller) - Number(a.is_caller) || (a.applied ?? 0) - (b.applied ?? 0));
+  }
+  return { revision: group.tree?.revision ?? 0, devices: devices.slice(0, PAGE_ITEMS_MAX) };
+}
+
+export function syncedGroup(state: State, actor: Actor, groupId: string): Group {
+  requireTreeRules(state, 'A synced folder');
+  return membersGroup(state, actor, groupId);
+}

@@ -1,0 +1,38 @@
+// The manifests of one commit as a single attachment of its log entry. The manifest table stores the pack, for followers that catch up,
+// and each manifest in it under its own hash.
+//
+//   0      4        8
+//   ┌──────┬────────┬───────────────────────────────┐
+//   │"MTMP"│ v1 u32 │ n × (length u32, manifest)    │
+//   └──────┴────────┴───────────────────────────────┘
+import { hash } from 'node:crypto';
+import type { Attachment } from './attachments.ts';
+
+const HEADER = Buffer.from('MTMP\0\0\0\x01', 'latin1');
+const LENGTH_SIZE = 4;
+
+export function packManifests(manifests: readonly Uint8Array[]): Attachment {
+  const bytes = Buffer.alloc(manifests.reduce((size, { length }) => size + LENGTH_SIZE + length, HEADER.length));
+  let at = HEADER.copy(bytes);
+  for (const manifest of manifests) {
+    at = bytes.writeUInt32BE(manifest.length, at);
+    bytes.set(manifest, at);
+    at += manifest.length;
+  }
+  return attachmentFrom(bytes);
+}
+
+/** The manifests in a pack, which alias it; none if the attachment is a plain manifest. */
+export function* unpackManifests(attachment: Uint8Array): Generator<Attachment> {
+  const bytes = Buffer.from(attachment.buffer, attachment.byteOffset, attachment.byteLength);
+  if (!bytes.subarray(0, HEADER.length).equals(HEADER)) return;
+  for (let at = HEADER.length; at + LENGTH_SIZE <= bytes.length; ) {
+    const start = at + LENGTH_SIZE;
+    at = start + bytes.readUInt32BE(at);
+    yield attachmentFrom(bytes.subarray(start, at));
+  }
+}
+
+function attachmentFrom(bytes: Uint8Array): Attachment {
+  return { hash: hash('sha256', bytes, 'buffer'), bytes };
+}
