@@ -1,13 +1,14 @@
 // `npm run demo`: the whole of mini-torrent on one screen, with the real programs and a real file, and nothing left behind.
 //
-//   npm run demo              three trackers, three peers, one file of about 100 MB, and a leader killed midway
+//   npm run demo              three trackers, three peers, one file of about 100 MB, a leader killed midway, and a synced folder
 //   npm run demo -- --keep    the same, then leaves it running and says how to play with it (Ctrl-C ends it)
 import { type ChildProcess, spawn } from 'node:child_process';
-import { readFileSync, statSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { basename, relative } from 'node:path';
-import { parseArgs } from 'node:util';
+import { isDeepStrictEqual, parseArgs } from 'node:util';
 import pc from 'picocolors';
 import { sha1Of } from './harness/files.ts';
+import { contentOf } from './harness/folders.ts';
 import { freePorts } from './harness/free-ports.ts';
 import { Meter } from './harness/meter.ts';
 import { BINS } from './harness/program.ts';
@@ -114,6 +115,11 @@ async function demo(): Promise<void> {
   });
   await mt(alice, 'tracker_status');
 
+  compareCopies(bob, carol);
+  await syncFolder(alice, bob);
+}
+
+function compareCopies(bob: Daemon, carol: Daemon): void {
   step('The SHA-1 of each copy');
   const copies = [FILE, bob.path('copy'), carol.path('copy')];
   command('', 'sha1sum', ...copies.map(shown));
@@ -121,6 +127,34 @@ async function demo(): Promise<void> {
   for (const [i, copy] of copies.entries()) output(`${sums[i]}  ${shown(copy)}`);
   if (new Set(sums).size !== 1) throw new Error('the copies differ');
   console.log(pc.green(pc.bold('\n  All three are equal.')));
+}
+
+async function syncFolder(alice: Daemon, bob: Daemon): Promise<void> {
+  const write = (person: Daemon, path: string, text: string) => {
+    command(person.name, 'echo', text, '>', path);
+    writeFileSync(person.path(path), `${text}\n`);
+  };
+  step('Alice and Bob sync a folder');
+  await mt(alice, 'create_group', 'team', '--team');
+  await mt(bob, 'join_group', 'team');
+  await mt(alice, 'accept_request', 'team', 'bob');
+  command('alice', 'mkdir', '-p', 'Team/notes');
+  mkdirSync(alice.path('Team/notes'), { recursive: true });
+  write(alice, 'Team/notes/plan.txt', 'Meet on Monday');
+  for (const person of [alice, bob]) await mt(person, 'sync', 'team', 'Team');
+  await mt(alice, 'wait', 'team', '--for', 'bob');
+
+  step("Bob edits Alice's file and renames its directory");
+  write(bob, 'Team/notes/plan.txt', 'Meet on Tuesday');
+  command('bob', 'mv', 'Team/notes', 'Team/docs');
+  renameSync(bob.path('Team/notes'), bob.path('Team/docs'));
+  await mt(bob, 'wait', 'team', '--everyone');
+  command('alice', 'cat', 'Team/docs/plan.txt');
+  output(readFileSync(alice.path('Team/docs/plan.txt'), 'utf8').trimEnd());
+  await mt(alice, 'sync', 'team');
+  if (!isDeepStrictEqual(contentOf(alice.path('Team')), contentOf(bob.path('Team'))))
+    throw new Error('the folders differ');
+  console.log(pc.green(pc.bold('\n  Both folders are equal.')));
 }
 
 /** Carol's download on screen; when some of it is there, the leader is killed. Watched without `mt`, which might start too late for it. */
@@ -210,7 +244,7 @@ function step(title: string): void {
 }
 
 function command(person: string, ...words: string[]): void {
-  const line = words.map((word) => (/^[\w./:=@%+•-]+$/.test(word) ? word : `'${word}'`)).join(' ');
+  const line = words.map((word) => (/^[\w./:=@%+•>-]+$/.test(word) ? word : `'${word}'`)).join(' ');
   console.log(`${pc.green(`${person}$`)} ${pc.bold(line)}`);
 }
 

@@ -7,6 +7,7 @@ const files = (...names: string[]): ReadonlySet<string> =>
 /** End-to-end tests that run every day: what people do most. All others are long ones: CI runs them too. */
 export const DAILY = files(
   'e2e/flow',
+  'e2e/folder-sync',
   'e2e/invitations',
   'e2e/membership',
   'e2e/own-cluster',

@@ -69,6 +69,9 @@ test('ends with three equal copies after a leader was killed in the middle, and 
     'leads now',
     'sha1sum',
     'All three are equal',
+    'sync team Team',
+    '\nMeet on Tuesday\n',
+    'Both folders are equal',
   ];
   let at = 0;
   for (const mark of order) {

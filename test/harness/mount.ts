@@ -82,3 +82,26 @@ export async function withForeignDisk(kind: ForeignDisk, dir: string, body: () =
     rmSync(image);
   }
 }
+
+/** Why no file can be made immutable here; null: it can. */
+export function whyNoImmutable(): string | null {
+  const dir = mkdtempSync(join(tmpdir(), 'mt-chattr-'));
+  try {
+    for (const change of ['+i', '-i']) execFileSync('chattr', [change, dir], { stdio: 'pipe' });
+    return null;
+  } catch (error) {
+    return `chattr +i does not work here (${(error as Error).message.split('\n')[0]})`;
+  } finally {
+    rmSync(dir, { recursive: true, force: true });
+  }
+}
+
+/** While `body` runs, the file cannot be replaced, like one that a program has open on Windows. */
+export async function withImmutable(path: string, body: () => Promise<void>): Promise<void> {
+  execFileSync('chattr', ['+i', path]);
+  try {
+    await body();
+  } finally {
+    execFileSync('chattr', ['-i', path]);
+  }
+}

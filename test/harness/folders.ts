@@ -1,0 +1,247 @@
+// Synced folders in tests with real programs. Most of a case's time is spent waiting, so the cases of a file run side by side in one world,
+// each in a group of its own.
+import {
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { ControlApi } from '../../codec/control-api.ts';
+import type { Result } from '../../codec/rpc.ts';
+import type { Bins } from './program.ts';
+import { testOrSkip } from './skip.ts';
+import { until } from './until.ts';
+import { type Daemon, World } from './world.ts';
+
+export type FolderStatus = Result<ControlApi, 'show_folder'>;
+/** Path → a file's text, `-> target` for a link, or null for an empty directory. */
+export type Content = Readonly<Record<string, string | null>>;
+
+export const ARCHIVE = '.mt-kept';
+/** More at once would only compete for the cores. */
+const CASES_AT_ONCE = 8;
+
+/** Everything below `root` but the archive. */
+export function contentOf(root: string): Content {
+  const content: Record<string, string | null> = {};
+  const visit = (directory: string) => {
+    const entries = readdirSync(join(root, directory), { withFileTypes: true });
+    if (entries.length === 0 && directory !== '') content[directory] = null;
+    for (const entry of entries.filter(({ name }) => name !== ARCHIVE).sort((a, b) => (a.name < b.name ? -1 : 1))) {
+      const path = join(directory, entry.name);
+      if (entry.isDirectory()) visit(path);
+      else if (entry.isSymbolicLink()) content[path] = `-> ${readlinkSync(join(root, path))}`;
+      else content[path] = entry.isFile() ? readFileSync(join(root, path), 'utf8') : 'special file';
+    }
+  };
+  visit('');
+  return content;
+}
+
+/** A member's directory for one group. */
+export class Folder {
+  readonly member: Daemon;
+  readonly group: string;
+  readonly root: string;
+
+  constructor(member: Daemon, group: string, root = member.path(group)) {
+    this.member = member;
+    this.group = group;
+    this.root = root;
+  }
+
+  path(path: string): string {
+    return join(this.root, path);
+  }
+
+  write(content: Content): void {
+    mkdirSync(this.root, { recursive: true });
+    for (const [path, text] of Object.entries(content)) {
+      mkdirSync(text === null ? this.path(path) : dirname(this.path(path)), { recursive: true });
+      if (text !== null) writeFileSync(this.path(path), text);
+    }
+  }
+
+  /** @returns null if no file is there. */
+  read(path: string): string | null {
+    try {
+      return readFileSync(this.path(path), 'utf8');
+    } catch {
+      return null;
+    }
+  }
+
+  remove(path: string): void {
+    rmSync(this.path(path), { recursive: true });
+  }
+
+  rename(from: string, to: string): void {
+    renameSync(this.path(from), this.path(to));
+  }
+
+  inodeOf(path: string): number {
+    return lstatSync(this.path(path)).ino;
+  }
+
+  content(): Content {
+    return contentOf(this.root);
+  }
+
+  /** Runs `mt <command> <group> <words>`, which must succeed. */
+  ok<T = Record<string, unknown>>(command: string, ...words: string[]): Promise<T> {
+    return this.member.ok<T>(command, this.group, ...words);
+  }
+
+  async sync(...flags: string[]): Promise<this> {
+    await this.ok('sync', this.root, ...flags);
+    return this;
+  }
+
+  status(): Promise<FolderStatus> {
+    return this.ok<FolderStatus>('sync');
+  }
+
+  async untilStatus(wanted: FolderStatus['status']): Promise<FolderStatus> {
+    let last: FolderStatus | null = null;
+    const reached = async () => {
+      last = await this.status();
+      return last.status === wanted && last;
+    };
+    return until(`${this.root} is ${wanted}`, reached, { everyMs: 200 }).catch((error: Error) => {
+      throw new Error(`${error.message}\n${JSON.stringify(last)}`);
+    });
+  }
+
+  /** Unlike `mt wait`, this does not make the daemon scan. */
+  async untilHas(path: string, text: string | null): Promise<void> {
+    await until(`${this.path(path)} is ${JSON.stringify(text)}`, () => this.read(path) === text, { everyMs: 20 });
+  }
+
+  /** The paths of the group's files. */
+  async listed(...flags: string[]): Promise<string[]> {
+    const { files } = await this.ok<{ files: { group_path: string }[] }>('list_files', ...flags);
+    return files.map(({ group_path }) => group_path).sort();
+  }
+
+  async versionsOf(path: string): Promise<Result<ControlApi, 'list_versions'>['versions']> {
+    return (await this.ok<Result<ControlApi, 'list_versions'>>('list_versions', path)).versions;
+  }
+}
+
+/** The first round publishes every folder's changes, in the order given. The second brings them to all. */
+export async function settle(...folders: Folder[]): Promise<void> {
+  for (const folder of [...folders, ...folders]) await folder.ok('wait');
+}
+
+/** Settles the folders, each of which must then hold exactly this. */
+export async function expectEverywhere(folders: readonly Folder[], content: Content): Promise<void> {
+  await settle(...folders);
+  for (const folder of folders) assert.equal(folder.content(), content, folder.root);
+}
+
+/** Replaces the date in the names of conflict copies: `plan (bob DATE).txt`. */
+export function undated(content: Content): Content {
+  return Object.fromEntries(
+    Object.entries(content).map(([path, text]) => [path.replace(/\d{4}-\d\d-\d\d/, 'DATE'), text]),
+  );
+}
+
+/** Starts one daemon from other programs than the rest of its world. */
+export function startFrom(world: World, bins: Bins, daemon: Daemon): Promise<Daemon> {
+  const before = world.bins;
+  world.bins = bins;
+  const started = daemon.start();
+  world.bins = before;
+  return started;
+}
+
+export interface PairOptions {
+  /** False: only publishers may edit, and hidden files do not sync. */
+  readonly team?: boolean;
+  readonly members?: readonly [owner: Daemon, member: Daemon];
+}
+
+/** What one case works with. `ann` and `bob` serve other cases too, so a case that stops a daemon makes its own with `member`. */
+export class Scene {
+  readonly world: World;
+  readonly group: string;
+  readonly ann: Daemon;
+  readonly bob: Daemon;
+
+  constructor(world: World, group: string, { ann, bob }: Record<'ann' | 'bob', Daemon>) {
+    this.world = world;
+    this.group = group;
+    this.ann = ann;
+    this.bob = bob;
+  }
+
+  async member(name: string): Promise<Daemon> {
+    return (await this.world.daemon(`${name}-${this.group}`).start()).enter();
+  }
+
+  /** Creates the group. @returns the folders of its owner and a member, not synced yet. */
+  async join({ team = true, members = [this.ann, this.bob] }: PairOptions = {}): Promise<[Folder, Folder]> {
+    const [owner, member] = members;
+    await owner.ok('create_group', this.group, ...(team ? ['--team'] : []));
+    await this.admit(owner, member);
+    return [new Folder(owner, this.group), new Folder(member, this.group)];
+  }
+
+  async admit(owner: Daemon, member: Daemon): Promise<void> {
+    await member.ok('join_group', this.group);
+    await owner.ok('accept_request', this.group, member.name);
+  }
+
+  /** Two synced folders with this content, which the first one published. */
+  async pair(content: Content, options: PairOptions = {}): Promise<[Folder, Folder]> {
+    const [a, b] = await this.join(options);
+    a.write(content);
+    await expectEverywhere([await a.sync(), await b.sync()], content);
+    return [a, b];
+  }
+}
+
+export interface FolderCase {
+  readonly name: string;
+  /** Why it cannot run on this machine. */
+  readonly skip?: string | null;
+  readonly run: (scene: Scene) => Promise<void>;
+}
+
+/** Runs the cases as one suite. With CASE=text, only those whose name contains the text. */
+export function runSideBySide(title: string, all: readonly FolderCase[]): void {
+  const cases = all.filter(({ name }) => name.includes(process.env.CASE ?? ''));
+  const failures = new Map<FolderCase, unknown>();
+  const test = suite(title);
+  test.before(async () => {
+    const world = new World({ trackerCount: 1 });
+    try {
+      await world.startTrackers();
+      const people = await world.people('ann', 'bob');
+      const queue = cases.entries();
+      const work = async () => {
+        for (const [index, one] of queue) {
+          if (!one.skip)
+            await one.run(new Scene(world, `g${index}`, people)).catch((error) => failures.set(one, error));
+        }
+      };
+      await Promise.all(Array.from({ length: CASES_AT_ONCE }, work));
+      if (failures.size > 0) console.error(`\n${world.logs()}\n`);
+    } finally {
+      await world.close();
+    }
+  });
+  for (const one of cases) {
+    testOrSkip(test, one.name, one.skip ?? null, () => {
+      if (failures.has(one)) throw failures.get(one);
+    });
+  }
+  test.run();
+}
