@@ -51,12 +51,16 @@ export const adminApi = {
       /** Bytes. */
       metadata_per_user: v.optional(v.nullable(v.pipe(countSchema, v.minValue(METADATA_PER_USER_MIN)))),
       registration: v.optional(v.nullable(registrationSchema)),
+      /** Files, directories and links over all accounts. Sent only when it is to change, for older trackers refuse it. */
+      entries_total: v.optional(userLimit),
     }),
     result: v.strictObject({
       groups_per_user: countSchema,
       files_per_user: countSchema,
       metadata_per_user: countSchema,
       registration: registrationSchema,
+      /** Absent: no limit. */
+      entries_total: v.optional(countSchema),
     }),
   },
   /** `groups` owned, `files` shared, bytes that published files take here; `last_seen` in Unix ms, null: never. */

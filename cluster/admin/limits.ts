@@ -11,26 +11,30 @@ const OWN = {
   'groups-per-user': { type: 'string' },
   'files-per-user': { type: 'string' },
   'metadata-per-user': { type: 'string' },
+  'entries-total': { type: 'string' },
   registration: { type: 'string' },
 } as const;
 
 export const limits: Subcommand = {
-  usage: `[--groups-per-user N] [--files-per-user N] [--metadata-per-user SIZE] [--registration open|invited]   ${CLUSTER_USAGE}`,
+  usage: `[--groups-per-user N] [--files-per-user N] [--metadata-per-user SIZE] [--entries-total N] [--registration open|invited]   ${CLUSTER_USAGE}`,
   summary: 'show or set what one user may have, and whether accounts need an invitation',
   async run(argv, env) {
     const { values, positionals } = parseOptions(argv, { ...CLUSTER_OPTIONS, ...OWN });
     if (positionals.length > 0) throw usage('limits takes options only');
+    const entries_total = parseCount('entries-total', values['entries-total']);
     const change = {
       groups_per_user: parseCount('groups-per-user', values['groups-per-user']),
       files_per_user: parseCount('files-per-user', values['files-per-user']),
       metadata_per_user: parseMetadata(values['metadata-per-user']),
       registration: parseRegistration(values.registration),
+      ...(entries_total !== null && { entries_total }),
     };
     const now = await withCluster(values, env, (cluster) => cluster.call('limits', change, { timeoutMs: ADMIN_MS }));
     const sentences = [
       `Groups that one user may own: ${now.groups_per_user}`,
       `Files that one user may share: ${now.files_per_user}`,
       `What the trackers keep about one user's files: at most ${Math.floor(now.metadata_per_user / 1024)} KiB`,
+      `Files, directories and links of all users: ${now.entries_total === undefined ? 'no limit' : `at most ${now.entries_total}`}`,
       now.registration === 'open' ? 'Everybody may make an account' : 'New accounts need an invitation',
     ];
     process.stdout.write(values.json ? `${JSON.stringify(now)}\n` : `${sentences.join('\n')}\n`);

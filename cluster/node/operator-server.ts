@@ -2,6 +2,7 @@
 import type { AdminApi, UserLimits, UserLimitsChange } from '../../codec/admin-api.ts';
 import type { CallContext, Handlers } from '../../codec/rpc.ts';
 import { everyGroup, everyUser } from '../state/operator-queries.ts';
+import { TREE_SINCE } from '../state/tree-records.ts';
 import type { CommandType, Payloads } from '../state/types.ts';
 import { requireRules, resultOf } from './server/commands.ts';
 import type { ServerContext } from './server/context.ts';
@@ -46,16 +47,18 @@ function limitsNow({ state }: ServerContext): UserLimits {
     files_per_user: limits.filesPerUser,
     metadata_per_user: policy.metadataPerUser,
     registration: policy.byInvitation ? 'invited' : 'open',
+    ...(policy.entriesTotal > 0 && { entries_total: policy.entriesTotal }),
   };
 }
 
 async function setLimits(
   context: ServerContext,
-  { metadata_per_user = null, registration = null, ...counts }: UserLimitsChange,
+  { metadata_per_user = null, registration = null, entries_total, ...counts }: UserLimitsChange,
   now: UserLimits,
   timeoutMs: number,
 ): Promise<UserLimits> {
   const set: UserLimits = {
+    ...now,
     groups_per_user: counts.groups_per_user ?? now.groups_per_user,
     files_per_user: counts.files_per_user ?? now.files_per_user,
     metadata_per_user: metadata_per_user ?? now.metadata_per_user,
@@ -66,6 +69,11 @@ async function setLimits(
     await requireRules(context, 2, 'this limit', timeoutMs);
     payload.metadata_per_user = set.metadata_per_user;
     payload.by_invitation = set.registration === 'invited';
+  }
+  if (entries_total !== undefined) {
+    await requireRules(context, TREE_SINCE, 'this limit', timeoutMs);
+    payload.entries_total = entries_total;
+    set.entries_total = entries_total;
   }
   await proposeForCluster(context, 'set_limits', payload, timeoutMs);
   return set;

@@ -27,6 +27,7 @@ import {
   isRemoved,
   makeRoom,
   mayHave,
+  ownEarlier,
   placeOf,
   requireEditor,
   requirePublisher,
@@ -130,6 +131,8 @@ export const fileRules = {
       target.retired === 0
         ? target
         : succeed(tx, newest, target.content, daemon.user, publisher, { ...target, hidden: newest.hidden });
+    // It is the removed file itself, so all versions of the name are its own.
+    if (!listed && tx.state.version >= TREE_SINCE) touchEntry(tx.state, entryOf(file)!, { origin: 1 });
     makeMetadataRoom(tx.state, publisher);
     tellVersion(tx, 'file_restored', file, daemon);
     inheritHolders(tx, file);
@@ -326,8 +329,9 @@ export function tellVersion(
 
 /** A daemon that has only an earlier version shares that. */
 function earlierShare(tx: Transaction, file: File, daemon: Daemon): Share | undefined {
-  const { earlier } = versionsOf(tx.state, file.group, file.name);
-  return earlier.map(({ sharers }) => sharers.get(daemon)).find((share) => share !== undefined);
+  return ownEarlier(tx.state, file)
+    .map(({ sharers }) => sharers.get(daemon))
+    .find((share) => share !== undefined);
 }
 
 function conflict({ group, name, version, by }: File): MtError {

@@ -6,8 +6,9 @@ import { KEPT_FACTOR } from './limits.ts';
 import { type Daemon, type File, type Group, Share, type User } from './records.ts';
 import type { State } from './state.ts';
 import type { Transaction } from './transaction.ts';
-import { entryOf, filesWith } from './tree.ts';
-import { forgetLost, makeRoom, placeOf, succeed, versionsOf } from './versions.ts';
+import { filesWith } from './tree.ts';
+import { TREE_SINCE } from './tree-records.ts';
+import { forgetLost, makeRoom, ownEarlier, placeOf, succeed } from './versions.ts';
 
 /** How many current versions the user's daemons may share in all. */
 export function shareLimitOf(state: State, user: User, keeps = state.keepers.areOf(user)): number {
@@ -101,10 +102,10 @@ export function mayEvict(group: Group, daemon: Daemon, hash: string, others: num
  * @param cause whose release or leaving lost the version. @returns false when there is no such version.
  */
 export function fallBack(tx: Transaction, file: File, cause: User): boolean {
-  const entry = entryOf(file);
-  if (entry === undefined) return false;
-  const { earlier } = versionsOf(tx.state, file.group, file.name);
-  const held = earlier.filter(({ version, completeCount }) => version >= entry.origin && completeCount > 0).at(-1);
+  if (tx.state.version < TREE_SINCE) return false;
+  const held = ownEarlier(tx.state, file)
+    .filter(({ completeCount }) => completeCount > 0)
+    .at(-1);
   if (held === undefined) return false;
   const next = succeed(tx, file, held.content, { id: held.by }, file.publisher, held);
   const { size, manifestHash } = next.content;

@@ -35,6 +35,13 @@ export function versionsOf(state: State, group: Group, name: string): Versions {
   return { earlier, removed };
 }
 
+/** The earlier versions of a listed file, without those of a deleted file whose name it took. */
+export function ownEarlier(state: State, file: File): File[] {
+  const { earlier } = versionsOf(state, file.group, file.name);
+  const origin = earlier.length === 0 ? 0 : (entryOf(file)?.origin ?? 0);
+  return earlier.filter(({ version }) => version >= origin);
+}
+
 /** The newest version of a listed file that has this content. */
 export function findContent(state: State, group: Group, name: string, manifestHash: string): File | undefined {
   const listed = group.files.get(name);
@@ -161,7 +168,7 @@ function gatherCopies(state: State, earlier: readonly File[], next: File): void 
  */
 export function endLatestEarlierShare(state: State, file: File, daemon: Daemon): void {
   if (state.retired.size === 0) return;
-  for (const { sharers } of [...versionsOf(state, file.group, file.name).earlier].reverse()) {
+  for (const { sharers } of ownEarlier(state, file).reverse()) {
     const share = sharers.get(daemon);
     if (share !== undefined) state.removeShare(share);
     if (share?.complete) return;
@@ -171,7 +178,7 @@ export function endLatestEarlierShare(state: State, file: File, daemon: Daemon):
 /** The daemon has no version of this file any more, the newest aside. */
 export function endEarlierShares(state: State, file: File, daemon: Daemon): void {
   if (state.retired.size === 0) return;
-  for (const { sharers } of versionsOf(state, file.group, file.name).earlier) {
+  for (const { sharers } of ownEarlier(state, file)) {
     const share = sharers.get(daemon);
     if (share !== undefined) state.removeShare(share);
   }

@@ -1,13 +1,19 @@
 // What one tracker reads from another, from its administrator and from its own log and snapshots.
 import { createHash, randomBytes } from 'node:crypto';
 import { decodeMembership, encodeMembership } from '../../cluster/raft/membership.ts';
+import { apply } from '../../cluster/state/apply.ts';
 import { decodeCommand, encodeCommand, UnknownCommandError } from '../../cluster/state/commands.ts';
+import { payloadOfCommit } from '../../cluster/state/commit-payload.ts';
 import { SnapshotReader } from '../../cluster/state/restore.ts';
 import { takeSnapshot } from '../../cluster/state/snapshot.ts';
+import { packManifests, unpackManifests } from '../../cluster/store/manifest-pack.ts';
 import { decodeRows, encodeRows } from '../../codec/byte-rows.ts';
+import { isMtError } from '../../codec/errors.ts';
 import { decodeRaftMessage, encodeRaftMessage, type RaftMessageWire } from '../../codec/raft-messages.ts';
 import { decodeOutcomes, decodeProposals, encodeOutcomes, encodeProposals } from '../../codec/tracker-link.ts';
-import { World } from '../state/world.ts';
+import { manifestOf, TestFolder } from '../state/folder.ts';
+import { checkTree } from '../state/tree-invariants.ts';
+import { restoreFrom, snapshotOf, World } from '../state/world.ts';
 import type { Random } from './sample.ts';
 import { isDeclared, type Target } from './target.ts';
 
@@ -80,6 +86,49 @@ const log: Target = {
   allows: (error) => isDeclared(error) || error instanceof UnknownCommandError,
 };
 
+/** A group with every kind of tree record, and a commit with every kind of step that would be applied to it. */
+const tree = (() => {
+  const world = World.ofToday().people('ann', 'bob').group('g', 'ann', 'bob');
+  const ann = new TestFolder(world, 'ann');
+  ann.commit(['d/a', 'd/b', 'c', 'e', '.gone'].map((path) => ann.put(path)));
+  ann.commit([ann.link('l', 'c'), ann.remove('.gone')]);
+  world.run('ann', 'change_ignore_rules', { group_id: 'g', add: ['*.o'], remove: [] });
+  const steps = [
+    ann.put('c', 'new'),
+    ann.touch('d/a', 1),
+    ann.mkdir('m'),
+    ann.link('l', 'd'),
+    ann.move('d', 'm/d'),
+    ann.remove('e'),
+  ];
+  const payload = payloadOfCommit(ann.params(steps, { hold: ['e'], release: ['c'], evict: [['d/b', 1]] }));
+  return { chunks: snapshotOf(world.state), entry: encodeCommand(world.next('ann', 'commit', payload)) };
+})();
+
+/** Whatever decodes is applied: it may be refused, but must neither throw nor break the tree. */
+const commit: Target = {
+  name: 'commit',
+  seed: () => tree.entry,
+  run: (bytes) => {
+    const command = decodeCommand(bytes);
+    const state = restoreFrom(tree.chunks);
+    apply(state, state.index + 1, command);
+    checkTree(state);
+    restoreFrom(snapshotOf(state));
+  },
+  allows: (error) => (isDeclared(error) && !isMtError(error, 'INTEGRITY')) || error instanceof UnknownCommandError,
+};
+
+const pack: Target = {
+  name: 'manifest pack',
+  seed: (random) => packManifests(Array.from({ length: random(4) }, (_, i) => manifestOf(String(i)))).bytes,
+  run: (bytes) => {
+    const total = [...unpackManifests(bytes)].reduce((sum, manifest) => sum + manifest.bytes.length, 0);
+    if (total > bytes.length) throw new Error('more than came');
+  },
+  allows: () => false,
+};
+
 const sha256 = (bytes: Uint8Array): Uint8Array => createHash('sha256').update(bytes).digest();
 const snapshotChunks = (() => {
   const world = new World().people('ann', 'bob').group('lab', 'ann', 'bob');
@@ -92,17 +141,17 @@ const snapshotChunks = (() => {
 })();
 
 /** The true head, then rows that are not what was written. */
-const snapshot: Target = {
-  name: 'snapshot',
-  seed: (random: Random) => snapshotChunks[random(snapshotChunks.length)]!,
+const snapshotTarget = (name: string, chunks: readonly Uint8Array[]): Target => ({
+  name,
+  seed: (random: Random) => chunks[random(chunks.length)]!,
   run: (bytes, random) => {
     const reader = new SnapshotReader(sha256);
-    if (random(4) > 0) reader.push(snapshotChunks[0]!);
+    if (random(4) > 0) reader.push(chunks[0]!);
     reader.push(bytes);
     reader.finish();
   },
   allows: (error) => isDeclared(error) || error instanceof UnknownCommandError,
-};
+});
 
 export const TRACKER_TARGETS: readonly Target[] = [
   raft,
@@ -121,5 +170,8 @@ export const TRACKER_TARGETS: readonly Target[] = [
     run: (bytes) => void decodeOutcomes(bytes),
   },
   log,
-  snapshot,
+  commit,
+  pack,
+  snapshotTarget('snapshot', snapshotChunks),
+  snapshotTarget('snapshot with a tree', tree.chunks),
 ];

@@ -17,6 +17,8 @@ export interface ModelVersion {
 export interface ModelFile {
   name: string;
   versions: ModelVersion[];
+  /** How many of them are those of a deleted file whose name it took. */
+  inherited?: number;
 }
 
 export class ModelFiles {
@@ -28,7 +30,10 @@ export class ModelFiles {
   /** What can be brought back: of each name all that was removed from under it, in one line. */
   removed: ModelFile[] = [];
 
-  constructor(isOnline: ModelFiles['isOnline']) {
+  readonly #rules: number;
+
+  constructor(isOnline: ModelFiles['isOnline'], rules: number) {
+    this.#rules = rules;
     this.isOnline = isOnline;
   }
 
@@ -45,6 +50,15 @@ export class ModelFiles {
     if (!file) {
       if (step.type !== 'share_file' && step.type !== 'replace_file') return 'NO_SUCH_FILE';
       const shares = [{ user: me, daemon: step.daemon, complete: true }];
+      const gone = this.#rules < 3 ? undefined : this.removed.find(({ name }) => name === step.file);
+      if (gone) {
+        gone.inherited = gone.versions.length;
+        publish(gone, step.content, me);
+        move(shares, gone.versions.at(-1)!.shares);
+        this.removed = this.removed.filter((one) => one !== gone);
+        this.listed.push(gone);
+        return 'ok';
+      }
       const first = { version: 1, content: step.content, publisher: me, shares };
       this.listed.push({ name: step.file, versions: [first] });
       return 'ok';
@@ -55,7 +69,14 @@ export class ModelFiles {
   /** All shares of a user end. */
   depart(user: string): void {
     this.keepers = this.keepers.filter((keeper) => keeper.user !== user);
-    this.#end((share) => share.user !== user);
+    for (const { versions } of [...this.listed, ...this.removed]) {
+      for (const version of versions) version.shares = version.shares.filter((share) => share.user !== user);
+    }
+    for (const file of this.#rules < 3 ? [] : this.listed) {
+      const [newest, held] = [file.versions.at(-1)!, own(file).findLast(hasCopy)];
+      if (held && held !== newest) publish(file, held.content, newest.publisher);
+    }
+    this.#sweep();
   }
 
   pass(publisher: string, heir: string): void {
@@ -114,7 +135,7 @@ export class ModelFiles {
     };
     /** The newest took the place of that one; older ones lie elsewhere. */
     const dropLatestEarlier = () => {
-      const earlier = file.versions.slice(0, -1);
+      const earlier = own(file).slice(0, -1);
       const latest = earlier.findLastIndex(({ shares }) => shares.some((one) => isMine(one) && one.complete));
       for (const other of earlier.slice(Math.max(0, latest))) other.shares = other.shares.filter((one) => !isMine(one));
     };
@@ -141,8 +162,8 @@ export class ModelFiles {
         return 'ok';
       }
       case 'stop_share':
-        if (!file.versions.some(({ shares }) => shares.some(isMine))) return 'NO_SUCH_SHARE';
-        for (const version of file.versions) version.shares = version.shares.filter((share) => !isMine(share));
+        if (!own(file).some(({ shares }) => shares.some(isMine))) return 'NO_SUCH_SHARE';
+        for (const version of own(file)) version.shares = version.shares.filter((share) => !isMine(share));
         this.#sweep();
         return 'ok';
       default:
@@ -160,25 +181,19 @@ export class ModelFiles {
     const file = listed ?? gone;
     if (!file) return 'NO_SUCH_FILE';
     const newest = file.versions.at(-1)!;
-    const own = file.versions.filter(({ publisher }) => mayEdit || publisher === me);
-    const target = uses === 2 ? file.versions[0] : listed ? file.versions.at(-2) : own.at(-1);
+    const editable = file.versions.filter(({ publisher }) => mayEdit || publisher === me);
+    const target = uses === 2 ? file.versions[0] : listed ? file.versions.at(-2) : editable.at(-1);
     if (!mayEdit && (listed ? newest : (target ?? newest)).publisher !== me) return 'FORBIDDEN';
     if (!target) return 'NO_SUCH_FILE';
     if (listed && target.content === newest.content) return 'ok';
     if (!file.versions.some((one) => one.content === target.content && hasCopy(one))) return 'NO_SEEDERS';
     if (listed || target !== newest) publish(file, target.content, (listed ? newest : target).publisher);
     if (!listed) {
+      file.inherited = 0;
       this.removed = this.removed.filter((one) => one !== file);
       this.listed.push(file);
     }
     return 'ok';
-  }
-
-  #end(stays: (share: ModelShare) => boolean): void {
-    for (const { versions } of [...this.listed, ...this.removed]) {
-      for (const version of versions) version.shares = version.shares.filter(stays);
-    }
-    this.#sweep();
   }
 
   /** Files whose newest version nobody has whole leave the group; what nobody has any version of is forgotten. */
@@ -209,6 +224,7 @@ export class ModelFiles {
   }
 }
 
+const own = ({ versions, inherited = 0 }: ModelFile) => versions.slice(inherited);
 const hasCopy = ({ shares }: ModelVersion) => shares.some(({ complete }) => complete);
 
 /** Who has this content from an earlier version has the newest. */

@@ -82,6 +82,12 @@ export const OPERATOR_STEP_TYPES = ['remove_user', 'reset_password', 'remove_gro
 type StepType = (typeof STEP_TYPES | typeof OPERATOR_STEP_TYPES)[number];
 
 export class Model {
+  readonly #rules: number;
+
+  constructor(rules: number) {
+    this.#rules = rules;
+  }
+
   users: string[] = [];
   sessions: ModelSession[] = [];
   groups: ModelGroup[] = [];
@@ -196,7 +202,7 @@ export class Model {
       if (group) return 'GROUP_EXISTS';
       const isOnline = (of: { user: string; daemon: string }) =>
         this.sessions.some(({ user, daemon, online }) => online && user === of.user && daemon === of.daemon);
-      const files = new ModelFiles(isOnline);
+      const files = new ModelFiles(isOnline, this.#rules);
       const empty = { members: [me], requests: [], files, past: [] };
       this.groups.push({ id: step.group, owner: me, everyoneEdits: false, ...empty });
       return 'ok';

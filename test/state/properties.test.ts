@@ -272,9 +272,10 @@ const test = suite('cluster/state properties');
 
 test('agrees with the dumb model after every command', () => {
   fc.assert(
-    fc.property(steps, (all) => {
-      const world = World.ofToday();
-      const model = new Model();
+    fc.property(steps, fc.constantFrom(2, 3), (all, rules) => {
+      const world = new World();
+      world.runCluster('upgrade', { version: rules });
+      const model = new Model(rules);
       for (const one of all) {
         const { reply, events } = runStep(world, one);
         assert.is(reply.ok ? 'ok' : reply.error.code, model.run(one));
