@@ -15,7 +15,7 @@ export const METADATA_PER_USER_DEFAULT = 256 * 1024 * 1024;
 /** The limits of a cluster that begins with rules 3: 1,000,000 files with their directories, and 5 TB. */
 export const FILES_PER_USER_NEW = 1_000_000;
 export const METADATA_PER_USER_NEW = 1024 * 1024 * 1024;
-/** Its files, directories and links over all accounts: about 2 GiB of memory. */
+/** Its files, directories and links over all accounts: about 1 KiB of memory each. */
 export const ENTRIES_TOTAL_NEW = 2_000_000;
 /** Of a user's metadata, what each file takes besides its pieces: name, hashes, who shares it … */
 export const FILE_METADATA_BYTES = 512;
@@ -60,8 +60,8 @@ export const TOMBSTONES_MAX = 1_000_000;
 export const TOMBSTONES_PER_GROUP_MIN = 1_000;
 /** Earlier contents that a path remembers by hash prefix. An older one makes a conflict copy, which loses nothing. */
 export const PAST_CONTENTS_MAX = 32;
-/** Entries and shares that one commit may move: it is applied in one turn of the event loop. */
-export const MOVED_ROWS_MAX = 500_000;
+/** Entries and shares that one commit may move: 100,000 files with two holders. It blocks the event loop for up to 20 µs a row. */
+export const MOVED_ROWS_MAX = 320_000;
 /** A move of more entries emits two events in all, instead of two for each file. */
 export const MOVE_EVENTS_MAX = 200;
 /** Refused steps that one reply names: it is stored, and must fit a snapshot's chunk. */

@@ -4,6 +4,8 @@
 
 /** Moving 64 pointers costs less than the search that finds the place. */
 const BLOCK_ITEMS_MAX = 128;
+/** Lists up to this size take no more memory than their items need. */
+const EXACT_ITEMS_MAX = 8;
 
 /** Shared by all empty lists; never written to. */
 const NONE: never[] = [];
@@ -13,7 +15,7 @@ export type Compare<T, K> = (item: T, key: K) => number;
 
 /** UTF-16 code units: the same order on every machine, unlike a locale's. */
 export function compareText(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
+  return a === b ? 0 : a < b ? -1 : 1;
 }
 
 export class Ordered<T, K> {
@@ -61,7 +63,9 @@ export class Ordered<T, K> {
     }
     const found = block[at];
     if (found !== undefined && this.#compare(found, key) === 0) return false;
-    insertAt(block, at, item);
+    // A push would reserve 17 places, and most files have a few sharers.
+    if (this.#size < EXACT_ITEMS_MAX) blocks[which] = block.slice(0, at).concat([item], block.slice(at));
+    else insertAt(block, at, item);
     this.#size++;
     if (block.length > BLOCK_ITEMS_MAX) {
       // Keys often arrive in order: then a full block stays full instead of half empty.

@@ -145,8 +145,9 @@ test(
     };
     const first = {
       groups_per_user: 100,
-      files_per_user: 100_000,
-      metadata_per_user: 256 * 2 ** 20,
+      files_per_user: 1_000_000,
+      metadata_per_user: 2 ** 30,
+      entries_total: 2_000_000,
       registration: 'open',
     };
     // The first leader has just begun with the rules of this release.

@@ -1,6 +1,6 @@
 // Every command of every version ever written, as bytes in testdata/commands.txt: `<type> <version> <hex> <outcome>` a line. They
 // must decode and apply for ever. A released line is never edited; UPDATE=1 appends lines for types and versions that have none.
-import { appendFileSync, readFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -8,9 +8,12 @@ import { apply } from '../../cluster/state/apply.ts';
 import { COMMAND_TYPES, decodeCommand, encodeCommand } from '../../cluster/state/commands.ts';
 import { emptyState, type State } from '../../cluster/state/state.ts';
 import { EXAMPLES } from './examples.ts';
+import { treeLog } from './tree-example.ts';
 import { hashHex } from './world.ts';
 
 const FILE = fileURLToPath(new URL('testdata/commands.txt', import.meta.url));
+/** One log through rules 1, 2 and 3, in the same form. */
+const TREE_FILE = fileURLToPath(new URL('testdata/tree-log.txt', import.meta.url));
 const test = suite('cluster/state golden');
 
 interface Line {
@@ -21,11 +24,13 @@ interface Line {
 /** Reply and hash (which has no sentences in it): what this entry does, for ever, after those before it. */
 function outcomeOf(state: State, entry: Uint8Array): string {
   const { reply } = apply(state, state.index + 1, decodeCommand(entry));
-  const answer = reply.ok ? JSON.stringify(reply.result) : reply.error.code;
+  const answer = reply.ok
+    ? JSON.stringify(reply.result, (key, value) => (key === 'message' ? undefined : value))
+    : reply.error.code;
   return `${answer} ${hashHex(state).slice(0, 16)}`;
 }
-function readLines(): Line[] {
-  const lines = readFileSync(FILE, 'utf8')
+function readLines(file = FILE): Line[] {
+  const lines = readFileSync(file, 'utf8')
     .split('\n')
     .filter((line) => line !== '' && !line.startsWith('#'));
   return lines.map((line) => {
@@ -51,6 +56,21 @@ test('every type has a line of its newest version', () => {
     appendFileSync(FILE, `${name} ${Buffer.from(entry).toString('hex')} ${outcomeOf(state, entry)}\n`);
   }
   assert.ok(readLines().length >= COMMAND_TYPES.length);
+});
+
+test('a log with a tree does what it did', () => {
+  if (process.env.UPDATE === '1' && !existsSync(TREE_FILE)) {
+    const state = emptyState();
+    for (const entry of treeLog()) {
+      appendFileSync(
+        TREE_FILE,
+        `${decodeCommand(entry).type} 1 ${Buffer.from(entry).toString('hex')} ${outcomeOf(state, entry)}\n`,
+      );
+    }
+  }
+  const state = emptyState();
+  for (const { name, entry, outcome } of readLines(TREE_FILE)) assert.is(outcomeOf(state, entry), outcome, name);
+  assert.ok(state.entryCount > 0 && state.tombstoneCount > 0);
 });
 
 test.run();

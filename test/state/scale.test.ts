@@ -6,12 +6,18 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { apply } from '../../cluster/state/apply.ts';
 import { decodeCommand, encodeCommand } from '../../cluster/state/commands.ts';
+import { payloadOfCommit } from '../../cluster/state/commit-payload.ts';
 import { listFiles, listGroups } from '../../cluster/state/queries.ts';
 import { takeSnapshot } from '../../cluster/state/snapshot.ts';
+import { changes } from '../../cluster/state/tree-queries.ts';
 import type { Command } from '../../cluster/state/types.ts';
+import { BATCH_ITEMS_MAX, type CommitStep } from '../../codec/tree-rpc.ts';
+import { manifestOf, TestFolder } from './folder.ts';
 import { contentOf, hashHex, ok, restoreFrom, sha256, snapshotOf, World } from './world.ts';
 
 const COUNT = 100_000;
+/** To measure: FILES=100000. */
+const FOLDER_FILES = Number(process.env.FILES ?? 20_000);
 /** A quiet machine of 2025 does forty times as many. */
 const COMMANDS_PER_S_MIN = 5_000;
 const HEAP_BYTES_MAX = 100 * 1024 * 1024;
@@ -117,6 +123,57 @@ test('leaving with 20,000 files takes time by what it ends, and others go on', (
   assert.is(events, 20_001);
   assert.is(world.state.fileCount, 1);
   assert.ok(spent < 3000, `${spent} ms`);
+});
+
+test('a large folder: puts, holds, the feed, one edit, and a move of all', () => {
+  const before = heapBytes();
+  const world = World.ofToday().people('alice', 'bob').group('g', 'alice', 'bob');
+  const [alice, bob] = [new TestFolder(world, 'alice'), new TestFolder(world, 'bob')];
+  const commitMs = (folder: TestFolder, steps: CommitStep[], hold: string[] = []) => {
+    const entry = encodeCommand(world.next(folder.daemon, 'commit', payloadOfCommit(folder.params(steps, { hold }))));
+    folder.token++;
+    return cpuMs(() => {
+      const { reply } = apply(world.state, ++world.index, decodeCommand(entry));
+      assert.is((reply as { result?: { outcome: string } }).result?.outcome, 'applied');
+    });
+  };
+  const put = (path: string, text: string): CommitStep => ({
+    op: 'put',
+    path,
+    expect: 0,
+    manifest: manifestOf(text),
+    mtime_ms: world.at,
+    executable: false,
+  });
+  // One file in ten has the same content.
+  const textOf = (i: number) => (i % 10 === 0 ? '' : String(i));
+  let [putMs, holdMs] = [0, 0];
+  for (let first = 0; first < FOLDER_FILES; first += BATCH_ITEMS_MAX) {
+    const batch = Array.from({ length: BATCH_ITEMS_MAX }, (_, i) => first + i);
+    putMs += commitMs(
+      alice,
+      batch.map((i) => put(`project/packages/${scattered(i >> 3)}/${scattered(i)}.js`, textOf(i))),
+    );
+    holdMs += commitMs(bob, [], batch.map(textOf));
+  }
+  assert.is(world.state.shareCount, 2 * FOLDER_FILES);
+  const heap = heapBytes() - before;
+  const feedMs = cpuMs(() => assert.is(bob.pull().length, world.state.entryCount));
+  const editMs = commitMs(alice, [put('project/new', 'new')]);
+  const pageMs = cpuMs(() => {
+    assert.is(
+      changes(world.state, world.actor('bob'), { group_id: 'g', since: bob.since, after: null }).changes.length,
+      1,
+    );
+  });
+  const moveMs = commitMs(alice, [{ op: 'move', path: 'project', expect: bob.tree.get('project')!.revision, to: 'p' }]);
+  const each = (ms: number) => `${((ms * 1000) / FOLDER_FILES).toFixed(1)} µs`;
+  console.log(
+    `      a file: ${Math.round(heap / FOLDER_FILES)} bytes, put ${each(putMs)}, hold ${each(holdMs)}, feed ${each(feedMs)}, move ${each(moveMs)}`,
+  );
+  assert.ok(heap < FOLDER_FILES * 1_500, `${heap} bytes`);
+  assert.ok(Math.max(putMs, holdMs, feedMs, moveMs) < (FOLDER_FILES / COMMANDS_PER_S_MIN) * 1000);
+  assert.ok(editMs + pageMs < 200, `one edit took ${editMs} ms, and its page ${pageMs} ms`);
 });
 
 test.run();
