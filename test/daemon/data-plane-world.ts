@@ -49,6 +49,8 @@ export class World {
   readonly outdated = new Map<string, KnownFile>();
   /** Users whose port nobody can dial: they can be called. */
   readonly closed = new Set<string>();
+  /** Users whose daemon tells no `reach`, as those of release 0.1.0. */
+  readonly withoutReach = new Set<string>();
   calls = 0;
   /** Called when all of a download came, before the file gets its name. */
   onWhole = () => {};
@@ -288,8 +290,8 @@ export class World {
   #peer(file: KnownFile, { identity, user, address }: TestDaemon): PeerInfo | null {
     const holder = file.holders.get(identity.fingerprint);
     if (!holder) return null;
-    const reach = { addresses: [] };
-    const peer = { user_id: user, fingerprint: identity.fingerprint, address, complete: holder.complete, reach };
+    const reach = this.withoutReach.has(user) ? {} : { reach: { addresses: [] } };
+    const peer = { user_id: user, fingerprint: identity.fingerprint, address, complete: holder.complete, ...reach };
     if (!this.closed.has(user)) return peer;
     return { ...peer, address: { host: '127.0.0.1', port: 9 } };
   }
