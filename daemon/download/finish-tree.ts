@@ -2,12 +2,11 @@
 // disk. As in download/finish.ts each step can be repeated: a kill -9 between any two of them is met again by the next start.
 //
 //   content whole ──▶ unpacked, hidden ──▶ final name ──▶ share ──▶ synced, the content goes
-import { createHash } from 'node:crypto';
 import { constants, lstat, rename, rm } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import type { Logger } from 'pino';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import { decodeManifest, type Manifest, pieceSha256 } from '../../codec/manifest.ts';
+import { decodeManifest } from '../../codec/manifest.ts';
 import { syncDirectory } from '../../codec/system/durable.ts';
 import type { Lender } from '../disk/lender.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
@@ -32,11 +31,9 @@ import {
 import { findSpaceProblem } from './destination.ts';
 import type { Lending } from './earlier/lending.ts';
 import { requireNames } from './names.ts';
+import { isContent } from './old-content.ts';
 import { inPlaceOf, removePart, wasReplaced } from './place.ts';
 import { tidyUp } from './take-place.ts';
-
-/** Of a publisher's piece, which may be larger than the memory. */
-const READ_SIZE = 1024 * 1024;
 
 export function isDirectory(record: DownloadRecord): boolean {
   return record.manifest.length > 0 && decodeManifest(record.manifest).treeSize !== undefined;
@@ -171,25 +168,12 @@ async function isRight(record: DownloadRecord): Promise<boolean> {
     const { tree } = await shareOfTree(record);
     return await inFinished(record, async (root) => {
       const source = new TreeSource(root, readTreeIndex(tree!));
-      return await isContent(source, decodeManifest(record.manifest)).finally(() => source.close());
+      const read = (into: Buffer, at: number) => source.read(into, 0, into.length, at).then(Boolean, () => false);
+      return await isContent(read, decodeManifest(record.manifest)).finally(() => source.close());
     });
   } catch {
     return false; // a file is gone, or shorter
   }
-}
-
-async function isContent(source: TreeSource, manifest: Manifest): Promise<boolean> {
-  for (let piece = 0; piece < manifest.pieceCount; piece++) {
-    const end = Math.min(manifest.size, (piece + 1) * manifest.pieceSize);
-    const sha256 = createHash('sha256');
-    for (let position = piece * manifest.pieceSize; position < end; position += READ_SIZE) {
-      const bytes = Buffer.alloc(Math.min(READ_SIZE, end - position));
-      await source.read(bytes, 0, bytes.length, position);
-      sha256.update(bytes);
-    }
-    if (!sha256.digest().equals(pieceSha256(manifest, piece))) return false;
-  }
-  return true;
 }
 
 /** Does something in the finished directory: in the one that was unpacked, whatever has its name now. */

@@ -28,6 +28,7 @@ import {
   unpackDownload,
 } from './finish-tree.ts';
 import { earlierAt } from './newer-version.ts';
+import { ctimeOf, hasOwnContent } from './old-content.ts';
 import type { OpenDownload } from './open-download.ts';
 import { checkPieces, openPartFile } from './part-file.ts';
 import { inPlaceOf, removePart, wasReplaced } from './place.ts';
@@ -48,11 +49,14 @@ export async function finishWhole(
   isCancelled: () => boolean,
 ): Promise<{ readonly index: Uint8Array | null } | 'damaged' | 'cancelled'> {
   const earlier = () => earlierAt(state.record, ports);
-  const found = await earlier();
+  let found = await earlier();
   await requireFreeName(state.record, found);
   state.change({ phase: 'finishing', reasonCode: null, reason: null });
   try {
     if (!(await checkWhole(state.record, open, resources.disk))) return 'damaged';
+    const ctimeNs = await ctimeOf(state.record.destination);
+    if (found === 'untouched' && !(await isOldContent(state.record, ports.shares, isCancelled))) found = 'differing';
+    if (found === 'differing' && isCancelled()) return 'cancelled';
     let unpacked: Unpacked | null = null;
     if (isDirectory(state.record)) {
       // What somebody edited, or put elsewhere, stays: it keeps its files for itself.
@@ -67,12 +71,24 @@ export async function finishWhole(
       const attributes = open.attributes ?? (await ownAttributes(state.record, ports.shares));
       if (attributes) setAttributes(open.file.fd, attributes);
     }
-    await giveFinalName(state.record, await earlier(), Boolean(unpacked?.linked.paths.length));
+    const last = await earlier();
+    // Of a directory, take-place.ts keeps the files that were written since.
+    const differs = found === 'differing' || (!unpacked && ctimeNs !== (await ctimeOf(state.record.destination)));
+    const old = last === 'untouched' && differs ? 'differing' : last;
+    const keptAs = await giveFinalName(state.record, old, Boolean(unpacked?.linked.paths.length));
+    if (old === 'differing' && keptAs !== null) state.noteOldCopy(keptAs);
     return { index: unpacked?.index ?? null };
   } catch (error) {
     if (error instanceof LentChanged) return 'damaged';
     throw error;
   }
+}
+
+/** Whether the destination still has the content of a version that was noted there. */
+async function isOldContent(record: DownloadRecord, shares: SharePort, isCancelled: () => boolean): Promise<boolean> {
+  for (const copy of shares.copiesAt(record, record.destination))
+    if (await hasOwnContent(copy, isCancelled)) return true;
+  return false;
 }
 
 /** The same content under another name: it was renamed, and nobody was asked for it. */
@@ -158,9 +174,14 @@ async function requireFreeName(record: DownloadRecord, earlier: Earlier): Promis
 
 /**
  * @param earlier as above. @param isLinked a directory has files in common with the old copy, which must go then.
+ * @returns as `takePlace`.
  * @throws MtError DESTINATION_EXISTS, PERMISSION, DISK_FULL, PATH_NOT_FOUND; LentChanged when its user has moved the old copy away to keep it.
  */
-export async function giveFinalName(record: DownloadRecord, earlier: Earlier, isLinked = false): Promise<void> {
+export async function giveFinalName(
+  record: DownloadRecord,
+  earlier: Earlier,
+  isLinked = false,
+): Promise<string | null> {
   const isDone = await isInPlace(record);
   // A directory's content stays beside it until the directory is surely on the disk.
   if (isDirectory(record)) {
@@ -168,14 +189,14 @@ export async function giveFinalName(record: DownloadRecord, earlier: Earlier, is
       if (isLinked) throw new LentChanged('The old copy stays: it is to share no files with the new one');
       return giveTreeFinalName(record);
     };
-    if (isLinked && earlier !== 'untouched') return await move();
-    return isDone ? undefined : await takePlace(record, earlier, hiddenName(record), move);
+    if (isLinked && earlier !== 'untouched') return await move().then(() => null);
+    return isDone ? null : await takePlace(record, earlier, hiddenName(record), move);
   }
-  if (isDone) return await removePart(record);
-  const isOverTree = earlier !== null && (await lstat(record.destination)).isDirectory();
-  const isOverFile = !isOverTree && (record.force || earlier === 'untouched');
-  if (isOverTree) await takePlace(record, earlier, basename(record.partPath), () => nameFile(record, false));
-  else await nameFile(record, isOverFile);
+  if (isDone) return await removePart(record).then(() => null);
+  const stepsAside = earlier === 'differing' || (earlier !== null && (await lstat(record.destination)).isDirectory());
+  if (stepsAside) return await takePlace(record, earlier, basename(record.partPath), () => nameFile(record, false));
+  await nameFile(record, record.force || earlier === 'untouched');
+  return null;
 }
 
 async function nameFile(record: DownloadRecord, force: boolean): Promise<void> {

@@ -18,6 +18,7 @@ export class DownloadState {
   readonly #beganMs = performance.now();
   #record: DownloadRecord;
   #manifest: Manifest | null = null;
+  #oldCopyWarning: string | null = null;
   /** The row, with what the `.part` file is, survives a power loss. */
   #noted: Promise<void> = Promise.resolve();
 
@@ -74,12 +75,20 @@ export class DownloadState {
     }
   }
 
-  /** Of a finished one: what had no room to be noted as a share is no share, and its end is to be done again. */
-  async unlessForgotten<T>(recorded: Promise<T>): Promise<T> {
-    return await recorded.catch((error: unknown) => {
+  /** Of a finished one: what had no room to be noted as a share is no share, and its end is to be done again. @returns its warnings. */
+  async unlessForgotten(recorded: Promise<string | null>): Promise<string | null> {
+    const warning = await recorded.catch((error: unknown) => {
       this.change({ phase: 'finishing' });
       throw error;
     });
+    return [this.#oldCopyWarning, warning].filter(Boolean).join(' ') || null;
+  }
+
+  /** The replaced copy differed from its version, and has this path now. */
+  noteOldCopy(path: string): void {
+    const { groupId, fileName, destination } = this.#record;
+    this.#oldCopyWarning = `"${destination}" had been changed without a new modification time. It is kept as "${path}".`;
+    this.#log.warn({ group: groupId, file: fileName, kept: path }, 'the replaced copy differed from its version');
   }
 
   /** What halted it is over. */

@@ -22,41 +22,46 @@ const GIVEN_UP = 0o1700;
 /** To remove what stepped aside. */
 const ATTEMPTS_MAX = 4;
 
-/** What is at the destination: an earlier version that was shared from here, as it was or changed since; null: neither. */
-export type Earlier = 'untouched' | 'edited' | null;
+/**
+ * What is at the destination: an earlier version that was shared from here, as it was or changed since; null: neither. `differing`: only
+ * its content shows the change.
+ */
+export type Earlier = 'untouched' | 'edited' | 'differing' | null;
 
 export function mayReplace({ force }: DownloadRecord, earlier: Earlier): boolean {
-  return earlier === 'untouched' || (earlier === 'edited' && force);
+  return earlier === 'untouched' || earlier === 'differing' || (earlier === 'edited' && force);
 }
 
 /**
  * Gives the new version its name. What was edited stays beside it, under a name of its own.
  * @param madeAs the new version's name until then, in the same directory.
  * @param move gives it its name where nothing has that, or nothing that may be replaced.
+ * @returns the path of what was kept; null if nothing was.
  */
 export async function takePlace(
   record: DownloadRecord,
   earlier: Earlier,
   madeAs: string,
   move: () => Promise<void>,
-): Promise<void> {
-  if (!mayReplace(record, earlier)) return await move();
-  const isReplaced = await inPlaceOf(record, async (place) => {
+): Promise<string | null> {
+  if (!mayReplace(record, earlier)) return await move().then(() => null);
+  const asidePath = await inPlaceOf(record, async (place) => {
     const [name, made] = [place.at(basename(record.destination)), place.at(madeAs)];
     const found = await lstat(made, { bigint: true }).catch(() => null);
     if (found?.ino !== record.inode) throw wasReplaced(join(place.path, madeAs));
     const aside = earlier === 'untouched' ? place.at(steppedAside(record)) : await freeName(name);
     const old = earlier === 'untouched' ? await place.enter(basename(record.destination)).catch(() => null) : null;
     try {
-      if (!swap({ name, aside, made }, record)) return false;
+      if (!swap({ name, aside, made }, record)) return null;
       // Some disks know no modes; discardOld looks at who may write there, too.
       if (old) await chmod(old.root, GIVEN_UP).catch(() => {});
-      return true;
+      return join(place.path, basename(aside));
     } finally {
       await old?.close();
     }
   });
-  if (!isReplaced) await move(); // its user has removed it: the place is free
+  if (asidePath === null) await move(); // its user has removed it: the place is free
+  return earlier === 'untouched' ? null : asidePath;
 }
 
 /**

@@ -29,6 +29,8 @@ export class ShareFiles {
   readonly #goneAtMs = new Map<string, number | null>();
   /** What is being done about a share that is not whole. */
   readonly #notes = new Map<string, string>();
+  /** What the last repair of a share left behind. */
+  readonly #repairs = new Map<string, string>();
   /** Being written by ourselves: their times say nothing until that is done. */
   readonly #held = new Set<string>();
   /** By manifest hash in hex: decoding one takes a while. */
@@ -115,10 +117,16 @@ export class ShareFiles {
     else this.#notes.set(key, note);
   }
 
+  /** Shown from now on, while the share is whole. */
+  noteRepair(record: ShareRecord, note: string): void {
+    this.#repairs.set(keyOf(record.userId, record), note);
+  }
+
   forget(record: ShareRecord): void {
     const key = keyOf(record.userId, record);
     this.#setProblem(key, null);
     this.#notes.delete(key);
+    this.#repairs.delete(key);
   }
 
   pieceCount(record: ShareRecord): number {
@@ -168,7 +176,8 @@ export class ShareFiles {
     const row = { group_id, file_name, path };
     const doing = this.#notes.get(keyOf(record.userId, record));
     if (problem) return { ...row, state: problem, note: doing ?? adviceFor(problem, record) };
-    if (!rotten || rotten.count === 0) return { ...row, state: usual };
+    const repair = this.#repairs.get(keyOf(record.userId, record));
+    if (!rotten || rotten.count === 0) return { ...row, state: usual, ...(repair && { note: repair }) };
     const count = `${rotten.count} of ${rotten.size} pieces ${rotten.count === 1 ? 'is' : 'are'} damaged on the disk and not shared`;
     return { ...row, state: 'damaged', note: doing === undefined ? count : `${count}. ${doing}` };
   }

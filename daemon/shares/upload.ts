@@ -14,6 +14,7 @@ import { COMMAND_MS_DEFAULT, type TrackerClient } from '../trackers/client.ts';
 import { notLoggedIn } from '../trackers/errors.ts';
 import { groupMadeAt } from '../trackers/group-life.ts';
 import { compareShare } from '../tree/tree-index.ts';
+import { findHiddenEdit } from './care/hidden-edits.ts';
 import type { Shares } from './registry.ts';
 import { openUpload, type UploadSource } from './upload-source.ts';
 
@@ -120,13 +121,15 @@ export class Uploads {
       if (!isReplacing && listed && listed.size !== identity.sizeBytes) throw fileExists(file, path);
       const version = listed?.version ?? 1;
       const copy = isKnown && mayBeKnown ? this.#shares.copyOf(file) : null;
-      if (listed && copy && sameBytes(copy.manifestHash, listed.manifest_hash)) {
+      const isListed = listed && copy && sameBytes(copy.manifestHash, listed.manifest_hash);
+      if (isListed && !(await findHiddenEdit(known!))) {
         return { fileName, manifest: decodeManifest(copy.manifest), newFile: false, version };
       }
       const manifest = await this.#hash(source, request, `${groupId}/${fileName}`);
       await source.requireUnchanged();
       const encoded = encodeManifest(manifest);
       const hash = manifestHash(encoded);
+      if (isListed && sameBytes(hash, copy.manifestHash)) return { fileName, manifest, newFile: false, version };
       const share = { ...file, path, ...identity, tree, manifest: encoded, manifestHash: hash, groupMadeAt: madeAt };
       await request.beforePublish?.(share);
       // Another user may be logged in by now: it is not theirs.

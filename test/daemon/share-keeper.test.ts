@@ -203,10 +203,14 @@ test('rotten pieces are mended in place, and the file is whole after a restart t
   shareFile(first.shares, path);
   rot(first.shares, path, 0);
   rot(first.shares, path, 4);
+  const found = readFileSync(path);
   assert.is((await first.scrub()).rotten, 2);
   await until('mended', async () => (await first.state()).state === 'pending');
   assert.equal(readFileSync(path), CONTENT);
   assert.is(first.keeper.status().pieces_repaired, 2);
+  await until('the repair is over', () => first.keeper.status().repairing === 0);
+  const kept = /kept as "(.*)"$/.exec((await first.state()).note!)![1]!;
+  assert.ok(readFileSync(kept).equals(found), 'it may have been an edit through mmap');
   await first.close();
   const again = daemon(directory);
   assert.ok(await again.isShared(path));

@@ -5,9 +5,11 @@ import {
   chmodSync,
   closeSync,
   copyFileSync,
+  existsSync,
   mkdirSync,
   mkdtempSync,
   openSync,
+  readFileSync,
   renameSync,
   rmSync,
   statSync,
@@ -47,7 +49,7 @@ async function seedersOf(daemon: Daemon, name: string): Promise<string[]> {
   return seeders.map(({ user_id, pieces, complete }) => (complete ? user_id : `${user_id} ${pieces}`)).sort();
 }
 
-/** Other bytes in these pieces, and nothing that tells of a write: what a failing disk does. */
+/** Other bytes in these pieces, with size and mtime as they were. A daemon of `startBlind` takes that for a failing disk. */
 function rot(path: string, ...pieces: number[]): void {
   rotAt(path, ...pieces.map((piece) => piece * PIECE + 10));
 }
@@ -68,10 +70,22 @@ const isAt = (daemon: Daemon, name: string, path: string) => async () => {
   return share.state === 'shared' && share.path === path;
 };
 
+/** No program can write without setting the ctime, so this daemon is shown the mtime in its place, as after a write through mmap. */
+async function startBlind(world: World, daemon: Daemon): Promise<void> {
+  const code = `import fs from 'node:fs/promises'; import { syncBuiltinESMExports } from 'node:module';
+    const { lstat } = fs;
+    fs.lstat = async (...all) => { const s = await lstat(...all); return Object.assign(s, { ctimeNs: s.mtimeNs }); };
+    syncBuiltinESMExports();`;
+  const before = world.env.NODE_OPTIONS ?? '';
+  world.env.NODE_OPTIONS = `${before} --import=data:text/javascript,${encodeURIComponent(code)}`;
+  await daemon.start('--scrub-interval', '1s', '--scrub-rate', '0');
+  world.env.NODE_OPTIONS = before;
+}
+
 async function people(world: World): Promise<Record<'alice' | 'bob' | 'carol', Daemon>> {
   await world.startTracker(1);
   const alice = world.daemon('alice');
-  await alice.start('--scrub-interval', '1s', '--scrub-rate', '0');
+  await startBlind(world, alice);
   await alice.enter();
   const { bob, carol } = await world.people('bob', 'carol');
   await world.group('lab', alice, bob, carol);
@@ -82,6 +96,7 @@ const test = suite('long-lived shares');
 
 test('a moved file is found again, or shown as missing and not named as a seeder', inWorld(moves, 1));
 test('rot is found, not served, and mended from the group; an edit is not', inWorld(rotting, 1));
+test('an edit that keeps size and mtime survives a scrub and a newer version', inWorld(hiddenEdits, 1));
 
 async function moves(world: World): Promise<void> {
   const { alice, bob } = await people(world);
@@ -136,6 +151,9 @@ async function rotting(world: World): Promise<void> {
   await soon('mended from the group', async () => sha1Of(path) === sha1);
   await soon('shared whole again', isAt(alice, 'f', path));
   assert.is(statSync(path).ino, inode, 'in place');
+  const kept = /kept as "(.*f \(damaged [\d-]+\))"/.exec((await shareOf(alice, 'f')).note!)![1]!;
+  for (const piece of [3, 7])
+    assert.is(readFileSync(kept, 'latin1').slice(piece * PIECE + 10, piece * PIECE + 16), 'rotten');
 
   // Nobody else has it: the rest is served, and what is rotten is not.
   await bob.ok('logout');
@@ -164,6 +182,54 @@ async function rotting(world: World): Promise<void> {
   assert.equal([status.pieces_damaged, status.pieces_repaired], [3, 3]);
   assert.is(sha1Of(path), edited, 'left as its user wrote it');
   await rottingDirectory(alice, bob, carol);
+}
+
+async function hiddenEdits(world: World): Promise<void> {
+  const { alice, bob, carol } = await people(world);
+  const { path } = bob.file('f', SIZE);
+  makeTree(bob.path('tree'), { same: 3 * PIECE, mine: 3 * PIECE, next: 'one' });
+  for (const name of ['f', 'tree']) {
+    await bob.ok('upload_file', name, 'lab');
+    for (const daemon of [alice, carol]) await daemon.ok('download_file', 'lab', name, '.');
+  }
+  const edit = (file: string) => {
+    rot(file, 1);
+    return sha1Of(file);
+  };
+
+  // The ctime tells the scrub that it is an edit, and tells --replace that there is something to publish.
+  const edited = edit(path);
+  await bob.fails('INTEGRITY', 'scrub', 'lab', 'f');
+  await bob.program.kill();
+  await bob.start();
+  assert.is((await shareOf(bob, 'f')).state, 'changed');
+  assert.is(sha1Of(path), edited);
+  assert.is((await bob.ok('upload_file', 'f', 'lab', '--replace')).version, 2);
+  rot(path, 2);
+  assert.is((await bob.ok('upload_file', 'f', 'lab', '--replace')).version, 3);
+  chmodSync(path, 0o600);
+  assert.is((await bob.ok('upload_file', 'f', 'lab', '--replace')).version, 3);
+  appendFileSync(bob.path('tree', 'next'), ' and two');
+  await bob.ok('upload_file', 'tree', 'lab', '--replace');
+
+  rot(carol.path('f'), 9);
+  const [file, inTree] = [sha1Of(carol.path('f')), edit(carol.path('tree', 'mine'))];
+  for (const name of ['f', 'tree']) {
+    const { warning } = JSON.parse((await carol.mt('download_file', 'lab', name, '.', '--json')).stdout);
+    assert.match(warning, `It is kept as "${carol.path(name)}.old"`);
+  }
+  assert.equal([sha1Of(carol.path('f.old')), sha1Of(carol.path('tree.old', 'mine'))], [file, inTree]);
+  assert.is(sha1Of(carol.path('f')), sha1Of(path));
+  assert.equal(pictureOf(carol.path('tree')), pictureOf(bob.path('tree')));
+  assert.is(statSync(carol.path('tree.old', 'same')).nlink, 1);
+
+  chmodSync(alice.path('f'), 0o600);
+  await alice.ok('download_file', 'lab', 'f', '.');
+  assert.not(existsSync(alice.path('f.old')), 'an unedited copy is replaced');
+
+  const inShared = edit(bob.path('tree', 'mine'));
+  await bob.fails('INTEGRITY', 'scrub', 'lab', 'tree');
+  assert.is(sha1Of(bob.path('tree', 'mine')), inShared);
 }
 
 /** Some files in one piece, one across three, and one that its user edits in the end. */

@@ -1,6 +1,7 @@
 // Repairs a shared file where it is, by writing verified bytes into it. Bytes that are already right stay untouched, also in the small
 // files of a directory. It never writes to a file that somebody else has edited: the file's time must be that of the share or of our own
-// last write. It does not set this time back, because then an edit of the same moment would look like damage.
+// last write. It does not set this time back, because then an edit of the same moment would look like damage. A file is copied
+// before it is written (damaged-copy.ts).
 import { constants } from 'node:fs';
 import { type FileHandle, lstat, open } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -10,6 +11,7 @@ import { fileError } from '../../system/disk-error.ts';
 import { type FileIdentity, identityOf, sameFile } from '../../system/file-identity.ts';
 import { HeldDirectory } from '../../system/held-directory.ts';
 import { fileAt, readTreeIndex, withIdentity } from '../../tree/tree-index.ts';
+import { saveDamagedCopy } from './damaged-copy.ts';
 
 const FOR_MENDING = constants.O_RDWR | constants.O_NOFOLLOW | constants.O_NONBLOCK;
 
@@ -29,6 +31,8 @@ interface OpenPlace {
 }
 
 export class InPlace {
+  /** Paths of the copies that hold what was overwritten. */
+  readonly copies = new Set<string>();
   readonly #record: ShareRecord;
   /** Ascending, without gaps. */
   readonly #places: readonly Place[];
@@ -85,7 +89,9 @@ export class InPlace {
   async #writeFile(number: number, bytes: Buffer, position: number): Promise<void> {
     const opened = this.#open?.number === number ? this.#open : await this.#openFile(number);
     await requireSame(opened);
-    if (await isThere(opened.handle, bytes, position)) return;
+    const found = await readOrEmpty(opened.handle, bytes.length, position);
+    if (found.equals(bytes)) return;
+    this.copies.add(await saveDamagedCopy(opened, this.#record.path, { position, bytes: found }));
     await requireSame(opened); // reading took a while
     try {
       for (let done = 0; done < bytes.length; ) {
@@ -135,20 +141,20 @@ async function requireSame({ handle, path, identity }: OpenPlace): Promise<void>
   if (!isSame(opened) || !atPath || !isSame(atPath)) throw editedMeanwhile(path);
 }
 
-/** Whether the file has these bytes; what the disk cannot give back, it has not. */
-async function isThere(handle: FileHandle, bytes: Buffer, position: number): Promise<boolean> {
-  const found = Buffer.alloc(bytes.length);
+/** Empty if the disk cannot give all of it back. */
+async function readOrEmpty(handle: FileHandle, size: number, position: number): Promise<Buffer> {
+  const found = Buffer.alloc(size);
   for (let done = 0; done < found.length; ) {
     try {
       const { bytesRead } = await handle.read(found, done, found.length - done, position + done);
-      if (bytesRead === 0) return false;
+      if (bytesRead === 0) return Buffer.alloc(0);
       done += bytesRead;
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'EIO') return false;
+      if ((error as NodeJS.ErrnoException).code === 'EIO') return Buffer.alloc(0);
       throw error;
     }
   }
-  return found.equals(bytes);
+  return found;
 }
 
 export function editedMeanwhile(path: string): MtError {

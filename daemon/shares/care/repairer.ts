@@ -92,25 +92,29 @@ export class Repairer {
   async #attempt(record: ShareRecord, key: string): Promise<void> {
     const { shares, log } = this.#parts;
     const about = { group: record.groupId, file: record.fileName };
+    const copies: string[] = [];
     try {
-      const mended = await this.#repair(record);
+      const mended = await this.#repair(record, copies);
       this.#attempts.delete(key);
       shares.files.note(record, null);
-      log.info({ ...about, pieces: mended }, 'damaged pieces were fetched again and written in place');
+      log.info({ ...about, pieces: mended, copies }, 'damaged pieces were fetched again and written in place');
     } catch (caught) {
       if (this.#closing.signal.aborted) return;
       const error = toMtError(caught);
       const failed = (this.#attempts.get(key)?.failed ?? 0) + 1;
       const pauseMs = Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** Math.min(failed - 1, 10));
-      this.#attempts.set(key, { failed, nextAtMs: performance.now() + pauseMs });
-      shares.files.note(record, `The daemon could not repair it yet (${error.message}) and will try again`);
+      // An attempt that writes may leave another copy, so only the user repeats it.
+      const hasCopies = copies.length > 0;
+      this.#attempts.set(key, { failed, nextAtMs: hasCopies ? Number.POSITIVE_INFINITY : performance.now() + pauseMs });
+      const next = hasCopies ? `. ${keptAs(copies)}. Try again with: mt scrub --all` : ' and will try again';
+      shares.files.note(record, `The daemon could not repair it yet (${error.message})${next}`);
       if (error.code === 'INTERNAL') log.error({ err: caught, ...about }, 'a repair met something unexpected');
       else log.warn({ code: error.code, ...about }, error.message);
     }
   }
 
-  /** @returns how many pieces were mended. */
-  async #repair(record: ShareRecord): Promise<number> {
+  /** @param copies receives the paths of the files as they were. @returns how many pieces were mended. */
+  async #repair(record: ShareRecord, copies: string[]): Promise<number> {
     const { shares, dataPlane, directory } = this.#parts;
     const rotten = shares.files.rottenOf(record);
     const encoded = shares.manifestOf(record);
@@ -134,7 +138,7 @@ export class Repairer {
           shares.files.note(record, why === null ? 'Good copies are being fetched' : `The repair waits: ${why}`),
       });
       try {
-        return await this.#write(record, manifest, pieces, fetched);
+        return await this.#write(record, pieces, fetched, copies);
       } finally {
         await fetched.close();
       }
@@ -144,12 +148,7 @@ export class Repairer {
   }
 
   /** The fetched pieces take the place of the rotten ones, unless the file is not what it was. */
-  async #write(
-    opened: ShareRecord,
-    manifest: Manifest,
-    pieces: readonly number[],
-    fetched: PieceFile,
-  ): Promise<number> {
+  async #write(opened: ShareRecord, pieces: readonly number[], fetched: PieceFile, copies: string[]): Promise<number> {
     const { shares } = this.#parts;
     const record = shares.record(opened);
     if (record?.userId !== opened.userId || (await shares.look(record))) throw editedMeanwhile(opened.path);
@@ -168,9 +167,11 @@ export class Repairer {
         }
         await inPlace.sync();
       } finally {
+        copies.push(...inPlace.copies);
         await inPlace.close();
       }
-      return await this.#noteMended(record, manifest, pieces);
+      if (copies.length > 0) shares.files.noteRepair(record, `It was repaired. ${keptAs(copies)}`);
+      return await this.#noteMended(record, fetched.content.manifest, pieces);
     } finally {
       release();
     }
@@ -198,6 +199,11 @@ export class Repairer {
     if (right.length < pieces.length) throw new MtError('INTEGRITY', 'the disk does not keep what is written there');
     return right.length;
   }
+}
+
+function keptAs([first, ...others]: readonly string[]): string {
+  const more = others.length === 0 ? '' : `, and ${others.length} more beside it`;
+  return `The file as it was found is kept as "${first}"${more}`;
 }
 
 function readPart(file: PieceFile, into: Buffer, position: number): Promise<void> {

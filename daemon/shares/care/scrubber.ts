@@ -1,5 +1,5 @@
 // Reads all shares again and again, slowly, and compares every piece with its manifest. If a piece differs although nobody wrote to the
-// file (inode, size and time are unchanged), it is damaged: it is no longer served and goes to the repair. If somebody did write to it,
+// file (inode, size, mtime and ctime are unchanged), it is damaged: it is no longer served and goes to the repair. If somebody did write to it,
 // the file counts as changed, and its user decides.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
@@ -14,6 +14,7 @@ import { notSharedHere } from '../errors.ts';
 import { keyOf } from '../files.ts';
 import type { Shares } from '../registry.ts';
 import { type Pace, type PieceChecker, sourceOf } from './check-pieces.ts';
+import { findHiddenEdit } from './hidden-edits.ts';
 import { isDue, nextToScrub, Pacer, rateNow, type ScrubSettings } from './scrub-plan.ts';
 
 /** Whether something is due is looked at so often. */
@@ -222,7 +223,7 @@ export class Scrubber {
       for (let piece = from; piece < manifest.pieceCount; piece++) {
         const isRight = await this.#check(record, () => checker.isRight(source, manifest, piece, pace));
         this.bytesRead += Math.min(manifest.pieceSize, manifest.size - piece * manifest.pieceSize);
-        if (isRight === null || !(await this.#note(record, piece, isRight, onRotten))) {
+        if (isRight === null || !(await this.#note(record, file, piece, isRight, onRotten))) {
           // Written to, by its user or by a repair: if it is whole, the round goes on here.
           shares.change(record, { scrubNext: piece });
           return piece;
@@ -253,17 +254,28 @@ export class Scrubber {
   }
 
   /** @returns false when the share has ended, or its file is another than was opened. */
-  async #note(opened: ShareRecord, piece: number, isRight: boolean, onRotten: () => void): Promise<boolean> {
+  async #note(
+    opened: ShareRecord,
+    file: PieceFile,
+    piece: number,
+    isRight: boolean,
+    onRotten: () => void,
+  ): Promise<boolean> {
     const { shares, log } = this.#parts;
     const record = shares.record(opened);
     if (!record || !isSameShare(record, opened)) return false;
     if (isNoted(shares, record, piece, isRight)) return true;
     // Written to by its user: that is seen by its time, and then it is no rot.
     if (await shares.look(record)) return false;
+    const edit = isRight ? null : await findHiddenEdit(record, file.place(piece));
     // Meanwhile the share may have got another content, or another scrub may have noted the piece.
     const now = shares.record(opened);
     if (!now || !isSameShare(now, opened)) return false;
     if (isNoted(shares, now, piece, isRight)) return true;
+    if (edit) {
+      await shares.look(shares.change(now, edit) ?? now);
+      return false;
+    }
     const rotten = shares.files.rottenOf(now) ?? new Bitfield(shares.files.pieceCount(now));
     if (isRight) rotten.clear(piece);
     else rotten.set(piece);
