@@ -10,7 +10,7 @@ import { isErrno } from '../../system/disk-error.ts';
 import type { BatchRequest } from '../../transfer/folder-ports.ts';
 import type { SmallFile } from '../../transfer/ports.ts';
 import type { FetchContext } from '../context.ts';
-import type { SmallFileFetcher } from '../small-files.ts';
+import { isContentOf, type SmallFileFetcher } from '../small-files.ts';
 import type { StagedDownloads } from '../staged/staged-downloads.ts';
 import { BatchLinks } from './batch-links.ts';
 import { type BatchItem, type Missed, Round } from './round.ts';
@@ -137,7 +137,9 @@ export class BatchFetcher {
     try {
       if (content.share.tree || content.share.sizeBytes > SMALL_FILE_BYTES_MAX) return null;
       const bytes = Buffer.allocUnsafe(content.share.sizeBytes);
-      return await pieceFile.readAll(bytes, 0).then(() => bytes, nullIfExpected);
+      const read = await pieceFile.readAll(bytes, 0).then(() => bytes, nullIfExpected);
+      // Its chunk signatures go to the peer, and must not tell of an edit that was never published.
+      return read && isContentOf(pieceFile.content.manifest, read) ? read : null;
     } finally {
       await pieceFile.close();
     }
