@@ -14,7 +14,8 @@ import { limitsAtStart } from './control/transfers.ts';
 import { startDataPlane } from './data-plane.ts';
 import { FileHasher } from './disk/hash.ts';
 import { HashPool } from './disk/hash-pool.ts';
-import { Keeps } from './keep/keeps.ts';
+import { Folders } from './folder/folders.ts';
+import { Modes } from './folder/modes.ts';
 import type { DaemonArguments } from './process/arguments.ts';
 import { loadIdentity, openDataDir } from './process/data-dir.ts';
 import { findPlace } from './reachability.ts';
@@ -23,20 +24,16 @@ import { ShareKeeper } from './shares/care/keeper.ts';
 import { LostVersions } from './shares/lost-versions.ts';
 import { Shares } from './shares/registry.ts';
 import { Uploads } from './shares/upload.ts';
-import { KeepStore } from './store/keep-store.ts';
-import { LeftNames } from './store/left-names.ts';
 import { OutboxStore } from './store/outbox-store.ts';
 import { SettingsStore } from './store/settings-store.ts';
 import { ShareStore } from './store/share-store.ts';
 import { isUnused, openStore, type Sqlite } from './store/store.ts';
-import { WatchStore } from './store/watch-store.ts';
 import { TrackerClient } from './trackers/client.ts';
 import type { TrackerLink } from './trackers/dial-tracker.ts';
 import { Outbox } from './trackers/outbox.ts';
 import { makeTrackerPort } from './trackers/tracker-port.ts';
 import { ClusterTrust } from './trackers/trust.ts';
 import type { DataPlane, IdentityPort } from './transfer/ports.ts';
-import { Watches } from './watch/watches.ts';
 
 export const VERSION: string = packageJson.version;
 
@@ -90,12 +87,19 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
       },
     });
     const lostVersions = new LostVersions({ client, shares, settings, log });
+    const pool = new HashPool();
+    closers.push(() => pool.close());
+    const folders: Folders = new Folders({
+      ...{ db, client, shares, log, directory: join(args.dataDir, 'folders') },
+      transfers: () => dataPlane,
+      hasher: new FileHasher(pool),
+    });
 
     const { dataPlane, door } = await startDataPlane({
       ports: {
         trackers: makeTrackerPort(client, log),
         shares,
-        folders: { findFile: () => null, findShare: () => null, reportChanged: () => {} },
+        folders: folders.contents,
         identity: identityPort(identity, trust, client, () => session),
       },
       listen: args.listen,
@@ -109,17 +113,18 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
       },
     });
     closers.push(() => dataPlane.close());
+    closers.push(() => folders.close());
     const place = findPlace({ args, door, client, log, onNews: () => session.beatSoon() }, closers);
     const session: Session = new Session({
       ...{ ...place, db, settings, client, shares, outbox, dataPlane, lostVersions, log },
-      onNameFree: (file) => sharing.watches.onNameFree(file),
-      onContents: (...news) => sharing.keeps.onChanged(...news),
+      folders,
     });
     closers.push(() => session.close());
 
     const about = { ...place, version: VERSION, ...placesOf(args), startedAtMs, canMove: () => canMove(args, db) };
-    const sharing = startSharing({ args, db, client, shares, dataPlane, lostVersions, log }, closers);
-    const context = { client, trust, session, ...sharing, outbox, dataPlane, settings, about };
+    const sharing = startSharing({ args, pool, client, shares, dataPlane, log }, closers);
+    const modes = new Modes(folders, client);
+    const context = { client, trust, session, ...sharing, folders, modes, outbox, dataPlane, settings, about };
     const stopAsked = Promise.withResolvers<void>();
     const control = new ControlServer(context, log, stopAsked.resolve);
     await control.listen();
@@ -159,36 +164,23 @@ function identityPort(
 
 interface SharingParts {
   readonly args: DaemonArguments;
-  readonly db: Sqlite;
+  readonly pool: HashPool;
   readonly client: TrackerClient;
   readonly shares: Shares;
   readonly dataPlane: DataPlane;
-  readonly lostVersions: LostVersions;
   readonly log: Logger;
 }
 
-/** What makes shares, looks after them, and finds new ones by itself. */
+/** What makes single shares and looks after them. */
 function startSharing(parts: SharingParts, closers: (() => unknown)[]) {
-  const { args, db, client, shares, dataPlane, lostVersions, log } = parts;
-  const pool = new HashPool();
-  closers.push(() => pool.close());
+  const { args, pool, client, shares, dataPlane, log } = parts;
   const hashers = { hasher: new FileHasher(pool), watchHasher: new FileHasher(pool, 1) };
   const uploads = new Uploads({ shares, ...hashers, client });
   const directory = join(args.dataDir, 'repairs');
   const nowMs = () => client.clock.surelyMs();
   const keeper = new ShareKeeper({ shares, pool, dataPlane, directory, settings: args.scrub, nowMs, log });
   closers.push(() => keeper.close());
-  const keepStore = new KeepStore(db);
-  const watchStore = new WatchStore(db);
-  const common = { shares, client, dataPlane, log };
-  const watches = new Watches({ ...common, db, store: watchStore, keeps: keepStore, uploads });
-  closers.push(() => watches.close());
-  const keeps = new Keeps({
-    ...{ ...common, store: keepStore, watches: watchStore },
-    ...{ lostVersions, leftNames: new LeftNames(db), hasher: new FileHasher(pool) },
-  });
-  closers.push(() => keeps.close());
-  return { shares, uploads, keeper, watches, keeps };
+  return { shares, uploads, keeper };
 }
 
 function readTrackerInfo(path: string): TrackerInfo {

@@ -7,7 +7,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { isMtError, MtError, toMtError } from '../codec/errors.ts';
-import { type Address, type FileRef, formatAddress } from '../codec/ids.ts';
+import { type Address, formatAddress } from '../codec/ids.ts';
 import type { EventOf } from '../codec/rpc.ts';
 import type { TrackerApi } from '../codec/tracker-rpc.ts';
 import { type HeartbeatParts, Heartbeats } from './heartbeats.ts';
@@ -43,10 +43,11 @@ export interface SessionParts extends HeartbeatParts {
   readonly shares: Shares;
   readonly outbox: Outbox;
   readonly dataPlane: DataPlaneEvents & Pick<Downloads, 'partials'>;
-  /** A file has left its group. */
-  readonly onNameFree: (file: FileRef) => void;
-  /** Groups that this daemon keeps have other files or copies now; null: any may. `isLeft`: the user is a member there no more. */
-  readonly onContents: (groups: NonNullable<SessionNews['changed_groups']> | null, isLeft?: boolean) => void;
+  readonly folders: {
+    setUser(userId: string | null): void;
+    /** Notifications were missed (null), or the user has left this group. */
+    onGap(groupId: string | null): void;
+  };
   readonly log: Logger;
   readonly lostVersions?: AnnouncerParts['lostVersions'];
 }
@@ -181,6 +182,7 @@ export class Session {
     this.#parts.shares.session = session;
     this.#note(() => this.#parts.outbox.onSession(session));
     this.#parts.dataPlane.onSession(session.userId);
+    this.#parts.folders.setUser(session.userId);
     const { signal } = this.#run;
     this.#guard(session, this.#stayOnline(session, epoch, signal), signal);
     this.#guard(session, this.#follow(signal), signal);
@@ -193,6 +195,7 @@ export class Session {
     this.#groupEpochs.clear();
     this.#parts.client.setSession(null);
     this.#parts.dataPlane.onSession(null);
+    this.#parts.folders.setUser(null);
     this.#parts.shares.session = null;
   }
 
@@ -327,7 +330,6 @@ export class Session {
       const file = { groupId: group_id, fileName: file_name };
       this.#note(() => shares.drop(file));
       dataPlane.onFileRemoved(file);
-      this.#parts.onNameFree(file);
     }
     for (const { group_id, file_name, version, manifest_hash } of news.changed_files ?? []) {
       this.#note(() => shares.versions.note({ groupId: group_id, fileName: file_name }, version, manifest_hash));
@@ -341,9 +343,9 @@ export class Session {
       this.#groupEpochs.delete(groupId);
       this.#note(() => shares.dropGroup(groupId));
       dataPlane.onGroupLeft(groupId);
-      this.#parts.onContents([{ group_id: groupId, file_names: null }], true);
+      this.#parts.folders.onGap(groupId);
     }
-    if (news.reset || news.changed_groups) this.#parts.onContents(news.reset ? null : news.changed_groups!);
+    if (news.reset) this.#parts.folders.onGap(null);
     for (const call of news.calls ?? []) dataPlane.onCalled(call);
     if (news.session_ended) void this.#endedElsewhere(session);
   }

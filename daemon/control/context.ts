@@ -1,6 +1,7 @@
 // Everything that the handlers of the control API work with.
 import type { FileRef } from '../../codec/ids.ts';
-import type { Keeps } from '../keep/keeps.ts';
+import type { Folders } from '../folder/folders.ts';
+import type { Modes } from '../folder/modes.ts';
 import type { Place } from '../reachability.ts';
 import type { Session } from '../session.ts';
 import type { ShareKeeper } from '../shares/care/keeper.ts';
@@ -11,7 +12,6 @@ import type { TrackerClient } from '../trackers/client.ts';
 import type { Outbox } from '../trackers/outbox.ts';
 import type { ClusterTrust } from '../trackers/trust.ts';
 import type { DataPlane } from '../transfer/ports.ts';
-import type { Watches } from '../watch/watches.ts';
 
 export interface ControlContext {
   readonly client: TrackerClient;
@@ -20,8 +20,8 @@ export interface ControlContext {
   readonly shares: Shares;
   readonly keeper: ShareKeeper;
   readonly uploads: Uploads;
-  readonly watches: Watches;
-  readonly keeps: Keeps;
+  readonly folders: Folders;
+  readonly modes: Modes;
   readonly outbox: Outbox;
   readonly dataPlane: DataPlane;
   readonly settings: SettingsStore;

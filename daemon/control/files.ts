@@ -15,7 +15,6 @@ export function fileHandlers({
   shares,
   uploads,
   dataPlane,
-  watches,
 }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
   return {
     list_files: async ({ group_id, removed, in_pages, brief, ...rest }, { signal, emit }) => {
@@ -54,10 +53,8 @@ export function fileHandlers({
     upload_file: async ({ path, group_id, replace, force, or_known = false, timeout_ms }, { signal, emit }) => {
       const onProgress = (bytes_done: number, size: number) => emit({ bytes_done, size });
       const mode = replace || force ? (force ? 'force' : 'replace') : 'add';
-      const fileName = await watches.nameOf(path, group_id);
       const request = {
         path,
-        ...(fileName !== null && { fileName }),
         groupId: group_id,
         mode,
         orKnown: or_known,

@@ -1,34 +1,40 @@
-// Control methods about groups that this daemon keeps.
+// Control methods about folders that receive a group's files.
 import type { ControlApi } from '../../codec/control-api.ts';
+import { fileNameOfPath } from '../../codec/group-path.ts';
 import type { Handlers } from '../../codec/rpc.ts';
 import { type ControlContext, waitOf } from './context.ts';
+import { currentStatus } from './folders.ts';
 
 type Methods = 'keep' | 'unkeep' | 'show_kept';
 
-export function keepHandlers({ keeps }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
+export function keepHandlers({ client, folders, modes }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
   return {
     keep: async ({ group_id, path, room, copies, versions, ...rest }, { signal }) => {
-      const options = { roomBytes: room, copies, versions };
-      const { record, isNew } = await keeps.add(group_id, path, options, waitOf(rest, signal));
-      return { group_id, directory: record.path, room, copies, versions, new_keep: isNew };
+      const { folder, isNew } = await modes.keep(
+        group_id,
+        path,
+        { roomBytes: room, copies, versions },
+        waitOf(rest, signal),
+      );
+      return { group_id, directory: folder.record.path, room, copies, versions, new_keep: isNew };
     },
-    unkeep: async ({ group_id, ...rest }, { signal }) => {
-      const { path } = await keeps.remove(group_id, waitOf(rest, signal));
-      return { group_id, directory: path };
+    unkeep: async ({ group_id }) => ({ group_id, directory: (await modes.unkeep(group_id)).record.path }),
+    show_kept: async (_params, { signal }) => {
+      const receivers = (await folders.active()).filter(({ record }) => record.mode !== 'send');
+      const rows = receivers.map(async (folder) => {
+        const { state, missing, troubles } = (await currentStatus(client, folder, signal)).status;
+        const { groupId, path, keep } = folder.record;
+        const { files, bytes } = folder.engine.space.trees.totals();
+        return {
+          ...{ group_id: groupId, directory: path, files, bytes, room: keep.roomBytes, used: bytes, missing },
+          state: state === 'sharing' ? ('fetching' as const) : state,
+          reason: troubles.find(({ file }) => file === null)?.message ?? null,
+          troubles: troubles.flatMap(({ file, message }) =>
+            file === null ? [] : { file_name: fileNameOfPath(file), message },
+          ),
+        };
+      });
+      return { kept: await Promise.all(rows) };
     },
-    show_kept: async () => ({
-      kept: (await keeps.list()).map(({ record, files, bytes, usedBytes, missing, state, reason, troubles }) => ({
-        group_id: record.groupId,
-        directory: record.path,
-        files,
-        bytes,
-        room: record.roomBytes,
-        used: usedBytes,
-        missing,
-        state,
-        reason,
-        troubles: [...troubles],
-      })),
-    }),
   };
 }

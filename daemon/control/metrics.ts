@@ -1,6 +1,7 @@
 // The numbers that a daemon gives to Prometheus: transfers, rates, peers, waiting work. They never name a user, group or file.
 import { createMetrics, type Metrics, single } from '../../codec/service/gauges.ts';
 import { type Monitor, startMonitor } from '../../codec/service/monitor.ts';
+import { statusOf } from '../folder/status.ts';
 import type { ControlContext } from './context.ts';
 
 /** @throws MtError ADDRESS_IN_USE */
@@ -16,7 +17,7 @@ export async function monitorDaemon(port: number, context: ControlContext): Prom
 
 function describeDaemon(
   { gauge }: Metrics,
-  { client, session, shares, outbox, uploads, keeper, keeps, dataPlane }: ControlContext,
+  { client, session, shares, outbox, uploads, keeper, folders, dataPlane }: ControlContext,
 ): void {
   gauge({
     name: 'mt_peer_tracker_connected',
@@ -82,7 +83,7 @@ function describeDaemon(
     },
   });
   describeShares(gauge, keeper, shares);
-  describeKeeps(gauge, keeps);
+  describeKeeps(gauge, folders);
   gauge({
     name: 'mt_peer_queue_depth',
     help: 'What waits: commands for the trackers, files to be hashed and told',
@@ -94,7 +95,18 @@ function describeDaemon(
   });
 }
 
-function describeKeeps(gauge: Metrics['gauge'], keeps: ControlContext['keeps']): void {
+function describeKeeps(gauge: Metrics['gauge'], folders: ControlContext['folders']): void {
+  const keeps = {
+    now: () =>
+      folders.all
+        .filter(({ record }) => record.isActive && record.mode !== 'send')
+        .map((folder) => ({
+          record: folder.record.keep,
+          thin: 0,
+          missing: statusOf(folder, 0).missing,
+          usedBytes: folder.engine.space.trees.totals().bytes,
+        })),
+  };
   gauge({
     name: 'mt_peer_kept_thin_files',
     help: 'Files of kept groups that fewer daemons have than wanted',

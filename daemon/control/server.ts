@@ -12,7 +12,9 @@ import { accountHandlers } from './accounts.ts';
 import { commandHandlers } from './commands.ts';
 import type { ControlContext } from './context.ts';
 import { fileHandlers } from './files.ts';
+import { folderHandlers } from './folders.ts';
 import { groupHandlers } from './groups.ts';
+import { ignoreHandlers } from './ignore.ts';
 import { invitationHandlers } from './invitations.ts';
 import { keepHandlers } from './keeps.ts';
 import { listenPrivately } from './listen.ts';
@@ -50,6 +52,8 @@ export class ControlServer {
       ...invitationHandlers(context),
       ...fileHandlers(context),
       ...treeHandlers(context),
+      ...folderHandlers(context),
+      ...ignoreHandlers(context),
       ...shareHandlers(context),
       ...transferHandlers(context),
       ...watchHandlers(context),

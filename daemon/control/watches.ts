@@ -1,29 +1,36 @@
-// Control methods about watched directories.
+// Control methods about folders that publish their changes.
 import type { ControlApi } from '../../codec/control-api.ts';
 import type { Handlers } from '../../codec/rpc.ts';
+import { sentenceOf } from '../folder/failures.ts';
 import { type ControlContext, waitOf } from './context.ts';
+import { currentStatus } from './folders.ts';
 
 type Methods = 'watch' | 'unwatch' | 'list_watches';
 
-export function watchHandlers({ watches, keeps }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
+export function watchHandlers({ client, folders, modes }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
   return {
-    watch: async ({ path: typed, group_id, subdirectories: isDeep = null, ...rest }, { signal }) => {
-      const { path, isNew, subdirectories } = await watches.add(typed, group_id, isDeep, waitOf(rest, signal));
-      // If the group is kept there, it is everybody's folder now, and more belongs into it.
-      keeps.onChanged([{ group_id, file_names: null }], false);
-      return { path, group_id, new_watch: isNew, subdirectories };
+    watch: async ({ path, group_id, subdirectories: isDeep = null, ...rest }, { signal }) => {
+      const { folder, isNew, subdirectories } = await modes.watch(group_id, path, isDeep, waitOf(rest, signal));
+      return { path: folder.record.path, group_id, new_watch: isNew, subdirectories };
     },
-    unwatch: async ({ path, group_id }) => ({ path, group_ids: await watches.remove(path, group_id) }),
-    list_watches: () => ({
-      watches: watches.list().map(({ path, groupId, isDeep, shared, waiting, failures, problem }) => ({
-        path,
-        group_id: groupId,
-        subdirectories: isDeep,
-        shared,
-        waiting,
-        failed: failures.map(({ fileName, code, message }) => ({ file: fileName, code, message })),
-        problem,
-      })),
+    unwatch: async ({ path, group_id }) => ({
+      path,
+      group_ids: (await modes.unwatch(path, group_id)).map(({ record }) => record.groupId),
     }),
+    list_watches: async (_params, { signal }) => {
+      const senders = (await folders.active()).filter(({ record }) => record.mode !== 'receive');
+      const rows = senders.map(async (folder) => {
+        const { pending, missing, problems, failure } = (await currentStatus(client, folder, signal)).status;
+        const { groupId, path, isDeep } = folder.record;
+        const own = problems.filter(({ local }) => local !== null);
+        return {
+          ...{ path, group_id: groupId, subdirectories: isDeep, shared: folder.engine.space.trees.totals().files },
+          waiting: Math.max(0, pending - missing),
+          failed: own.map(({ path: file, problem }) => ({ file, code: problem!.code, message: problem!.message })),
+          problem: failure && sentenceOf(failure),
+        };
+      });
+      return { watches: await Promise.all(rows) };
+    },
   };
 }

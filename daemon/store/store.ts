@@ -9,12 +9,12 @@ import { readOwnFile } from '../../codec/system/own-files.ts';
 export type Sqlite = Database.Database;
 
 /** The schema of schema.sql with all migrations. */
-const SCHEMA_VERSION = 13;
+const SCHEMA_VERSION = 14;
 /** PRAGMA synchronous = FULL, as SQLite answers it. */
 const SYNCHRONOUS_FULL = 2;
 
 /** Of each user of this daemon, logged in or not. */
-const USERS_TABLES = ['shares', 'earlier_copies', 'downloads', 'watches', 'keeps'] as const;
+const USERS_TABLES = ['shares', 'earlier_copies', 'downloads', 'watches', 'keeps', 'folders'] as const;
 
 /** Migrations from version n to n + 1, at index n - 1. */
 const MIGRATIONS: readonly string[] = [
@@ -115,6 +115,16 @@ const MIGRATIONS: readonly string[] = [
    ) STRICT, WITHOUT ROWID;`,
   // 1: the trackers were asked to make it the newest version, and nobody heard their answer: it may be an edit that only this disk has.
   'ALTER TABLE earlier_copies ADD COLUMN unanswered INTEGER NOT NULL DEFAULT 0;',
+  // Folders. Each has a database of its own for its trees (folder/store/folder-db.ts).
+  `CREATE TABLE folders (
+     id       TEXT PRIMARY KEY, -- names its marker and its database
+     user_id  TEXT NOT NULL,    -- whose folder
+     group_id TEXT NOT NULL,    -- of which group
+     path     TEXT NOT NULL,    -- absolute, symlinks resolved
+     inode    TEXT NOT NULL,    -- decimal: which directory that is
+     settings TEXT NOT NULL,    -- JSON: folder/store/folder-records.ts
+     UNIQUE (user_id, group_id, path)
+   ) STRICT;`,
 ];
 
 /**

@@ -1,8 +1,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { RETIRED_MS } from '../../codec/limits.ts';
-import { type Content, type KeepOptions, planKeep } from '../../daemon/keep/plan.ts';
-import { costOf, peakOf } from '../../daemon/keep/room.ts';
+import { type Content, type KeepOptions, planKeep } from '../../daemon/folder/core/keeper-plan.ts';
+import { costOf, peakOf } from '../../daemon/folder/core/room.ts';
 
 const MB = 1024 * 1024;
 const NOW_MS = 1_700_000_000_000;

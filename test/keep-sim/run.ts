@@ -2,7 +2,7 @@
 // sleeps. The trackers' state and the keepers' plan are the real ones. Everything depends on the seed.
 import * as assert from 'uvu/assert';
 import { RETIRED_MS } from '../../codec/limits.ts';
-import { peakOf } from '../../daemon/keep/room.ts';
+import { peakOf } from '../../daemon/folder/core/room.ts';
 import { contentOf, ok, START_MS, World } from '../state/world.ts';
 import { Clock, seededRandom } from '../swarm-sim/clock.ts';
 import { GROUP, type Held, keyOf, SimKeeper } from './keeper.ts';

@@ -1,0 +1,88 @@
+// Control methods about synced folders.
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ControlApi } from '../../codec/control-api.ts';
+import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
+import type { Handlers, Result } from '../../codec/rpc.ts';
+import type { TrackerApi } from '../../codec/tracker-rpc.ts';
+import type { Folder } from '../folder/folder.ts';
+import { conflictFiles, type FolderStatus, ignoredPaths, orphansOf, rowOf, statusOf } from '../folder/status.ts';
+import { waitForFolders } from '../folder/wait.ts';
+import type { TrackerClient } from '../trackers/client.ts';
+import { noTracker } from '../trackers/errors.ts';
+import { type ControlContext, waitOf } from './context.ts';
+
+type Methods = 'sync' | 'unsync' | 'list_folders' | 'show_folder' | 'wait_for_folder';
+type Devices = Result<TrackerApi, 'list_devices'>;
+
+/** A status is about now, so it asks the trackers and lets the folder prove its root, but it waits for neither for long. */
+const PROBE_MS_MAX = 2_000;
+const ROUND_MS_MAX = 300;
+
+export function folderHandlers({ client, folders, modes }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
+  return {
+    sync: async ({ group_id, path, selection, paused, ...rest }, { signal }) => {
+      const { folder, isNew } = await modes.sync(group_id, path, { selection, isPaused: paused }, waitOf(rest, signal));
+      return { group_id, path: folder.record.path, new_sync: isNew };
+    },
+    unsync: async ({ group_id }) => ({ group_id, path: (await modes.unsync(group_id)).record.path }),
+    list_folders: async ({ or_none }, { signal }) => {
+      const active = await folders.active().catch((error: unknown) => {
+        if (or_none && isMtError(error, 'NOT_LOGGED_IN')) return [];
+        throw error;
+      });
+      const all = await Promise.all(active.map((folder) => currentStatus(client, folder, signal)));
+      return { folders: all.map(({ status }) => rowOf(status)) };
+    },
+    show_folder: async ({ group_id }, { signal }) => {
+      await folders.active();
+      const folder = modes.requireReceiver(group_id);
+      const { status, group } = await currentStatus(client, folder, signal);
+      const devices = (group?.devices ?? []).map(({ user_id, name, online, last_seen, applied, is_caller }) => {
+        const up_to_date = is_caller ? status.status === 'up_to_date' : applied !== null && applied >= group!.revision;
+        return { user_id, name, online, up_to_date, last_seen };
+      });
+      const details = {
+        conflict_files: conflictFiles(folder),
+        ignored_paths: ignoredPaths(folder),
+        archived: orphansOf(folder),
+      };
+      return { ...rowOf(status), ...folder.record.selection, ...details, devices };
+    },
+    wait_for_folder: async ({ group_id, user_id, everyone, timeout_ms }, { signal }) => {
+      const meant = (await folders.active()).filter(({ record }) => record.groupId === group_id);
+      if (meant.length === 0) modes.requireReceiver(group_id);
+      const members =
+        user_id === null ? null : await client.listAll('list_members', { group_id }, { signal }).catch(() => null);
+      if (members && !members.some((member) => member.user_id === user_id)) {
+        throw new MtError(
+          'NO_SUCH_MEMBER',
+          `${user_id} is not a member of ${group_id}`,
+          `List its members with: mt list_members ${group_id}`,
+        );
+      }
+      return {
+        group_id,
+        revision: await waitForFolders(client, meant, { userId: user_id, everyone, timeoutMs: timeout_ms, signal }),
+      };
+    },
+  };
+}
+
+/** @returns `group` null: the trackers did not answer. */
+export async function currentStatus(
+  client: TrackerClient,
+  folder: Folder,
+  signal: AbortSignal,
+): Promise<{ status: FolderStatus; group: Devices | null }> {
+  const ask = (): Promise<Devices> =>
+    client.read('list_devices', { group_id: folder.record.groupId }, { timeoutMs: PROBE_MS_MAX, signal });
+  // A daemon that has just started has no link and no error yet.
+  const answer = await (client.tracker || !client.linkError ? ask() : Promise.reject(noTracker())).catch(toMtError);
+  folder.wake();
+  const deadline = AbortSignal.any([signal, AbortSignal.timeout(ROUND_MS_MAX)]);
+  while (folder.isBusy && !deadline.aborted && !folder.signal.aborted)
+    await Promise.race([folder.nextChange(deadline), sleep(20)]);
+  if (folder.signal.aborted) throw new MtError('CANCELLED', 'The folder was closed meanwhile');
+  if (answer instanceof MtError) return { status: statusOf(folder, answer), group: null };
+  return { status: statusOf(folder, answer.revision), group: answer };
+}

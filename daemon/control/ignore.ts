@@ -1,0 +1,125 @@
+// Control methods about ignore rules.
+import { lstat, realpath } from 'node:fs/promises';
+import { basename, dirname, isAbsolute, join } from 'node:path';
+import type { ControlApi } from '../../codec/control-api.ts';
+import { MtError } from '../../codec/errors.ts';
+import { printable } from '../../codec/ids.ts';
+import type { Handlers } from '../../codec/rpc.ts';
+import { type GroupSettings, IGNORE_RULES_MAX } from '../../codec/tree-rpc.ts';
+import type { Folder } from '../folder/folder.ts';
+import { pathWithin } from '../folder/folders.ts';
+import { IgnoreRules } from '../folder/ignore.ts';
+import { rulesOf } from '../folder/policy.ts';
+import { isTemporary } from '../folder/status.ts';
+import type { CallSettings } from '../trackers/client.ts';
+import { type ControlContext, waitOf } from './context.ts';
+
+export function ignoreHandlers({
+  client,
+  folders,
+  modes,
+}: ControlContext): Pick<Handlers<ControlApi>, 'ignore' | 'explain_ignore'> {
+  /** The group's folders on this computer, the receiving one first. */
+  const foldersOf = async (groupId: string): Promise<Folder[]> => {
+    const active = (await folders.active()).filter(({ record }) => record.groupId === groupId);
+    return active.toSorted((a, b) => Number(a.record.mode === 'send') - Number(b.record.mode === 'send'));
+  };
+  /** Without trackers, the rules that the folder last heard of. */
+  const rulesFor = async (groupId: string, folder: Folder | undefined, wait: CallSettings): Promise<IgnoreRules> => {
+    const known = folder?.engine.space.db.progress.settings;
+    const fallBack = (error: MtError): GroupSettings => {
+      if (known && isTemporary(error)) return known;
+      throw error;
+    };
+    const group = known && !client.tracker ? known : await modes.settingsOf(groupId, wait).catch(fallBack);
+    if (folder) return rulesOf(folder.engine.settings, group);
+    return new IgnoreRules({
+      mode: 'two-way',
+      isTeam: group.team,
+      group: group.rules,
+      local: [],
+      nested: [],
+      isDeep: true,
+    });
+  };
+  return {
+    ignore: async ({ group_id, add, remove, local, ...rest }, { signal }) => {
+      const wait = waitOf(rest, signal);
+      const own = await foldersOf(group_id);
+      if (local && own.length === 0) modes.requireReceiver(group_id);
+      if (add.length + remove.length > 0) {
+        const change = resolveRemovals(await rulesFor(group_id, own[0], wait), local ? 'local' : 'group', add, remove);
+        if (!local) await client.command('change_ignore_rules', { group_id, ...change }, wait);
+        for (const folder of local ? own : []) {
+          await folders.inTurn(() =>
+            folders.update(folder, { localRules: applyChange(folder.record.localRules, change) }),
+          );
+        }
+      }
+      return { rules: [...(await rulesFor(group_id, own[0], wait)).rules] };
+    },
+    explain_ignore: async ({ group_id, path: typed, ...rest }, { signal }) => {
+      const { folder, path } = await locate(await foldersOf(group_id), typed, group_id);
+      const rules = await rulesFor(group_id, folder, waitOf(rest, signal));
+      const stats = folder && (await lstat(join(folder.record.path, path)).catch(() => null));
+      const row = folder?.engine.space.trees.get(path);
+      const isDirectory = stats ? stats.isDirectory() : row?.remote?.kind === 'directory';
+      const rule = rules.ignoredBy(path, isDirectory) ?? (row?.local?.kind === 'special' ? row.local.note : null);
+      return { path, ignored: rule !== null, rule };
+    },
+  };
+}
+
+interface RuleChange {
+  readonly add: string[];
+  readonly remove: string[];
+}
+
+/** Removing a rule of an earlier source means overriding it with its negation. @throws MtError INVALID_ARGUMENT */
+function resolveRemovals(
+  { rules }: IgnoreRules,
+  source: 'group' | 'local',
+  add: readonly string[],
+  remove: readonly string[],
+): RuleChange {
+  const change: RuleChange = { add: [...add], remove: add.map((pattern) => `!${pattern}`) };
+  for (const pattern of remove) {
+    const sources = rules.filter((rule) => rule.pattern === pattern).map((rule) => rule.source);
+    const shown = `"${printable(pattern)}"`;
+    if (sources.includes('fixed'))
+      throw new MtError('INVALID_ARGUMENT', `${shown} is a fixed rule and cannot be removed`);
+    const isInherited = sources.includes('default') || (source === 'local' && sources.includes('group'));
+    if (sources.includes(source)) change.remove.push(pattern);
+    else if (isInherited && !pattern.startsWith('!')) change.add.push(`!${pattern}`);
+    else if (sources.includes('local'))
+      throw new MtError('INVALID_ARGUMENT', `${shown} is a rule of this computer`, 'Add --local to remove it.');
+    else
+      throw new MtError('INVALID_ARGUMENT', `There is no rule ${shown}`, 'List the rules with: mt ignore <group_id>');
+  }
+  return change;
+}
+
+function applyChange(rules: readonly string[], { add, remove }: RuleChange): string[] {
+  const next = [...rules.filter((rule) => !remove.includes(rule) && !add.includes(rule)), ...new Set(add)];
+  if (next.length <= IGNORE_RULES_MAX) return next;
+  throw new MtError(
+    'TOO_LARGE',
+    `A folder can have at most ${IGNORE_RULES_MAX} rules of its own`,
+    'Remove some with --remove --local.',
+  );
+}
+
+/** @param typed a path in the group, or an absolute one in a folder. */
+async function locate(
+  folders: readonly Folder[],
+  typed: string,
+  groupId: string,
+): Promise<{ folder: Folder | undefined; path: string }> {
+  if (!isAbsolute(typed)) return { folder: folders[0], path: typed };
+  const real = join(await realpath(dirname(typed)).catch(() => dirname(typed)), basename(typed));
+  for (const folder of folders) {
+    const path = pathWithin(folder.record.path, real);
+    if (path !== null) return { folder, path };
+  }
+  throw new MtError('INVALID_ARGUMENT', `${typed} is not in a folder of ${groupId}`, 'Name a path inside the folder.');
+}

@@ -1,0 +1,148 @@
+// Sends commits so that their outcome is always known. Each commit replaces the folder's token at the trackers, and its effect on the base is
+// stored first. After a crash or a lost answer the token tells whether it was applied, so that the folder never mistakes its own change for
+// somebody else's.
+import { MtError } from '../../../codec/errors.ts';
+import { BATCH_ITEMS_MAX, type Commit, type CommitResult, type FolderMode } from '../../../codec/tree-rpc.ts';
+import type { Effect } from '../store/folder-db.ts';
+import { type FolderTrackers, hashBytesOf } from '../tracker-port.ts';
+import type { Workspace } from '../workspace.ts';
+import { rebase } from './rebase.ts';
+
+export interface CommitPorts {
+  readonly trackers: FolderTrackers;
+  readonly folderId: string;
+  readonly computerName: string;
+  readonly mode: () => FolderMode;
+  /** A positive integer that no other copy of this folder draws. */
+  readonly newToken: () => number;
+  /** Whether this folder, or anything else in the daemon, has the content. */
+  readonly holds: (hash: string) => boolean;
+  /** Whether this folder needs the content's manifest. */
+  readonly usesManifest: (hash: string) => boolean;
+}
+
+export interface Batch extends Pick<Commit, 'steps' | 'evict'> {
+  readonly effects: readonly Effect[];
+}
+
+export const NO_STEPS: Batch = { steps: [], evict: [], effects: [] };
+
+/** Another computer commits as this one. */
+export class FolderCloned extends MtError {
+  constructor() {
+    super(
+      'NEEDS_ATTENTION',
+      'Another computer uses a copy of this data directory, so this folder has stopped',
+      'On one of the two: stop the daemon, delete identity.pem in its data directory, start it, and log in again.',
+    );
+  }
+}
+
+export class Committer {
+  /** False from the start of a commit until the feed has been read after it. */
+  isFeedCurrent = false;
+  readonly #space: Workspace;
+  readonly #ports: CommitPorts;
+  /** One foreign token is a restored data directory. A second one means that its owner is still running. */
+  #hasTakenOver = false;
+
+  constructor(space: Workspace, ports: CommitPorts) {
+    this.#space = space;
+    this.#ports = ports;
+  }
+
+  /** Whether the trackers lack a claim, the mode or the applied revision. */
+  get hasNews(): boolean {
+    const { db, contents } = this.#space;
+    return db.progress.reported !== this.#report() || contents.claims(1).length > 0;
+  }
+
+  /** Sends a batch, and with it some claims. @throws MtError; then `settle` must run before the next commit. */
+  async send(batch: Batch): Promise<CommitResult> {
+    const space = this.#space;
+    const { db, contents, trees } = space;
+    const claims = contents.claims(BATCH_ITEMS_MAX);
+    const held = new Set(claims.filter((hash) => this.#ports.holds(hash)));
+    const next = 2 * this.#ports.newToken();
+    db.progress.intent = { next, effects: batch.effects };
+    // A backup from before this commit must not pass for the state after it. Advancing the marker also proves the root once more.
+    if (batch.effects.length > 0) trees.isBaseChanged = true;
+    await space.checkpoint();
+    if (batch.steps.length > 0) this.isFeedCurrent = false;
+    const report = this.#report();
+    const hold = [...held].map(hashBytesOf);
+    const release = claims.filter((hash) => !held.has(hash)).map(hashBytesOf);
+    const result = await this.#commit(next, { steps: batch.steps, evict: batch.evict, hold, release });
+    if (result.outcome === 'applied') {
+      db.progress.reported = report;
+      for (const hash of claims) {
+        contents.unclaim(hash);
+        if (!this.#ports.usesManifest(hash)) contents.delete(hash);
+      }
+      this.#apply(batch.effects, result.revision);
+    } else if (result.outcome === 'other_token') {
+      this.#takeOver(result.token);
+    }
+    db.progress.intent = null;
+    return result;
+  }
+
+  /** Learns the outcome of a commit that got no answer. An empty commit takes the token, so the old one can no longer arrive late. */
+  async settle(): Promise<void> {
+    const { db } = this.#space;
+    const { intent } = db.progress;
+    if (!intent) return;
+    this.isFeedCurrent = false;
+    const fence = intent.next + 1;
+    const result = await this.#commit(fence, { steps: [], evict: [], hold: [], release: [] });
+    if (result.outcome === 'other_token') {
+      if (result.token === intent.next) this.#apply(intent.effects, result.revision);
+      if (result.token === intent.next || result.token === fence) db.progress.token = result.token;
+      else this.#takeOver(result.token);
+    }
+    db.progress.intent = null;
+    db.progress.reported = '';
+    this.#space.trees.wake(['publishing']);
+  }
+
+  async #commit(next: number, body: Pick<Commit, 'steps' | 'evict' | 'hold' | 'release'>): Promise<CommitResult> {
+    const { db, contents, disk } = this.#space;
+    const { trackers, folderId: id, computerName: name, mode } = this.#ports;
+    const { epoch, settings, token: previous, applied } = db.progress;
+    disk.release();
+    const folder = { id, mode: mode(), name, previous, next, applied };
+    const result = await trackers.commit({ epoch: epoch!, created_at: settings!.created_at, folder, ...body });
+    if (result.outcome !== 'applied') return result;
+    db.progress.token = next;
+    // The membership has ended in between, and with it everything that the trackers knew of this folder.
+    if (result.is_new && previous !== 0) contents.claimAll();
+    return result;
+  }
+
+  #takeOver(token: number): void {
+    const { progress } = this.#space.db;
+    // Token 0 follows a new epoch, in which any token is ours from before the backup.
+    if (progress.token !== 0 && this.#hasTakenOver) throw new FolderCloned();
+    if (progress.token !== 0) this.#hasTakenOver = true;
+    progress.token = token;
+    this.#space.contents.claimAll();
+  }
+
+  #apply(effects: readonly Effect[], revision: number): void {
+    const { trees } = this.#space;
+    for (const effect of effects) {
+      if ('from' in effect) {
+        rebase(trees, effect.from, effect.path);
+        continue;
+      }
+      const { path, base, isNewVersion } = effect;
+      const applied = base && isNewVersion ? { ...base, remote: { ...base.remote, began: revision } } : base;
+      const { spelling } = trees.get(path).marks;
+      trees.update(path, { base: applied, marks: { spelling }, problem: null, state: 'dirty' });
+    }
+  }
+
+  #report(): string {
+    return `${this.#ports.mode()} ${this.#space.db.progress.applied}`;
+  }
+}

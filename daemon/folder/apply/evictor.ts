@@ -1,0 +1,71 @@
+// Removes content from this disk that the group still needs: deselected files, and what the archive no longer keeps. The trackers confirm
+// another copy first, in their log, so two computers never drop the last copies together.
+import { BATCH_ITEMS_MAX } from '../../../codec/tree-rpc.ts';
+import { isSame } from '../core/entries.ts';
+import { retain } from '../core/retention.ts';
+import type { Archived } from '../store/archive-store.ts';
+import { type FolderTrackers, hashBytesOf } from '../tracker-port.ts';
+import type { Workspace } from '../workspace.ts';
+import type { Archive } from './archive.ts';
+import { type Committer, NO_STEPS } from './committer.ts';
+
+export interface Eviction {
+  readonly hash: string;
+  /** How many other daemons must have it. */
+  readonly others: number;
+}
+
+export class Evictor {
+  readonly #space: Workspace;
+  readonly #committer: Committer;
+  readonly #archive: Archive;
+  readonly #trackers: FolderTrackers;
+
+  constructor(space: Workspace, committer: Committer, archive: Archive, trackers: FolderTrackers) {
+    this.#space = space;
+    this.#committer = committer;
+    this.#archive = archive;
+    this.#trackers = trackers;
+  }
+
+  /** @returns the hashes that may now be deleted. Whatever stays after all is declared again by the next commit. @throws MtError */
+  async release(evictions: readonly Eviction[]): Promise<Set<string>> {
+    const { contents } = this.#space;
+    const evict = evictions.map(({ hash, others }) => ({ hash: hashBytesOf(hash), others }));
+    // Claimed before, for a crash, and after, because the commit consumes the claims.
+    for (const { hash } of evictions) contents.claim(hash);
+    const result = await this.#committer.send({ ...NO_STEPS, evict });
+    if (result.outcome !== 'applied') return new Set();
+    const kept = new Set(result.kept);
+    const released = new Set(evictions.filter((_, index) => !kept.has(index)).map(({ hash }) => hash));
+    for (const hash of released) contents.claim(hash);
+    return released;
+  }
+
+  /** Applies the retention rules to the archive. @param nowMs by a clock that is surely not ahead. @throws MtError */
+  async collect(nowMs: number): Promise<void> {
+    const space = this.#space;
+    for (const files of space.archived.pages(BATCH_ITEMS_MAX)) {
+      space.disk.release();
+      const retired = await this.#trackers.checkContents(files.map(({ local }) => hashBytesOf(local.content)));
+      const evictable: Archived[] = [];
+      this.#archive.check(files);
+      for (const [index, file] of files.entries()) {
+        const retiredAtMs = retired[index] ?? null;
+        const hash = file.local.content;
+        const isInFolder = space.trees
+          .holding(hash)
+          .some((row) => row.state === 'synced' && isSame(row.local, file.local));
+        const isExempt = file.fate === 'exempt' || file.fate === 'orphan';
+        const facts = { archivedAtMs: file.archivedAtMs, isExempt, retiredAtMs, isInFolder };
+        const verdict = retain(facts, nowMs, space.policy.mode === 'receive');
+        if (verdict === 'discard') this.#archive.discard(file);
+        else if (verdict === 'evict' && !space.trees.isBehind()) evictable.push(file);
+        else if (isExempt) space.archived.setFate(file, retiredAtMs === 0 ? 'orphan' : 'exempt');
+      }
+      if (evictable.length === 0) continue;
+      const released = await this.release(evictable.map(({ local }) => ({ hash: local.content, others: 1 })));
+      for (const file of evictable) if (released.has(file.local.content)) this.#archive.discard(file);
+    }
+  }
+}

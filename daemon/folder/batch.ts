@@ -1,0 +1,209 @@
+// One batch of the engine: reconciles dirty rows, and hands each step to the part that applies it.
+import { isMtError } from '../../codec/errors.ts';
+import { BATCH_ITEMS_MAX } from '../../codec/tree-rpc.ts';
+import { fileError, isErrno } from '../system/disk-error.ts';
+import type { Evictor } from './apply/evictor.ts';
+import type { Executor, ExecutorParts } from './apply/executor.ts';
+import type { Publisher } from './apply/publisher.ts';
+import { rebase } from './apply/rebase.ts';
+import { type Base, hasContent, isSame, type Problem, type Row } from './core/entries.ts';
+import { baseAfterAsking, reconcile, unconfirmed } from './core/reconcile.ts';
+import { isRemoval, rest, type Step } from './core/steps.ts';
+import { errnoOf, StaleScan } from './disk.ts';
+import type { Quota } from './policy.ts';
+import { type FolderTrackers, hashBytesOf } from './tracker-port.ts';
+
+/** A row needs at most a step for each missing ancestor, and a few of its own. */
+const STEPS_PER_ROW_MAX = 80;
+const LAST_COPY: Problem = {
+  code: 'LAST_COPY',
+  message: 'It stays on this computer until another one that is online has a copy',
+  retry: 'tracker',
+};
+
+export interface BatchParts extends ExecutorParts {
+  readonly executor: Executor;
+  readonly publisher: Publisher;
+  readonly evictor: Evictor;
+  readonly trackers: FolderTrackers;
+  readonly quota: () => Quota | null;
+}
+
+/** @param removals whether to take the rows in the state `removing`, children first, instead of the dirty ones. */
+export async function runBatch(parts: BatchParts, removals: boolean): Promise<void> {
+  await new Batch(parts, removals).run();
+}
+
+class Batch {
+  readonly #parts: BatchParts;
+  readonly #removals: boolean;
+  readonly #asked: Row[] = [];
+  readonly #evicted: Row[] = [];
+
+  constructor(parts: BatchParts, removals: boolean) {
+    this.#parts = parts;
+    this.#removals = removals;
+  }
+
+  async run(): Promise<void> {
+    const { space, publisher, preconditions } = this.#parts;
+    const state = this.#removals ? 'removing' : 'dirty';
+    preconditions.reset();
+    for (const { path } of space.trees.inState(state, BATCH_ITEMS_MAX, this.#removals ? 'DESC' : 'ASC')) {
+      if (space.trees.get(path).state === state) this.#reconcile(path);
+      if (publisher.isFull) break;
+      if (!space.clock.isSliceOver()) continue;
+      await space.pause();
+      preconditions.reset();
+    }
+    await publisher.flush();
+    if (this.#asked.length > 0) await this.#ask();
+    if (this.#evicted.length > 0) await this.#evict();
+  }
+
+  #reconcile(path: string): void {
+    const { space, fetcher } = this.#parts;
+    this.#attempt(path, () => {
+      for (let count = 0; count < STEPS_PER_ROW_MAX; count++) {
+        const row = space.trees.get(path);
+        const step = space.isActive ? reconcile(row, space.trees, space.policy) : onlySeed(row);
+        if (step.op !== 'pull' && step.op !== 'record' && !(step.op === 'rest' && step.state === 'waiting'))
+          fetcher.drop(path);
+        if (!this.#apply(row, step)) return;
+      }
+      throw new Error(`the reconciler does not come to rest at ${path}`);
+    });
+  }
+
+  /** @returns whether the row is to be reconciled again at once. */
+  #apply(row: Row, step: Step): boolean {
+    const { space, executor, publisher } = this.#parts;
+    const { trees } = space;
+    const { path } = row;
+    if (isRemoval(step) && !this.#removals) {
+      trees.setState(path, 'removing');
+      return false;
+    }
+    switch (step.op) {
+      case 'rest':
+        this.#rest(row, step);
+        return false;
+      case 'problem':
+        trees.update(path, { state: 'problem', problem: step.problem });
+        return false;
+      case 'record':
+        this.#record(row, step.base);
+        return true;
+      case 'rebase':
+        for (const moved of [path, step.from]) space.relyOn(space.diskPath(moved));
+        rebase(trees, step.from, path);
+        return true;
+      case 'ask':
+        this.#asked.push(row);
+        trees.setState(path, 'publishing');
+        return false;
+      case 'evict':
+        return this.#queueEviction(row);
+      case 'pull':
+      case 'attributes':
+      case 'rename':
+      case 'delete':
+        return executor.apply(row, step);
+      default:
+        publisher.add(row, step);
+        return false;
+    }
+  }
+
+  #rest(row: Row, { state, forget, rule }: Extract<Step, { op: 'rest' }>): void {
+    const marks = forget ? { spelling: row.marks.spelling, rule } : { ...row.marks, rule };
+    this.#parts.space.trees.update(row.path, { state, problem: null, marks, ...(forget && { base: null }) });
+  }
+
+  #record(row: Row, base: Base | null): void {
+    const { space } = this.#parts;
+    // The user's file becomes the base, so it must survive a power cut as it is.
+    const isKnown = base && row.base && isSame(row.base.local, base.local) && row.base.local.inode === base.local.inode;
+    if (!isKnown) space.relyOn(space.diskPath(row.path), row.local?.kind === 'file');
+    space.trees.update(row.path, { base, marks: { spelling: row.marks.spelling } });
+  }
+
+  async #ask(): Promise<void> {
+    const { space, trackers } = this.#parts;
+    const items = this.#asked.map(({ path, local }) => ({
+      path,
+      hash: hasContent(local) ? hashBytesOf(local!.content) : null,
+    }));
+    space.disk.release();
+    const past = await trackers.checkPast(items);
+    for (const [index, { path }] of this.#asked.entries()) {
+      const row = space.trees.get(path);
+      const outdated = past[index] ? true : undefined;
+      if (!row.local) continue;
+      if (outdated) space.relyOn(space.diskPath(path), row.local.kind === 'file');
+      const marks = { ...row.marks, unverified: undefined, outdated } as const;
+      space.trees.update(path, { base: baseAfterAsking(row, past[index]!), marks, state: 'dirty' });
+    }
+  }
+
+  #queueEviction(row: Row): boolean {
+    const { space, executor } = this.#parts;
+    const others = space.trees.holding(row.local!.content).filter(({ path }) => path !== row.path);
+    if (others.some((other) => other.state === 'synced' && isSame(other.local, row.local))) {
+      executor.delete(row, 'released');
+      return true;
+    }
+    // If the daemon dies after deleting the file, its absence must not look like the user's deletion.
+    space.trees.update(row.path, { base: unconfirmed(row.base!), state: 'publishing' });
+    this.#evicted.push(row);
+    return false;
+  }
+
+  async #evict(): Promise<void> {
+    const { space, evictor, executor, quota, preconditions } = this.#parts;
+    const hashes = new Set(this.#evicted.map(({ local }) => local!.content));
+    const released = await evictor.release(
+      [...hashes].map((hash) => ({ hash, others: quota()?.othersFor(hash) ?? 1 })),
+    );
+    preconditions.reset();
+    for (const { path, local } of this.#evicted) {
+      if (released.has(local!.content)) this.#attempt(path, () => executor.delete(space.trees.get(path), 'released'));
+      else space.trees.update(path, { state: 'problem', problem: LAST_COPY });
+    }
+  }
+
+  /** A failure of the disk concerns only this row. */
+  #attempt(path: string, work: () => void): void {
+    const { space, scanner, preconditions } = this.#parts;
+    try {
+      work();
+    } catch (error) {
+      if (error instanceof StaleScan) {
+        scanner.request(error.path, true);
+        space.trees.update(path, { state: 'waiting' });
+        return;
+      }
+      if (!isErrno(error) && !isMtError(error)) throw error;
+      preconditions.reset();
+      scanner.request(path);
+      space.trees.update(path, { state: 'problem', problem: diskProblem(error, path) });
+    }
+  }
+}
+
+/** The step of a folder that was ended: it reports which of its files are unchanged, and nothing else. */
+function onlySeed({ base, local }: Row): Step {
+  return rest(base && isSame(base.local, local) ? 'synced' : 'unselected');
+}
+
+function diskProblem(error: unknown, path: string): Problem {
+  if (['EINVAL', 'EILSEQ', 'ENAMETOOLONG'].includes(errnoOf(error))) {
+    return {
+      code: 'INVALID_NAME',
+      message: 'This disk does not allow its name. Rename it on another computer',
+      retry: 'disk',
+    };
+  }
+  const { code, message, suggestion } = fileError(error, path);
+  return { code, message: suggestion ? `${message}. ${suggestion}` : message, retry: 'disk' };
+}

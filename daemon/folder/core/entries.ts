@@ -1,0 +1,170 @@
+// The three trees of a folder, one row for each path: local (the latest scan), remote (the replica of the group's tree) and base (the pair on
+// which the two last agreed).
+
+/** What the scanner found at a path. Fields that do not apply to the kind are 0, '' or false. */
+export interface Local {
+  /**
+   * `bundle`: an unmodified directory that the group has as one content. `unsettled`: it changed or disappeared too recently, or is being
+   * hashed. `special`: a socket, a device, or a link that leaves the folder. `problem`: it cannot be read or named.
+   */
+  readonly kind: 'file' | 'bundle' | 'directory' | 'link' | 'unsettled' | 'ignored' | 'special' | 'problem';
+  /** The manifest hash in hex, or a link's target. */
+  readonly content: string;
+  /** Decimal, as are the times in Unix ns. */
+  readonly inode: string;
+  readonly size: number;
+  /** For a bundle: a digest of the stamps of its files. */
+  readonly mtime: string;
+  /** For a directory: its birth time, which tells it from a later directory with the same inode. */
+  readonly ctime: string;
+  readonly executable: boolean;
+  /** The ignore rule, the problem, or for a mount point the identity of its volume. */
+  readonly note: string;
+}
+
+/** An entry of the group's tree, as in `changeSchema`. */
+export interface Remote {
+  readonly kind: 'file' | 'bundle' | 'directory' | 'link';
+  readonly content: string;
+  readonly revision: number;
+  readonly id: number;
+  /** In a base it may be UNCONFIRMED. */
+  readonly began: number;
+  readonly version: number;
+  readonly size: number;
+  readonly mtimeMs: number | null;
+  readonly executable: boolean;
+  readonly publisher: string;
+}
+
+/** `began` of a base that does not prove that the file was in this directory. Its absence is not published as a deletion or a move. */
+export const UNCONFIRMED = -1;
+
+/** Both sides are kept, because a disk may round a time or drop a mode that the group has. */
+export interface Base {
+  readonly local: Local;
+  readonly remote: Remote;
+}
+
+export type RowState =
+  /** To be reconciled. `removing` rows come after all others, so that a move is recognised before its source is removed. */
+  | 'dirty'
+  | 'removing'
+  /** A step is under way. */
+  | 'publishing'
+  | 'queued'
+  | 'queued-large'
+  | 'fetching'
+  /** Reconciled again after the scanner (`unsettled`) or any other row has made progress. `moving`: for the source of a move. */
+  | 'unsettled'
+  | 'waiting'
+  | 'moving'
+  /** A directory that the group removed or this computer deselected, kept alive by files that do not sync. */
+  | 'lingering'
+  | 'synced'
+  | 'ignored'
+  | 'unselected'
+  /** A keeper's quota has no place for it. */
+  | 'deferred'
+  | 'problem';
+
+export interface Problem {
+  /** An ErrorCode. */
+  readonly code: string;
+  readonly message: string;
+  /** An attempt failed for a reason outside the three trees. This says what must change before another one can succeed. */
+  readonly retry?: 'disk' | 'source' | 'tracker';
+}
+
+export interface Marks {
+  /** The last name as the disk spells it, if that is not NFC. */
+  readonly spelling?: string | undefined;
+  /** Found by a safe first sync: it may be an old copy, so the trackers are asked before it is published. */
+  readonly unverified?: true | undefined;
+  /** The trackers confirmed that it is an old copy. */
+  readonly outdated?: true | undefined;
+  /** Superseded remote entries. A run that crashed may have installed one without recording it. */
+  readonly incoming?: readonly Remote[] | undefined;
+  /** A conflict copy that stays on this computer. */
+  readonly unshared?: true | undefined;
+  /** The trackers or the disk refused a move to this path, so it is done as a creation and a removal. */
+  readonly unmovable?: true | undefined;
+  /** Its hash changed while its stamp did not. */
+  readonly corrupt?: true | undefined;
+  /** The rule that makes it ignored. */
+  readonly rule?: string | undefined;
+}
+
+export interface Row {
+  /** NFC, with `/` between the names. */
+  readonly path: string;
+  readonly base: Base | null;
+  readonly local: Local | null;
+  readonly remote: Remote | null;
+  readonly state: RowState;
+  readonly problem: Problem | null;
+  readonly marks: Marks;
+}
+
+/** What the reconciler may read of other rows. */
+export interface TreeView {
+  /** An empty row if nothing is known of the path. */
+  get(path: string): Row;
+  children(path: string): readonly Row[];
+  /** Rows whose base has this inode; without a base, whose local entry has it. */
+  withInode(inode: string): readonly Row[];
+  withBaseId(id: number): readonly Row[];
+}
+
+export const NO_LOCAL: Local = {
+  kind: 'unsettled',
+  content: '',
+  inode: '',
+  size: 0,
+  mtime: '',
+  ctime: '',
+  executable: false,
+  note: '',
+};
+
+export function emptyRow(path: string): Row {
+  return { path, base: null, local: null, remote: null, state: 'synced', problem: null, marks: {} };
+}
+
+type Side = Pick<Local, 'kind' | 'content'> | null | undefined;
+
+/** Same kind and content, whatever the attributes. Two absent entries are the same. */
+export function isSame(a: Side, b: Side): boolean {
+  return a && b ? a.kind === b.kind && a.content === b.content : !a && !b;
+}
+
+export function hasContent(side: Side): boolean {
+  return side?.kind === 'file' || side?.kind === 'bundle';
+}
+
+/** Whether two flat records have the same fields. */
+export function isIdentical<T extends object>(a: T | null, b: T | null): boolean {
+  if (a === b) return true;
+  if (a === null || b === null) return false;
+  for (const key in a) if (a[key] !== b[key]) return false;
+  return true;
+}
+
+/** Unix ms; a time before 1970 counts as 0. */
+export function mtimeMsOf({ mtime }: Local): number {
+  return mtime.startsWith('-') ? 0 : Number(mtime.slice(0, -6));
+}
+
+/** The entry that the group would have if it had `local`, for a base that no commit and no pull has established. */
+export function assumedRemote({ kind, content, size }: Local): Remote {
+  const unknown = {
+    revision: 0,
+    id: 0,
+    began: UNCONFIRMED,
+    version: 0,
+    mtimeMs: null,
+    executable: false,
+    publisher: '',
+  };
+  return { kind: kind as Remote['kind'], content, size, ...unknown };
+}

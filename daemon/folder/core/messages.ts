@@ -1,0 +1,31 @@
+// What the status says about a path that does not sync. Each message follows the path, as in `plan.txt: <message>`.
+
+export const MESSAGES = {
+  forbidden: (publisher: string): string =>
+    `Your copy differs from the group's version, and you may not change this file. Ask ${publisher} to change it, or the owner to allow edits (mt allow_edits). Delete your copy to get the group's version back`,
+  unshared: 'This conflict copy stays on this computer. Rename it to share it, or delete it',
+  corrupt: 'Its content changed without a new modification time, so it may be corrupt. Save it again to publish it',
+  notMounted:
+    'The disk that was mounted here is missing or is another one. Mount it, or run the mt sync or mt keep command again to fetch its files',
+  specialInTheWay: (what: string): string =>
+    `The group has this path, and your entry here is ignored (${what}). Move it away`,
+  outsideLinkRule: 'links that leave the folder',
+  specialRule: 'sockets and devices',
+  outsideLink: "The group's entry is a link that leaves the folder. Delete it on the computer that made it",
+  collision: 'The group has a file with the name of one of its directories. Remove one of the two with mt remove_file',
+  ignoredInTheWay:
+    'The group has a file here, and your directory still contains files that do not sync. Move them away',
+  directoryInGroup: 'The group has a directory with this name. Rename your file',
+  nameTaken: 'The group has a different file with this name. Rename yours, or publish it with mt upload_file --replace',
+  replaced: 'Somebody else published a newer version. To replace it with yours: mt upload_file --replace --force',
+  removed: 'It was removed from the group. It is shared again when it changes, or with mt upload_file',
+  editedAtKeeper:
+    "Your copy differs from the group's version, and a keeper overwrites nothing. Move it away to get the group's version",
+  keeperRule: 'a keeper publishes nothing',
+  changing: 'It has kept changing for 30 s, and syncs when it stays unchanged for 2 s',
+  notUtf8: 'Its name is not valid UTF-8. Rename it',
+  unicodeTwin: 'Another name in its directory differs only in Unicode normalisation. Rename one of them',
+  caseTwin:
+    'This disk cannot tell its name from another one in the same directory. Rename one of them on another computer',
+  databaseInUse: 'A program has this database open. It is updated when that program closes it',
+} as const;

@@ -1,0 +1,52 @@
+// Recognises renames: on the disk by inode, in the group by entry id. A move is an optimisation that keeps history. When none is recognised,
+// the same change is reconciled as a creation and a removal, with the same resulting tree.
+import { isBelow } from '../../../codec/group-path.ts';
+import { ancestorsOf, hidesDescendants } from './ancestors.ts';
+import { isSame, type Local, type Remote, type Row, type TreeView, UNCONFIRMED } from './entries.ts';
+import { type Policy, rest, type Step } from './steps.ts';
+
+/** For a local entry without a base: the step that treats it as renamed. */
+export function localMove(row: Row, local: Local, view: TreeView, policy: Policy): Step | null {
+  const source = view.withInode(local.inode).find((other) => other.path !== row.path && wasEntry(other, local));
+  if (!source || isBelow(row.path, source.path)) return null;
+  const base = source.base!;
+  const isUnsettled = (other: Row): boolean => other.local?.kind === 'unsettled' && other.local.note === '';
+  const ancestors = ancestorsOf(source.path, view);
+  if (isUnsettled(source) || ancestors.some(isUnsettled) || source.state === 'publishing') return rest('moving');
+  if (source.local !== null || ancestors.some(hidesDescendants)) return null;
+  const isMovedInGroup = [row.remote, ...(row.marks.incoming ?? [])].some((entry) => entry?.id === base.remote.id);
+  if (isMovedInGroup) return { op: 'rebase', from: source.path };
+  if (row.remote) return null;
+  const { remote } = source;
+  if (policy.mode === 'receive' || row.marks.unmovable || remote?.id !== base.remote.id) return null;
+  const isAllowed = remote.kind === base.remote.kind && (remote.kind === 'directory' || policy.mayEdit(remote));
+  const isSynced =
+    policy.ignoredBy(source.path, remote.kind === 'directory') === null && policy.want(source) !== 'evict';
+  return isAllowed && isSynced ? { op: 'move', from: source.path } : null;
+}
+
+function wasEntry({ base }: Row, local: Local): boolean {
+  if (!base || base.remote.began === UNCONFIRMED || base.local.inode !== local.inode) return false;
+  return isSame(base.local, local) && (local.kind !== 'directory' || base.local.ctime === local.ctime);
+}
+
+/** Whether a missing entry may be the source of a move whose destination is not ready. */
+export function awaitsDestination({ path, base }: Row, view: TreeView): boolean {
+  return view.withInode(base!.local.inode).some((other) => {
+    if (other.path === path || other.base !== null) return false;
+    return other.state === 'moving' || (other.local?.kind === 'unsettled' && other.local.note === '');
+  });
+}
+
+/** For a remote entry without a base or a local entry: the step that renames the local file instead of fetching it. */
+export function remoteMove(row: Row, remote: Remote, view: TreeView, policy: Policy): Step | null {
+  const source = row.marks.unmovable ? undefined : view.withBaseId(remote.id).find(({ path }) => path !== row.path);
+  if (!source?.base || source.base.remote.began === UNCONFIRMED || source.remote?.id === remote.id) return null;
+  const { local, base } = source;
+  if (local?.kind !== remote.kind || base.local.kind !== remote.kind || source.state === 'publishing') return null;
+  if (isBelow(row.path, source.path) || ancestorsOf(source.path, view).some(hidesDescendants)) return null;
+  // A link's target may mean another place after a move. A keeper renames no local edit, and a directory may contain one.
+  if (remote.kind === 'link') return null;
+  if (policy.mode === 'receive' && (remote.kind === 'directory' || !isSame(local, base.local))) return null;
+  return { op: 'rename', from: source.path };
+}

@@ -1,0 +1,262 @@
+// The reconciler: compares the local and the remote entry of one path with their base, and decides the next step. It is pure, and every
+// conflict is decided here. docs/folders.md has the rules as a table.
+import { isInsideLink } from '../../../codec/group-path.ts';
+import { ancestorsOf, hidesDescendants, isMissingMount } from './ancestors.ts';
+import {
+  assumedRemote,
+  type Base,
+  hasContent,
+  isIdentical,
+  isSame,
+  type Local,
+  mtimeMsOf,
+  NO_LOCAL,
+  type Remote,
+  type Row,
+  type TreeView,
+  UNCONFIRMED,
+} from './entries.ts';
+import { MESSAGES } from './messages.ts';
+import { awaitsDestination, localMove, remoteMove } from './moves.ts';
+import { type Displace, type Policy, problem, rest, type Step } from './steps.ts';
+
+interface Situation {
+  readonly row: Row;
+  readonly ancestors: readonly Row[];
+  readonly view: TreeView;
+  readonly policy: Policy;
+}
+
+export function reconcile(row: Row, view: TreeView, policy: Policy): Step {
+  const { base, local, remote, marks } = row;
+  const situation = { row, ancestors: ancestorsOf(row.path, view), view, policy };
+  const excluded = exclude(situation);
+  if (excluded) return excluded;
+  if (!local && !remote) return { op: 'rest', state: 'synced', forget: true };
+
+  const moved = local && !base && !marks.unshared ? localMove(row, local, view, policy) : null;
+  if (moved && (moved.op !== 'move' || mayPublishBelow(situation))) return moved;
+  if (moved) return rest('moving');
+  if (local && remote && isSame(local, remote)) return agree(situation, local, remote);
+  const installed = marks.incoming?.find((version) => isSame(version, local) && !isSame(local, base?.local));
+  if (local && installed) return { op: 'record', base: { local, remote: installed } };
+  if (local && marks.unverified) return { op: 'ask' };
+
+  const isLocalChanged = !isSame(local, base?.local);
+  const isRemoteChanged = !isSame(remote, base?.remote);
+  if (policy.mode === 'send') return sendOnly(situation, isLocalChanged, isRemoteChanged);
+  if (!local) return missingHere(situation, remote!, isRemoteChanged);
+  if (marks.corrupt && remote) return pull(situation, 'unshared');
+  if (!isLocalChanged) return changedThere(situation, local);
+  if (policy.mode === 'receive') return receiveOnly(situation);
+  if (marks.corrupt) return problem('INTEGRITY', MESSAGES.corrupt);
+  if (!remote || !isRemoteChanged) return changedHere(situation, local);
+  return changedOnBoth(situation, local, remote);
+}
+
+/** The base after the trackers answered whether an unverified local entry is an old copy. */
+export function baseAfterAsking({ base, local, remote }: Row, isPast: boolean): Base | null {
+  if (isPast) return { local: local!, remote: assumedRemote(local!) };
+  if (!base || !remote) return null;
+  if (isSame(base.remote, remote)) return base;
+  // Only a base from another epoch gets here. If the group went back to an earlier version of this entry, it has lost the local one.
+  const isLost = base.remote.id === remote.id && base.remote.version > remote.version;
+  return isLost ? { local: { ...NO_LOCAL, kind: remote.kind, content: remote.content }, remote } : null;
+}
+
+/** The step for a path that cannot or must not sync. */
+function exclude({ row, ancestors, policy }: Situation): Step | null {
+  const { path, local, remote } = row;
+  const rule = local?.kind === 'ignored' ? local.note : remote && policy.ignoredBy(path, remote.kind === 'directory');
+  if (rule) return { op: 'rest', state: 'ignored', forget: true, rule };
+  const ignoredAbove = ancestors.find(
+    (ancestor) => ancestor.state === 'ignored' && ancestor.local?.kind !== 'directory',
+  );
+  if (ignoredAbove && !local)
+    return { op: 'rest', state: 'ignored', forget: true, rule: ignoredAbove.marks.rule ?? '' };
+  if (ancestors.some(hidesDescendants) && (row.base || local || remote)) return rest('waiting');
+  if (local?.kind === 'unsettled') return local.note === '' ? rest('unsettled') : problem('TIMEOUT', local.note);
+  if (local?.kind === 'problem') return problem(local.content, local.note);
+  if (isMissingMount(row)) return problem('PATH_NOT_FOUND', MESSAGES.notMounted);
+  if (local?.kind === 'special') {
+    if (remote && policy.mode !== 'send') return problem('FILE_EXISTS', MESSAGES.specialInTheWay(local.note));
+    return { op: 'rest', state: 'ignored', forget: true, rule: local.note };
+  }
+  if (remote?.kind === 'link' && !isInsideLink(path, remote.content) && !local) {
+    return { op: 'rest', state: 'ignored', forget: true, rule: MESSAGES.outsideLinkRule };
+  }
+  return null;
+}
+
+/** Both sides have the same content. What remains are the attributes, the base, and the selection. */
+function agree(situation: Situation, local: Local, remote: Remote): Step {
+  const { row, policy } = situation;
+  const attributes = local.kind === 'file' ? mergeAttributes(situation, local, remote) : null;
+  if (attributes) return attributes;
+  if (!row.base || !isIdentical(row.base.local, local) || !isIdentical(row.base.remote, remote)) {
+    return { op: 'record', base: { local, remote } };
+  }
+  if (policy.mode === 'send' || policy.want(row) !== 'evict') return rest('synced');
+  if (hasContent(local)) return { op: 'evict' };
+  return local.kind === 'directory' ? deleteDirectory(situation) : { op: 'delete' };
+}
+
+function mergeAttributes({ row, policy }: Situation, local: Local, remote: Remote): Step | null {
+  const base = row.base && isSame(row.base.local, local) && isSame(row.base.remote, remote) ? row.base : null;
+  const isModeChanged = base !== null && local.executable !== base.local.executable;
+  const isRemoteChanged =
+    !base || remote.mtimeMs !== base.remote.mtimeMs || remote.executable !== base.remote.executable;
+  if (isRemoteChanged && remote.mtimeMs !== null && policy.mode !== 'send') {
+    const executable = isModeChanged ? local.executable : remote.executable;
+    if (remote.mtimeMs !== mtimeMsOf(local) || executable !== local.executable) return { op: 'attributes', executable };
+  }
+  if (!base || policy.mode === 'receive' || !policy.mayEdit(remote)) return null;
+  if (!isModeChanged && mtimeMsOf(local) === mtimeMsOf(base.local)) return null;
+  const executable = executableOf(row, local);
+  const isNews = remote.mtimeMs !== mtimeMsOf(local) || remote.executable !== executable;
+  return isNews ? { op: 'touch', executable } : null;
+}
+
+/** The bit to publish. A disk without modes must not clear it for everybody. */
+function executableOf({ base, remote }: Row, local: Local): boolean {
+  const isUntouched = base?.local.kind === 'file' && base.local.executable === local.executable;
+  return isUntouched && remote?.kind === 'file' && remote.mtimeMs !== null ? remote.executable : local.executable;
+}
+
+/** The group has an entry and the disk has none: a deletion to publish, or something to fetch. */
+function missingHere(situation: Situation, remote: Remote, isRemoteChanged: boolean): Step {
+  const { row, view, policy } = situation;
+  const want = policy.want(row);
+  if (want === 'evict')
+    return { op: 'rest', state: policy.mode === 'receive' ? 'deferred' : 'unselected', forget: true };
+  // An edit survives a deletion, and so does a version that was restored since the base.
+  const isDeleted = row.base !== null && !isRemoteChanged && row.base.remote.began === remote.began;
+  if (isDeleted && policy.mode === 'two-way') {
+    if (awaitsDestination(row, view)) return rest('waiting');
+    if (remote.kind === 'directory') return removeDirectory(situation, 'archive');
+    if (policy.mayRemove(remote)) return { op: 'remove' };
+  }
+  return pull(situation, 'archive');
+}
+
+/** The local entry equals its base, and the group's does not. */
+function changedThere(situation: Situation, local: Local): Step {
+  const { row, policy } = situation;
+  if (local.kind === 'directory') return deleteDirectory(situation);
+  return !row.remote || policy.want(row) === 'evict' ? { op: 'delete' } : pull(situation, 'archive');
+}
+
+/** The local entry is new or edited, and the group has its base or nothing. */
+function changedHere(situation: Situation, local: Local): Step {
+  const { row, policy } = situation;
+  const { remote } = row;
+  if (row.marks.unshared) return problem('FORBIDDEN', MESSAGES.unshared);
+  if (remote?.kind === 'directory') {
+    if (policy.mode === 'send') return problem('FILE_EXISTS', MESSAGES.directoryInGroup);
+    const isConfirmed = row.base?.remote.began === remote.began;
+    return isConfirmed ? removeDirectory(situation, 'conflict') : pull(situation, 'conflict');
+  }
+  if (remote && !policy.mayEdit(remote)) return problem('FORBIDDEN', MESSAGES.forbidden(remote.publisher));
+  if (!mayPublishBelow(situation)) return rest('waiting');
+  if (local.kind === 'directory') return { op: 'mkdir' };
+  if (remote?.kind === 'bundle' && local.kind !== 'bundle') return { op: 'remove' };
+  return local.kind === 'link' ? { op: 'link' } : { op: 'put', executable: executableOf(row, local) };
+}
+
+function changedOnBoth(situation: Situation, local: Local, remote: Remote): Step {
+  const mayEdit = remote.kind === 'directory' || situation.policy.mayEdit(remote);
+  if (local.kind !== 'directory') return pull(situation, mayEdit ? 'conflict' : 'unshared');
+  return directoryKeepsName(situation, remote);
+}
+
+/** A local directory against a remote file. If the file cannot be moved, the directory becomes the conflict copy. */
+function directoryKeepsName(situation: Situation, remote: Remote): Step {
+  const canMove = remote.kind !== 'bundle' && situation.policy.mayEdit(remote) && !situation.row.marks.unmovable;
+  return canMove ? { op: 'move-aside' } : pull(situation, 'conflict');
+}
+
+function sendOnly(situation: Situation, isLocalChanged: boolean, isRemoteChanged: boolean): Step {
+  const { base, local, remote } = situation.row;
+  if (!local) return rest(base ? 'synced' : 'unselected');
+  if (situation.row.marks.corrupt) return problem('INTEGRITY', MESSAGES.corrupt);
+  if (!isLocalChanged)
+    return remote || !hasContent(local) ? rest('synced') : problem('NO_SUCH_SHARE', MESSAGES.removed);
+  if (!remote || !isRemoteChanged) return changedHere(situation, local);
+  return base ? problem('VERSION_CONFLICT', MESSAGES.replaced) : problem('FILE_EXISTS', MESSAGES.nameTaken);
+}
+
+function receiveOnly({ row }: Situation): Step {
+  if (row.remote) return problem('FILE_EXISTS', MESSAGES.editedAtKeeper);
+  return { op: 'rest', state: 'ignored', forget: true, rule: MESSAGES.keeperRule };
+}
+
+/** Publishes the deletion of a directory once its descendants are removed. A descendant that stays keeps it alive. */
+function removeDirectory(situation: Situation, displace: Displace): Step {
+  const remaining = situation.view.children(situation.row.path).filter((child) => child.remote !== null);
+  if (remaining.every(({ state }) => state === 'publishing')) return { op: 'remove' };
+  if (remaining.some(({ state }) => state === 'dirty' || state === 'removing')) return { op: 'remove' };
+  return remaining.some(isInProgress) ? rest('waiting') : pull(situation, displace);
+}
+
+/** Deletes a local directory that the group removed or replaced, or that is not selected, once it is empty. */
+function deleteDirectory(situation: Situation): Step {
+  const { row, view, policy } = situation;
+  const remaining = view.children(row.path).filter((child) => child.local !== null);
+  if (remaining.length === 0 || remaining.some(({ state }) => state === 'dirty' || state === 'removing')) {
+    return { op: 'delete' };
+  }
+  const { remote } = row;
+  if (!remote || remote.kind === 'directory') return rest('lingering');
+  if (remaining.some((child) => hasNewEntry(child, view))) {
+    return policy.mode === 'two-way'
+      ? directoryKeepsName(situation, remote)
+      : problem('FILE_EXISTS', MESSAGES.editedAtKeeper);
+  }
+  return remaining.some(isInProgress) ? rest('waiting') : problem('FILE_EXISTS', MESSAGES.ignoredInTheWay);
+}
+
+/** Whether the user created or edited this entry, or one below it. */
+function hasNewEntry(row: Row, view: TreeView): boolean {
+  const { local, base, marks } = row;
+  if (!local || row.state === 'ignored' || local.kind === 'unsettled' || marks.unverified) return false;
+  if (!isSame(local, base?.local)) return true;
+  return local.kind === 'directory' && view.children(row.path).some((child) => hasNewEntry(child, view));
+}
+
+function isInProgress({ state }: Row): boolean {
+  return state === 'waiting' || state === 'moving' || state === 'unsettled' || state === 'publishing';
+}
+
+/** An entry can be created in the group unless a file has an ancestor's name there, or an ancestor is about to move. */
+function mayPublishBelow({ ancestors }: Situation): boolean {
+  return ancestors.every(({ remote, state }) => {
+    return state !== 'moving' && (!remote || remote.kind === 'directory' || state === 'publishing');
+  });
+}
+
+/** Installs the remote entry, after whatever must happen first. */
+function pull({ row, ancestors, view, policy }: Situation, displace: Displace): Step {
+  const remote = row.remote!;
+  if (remote.kind === 'link' && !isInsideLink(row.path, remote.content))
+    return problem('FORBIDDEN', MESSAGES.outsideLink);
+  const refusal = policy.nameProblem(row.path);
+  if (refusal) return problem('INVALID_NAME', refusal);
+  if (ancestors.some((ancestor) => ancestor.remote?.kind !== 'directory'))
+    return problem('FILE_EXISTS', MESSAGES.collision);
+  const parent = ancestors.find(({ local }) => local?.kind !== 'directory');
+  if (parent) {
+    // The user deleted or replaced the directory, and this entry keeps it alive.
+    const isDeleted =
+      parent.base?.local.kind === 'directory' && (parent.state === 'removing' || parent.state === 'waiting');
+    return isDeleted ? { op: 'pull', path: parent.path, displace: 'conflict' } : rest('waiting');
+  }
+  const moved = !row.base && !row.local ? remoteMove(row, remote, view, policy) : null;
+  if (moved) return moved;
+  if (hasContent(remote) && policy.want(row) === 'hold') return rest('deferred');
+  return { op: 'pull', path: row.path, displace };
+}
+
+/** The base for an entry whose absence must not be published. */
+export function unconfirmed(base: Base): Base {
+  return { local: base.local, remote: { ...base.remote, began: UNCONFIRMED } };
+}

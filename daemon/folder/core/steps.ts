@@ -1,0 +1,63 @@
+// What the reconciler decides for one path, and the policy that it decides by.
+import type { Base, Problem, Remote, Row, RowState } from './entries.ts';
+
+export type Mode = 'two-way' | 'send' | 'receive';
+
+export interface Policy {
+  readonly mode: Mode;
+  /** The rule that excludes the path or one of its ancestors. */
+  ignoredBy(path: string, isDirectory: boolean): string | null;
+  /** `hold`: keep what is here and fetch nothing. `evict`: it is to leave this disk. */
+  want(row: Row): 'fetch' | 'hold' | 'evict';
+  mayEdit(remote: Remote): boolean;
+  mayRemove(remote: Remote): boolean;
+  /** Why this system cannot have a file of that name. */
+  nameProblem(path: string): string | null;
+}
+
+/** What a pull does with the local entry that is in its way. `unshared`: a conflict copy that is not published. */
+export type Displace = 'archive' | 'conflict' | 'unshared';
+
+export type LocalStep =
+  /** Installs the remote entry. `path` is the row's own, or an ancestor that the row needs as a directory. */
+  | { readonly op: 'pull'; readonly path: string; readonly displace: Displace }
+  | { readonly op: 'attributes'; readonly executable: boolean }
+  /** Follows the group's move. */
+  | { readonly op: 'rename'; readonly from: string }
+  /** Archives a file, or removes a link or an empty directory. */
+  | { readonly op: 'delete' };
+
+export type PublishStep =
+  | { readonly op: 'put' | 'touch'; readonly executable: boolean }
+  | { readonly op: 'mkdir' | 'link' | 'remove' }
+  | { readonly op: 'move'; readonly from: string }
+  /** The group's file becomes a conflict copy, because the local directory keeps the name. */
+  | { readonly op: 'move-aside' }
+  /** Deletes the local file once the trackers confirm that others have its content. */
+  | { readonly op: 'evict' };
+
+export type Step =
+  | LocalStep
+  | PublishStep
+  /** Nothing to do. `forget` drops the base. */
+  | { readonly op: 'rest'; readonly state: RowState; readonly forget?: true; readonly rule?: string }
+  | { readonly op: 'problem'; readonly problem: Problem }
+  /** Replaces the base; the row is then reconciled again. */
+  | { readonly op: 'record'; readonly base: Base | null }
+  /** Disk and group have both made this move: only the bases follow. */
+  | { readonly op: 'rebase'; readonly from: string }
+  /** Asks the trackers whether the local entry is an old copy. */
+  | { readonly op: 'ask' };
+
+export function rest(state: RowState): Step {
+  return { op: 'rest', state };
+}
+
+export function problem(code: string, message: string): Step {
+  return { op: 'problem', problem: { code, message } };
+}
+
+/** Removals wait until all other steps are done, and run children first. */
+export function isRemoval({ op }: Step): boolean {
+  return op === 'remove' || op === 'delete' || op === 'evict';
+}

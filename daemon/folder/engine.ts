@@ -1,0 +1,359 @@
+// The loop of one folder, in all three modes. A round proves the root, reads the change feed, scans what was requested, reconciles one batch
+// of dirty rows and applies its steps. The engine has no timer and no socket: folder.ts calls `round` until it returns false, and so does
+// the simulator.
+//
+//   watcher ──▶ scanner ──▶ local ─┐                 ┌─▶ executor ──▶ disk, archive ◀── staging ◀── fetcher ◀── peers
+//                           base ──┼─▶ reconcile() ──┤
+//   trackers ──▶ feed ───▶ remote ─┘                 └─▶ publisher ──▶ commit ──▶ trackers
+import { isMtError, MtError } from '../../codec/errors.ts';
+import { Archive } from './apply/archive.ts';
+import { type CommitPorts, Committer, FolderCloned, NO_STEPS } from './apply/committer.ts';
+import { Evictor } from './apply/evictor.ts';
+import { Executor } from './apply/executor.ts';
+import { Fetcher, type FetchPorts } from './apply/fetcher.ts';
+import { Preconditions } from './apply/preconditions.ts';
+import { Publisher } from './apply/publisher.ts';
+import { type BatchParts, runBatch } from './batch.ts';
+import { isMissingMount } from './core/ancestors.ts';
+import type { Problem, RowState } from './core/entries.ts';
+import { MESSAGES } from './core/messages.ts';
+import { unconfirmed } from './core/reconcile.ts';
+import { readFeed } from './feed.ts';
+import { Holdings } from './holdings.ts';
+import { type FolderSettings, policyOf, type Quota } from './policy.ts';
+import { Hasher } from './scan/hasher.ts';
+import { Scanner } from './scan/scanner.ts';
+import { Workspace, type WorkspaceParts } from './workspace.ts';
+
+const WAITING: readonly RowState[] = ['waiting', 'moving', 'lingering'];
+const UNDER_WAY: readonly RowState[] = ['dirty', 'removing', 'publishing', 'queued', 'queued-large', 'fetching'];
+const RESTING: readonly RowState[] = ['unsettled', 'ignored', 'unselected', 'deferred', 'problem'];
+
+export interface EngineParts
+  extends WorkspaceParts,
+    Pick<CommitPorts, 'trackers' | 'computerName' | 'newToken'>,
+    Pick<FetchPorts, 'transfers' | 'root'> {
+  readonly settings: FolderSettings;
+  /** Whether another folder or a single share of this daemon has a content of the group. */
+  readonly isHeldElsewhere: (hash: string) => boolean;
+  readonly readElsewhere: (hash: string) => Uint8Array | null;
+}
+
+/** The marker is missing: the directory is not the folder, or its disk is not mounted. */
+export class FolderMissing extends MtError {
+  constructor() {
+    super('PATH_NOT_FOUND', 'The directory is not the one that was synced there: its disk may not be mounted');
+  }
+}
+
+export class Engine {
+  readonly space: Workspace;
+  readonly holdings: Holdings;
+  readonly parts: BatchParts;
+  quota: Quota | null = null;
+  /** Why the trackers could not be used in the last round. */
+  trackerError: MtError | null = null;
+  /** Counts the scans of the whole folder that have finished. */
+  fullScanCount = 0;
+  #settings: FolderSettings;
+  readonly #committer: Committer;
+  /** What the policy was built from, and the part of it that decides what is ignored. */
+  #policyKey = '';
+  #rulesKey = '';
+  #needsRestart = true;
+  #wokenAt = -1;
+
+  constructor(parts: EngineParts) {
+    const space = new Workspace(parts);
+    const { trackers } = parts;
+    const hasher = new Hasher(space);
+    const scanner = new Scanner(space, hasher);
+    const archive = new Archive(space, hasher, scanner);
+    const holdings = new Holdings(space);
+    const preconditions = new Preconditions(space);
+    const readLocal = (hash: string): Uint8Array | null => holdings.read(hash) ?? parts.readElsewhere(hash);
+    const fetcher = new Fetcher(space, { ...parts, readLocal });
+    const committer = new Committer(space, {
+      ...parts,
+      folderId: parts.id,
+      mode: () => (this.#settings.isActive ? this.#settings.mode : 'off'),
+      holds: (hash) => holdings.has(hash) || parts.isHeldElsewhere(hash),
+      usesManifest: (hash) => holdings.has(hash),
+    });
+    const executorParts = { space, preconditions, scanner, fetcher, archive };
+    this.parts = {
+      ...executorParts,
+      trackers,
+      executor: new Executor(executorParts),
+      publisher: new Publisher(space, preconditions, committer),
+      evictor: new Evictor(space, committer, archive, trackers),
+      quota: () => this.quota,
+    };
+    this.space = space;
+    this.holdings = holdings;
+    this.#committer = committer;
+    this.#settings = parts.settings;
+    this.#adoptSettings();
+  }
+
+  get settings(): FolderSettings {
+    return this.#settings;
+  }
+
+  /** Whether the trees are known to be current and no step is under way. Rows may still wait, or have a problem. */
+  get isSettled(): boolean {
+    const { scanner } = this.parts;
+    const isBusy = scanner.hasRequests || this.#needsRestart || UNDER_WAY.some((state) => this.space.trees.has(state));
+    return !isBusy && this.#committer.isFeedCurrent && this.#wokenAt === this.space.trees.changeCount;
+  }
+
+  /** Whether the trackers know everything about this folder. */
+  get isReported(): boolean {
+    return !this.#committer.hasNews;
+  }
+
+  /** The trackers may have forgotten this folder, because its user has left the group and come back. Call it within `transact`. */
+  reportAgain(): void {
+    this.space.db.progress.reported = '';
+  }
+
+  /** The group has changed. */
+  onRemoteChange(): void {
+    this.#committer.isFeedCurrent = false;
+  }
+
+  /**
+   * @param isOnline whether a tracker is connected. Without one, the round only scans.
+   * @param before runs once the root is proven.
+   * @returns whether another round has work to do. @throws MtError if the whole folder cannot go on; the next round starts afresh.
+   */
+  round(isOnline: boolean, before?: () => Promise<void>): Promise<boolean> {
+    return this.transact(async () => {
+      await this.#enter();
+      await before?.();
+      const isCurrent = isOnline && (await this.#withTrackers(() => this.#catchUp()));
+      if (!this.space.db.progress.settings) return false;
+      this.#updatePolicy();
+      await this.#scan();
+      const mayStep = isCurrent && !this.#settings.isPaused && this.space.db.progress.firstScan !== 'restored';
+      const hasStepped = mayStep && (await this.#withTrackers(() => this.#step()));
+      const isUnverified = this.space.hasMarker && (await this.parts.archive.verify());
+      return isUnverified || this.parts.scanner.hasRequests || (hasStepped && this.#hasWork());
+    });
+  }
+
+  /** Runs work on the trees and makes it durable. After a failure the engine continues as after a crash. No two calls may overlap. */
+  async transact<T>(work: () => Promise<T> | T): Promise<T> {
+    try {
+      const result = await work();
+      await this.space.checkpoint();
+      return result;
+    } catch (error) {
+      this.space.rollback();
+      this.parts.publisher.clear();
+      this.parts.fetcher.stop();
+      this.#committer.isFeedCurrent = false;
+      this.#needsRestart = true;
+      throw error;
+    } finally {
+      this.space.disk.release();
+    }
+  }
+
+  /** Applies the archive's retention rules. @param nowMs by a clock that is surely not ahead. @returns false if that has to wait. */
+  async collectArchive(nowMs: number): Promise<boolean> {
+    const mayRun = this.space.hasMarker && this.isSettled && !this.space.db.progress.intent && !this.#settings.isPaused;
+    return mayRun && (await this.transact(() => this.#withTrackers(() => this.parts.evictor.collect(nowMs))));
+  }
+
+  /** Tries again the steps that failed for a reason of this kind. Call it within `transact`. */
+  retry(kind: NonNullable<Problem['retry']>): void {
+    for (const row of this.space.trees.withProblem()) {
+      const isOfScan = row.local?.kind === 'problem' || isMissingMount(row);
+      if (kind === 'disk' && isOfScan) this.parts.scanner.request(row.path, true);
+      else if (row.problem!.retry === kind && row.state === 'problem') this.space.trees.setState(row.path, 'dirty');
+    }
+  }
+
+  /** Call it within `transact`, before the new settings are stored. */
+  configure(settings: FolderSettings): void {
+    const before = this.#settings;
+    const isTwoWay = ({ mode, isActive }: FolderSettings): boolean => mode === 'two-way' && isActive;
+    // Files that went missing while deletions were not published are fetched, not deleted.
+    if (isTwoWay(settings) && !isTwoWay(before)) this.unconfirmBases();
+    if (settings.mode !== 'send' && before.mode === 'send') this.space.db.progress.generation = 0;
+    if (settings.mode === 'send' && settings.isActive && !before.isActive) this.#forgetRemoved();
+    this.parts.fetcher.stop();
+    this.#settings = settings;
+    this.#adoptSettings();
+    this.#needsRestart = true;
+  }
+
+  /** No absence is published until the entry has been seen again. Call it within `transact`. */
+  unconfirmBases(): void {
+    const { trees } = this.space;
+    for (const { path, base } of trees.below(''))
+      if (base) trees.update(path, { base: unconfirmed(base), state: 'dirty' });
+  }
+
+  /**
+   * The user has named the directory again. If it lacks the marker, it gets a safe first sync; so does every directory whose disk is
+   * missing. Call it within `transact`.
+   */
+  async accept(): Promise<void> {
+    const { disk, db, marker, trees, hasMarker } = this.space;
+    await disk.open();
+    this.#needsRestart = true;
+    if (hasMarker && db.progress.generation > 0 && marker.compare(db.progress.generation) === 'missing') {
+      return this.#distrustDisk('new');
+    }
+    for (const { path, problem } of trees.withProblem()) {
+      if (problem!.message !== MESSAGES.notMounted) continue;
+      for (const row of [trees.get(path), ...trees.below(path)])
+        trees.update(row.path, { base: null, local: null, state: 'dirty' });
+      db.progress.firstScan = 'new';
+    }
+  }
+
+  /** Watching a directory anew shares again what was removed from the group. */
+  #forgetRemoved(): void {
+    const { trees } = this.space;
+    for (const { path, base, remote } of trees.below(''))
+      if (base && !remote) trees.update(path, { base: null, state: 'dirty' });
+  }
+
+  #adoptSettings(): void {
+    this.space.hasMarker = this.#settings.mode !== 'send';
+    this.space.isActive = this.#settings.isActive;
+  }
+
+  /** Proves that the directory is the folder, and takes up whatever an earlier run left. */
+  async #enter(): Promise<void> {
+    const { disk, db, marker, trees, hasMarker } = this.space;
+    await disk.open();
+    if (hasMarker && db.progress.generation > 0) {
+      const found = marker.compare(db.progress.generation);
+      if (found === 'missing') throw new FolderMissing();
+      if (found === 'other') this.#distrustDisk('restored');
+    }
+    if (hasMarker && db.progress.generation === 0) {
+      // The base goes first: a marker must never vouch for a base that describes another directory.
+      await this.space.checkpoint();
+      // Starting at the time keeps an old backup from matching a later generation.
+      const generation = Math.floor(this.space.clock.wallMs());
+      await marker.create(generation);
+      db.progress.generation = generation;
+    }
+    if (!this.#needsRestart) return;
+    this.#needsRestart = false;
+    this.parts.fetcher.stop();
+    if (hasMarker) this.parts.fetcher.prepare();
+    if (hasMarker) this.parts.archive.sweep();
+    trees.wake([...UNDER_WAY.filter((state) => state !== 'dirty'), ...WAITING, ...RESTING]);
+    this.parts.scanner.request('', true);
+    this.#policyKey = '';
+  }
+
+  /** Starts a safe first sync: without a base, nothing counts as deleted. */
+  #distrustDisk(firstScan: 'new' | 'restored'): void {
+    const { trees, db, archived } = this.space;
+    for (const { path } of trees.below(''))
+      trees.update(path, { base: null, local: null, marks: {}, problem: null, state: 'dirty' });
+    for (const page of archived.pages(1_000)) for (const file of page) archived.put({ ...file, isVerified: false });
+    const intent = db.progress.intent && { ...db.progress.intent, effects: [] };
+    Object.assign(db.progress, { generation: 0, firstScan, intent, applied: 0 });
+    this.#needsRestart = true;
+  }
+
+  async #catchUp(): Promise<void> {
+    const { space } = this;
+    const committer = this.#committer;
+    // The feed comes first, because it tells of a new epoch, in which the intent means nothing.
+    while (!committer.isFeedCurrent || space.db.progress.intent) {
+      committer.isFeedCurrent = true;
+      await readFeed(space, this.parts.trackers, this.#settings.groupMadeAt);
+      if (!space.db.progress.intent) break;
+      await committer.settle();
+    }
+  }
+
+  #updatePolicy(): void {
+    const { db, trees, userId } = this.space;
+    const group = db.progress.settings!;
+    const { mode, localRules, nested, isDeep, selection } = this.#settings;
+    const key = JSON.stringify([group, this.#settings]);
+    if (key === this.#policyKey) return;
+    this.#policyKey = key;
+    const policy = policyOf(userId, this.#settings, group, () => this.quota);
+    this.space.policy = policy;
+    trees.wake([...WAITING, ...RESTING]);
+    const rulesKey = JSON.stringify([group.team, group.rules, mode, localRules, nested, isDeep]);
+    if (rulesKey !== this.#rulesKey) this.parts.scanner.request('', true);
+    this.#rulesKey = rulesKey;
+    if (selection.only.length + selection.skip.length === 0) return;
+    for (const row of trees.below(''))
+      if (row.state === 'synced' && policy.want(row) === 'evict') trees.setState(row.path, 'dirty');
+  }
+
+  async #scan(): Promise<void> {
+    const { scanner } = this.parts;
+    const { progress } = this.space.db;
+    if (await scanner.scan()) this.fullScanCount++;
+    const isCopying = progress.firstScan === 'restored' && scanner.debounce.isWaiting;
+    if (!isCopying) progress.firstScan = null;
+  }
+
+  async #step(): Promise<void> {
+    const { space } = this;
+    const { trees, db, contents } = space;
+    const { fetcher } = this.parts;
+    // The remote tree is durable before a step installs any of it, so that a crashed run's files can be recognised.
+    if (trees.isRemoteChanged) await space.checkpoint();
+    fetcher.collect();
+    if (!trees.has('dirty') && this.#wokenAt !== trees.changeCount) {
+      this.#wokenAt = trees.changeCount;
+      trees.wake(WAITING);
+    }
+    if (trees.has('dirty')) await runBatch(this.parts, false);
+    else if (trees.has('removing')) await runBatch(this.parts, true);
+    fetcher.start();
+    if (!this.#committer.isFeedCurrent) return;
+    if (!trees.isBehind()) {
+      db.progress.applied = db.progress.revision;
+      if (space.hasMarker) await fetcher.tidy();
+    }
+    const isDrained = !trees.has('dirty') && !trees.has('removing');
+    if (isDrained) {
+      for (const hash of contents.abandoned) if (!this.holdings.has(hash)) contents.delete(hash);
+      contents.abandoned.clear();
+    }
+    if (isDrained && this.#committer.hasNews) await this.#committer.send(NO_STEPS);
+  }
+
+  #hasWork(): boolean {
+    const { trees } = this.space;
+    const isWaking = this.#wokenAt !== trees.changeCount;
+    return (
+      trees.has('dirty') ||
+      trees.has('removing') ||
+      isWaking ||
+      !this.#committer.isFeedCurrent ||
+      this.#committer.hasNews
+    );
+  }
+
+  /** @returns false if the trackers failed. What was done before stays valid. */
+  async #withTrackers(work: () => Promise<void>): Promise<boolean> {
+    try {
+      await work();
+      this.trackerError = null;
+      return true;
+    } catch (error) {
+      if (!isMtError(error) || error instanceof FolderCloned || this.space.signal.aborted) throw error;
+      this.trackerError = error;
+      this.#committer.isFeedCurrent = false;
+      if (!this.space.db.progress.intent) this.space.trees.wake(['publishing']);
+      return false;
+    }
+  }
+}

@@ -1,0 +1,96 @@
+// Keeps the remote tree equal to the group's tree, from the trackers' change feed.
+import { MtError } from '../../codec/errors.ts';
+import type { Change } from '../../codec/tree-rpc.ts';
+import { isIdentical, isSame, type Remote, type Row } from './core/entries.ts';
+import { unconfirmed } from './core/reconcile.ts';
+import { type FolderTrackers, hexOf } from './tracker-port.ts';
+import type { Workspace } from './workspace.ts';
+
+/** Superseded entries that a row remembers until it is reconciled: the oldest ones, and the latest. */
+const INCOMING_MAX = 4;
+const PAGES_PER_CHECKPOINT = 20;
+
+/** The group was deleted, and another group has its name. */
+export class GroupReplaced extends MtError {
+  constructor(groupId: string) {
+    super('NO_SUCH_GROUP', `The group ${groupId} has ended, and another one has its name now`);
+  }
+}
+
+/**
+ * Reads the feed to its end. The reconciler must not run before this has succeeded once after every commit.
+ * @param groupMadeAt when the group that the user meant was created; null if that is not known.
+ */
+export async function readFeed(space: Workspace, trackers: FolderTrackers, groupMadeAt: number | null): Promise<void> {
+  const { db } = space;
+  let since = db.progress.revision;
+  let after: string | null = null;
+  /** Removals after this revision are needed. */
+  let needed = since;
+  for (let pageCount = 1; ; pageCount++) {
+    space.disk.release();
+    const page = await trackers.changes(since, after);
+    const madeAt = db.progress.settings?.created_at ?? groupMadeAt;
+    if (page.settings && madeAt !== null && page.settings.created_at !== madeAt) throw new GroupReplaced(space.groupId);
+    const isNewEpoch = db.progress.epoch !== null && page.epoch !== db.progress.epoch;
+    if (isNewEpoch) await distrustEpoch(space);
+    db.progress.epoch = page.epoch;
+    const isFirstOfLoad = since === 0 && after === null;
+    if (!isFirstOfLoad && (isNewEpoch || page.horizon > needed)) {
+      db.progress.revision = 0;
+      [since, after] = [0, null];
+      continue;
+    }
+    if (isFirstOfLoad) {
+      needed = page.revision;
+      await forgetRemote(space);
+    }
+    db.progress.settings = page.settings ?? db.progress.settings;
+    for (const change of page.changes) setRemote(space, space.trees.get(change.path), remoteOf(change));
+    after = page.next;
+    if (after === null) {
+      db.progress.revision = page.revision;
+      return;
+    }
+    if (pageCount % PAGES_PER_CHECKPOINT === 0) await space.checkpoint();
+  }
+}
+
+function remoteOf(change: Change): Remote | null {
+  const { kind, revision, id, began, version, size, executable, publisher } = change;
+  if (kind === 'removed') return null;
+  const content = change.hash ? hexOf(change.hash) : change.target;
+  return { kind, content, revision, id, began, version, size, mtimeMs: change.mtime_ms, executable, publisher };
+}
+
+function setRemote({ trees }: Workspace, row: Row, remote: Remote | null): void {
+  if (isIdentical(row.remote, remote)) return;
+  const isUnapplied = row.remote !== null && !isSame(row.remote, row.base?.remote) && row.state !== 'unselected';
+  const incoming = isUnapplied
+    ? [...(row.marks.incoming ?? []).slice(0, INCOMING_MAX - 1), row.remote!]
+    : row.marks.incoming;
+  trees.update(row.path, { remote, marks: { ...row.marks, incoming }, state: 'dirty' });
+}
+
+/** Before the whole tree is loaded again. The base stays trusted. */
+async function forgetRemote(space: Workspace): Promise<void> {
+  for (const row of space.trees.below('')) {
+    setRemote(space, row, null);
+    if (space.clock.isSliceOver()) await space.pause();
+  }
+}
+
+/** The trackers were recovered from a backup. Nothing is deleted on either side until they have been asked about it. */
+async function distrustEpoch(space: Workspace): Promise<void> {
+  const { db, trees, archived, clock } = space;
+  Object.assign(db.progress, { revision: 0, intent: null, applied: 0, reported: '', token: 0 });
+  for (const row of trees.below('')) {
+    const marks = { ...row.marks, incoming: undefined, ...(row.local && { unverified: true as const }) };
+    trees.update(row.path, { base: row.base && unconfirmed(row.base), remote: null, marks, state: 'dirty' });
+    if (clock.isSliceOver()) await space.pause();
+  }
+  for (const page of archived.pages(1_000)) {
+    for (const file of page) archived.put({ ...file, fate: file.fate === 'restorable' ? 'exempt' : file.fate });
+  }
+  space.contents.claimAll();
+}

@@ -1,0 +1,152 @@
+// The periodic work of a folder: retrying failed steps, the safety scan, and checking and collecting the archive. It runs before and after
+// the engine's rounds.
+import { HAS_RECURSIVE_WATCH } from '../../codec/system/folders.ts';
+import type { Engine } from './engine.ts';
+import type { RealDisk } from './real-disk.ts';
+import type { Watcher } from './scan/watcher.ts';
+
+const SECOND_MS = 1_000;
+const MINUTE_MS = 60 * SECOND_MS;
+const HOUR_MS = 60 * MINUTE_MS;
+
+/** Pauses between two attempts, by what failed. With many failed rows a pause grows, so that retrying takes a small share of the time. */
+const RETRY_MS = { disk: 1.5 * SECOND_MS, source: 15 * SECOND_MS, tracker: 5 * SECOND_MS } as const;
+const RETRY_MS_PER_ROW = 2;
+/** After a notification that sources have changed. */
+const SOURCE_RETRY_MS = 200;
+/** The root is proven this often without any event: unmounting a disk may cause none. */
+const ROOT_CHECK_MS = 10 * SECOND_MS;
+/** Safety scans take at most this share of the time. */
+const SCAN_SHARE = 1 / 50;
+/** Files that were archived this recently are polled, since a program may still have them open. */
+const POLL_AGE_MS = 10 * MINUTE_MS;
+const POLLED_MAX = 100;
+/** The archive is collected this long after it has grown, and every hour. */
+const COLLECT_MS = 10 * SECOND_MS;
+
+type RetryKind = keyof typeof RETRY_MS;
+
+export class Maintenance {
+  readonly #engine: Engine;
+  readonly #disk: RealDisk;
+  readonly #watcher: Watcher;
+  readonly #clusterClock: { surelyMs(): number };
+  /** All times are on the monotonic clock. */
+  readonly #retryAtMs: Record<RetryKind, number> = { disk: 0, source: 0, tracker: 0 };
+  #sourceRetriedAtMs = 0;
+  #roundAtMs = 0;
+  #scanAtMs = Number.POSITIVE_INFINITY;
+  #collectAtMs = performance.now() + COLLECT_MS;
+  #collectCostMs = 0;
+  #archivedCount = 0;
+  #problemCount = 0;
+  #pollAtMs = 0;
+  #isPolling = false;
+  #mustReport = true;
+  /** Paths with events. A write through the handle of a replaced file is reported under its old name. */
+  readonly #eventPaths = new Set<string>();
+
+  constructor(engine: Engine, disk: RealDisk, watcher: Watcher, clusterClock: { surelyMs(): number }) {
+    this.#engine = engine;
+    this.#disk = disk;
+    this.#watcher = watcher;
+    this.#clusterClock = clusterClock;
+  }
+
+  isDue(): boolean {
+    const nowMs = performance.now();
+    const isRetryDue = this.#problemCount > 0 && Object.values(this.#retryAtMs).some((atMs) => atMs <= nowMs);
+    return (
+      isRetryDue ||
+      this.#isPolling ||
+      nowMs >= Math.min(this.#roundAtMs + ROOT_CHECK_MS, this.#scanAtMs, this.#collectAtMs)
+    );
+  }
+
+  onEvent(diskPath: string): void {
+    if (this.#eventPaths.size < POLLED_MAX) this.#eventPaths.add(diskPath.normalize());
+  }
+
+  /** @returns when failed fetches are to be tried again. */
+  onSources(): number {
+    const atMs = this.#sourceRetriedAtMs + SOURCE_RETRY_MS + this.#problemCount * RETRY_MS_PER_ROW;
+    this.#retryAtMs.source = Math.min(this.#retryAtMs.source, atMs);
+    return this.#problemCount > 0 ? atMs : Number.POSITIVE_INFINITY;
+  }
+
+  onGap(): void {
+    this.#mustReport = true;
+  }
+
+  /** Makes everything due that can reveal or unblock a change. */
+  hurry(): void {
+    Object.assign(this.#retryAtMs, { disk: 0, source: 0, tracker: 0 });
+    this.#scanAtMs = 0;
+  }
+
+  /** One round of the engine, with the work that is due. @returns whether more work is left. */
+  async round(isOnline: boolean): Promise<boolean> {
+    const engine = this.#engine;
+    const beganMs = performance.now();
+    const scanCount = engine.fullScanCount;
+    const hasMore = await engine.round(isOnline, () => this.#before(beganMs));
+    const nowMs = performance.now();
+    this.#roundAtMs = nowMs;
+    this.#problemCount = engine.space.trees.problemCount();
+    if (engine.fullScanCount !== scanCount && this.#scanAtMs !== 0) {
+      this.#scanAtMs = nowMs + Math.max(this.#scanIntervalMs(), (nowMs - beganMs) / SCAN_SHARE);
+    }
+    if (engine.parts.archive.addedCount !== this.#archivedCount) {
+      this.#archivedCount = engine.parts.archive.addedCount;
+      this.#collectAtMs = Math.min(this.#collectAtMs, nowMs + COLLECT_MS + this.#collectCostMs / SCAN_SHARE);
+      this.#isPolling = true;
+    }
+    if (hasMore || !isOnline || nowMs < this.#collectAtMs) return hasMore;
+    const isCollected = await engine.collectArchive(this.#clusterClock.surelyMs());
+    this.#collectCostMs = performance.now() - nowMs;
+    this.#collectAtMs = nowMs + (isCollected ? HOUR_MS : COLLECT_MS);
+    return isCollected;
+  }
+
+  async #before(nowMs: number): Promise<void> {
+    const engine = this.#engine;
+    if (this.#mustReport) engine.reportAgain();
+    this.#mustReport = false;
+    for (const kind of ['disk', 'source', 'tracker'] as const) {
+      if (this.#problemCount === 0 || nowMs < this.#retryAtMs[kind]) continue;
+      this.#retryAtMs[kind] = nowMs + RETRY_MS[kind] + this.#problemCount * RETRY_MS_PER_ROW;
+      if (kind === 'source') this.#sourceRetriedAtMs = nowMs;
+      engine.retry(kind);
+    }
+    const isScanDue = nowMs >= this.#scanAtMs;
+    if (isScanDue) {
+      this.#scanAtMs = Number.POSITIVE_INFINITY;
+      engine.parts.scanner.request('', true);
+    }
+    if (engine.space.hasMarker) await this.#checkArchive(nowMs, isScanDue);
+  }
+
+  async #checkArchive(nowMs: number, isAll: boolean): Promise<void> {
+    const { space, parts } = this.#engine;
+    const { archive, scanner } = parts;
+    for (const path of this.#eventPaths) archive.check(space.archived.from(path));
+    this.#eventPaths.clear();
+    for (const page of isAll ? space.archived.pages(1_000) : []) {
+      archive.check(page);
+      await space.pause();
+    }
+    if (!this.#isPolling || nowMs < this.#pollAtMs) return;
+    this.#pollAtMs = nowMs + SECOND_MS;
+    const recent = space.archived.since(Date.now() - POLL_AGE_MS, POLLED_MAX);
+    archive.check(recent);
+    for (const path of archive.returned) scanner.request(path);
+    this.#isPolling = recent.length + archive.returned.size > 0;
+  }
+
+  /** Events are trusted on a local disk that is completely watched. Elsewhere scanning has to find the changes. */
+  #scanIntervalMs(): number {
+    if (this.#watcher.isAtLimit) return 10 * SECOND_MS;
+    if (HAS_RECURSIVE_WATCH || this.#disk.hasMounts) return MINUTE_MS;
+    return this.#disk.isLocal ? HOUR_MS : 10 * SECOND_MS;
+  }
+}

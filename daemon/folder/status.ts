@@ -1,0 +1,128 @@
+// What a folder reports: `mt sync`, `mt status`, `mt doctor`, `mt wait` and the page all read it from here.
+import { isMtError, type MtError } from '../../codec/errors.ts';
+import type { FolderRow } from '../../codec/folder-api.ts';
+import { parentOf } from '../../codec/group-path.ts';
+import { RETIRED_MS } from '../../codec/limits.ts';
+import { WATCH_LIMIT_ADVICE } from '../../codec/system/folders.ts';
+import { isRetryable } from '../trackers/errors.ts';
+import { originalOf } from './core/conflict-name.ts';
+import type { Problem, Row, RowState } from './core/entries.ts';
+import { explainFailure, sentenceOf } from './failures.ts';
+import type { Folder } from './folder.ts';
+
+const IN_PROGRESS: readonly RowState[] = [
+  'dirty',
+  'removing',
+  'publishing',
+  'queued',
+  'queued-large',
+  'fetching',
+  'unsettled',
+];
+const WAITING: readonly RowState[] = ['waiting', 'moving'];
+/** A listing names this many paths; the counts are complete. */
+const LISTED_MAX = 100_000;
+
+/** What the trackers said just now: the group's revision, or why they could not be asked. */
+export type Probe = number | MtError;
+
+export interface FolderStatus extends FolderRow {
+  /** Why nothing at all can sync. */
+  readonly failure: MtError | null;
+  readonly problems: readonly Row[];
+  /** Whether steps are under way or files are being debounced. Other pending rows wait for those, or for a problem. */
+  readonly isProgressing: boolean;
+}
+
+/** Only a person can solve it. The others end when another computer comes online. */
+export function needsPerson({ retry, code }: Problem): boolean {
+  return retry !== 'source' && code !== 'LAST_COPY';
+}
+
+export function statusOf(folder: Folder, probe: Probe): FolderStatus {
+  const { engine, record } = folder;
+  const { trees, db } = engine.space;
+  const sum = (states: readonly RowState[], what: 'rows' | 'missing'): number =>
+    states.reduce((total, state) => total + trees.count(state)[what], 0);
+  const problems = trees.withProblem();
+  const trackerError = isMtError(probe) ? probe : engine.trackerError;
+  const isOffline = trackerError !== null && isTemporary(trackerError);
+  const failure = folder.failure ?? (trackerError && !isOffline ? explainFailure(trackerError, record) : null);
+  const pending = sum([...IN_PROGRESS, ...WAITING], 'rows');
+  const missing = sum([...IN_PROGRESS, ...WAITING, 'problem', 'deferred'], 'missing');
+  const isProgressing =
+    folder.isBusy || !engine.isSettled || trees.has('unsettled') || db.progress.revision < Number(probe);
+  const isBlocked = problems.some(({ problem }) => needsPerson(problem!));
+  const status = ((): FolderRow['status'] => {
+    if (failure) return failure.code === 'PROTOCOL_VERSION' ? 'paused' : 'attention';
+    if (record.isPaused) return 'paused';
+    if (isOffline) return 'offline';
+    if (isBlocked) return 'attention';
+    return isProgressing || pending + problems.length > 0 ? 'syncing' : 'up_to_date';
+  })();
+  const isMoving =
+    isProgressing && !failure && !record.isPaused && !isOffline && sum(IN_PROGRESS, 'rows') >= problems.length;
+  const whole = failure ?? (isOffline ? trackerError : null);
+  return {
+    ...{ group_id: record.groupId, path: record.path, mode: record.mode, status, missing, pending },
+    state:
+      status === 'up_to_date'
+        ? 'complete'
+        : !isMoving
+          ? 'waiting'
+          : missing > 0 || record.mode === 'receive'
+            ? 'fetching'
+            : 'sharing',
+    conflicts: trees.conflictCopies().length,
+    ignored: ignoredPaths(folder).length,
+    troubles: [
+      ...(whole ? [{ file: null, message: sentenceOf(whole) }] : []),
+      ...problems.slice(0, LISTED_MAX).map(({ path, problem }) => ({ file: path, message: problem!.message })),
+    ],
+    notes: folder.watcher.isAtLimit
+      ? [`The kernel refuses more watches, so changes are found later, by scanning. ${WATCH_LIMIT_ADVICE}`]
+      : [],
+    failure,
+    problems,
+    isProgressing,
+  };
+}
+
+export function rowOf({ failure: _, problems: __, isProgressing: ___, ...row }: FolderStatus): FolderRow {
+  return row;
+}
+
+/** An ignored directory is named once, without its descendants. */
+export function ignoredPaths({ engine }: Folder): { path: string; rule: string }[] {
+  const { trees } = engine.space;
+  const ignored = trees.inState('ignored', LISTED_MAX);
+  const paths = new Set(ignored.map(({ path }) => path));
+  const lingering = trees.inState('lingering', LISTED_MAX).filter(({ remote }) => !remote);
+  return [
+    ...ignored
+      .filter(({ path }) => !paths.has(parentOf(path)))
+      .map(({ path, marks }) => ({ path, rule: marks.rule ?? '' })),
+    ...lingering.map(({ path }) => ({ path, rule: 'a removed directory that contains only files that do not sync' })),
+  ];
+}
+
+export function conflictFiles({ engine }: Folder): { path: string; original: string }[] {
+  return engine.space.trees.conflictCopies().map(({ path }) => ({ path, original: originalOf(path)! }));
+}
+
+/** Archived files that the trackers cannot restore. */
+export function orphansOf({ engine, disk }: Folder): { path: string; file: string; until: number }[] {
+  return engine.space.archived.orphans().map((file) => {
+    return {
+      path: file.path,
+      file: `${disk.root}/${engine.parts.archive.diskPathOf(file)}`,
+      until: file.archivedAtMs + RETIRED_MS,
+    };
+  });
+}
+
+export function isTemporary(error: MtError): boolean {
+  return (
+    isMtError(error, 'TRACKER_UNREACHABLE', 'NOT_LOGGED_IN', 'CANCELLED', 'VERSION_CONFLICT') || isRetryable(error)
+  );
+}

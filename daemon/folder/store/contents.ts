@@ -1,0 +1,72 @@
+// The manifests of a folder's files, and the claims: contents whose presence the trackers have yet to hear about.
+import type { Statement } from 'better-sqlite3';
+import type { FolderDb } from './folder-db.ts';
+
+export interface StoredContent {
+  readonly manifest: Uint8Array;
+  /** The tree index of a bundle. */
+  readonly tree: Uint8Array | null;
+}
+
+export class Contents {
+  /** Hashes of unpublished files that have changed again. Their manifests can go unless something else uses them. */
+  readonly abandoned = new Set<string>();
+  readonly #db: FolderDb;
+  readonly #put: Statement<unknown[]>;
+  readonly #get: Statement<unknown[], StoredContent>;
+  readonly #delete: Statement<unknown[]>;
+  readonly #claim: Statement<unknown[]>;
+  readonly #claims: Statement<unknown[]>;
+  readonly #unclaim: Statement<unknown[]>;
+
+  constructor(db: FolderDb) {
+    const { sql } = db;
+    this.#db = db;
+    this.#put = sql.prepare(
+      'INSERT INTO manifests VALUES (?, ?, ?) ON CONFLICT DO UPDATE SET tree = excluded.tree WHERE excluded.tree IS NOT NULL',
+    );
+    this.#get = sql.prepare('SELECT manifest, tree FROM manifests WHERE hash = ?');
+    this.#delete = sql.prepare('DELETE FROM manifests WHERE hash = ?');
+    this.#claim = sql.prepare('INSERT OR IGNORE INTO claims VALUES (?)');
+    this.#claims = sql.prepare('SELECT hash FROM claims LIMIT ?').pluck();
+    this.#unclaim = sql.prepare('DELETE FROM claims WHERE hash = ?');
+  }
+
+  put(hash: string, manifest: Uint8Array, tree: Uint8Array | null = null): void {
+    this.#db.begin();
+    this.#put.run(Buffer.from(hash, 'hex'), manifest, tree);
+  }
+
+  get(hash: string): StoredContent | null {
+    return this.#get.get(Buffer.from(hash, 'hex')) ?? null;
+  }
+
+  delete(hash: string): void {
+    this.#db.begin();
+    this.#delete.run(Buffer.from(hash, 'hex'));
+  }
+
+  abandon(hash: string): void {
+    this.abandoned.add(hash);
+  }
+
+  claim(hash: string): void {
+    this.#db.begin();
+    this.#claim.run(hash);
+  }
+
+  /** Claims every content with a manifest, for trackers that have forgotten this folder. */
+  claimAll(): void {
+    this.#db.begin();
+    this.#db.sql.exec('INSERT OR IGNORE INTO claims SELECT lower(hex(hash)) FROM manifests');
+  }
+
+  claims(limit: number): string[] {
+    return this.#claims.all(limit) as string[];
+  }
+
+  unclaim(hash: string): void {
+    this.#db.begin();
+    this.#unclaim.run(hash);
+  }
+}

@@ -1,0 +1,165 @@
+// The SQLite file of one folder. It has a connection of its own, so that one transaction can stay open while the engine waits for the disk:
+// no base is durable before the files that it describes.
+import Database from 'better-sqlite3';
+import { MtError } from '../../../codec/errors.ts';
+import { FULL_SYNC } from '../../../codec/system/durable.ts';
+import type { GroupSettings } from '../../../codec/tree-rpc.ts';
+import type { Sqlite } from '../../store/store.ts';
+import type { Base } from '../core/entries.ts';
+
+const SCHEMA_VERSION = 1;
+const CACHE_KIB = 8_192;
+
+const SCHEMA = `
+  CREATE TABLE progress (value TEXT NOT NULL) STRICT; -- one row: Progress as JSON
+
+  CREATE TABLE entries (
+    parent   TEXT NOT NULL,    -- the path of its directory; '' at the top
+    name     TEXT NOT NULL,    -- NFC
+    state    TEXT NOT NULL,    -- RowState
+    base     TEXT,             -- JSON: [local, remote]
+    local    TEXT,             -- JSON; '=': as in the base
+    remote   TEXT,             -- JSON; '=': as in the base
+    marks    TEXT,             -- JSON
+    problem  TEXT,             -- JSON
+    inode    INTEGER,          -- of the base, else of the local entry
+    base_id  INTEGER,          -- the entry id in the base
+    held     INTEGER,          -- the first 48 bits of the hash that the trackers count on
+    size     INTEGER,          -- bytes of the remote file; null: the group has no file here
+    behind   INTEGER NOT NULL, -- 1: the disk lacks the group's state of this path
+    conflict INTEGER,          -- 1: a local entry with the name of a conflict copy
+    UNIQUE (parent, name)
+  ) STRICT;
+  CREATE INDEX entries_by_state ON entries (state, parent, name) WHERE state <> 'synced';
+  CREATE INDEX entries_by_inode ON entries (inode) WHERE inode IS NOT NULL;
+  CREATE INDEX entries_by_id ON entries (base_id) WHERE base_id IS NOT NULL;
+  CREATE INDEX entries_by_content ON entries (held) WHERE held IS NOT NULL;
+  CREATE INDEX entries_with_problem ON entries (parent, name) WHERE problem IS NOT NULL;
+  CREATE INDEX entries_in_conflict ON entries (parent, name) WHERE conflict IS NOT NULL;
+
+  CREATE TABLE manifests (
+    hash     BLOB PRIMARY KEY, -- SHA-256 of the manifest
+    manifest BLOB NOT NULL,    -- codec/manifest.ts
+    tree     BLOB              -- of a bundle: its tree index
+  ) STRICT;
+
+  -- Contents that came or went. Whether the daemon has them is decided when the trackers are told.
+  CREATE TABLE claims (hash TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
+
+  CREATE TABLE archive (
+    name        TEXT PRIMARY KEY, -- in .mt-kept/<group>/
+    path        TEXT NOT NULL,    -- where it was in the folder
+    hash        TEXT NOT NULL,    -- hex
+    local       TEXT NOT NULL,    -- JSON: its stamp in the archive
+    archived_at INTEGER NOT NULL, -- Unix ms
+    verified    INTEGER NOT NULL, -- 1: hashed since it was archived
+    fate        TEXT NOT NULL     -- ArchiveFate
+  ) STRICT;
+  CREATE INDEX archive_by_content ON archive (hash);
+  CREATE INDEX archive_by_path ON archive (path);
+  CREATE INDEX archive_by_age ON archive (archived_at);
+  CREATE INDEX archive_unverified ON archive (name) WHERE verified = 0;
+`;
+
+/** What an applied commit changes in the base. A new version takes the revision of the commit as `began`. */
+export type Effect =
+  | { readonly path: string; readonly base: Base | null; readonly isNewVersion: boolean }
+  | { readonly path: string; readonly from: string };
+
+/** A commit that may have reached the trackers. It is stored before it is sent. */
+export interface Intent {
+  readonly next: number;
+  readonly effects: readonly Effect[];
+}
+
+export interface Progress {
+  /** Rises with every transaction that changes the base, in the marker first. 0: no marker was written yet. */
+  generation: number;
+  /** The cluster to which `revision` and the bases belong. */
+  epoch: string | null;
+  /** The remote tree is complete as of this revision. 0: it is being loaded. */
+  revision: number;
+  settings: GroupSettings | null;
+  /** As in `folderReportSchema`. */
+  token: number;
+  intent: Intent | null;
+  applied: number;
+  /** The mode and the applied revision that the trackers know. */
+  reported: string;
+  /** A safe first sync whose scan has not finished. `restored`: another program may still be copying files back. */
+  firstScan: 'new' | 'restored' | null;
+}
+
+export class FolderDb {
+  readonly sql: Sqlite;
+  /** Changes are stored by the next `commit`. */
+  progress: Progress;
+  #storedProgress: string;
+
+  /** @param path of the file, or ':memory:' */
+  constructor(path: string | Sqlite) {
+    this.sql = typeof path === 'string' ? open(path) : path;
+    const version = this.sql.pragma('user_version', { simple: true }) as number;
+    if (version > SCHEMA_VERSION) {
+      throw new MtError(
+        'INTERNAL',
+        `${this.sql.name} belongs to a newer version of mt-peerd`,
+        'Start the newer version.',
+      );
+    }
+    if (version === 0) this.#create();
+    this.#storedProgress = this.sql.prepare('SELECT value FROM progress').pluck().get() as string;
+    this.progress = JSON.parse(this.#storedProgress) as Progress;
+  }
+
+  /** Every write calls this first. The transaction lasts until `commit` or `rollback`. */
+  begin(): void {
+    if (!this.sql.inTransaction) this.sql.exec('BEGIN');
+  }
+
+  commit(): void {
+    const progress = JSON.stringify(this.progress);
+    if (progress !== this.#storedProgress) {
+      this.begin();
+      this.sql.prepare('UPDATE progress SET value = ?').run(progress);
+    }
+    if (this.sql.inTransaction) this.sql.exec('COMMIT');
+    this.#storedProgress = progress;
+  }
+
+  rollback(): void {
+    if (this.sql.inTransaction) this.sql.exec('ROLLBACK');
+    this.progress = JSON.parse(this.#storedProgress) as Progress;
+  }
+
+  #create(): void {
+    const progress: Progress = {
+      generation: 0,
+      epoch: null,
+      revision: 0,
+      settings: null,
+      token: 0,
+      intent: null,
+      applied: 0,
+      reported: '',
+      firstScan: 'new',
+    };
+    this.sql.transaction(() => {
+      this.sql.exec(SCHEMA);
+      this.sql.prepare('INSERT INTO progress VALUES (?)').run(JSON.stringify(progress));
+      this.sql.pragma(`user_version = ${SCHEMA_VERSION}`);
+    })();
+  }
+}
+
+function open(path: string): Sqlite {
+  const sql = new Database(path);
+  // Exclusive locking needs no shared memory, which a network file system may lack.
+  for (const pragma of ['locking_mode = EXCLUSIVE', 'journal_mode = WAL', FULL_SYNC, `cache_size = -${CACHE_KIB}`]) {
+    sql.pragma(pragma);
+  }
+  // The first write of a new WAL file lowers `synchronous`, so it is set after one.
+  sql.pragma('application_id = 0x4d544644');
+  sql.pragma('synchronous = FULL');
+  return sql;
+}

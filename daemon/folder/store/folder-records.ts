@@ -1,0 +1,74 @@
+// The table `folders` in the daemon's database: which directories a user syncs, watches or keeps, and how. Knows only SQL.
+import type { Statement } from 'better-sqlite3';
+import type { Sqlite } from '../../store/store.ts';
+import type { FolderSettings } from '../policy.ts';
+
+/** The limits of `mt keep`. */
+export interface KeepOptions {
+  /** null: as much as the disk has. */
+  readonly roomBytes: number | null;
+  /** Only files that fewer than this many others keep; null: all. */
+  readonly copies: number | null;
+  /** Earlier versions to keep of each file, however old. */
+  readonly versions: number;
+}
+
+export interface FolderRecord extends Omit<FolderSettings, 'nested'> {
+  /** Names its marker and its database. */
+  readonly id: string;
+  readonly userId: string;
+  readonly groupId: string;
+  /** Absolute, without links. */
+  readonly path: string;
+  readonly inode: bigint;
+  readonly keep: KeepOptions;
+}
+
+export const DEFAULT_SETTINGS: Pick<
+  FolderRecord,
+  'isActive' | 'isPaused' | 'selection' | 'localRules' | 'isDeep' | 'keep'
+> = {
+  isActive: true,
+  isPaused: false,
+  selection: { only: [], skip: [] },
+  localRules: [],
+  isDeep: true,
+  keep: { roomBytes: null, copies: null, versions: 0 },
+};
+
+interface Row {
+  id: string;
+  group_id: string;
+  path: string;
+  inode: string;
+  settings: string;
+}
+
+export class FolderRecords {
+  readonly #of: Statement<[string], Row>;
+  readonly #put: Statement<unknown[]>;
+  readonly #delete: Statement<[string]>;
+
+  constructor(db: Sqlite) {
+    this.#of = db.prepare('SELECT id, group_id, path, inode, settings FROM folders WHERE user_id = ? ORDER BY rowid');
+    this.#put = db.prepare(
+      `INSERT INTO folders (id, user_id, group_id, path, inode, settings) VALUES (?, ?, ?, ?, ?, ?)
+       ON CONFLICT (id) DO UPDATE SET path = excluded.path, inode = excluded.inode, settings = excluded.settings`,
+    );
+    this.#delete = db.prepare('DELETE FROM folders WHERE id = ?');
+  }
+
+  of(userId: string): FolderRecord[] {
+    return this.#of.all(userId).map(({ id, group_id: groupId, path, inode, settings }) => {
+      return { ...DEFAULT_SETTINGS, ...JSON.parse(settings), id, userId, groupId, path, inode: BigInt(inode) };
+    });
+  }
+
+  put({ id, userId, groupId, path, inode, ...settings }: FolderRecord): void {
+    this.#put.run(id, userId, groupId, path, String(inode), JSON.stringify(settings));
+  }
+
+  delete({ id }: FolderRecord): void {
+    this.#delete.run(id);
+  }
+}

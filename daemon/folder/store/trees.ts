@@ -1,0 +1,233 @@
+// The base, local and remote trees of a folder in SQLite. Rows are ordered by directory, then name, so a parent comes before its children.
+import type { Statement } from 'better-sqlite3';
+import { emptyRow, hasContent, isIdentical, isSame, type Row, type RowState, type TreeView } from '../core/entries.ts';
+import type { Contents } from './contents.ts';
+import type { FolderDb } from './folder-db.ts';
+import {
+  contentKey,
+  DERIVED_COLUMNS,
+  decodeRow,
+  encodeRow,
+  heldBy,
+  inodeKey,
+  isBehind,
+  keyOf,
+  READ_COLUMNS,
+  type Stored,
+} from './row-codec.ts';
+
+const PAGE_ROWS = 1_000;
+/** Recently used rows stay decoded: the engine reads a row several times in a batch, and its ancestors for every row. */
+const CACHED_ROWS_MAX = 4_096;
+/** A hard-linked or duplicated file may have thousands of rows, and any few of them will do. */
+const MATCHES_MAX = 16;
+const DECIDED: ReadonlySet<RowState> = new Set(['problem', 'ignored', 'unselected', 'deferred']);
+
+export class Trees implements TreeView {
+  /** A base has changed since the last checkpoint. */
+  isBaseChanged = false;
+  /** A remote entry has changed since the last checkpoint. */
+  isRemoteChanged = false;
+  /** Rises with every change that a waiting row may depend on. */
+  changeCount = 0;
+  readonly #db: FolderDb;
+  readonly #contents: Contents;
+  readonly #statements = new Map<string, Statement<unknown[]>>();
+  #cache = new Map<string, Row>();
+  #olderCache = new Map<string, Row>();
+
+  constructor(db: FolderDb, contents: Contents) {
+    this.#db = db;
+    this.#contents = contents;
+  }
+
+  get(path: string): Row {
+    const cached = this.#cache.get(path);
+    if (cached) return cached;
+    const row = this.#olderCache.get(path) ?? this.#select('parent = ? AND name = ?', ...keyOf(path))[0];
+    return this.#remember(row ?? emptyRow(path));
+  }
+
+  children(path: string): Row[] {
+    return this.#select('parent = ?', path);
+  }
+
+  /** The empty row of a path that `children` did not list, without another query. */
+  absent(path: string): Row {
+    return this.#remember(emptyRow(path));
+  }
+
+  hasChildren(path: string): boolean {
+    return this.#prepare('SELECT 1 FROM entries WHERE parent = ? LIMIT 1').get(path) !== undefined;
+  }
+
+  withInode(inode: string): Row[] {
+    return this.#select(`inode = ? LIMIT ${MATCHES_MAX}`, inodeKey(inode));
+  }
+
+  withBaseId(id: number): Row[] {
+    return this.#select('base_id = ?', id);
+  }
+
+  /** Rows for which the trackers count this content. */
+  holding(hash: string): Row[] {
+    return this.#select(`held = ? LIMIT ${MATCHES_MAX}`, contentKey(hash)).filter((row) => heldBy(row) === hash);
+  }
+
+  /** The first rows in a state other than `synced`; with `DESC`, children come before their parents. */
+  inState(state: RowState, limit: number, order: 'ASC' | 'DESC' = 'ASC'): Row[] {
+    const where = `state = ? AND state <> 'synced' ORDER BY parent ${order}, name ${order} LIMIT ?`;
+    return this.#select(where, state, limit).map((row) => this.#remember(row));
+  }
+
+  withProblem(): Row[] {
+    return this.#select('problem IS NOT NULL ORDER BY parent, name');
+  }
+
+  problemCount(): number {
+    return this.#prepare('SELECT count(*) FROM entries WHERE problem IS NOT NULL').pluck().get() as number;
+  }
+
+  conflictCopies(): Row[] {
+    return this.#select('conflict IS NOT NULL ORDER BY parent, name');
+  }
+
+  /** The descendants of a path ('' for all rows), read page by page, so that the caller may change them meanwhile. */
+  *below(path: string): Generator<Row> {
+    const page = `ORDER BY parent, name LIMIT ${PAGE_ROWS}`;
+    // '0' follows '/', so the second range is every parent that begins with the path and a slash.
+    const ranges =
+      path === ''
+        ? [['', null]]
+        : [
+            [path, `${path}\u0001`],
+            [`${path}/`, `${path}0`],
+          ];
+    for (const [from, to] of ranges) {
+      for (let after = [from, '']; ; ) {
+        const rows =
+          to === null
+            ? this.#select(`(parent, name) > (?, ?) ${page}`, ...after)
+            : this.#select(`(parent, name) > (?, ?) AND parent < ? ${page}`, ...after, to);
+        for (const row of rows)
+          yield this.#cache.get(row.path) ?? this.#olderCache.get(row.path) ?? this.#remember(row);
+        if (rows.length < PAGE_ROWS) break;
+        after = keyOf(rows.at(-1)!.path);
+      }
+    }
+  }
+
+  /** Changes some fields of a row. A row without any of the three entries is deleted. */
+  update(path: string, change: Partial<Omit<Row, 'path'>>): Row {
+    const before = this.get(path);
+    const row = { ...before, ...change };
+    this.#db.begin();
+    const exists = Boolean(row.base || row.local || row.remote || row.marks.incoming);
+    if (exists) {
+      const values = encodeRow(row);
+      const columns = `${READ_COLUMNS}, ${DERIVED_COLUMNS}`;
+      this.#prepare(`INSERT OR REPLACE INTO entries (${columns}) VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?)`).run(values);
+    } else {
+      this.#prepare('DELETE FROM entries WHERE parent = ? AND name = ?').run(keyOf(path));
+    }
+    this.#track(before, row);
+    return this.#remember(exists ? row : emptyRow(path));
+  }
+
+  /** Cheaper than `update`, for a row that exists and stays in progress. */
+  setState(path: string, state: 'dirty' | 'removing' | 'publishing' | 'queued' | 'queued-large' | 'fetching'): void {
+    const before = this.get(path);
+    if (before.state === state) return;
+    const row = { ...before, state };
+    if (heldBy(before) !== heldBy(row) || isBehind(before) !== isBehind(row)) {
+      this.update(path, { state });
+      return;
+    }
+    this.#db.begin();
+    this.#prepare('UPDATE entries SET state = ? WHERE parent = ? AND name = ?').run(state, ...keyOf(path));
+    this.#remember(row);
+  }
+
+  /** Marks all rows in these states dirty. @returns how many there were. */
+  wake(states: readonly RowState[]): number {
+    const wake = this.#prepare(`UPDATE entries SET state = 'dirty' WHERE state = ? AND state <> 'synced'`);
+    const waiting = states.filter((state) => this.has(state));
+    if (waiting.length === 0) return 0;
+    this.#db.begin();
+    this.forgetCache();
+    return waiting.reduce((count, state) => count + wake.run(state).changes, 0);
+  }
+
+  has(state: RowState): boolean {
+    return (
+      this.#prepare(`SELECT 1 FROM entries WHERE state = ? AND state <> 'synced' LIMIT 1`).get(state) !== undefined
+    );
+  }
+
+  /** Whether the disk lacks a change of the group that this folder wants. */
+  isBehind(): boolean {
+    const where = `state <> 'synced' AND state IN ('unsettled', 'waiting', 'moving', 'problem', 'dirty', 'removing',
+      'publishing', 'queued', 'queued-large', 'fetching') AND behind = 1`;
+    return this.#prepare(`SELECT 1 FROM entries WHERE ${where} LIMIT 1`).get() !== undefined;
+  }
+
+  /** How many rows are in a state other than `synced`, and how many of them are files that the disk lacks. */
+  count(state: RowState): { rows: number; missing: number } {
+    const columns = 'count(*) AS rows, coalesce(sum(behind AND size IS NOT NULL), 0) AS missing';
+    const query = `SELECT ${columns} FROM entries WHERE state = ? AND state <> 'synced'`;
+    return this.#prepare(query).get(state) as { rows: number; missing: number };
+  }
+
+  /** The files whose current version is on the disk. Reads the whole table. */
+  totals(): { files: number; bytes: number } {
+    const query = `SELECT count(*) AS files, coalesce(sum(size), 0) AS bytes FROM entries
+      WHERE size IS NOT NULL AND held IS NOT NULL AND behind = 0 AND local = '=' AND problem IS NULL`;
+    return this.#prepare(query).get() as { files: number; bytes: number };
+  }
+
+  /** After a rollback, or a statement that changed many rows. */
+  forgetCache(): void {
+    this.#cache.clear();
+    this.#olderCache.clear();
+  }
+
+  #track(before: Row, row: Row): void {
+    if (before.base !== row.base) this.isBaseChanged = true;
+    if (before.remote !== row.remote) this.isRemoteChanged = true;
+    const isChanged = !isIdentical(before.local, row.local) || !isIdentical(before.remote, row.remote);
+    const isDecided = row.state !== before.state && DECIDED.has(row.state);
+    if (isChanged || isDecided || before.base !== row.base) this.changeCount++;
+    const [held, heldBefore] = [heldBy(row), heldBy(before)];
+    // The trackers count copies by version, so a new entry with known content is claimed again.
+    if (held !== null && (held !== heldBefore || row.base!.remote.began !== before.base?.remote.began)) {
+      this.#contents.claim(held);
+    }
+    if (heldBefore !== null && held !== heldBefore) this.#contents.claim(heldBefore);
+    const wasUnpublished = hasContent(before.local) && !isSame(before.local, before.base?.local);
+    if (wasUnpublished && !isSame(before.local, row.local)) this.#contents.abandon(before.local!.content);
+  }
+
+  #remember(row: Row): Row {
+    if (this.#cache.size >= CACHED_ROWS_MAX) [this.#olderCache, this.#cache] = [this.#cache, new Map()];
+    this.#cache.set(row.path, row);
+    return row;
+  }
+
+  #select(where: string, ...values: unknown[]): Row[] {
+    let statement = this.#statements.get(where);
+    if (!statement) {
+      statement = this.#db.sql.prepare(`SELECT ${READ_COLUMNS} FROM entries WHERE ${where}`).raw();
+      this.#statements.set(where, statement);
+    }
+    return (statement.all(values) as Stored[]).map(decodeRow);
+  }
+
+  #prepare(query: string): Statement<unknown[]> {
+    let statement = this.#statements.get(query);
+    if (!statement) {
+      statement = this.#db.sql.prepare(query);
+      this.#statements.set(query, statement);
+    }
+    return statement;
+  }
+}

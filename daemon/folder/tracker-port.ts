@@ -1,0 +1,18 @@
+// What the engine needs of the trackers, for one group. All calls throw MtError.
+import type { Result } from '../../codec/rpc.ts';
+import type { Commit, CommitResult, treeReads } from '../../codec/tree-rpc.ts';
+
+export interface FolderTrackers {
+  changes(since: number, after: string | null): Promise<Result<typeof treeReads, 'changes'>>;
+  commit(commit: Omit<Commit, 'group_id'>): Promise<CommitResult>;
+  checkPast(items: { path: string; hash: Uint8Array<ArrayBuffer> | null }[]): Promise<readonly boolean[]>;
+  checkContents(hashes: Uint8Array<ArrayBuffer>[]): Promise<readonly (number | null)[]>;
+}
+
+export function hashBytesOf(hex: string): Uint8Array<ArrayBuffer> {
+  return Buffer.from(hex, 'hex');
+}
+
+export function hexOf(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('hex');
+}

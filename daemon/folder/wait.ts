@@ -1,0 +1,161 @@
+// `mt wait`: returns once this computer, and optionally others, have everything that the group had.
+import { MtError, toMtError } from '../../codec/errors.ts';
+import type { Result } from '../../codec/rpc.ts';
+import type { TrackerApi } from '../../codec/tracker-rpc.ts';
+import type { TrackerClient } from '../trackers/client.ts';
+import { sentenceOf } from './failures.ts';
+import type { Folder } from './folder.ts';
+import { type FolderStatus, isTemporary, needsPerson, statusOf } from './status.ts';
+
+/** Conditions are checked after every round and notification, and this often without any. */
+const RECHECK_MS = 1_000;
+const NAMED_MAX = 3;
+
+type Devices = Result<TrackerApi, 'list_devices'>;
+
+export interface WaitRequest {
+  readonly userId: string | null;
+  readonly everyone: boolean;
+  readonly timeoutMs: number | undefined;
+  readonly signal: AbortSignal;
+}
+
+/** @param folders of one group. @returns the revision that was reached. @throws MtError NEEDS_ATTENTION, TIMEOUT, CANCELLED */
+export async function waitForFolders(
+  client: TrackerClient,
+  folders: readonly Folder[],
+  request: WaitRequest,
+): Promise<number> {
+  const limit = request.timeoutMs === undefined ? [] : [AbortSignal.timeout(request.timeoutMs)];
+  const wait = new Wait(client, folders[0]!, request, AbortSignal.any([request.signal, ...limit]));
+  let revision = 0;
+  for (const folder of folders) revision = Math.max(revision, await wait.forThisComputer(folder));
+  if (request.userId !== null || request.everyone) await wait.forOthers(revision);
+  return revision;
+}
+
+class Wait {
+  readonly #client: TrackerClient;
+  readonly #folder: Folder;
+  readonly #request: WaitRequest;
+  readonly #signal: AbortSignal;
+  /** What a timeout names. */
+  #behind = 'this computer is not up to date';
+
+  constructor(client: TrackerClient, folder: Folder, request: WaitRequest, signal: AbortSignal) {
+    this.#client = client;
+    this.#folder = folder;
+    this.#request = request;
+    this.#signal = signal;
+  }
+
+  async forThisComputer(folder: Folder): Promise<number> {
+    const { engine } = folder;
+    // A scan that is running may have passed a change already, so the next one counts.
+    let scanCount = Number.POSITIVE_INFINITY;
+    const rescan = (): void => {
+      scanCount = engine.fullScanCount;
+      folder.maintenance.hurry();
+    };
+    folder.change(rescan).catch(() => {});
+    let target: number | MtError = await this.#revision();
+    for (let isFirst = true; ; isFirst = false) {
+      // Counting rows costs as much as there are pending ones, so it waits until the folder comes to rest.
+      const isResting = !folder.isBusy && scanCount !== Number.POSITIVE_INFINITY;
+      if (typeof target !== 'number' && !isFirst) target = await this.#revision();
+      if (isResting) {
+        const status = statusOf(folder, target);
+        const isScanned = engine.fullScanCount > scanCount;
+        requireUnblocked(status, isScanned);
+        if (isScanned && status.status === 'up_to_date' && engine.isReported) return engine.space.db.progress.revision;
+      }
+      await this.#next(folder, () => describeOwn(statusOf(folder, target)));
+    }
+  }
+
+  async forOthers(revision: number): Promise<void> {
+    const { userId } = this.#request;
+    for (;;) {
+      const answer = await this.#devices();
+      const devices =
+        answer instanceof MtError
+          ? null
+          : answer.devices.filter(({ user_id }) => userId === null || user_id === userId);
+      const behind = devices?.filter(({ applied }) => applied === null || applied < revision) ?? [];
+      if (devices && (userId === null ? behind.length === 0 : behind.length < devices.length)) return;
+      if (behind.length > 0 && behind.every(({ applied }) => applied === null)) {
+        const advice = 'Upgrade that daemon, or wait for another member with --for.';
+        throw new MtError(
+          'NEEDS_ATTENTION',
+          `${namesOf(behind)} runs an older release, which does not report its progress`,
+          advice,
+        );
+      }
+      if (answer instanceof MtError && !isTemporary(answer)) throw answer;
+      if (devices)
+        this.#behind =
+          behind.length > 0 ? `behind: ${namesOf(behind)}` : `no computer of ${userId} syncs or keeps the group`;
+      await this.#next(this.#folder, () => this.#behind);
+    }
+  }
+
+  async #revision(): Promise<number | MtError> {
+    const answer = await this.#devices();
+    return answer instanceof MtError ? answer : answer.revision;
+  }
+
+  #devices(): Promise<Devices | MtError> {
+    return this.#client
+      .read('list_devices', { group_id: this.#folder.record.groupId }, { signal: this.#signal })
+      .catch(toMtError);
+  }
+
+  async #next(folder: Folder, describe: () => string): Promise<void> {
+    await folder.nextChange(AbortSignal.any([this.#signal, AbortSignal.timeout(RECHECK_MS)]));
+    if (this.#request.signal.aborted || folder.signal.aborted) throw new MtError('CANCELLED', 'The wait was cancelled');
+    if (!this.#signal.aborted) return;
+    const { groupId } = folder.record;
+    throw new MtError(
+      'TIMEOUT',
+      `The time is up, and ${groupId} is not in sync (${describe()})`,
+      `See the details with: mt sync ${groupId}`,
+    );
+  }
+}
+
+function requireUnblocked(status: FolderStatus, isScanned: boolean): void {
+  const { group_id, failure } = status;
+  if (failure) throw new MtError('NEEDS_ATTENTION', failure.message, failure.suggestion);
+  if (status.status === 'paused') {
+    throw new MtError(
+      'NEEDS_ATTENTION',
+      `The folder of ${group_id} is paused`,
+      `Continue with: mt sync ${group_id} --resume`,
+    );
+  }
+  const blocked = status.problems.filter(({ problem }) => needsPerson(problem!));
+  if (!isScanned || status.isProgressing || blocked.length === 0) return;
+  const more = blocked.length > 1 ? ` (and ${blocked.length - 1} more)` : '';
+  throw new MtError(
+    'NEEDS_ATTENTION',
+    `${blocked[0]!.path}${more}: ${blocked[0]!.problem!.message}`,
+    `See all of them with: mt sync ${group_id}`,
+  );
+}
+
+function describeOwn({ status, pending, troubles: [trouble], failure }: FolderStatus): string {
+  if (failure) return sentenceOf(failure);
+  if (status === 'offline') return 'this computer reaches no quorum of trackers';
+  return trouble
+    ? `this computer waits for ${trouble.file}: ${trouble.message}`
+    : `this computer has ${pending} changes pending`;
+}
+
+function namesOf(devices: Devices['devices']): string {
+  const names = devices.map(
+    ({ user_id, name, online }) => `${user_id}${name && ` on ${name}`}${online ? '' : ', offline'}`,
+  );
+  return (
+    names.slice(0, NAMED_MAX).join('; ') + (names.length > NAMED_MAX ? `; and ${names.length - NAMED_MAX} more` : '')
+  );
+}
