@@ -9,6 +9,7 @@ import { originalOf } from './core/conflict-name.ts';
 import type { Problem, Row, RowState } from './core/entries.ts';
 import { explainFailure, sentenceOf } from './failures.ts';
 import type { Folder } from './folder.ts';
+import { PRIVATE_DIRECTORY } from './ignore.ts';
 
 const IN_PROGRESS: readonly RowState[] = [
   'dirty',
@@ -92,10 +93,10 @@ export function rowOf({ failure: _, problems: __, isProgressing: ___, ...row }: 
   return row;
 }
 
-/** An ignored directory is named once, without its descendants. */
+/** An ignored directory is named once, without its descendants. Our own directory is not the user's concern. */
 export function ignoredPaths({ engine }: Folder): { path: string; rule: string }[] {
   const { trees } = engine.space;
-  const ignored = trees.inState('ignored', LISTED_MAX);
+  const ignored = trees.inState('ignored', LISTED_MAX).filter(({ path }) => path !== PRIVATE_DIRECTORY);
   const paths = new Set(ignored.map(({ path }) => path));
   const lingering = trees.inState('lingering', LISTED_MAX).filter(({ remote }) => !remote);
   return [
