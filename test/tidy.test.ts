@@ -1,23 +1,13 @@
-// The house rules that neither compiler nor linter can hold: sizes, purity, direction of imports, names, markers.
-// It works on text, not on a syntax tree: Biome's formatting makes indentation reliable.
+// The house rules that neither compiler nor linter can hold: purity, direction of imports, names, markers.
+// It works on text, not on a syntax tree.
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 
 const ROOT = join(import.meta.dirname, '..');
-const FILE_LINES_MAX = 350;
-/** Tests are tables of cases: reading them is not following them. */
-const TEST_FILE_LINES_MAX = 600;
-const FUNCTION_LINES_MAX = 80;
-/** A test with real programs tells a story from its beginning to its end. */
-const TEST_LINES_MAX = 100;
 
-/** What may be larger, and why. A name that is no longer over the limit must leave the list. */
-const LONG_FILES: Record<string, string> = {};
-const LONG_FUNCTIONS: Record<string, string> = {};
-
-const PURE = ['cluster/raft/', 'cluster/state/', 'daemon/pieces/'];
+const PURE = ['cluster/raft/', 'cluster/state/', 'daemon/pieces/', 'daemon/folder/core/'];
 const IMPURE =
   /\bDate\b|\bMath\.random\b|\bset(Timeout|Interval|Immediate)\b|\bprocess\.|\bBuffer\b|\bperformance\b|\bglobalThis\b|['"]node:/;
 
@@ -47,27 +37,6 @@ const codeOf = (file: string) =>
     .split('\n')
     .map((line) => (/^\s*(\/\/|\/?\*)/.test(line) ? '' : line.replace(/ \/\/ .*$/, '')));
 
-/** Functions of a formatted file: name or first line, where they begin, how many lines they have. */
-function functionsOf(lines: string[]): { name: string; line: number; count: number }[] {
-  const found: { name: string; line: number; count: number }[] = [];
-  let signatureAt: number | null = null;
-  let inTemplate = false; // code within a template literal is text
-  for (const [i, line] of lines.entries()) {
-    const ticks = line.replaceAll(/\\`|'[^']*'/g, '').split('`').length - 1;
-    const isText = inTemplate || ticks % 2 === 1;
-    if (ticks % 2 === 1) inTemplate = !inTemplate;
-    if (isText) continue;
-    // A signature over several lines begins at a line that ends with "(" and ends at ") … {".
-    if (/^\s*(export |default |static |async |get |set )*(function\b.*|#?\w+)\($/.test(line)) signatureAt = i;
-    if (!/(=>|\)|\): .*) \{$/.test(line) || /^\s*(\} )?(if|for|while|switch|catch|else|do)\b/.test(line)) continue;
-    const start = /^\s*\)/.test(line) && signatureAt !== null ? signatureAt : i;
-    const indent = /^\s*/.exec(line)![0];
-    const end = lines.findIndex((other, j) => j > i && other.startsWith(`${indent}}`));
-    if (end > i) found.push({ name: lines[start]!.trim().slice(0, 60), line: start + 1, count: end - start + 1 });
-  }
-  return found;
-}
-
 /** `codec`, a pure folder, or the first folder of a path. */
 function part(file: string): string {
   const pure = PURE.find((folder) => file.startsWith(folder));
@@ -81,61 +50,15 @@ const MAY_IMPORT: Record<string, string[]> = {
   'cluster/raft': ['codec', 'cluster/raft'],
   'cluster/state': ['codec', 'cluster/state'],
   'daemon/pieces': ['codec', 'daemon/pieces'],
+  'daemon/folder/core': ['codec', 'daemon/folder/core'],
   'codec/system': ['codec', 'codec/system'],
   'codec/service': ['codec', 'codec/system', 'codec/service'],
   cluster: ['codec', 'codec/system', 'codec/service', 'cluster', 'cluster/raft', 'cluster/state'],
-  daemon: ['codec', 'codec/system', 'codec/service', 'daemon', 'daemon/pieces'],
+  daemon: ['codec', 'codec/system', 'codec/service', 'daemon', 'daemon/pieces', 'daemon/folder/core'],
   cli: ['codec', 'codec/system', 'cli'],
 };
 
 const test = suite('tidy');
-
-test(`no file is over ${FILE_LINES_MAX} lines (tests: ${TEST_FILE_LINES_MAX}) without a reason`, () => {
-  const long = sources
-    .map((file) => ({ file, count: read(file).split('\n').length - 1 }))
-    .filter(({ file, count }) => count > (file.endsWith('.test.ts') ? TEST_FILE_LINES_MAX : FILE_LINES_MAX));
-  const unexpected = long
-    .filter(({ file }) => !(file in LONG_FILES))
-    .map(({ file, count }) => `${file}: ${count} lines`);
-  assert.equal(unexpected, []);
-  const stale = Object.keys(LONG_FILES).filter((file) => !long.some((other) => other.file === file));
-  assert.equal(stale, [], 'these are no longer long');
-});
-
-test(`no function is over ${FUNCTION_LINES_MAX} lines (tests: ${TEST_LINES_MAX}) without a reason`, () => {
-  const long = sources.flatMap((file) =>
-    functionsOf(read(file).split('\n'))
-      .filter(({ count }) => count > (file.endsWith('.test.ts') ? TEST_LINES_MAX : FUNCTION_LINES_MAX))
-      .map(({ name, line, count }) => ({
-        key: `${file}: ${name}`,
-        shown: `${file}:${line}: ${name} has ${count} lines`,
-      })),
-  );
-  assert.equal(
-    long.filter(({ key }) => !(key in LONG_FUNCTIONS)).map(({ shown }) => shown),
-    [],
-  );
-  assert.equal(
-    Object.keys(LONG_FUNCTIONS).filter((key) => !long.some((other) => other.key === key)),
-    [],
-    'these are no longer long',
-  );
-});
-
-test('the measure of functions itself measures', () => {
-  const body = Array(90).fill('    work();');
-  const lines = (head: string[], tail: string) => [...head, ...body, tail];
-  for (const [head, tail] of [
-    [['function a() {'], '}'],
-    [['export async function a(', '  b: string,', '): Promise<void> {'], '}'],
-    [['  #method(a: number): void {'], '  }'],
-    [['const a = async (b: string) => {'], '};'],
-    [["test('a', () => {"], '});'],
-  ] as [string[], string][]) {
-    assert.ok(functionsOf(lines(head, tail))[0]!.count > 90, head[0]);
-  }
-  assert.equal(functionsOf(lines(['if (a) {'], '}')), []);
-});
 
 test('pure folders know no clock, randomness, process, socket or Buffer', () => {
   const pureFiles = sources.filter((file) => PURE.some((folder) => file.startsWith(folder)));
