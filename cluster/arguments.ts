@@ -7,11 +7,13 @@ import { type Address, printable } from '../codec/ids.ts';
 import { type AdmissionLimits, readConnectionLimits } from '../codec/service/admission.ts';
 import { type LogLevel, parseLogLevel } from '../codec/service/log.ts';
 import { parsePort } from '../codec/service/monitor.ts';
-import { loadSettings, printConfig } from '../codec/service/settings.ts';
+import { loadSettings, printConfig, type Settings } from '../codec/service/settings.ts';
 import { ownTrackerDir, ownTrackerInfo } from '../codec/system/places.ts';
 import { parseAddress } from '../codec/tracker-info.ts';
+import { parseSize } from '../codec/typed-size.ts';
 import { CONNECTIONS_DEFAULT } from './node/settings.ts';
 import { defaultClusterKey, defaultDataDir } from './paths.ts';
+import type { TrackerRelaySettings } from './relay/start.ts';
 
 /** What environment and configuration file may set too. */
 const OPTIONS = {
@@ -25,6 +27,9 @@ const OPTIONS = {
   'retain-events': { kind: 'text' },
   'max-connections': { kind: 'text' },
   'max-connections-per-address': { kind: 'text' },
+  relay: { kind: 'switch' },
+  'relay-port': { kind: 'text' },
+  'relay-rate': { kind: 'text' },
 } as const;
 
 export interface TrackerArguments {
@@ -44,6 +49,8 @@ export interface TrackerArguments {
   /** 0: any free one; null: no monitoring. */
   readonly metricsPort: number | null;
   readonly connections: AdmissionLimits;
+  /** Null: this tracker runs no relay. */
+  readonly relay: TrackerRelaySettings | null;
   /** What --print-config shows; null: it was not asked for. */
   readonly config: string | null;
 }
@@ -59,6 +66,9 @@ export function parseTrackerArguments(argv: readonly string[], env: NodeJS.Proce
     'retain-events': { type: 'string' },
     'max-connections': { type: 'string' },
     'max-connections-per-address': { type: 'string' },
+    relay: { type: 'boolean' },
+    'relay-port': { type: 'string' },
+    'relay-rate': { type: 'string' },
     config: { type: 'string' },
     'print-config': { type: 'boolean' },
   });
@@ -90,6 +100,7 @@ export function parseTrackerArguments(argv: readonly string[], env: NodeJS.Proce
     metricsPort: metricsPort ? parsePort('--metrics-port', metricsPort) : null,
     retainEvents: retain ? parseIndex('--retain-events', retain) : null,
     connections: readConnectionLimits(settings, CONNECTIONS_DEFAULT),
+    relay: readRelay(settings),
   };
   const shown = {
     'tracker-info': args.trackerInfoFile,
@@ -102,8 +113,24 @@ export function parseTrackerArguments(argv: readonly string[], env: NodeJS.Proce
     'retain-events': args.retainEvents,
     'max-connections': args.connections.total,
     'max-connections-per-address': args.connections.perAddress,
+    relay: args.relay !== null,
+    'relay-port': args.relay?.port ?? null,
+    'relay-rate': args.relay?.bytesPerS ?? null,
   };
   return { ...args, config: values['print-config'] === true ? printConfig(settings, shown) : null };
+}
+
+function readRelay(settings: Settings<keyof typeof OPTIONS>): TrackerRelaySettings | null {
+  const port = settings.get('relay-port');
+  if (!settings.isOn('relay')) {
+    const idle = (['relay-port', 'relay-rate'] as const).find((name) => settings.from(name) === 'flag');
+    if (idle) throw usage(`--${idle} needs --relay`);
+    return null;
+  }
+  return {
+    port: port ? parsePort('--relay-port', port) : null,
+    bytesPerS: parseSize('--relay-rate', settings.get('relay-rate') ?? '0'),
+  };
 }
 
 /** A tracker number as typed. @throws MtError INVALID_ARGUMENT */

@@ -13,6 +13,7 @@ import { loadClusterKey } from './cluster-key.ts';
 import { lockDataDir } from './data-dir.ts';
 import { monitorTracker } from './metrics.ts';
 import { everywhere, foundOwnCluster, whatNext } from './own-cluster.ts';
+import { offerTrackerRelay, startTrackerRelay } from './relay/start.ts';
 import { UnknownCommandError } from './state/commands.ts';
 import { Supervisor } from './supervisor.ts';
 import { readTrackerInfo } from './tracker-info-file.ts';
@@ -75,12 +76,18 @@ async function runTracker(args: TrackerArguments): Promise<void> {
   const supervisor = new Supervisor({ ...args, addresses, listen, key, log, onFatal: fatal, onRemoved });
   const monitor = args.metricsPort === null ? null : await monitorTracker(args.metricsPort, supervisor);
   if (monitor) log.info({ port: monitor.port }, 'metrics are served on loopback');
+  const relay = args.relay && (await startTrackerRelay(args.relay, { listen, key, log }));
   const stop = stopWhenAsked(async () => {
+    relay?.close();
     await Promise.all([notifySystemd(log, 'STOPPING=1'), supervisor.stop(), monitor?.close()]);
     unlock();
   });
   onReloadSignal(() => reload(log));
   const tracker = await supervisor.start();
+  if (relay) {
+    offerTrackerRelay(relay, { number: args.number, bound: tracker.address, addresses }).catch(fatal);
+    log.info({ port: relay.address.port }, 'the relay listens; members must be able to reach this TCP port');
+  }
   const address = args.isOwn ? info.addresses[0]! : tracker.address;
   process.stdout.write(`mt-trackerd ${args.number} ready on ${formatAddress(address)}\n`);
   if (args.isOwn) process.stdout.write(whatNext(args, info));

@@ -31,6 +31,10 @@ Options:
   --max-connections N    connections at once in all (default: 16384)
   --max-connections-per-address N
                          of them from one address (default: 2048)
+  --relay                also run a relay, for members whose routers allow no direct connection
+  --relay-port PORT      its TCP port, which members must reach too (default: the tracker's port + 100)
+  --relay-rate BYTES_PER_S
+                         the most that it passes on, such as 20M (default: no limit)
   --retain-events N      keep at least the last N entries of the past (default: all of it)
   --log-level LEVEL      fatal, error, warn, info (default), debug, trace or silent
   --metrics-port PORT    serve /metrics, /healthz and /readyz on 127.0.0.1 (0: any free port; default: not at all)

@@ -93,7 +93,7 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
 
     const { dataPlane, door } = await startDataPlane({
       ports: {
-        trackers: makeTrackerPort(client, log),
+        trackers: makeTrackerPort(client, log, (): boolean => place.ownPort.isOpen === true),
         shares,
         identity: identityPort(identity, trust, client, () => session),
       },

@@ -49,13 +49,15 @@ export function findPlace({ args, door, client, log, onNews }: PlaceParts, close
       log.info({ addresses: hosts }, 'this computer has other addresses now');
       client.onNetwork((host) => whereabouts.has(host));
       mapping?.onNetwork();
+      if (whereabouts.hasLostListenAddress) ownPort.onAddressLost();
+      else if (listen && ownPort.isOpen === false) ownPort.look();
     },
     onMoved: () => {
       onNews();
       ownPort.look();
     },
   });
-  const ownPort = new OwnPort(client, () => whereabouts.outer, onNews);
+  const ownPort: OwnPort = new OwnPort(client, () => whereabouts.outer, onNews);
   closers.push(() => whereabouts.close());
   closers.push(() => ownPort.close());
   return { door, whereabouts, ownPort, mapping };

@@ -191,7 +191,7 @@ export function checkOutside({ address, tracker, verdict, why, relays }: PortChe
   if (verdict === 'reachable') return good('from outside', `${address} answers the tracker at ${tracker}`);
   if (verdict === 'not_tried') return good('from outside', `not checked: ${why}`);
   if (verdict === 'unreachable' && relays !== undefined) {
-    const relay = relays > 0 ? '' : ' Some of them would need a relay: mt trackerd relay.';
+    const relay = relays > 0 ? '' : ' Some of them would need a relay: mt trackerd --relay.';
     const advice = `Others still get your files, since this daemon dials them when they ask. Directly is faster: open the port in the firewall, or let the router pass it on (mt daemon stop, then mt daemon start --map-port).${relay}`;
     return warn('from outside', 'NO_SEEDERS', `${address} from the tracker at ${tracker}: ${why}`, advice);
   }

@@ -1,16 +1,14 @@
-import { once } from 'node:events';
 import { resolve } from 'node:path';
 import { formatAddress, printable } from '../../codec/ids.ts';
-import { ClusterClock } from '../../codec/service/cluster-clock.ts';
 import { createLog } from '../../codec/service/log.ts';
+import { onStopSignal } from '../../codec/system/signals.ts';
 import { parseAddress } from '../../codec/tracker-info.ts';
 import { parseSize } from '../../codec/typed-size.ts';
 import { parseOptions, usage } from '../arguments.ts';
 import { openClusterKey } from '../cluster-key.ts';
 import { defaultClusterKey } from '../paths.ts';
-import { offerRelay } from '../relay/offers.ts';
 import { Rates } from '../relay/rates.ts';
-import { Relay } from '../relay/relay.ts';
+import { byNumber, startRelay } from '../relay/start.ts';
 import { readTrackerInfo } from '../tracker-info-file.ts';
 import type { Subcommand } from './subcommand.ts';
 
@@ -42,17 +40,12 @@ export const relay: Subcommand = {
       perUser: parseSize('--user-rate', values['user-rate'] ?? '0'),
     });
     const log = createLog('info', { relay: true });
-    const clock = new ClusterClock();
-    const server = new Relay({ clusterKeys: key.accepted, rates, clock });
-    const address = await server.listen(listen);
-    const isEverywhere = address.host === '0.0.0.0' || address.host === '::';
-    const at = announce ?? { host: isEverywhere ? null : address.host, port: address.port };
-    const stop = new AbortController();
-    const offering = offerRelay({ trackers: info.addresses, key, at, clock, log, signal: stop.signal });
-    process.stdout.write(`relay ready on ${formatAddress(address)}\n`);
-    await Promise.race([once(process, 'SIGTERM'), once(process, 'SIGINT'), offering]);
-    stop.abort();
-    server.close();
+    const running = await startRelay({ listen, key, rates, log });
+    const stop = new Promise<void>(onStopSignal);
+    const offering = running.offer(byNumber(info.addresses), announce);
+    process.stdout.write(`relay ready on ${formatAddress(running.address)}\n`);
+    await Promise.race([stop, offering]);
+    running.close();
     await offering;
   },
 };

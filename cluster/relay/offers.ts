@@ -11,8 +11,8 @@ import { OFFER_MS } from '../node/relays.ts';
 import { type ClusterKey, dial, makeIdentity } from '../node/tls.ts';
 
 export interface OfferOptions {
-  /** Tracker N is the Nth. */
-  readonly trackers: readonly Address[];
+  /** By their numbers. */
+  readonly trackers: ReadonlyMap<number, Address>;
   readonly key: ClusterKey;
   /** Where daemons reach the relay; host null: where the trackers see it come from. */
   readonly at: { readonly host: string | null; readonly port: number };
@@ -52,5 +52,5 @@ export async function offerRelay({ trackers, key, at, clock, log, signal }: Offe
       await sleep(OFFER_MS, null, { signal }).catch(() => {});
     }
   };
-  await Promise.all(trackers.map((address, at) => offerTo(address, at + 1)));
+  await Promise.all([...trackers].map(([number, address]) => offerTo(address, number)));
 }

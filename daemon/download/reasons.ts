@@ -1,6 +1,7 @@
 // Explains why a download does not move, with a sentence for people and a code for programs.
 import { type ErrorCode, MtError } from '../../codec/errors.ts';
 import { LARGE_LOST, LARGE_LOST_ADVICE } from '../../codec/service/large-packets.ts';
+import { NO_RELAY } from '../peer/calling.ts';
 import type { Swarm } from '../peer/swarm.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
 import type { LocatedFile, TrackerPort } from '../transfer/ports.ts';
@@ -52,6 +53,9 @@ export function explainStandstill(
   });
 }
 
+const RELAY_ADVICE =
+  'The routers between you may need a relay. Whoever runs the tracker starts it with: mt trackerd --relay';
+
 const REFUSALS: ReadonlySet<string> = new Set(['FORBIDDEN', 'NO_SUCH_SHARE', 'OVERLOADED']);
 
 /** The codes are part of the public face (`reason_code`): they are added to, never changed. */
@@ -94,7 +98,10 @@ function explain(standstill: Standstill): Reason {
     const text = `${lossy.userId} has this file, but ${LARGE_LOST} to their computer. ${LARGE_LOST_ADVICE}`;
     return { code: 'PEER_UNREACHABLE', text };
   }
-  if (failures.length > 0) return { code: 'PEER_UNREACHABLE', text: unreached(failures.map(({ userId }) => userId)) };
+  if (failures.length > 0) {
+    const advice = failures.some(({ error }) => error.message === NO_RELAY) ? `. ${RELAY_ADVICE}` : '';
+    return { code: 'PEER_UNREACHABLE', text: `${unreached(failures.map(({ userId }) => userId))}${advice}` };
+  }
   return { code: 'CONNECTING', text: `Connecting to ${count(known, 'peer')}` };
 }
 

@@ -2,6 +2,7 @@
 // refuses. It skips this daemon itself and banned peers. It also renews the ticket, and knows why there is no connection.
 import { isDeepStrictEqual } from 'node:util';
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
+import { formatAddress } from '../../codec/ids.ts';
 import { addressesOf, type PeerInfo } from '../../codec/reach.ts';
 import { lifeOfTicket } from '../../codec/ticket.ts';
 import { dial } from '../peer/dial.ts';
@@ -48,6 +49,8 @@ interface Source {
   error: MtError | null;
   cancel: (() => void) | null;
   link: PeerLink | null;
+  /** It has lost an address since `link` was made, so the link may be dead without knowing it yet. */
+  isLinkInDoubt: boolean;
 }
 
 /** Who takes the links. */
@@ -194,10 +197,16 @@ export class Sources {
         error: null,
         cancel: null,
         link: null,
+        isLinkInDoubt: false,
       });
       return;
     }
-    const hasMoved = !isDeepStrictEqual(addressesOf(source.info), addressesOf(info));
+    const [before, now] = [addressesOf(source.info).map(formatAddress), addressesOf(info).map(formatAddress)];
+    const hasClosed = source.info.reach?.open !== false && info.reach?.open === false;
+    const hasMoved = hasClosed || !isDeepStrictEqual(before, now);
+    // A tracker that has just started knows the main address only.
+    const isGone = (address: string, at: number) => !now.includes(address) && (at === 0 || info.reach !== undefined);
+    if (source.link && before.some(isGone)) source.isLinkInDoubt = true;
     source.info = info;
     source.isNamed = true;
     if (!isNews && !hasMoved) return;
@@ -225,7 +234,8 @@ export class Sources {
     const all = [...this.#sources.values()];
     let dialling = all.filter(({ state }) => state === 'dialling').length;
     const linked = all.filter(({ state }) => state === 'linked').length;
-    const mayDial = ({ state, link, cancel }: Source) => state === 'idle' || (link?.isRelayed === true && !cancel);
+    const mayDial = ({ state, link, cancel, isLinkInDoubt }: Source) =>
+      state === 'idle' || ((isLinkInDoubt || link?.isRelayed === true) && !cancel);
     const due = all.filter((source) => source.retryAtMs <= nowMs && mayDial(source));
     // Complete ones first: they can always help.
     due.sort((a, b) => Number(b.info.complete) - Number(a.info.complete));
@@ -251,9 +261,10 @@ export class Sources {
     const { file, manifestHash, onLink, isBulk = false, have } = this.#options;
     const { dialler } = this.#context;
     const peer = source.info;
-    // Through a relay it goes on while another way is looked for.
-    const isBetterOne = source.state === 'linked';
-    if (!isBetterOne) source.state = 'dialling';
+    // An open link goes on while another way is looked for.
+    const mayRelay = source.state !== 'linked' || (source.isLinkInDoubt && source.link?.isRelayed === true);
+    if (source.state !== 'linked') source.state = 'dialling';
+    source.isLinkInDoubt = false;
     source.attempts++;
     source.cancel = dial(
       {
@@ -263,7 +274,7 @@ export class Sources {
         manifestHash,
         ticket,
         ...(have && { have }),
-        mayRelay: !isBetterOne,
+        mayRelay,
         isBulk: isBulk && this.#sources.size === 1,
       },
       (link) => {

@@ -14,6 +14,9 @@ const ASK_MS_MAX = 3_000;
 /** Of one sharer, at the same time: a keeper fetches many small files, and each needs a call. Others wait for their turn. */
 const CALLS_AT_ONCE_MAX = 8;
 
+/** The message of a call that failed while the trackers knew no relay. */
+export const NO_RELAY = 'The peer was called and did not come, and there is no relay';
+
 /** A connection from the sharer on which it is our turn to say hello. */
 export type OnCalled = (socket: TLSSocket, isRelayed: boolean) => void;
 
@@ -73,8 +76,11 @@ export class Calling {
       },
     });
     const leave = this.#standInLine(peer.fingerprint, () => {
-      timer = setTimeout(() => fail(new MtError('TIMEOUT', 'The peer was called and did not come')), CALL_MS_MAX);
-      this.#ask(file, { ...peer, call }, stop.signal).catch(fail);
+      let why = 'The peer was called and did not come';
+      timer = setTimeout(() => fail(new MtError('TIMEOUT', why)), CALL_MS_MAX);
+      this.#ask(file, { ...peer, call }, stop.signal).then(({ hasRelay }) => {
+        if (!hasRelay) why = NO_RELAY;
+      }, fail);
     });
     return end;
   }
@@ -108,13 +114,15 @@ export class Calling {
       readonly call: string;
     },
     signal: AbortSignal,
-  ): Promise<void> {
-    const { seen, meeting } = await this.#trackers.callPeer(file, peer, { timeoutMs: ASK_MS_MAX, signal });
-    const from = this.#trackers.localEnd();
+  ): Promise<{ hasRelay: boolean }> {
+    const answer = await this.#trackers.callPeer(file, peer, { timeoutMs: ASK_MS_MAX, signal });
+    const { seen, meeting, from = this.#trackers.localEnd() } = answer;
     if (from) punch(from, seen, signal).then(this.#accept, () => {});
-    if (!meeting || !peer.mayRelay) return;
-    await sleep(RELAY_AFTER_MS, null, { signal });
-    // A relay that is gone ends nothing: the other ways may still lead here.
-    await meetAtRelay(meeting, this.#key, signal).then(this.#accept, () => {});
+    if (meeting && peer.mayRelay) {
+      await sleep(RELAY_AFTER_MS, null, { signal });
+      // A relay that is gone ends nothing: the other ways may still lead here.
+      await meetAtRelay(meeting, this.#key, signal).then(this.#accept, () => {});
+    }
+    return { hasRelay: meeting !== null };
   }
 }

@@ -39,7 +39,7 @@ export function connectTcp(to: Address, signal: AbortSignal, from?: Address): Pr
 /**
  * Through two routers: both sides dial each other at the same moment, each from the port that its router shows the trackers, so that each
  * router takes the other's packets for answers (RFC 5128 §3.4, TCP hole punching). Needs routers that keep that port for other targets.
- * @param from this side's end of the link to its tracker.
+ * @param from this side's end of a connection to its tracker.
  * @param to where the other side's tracker sees it.
  */
 export async function punch(from: Address, to: Address, signal: AbortSignal): Promise<Socket> {

@@ -13,7 +13,7 @@ import {
 } from '../../codec/peer-messages.ts';
 import { addressesOf, type PeerInfo } from '../../codec/reach.ts';
 import { explainSilence } from '../../codec/service/large-packets.ts';
-import type { Calling } from './calling.ts';
+import { type Calling, NO_RELAY } from './calling.ts';
 import { Inlet } from './inlet.ts';
 import { PeerLink } from './peer-link.ts';
 import { FAR_MS, Strands } from './strands.ts';
@@ -163,6 +163,8 @@ class Dial {
       (socket, isRelayed) => this.#onCalled(socket, isRelayed),
       (error) => {
         this.#stopCalling = null;
+        // The direct attempts began before the call, and have had more than their time.
+        if (error.message === NO_RELAY) return this.#giveUp(error);
         this.#errors.push(error);
         this.#timer = this.#failIn(DIAL_MS_MAX); // for what is still dialled
         this.#failIfNoneIsLeft();

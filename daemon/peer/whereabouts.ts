@@ -71,6 +71,12 @@ export class Whereabouts {
     return { host: this.#seen.host, port: door()?.port ?? this.main.port };
   }
 
+  /** Whether the user chose one IP address to listen on, and the machine does not have it now. */
+  get hasLostListenAddress(): boolean {
+    const host = this.#options.listen?.host;
+    return host !== undefined && !isEvery(host) && isIP(host) !== 0 && !this.has(plainHost(host));
+  }
+
   /** Whether the machine has this address now. */
   has(host: string): boolean {
     return isLoopback(host) || this.#hosts.includes(host);

@@ -14,9 +14,10 @@ import type { EventOf, Params, Result } from '../../codec/rpc.ts';
 import { ClusterClock } from '../../codec/service/cluster-clock.ts';
 import type { RequestId, TrackerApi } from '../../codec/tracker-rpc.ts';
 import type { SettingsStore } from '../store/settings-store.ts';
+import { type Attempts, verdictOf } from './attempts.ts';
 import { TrackerConnector } from './connector.ts';
 import { explained, type TrackerLink } from './dial-tracker.ts';
-import { isRetryable, noQuorum, noTracker, notLoggedIn, outcomeUnknown } from './errors.ts';
+import { isRetryable, noQuorum, notLoggedIn, outcomeUnknown } from './errors.ts';
 import { type Page, type ReadParams, type RowsOf, rowsIn, untilSent, withShape } from './listing.ts';
 import { RequestIds } from './request-ids.ts';
 import type { ClusterTrust } from './trust.ts';
@@ -70,16 +71,6 @@ const WITHOUT_SESSION: ReadonlySet<string> = new Set([
   'tracker_status',
   'read_clocks',
 ]);
-
-interface Attempts {
-  readonly method: string;
-  readonly signal: AbortSignal;
-  readonly deadlineMs: number;
-  /** A tracker may have taken it. */
-  uncertain: boolean;
-  /** Why the last attempt failed. */
-  lastError: MtError | null;
-}
 
 export class TrackerClient {
   readonly clock = new ClusterClock();
@@ -174,6 +165,22 @@ export class TrackerClient {
     const session = WITHOUT_SESSION.has(method) ? {} : { session: this.#requireSession(settings) };
     const full = { ...session, ...params } as unknown as Params<TrackerApi, M>;
     return this.#read(method, full, this.#begin(method, settings));
+  }
+
+  /** One read over `TrackerConnector.extraLink`. @returns null when that tracker cannot answer now. @throws MtError as it decided. */
+  async readFromNewPort<M extends ReadMethod>(
+    method: M,
+    params: ReadParams<M>,
+    settings: { readonly timeoutMs: number; readonly signal: AbortSignal },
+  ): Promise<{ answer: Result<TrackerApi, M>; local: Address } | null> {
+    const full = { session: this.#requireSession({}), ...params } as unknown as Params<TrackerApi, M>;
+    const link = await this.#connector.extraLink(settings.signal);
+    try {
+      return link && { answer: await link.rpc.call(method, full, settings), local: link.local };
+    } catch (error) {
+      if (isRetryable(error)) return null;
+      throw explained(error, link!, method);
+    }
   }
 
   /** A whole listing. @param from the key behind which it begins; null: at its start. */
@@ -311,7 +318,7 @@ export class TrackerClient {
     for (;;) {
       const link = await this.#linkBefore(attempts);
       const leftMs = Math.ceil(attempts.deadlineMs - performance.now());
-      if (leftMs <= 0) throw this.#verdict(attempts);
+      if (leftMs <= 0) throw verdictOf(attempts, this.linkError);
       try {
         const answer = send(link, Math.min(ATTEMPT_MS_MAX, leftMs));
         return await this.#connector.answered(link, answer);
@@ -321,7 +328,7 @@ export class TrackerClient {
         if (isMtError(error, 'CLOSED', 'TIMEOUT', 'OUTCOME_UNKNOWN')) attempts.uncertain = true;
         if (isMtError(error, 'NO_QUORUM', 'TIMEOUT', 'OUTCOME_UNKNOWN')) this.#connector.leave(link, error);
       }
-      if (performance.now() >= attempts.deadlineMs) throw this.#verdict(attempts);
+      if (performance.now() >= attempts.deadlineMs) throw verdictOf(attempts, this.linkError);
       // A link that broke is replaced at once; a cluster that cannot answer is not hammered.
       if (!isMtError(attempts.lastError, 'CLOSED')) await sleep(RETRY_MS * (0.5 + Math.random()));
     }
@@ -333,17 +340,9 @@ export class TrackerClient {
     try {
       return await this.#connector.link(signal);
     } catch (error) {
-      if (isMtError(error, 'CANCELLED') && !attempts.signal.aborted) throw this.#verdict(attempts);
+      if (isMtError(error, 'CANCELLED') && !attempts.signal.aborted) throw verdictOf(attempts, this.linkError);
       if (attempts.uncertain) throw outcomeUnknown(attempts.method);
       throw error;
     }
-  }
-
-  #verdict(attempts: Attempts): MtError {
-    if (attempts.uncertain) return outcomeUnknown(attempts.method);
-    if (attempts.lastError) return noQuorum();
-    const why = this.#connector.lastError;
-    if (why && !isMtError(why, 'CLOSED')) return why;
-    return noTracker();
   }
 }

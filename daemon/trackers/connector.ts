@@ -106,6 +106,18 @@ export class TrackerConnector {
     });
   }
 
+  /**
+   * A second link to the current tracker, which therefore sees this daemon at a new port. It stays open until `signal` aborts, so that
+   * a NAT keeps its mapping. @returns null when there is no current tracker, or it does not answer.
+   */
+  async extraLink(signal: AbortSignal): Promise<TrackerLink | null> {
+    const { identity, trust } = this.#options;
+    const link = this.#link && (await dialTracker(this.#link.remote, { identity, trust, signal }).catch(() => null));
+    if (signal.aborted) link?.rpc.close();
+    else signal.addEventListener('abort', () => link?.rpc.close(), { once: true });
+    return link;
+  }
+
   /** This tracker does not serve us well (no quorum there, say): try another one first. */
   leave(link: TrackerLink, why: MtError): void {
     if (link !== this.#link || this.#options.candidates().length < 2) return;

@@ -25,6 +25,8 @@ export interface TrackerLink {
   readonly rpc: TrackerRpc;
   /** This side's end of the connection. */
   readonly local: Address;
+  /** The tracker's end: `address` with its name resolved. */
+  readonly remote: Address;
 }
 
 export interface DialOptions {
@@ -69,7 +71,8 @@ export async function dialTracker(address: Address, options: DialOptions): Promi
     const hello = await rpc.ready;
     trust.accept(clusterKeys);
     const local = { host: plainHost(socket.localAddress ?? ''), port: socket.localPort ?? 0 };
-    return { address, hello, rpc, local };
+    const remote = { host: plainHost(socket.remoteAddress ?? address.host), port: address.port };
+    return { address, hello, rpc, local, remote };
   } catch (error) {
     socket.destroy();
     if (error instanceof MtError && error.code !== 'CLOSED' && !signal.aborted) throw error;

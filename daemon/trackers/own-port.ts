@@ -53,6 +53,13 @@ export class OwnPort {
       });
   }
 
+  /** The computer has lost the address that the daemon listens on: no tracker needs to try it. */
+  onAddressLost(): void {
+    if (this.#open === false) return;
+    this.#open = false;
+    this.#onChange();
+  }
+
   close(): void {
     clearTimeout(this.#timer);
   }

@@ -9,8 +9,11 @@ import type { CallSettings, TrackerClient } from './client.ts';
 
 const AGAIN_MS = 1_000;
 
-/** The trackers as the data plane calls them, through this client. */
-export function makeTrackerPort(client: TrackerClient, log: Logger): TrackerPort {
+/**
+ * The trackers as the data plane calls them, through this client.
+ * @param isOpen whether others can dial this daemon, so that it needs no hole punching.
+ */
+export function makeTrackerPort(client: TrackerClient, log: Logger, isOpen = () => false): TrackerPort {
   return {
     locateFile: (file, options) => client.read('locate_file', ofVersion(file), options),
     getManifest: async (file, options) => (await client.read('get_manifest', ofVersion(file), options)).manifest,
@@ -27,9 +30,12 @@ export function makeTrackerPort(client: TrackerClient, log: Logger): TrackerPort
       }));
       return (await client.read('check_holders', { holders: rows }, options)).standings;
     },
-    callPeer: (file, { fingerprint, ticket, call }, options) => {
+    callPeer: async (file, { fingerprint, ticket, call }, options) => {
       const params = { ...ofVersion(file), fingerprint, call, ticket: Uint8Array.from(ticket) };
-      return client.read('call_peer', params, options);
+      // Two ports carry one TCP connection. Each call therefore punches from a port of its own, or it would collide with the other
+      // transfers between the same two daemons.
+      const asked = isOpen() ? null : await client.readFromNewPort('call_peer', params, options);
+      return asked ? { ...asked.answer, from: asked.local } : client.read('call_peer', params, options);
     },
     localEnd: () => client.link?.local ?? null,
     reportPeer: (file, { userId, fingerprint }, reason) => {

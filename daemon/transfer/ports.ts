@@ -189,13 +189,13 @@ export interface TrackerPort {
   ): Promise<readonly ('valid' | 'logged_out' | 'left')[]>;
   /**
    * Asks a sharer to dial this daemon, which cannot reach it. `call` is said by who comes.
-   * @returns where the sharer's tracker sees it.
+   * @returns where the sharer's tracker sees it, and `from`, the local end to punch from until `signal` aborts (absent: `localEnd`).
    */
   callPeer(
     file: VersionRef,
     peer: { readonly fingerprint: string; readonly ticket: Uint8Array; readonly call: string },
     options: { signal: AbortSignal; timeoutMs: number },
-  ): Promise<Result<TrackerApi, 'call_peer'>>;
+  ): Promise<Result<TrackerApi, 'call_peer'> & { readonly from?: Address }>;
   /** This side's end of the link to a tracker; null: there is none. */
   localEnd(): Address | null;
   /** Tells the trackers that a source was banned; in the background, and once. */

@@ -1,5 +1,6 @@
 // Who can fetch from whom, wherever they are: behind routers, with addresses that change. Real routers, in namespaces of their own.
 import { mkdirSync, readdirSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { DownloadRow } from '../../codec/control-api.ts';
@@ -16,6 +17,8 @@ const SMALL_FILES = 100;
 const SIZE = 4 * 1024 * 1024;
 /** The promise is 15 s; a busy machine has some more. */
 const MOVE_MS_MAX = 15_000;
+/** A call that is lost costs 12 s; one that works takes about 1 s on a quiet machine. */
+const NO_LOST_CALL_MS_MAX = 10_000;
 
 /** Shares a new file and fetches it; answers how long that took. */
 async function passes(from: Daemon, to: Daemon, name = `${from.name}-${to.name}`): Promise<number> {
@@ -58,6 +61,31 @@ testOrSkip(
   }),
 );
 
+testOrSkip(
+  test,
+  'a download that calls a seeder at the moment it moves calls again as soon as the trackers know',
+  refusal,
+  atHomes(['dave', 'carol'], async ({ carol, dave }, homes, world) => {
+    await carol.program.stop();
+    const pinned = world.spawn('carol', BINS.peerd, ['198.51.100.20:18000', ...carol.args], carol.netns);
+    await pinned.ready();
+    const { path, sha1 } = carol.file('f', SIZE);
+    await carol.ok('upload_file', path, 'lab');
+    const seeders = () => dave.ok<{ seeders: { open?: boolean }[] }>('list_seeders', 'lab', 'f');
+    await until('she can be dialled', async () => (await seeders()).seeders[0]?.open, { everyMs: 100 });
+    pinned.freeze();
+    homes.move('carol', 20, 21);
+    await dave.ok('download_file', 'lab', 'f', '.', '--detach');
+    // Nothing shows that the call has left, 700 ms after the dial, for her dead connection to the tracker.
+    await sleep(1_000);
+    pinned.thaw();
+    const row = async () => (await dave.ok<{ downloads: DownloadRow[] }>('show_downloads')).downloads[0]!;
+    const isWhole = async () => (await row()).state === 'complete';
+    await until('it is whole', isWhole, { timeoutMs: NO_LOST_CALL_MS_MAX, everyMs: 100 });
+    assert.is(sha1Of(dave.path('f')), sha1);
+  }),
+);
+
 /** Both at once, as people do. */
 const bothWays = (one: Daemon, other: Daemon) => Promise.all([passes(one, other), passes(other, one)]);
 
@@ -91,11 +119,50 @@ testOrSkip(
 
 testOrSkip(
   test,
-  'two at home, behind two routers: both fetch from each other',
+  'two at home, behind two routers: both fetch several files from each other at once',
   refusal,
   atHomes(['ann', 'bob'], async ({ ann, bob }) => {
-    await bothWays(ann, bob);
+    const wanted: { to: Daemon; name: string; sha1: string }[] = [];
+    for (const [from, to] of [
+      [ann, bob],
+      [bob, ann],
+    ] as const) {
+      for (const name of [1, 2, 3].map((n) => `${from.name}-${n}`)) {
+        const { path, sha1 } = from.file(name, SIZE / 2);
+        await from.ok('upload_file', path, 'lab');
+        wanted.push({ to, name, sha1 });
+      }
+    }
+    const tookMs = await Promise.all(wanted.map(({ to, name, sha1 }) => fetches(to, name, sha1)));
+    assert.ok(Math.max(...tookMs) < NO_LOST_CALL_MS_MAX, `${tookMs.map(Math.round)} ms`);
   }),
+);
+
+testOrSkip(
+  test,
+  'behind carrier-grade NAT the reason names mt trackerd --relay, and that option is enough',
+  refusal,
+  atHomes(
+    ['ann', 'bob'],
+    async ({ ann, bob }, _homes, world) => {
+      const { path, sha1 } = ann.file('f', SIZE);
+      await ann.ok('upload_file', path, 'lab');
+      await bob.ok('download_file', 'lab', 'f', '.', '--detach');
+      const row = async () => (await bob.ok<{ downloads: DownloadRow[] }>('show_downloads')).downloads[0]!;
+      const isExplained = async () => (await row()).reason?.endsWith('mt trackerd --relay');
+      await until('the relay is named', isExplained, { timeoutMs: 40_000, everyMs: 200 });
+      await bob.ok('pause_download', 'lab', 'f');
+      await world.trackers.get(1)!.stop();
+      const tracker = world.launchTracker(1, '--relay');
+      await until('the relay is offered', () => tracker.stderr.includes('the tracker knows of this relay'));
+      await ann.ok('list_files', 'lab');
+      await bob.ok('resume_download', 'lab', 'f');
+      await until('it is whole', async () => (await row()).state === 'complete', { timeoutMs: 60_000, everyMs: 200 });
+      assert.is(sha1Of(bob.path('f')), sha1);
+      await tracker.stop();
+    },
+    'carrier',
+  ),
 );
 
 testOrSkip(

@@ -1,0 +1,21 @@
+// The attempts at one call to the trackers, and which error they amount to at the deadline.
+import { isMtError, type MtError } from '../../codec/errors.ts';
+import { noQuorum, noTracker, outcomeUnknown } from './errors.ts';
+
+export interface Attempts {
+  readonly method: string;
+  readonly signal: AbortSignal;
+  readonly deadlineMs: number;
+  /** A tracker may have taken it. */
+  uncertain: boolean;
+  /** Why the last attempt failed. */
+  lastError: MtError | null;
+}
+
+/** @param linkError why no tracker is connected; null while one is. */
+export function verdictOf(attempts: Attempts, linkError: MtError | null): MtError {
+  if (attempts.uncertain) return outcomeUnknown(attempts.method);
+  if (attempts.lastError) return noQuorum();
+  if (linkError && !isMtError(linkError, 'CLOSED')) return linkError;
+  return noTracker();
+}
