@@ -7,6 +7,7 @@ import { MtError } from './errors.ts';
 import { CBOR_DEPTH_MAX, CBOR_ITEMS_MAX } from './limits.ts';
 
 const encoder = new Encoder({ useRecords: false, mapsAsObjects: true, tagUint8Array: false });
+const utf8 = new TextDecoder('utf-8', { ignoreBOM: true });
 
 /** Encodes a plain value. The result may be a view of a shared pool: copy before transferring its buffer elsewhere. */
 export function encodeCbor(value: unknown): Uint8Array {
@@ -25,10 +26,10 @@ export function decodeCbor<S extends v.GenericSchema>(
   what: string,
   itemsMax: number = CBOR_ITEMS_MAX,
 ): v.InferOutput<S> {
-  scan(bytes, what, itemsMax);
+  const { hasByteOrderMark } = scan(bytes, what, itemsMax);
   let value: unknown;
   try {
-    value = encoder.decode(bytes);
+    value = hasByteOrderMark ? decodeItem({ bytes, at: 0 }) : encoder.decode(bytes);
   } catch (cause) {
     throw new MtError('PROTOCOL', `${what} is not valid CBOR`, undefined, { cause });
   }
@@ -47,13 +48,32 @@ export function checkSchema<S extends v.GenericSchema>(value: unknown, schema: S
   );
 }
 
+/**
+ * Decodes the next item of a scanned document in which a text begins with U+FEFF. cbor-x keeps that character with its native addon and
+ * drops it from long texts without, so two trackers would read one log entry differently.
+ */
+function decodeItem(reader: { readonly bytes: Uint8Array; at: number }): unknown {
+  const { bytes, at: start } = reader;
+  const major = bytes[start]! >> 5;
+  const info = bytes[start]! & 31;
+  const width = info < 24 ? 0 : 1 << (info - 24);
+  reader.at += 1 + width;
+  const length = info < 24 ? info : bytes.subarray(start + 1, reader.at).reduce((sum, byte) => sum * 256 + byte, 0);
+  if (major === 4) return Array.from({ length }, () => decodeItem(reader));
+  if (major === 5) return Object.fromEntries(Array.from({ length }, () => [decodeItem(reader), decodeItem(reader)]));
+  if (major === 2 || major === 3) reader.at += length;
+  if (major === 3) return utf8.decode(bytes.subarray(reader.at - length, reader.at));
+  return encoder.decode(bytes.subarray(start, reader.at));
+}
+
 /** Walks the bytes once without building anything. */
-function scan(bytes: Uint8Array, what: string, itemsMax: number): void {
+function scan(bytes: Uint8Array, what: string, itemsMax: number): { hasByteOrderMark: boolean } {
   const fail = (why: string): never => {
     throw new MtError('PROTOCOL', `${what} is not acceptable CBOR: ${why}`);
   };
   let at = 0;
   let items = 0;
+  let hasByteOrderMark = false;
   // remaining[d] = items still due at depth d; an explicit stack, so that nesting cannot overflow ours.
   const remaining: number[] = [1];
   while (remaining.length > 0) {
@@ -79,6 +99,8 @@ function scan(bytes: Uint8Array, what: string, itemsMax: number): void {
     }
     if (major === 2 || major === 3) {
       if (argument > bytes.length - at) fail('a string is longer than the document');
+      if (major === 3 && bytes[at] === 0xef && bytes[at + 1] === 0xbb && bytes[at + 2] === 0xbf)
+        hasByteOrderMark = true;
       at += argument;
     } else if (major === 4 || major === 5) {
       const due = major === 4 ? argument : argument * 2;
@@ -92,4 +114,5 @@ function scan(bytes: Uint8Array, what: string, itemsMax: number): void {
     }
   }
   if (at !== bytes.length) fail('bytes after its end');
+  return { hasByteOrderMark };
 }

@@ -1,3 +1,5 @@
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import * as v from 'valibot';
@@ -181,6 +183,22 @@ test('random and damaged documents give PROTOCOL or a value, never another error
     }),
     { numRuns: 5_000 },
   );
+});
+
+test('a leading U+FEFF is kept, with and without the native addon', () => {
+  const program = `
+    import { deepStrictEqual } from 'node:assert';
+    import * as v from 'valibot';
+    import { decodeCbor, encodeCbor } from './codec/cbor.ts';
+    const texts = [0, 20, 70, 300, 70_000].map((length) => '\\uFEFF' + 'é'.repeat(length));
+    const value = { texts, [texts[2]]: [1, -2, 0.5, 2 ** 40, null, true, '', { bytes: Buffer.of(1, 2) }] };
+    deepStrictEqual(decodeCbor(encodeCbor(value), v.unknown(), 'test'), value);`;
+  for (const isDisabled of ['true', 'false']) {
+    const env = { ...process.env, CBOR_NATIVE_ACCELERATION_DISABLED: isDisabled };
+    const cwd = join(import.meta.dirname, '..', '..');
+    const { status, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', program], { env, cwd });
+    assert.is(status, 0, String(stderr).slice(0, 500));
+  }
 });
 
 test.run();
