@@ -1,13 +1,15 @@
 // The arguments that many commands take, each described once. `ignoreStdin`: oclif would read a missing argument from a pipe.
 import { existsSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { dirname, isAbsolute } from 'node:path';
 import * as Args from '@oclif/core/args';
 import * as v from 'valibot';
+import { unescapeBidi } from '../codec/bidi.ts';
 import { MtError } from '../codec/errors.ts';
 import { nameOfPath } from '../codec/folder-names.ts';
 import { idSchema } from '../codec/ids.ts';
 import { homeDir } from '../codec/system/places.ts';
+import { expandPath } from '../codec/system/typed-path.ts';
 import { quoted } from './render/quoted.ts';
 
 /**
@@ -37,13 +39,24 @@ const required = { required: true, ignoreStdin: true } as const;
 export const groupArg = Args.string({ ...required, description: 'The group' });
 export const userArg = Args.string({ ...required, description: 'The user' });
 /** People type `notes/plan.txt` for what the group calls `notes∕plan.txt`. What no file can be called is refused later, as it was typed. */
-const nameOf = async (typed: string) => nameOfPath(typed) ?? typed;
-/** The same without the slash that lists show behind a directory. */
-const parse = (typed: string) => nameOf(typed.replace(/(?<=[^/])\/$/, ''));
+export function nameInGroup(typed: string): string {
+  // Without the slash that lists show behind a directory.
+  const path = unescapeBidi(typed).replace(/(?<=[^/])\/$/, '');
+  return nameOfPath(path) ?? path;
+}
+
+/** Whether an argument is written as a path on this disk, not as a name in a group. */
+export function isDiskPath(typed: string): boolean {
+  if (/^\.\.[/\\]/.test(typed)) return existsSync(typed);
+  return /^\.[/\\]./.test(typed) || (/[/\\]./.test(typed) && isAbsolute(expandPath(typed, process.env)));
+}
+
+/** `BaseCommand.parseLine` translates a path on disk: only the daemon knows the folders. */
+const parse = async (typed: string) => (isDiskPath(typed) ? typed : nameInGroup(typed));
 const ofFile = { ...required, description: "The file's name in the group" } as const;
 export const fileArg = Args.string({ ...ofFile, parse });
-/** With a slash at the end, all files below are meant. */
-export const fileOrDirectoryArg = Args.string({ ...ofFile, parse: nameOf });
+/** As typed. */
+export const fileOrDirectoryArg = Args.string({ ...required, description: 'Its path in the group, or on this disk' });
 export const optionalFileArg = (description: string) => Args.string({ ignoreStdin: true, parse, description });
 export const passwordArg = Args.string({
   ignoreStdin: true,

@@ -1,6 +1,6 @@
 // The common part of all commands: the flags, one connection to the daemon, and the two forms of output. The answer goes to stdout and
 // everything else to stderr.
-import { dirname, resolve, sep } from 'node:path';
+import { dirname, sep } from 'node:path';
 import type { Config, Interfaces } from '@oclif/core';
 import { Command } from '@oclif/core/command';
 import * as Flags from '@oclif/core/flags';
@@ -9,6 +9,10 @@ import type { ControlApi } from '../codec/control-api.ts';
 import { type ErrorCode, MtError } from '../codec/errors.ts';
 import { PATH_LENGTH_MAX } from '../codec/limits.ts';
 import type { EventOf, Params, Result } from '../codec/rpc.ts';
+import { resolveTypedPath } from '../codec/system/typed-path.ts';
+import { joinUnits } from '../codec/typed-size.ts';
+import { WARNING_PREFIX } from '../codec/warning.ts';
+import { fileArg, isDiskPath, nameInGroup } from './arguments.ts';
 import { ControlClient, type ControlMethod } from './control-client.ts';
 import { print, showWhole } from './render/screen.ts';
 import { parseTimeout } from './render/units.ts';
@@ -102,7 +106,8 @@ export abstract class BaseCommand extends Command {
   }> {
     // Not Command.parse: that asks the plugins for their hooks first, and we have none.
     const input = { context: this, args: command.args, flags: { ...command.flags, ...BaseCommand.baseFlags } };
-    const { args, flags } = await Parser.parse(this.argv, input as unknown as Parameters<typeof Parser.parse>[1]);
+    const argv = joinUnits(this.argv, (name) => takesSize(command.flags[name]));
+    const { args, flags } = await Parser.parse(argv, input as unknown as Parameters<typeof Parser.parse>[1]);
     for (const [name, flag] of Object.entries({ ...command.flags, ...BaseCommand.baseFlags })) {
       // oclif leaves it undefined, whatever its types say. Where `--no-…` exists, that means "as before".
       if (flag.type === 'boolean' && !flag.allowNo) flags[name] ??= false;
@@ -110,7 +115,17 @@ export abstract class BaseCommand extends Command {
     this.#globals = flags as unknown as BaseFlags;
     parseTimeout(this.#globals.timeout);
     showWhole(this.#globals.full);
+    const { group_id, file_name } = args;
+    if (command.args.file_name?.parse === fileArg.parse && group_id && file_name && isDiskPath(file_name)) {
+      args.file_name = nameInGroup((await this.pathInGroup(group_id, file_name)) || file_name);
+    }
     return { args, flags } as never;
+  }
+
+  /** What the group calls a path on this disk; '' is its whole folder. Null: the path does not belong to the group. */
+  protected async pathInGroup(groupId: string, typed: string): Promise<string | null> {
+    const { pathInGroup } = await import('./disk-paths.ts');
+    return pathInGroup(groupId, resolveTypedPath(typed, process.env), (method, params) => this.ask(method, params));
   }
 
   protected get globals(): BaseFlags {
@@ -186,7 +201,7 @@ export abstract class BaseCommand extends Command {
 
   /** A warning is never part of the answer, but matters to programs too: on stderr in both forms. */
   protected warning(sentence: string): void {
-    if (!this.globals.quiet) print(process.stderr, `Warning: ${sentence}`);
+    if (!this.globals.quiet) print(process.stderr, WARNING_PREFIX + sentence);
   }
 
   /** A path as the user typed it, in the user's own working directory. A closing slash (a directory is meant) stays. */
@@ -195,7 +210,7 @@ export abstract class BaseCommand extends Command {
     if (typed === '') {
       throw new MtError('INVALID_ARGUMENT', 'The path is empty', 'The directory that you are in is called "." here.');
     }
-    const path = resolve(typed);
+    const path = resolveTypedPath(typed, process.env);
     if (path.length >= PATH_LENGTH_MAX) {
       throw new MtError(
         'INVALID_ARGUMENT',
@@ -205,4 +220,8 @@ export abstract class BaseCommand extends Command {
     const isDirectory = typed.endsWith('/') || typed.endsWith(sep);
     return isDirectory && path !== dirname(path) ? `${path}/` : path;
   }
+}
+
+function takesSize(flag: Interfaces.FlagInput[string] | undefined): boolean {
+  return flag?.type === 'option' && (flag.helpValue === 'SIZE' || flag.helpValue === 'RATE');
 }

@@ -7,6 +7,7 @@ import * as v from 'valibot';
 import { errorWireSchema, MtError } from '../codec/errors.ts';
 import { ownProgram } from '../codec/system/own-files.ts';
 import { isRunning } from '../codec/system/processes.ts';
+import { WARNING_PREFIX } from '../codec/warning.ts';
 
 const LOOK_MS = 20;
 
@@ -40,6 +41,7 @@ export async function startDaemon(words: readonly string[], firstTrackers?: stri
     child.once('close', resolve);
   });
   if (code !== 0) throw failure(stderr);
+  for (const line of stderr.split('\n')) if (line.startsWith(WARNING_PREFIX)) process.stderr.write(`${line}\n`);
   const pid = /process (\d+)/.exec(stdout)?.[1];
   return {
     pid: pid === undefined ? null : Number(pid),

@@ -59,7 +59,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   BAD_CREDENTIALS: {
     means: 'The user name or the password is wrong.',
     why: 'For safety, the trackers do not say which of the two it is.',
-    todo: 'Try again. If you have no account yet, create one with `mt create_user <user_id>`. If you forgot your password, the person who runs the trackers can give you a new one.',
+    todo: 'Try again. If you have no account yet, create one with `mt create_user <user_id>`. If you forgot your password, the person who runs the trackers can give you a new one with `mt trackerd users reset_password <user_id>`.',
   },
   TOO_MANY_ATTEMPTS: {
     means: 'There were too many failed logins.',

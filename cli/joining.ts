@@ -11,6 +11,7 @@ import type { Invitation } from '../codec/invitation.ts';
 import type { Result } from '../codec/rpc-types.ts';
 import { knownTrackers, stateDir } from '../codec/system/places.ts';
 import { parseTrackerInfo } from '../codec/tracker-info.ts';
+import { decodeText } from '../codec/typed-text.ts';
 import { startDaemon } from './daemon-process.ts';
 
 const OWN_TRACKER_MS_MAX = 1_000;
@@ -39,7 +40,7 @@ export async function startFor(cluster: Cluster | null, words: readonly string[]
 /** The cluster of the tracker that runs on this computer, started without arguments; null: none does. */
 export async function ownCluster(env: NodeJS.ProcessEnv): Promise<Cluster | null> {
   try {
-    const { addresses, keyFingerprints } = parseTrackerInfo(readFileSync(knownTrackers(env), 'utf8'));
+    const { addresses, keyFingerprints } = parseTrackerInfo(decodeText(readFileSync(knownTrackers(env))));
     // The last one is on loopback (cluster/own-cluster.ts).
     const socket = connect({ ...addresses.at(-1)!, timeout: OWN_TRACKER_MS_MAX });
     socket.once('timeout', () => socket.destroy(new Error('no answer')));
@@ -92,7 +93,7 @@ function writeTrackerInfo({ trackers, fingerprint }: Cluster, env: NodeJS.Proces
 
 function isIn(path: string, fingerprint: string): boolean {
   try {
-    return readFileSync(path, 'utf8').includes(fingerprint);
+    return decodeText(readFileSync(path)).includes(fingerprint);
   } catch {
     return false;
   }

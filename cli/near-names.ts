@@ -46,10 +46,12 @@ export async function withNearName(
   const code = isPath ? 'INVALID_NAME' : error.code;
   if (near === undefined || near === typed) return new MtError(code, error.message, error.suggestion);
   const word = argv.findIndex((_, i) => positionals(argv.slice(0, i + 1), command).length === at + 1);
-  const meant = argv
-    .with(word, near)
-    .filter((one) => !FOR_READERS.has(one))
-    .map(quoted)
-    .join(' ');
-  return new MtError(code, error.message, `Did you mean: mt ${name} ${meant}`);
+  // A name that begins with a dash needs `--`, and the flags must come before that.
+  const needsEnd = near.startsWith('-') && !argv.slice(0, word).includes('--');
+  const isFlagWord = (_: string, i: number) =>
+    positionals(argv.slice(0, i + 1), command).length === positionals(argv.slice(0, i), command).length;
+  const flags = argv.filter(isFlagWord).filter((one) => one !== '--');
+  const line = needsEnd ? [...given.slice(0, at), ...flags, '--', near, ...given.slice(at + 1)] : argv.with(word, near);
+  const meant = line.filter((one) => one === near || !FOR_READERS.has(one)).map(quoted);
+  return new MtError(code, error.message, `Did you mean: mt ${name} ${meant.join(' ')}`);
 }

@@ -2,11 +2,20 @@
 // reaches an error, a log, a history or the process title (cli/bin/mt.cjs overwrites that).
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
-import { MtError } from '../codec/errors.ts';
-import { requirePassword } from '../codec/ids.ts';
+import * as v from 'valibot';
+import { isMtError, MtError } from '../codec/errors.ts';
+import { passwordSchema, requirePassword } from '../codec/ids.ts';
+import { INVITATION_TEXT_LENGTH_MAX } from '../codec/invitation.ts';
 import { PASSWORD_BYTES_MAX } from '../codec/limits.ts';
+import { decodePassword, withoutMark } from '../codec/typed-text.ts';
 
 const PASS_IT = 'In a script, add --password-stdin and write the password to stdin.';
+
+export interface Password {
+  readonly text: string;
+  /** What releases up to 0.2.0 read from the same bytes, such as a byte order mark too. An account made then has this password. */
+  readonly former: string;
+}
 
 export interface PasswordSource {
   argument?: string | undefined;
@@ -24,35 +33,71 @@ export interface PasswordSource {
  * One password, checked for length.
  * @throws MtError USAGE when there is no way to get one, INVALID_ARGUMENT for a bad one, INTERRUPTED
  */
-export async function readPassword(prompt: string, source: PasswordSource): Promise<string> {
+export async function readPassword(prompt: string, source: PasswordSource): Promise<Password> {
   const { argument, fromStdin } = source;
-  if (argument !== undefined && fromStdin) {
-    throw new MtError('USAGE', 'The password was given twice: as an argument and with --password-stdin');
+  if (argument !== undefined && fromStdin) throw passwordGivenTwice();
+  // `"$(cat file)"` keeps the byte order mark and the carriage return of a file from Windows.
+  if (argument !== undefined) return passwordOf(withoutMark(argument).replace(/\r$/, ''), argument);
+  if (fromStdin) {
+    const { text, former } = await readStdin(PASSWORD_BYTES_MAX);
+    return passwordOf(text, former);
   }
-  if (argument !== undefined) return requirePassword(argument);
-  if (fromStdin) return requirePassword((await readStdinLines(1, 'the password'))[0]!);
   requireTerminal('A password', source.noInput, PASS_IT);
   await source.beforeAsking?.();
-  const password = requirePassword(await askHidden(prompt, source.signal));
-  if (source.twice && (await askHidden('Repeat the password: ', source.signal)) !== password) {
+  const password = passwordOf(await askHidden(prompt, source.signal));
+  if (source.twice && (await askHidden('Repeat the password: ', source.signal)) !== password.text) {
     throw new MtError('INVALID_ARGUMENT', 'The two passwords are not the same', 'Run the command again.');
   }
   return password;
 }
 
+export function passwordGivenTwice(): MtError {
+  return new MtError('USAGE', 'The password was given twice: as an argument and with --password-stdin');
+}
+
 /** Old and new password, for a change: two lines of stdin, or three questions. */
 export async function readPasswordChange(
   source: PasswordSource,
-): Promise<{ oldPassword: string; newPassword: string }> {
+): Promise<{ oldPassword: Password; newPassword: Password }> {
   if (source.fromStdin) {
-    const [oldPassword, newPassword] = await readStdinLines(2, 'the present password, then the new one');
-    return { oldPassword: requirePassword(oldPassword!), newPassword: requirePassword(newPassword!) };
+    const { text, former } = await readStdin(2 * PASSWORD_BYTES_MAX);
+    const lines = text.split(/\r?\n/).map(withoutMark);
+    if (lines.length !== 2) throw twoLinesNeeded('the present password, then the new one');
+    return { oldPassword: passwordOf(lines[0]!, former.split(/\r?\n/)[0]), newPassword: passwordOf(lines[1]!) };
   }
-  requireTerminal('A password', source.noInput, PASS_IT);
-  await source.beforeAsking?.();
-  const oldPassword = requirePassword(await askHidden('Present password: ', source.signal));
+  const oldPassword = await readPassword('Present password: ', source);
   const newPassword = await readPassword('New password: ', { ...source, twice: true });
   return { oldPassword, newPassword };
+}
+
+/** An invitation code from stdin, with any text around it, and the password on the last line. */
+export async function readCodeAndPassword(): Promise<{ code: string; password: Password }> {
+  const { text, former } = await readStdin(INVITATION_TEXT_LENGTH_MAX);
+  const end = text.lastIndexOf('\n');
+  if (end === -1) throw twoLinesNeeded('the code, then the password');
+  const password = passwordOf(withoutMark(text.slice(end + 1)), former.slice(former.lastIndexOf('\n') + 1));
+  return { code: text.slice(0, end), password };
+}
+
+/** Runs a request that checks a password, and once more with its former reading if the trackers refuse the right one. */
+export async function tryPassword<T>(
+  { text, former }: Password,
+  request: (password: string) => Promise<T>,
+): Promise<T> {
+  try {
+    return await request(text);
+  } catch (error) {
+    if (former === text || !isMtError(error, 'BAD_CREDENTIALS')) throw error;
+    return request(former);
+  }
+}
+
+function passwordOf(text: string, former = text): Password {
+  return { text: requirePassword(text), former: v.is(passwordSchema, former) ? former : text };
+}
+
+function twoLinesNeeded(what: string): MtError {
+  return new MtError('USAGE', `Two lines are needed on stdin: ${what}`);
 }
 
 /** @param what is needed, and `instead` of asking. @throws MtError USAGE when nobody can be asked. */
@@ -62,36 +107,38 @@ export function requireTerminal(what: string, noInput: boolean, instead: string)
   throw new MtError('USAGE', `${what} is needed, but ${why}`, instead);
 }
 
-/** All of stdin as exactly `count` lines; one trailing newline is dropped, and a password of one line may hold others. */
-export async function readStdinLines(count: 1 | 2, what: string): Promise<string[]> {
+/** All of stdin without one trailing newline, and the same as `Password.former`. Stops reading soon after `lengthMax` characters. */
+export async function readStdin(lengthMax: number): Promise<{ text: string; former: string }> {
   const chunks: Buffer[] = [];
   let sizeBytes = 0;
   for await (const chunk of process.stdin as AsyncIterable<Buffer>) {
     chunks.push(chunk);
     sizeBytes += chunk.length;
-    if (sizeBytes > count * (PASSWORD_BYTES_MAX + 2)) requirePassword('x'.repeat(PASSWORD_BYTES_MAX + 1));
+    // In UTF-32, with a byte order mark and line ends.
+    if (sizeBytes > 4 * (lengthMax + 8)) break;
   }
-  const text = Buffer.concat(chunks)
-    .toString('utf8')
-    .replace(/\r?\n$/, '');
-  if (count === 1) return [text];
-  const lines = text.split(/\r?\n/);
-  if (lines.length === count) return lines;
-  throw new MtError('USAGE', `Two lines are needed on stdin: ${what}`);
+  const bytes = Buffer.concat(chunks);
+  return { text: decodePassword(bytes), former: bytes.toString('utf8').replace(/\r?\n$/, '') };
 }
 
 /**
  * One line from the terminal, with nothing echoed. The prompt goes to stderr: stdout carries answers only.
+ * @param takesPaste the answer has all lines that arrive together, as those of a pasted mail do.
  * @throws MtError INTERRUPTED on Ctrl-C or the end of input
  */
-export async function askHidden(prompt: string, signal: AbortSignal): Promise<string> {
+export async function askHidden(prompt: string, signal: AbortSignal, takesPaste = false): Promise<string> {
   const silent = new Writable({ write: (_chunk, _encoding, done) => done() });
   const terminal = createInterface({ input: process.stdin, output: silent, terminal: true, historySize: 0 });
   process.stderr.write(prompt);
   try {
     return await new Promise<string>((resolve, reject) => {
       const stop = () => reject(new MtError('INTERRUPTED', 'Interrupted'));
-      terminal.once('line', resolve);
+      const lines: string[] = [];
+      terminal.on('line', (line) => {
+        lines.push(line);
+        if (takesPaste) setImmediate(() => resolve([...lines, terminal.line].join('\n')));
+        else resolve(line);
+      });
       terminal.once('SIGINT', stop);
       terminal.once('close', stop);
       signal.addEventListener('abort', stop, { once: true });

@@ -20,7 +20,8 @@ export function usageError(error: CLIError, name: string, command: MtCommandClas
     const known = Object.keys({ ...BaseCommand.baseFlags, ...command.flags }).map((flag) => `--${flag}`);
     const near = didYouMean(flags[0]!, known);
     const what = isSecret ? 'such flag' : `flag ${shown(flags)}`;
-    return new MtError('USAGE', `${name} has no ${what}`, near ? `Did you mean: ${near}` : help);
+    const asName = !isSecret && /^-[^-].*\./.test(flags[0]!) ? 'Put -- before a name that begins with a dash. ' : '';
+    return new MtError('USAGE', `${name} has no ${what}`, near ? `Did you mean: ${near}` : asName + help);
   }
   if (args?.length) {
     const missing = args.filter((arg) => typeof arg === 'object').map((arg) => `<${arg.name}>`);

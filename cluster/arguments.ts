@@ -10,9 +10,9 @@ import { parsePort } from '../codec/service/monitor.ts';
 import { loadSettings, printConfig, type Settings } from '../codec/service/settings.ts';
 import { ownTrackerDir, ownTrackerInfo } from '../codec/system/places.ts';
 import { parseAddress } from '../codec/tracker-info.ts';
-import { parseSize } from '../codec/typed-size.ts';
+import { joinUnits, parseRate } from '../codec/typed-size.ts';
 import { CONNECTIONS_DEFAULT } from './node/settings.ts';
-import { defaultClusterKey, defaultDataDir } from './paths.ts';
+import { clusterKeyPath, defaultDataDir } from './paths.ts';
 import type { TrackerRelaySettings } from './relay/start.ts';
 
 /** What environment and configuration file may set too. */
@@ -31,6 +31,9 @@ const OPTIONS = {
   'relay-port': { kind: 'text' },
   'relay-rate': { kind: 'text' },
 } as const;
+
+/** Of the tracker and all its subcommands. */
+const SIZE_OPTIONS: ReadonlySet<string> = new Set(['rate', 'relay-rate', 'user-rate', 'metadata-per-user']);
 
 export interface TrackerArguments {
   readonly trackerInfoFile: string;
@@ -94,7 +97,7 @@ export function parseTrackerArguments(argv: readonly string[], env: NodeJS.Proce
     number,
     isOwn,
     dataDir: isOwn ? ownDir : (settings.get('data-dir') ?? resolve(defaultDataDir(env, number))),
-    clusterKey: settings.get('cluster-key') ?? resolve(defaultClusterKey(env)),
+    clusterKey: settings.get('cluster-key') ?? clusterKeyPath(undefined, env),
     listen: listen === undefined ? null : parseListen(listen),
     logLevel: parseLogLevel(settings.get('log-level') ?? 'info'),
     metricsPort: metricsPort ? parsePort('--metrics-port', metricsPort) : null,
@@ -129,7 +132,7 @@ function readRelay(settings: Settings<keyof typeof OPTIONS>): TrackerRelaySettin
   }
   return {
     port: port ? parsePort('--relay-port', port) : null,
-    bytesPerS: parseSize('--relay-rate', settings.get('relay-rate') ?? '0'),
+    bytesPerS: parseRate('--relay-rate', settings.get('relay-rate') ?? '0'),
   };
 }
 
@@ -153,7 +156,7 @@ export function parseIndex(option: string, text: string): number {
 /** node:util's parseArgs, with an error of ours. @throws MtError USAGE */
 export function parseOptions<const O extends ParseArgsOptionsConfig>(argv: readonly string[], options: O) {
   try {
-    return parseArgs({ args: [...argv], allowPositionals: true, options });
+    return parseArgs({ args: joinUnits(argv, (option) => SIZE_OPTIONS.has(option)), allowPositionals: true, options });
   } catch (error) {
     throw usage((error as Error).message);
   }

@@ -8,6 +8,7 @@ import { fingerprintOf, makeClusterKeyPem, parseClusterKeyPem } from '../codec/i
 import { syncDirectorySync } from '../codec/system/durable.ts';
 import { howToClose, isKeyOpenToOthers, makePrivateFile } from '../codec/system/private.ts';
 import { isLoopback, type TrackerInfo } from '../codec/tracker-info.ts';
+import { decodeText } from '../codec/typed-text.ts';
 import { type ClusterKey, clusterKeyOf } from './node/tls.ts';
 
 /**
@@ -106,7 +107,7 @@ export function readKeyFile(path: string): string | null {
         `Run: ${howToClose(path)}`,
       );
     }
-    return readFileSync(path, 'utf8');
+    return decodeText(readFileSync(path));
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return null;
     throw fileError(`The cluster key ${path} cannot be read`, cause);

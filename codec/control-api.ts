@@ -58,7 +58,11 @@ const copiesSchema = v.strictObject({ copies: countSchema, keepers: countSchema,
 export type Copies = v.InferOutput<typeof copiesSchema>;
 
 export const controlApi = {
-  create_user: change({ user_id: idSchema, password: passwordSchema }),
+  /** `similar`: another account whose name differs only in case. */
+  create_user: change(
+    { user_id: idSchema, password: passwordSchema },
+    v.strictObject({ similar: v.optional(idSchema) }),
+  ),
   /** `requests` as in `status`. */
   login: change({ user_id: idSchema, password: passwordSchema }, v.strictObject({ requests: v.optional(countSchema) })),
   logout: change({}),
@@ -79,6 +83,11 @@ export const controlApi = {
       /** The trackers can be reached from this computer only, and so the code works only here. */
       here_only: v.optional(v.boolean()),
     }),
+  ),
+  /** The account of that name, and another that differs from it only in case. */
+  find_user: read(
+    { user_id: idSchema },
+    v.strictObject({ user_id: v.nullable(idSchema), similar: v.nullable(idSchema) }),
   ),
   /** Who invites into what; `is_over`: nobody new. */
   open_invitation: read(

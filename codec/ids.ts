@@ -94,6 +94,15 @@ export function requireId(kind: 'user' | 'group', text: string): string {
   );
 }
 
+/** Phones capitalise the first letter, and `Ann` beside `ann` would be a second account that looks like the first. */
+export function similarUserExists(typed: string, existing: string): MtError {
+  return new MtError(
+    'USER_EXISTS',
+    `There is already an account "${existing}", which differs from "${typed}" only in capital letters`,
+    `If it is yours, use the name ${existing}. If not, choose another name.`,
+  );
+}
+
 /** The name under which a file is known in a group: normalised to NFC, then checked. */
 export function requireFileName(text: string): string {
   const name = text.normalize('NFC');

@@ -26,8 +26,18 @@ const FINGERPRINT_SIZE = 32;
 const ID_SIZE = 6;
 const SECRET_SIZE = 16;
 const CHECKSUM_SIZE = 4;
-/** Three of the longest host names, with room for what a mail adds. */
-const TEXT_LENGTH_MAX = 4_096;
+/** A long mail with its headers. */
+export const INVITATION_TEXT_LENGTH_MAX = 65_536;
+/** Of a code with three of the longest host names, after the prefix. */
+const DIGITS_MAX = 1_140;
+/** Places in a text that are tried as the start of a code; bounds the work on hostile text. */
+const STARTS_MAX = 64;
+/** The prefix, also broken by a line end or stuck to a word, but not in the middle of another code. */
+const START = /(?<!\w{20})m ?t ?1/gi;
+/** Fewer digits in a row are a word, such as a time zone or a host name, not a code. */
+const LATER_FORM = /\bmt[2-9][1-9A-HJ-NP-Za-km-z]{40}/i;
+
+const COPY_IT = 'Copy all of it, from "mt1" to its end, and try again. Nothing was changed.';
 
 export interface Invitation {
   /** One to three of them, in the order in which they are tried. */
@@ -69,26 +79,42 @@ export function encodeInvitation({ trackers, fingerprint, id, secret }: Invitati
 }
 
 /**
- * Reads a code as it came through chat programs and mail: line breaks, spaces, quotation marks and the like are passed over, and so are
- * the words of the command before it.
- * @throws MtError INVALID_INVITATION when it is not whole; it never repeats the code.
+ * Finds the code in a text, as it came through chat programs and mail. The words around it are ignored, and so are line breaks, spaces and
+ * quotation marks within it: its checksum tells where it ends.
+ * @throws MtError INVALID_INVITATION when there is no whole code, or more than one; it never repeats the text.
  */
 export function decodeInvitation(typed: string): Invitation {
-  if (typed.length > TEXT_LENGTH_MAX) throw mistyped();
-  const letters = typed.replace(/[^0-9A-Za-z]/g, '');
-  const found = /mt(\d)/i.exec(letters);
-  if (!found) throw mistyped();
-  if (found[0].toLowerCase() !== PREFIX) {
-    throw new MtError(
-      'INVALID_INVITATION',
-      'This code was made by a newer version of mini-torrent',
-      'Update mini-torrent on this computer, then try the code again.',
-    );
+  if (typed.length > INVITATION_TEXT_LENGTH_MAX) {
+    throw new MtError('INVALID_INVITATION', 'This text is too long to search for an invitation code', COPY_IT);
   }
-  const bytes = fromBase58(letters.slice(found.index + PREFIX.length));
-  const body = bytes.subarray(0, -CHECKSUM_SIZE);
-  if (bytes.length <= CHECKSUM_SIZE || !checksumOf(body).equals(bytes.subarray(-CHECKSUM_SIZE))) throw mistyped();
-  return decodeBody(body);
+  // One blank for whatever is between two words; in quoted-printable mail `=20` is a space.
+  const text = typed.replaceAll(/(?:=20|[^0-9A-Za-z])+/g, ' ');
+  const starts = [...text.matchAll(START)].slice(0, STARTS_MAX);
+  const bodies = starts.flatMap(({ 0: prefix, index }) => bodyAt(text, index + prefix.length) ?? []);
+  const [body] = bodies;
+  if (body === undefined) throw LATER_FORM.test(text) ? madeLater() : mistyped();
+  if (bodies.every((other) => other.equals(body))) return decodeBody(body);
+  throw new MtError('INVALID_INVITATION', 'This text has more than one invitation code', 'Copy only the one for you.');
+}
+
+/** The bytes before the checksum, if the digits from `start` to the end of some word are a whole code. */
+function bodyAt(text: string, start: number): Buffer | null {
+  let value = 0n;
+  let count = 0;
+  for (let at = start; at <= text.length && count <= DIGITS_MAX; at++) {
+    const character = text[at] ?? ' ';
+    if (character === ' ') {
+      const bytes = toBytes(value);
+      const body = bytes.subarray(0, -CHECKSUM_SIZE);
+      if (bytes.length > CHECKSUM_SIZE && checksumOf(body).equals(bytes.subarray(-CHECKSUM_SIZE))) return body;
+      continue;
+    }
+    const digit = DIGITS.indexOf(character);
+    if (digit < 0) return null;
+    value = value * 58n + BigInt(digit);
+    count++;
+  }
+  return null;
 }
 
 function decodeBody(body: Buffer): Invitation {
@@ -155,13 +181,7 @@ function toBase58(bytes: Buffer): string {
   return text;
 }
 
-function fromBase58(text: string): Buffer {
-  let value = 0n;
-  for (const letter of text) {
-    const digit = DIGITS.indexOf(letter);
-    if (digit < 0) throw mistyped();
-    value = value * 58n + BigInt(digit);
-  }
+function toBytes(value: bigint): Buffer {
   const hex = value.toString(16);
   return Buffer.from(hex.length % 2 === 0 ? hex : `0${hex}`, 'hex');
 }
@@ -170,6 +190,14 @@ function mistyped(): MtError {
   return new MtError(
     'INVALID_INVITATION',
     'This is not a whole invitation code: a part is missing or mistyped',
-    'Copy all of it, from "mt1" to its end, and try again. Nothing was changed.',
+    COPY_IT,
+  );
+}
+
+function madeLater(): MtError {
+  return new MtError(
+    'INVALID_INVITATION',
+    'This code was made by a newer version of mini-torrent',
+    'Update mini-torrent on this computer, then try the code again.',
   );
 }

@@ -1,9 +1,10 @@
 // Reads the tracker info file: the addresses of the trackers, and the key that they must have. It accepts IP and port on two lines, `ip
-// port`, `ip:port`, `[v6]:port` and host names; blank lines and # comments are ignored.
+// port`, `ip:port`, `[v6]:port` and host names; blank lines, # comments and titles such as `Tracker 1` are ignored.
 import { isIPv4, isIPv6 } from 'node:net';
 import * as v from 'valibot';
 import { MtError } from './errors.ts';
 import { type Address, addressSchema, fingerprintSchema, formatAddress } from './ids.ts';
+import { LINE_BREAK } from './typed-text.ts';
 
 export interface TrackerInfo {
   /** Tracker N is `addresses[N - 1]`. */
@@ -13,13 +14,20 @@ export interface TrackerInfo {
 }
 
 const LINES_MAX = 10_000;
+/** What editors and web pages add unseen; NUL is left of UTF-16 that PowerShell's `>>` appended to a file in UTF-8. */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is dropped
+const INVISIBLE = /(?<!\0)\0(?!\0)|[\x1a\p{Cf}]/gu;
+/** `Tracker 1`, `Trackers:`; the address may follow a colon or an equals sign. */
+const TITLE = /^tracker(?:s?:|(?:\s+|\s*:\s+)(\d{1,2})(?:\s*[:=]\s*(.*))?)$/i;
+/** `Server 2`, `Updated 2026`: a title, or a host and its port. No tracker listens below port 80. */
+const MAYBE_TITLE = /^(?!localhost)(?:[A-Za-z]{3,}:?\s+[1-7]?\d|[A-Z][a-z]+:?\s+20\d\d)$/;
 const FILE_HELP = 'Each tracker is "ip:port" on a line of its own, or the IP and the port on two lines.';
 
 /** @throws MtError INVALID_TRACKER_INFO naming the line. */
 export function parseTrackerInfo(text: string, name = 'tracker info file'): TrackerInfo {
   const addresses: Address[] = [];
   const keyFingerprints: string[] = [];
-  const lines = text.split(/\r?\n/);
+  const lines = text.normalize('NFKC').replaceAll(INVISIBLE, '').split(LINE_BREAK);
   const fail = (lineIndex: number, why: string): never => {
     throw new MtError('INVALID_TRACKER_INFO', `${name}, line ${lineIndex + 1}: ${why}`, FILE_HELP);
   };
@@ -27,14 +35,22 @@ export function parseTrackerInfo(text: string, name = 'tracker info file'): Trac
   let host: { text: string; lineIndex: number } | null = null;
 
   for (const [lineIndex, raw] of lines.entries()) {
-    const line = raw.replace(/(^|\s)#.*$/, '').trim();
+    const whole = raw.replace(/(^|\s)#.*$/, '').trim();
+    const title: RegExpExecArray | null = host ? null : TITLE.exec(whole);
+    const line: string = title ? (title[2] ?? '') : whole;
+    if (title?.[1] && Number(title[1]) !== addresses.length + 1) {
+      fail(lineIndex, `this is tracker ${addresses.length + 1}, not ${title[1]}: trackers are numbered by their order`);
+    }
     if (line === '') continue;
+    if (MAYBE_TITLE.test(host ? `${host.text} ${line}` : line)) {
+      fail(host?.lineIndex ?? lineIndex, 'this looks like a title: put # before it, or write the address as host:port');
+    }
     if (host) {
       addresses.push(toAddress(host.text, line) ?? fail(lineIndex, `expected the port of ${host.text}`));
       host = null;
       continue;
     }
-    const key = /^key\s+(\S+)$/i.exec(line);
+    const key = /^key(?:\s*[:=]\s*|\s+)(\S+)$/i.exec(line);
     if (key) {
       const fingerprint = key[1]!.replaceAll(':', '').toLowerCase();
       if (!v.is(fingerprintSchema, fingerprint)) fail(lineIndex, 'a key fingerprint has 64 hexadecimal digits');
@@ -61,13 +77,10 @@ export function parseTrackerInfo(text: string, name = 'tracker info file'): Trac
 }
 
 /** `ip port`, `ip:port`, `[v6]:port`, with a host name for the IP if you like; null when it is none of these. */
-export function parseAddress(text: string): Address | null {
-  const bracketed = /^\[([^\]]+)\]:(\d+)$/.exec(text);
-  if (bracketed) return toAddress(bracketed[1]!, bracketed[2]!);
-  const spaced = /^(\S+)\s+(\d+)$/.exec(text);
-  if (spaced) return toAddress(spaced[1]!.replace(/^\[(.*)\]$/, '$1'), spaced[2]!);
-  const colon = /^([^:\s]+):(\d+)$/.exec(text);
-  return colon ? toAddress(colon[1]!, colon[2]!) : null;
+export function parseAddress(typed: string): Address | null {
+  const text = typed.normalize('NFKC').trim();
+  const match = /^(\[[^\]]+\]|[^:,;\s]+)\s*[:,;]\s*(\d+)[,;]?$/.exec(text) ?? /^(\S+)\s+(\d+)$/.exec(text);
+  return match && toAddress(match[1]!, match[2]!);
 }
 
 function toAddress(host: string, port: string): Address | null {

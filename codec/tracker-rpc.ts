@@ -135,6 +135,11 @@ export const trackerApi = {
     params: v.strictObject(ofInvitation),
     result: v.strictObject({ group_id: v.nullable(idSchema), user_id: idSchema, is_over: v.boolean() }),
   },
+  /** The account of that name, and another that differs from it only in case. Needs no session, and tells little more than `create_user`. */
+  find_user: {
+    params: v.strictObject({ user_id: idSchema }),
+    result: v.strictObject({ user_id: v.nullable(idSchema), similar: v.nullable(idSchema) }),
+  },
   change_password: {
     params: v.strictObject({ ...ofSession, old_password: passwordSchema, new_password: passwordSchema }),
     result: nothing,

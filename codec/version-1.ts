@@ -3,6 +3,7 @@
 
 /** By method: fields that later releases added to its answers, at any depth. A new field of an old method belongs here. */
 const ADDED: Readonly<Record<string, readonly string[]>> = {
+  create_user: ['similar'],
   list_files: ['copies', 'version', 'publisher', 'changed_at', 'outdated'],
   list_members: ['created_at', 'everyone_edits'],
   locate_file: ['version'],

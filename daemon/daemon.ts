@@ -7,6 +7,7 @@ import { MtError } from '../codec/errors.ts';
 import type { TlsIdentity } from '../codec/identity.ts';
 import { type Address, formatAddress } from '../codec/ids.ts';
 import { parseTrackerInfo, type TrackerInfo } from '../codec/tracker-info.ts';
+import { decodeText } from '../codec/typed-text.ts';
 import packageJson from '../package.json' with { type: 'json' };
 import type { ControlContext } from './control/context.ts';
 import { ControlServer } from './control/server.ts';
@@ -193,7 +194,7 @@ function startSharing(parts: SharingParts, closers: (() => unknown)[]) {
 function readTrackerInfo(path: string): TrackerInfo {
   let text: string;
   try {
-    text = readFileSync(path, 'utf8');
+    text = decodeText(readFileSync(path));
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
     throw new MtError(

@@ -1,7 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
-import { readPasswordChange } from '../passwords.ts';
+import { readPasswordChange, tryPassword } from '../passwords.ts';
 
 export default class ChangePassword extends BaseCommand {
   static override description = `Changes your password.
@@ -30,7 +30,9 @@ You are asked for the present password once and for the new one twice. The termi
       signal: this.signal,
       beforeAsking: () => this.client(),
     });
-    await this.ask('change_password', { old_password: oldPassword, new_password: newPassword });
+    await tryPassword(oldPassword, (old_password) =>
+      this.ask('change_password', { old_password, new_password: newPassword.text }),
+    );
     this.done({}, 'Password changed.');
   }
 }

@@ -14,7 +14,8 @@ export default class Completion extends BaseCommand {
   ];
   static override args = {
     shell: Args.string({ required: true, ignoreStdin: true, description: 'bash, zsh or fish' }),
-    // What the scripts ask at run time: `mt completion candidates -- <words of the line, the last one unfinished>`.
+    // What the scripts ask at run time: `mt completion candidates -- <words of the line, the last one unfinished>`, and bash
+    // `mt completion bash-line -- <the line> <its end that is replaced>`.
     words: Args.string({ multiple: true, ignoreStdin: true, hidden: true }),
   };
   static override errors = ['USAGE'] as const;
@@ -22,14 +23,18 @@ export default class Completion extends BaseCommand {
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Completion);
-    if (args.shell === 'candidates') {
-      const [{ candidatesFor }, { daemonLists }] = await Promise.all([
+    if (args.shell === 'candidates' || args.shell === 'bash-line') {
+      const [{ candidatesFor }, { bashReplies }, { daemonLists }] = await Promise.all([
         import('../shell/candidates.ts'),
+        import('../shell/bash-replies.ts'),
         import('../shell/daemon-lists.ts'),
       ]);
       const words = args.words ?? [];
       const lists = daemonLists(socketPath(flags.socket, process.env));
-      const { words: found, paths } = await candidatesFor(words.slice(0, -1), words.at(-1) ?? '', lists);
+      const { words: found, paths } =
+        args.shell === 'bash-line'
+          ? await bashReplies(words[0] ?? '', words[1] ?? '', lists)
+          : await candidatesFor(words.slice(0, -1), words.at(-1) ?? '', lists);
       process.stdout.write((paths ? [':paths'] : found).map((line) => `${line}\n`).join(''));
       return;
     }

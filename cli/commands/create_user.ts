@@ -31,7 +31,8 @@ You are asked for a password twice. The terminal does not show what you type.`;
       signal: this.signal,
       beforeAsking: () => this.client(),
     });
-    await this.ask('create_user', { user_id, password });
+    const { similar } = await this.ask('create_user', { user_id, password: password.text });
+    if (similar) this.warning(`There is also an account ${similar}. If that is yours, use it: mt login ${similar}`);
     this.done({ user_id }, `Created user ${user_id}. Log in with: mt login ${user_id}`);
   }
 }

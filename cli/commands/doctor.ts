@@ -37,7 +37,9 @@ It looks at the daemon, your login, the trackers, the clocks, the port that othe
     const findings = await this.#examine(socketPath(flags.socket, process.env));
     const broken = findings.find(({ level }) => level === 'broken');
     this.exitNumber = broken?.code ? EXIT_OF[broken.code] : 0;
-    this.answer({ checks: findings }, () => [...findings.flatMap(lines), '', summary(findings)].join('\n'));
+    this.answer({ checks: [...findings, ...underFormerNames(findings)] }, () =>
+      [...findings.flatMap(lines), '', summary(findings)].join('\n'),
+    );
   }
 
   async #examine(socket: string): Promise<checks.Finding[]> {
@@ -75,6 +77,11 @@ It looks at the daemon, your login, the trackers, the clocks, the port that othe
       await attempt('clock', async () => checks.checkClocks(await this.ask('check_clocks', {}))),
     ];
   }
+}
+
+/** Release 0.1.0 called the check `updates` `waiting`, and scripts look for either name. */
+function underFormerNames(findings: readonly checks.Finding[]): checks.Finding[] {
+  return findings.filter(({ check }) => check === 'updates').map((finding) => ({ ...finding, check: 'waiting' }));
 }
 
 /** A check that cannot be made is a finding too. */

@@ -3,12 +3,12 @@ import * as Flags from '@oclif/core/flags';
 import type { DownloadRow } from '../../codec/control-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { requireFileName, requireId } from '../../codec/ids.ts';
+import { fileArgument } from '../../codec/system/shell-word.ts';
 import { fileArg, groupArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
 import { harmless } from '../render/harmless.ts';
 import { ProgressBar, progressText } from '../render/progress.ts';
-import { quoted } from '../render/quoted.ts';
 import { formatSize, parseVersion, shortHash } from '../render/units.ts';
 
 export default class DownloadFile extends BaseCommand {
@@ -105,6 +105,6 @@ function goesOn(group: string, file: string): MtError {
   return new MtError(
     'INTERRUPTED',
     'The download continues in the background',
-    `Watch it with: mt show_downloads --watch. Cancel it with: mt cancel_download ${group} ${quoted(file)}`,
+    `Watch it with: mt show_downloads --watch. Cancel it with: mt cancel_download ${group} ${fileArgument(file)}`,
   );
 }

@@ -2,14 +2,25 @@ import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import * as v from 'valibot';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import { idSchema, requireId } from '../../codec/ids.ts';
-import { decodeInvitation } from '../../codec/invitation.ts';
+import { idSchema, requireId, similarUserExists } from '../../codec/ids.ts';
+import { decodeInvitation, encodeInvitation, INVITATION_TEXT_LENGTH_MAX } from '../../codec/invitation.ts';
 import { shellWord } from '../../codec/system/shell-word.ts';
 import { passwordArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
+import { joinCodeWords } from '../code-words.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
 import { type Cluster, ownCluster, shouldMove, startElsewhere, startFor } from '../joining.ts';
-import { askHidden, askLine, readPassword, readStdinLines, requireTerminal } from '../passwords.ts';
+import {
+  askHidden,
+  askLine,
+  type Password,
+  passwordGivenTwice,
+  readCodeAndPassword,
+  readPassword,
+  readStdin,
+  requireTerminal,
+  tryPassword,
+} from '../passwords.ts';
 
 export default class Join extends BaseCommand {
   static override description =
@@ -26,7 +37,8 @@ It starts the daemon, creates your account and makes you a member of the group. 
   static override args = {
     code: Args.string({
       ignoreStdin: true,
-      description: 'The code that you were sent; - reads it from stdin. Not needed beside your own tracker',
+      description:
+        'The code that you were sent, or a text that contains it; - reads it from stdin. Not needed beside your own tracker',
     }),
     user_id: Args.string({ ignoreStdin: true, description: 'Your name here; without it you are asked' }),
     password: passwordArg,
@@ -42,6 +54,7 @@ It starts the daemon, creates your account and makes you a member of the group. 
     'INVALID_INVITATION',
     'INVALID_NAME',
     'INVALID_ARGUMENT',
+    'USER_EXISTS',
     'BAD_CREDENTIALS',
     'TOO_MANY_ATTEMPTS',
     'ALREADY_LOGGED_IN',
@@ -54,11 +67,14 @@ It starts the daemon, creates your account and makes you a member of the group. 
   static override subject = 'ACCOUNT' as const;
 
   override async run(): Promise<void> {
-    this.argv = withWholeCode(this.argv);
+    this.argv = joinCodeWords(this.argv);
     const { args, flags } = await this.parseLine(Join);
     const fromStdin = flags['password-stdin'];
-    const { code, password } = await this.#readCode(args.code, fromStdin);
-    const cluster = code === null ? await ownCluster(process.env) : decodeInvitation(code);
+    if (fromStdin && args.password !== undefined) throw passwordGivenTwice();
+    const { code: text, password } = await this.#readCode(args.code, fromStdin);
+    const invitation = text === null ? null : decodeInvitation(text);
+    const code = invitation && encodeInvitation(invitation);
+    const cluster = invitation ?? (await ownCluster(process.env));
     const name = args.user_id === undefined ? undefined : requireId('user', args.user_id);
     const here = await this.#userHere(cluster, flags);
     const isHere = here !== null && (name ?? here) === here;
@@ -66,8 +82,10 @@ It starts the daemon, creates your account and makes you a member of the group. 
       requireTerminal('A name', flags['no-input'], 'Say who joins: mt join <code> <user_id>');
     }
     if (code !== null) await this.#announce(code, isHere || name !== undefined);
-    const user = isHere ? null : await this.#readUser(name, { argument: args.password ?? password, fromStdin });
-    const joined = code === null ? await this.#enter(user, here) : await this.ask('join', { code, user });
+    const user = isHere ? null : await this.#readUser(name, password, { argument: args.password, fromStdin });
+    const join = (user: { user_id: string; password: string } | null) =>
+      code === null ? this.#enter(user, here) : this.ask('join', { code, user });
+    const joined = await (user ? tryPassword(user.password, (password) => join({ ...user, password })) : join(null));
     const { user_id, group_id } = joined;
     const there = flags.socket === undefined ? '' : ` --socket ${shellWord(flags.socket)}`;
     this.done(
@@ -95,15 +113,14 @@ It starts the daemon, creates your account and makes you a member of the group. 
     this.note(`${user_id} invites you${group_id === null ? '' : ` to the group ${group_id}`}.`);
   }
 
-  /** From stdin it is a line; the password may follow on another. */
+  /** On stdin the password may follow, as the last line. */
   async #readCode(
     argument: string | undefined,
     withPassword: boolean,
-  ): Promise<{ code: string | null; password?: string }> {
+  ): Promise<{ code: string | null; password?: Password }> {
     if (argument !== '-') return { code: argument ?? null };
-    if (process.stdin.isTTY) return { code: await askHidden('The code: ', this.signal) };
-    const [code, password] = await readStdinLines(withPassword ? 2 : 1, 'the code, then the password');
-    return { code: code!, ...(password !== undefined && { password }) };
+    if (process.stdin.isTTY) return { code: await askHidden('The code: ', this.signal, true) };
+    return withPassword ? readCodeAndPassword() : { code: (await readStdin(INVITATION_TEXT_LENGTH_MAX)).text };
   }
 
   /** Starts the daemon when none runs; one that nobody uses yet changes its network. Null: nobody is logged in. */
@@ -121,30 +138,25 @@ It starts the daemon, creates your account and makes you a member of the group. 
     return status.user_id;
   }
 
-  async #readUser(name: string | undefined, source: { argument: string | undefined; fromStdin: boolean }) {
+  /** @param known the password, if it came with the code. @throws MtError USER_EXISTS */
+  async #readUser(
+    name: string | undefined,
+    known: Password | undefined,
+    source: { argument: string | undefined; fromStdin: boolean },
+  ) {
     const user_id = name ?? requireId('user', await askLine('Your name here', suggestedName(), this.signal));
-    const fromStdin = source.fromStdin && source.argument === undefined;
-    const password = await readPassword(`A password for ${user_id} (yours, if you have an account): `, {
-      argument: source.argument,
-      fromStdin,
-      noInput: this.globals['no-input'],
-      signal: this.signal,
+    const found = await this.ask('find_user', { user_id }).catch((error: unknown) => {
+      if (isMtError(error, 'PROTOCOL', 'PROTOCOL_VERSION', 'DAEMON_VERSION')) return null; // older programs cannot say
+      throw error;
     });
-    return { user_id, password };
+    if (found?.user_id === null && found.similar !== null) throw similarUserExists(user_id, found.similar);
+    const isNew = !found?.user_id;
+    const prompt = isNew
+      ? `A password for ${user_id}${found ? '' : ' (yours, if you have an account)'}: `
+      : `${user_id} has an account. Its password: `;
+    const asking = { ...source, twice: isNew, noInput: this.globals['no-input'], signal: this.signal };
+    return { user_id, password: known ?? (await readPassword(prompt, asking)) };
   }
-}
-
-/** A code that was pasted with spaces in it comes as several words. */
-function withWholeCode(argv: readonly string[]): string[] {
-  for (let count = 1; count <= argv.length && !argv[count - 1]!.startsWith('-'); count++) {
-    try {
-      decodeInvitation(argv.slice(0, count).join(''));
-      return [argv.slice(0, count).join(''), ...argv.slice(count)];
-    } catch {
-      // It may go on in the next word.
-    }
-  }
-  return [...argv];
 }
 
 /** The name at this computer, where it can be one here. */

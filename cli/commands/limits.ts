@@ -1,5 +1,5 @@
 import * as Flags from '@oclif/core/flags';
-import { parseSize } from '../../codec/typed-size.ts';
+import { parseRate } from '../../codec/typed-size.ts';
 import { BaseCommand } from '../base-command.ts';
 import { DAEMON_ERRORS } from '../error-sets.ts';
 import { formatLimit } from '../render/units.ts';
@@ -7,7 +7,7 @@ import { formatLimit } from '../render/units.ts';
 export default class Limits extends BaseCommand {
   static override description = `Shows or sets how fast this daemon may send and receive.
 
-A new limit applies at once, also to running transfers, and stays after a restart. M means 1,048,576 bytes per second, so 20M is 20,971,520. 0 means no limit. Flags and the configuration file of mt-peerd take precedence at its next start.`;
+A new limit applies at once, also to running transfers, and stays after a restart. M means 1,048,576 bytes per second, so 20M is 20,971,520; Mbit means 1,000,000 bits per second. 0 means no limit. Flags and the configuration file of mt-peerd take precedence at its next start.`;
   static override examples = [
     'mt limits',
     { description: 'Send at most 2 MB/s, receive without a limit:', command: 'mt limits --up 2M --down 0' },
@@ -21,9 +21,10 @@ A new limit applies at once, also to running transfers, and stays after a restar
 
   override async run(): Promise<void> {
     const { flags } = await this.parseLine(Limits);
+    const warn = (sentence: string) => this.warning(sentence);
     const limits = await this.ask('limits', {
-      up: flags.up === undefined ? null : parseSize('--up', flags.up),
-      down: flags.down === undefined ? null : parseSize('--down', flags.down),
+      up: flags.up === undefined ? null : parseRate('--up', flags.up, warn),
+      down: flags.down === undefined ? null : parseRate('--down', flags.down, warn),
     });
     this.answer(limits, () => `up    ${formatLimit(limits.up)}\ndown  ${formatLimit(limits.down)}`);
   }

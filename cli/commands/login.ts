@@ -3,7 +3,7 @@ import { requireId } from '../../codec/ids.ts';
 import { passwordArg, userArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
-import { readPassword } from '../passwords.ts';
+import { readPassword, tryPassword } from '../passwords.ts';
 import { waitingRequests } from '../render/units.ts';
 
 export default class Login extends BaseCommand {
@@ -40,7 +40,7 @@ You are asked for your password. The daemon stays logged in until mt logout, eve
       signal: this.signal,
       beforeAsking: () => this.client(),
     });
-    const { requests = 0 } = await this.ask('login', { user_id, password });
+    const { requests = 0 } = await tryPassword(password, (text) => this.ask('login', { user_id, password: text }));
     this.done({ user_id }, `Logged in as ${user_id}.`);
     if (requests > 0) this.note(waitingRequests(requests));
   }

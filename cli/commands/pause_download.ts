@@ -1,8 +1,8 @@
 import { requireFileName, requireId } from '../../codec/ids.ts';
+import { fileArgument } from '../../codec/system/shell-word.ts';
 import { fileArg, groupArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { DAEMON_ERRORS } from '../error-sets.ts';
-import { quoted } from '../render/quoted.ts';
 
 export default class PauseDownload extends BaseCommand {
   static override description = 'Pauses a download. Nothing is lost: mt resume_download continues where it stopped.';
@@ -16,6 +16,9 @@ export default class PauseDownload extends BaseCommand {
     const group_id = requireId('group', args.group_id);
     const file_name = requireFileName(args.file_name);
     await this.ask('pause_download', { group_id, file_name });
-    this.done({ group_id, file_name }, `Paused. Continue with: mt resume_download ${group_id} ${quoted(file_name)}`);
+    this.done(
+      { group_id, file_name },
+      `Paused. Continue with: mt resume_download ${group_id} ${fileArgument(file_name)}`,
+    );
   }
 }

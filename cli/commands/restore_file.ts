@@ -1,10 +1,11 @@
 import * as Flags from '@oclif/core/flags';
+import { unescapeBidi } from '../../codec/bidi.ts';
 import type { ControlApi } from '../../codec/control-api.ts';
-import { MtError, toMtError } from '../../codec/errors.ts';
+import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
 import { pathOfName } from '../../codec/folder-names.ts';
 import { requireFileName, requireId } from '../../codec/ids.ts';
 import type { Result } from '../../codec/rpc-types.ts';
-import { fileOrDirectoryArg, groupArg } from '../arguments.ts';
+import { fileOrDirectoryArg, groupArg, isDiskPath, nameInGroup } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
 import { harmless } from '../render/harmless.ts';
@@ -19,7 +20,7 @@ const RENAMED_MS_MAX = 3_000;
 
 export default class RestoreFile extends BaseCommand {
   static override description =
-    `Brings back an earlier version of a file, or a removed file. With a slash at the end, it brings back all files that were removed from a directory, and with the slash alone all of the group.
+    `Brings back an earlier version of a file, or a removed file. For a directory, it brings back all files that were removed from it, and for a slash alone all of the group. In a synced folder you can also give the path on disk.
 
 The publisher of the file and the owner of the group can do this, as long as somebody still has the content. It becomes the newest version, which members fetch as usual. Only in synced and kept directories does a file on a disk change.`;
   static override examples = [
@@ -47,12 +48,40 @@ The publisher of the file and the owner of the group can do this, as long as som
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(RestoreFile);
     const group_id = requireId('group', args.group_id);
-    if (args.file_name.endsWith('/')) {
-      if (flags.version === undefined) return await this.#restoreAll(group_id, args.file_name.replace(/^\/$/, ''));
+    const version = flags.version === undefined ? null : parseVersion(flags.version);
+    const typed = args.file_name;
+    // A name in the group comes first. Failing that, it may be a path from the working directory.
+    let notFound: MtError | null = null;
+    if (!isDiskPath(typed)) {
+      try {
+        return await this.#restore(group_id, unescapeBidi(typed), version);
+      } catch (error) {
+        if (!isMtError(error, 'NO_SUCH_FILE', 'INVALID_NAME') || typed === '' || typed === '/') throw error;
+        notFound = error;
+      }
+    }
+    const path = await this.pathInGroup(group_id, typed);
+    if (path === null) throw notFound ?? outsideFolder(group_id, typed);
+    await this.#restore(group_id, path === '' || /[/\\]$/.test(typed) ? `${path}/` : path, version);
+  }
+
+  /** @param path in the group: of a file, else of a directory. With a slash at its end it is a directory. */
+  async #restore(group_id: string, path: string, version: number | null): Promise<void> {
+    if (path.endsWith('/')) {
+      if (version === null) return await this.#restoreAll(group_id, path.replace(/^\/$/, ''));
       throw new MtError('INVALID_ARGUMENT', 'A directory has no versions', 'Leave out --version, or name one file.');
     }
-    const file_name = requireFileName(args.file_name);
-    const wanted = flags.version === undefined ? null : parseVersion(flags.version);
+    try {
+      await this.#restoreOne(group_id, requireFileName(nameInGroup(path)), version);
+    } catch (error) {
+      if (!isMtError(error, 'NO_SUCH_FILE')) throw error;
+      const { files } = await this.ask('list_files', { group_id, removed: true });
+      if (!files.some((file) => placeOf(file).startsWith(`${path.normalize('NFC')}/`))) throw error;
+      await this.#restore(group_id, `${path}/`, version);
+    }
+  }
+
+  async #restoreOne(group_id: string, file_name: string, wanted: number | null): Promise<void> {
     const { version } = await this.ask('restore_file', { group_id, file_name, version: wanted });
     const isSame = version === wanted; // perhaps it was the newest anyhow
     const text = isSame ? `Version ${version} is the newest` : `Restored: it is version ${version}`;
@@ -77,7 +106,7 @@ The publisher of the file and the owner of the group can do this, as long as som
     };
     const restored: string[] = [];
     const errors: MtError[] = [];
-    const files = removed.files.filter((file) => placeOf(file).startsWith(directory)).values(); // each is taken by one of them
+    const files = removed.files.filter((file) => placeOf(file).startsWith(directory.normalize('NFC'))).values(); // each is taken by one of them
     const restoreNext = async () => {
       for (const file of files) {
         const { file_name } = file;
@@ -106,4 +135,12 @@ The publisher of the file and the owner of the group can do this, as long as som
 /** Where it lies below the group's directory; one that is shared as a whole is listed with a slash at its end. */
 function placeOf({ file_name, kind }: Row): string {
   return `${pathOfName(file_name)}${kind === 'directory' ? '/' : ''}`;
+}
+
+function outsideFolder(groupId: string, typed: string): MtError {
+  return new MtError(
+    'NO_SUCH_FILE',
+    `${typed} is not in a folder that this computer syncs with ${groupId}`,
+    `Give its path in the group. See what can be brought back: mt list_files ${groupId} --removed`,
+  );
 }

@@ -6,7 +6,9 @@ export default class Shell extends BaseCommand {
   static override description =
     `Opens a prompt for several commands in a row. There you leave out the mt before each command.
 
-Tab completes commands, groups and file names. quit or Ctrl-D leaves the prompt. Its history is in a file that only you can read, and never contains a password. Commands can also come from a file or a pipe; the exit number is then that of the last one.`;
+Tab completes commands, groups and file names. quit or Ctrl-D leaves the prompt. Its history is in a file that only you can read, and never contains a password. Commands can also come from a file or a pipe; the exit number is then that of the last one. Lines that begin with # are comments.
+
+A q at the end of a line only ends it, unless the command needs it as an argument; write 'q' in quotes to mean the name. upload_file <group_id> <file_name> <size> q shares that file.`;
   static override examples = ['mt shell', { description: 'Commands from a file:', command: 'mt shell < commands.txt' }];
   static override subject = 'TERMINAL' as const;
 

@@ -1,9 +1,10 @@
 // Makes text from others safe for a terminal without shortening it. (`printable` in codec also shortens, which would spoil a path or a
 // message.)
+import { maskBidi } from '../../codec/bidi.ts';
 
-// C0, DEL, C1; and the marks that turn the direction of writing, by which "gpj.exe" can be shown as "exe.jpg".
+// C0, DEL, C1.
 // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what it replaces
-const UNSAFE = /[\u0000-\u001f\u007f-\u009f\u200e\u200f\u202a-\u202e\u2066-\u2069]/g;
+const UNSAFE = /[\u0000-\u001f\u007f-\u009f]/g;
 
 /**
  * ASCII, Latin letters with their accents, and our own sign for what is cut, as every short hash has it. Nearly all text is such: a long
@@ -18,5 +19,5 @@ export function isPlain(text: string): boolean {
 
 export function harmless(text: string): string {
   if (isPlain(text)) return text;
-  return text.toWellFormed().replaceAll(UNSAFE, '?');
+  return maskBidi(text.toWellFormed().replaceAll(UNSAFE, '?'));
 }

@@ -13,8 +13,9 @@ export function showWhole(whole: boolean): void {
   isWhole = whole;
 }
 
+/** With --full, and whenever the answer goes to a file or a program. */
 export function showsWhole(): boolean {
-  return isWhole;
+  return isWhole || !process.stdout.isTTY;
 }
 
 /** Columns of the terminal behind a stream; Infinity when there is none, or with --full. */

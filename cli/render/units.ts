@@ -46,7 +46,8 @@ export function waitingRequests(count: number): string {
 export function onlyHere({ only_here = 0, only_here_files = [] }: Result<ControlApi, 'status'>): string | null {
   if (only_here_files.length === 0) return null;
   const shown = only_here_files.slice(0, ONLY_HERE_SHOWN);
-  const names = shown.map(({ file_name }) => cut(harmless(file_name), NAME_COLUMNS, 'middle')).join(', ');
+  const columns = showsWhole() ? Number.POSITIVE_INFINITY : NAME_COLUMNS;
+  const names = shown.map(({ file_name }) => cut(harmless(file_name), columns, 'middle')).join(', ');
   const rest = only_here - shown.length;
   const more = rest > 0 ? ` and ${rest} more. See all: mt show_shares --only-here` : '';
   return `${plural(only_here, 'file exists', 'files exist')} only on this computer: ${names}${more}`;
@@ -62,7 +63,7 @@ export function whoHasIt({ copies, keepers, kept }: Copies): string {
     : 'Nobody else has it yet. Members can fetch it while this computer is on.';
 }
 
-/** A SHA-1 as people compare it at a glance; whole with --full. */
+/** A SHA-1 as people compare it at a glance; whole with --full and off a terminal. */
 export function shortHash(hash: string): string {
   return showsWhole() ? hash : `${hash.slice(0, HASH_DIGITS)}…`;
 }

@@ -1,5 +1,7 @@
 // Finds the words that may come next on a line: commands, flags, and the groups, files and users that the daemon knows. `mt shell` and
 // the completions of bash, zsh and fish use it.
+
+import { escapeBidi } from '../../codec/bidi.ts';
 import type { DownloadRow, ShareRow } from '../../codec/control-api.ts';
 import { pathOfName } from '../../codec/folder-names.ts';
 import type { MtCommandClass } from '../base-command.ts';
@@ -37,7 +39,7 @@ export async function candidatesFor(before: readonly string[], current: string, 
   const name = commandNamed(before[0]!);
   if (!name) return NONE;
   const command = await loadCommand(name);
-  if (current.startsWith('-')) return startingWith(current, flagsOf(command));
+  if (current.startsWith('-') && !before.includes('--')) return startingWith(current, flagsOf(command));
   const given = positionals(before.slice(1), command);
   const argument = Object.keys(command.args)[given.length];
   if (argument === undefined) return NONE;
@@ -81,7 +83,7 @@ async function valuesOf(
       return lists.groups();
     case 'file_name':
       // As people type them.
-      return (await filesOf()).map(pathOfName);
+      return (await filesOf()).map((file) => escapeBidi(pathOfName(file)));
     case 'user_id':
       if (name.endsWith('_request')) return lists.requests(group);
       return given.length === 0 ? [] : lists.members(group);
@@ -95,5 +97,6 @@ async function valuesOf(
 }
 
 function startingWith(current: string, words: readonly string[]): Candidates {
-  return { words: words.filter((word) => word.startsWith(current)), paths: false };
+  const start = current.normalize('NFC');
+  return { words: words.filter((word) => word.startsWith(start)), paths: false };
 }

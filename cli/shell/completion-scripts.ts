@@ -1,5 +1,5 @@
 // Writes the completion scripts for bash, zsh and fish. Commands and flags are part of the script. For groups, files and users it runs
-// `mt completion candidates`.
+// `mt completion` again.
 import type { MtCommandClass } from '../base-command.ts';
 import { BaseCommand } from '../base-command.ts';
 import { COMMAND_NAMES, loadCommand } from '../command-table.ts';
@@ -29,11 +29,12 @@ async function bash(): Promise<string> {
   const all = await entries();
   return `# bash completion for mt. In ~/.bashrc: eval "$(mt completion bash)"
 _mt() {
-  local cur=\${COMP_WORDS[COMP_CWORD]} flags='' line
+  local cur=\${COMP_WORDS[COMP_CWORD]} flags='' line typed="\${COMP_WORDS[*]:0:COMP_CWORD+1}"
+  [[ \${COMP_LINE-} ]] && typed=\${COMP_LINE:0:COMP_POINT}
   COMPREPLY=()
   if ((COMP_CWORD == 1)); then
     COMPREPLY=($(compgen -W '${[...COMMAND_NAMES, 'help'].join(' ')}' -- "$cur"))
-  elif [[ $cur == -* ]]; then
+  elif [[ $cur == -* && $typed != *' -- '* ]]; then
     case \${COMP_WORDS[1]} in
 ${flagCases(all)}
     esac
@@ -43,9 +44,9 @@ ${flagCases(all)}
       if [[ $line == :paths ]]; then
         compopt -o default
       else
-        COMPREPLY+=("$(printf %q "$line")")
+        COMPREPLY+=("$line")
       fi
-    done < <(mt completion candidates -- "\${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null)
+    done < <(mt completion bash-line -- "$typed" "\${2-$cur}" 2>/dev/null)
   fi
 }
 complete -F _mt mt
@@ -65,13 +66,13 @@ ${described}
   )
   if ((CURRENT == 2)); then
     _describe command commands
-  elif [[ $words[CURRENT] == -* ]]; then
+  elif [[ $words[CURRENT] == -* ]] && ((\${words[(i)--]} >= CURRENT)); then
     case $words[2] in
 ${flagCases(all)}
     esac
     compadd -- \${=flags}
   else
-    found=("\${(@f)$(mt completion candidates -- "\${(@)words[2,CURRENT]}" 2>/dev/null)}")
+    found=("\${(@f)$(mt completion candidates -- "\${(@Q)words[2,CURRENT-1]}" "\${PREFIX%%[\\\\\\'\\"]*}" 2>/dev/null)}")
     if [[ $found[1] == :paths ]]; then
       _files
     else
@@ -87,12 +88,13 @@ async function fish(): Promise<string> {
   const lines = [
     '# fish completion for mt. Save as ~/.config/fish/completions/mt.fish',
     'function __mt_candidates',
-    '  set -l typed (commandline -opc) (commandline -ct)',
+    // fish filters the candidates itself, so the word is passed only up to its first quote or backslash.
+    `  set -l typed (commandline -opc) (commandline -ct | string replace -r '[\\x22\\x27\\x5c].*' '')`,
     '  for line in (mt completion candidates -- $typed[2..-1] 2>/dev/null)',
     '    if test "$line" = :paths',
     '      __fish_complete_path (commandline -ct)',
     '    else',
-    '      echo $line',
+    "      printf '%s\\n' $line",
     '    end',
     '  end',
     'end',

@@ -25,7 +25,7 @@ export class History {
   }
 
   add(words: readonly string[]): void {
-    const line = withoutPassword(words).map(quoted).join(' ');
+    const line = withoutPassword(words).map(quoted).join(' ').replace(/ q$/, " 'q'"); // a bare q would end the line
     if (line === '' || line === this.#lines.at(-1)) return;
     this.#lines.push(line);
     try {

@@ -1,18 +1,21 @@
 // The prompt of `mt shell`. It reads lines and runs them as `mt` would. Each prompt has a readline of its own, which is closed while a
 // command runs. So a command can ask for a password and react to Ctrl-C itself.
 import { createInterface, type Interface } from 'node:readline';
+import { addAbortSignal } from 'node:stream';
 import { EXIT_OF, isMtError } from '../../codec/errors.ts';
-import { commandNamed, loadCommand } from '../command-table.ts';
+import { expandHome } from '../../codec/system/typed-path.ts';
+import { decodeLines } from '../../codec/typed-text.ts';
+import { commandNamed } from '../command-table.ts';
+import { harmless } from '../render/harmless.ts';
 import { quoted } from '../render/quoted.ts';
 import { hasFlag, runWords } from '../run.ts';
-import { candidatesFor, type Lists, positionals } from './candidates.ts';
+import { candidatesFor, type Lists } from './candidates.ts';
+import { fromClassicForm } from './classic-forms.ts';
 import { History } from './history.ts';
 import { localPaths } from './paths.ts';
-import { fromHome, splitLine, splitWords, unfinished } from './words.ts';
+import { splitLine, splitWords, unfinished } from './words.ts';
 
 const PROMPT = 'mt> ';
-/** Commands that take more today than in the seeds' lines. */
-const ARGUMENTS_OF_SEEDS: Readonly<Record<string, number>> = { list_groups: 0 };
 const LEAVE = new Set(['quit', 'exit', 'q']);
 /** End the shell, and the command that it runs; the terminal is put right first. */
 const ENDS = ['SIGTERM', 'SIGHUP'] as const;
@@ -43,7 +46,7 @@ async function runInteractive({ lists, inherited, greet }: ShellOptions): Promis
   while (!end.signal.aborted) {
     const line = await readLine(history, lists, end.signal);
     if (line === null) return 0;
-    const words = wordsOf(line);
+    const words = await wordsOf(line);
     if (words === null || words.length === 0) continue;
     if (LEAVE.has(words[0]!)) return 0;
     history.add(words);
@@ -58,9 +61,9 @@ async function runPiped({ inherited }: ShellOptions): Promise<number> {
   const end = new AbortController();
   const onEnd = () => end.abort();
   for (const signal of ['SIGINT', ...ENDS]) process.on(signal, onEnd);
-  const input = { input: process.stdin, crlfDelay: Number.POSITIVE_INFINITY, signal: end.signal };
-  for await (const line of createInterface(input)) {
-    const words = wordsOf(line);
+  for await (const line of decodeLines(stdinUntil(end.signal))) {
+    if (end.signal.aborted) break;
+    const words = await wordsOf(line);
     if (words === null) exit = 2;
     if (words === null || words.length === 0) continue;
     if (LEAVE.has(words[0]!)) break;
@@ -72,9 +75,19 @@ async function runPiped({ inherited }: ShellOptions): Promise<number> {
   return end.signal.aborted ? EXIT_OF.INTERRUPTED : exit;
 }
 
-function wordsOf(line: string): readonly string[] | null {
+async function* stdinUntil(end: AbortSignal): AsyncGenerator<Buffer> {
   try {
-    return withoutMt(splitWords(line));
+    yield* addAbortSignal(end, process.stdin);
+  } catch (error) {
+    if (!end.aborted) throw error;
+  }
+}
+
+/** None for a comment; null after an error was printed. */
+async function wordsOf(line: string): Promise<readonly string[] | null> {
+  if (line.trimStart().startsWith('#')) return [];
+  try {
+    return await fromClassicForm(withoutMt(splitWords(line.trimStart())), !/\sq\s*$/.test(line));
   } catch (error) {
     if (!isMtError(error)) throw error;
     process.stderr.write(`${error.message}.\n`);
@@ -82,12 +95,11 @@ function wordsOf(line: string): readonly string[] | null {
   }
 }
 
-async function runOne(typed: readonly string[], inherited: Inherited): Promise<number> {
+async function runOne(words: readonly string[], inherited: Inherited): Promise<number> {
   const interrupt = new AbortController();
   const onInterrupt = () => interrupt.abort();
   for (const signal of ['SIGINT', ...ENDS]) process.on(signal, onInterrupt);
   try {
-    const words = await withoutTrailingQ(typed);
     const [command, ...rest] = words;
     if (command === 'shell') return 0;
     const flags = inherited.filter(([name]) => !hasFlag(rest, name!)).flat();
@@ -102,16 +114,6 @@ async function runOne(typed: readonly string[], inherited: Inherited): Promise<n
 /** People type `mt` here too, and copy lines that begin with it. */
 function withoutMt(words: readonly string[]): readonly string[] {
   return words[0] === 'mt' ? words.slice(1) : words;
-}
-
-/** The seeds' syntax may end a line with `q`: dropped where the command has no argument left that it could be. */
-export async function withoutTrailingQ(words: readonly string[]): Promise<readonly string[]> {
-  const name = commandNamed(words[0] ?? '');
-  if (!name || words.at(-1) !== 'q') return words;
-  const command = await loadCommand(name);
-  const taken = ARGUMENTS_OF_SEEDS[name] ?? Object.keys(command.args).length;
-  const surplus = positionals(words.slice(1), command).length > taken;
-  return surplus ? words.slice(0, -1) : words;
 }
 
 /** One line from the terminal; null at its end (Ctrl-D), or when `end` aborts. Ctrl-C drops the line and asks again. */
@@ -155,7 +157,7 @@ export async function completeLine(line: string, lists: Lists): Promise<[string[
   const before = withoutMt(open ? words.slice(0, -1) : words);
   const current = open?.text ?? '';
   const { words: found, paths } = await candidatesFor(before, current, lists);
-  const shown = paths ? localPaths(fromHome(current)) : found;
+  const shown = paths ? localPaths(expandHome(current, process.env)).filter((path) => harmless(path) === path) : found;
   const typed = open ? line.slice(open.start) : '';
   const [only] = shown;
   if (shown.length === 1 && !only!.endsWith('/')) return [[`${quoted(only!)} `], typed];

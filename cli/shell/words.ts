@@ -1,9 +1,9 @@
 // Splits a line of `mt shell` into words, by the plain rules of a POSIX shell: blanks separate words, '…' takes everything literally,
-// and in "…" and outside a backslash takes the next character literally (not on Windows, where it stands in paths). There are no variables,
-// globs or pipes.
-import { homedir } from 'node:os';
+// and in "…" and outside a backslash takes the next character literally (not on Windows, where it stands in paths). On Windows a doubled quote
+// and a backtick escape instead, as `shellWord` writes them. There are no variables, globs or pipes.
 import { MtError } from '../../codec/errors.ts';
 import { ESCAPE } from '../../codec/system/shell-word.ts';
+import { expandHome } from '../../codec/system/typed-path.ts';
 
 interface SplitLine {
   words: string[];
@@ -14,13 +14,13 @@ interface SplitLine {
 }
 
 /** Splits without complaint: an open quote ends with the line. For completion, which sees unfinished lines. */
-export function splitLine(line: string): SplitLine {
+export function splitLine(line: string, escapeCharacter = ESCAPE): SplitLine {
   const words: string[] = [];
   let text = '';
   let start = -1;
   let isFromHome = false;
   let quote: '"' | "'" | null = null;
-  const end = () => words.push(isFromHome ? fromHome(text) : text);
+  const end = () => words.push(isFromHome ? expandHome(text, process.env) : text);
   for (let at = 0; at < line.length; at++) {
     const character = line[at]!;
     if (quote === null && (character === ' ' || character === '\t')) {
@@ -33,23 +33,23 @@ export function splitLine(line: string): SplitLine {
       start = at;
       isFromHome = character === '~';
     }
-    if (character === quote) quote = null;
+    if (escapeCharacter === null && isWindowsEscape(line.slice(at, at + 2), quote)) text += line[++at]!;
+    else if (character === quote) quote = null;
     else if (quote === null && (character === '"' || character === "'")) quote = character;
-    else if (character === ESCAPE && quote !== "'" && at + 1 < line.length) text += line[++at]!;
+    else if (character === escapeCharacter && quote !== "'" && at + 1 < line.length) text += line[++at]!;
     else text += character;
   }
   if (start >= 0) end();
   return { words, open: start >= 0 ? { text, start } : null, quote };
 }
 
-/** `~` and `~/…` as in a shell. */
-export function fromHome(path: string): string {
-  return path === '~' || path.startsWith('~/') ? homedir() + path.slice(1) : path;
+function isWindowsEscape(pair: string, quote: '"' | "'" | null): boolean {
+  return quote === '"' ? /^(""|`[$`“”„])$/.test(pair) : quote === "'" && /^(['‘’‚‛])\1$/.test(pair);
 }
 
 /** The beginning of a word as `splitLine` reads it back, within a quote that stays open, or outside with backslashes. */
 export function unfinished(text: string, quote: '"' | "'" | null): string {
-  if (quote === "'") return `'${text.replaceAll("'", `'\\''`)}`;
+  if (quote === "'") return `'${text.replaceAll("'", ESCAPE === null ? "''" : `'\\''`)}`;
   if (ESCAPE === null) return quote === null && !/[\s"']/.test(text) ? text : `"${text}`;
   if (quote === '"') return `"${text.replaceAll(/["\\]/g, '\\$&')}`;
   return text.replaceAll(/[\s"'\\]/g, '\\$&');

@@ -1,10 +1,10 @@
 // Folders of this computer, for choosing a file to share or a place for a download. The server runs as the user, and sees what the user sees.
 import type { Dirent } from 'node:fs';
 import { lstat, mkdir, opendir, readdir, stat } from 'node:fs/promises';
-import { homedir } from 'node:os';
-import { basename, dirname, join, resolve } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
 import { downloadsDir, homeDir } from '../../codec/system/places.ts';
+import { resolveTypedPath } from '../../codec/system/typed-path.ts';
 import { VERSION } from '../version.ts';
 import type { Computer, Folder, FolderEntry, FolderSize } from './answers.ts';
 
@@ -26,7 +26,7 @@ export async function aboutComputer(env: NodeJS.ProcessEnv): Promise<Computer> {
  * @throws MtError PATH_NOT_FOUND, PERMISSION
  */
 export async function listFolder(asked: string): Promise<Folder> {
-  const wanted = resolve(asked.replace(/^~(?=$|[\\/])/, homedir()) || homedir());
+  const wanted = resolveTypedPath(asked.trimStart() || homeDir(process.env), process.env);
   const isFolder = (await stat(wanted).catch(() => null))?.isDirectory() ?? false;
   const [path, beginning] = isFolder ? [wanted, ''] : [dirname(wanted), basename(wanted).toLowerCase()];
   const found = await readdir(path, { withFileTypes: true }).catch((cause: NodeJS.ErrnoException) => {

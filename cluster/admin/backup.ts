@@ -1,5 +1,6 @@
 // mt-trackerd backup: a consistent, verified copy of a tracker's data in one file, also while the tracker runs.
-import { resolve } from 'node:path';
+
+import { resolveTypedPath } from '../../codec/system/typed-path.ts';
 import { parseOptions, usage } from '../arguments.ts';
 import { fileError } from '../cluster-key.ts';
 import { openArchive } from '../store/archive.ts';
@@ -17,7 +18,7 @@ export const backup: Subcommand = {
     const [file, number, ...more] = positionals;
     if (file === undefined || more.length > 0) throw usage('Name the file to write');
     const dataDir = chooseDataDir(values['data-dir'], number, env);
-    const path = resolve(file);
+    const path = resolveTypedPath(file, env);
     let lastIndex = 0;
     try {
       openArchive(dataDir).close();

@@ -1,18 +1,18 @@
 // The way of a subcommand to a running cluster: dials the trackers of the tracker file in turn, shows a certificate that the cluster key
 // signs, and takes the first that answers.
 import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
 import { ADMIN_NUMBER, type AdminApi, adminApi } from '../../codec/admin-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { formatAddress } from '../../codec/ids.ts';
 import { PAGE_ITEMS_MAX } from '../../codec/limits.ts';
 import { RpcConnection } from '../../codec/rpc.ts';
 import { ownTrackerDir, ownTrackerInfo } from '../../codec/system/places.ts';
+import { resolveTypedPath } from '../../codec/system/typed-path.ts';
 import type { TrackerInfo } from '../../codec/tracker-info.ts';
 import { trackerHelloSchema } from '../../codec/tracker-rpc.ts';
 import { openClusterKey } from '../cluster-key.ts';
 import { dial, makeIdentity } from '../node/tls.ts';
-import { defaultClusterKey } from '../paths.ts';
+import { clusterKeyPath } from '../paths.ts';
 import { readTrackerInfo } from '../tracker-info-file.ts';
 
 /** From the first dial to the last answer. A membership change may wait for another one. */
@@ -57,8 +57,8 @@ async function withTrackersOf<T>(
   env: NodeJS.ProcessEnv,
   work: (connection: AdminConnection) => Promise<T>,
 ): Promise<T> {
-  const info = readTrackerInfo(infoFile, infoFile);
-  const key = openClusterKey(resolve(values['cluster-key'] ?? defaultClusterKey(env)), info);
+  const info = readTrackerInfo(resolveTypedPath(infoFile, env), infoFile);
+  const key = openClusterKey(clusterKeyPath(values['cluster-key'], env), info);
   const identity = await makeIdentity(key, ADMIN_NUMBER);
   let refusal: unknown = null;
   for (const [at, address] of info.addresses.entries()) {

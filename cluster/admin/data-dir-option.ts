@@ -1,8 +1,9 @@
 // Finds the data directory of a subcommand: the one of --data-dir, the default one of a tracker number, or the only one there is.
 import { existsSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
 import { ownTrackerDir } from '../../codec/system/places.ts';
+import { resolveTypedPath } from '../../codec/system/typed-path.ts';
 import { parseNumber } from '../arguments.ts';
 import { defaultDataDir } from '../paths.ts';
 import { DATABASE_FILE } from '../store/store.ts';
@@ -12,7 +13,7 @@ const NUMBERS_TRIED = 16;
 
 /** @throws MtError PATH_NOT_FOUND, INVALID_ARGUMENT */
 export function chooseDataDir(option: string | undefined, number: string | undefined, env: NodeJS.ProcessEnv): string {
-  if (option !== undefined) return resolve(option);
+  if (option !== undefined) return resolveTypedPath(option, env);
   if (number !== undefined) return defaultDataDir(env, parseNumber(number));
   for (let tried = 1; tried <= NUMBERS_TRIED; tried++) {
     const dataDir = defaultDataDir(env, tried);

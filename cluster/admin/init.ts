@@ -1,10 +1,9 @@
 // mt-trackerd init: makes the cluster key, and shows the line that the tracker info files need to recognise it.
-import { resolve } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
 import { fingerprintOf, parseClusterKeyPem } from '../../codec/identity.ts';
 import { parseOptions, usage } from '../arguments.ts';
 import { makeClusterKey, readKeyFile } from '../cluster-key.ts';
-import { defaultClusterKey } from '../paths.ts';
+import { clusterKeyPath } from '../paths.ts';
 import type { Subcommand } from './subcommand.ts';
 
 export const init: Subcommand = {
@@ -13,7 +12,7 @@ export const init: Subcommand = {
   run(argv, env) {
     const { values, positionals } = parseOptions(argv, { 'cluster-key': { type: 'string' } });
     if (positionals.length > 0) throw usage('init takes no arguments');
-    const path = resolve(values['cluster-key'] ?? defaultClusterKey(env));
+    const path = clusterKeyPath(values['cluster-key'], env);
     const isNew = makeClusterKey(path);
     const fingerprint = fingerprintOf(parseClusterKeyPem(readKeyFile(path)!)[0]!);
     if (!isNew) {

@@ -2,7 +2,7 @@
 import { METADATA_PER_USER_MIN } from '../../codec/admin-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
-import { readSize } from '../../codec/typed-size.ts';
+import { parseSize } from '../../codec/typed-size.ts';
 import { parseOptions, usage } from '../arguments.ts';
 import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, withCluster } from './connect.ts';
 import type { Subcommand } from './subcommand.ts';
@@ -39,8 +39,8 @@ export const limits: Subcommand = {
 
 function parseMetadata(text: string | undefined): number | null {
   if (text === undefined) return null;
-  const bytes = readSize(text);
-  if (bytes !== null && bytes >= METADATA_PER_USER_MIN) return bytes;
+  const bytes = parseSize('--metadata-per-user', text);
+  if (bytes >= METADATA_PER_USER_MIN) return bytes;
   throw new MtError('INVALID_ARGUMENT', `--metadata-per-user takes a size of at least 64K, not "${printable(text)}"`);
 }
 

@@ -1,9 +1,10 @@
 // mt-trackerd recover: makes a new cluster from the data of one tracker, after a cluster lost most of its trackers for good. It explains
 // the consequences and asks before it changes anything.
-import { resolve } from 'node:path';
 import { createInterface } from 'node:readline/promises';
 import { MtError } from '../../codec/errors.ts';
 import { formatAddress } from '../../codec/ids.ts';
+import { shellWord } from '../../codec/system/shell-word.ts';
+import { resolveTypedPath } from '../../codec/system/typed-path.ts';
 import type { TrackerInfo } from '../../codec/tracker-info.ts';
 import { parseNumber, parseOptions, usage } from '../arguments.ts';
 import { lockDataDir } from '../data-dir.ts';
@@ -41,8 +42,8 @@ export const recover: Subcommand = {
       throw usage('A tracker info file and the number of this tracker are needed');
     }
     const number = parseNumber(numberText);
-    const info = readTrackerInfo(infoFile, infoFile);
-    const dataDir = values['data-dir'] ? resolve(values['data-dir']) : defaultDataDir(env, number);
+    const info = readTrackerInfo(resolveTypedPath(infoFile, env), infoFile);
+    const dataDir = values['data-dir'] ? resolveTypedPath(values['data-dir'], env) : defaultDataDir(env, number);
     const found = await withArchive(dataDir, (archive) => look(archive, dataDir));
     const planned = plan(number, info, found);
     const unlock = lockDataDir({ dataDir, number, trackerInfoShown: infoFile }, info.addresses.length);
@@ -54,7 +55,7 @@ export const recover: Subcommand = {
       unlock();
     }
     process.stdout.write(
-      `Done. The new cluster is ${planned.clusterId}. Start this tracker: mt trackerd ${infoFile} ${number}\n`,
+      `Done. The new cluster is ${planned.clusterId}. Start this tracker: mt trackerd ${shellWord(infoFile)} ${number}\n`,
     );
   },
 };

@@ -1,12 +1,12 @@
-import { resolve } from 'node:path';
 import { formatAddress, printable } from '../../codec/ids.ts';
 import { createLog } from '../../codec/service/log.ts';
 import { onStopSignal } from '../../codec/system/signals.ts';
+import { resolveTypedPath } from '../../codec/system/typed-path.ts';
 import { parseAddress } from '../../codec/tracker-info.ts';
-import { parseSize } from '../../codec/typed-size.ts';
+import { parseRate } from '../../codec/typed-size.ts';
 import { parseOptions, usage } from '../arguments.ts';
 import { openClusterKey } from '../cluster-key.ts';
-import { defaultClusterKey } from '../paths.ts';
+import { clusterKeyPath } from '../paths.ts';
 import { Rates } from '../relay/rates.ts';
 import { byNumber, startRelay } from '../relay/start.ts';
 import { readTrackerInfo } from '../tracker-info-file.ts';
@@ -33,11 +33,11 @@ export const relay: Subcommand = {
     }
     const listen = requireAddress(values.listen);
     const announce = values.announce === undefined ? null : requireAddress(values.announce);
-    const info = readTrackerInfo(infoFile, infoFile);
-    const key = openClusterKey(resolve(values['cluster-key'] ?? defaultClusterKey(env)), info);
+    const info = readTrackerInfo(resolveTypedPath(infoFile, env), infoFile);
+    const key = openClusterKey(clusterKeyPath(values['cluster-key'], env), info);
     const rates = new Rates({
-      all: parseSize('--rate', values.rate ?? '0'),
-      perUser: parseSize('--user-rate', values['user-rate'] ?? '0'),
+      all: parseRate('--rate', values.rate ?? '0'),
+      perUser: parseRate('--user-rate', values['user-rate'] ?? '0'),
     });
     const log = createLog('info', { relay: true });
     const running = await startRelay({ listen, key, rates, log });

@@ -1,7 +1,8 @@
 // mt-trackerd users: lists the accounts and their sizes, removes one, or gives a user a new password. It needs the cluster key.
 import { randomBytes } from 'node:crypto';
-import { text } from 'node:stream/consumers';
+import { buffer } from 'node:stream/consumers';
 import { requireId, requirePassword } from '../../codec/ids.ts';
+import { decodePassword } from '../../codec/typed-text.ts';
 import { parseOptions, usage } from '../arguments.ts';
 import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, listAll, withCluster } from './connect.ts';
 import { inColumns } from './in-columns.ts';
@@ -37,7 +38,7 @@ export const users: Subcommand = {
     if (verb !== 'reset_password') throw usage(`users ${verb}: there is no such thing`);
     const isGiven = values['password-stdin'] === true;
     const password = isGiven
-      ? requirePassword((await text(process.stdin)).replace(/\r?\n$/, ''))
+      ? requirePassword(decodePassword(await buffer(process.stdin)))
       : randomBytes(PASSWORD_BYTES).toString('hex').slice(0, 16);
     await withCluster(values, env, (cluster) => cluster.call('reset_password', { user_id, password }, options));
     const next = `${user_id} is logged out everywhere, and logs in again with: mt login ${user_id}`;

@@ -32,11 +32,17 @@ export class Passwords {
     return { ...COST, salt, hash };
   }
 
-  /** @param stored null for an unknown user: false, after the same work. @throws MtError OVERLOADED */
+  /**
+   * Also accepts the password with its accents composed or decomposed (NFC, NFD): systems and keyboards differ in that.
+   * @param stored null for an unknown user: false, after the same work. @throws MtError OVERLOADED
+   */
   async verify(password: string, stored: PasswordHash | null, asker: string): Promise<boolean> {
     const { n, r, p, salt, hash } = stored ?? this.#nobody;
-    const derived = await this.#queue.run(asker, () => derive({ password, salt, cost: { n, r, p } }));
-    return timingSafeEqual(derived, hash) && stored !== null;
+    for (const form of new Set([password, password.normalize('NFC'), password.normalize('NFD')])) {
+      const derived = await this.#queue.run(asker, () => derive({ password: form, salt, cost: { n, r, p } }));
+      if (timingSafeEqual(derived, hash) && stored !== null) return true;
+    }
+    return false;
   }
 }
 

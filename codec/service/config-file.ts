@@ -1,11 +1,13 @@
 // Reads the configuration file of a daemon (TOML): one table of options, spelled like the flags. An unknown option is refused, because
 // nobody would notice a misspelled limit otherwise.
 import { readFileSync, statSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { parse, TomlError } from 'smol-toml';
 import { MtError } from '../errors.ts';
 import { printable } from '../ids.ts';
 import { configDir } from '../system/places.ts';
+import { resolveTypedPath } from '../system/typed-path.ts';
+import { decodeText, LINE_BREAK } from '../typed-text.ts';
 
 /** A hand-written file has a few lines. */
 const FILE_BYTES_MAX = 64 * 1024;
@@ -27,9 +29,9 @@ export function readConfigFile(
   options: readonly string[],
 ): ConfigFile | null {
   const named = flag ?? (env[environmentName(program, 'config')] || undefined);
-  const path = named === undefined ? join(configDir(env), `${program}.toml`) : resolve(named);
+  const path = named === undefined ? join(configDir(env), `${program}.toml`) : resolveTypedPath(named, env);
   const text = readText(path);
-  if (text !== null) return { path, values: valuesOf(text, path, options) };
+  if (text !== null) return { path, values: valuesOf(text.split(LINE_BREAK).join('\n'), path, options) };
   if (named === undefined) return null;
   throw new MtError('PATH_NOT_FOUND', `The configuration file ${path} does not exist`);
 }
@@ -43,7 +45,7 @@ function readText(path: string): string | null {
   try {
     const { size } = statSync(path);
     if (size > FILE_BYTES_MAX) throw new MtError('INVALID_ARGUMENT', `The configuration file ${path} is too large`);
-    return readFileSync(path, 'utf8');
+    return decodeText(readFileSync(path));
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
     if (code === 'ENOENT' || code === 'ENOTDIR') return null;
@@ -76,6 +78,13 @@ function parsed(text: string, path: string): Record<string, unknown> {
   } catch (error) {
     if (!(error instanceof TomlError)) throw error;
     const why = error.message.split('\n')[0]!.replace(/^Invalid TOML document: /, '');
-    throw new MtError('INVALID_ARGUMENT', `${path}, line ${error.line}: ${why}`, 'It is TOML: name = "value".');
+    const line = text.split('\n')[error.line - 1] ?? '';
+    throw new MtError('INVALID_ARGUMENT', `${path}, line ${error.line}: ${why}`, adviceFor(line));
   }
+}
+
+function adviceFor(line: string): string {
+  if (/[“”„‘’]/.test(line)) return 'Replace the typographic quotation marks with plain ones: name = "value".';
+  if (/".*\\/.test(line)) return "In TOML a path with backslashes needs single quotes: name = 'D:\\data'.";
+  return 'It is TOML: name = "value".';
 }

@@ -1,9 +1,10 @@
 // Finds the value of each option of a daemon: first the flags, then the environment, the last start, the configuration file, and the
 // default. It knows no option itself: each program lists its own in a table and reads the texts by the same rules, whatever their
 // source.
-import { dirname, resolve } from 'node:path';
+import { dirname } from 'node:path';
 import { MtError } from '../errors.ts';
 import { printable } from '../ids.ts';
+import { resolveTypedPath } from '../system/typed-path.ts';
 import { environmentName, readConfigFile } from './config-file.ts';
 
 /** `path`: a relative one counts from the user's working directory, or, in a configuration file, from where that file is. `switch`: true or false. */
@@ -68,23 +69,23 @@ export function loadSettings<T extends OptionTable>(request: SettingsRequest<T>)
   const file = readConfigFile(program, flags.config as string | undefined, env, Object.keys(table));
   const settings = new Map<string, Setting>();
   for (const [name, { kind, env: olderName }] of Object.entries(table)) {
+    const read = (text: string, where: string, folder = ''): string =>
+      kind === 'path' ? resolveTypedPath(text, env, folder) : ofKind(kind, text.trim(), where);
     const flag = flags[name];
     const variable = environmentName(program, name);
     const inEnvironment = env[variable] || (olderName && env[olderName]) || undefined;
     const inFile = file?.values.get(name);
-    if (flag !== undefined) settings.set(name, { text: ofKind(kind, String(flag), '', `--${name}`), from: 'flag' });
-    else if (inEnvironment)
-      settings.set(name, { text: ofKind(kind, inEnvironment, '', variable), from: 'environment' });
+    if (flag !== undefined) settings.set(name, { text: read(String(flag), `--${name}`), from: 'flag' });
+    else if (inEnvironment) settings.set(name, { text: read(inEnvironment, variable), from: 'environment' });
     else if (last[name] !== undefined) settings.set(name, { text: last[name], from: 'last start' });
     else if (inFile !== undefined) {
-      settings.set(name, { text: ofKind(kind, inFile, dirname(file!.path), `${name} in ${file!.path}`), from: 'file' });
+      settings.set(name, { text: read(inFile, `${name} in ${file!.path}`, dirname(file!.path)), from: 'file' });
     }
   }
   return new Settings(file?.path ?? null, settings);
 }
 
-function ofKind(kind: OptionKind, text: string, folder: string, name: string): string {
-  if (kind === 'path') return resolve(folder, text);
+function ofKind(kind: 'text' | 'switch', text: string, name: string): string {
   if (kind === 'text') return text;
   if (/^(true|1|yes|on)$/i.test(text)) return 'true';
   if (/^(false|0|no|off)$/i.test(text)) return 'false';

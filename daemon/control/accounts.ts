@@ -5,12 +5,31 @@ import type { Handlers } from '../../codec/rpc.ts';
 import { type ControlContext, waitOf } from './context.ts';
 import { requestsFor } from './status.ts';
 
-type Methods = 'create_user' | 'login' | 'logout' | 'change_password' | 'whoami' | 'list_sessions' | 'revoke_session';
+type Methods =
+  | 'create_user'
+  | 'find_user'
+  | 'login'
+  | 'logout'
+  | 'change_password'
+  | 'whoami'
+  | 'list_sessions'
+  | 'revoke_session';
+
+/** The answer only adds a warning. `mt` waits 3 s beyond its --timeout, and must hear by then that the account was made. */
+const SIMILAR_MS_MAX = 2_000;
 
 export function accountHandlers(context: ControlContext): Pick<Handlers<ControlApi>, Methods> {
   const { client, session } = context;
   return {
-    create_user: ({ user_id, password, ...rest }) => client.command('create_user', { user_id, password }, waitOf(rest)),
+    create_user: async ({ user_id, password, ...rest }) => {
+      await client.command('create_user', { user_id, password }, waitOf(rest));
+      // The account exists now, whatever becomes of this question: older trackers cannot answer it.
+      const found = await client
+        .read('find_user', { user_id }, { signal: AbortSignal.timeout(SIMILAR_MS_MAX) })
+        .catch(() => null);
+      return found?.similar ? { similar: found.similar } : {};
+    },
+    find_user: ({ user_id, ...rest }, { signal }) => client.read('find_user', { user_id }, waitOf(rest, signal)),
     login: async ({ user_id, password, timeout_ms }, { signal }) => {
       await session.login(user_id, password, timeout_ms);
       return { requests: await requestsFor(context, signal) };

@@ -12,6 +12,7 @@ import { basename, dirname, join, sep } from 'node:path';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { nameOfPath, pathOfName } from '../../codec/folder-names.ts';
 import type { FileRef } from '../../codec/ids.ts';
+import { shellWord } from '../../codec/system/shell-word.ts';
 import { isUntouched } from '../download/newer-version.ts';
 import { belowHome, homeOf } from '../store/left-names.ts';
 import type { ServableShare } from '../store/share-store.ts';
@@ -92,7 +93,7 @@ export class Shelf {
         directory
           ? `The directory ${identity.path} is not the one that was kept there: its disk may not be mounted`
           : `The directory ${identity.path} is gone: its disk may not be mounted`,
-        `Mount it. To begin anew there: mt keep ${groupId} ${identity.path}`,
+        `Mount it. To begin anew there: mt keep ${groupId} ${shellWord(identity.path)}`,
       );
     }
   }

@@ -10,7 +10,7 @@ import { parsePort } from '../../codec/service/monitor.ts';
 import { type FlagValues, loadSettings, printConfig, type Settings } from '../../codec/service/settings.ts';
 import { defaultPeerDir, defaultSocket, knownTrackers, requireSocketPath } from '../../codec/system/places.ts';
 import { parseAddress } from '../../codec/tracker-info.ts';
-import { parseSize } from '../../codec/typed-size.ts';
+import { joinUnits, parseRate } from '../../codec/typed-size.ts';
 import { PEER_CONNECTIONS_DEFAULT } from '../peer/connection-limits.ts';
 import { PORT_DEFAULT } from '../peer/door.ts';
 import type { ScrubSettings } from '../shares/care/scrub-plan.ts';
@@ -188,7 +188,7 @@ function readReloadable(settings: Settings) {
     uploadLimit: readLimit(settings, 'upload-limit'),
     downloadLimit: readLimit(settings, 'download-limit'),
     scrub: {
-      bytesPerS: parseSize('--scrub-rate', settings.get('scrub-rate') ?? SCRUB_RATE_DEFAULT),
+      bytesPerS: parseRate('--scrub-rate', settings.get('scrub-rate') ?? SCRUB_RATE_DEFAULT),
       intervalMs: parseDuration('--scrub-interval', settings.get('scrub-interval') ?? SCRUB_INTERVAL_DEFAULT),
     },
   };
@@ -196,7 +196,7 @@ function readReloadable(settings: Settings) {
 
 function readLimit(settings: Settings, name: 'upload-limit' | 'download-limit'): number | null {
   const text = settings.get(name);
-  return text === undefined ? null : parseSize(`--${name}`, text);
+  return text === undefined ? null : parseRate(`--${name}`, text);
 }
 
 function shownConfig(settings: Settings, args: Omit<DaemonArguments, 'config' | 'start'>): string {
@@ -238,7 +238,7 @@ function parseDuration(name: string, text: string): number {
 function parse(argv: readonly string[]) {
   try {
     return parseArgs({
-      args: [...argv],
+      args: joinUnits(argv, (option) => /-(limit|rate)$/.test(option)),
       allowPositionals: true,
       allowNegative: true,
       options: {

@@ -4,7 +4,7 @@ import type { ShareRow } from '../../codec/control-api.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import { SHORTFALLS_MAX } from '../../codec/limits.ts';
 import { decodeManifest } from '../../codec/manifest.ts';
-import { shellWord } from '../../codec/system/shell-word.ts';
+import { fileArgument, shellWord } from '../../codec/system/shell-word.ts';
 import { Bitfield } from '../pieces/bitfield.ts';
 import type { ShareRecord } from '../store/share-store.ts';
 import { compareShare } from '../tree/tree-index.ts';
@@ -175,7 +175,7 @@ export class ShareFiles {
 }
 
 function adviceFor(problem: Problem, { groupId, fileName, path }: ShareRecord): string {
-  const relocate = `mt relocate ${groupId} ${shellWord(fileName)} <new_path>`;
+  const relocate = `mt relocate ${groupId} ${fileArgument(fileName)} <new_path>`;
   if (problem === 'missing')
     return `This file is gone from its place, so nobody can fetch it from you. If you moved it: ${relocate}`;
   return `This file changed after you shared it, so nobody can fetch it from you. If the content is still the same, it is shared again by itself. If not, publish the new version: mt upload_file ${shellWord(path)} ${groupId} --replace`;

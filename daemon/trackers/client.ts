@@ -20,7 +20,9 @@ import { explained, type TrackerLink } from './dial-tracker.ts';
 import { isRetryable, noQuorum, notLoggedIn, outcomeUnknown } from './errors.ts';
 import { type Page, type ReadParams, type RowsOf, rowsIn, untilSent, withShape } from './listing.ts';
 import { RequestIds } from './request-ids.ts';
+import { withLocalSuggestion } from './suggestions.ts';
 import type { ClusterTrust } from './trust.ts';
+import { WITHOUT_SESSION } from './without-session.ts';
 
 /** How long a command waits for a quorum unless the user says otherwise. */
 export const COMMAND_MS_DEFAULT = 10_000;
@@ -61,16 +63,6 @@ export interface TrackerClientOptions {
   /** A tracker answers, or none does any more. */
   readonly onLink?: (link: TrackerLink | null) => void;
 }
-
-/** Asked by who is not logged in yet. */
-const WITHOUT_SESSION: ReadonlySet<string> = new Set([
-  'login',
-  'create_user',
-  'join',
-  'open_invitation',
-  'tracker_status',
-  'read_clocks',
-]);
 
 export class TrackerClient {
   readonly clock = new ClusterClock();
@@ -234,7 +226,8 @@ export class TrackerClient {
         await link.rpc.call(method, full, { signal: either, onEvent });
       } catch (error) {
         if (either.aborted) return;
-        if (!isRetryable(error) && !isMtError(error, 'UNTRUSTED_CLUSTER', 'PROTOCOL_VERSION')) throw error;
+        if (!isRetryable(error) && !isMtError(error, 'UNTRUSTED_CLUSTER', 'PROTOCOL_VERSION'))
+          throw withLocalSuggestion(error);
       }
       await sleep(RETRY_MS * (0.5 + Math.random()), null, { ref: false });
     }
@@ -323,7 +316,8 @@ export class TrackerClient {
         const answer = send(link, Math.min(ATTEMPT_MS_MAX, leftMs));
         return await this.#connector.answered(link, answer);
       } catch (error) {
-        if (attempts.signal.aborted || !isRetryable(error)) throw explained(error, link, attempts.method);
+        if (attempts.signal.aborted || !isRetryable(error))
+          throw withLocalSuggestion(explained(error, link, attempts.method));
         attempts.lastError = error;
         if (isMtError(error, 'CLOSED', 'TIMEOUT', 'OUTCOME_UNKNOWN')) attempts.uncertain = true;
         if (isMtError(error, 'NO_QUORUM', 'TIMEOUT', 'OUTCOME_UNKNOWN')) this.#connector.leave(link, error);

@@ -12,6 +12,7 @@ import { ControlServer } from './control-server.ts';
 import { MT, mt } from './run-mt.ts';
 
 const test = suite('completion');
+const ODD_NAMES = ['my notes $1.txt', 'x:y=z', 'gpj\u202e.exe', '-draft'];
 const folder = mkdtempSync(join(tmpdir(), 'mt-complete-'));
 let server: ControlServer;
 let env: NodeJS.ProcessEnv;
@@ -23,6 +24,7 @@ test.before(async () => {
       files: [
         { file_name: 'a b', size: 1, sha1: '', piece_count: 1, seeders: 0 },
         { file_name: "it's", size: 1, sha1: '', piece_count: 1, seeders: 0 },
+        ...ODD_NAMES.map((file_name) => ({ file_name, size: 1, sha1: '', piece_count: 1, seeders: 0 })),
       ],
     }),
   });
@@ -64,6 +66,21 @@ testOrSkip(test, 'bash', missing('bash'), async () => {
   assert.is(await complete('limits', '--d'), '--down|');
   await offers(() => complete('list_files', ''), 'laboratory|');
   await offers(() => complete('list_seeders', 'laboratory', 'a'), 'a\\ b|');
+  await offers(() => complete('list_seeders', 'laboratory', 'a\\ '), 'a\\ b|');
+  await offers(() => complete('list_seeders', 'laboratory', 'g'), 'gpj\\\\u202e.exe|');
+  await offers(() => complete('list_seeders', 'laboratory', '--', '-'), '-draft|');
+});
+
+testOrSkip(test, 'bash at a terminal', missing('bash') ?? missing('script'), async () => {
+  const cases = {
+    'my\\ n': 'my\\ notes\\ \\$1.txt',
+    '"my n': '"my notes \\$1.txt"',
+    "'it": "'it'\\''s'",
+    'x:y': 'x:y\\=z',
+  };
+  for (const [typed, completed] of Object.entries(cases)) {
+    await completes('bash --rcfile .bashrc', `mt get laboratory ${typed}`, `mt get laboratory ${completed} `);
+  }
 });
 
 testOrSkip(test, 'fish', missing('fish'), async () => {
@@ -80,15 +97,18 @@ testOrSkip(test, 'fish', missing('fish'), async () => {
   assert.match(commands[0]!, /^list_groups\t\w/);
   assert.match((await complete('mt limits --d')).join(), '--down');
   await offers(() => complete('mt list_files lab'), 'laboratory');
-  await offers(() => complete('mt list_seeders laboratory '), "a b,it's");
+  await offers(() => complete('mt list_seeders laboratory i'), "it's");
+  await offers(() => complete('mt list_seeders laboratory my\\ n'), 'my notes $1.txt');
+  await offers(() => complete('mt list_seeders laboratory g'), 'gpj\\u202e.exe');
   assert.equal(await complete('mt upload_file docs/re'), ['docs/report.pdf']);
 });
 
-/** A zsh at a terminal of its own, which shows what Tab made of a line. */
-async function zshLine(typed: string, completed: string): Promise<void> {
+/** A shell at a terminal of its own, which shows what Tab made of a line. */
+async function completes(shell: string, typed: string, completed: string): Promise<void> {
   const rc = 'PS1="%% "; unsetopt beep; autoload -U compinit; compinit -u -d zcompdump; . ./mt.zsh\n';
   writeFileSync(join(folder, '.zshrc'), rc);
-  const child = spawn('script', ['-qefc', 'exec zsh -i', '/dev/null'], {
+  writeFileSync(join(folder, '.bashrc'), 'PS1="% "; . ./mt.bash\n');
+  const child = spawn('script', ['-qefc', `exec ${shell} -i`, '/dev/null'], {
     env: { ...env, ZDOTDIR: folder, TERM: 'dumb', COLUMNS: '200' },
     cwd: folder,
   });
@@ -98,7 +118,7 @@ async function zshLine(typed: string, completed: string): Promise<void> {
     shown += chunk;
   });
   try {
-    await until('zsh asks', () => shown.includes('% '));
+    await until('the shell asks', () => shown.includes('% '));
     child.stdin.write(`${typed}\t`);
     pressAgain = setInterval(() => child.stdin.write('\t'), 3_000);
     await until(`${typed} becomes ${completed}`, () => shown.replaceAll(/[^ -~]/g, '').includes(completed)).catch(
@@ -116,11 +136,12 @@ async function zshLine(typed: string, completed: string): Promise<void> {
 }
 
 testOrSkip(test, 'zsh', missing('zsh') ?? missing('script'), async () => {
-  await zshLine('mt list_gr', 'mt list_groups ');
-  await zshLine('mt limits --do', 'mt limits --down');
-  await zshLine('mt list_files lab', 'mt list_files laboratory');
-  await zshLine('mt list_seeders laboratory a', 'mt list_seeders laboratory a\\ b');
-  await zshLine('mt upload_file docs/re', 'mt upload_file docs/report.pdf');
+  await completes('zsh', 'mt list_gr', 'mt list_groups ');
+  await completes('zsh', 'mt limits --do', 'mt limits --down');
+  await completes('zsh', 'mt list_files lab', 'mt list_files laboratory');
+  await completes('zsh', 'mt list_seeders laboratory a', 'mt list_seeders laboratory a\\ b');
+  await completes('zsh', 'mt get laboratory my\\ n', 'mt get laboratory my\\ notes\\ \\$1.txt');
+  await completes('zsh', 'mt upload_file docs/re', 'mt upload_file docs/report.pdf');
 });
 
 test.run();

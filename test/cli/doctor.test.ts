@@ -120,7 +120,10 @@ test('what is broken has its advice and its exit number; a warning ends with 0',
   for (const [check, number, change] of cases) {
     ailment = change;
     const { exit, bad } = await problems();
-    assert.equal([bad.map((finding) => finding.check), exit], [[check], number]);
+    assert.equal(
+      [bad.map((finding) => finding.check), exit],
+      [check === 'updates' ? [check, 'waiting'] : [check], number],
+    );
     assert.is(bad[0]!.level, number === 0 ? 'warning' : 'broken');
   }
 });

@@ -130,7 +130,8 @@ for (const columns of SIZES) {
 test('off a terminal and with --full names and hashes are whole, and no long name pads the other rows', async () => {
   const piped = await mt(['list_files', 'lab'], { socket: server.socketPath });
   assert.match(piped.stdout, NAMES[3]!);
-  assert.ok(piped.stdout.split('\n')[1]!.length < 80);
+  assert.match(piped.stdout, SHA1);
+  assert.ok(piped.stdout.split('\n')[1]!.length < 80 + SHA1.length);
   const full = await mt(['list_files', 'lab', '--full'], { socket: server.socketPath, terminal: true, columns: 60 });
   assert.match(full.stdout, NAMES[3]!);
   assert.match(full.stdout, SHA1);

@@ -5,10 +5,12 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Lists } from '../../cli/shell/candidates.ts';
+import { fromClassicForm, withoutTrailingQ } from '../../cli/shell/classic-forms.ts';
 import { withoutPassword } from '../../cli/shell/history.ts';
-import { completeLine, withoutTrailingQ } from '../../cli/shell/prompt.ts';
-import { splitWords } from '../../cli/shell/words.ts';
+import { completeLine } from '../../cli/shell/prompt.ts';
+import { splitLine, splitWords } from '../../cli/shell/words.ts';
 import { isMtError } from '../../codec/errors.ts';
+import { shellWord } from '../../codec/system/shell-word.ts';
 import { until } from '../harness/until.ts';
 import { ControlServer, hangs } from './control-server.ts';
 import { mt, RunningMt } from './run-mt.ts';
@@ -57,6 +59,28 @@ test('a trailing q goes, unless it is an argument', async () => {
   assert.equal(await withoutTrailingQ(['create_group', 'lab', 'q']), ['create_group', 'lab']);
   assert.equal(await withoutTrailingQ(['login', 'alice', 'pw', 'q']), ['login', 'alice', 'pw']);
   assert.equal(await withoutTrailingQ(['limits', '--up', 'q']), ['limits', '--up', 'q']);
+});
+
+test('the classic forms', async () => {
+  const cases = {
+    'download_file lab a.txt q': 'download_file lab a.txt',
+    'download_file lab q': 'download_file lab q',
+    'history lab q': 'history lab',
+    'login alice q': 'login alice q',
+    'help q': 'help',
+    'upload_file lab a.txt 5 q': 'upload_file a.txt lab',
+    'put lab a.txt 5 --replace': 'put a.txt lab --replace',
+    'upload_file a.txt lab q': 'upload_file a.txt lab',
+    'upload_file a.txt --copies 2 lab': 'upload_file a.txt --copies 2 lab',
+  };
+  for (const [line, meant] of Object.entries(cases))
+    assert.is((await fromClassicForm(line.split(' '))).join(' '), meant);
+  assert.equal(await fromClassicForm(['get', 'lab', 'a', 'q'], true), ['get', 'lab', 'a', 'q']);
+});
+
+test('on Windows it reads back what suggestions say', () => {
+  const names = ['D:\\a b', "it's $x", '$x & "y" `z', '’$x’', '“a” | b'];
+  assert.equal(splitLine(names.map((name) => shellWord(name, 'windows')).join(' '), null).words, names);
 });
 
 test('no password in the history', () => {

@@ -80,6 +80,9 @@ test('what chat programs, mail and people add is passed over', () => {
     `$ npx mt join '${code}'`,
     code.replace(/^mt/, 'Mt'),
     folded.join('\u200b\u00ad'),
+    `Your code is ${code} and it works for a week`,
+    `Date: 10:00 GMT+2 (mt1.example.org)\n${'Lorem ipsum. '.repeat(500)}\n> ${folded.join('=20\n> ')}\n\nAnn`,
+    `${code}\nAgain: ${code}`,
   ];
   for (const text of seen) assert.equal(decodeInvitation(text), lab, text);
 });
@@ -101,6 +104,18 @@ test('a code of a later version says what to do', () => {
     () => decodeInvitation(code.replace('mt1', 'mt2')),
     (error: unknown) => isMtError(error, 'INVALID_INVITATION') && /newer version/.test(error.message),
   );
+});
+
+test('prose is no newer code, and two codes are not guessed between', () => {
+  const messageOf = (text: string) => {
+    try {
+      return decodeInvitation(text).id;
+    } catch (error) {
+      return (error as Error).message;
+    }
+  };
+  assert.match(messageOf(`At 10:00 GMT+2: ${code.slice(0, -1)}`), 'not a whole invitation code');
+  assert.match(messageOf(`${code} or ${encodeInvitation({ ...lab, id: 'ffffffffffff' })}`), 'more than one');
 });
 
 test('the hash belongs to the invitation', () => {

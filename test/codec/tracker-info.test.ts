@@ -158,4 +158,24 @@ test('loopback is 127/8, ::1 and localhost', () => {
   }
 });
 
+test('titles, blanks and invisible characters change nothing', () => {
+  const clean = parseTrackerInfo('127.0.0.1:5353\n[::1]:5354\n');
+  for (const text of [
+    '127.0.0.1 : 5353\r[::1] : 5354\r',
+    'Tracker 1\n127.0.0.1\n5353\n\nTRACKER 2:\n::1\n5354',
+    'Trackers:\nTracker 1: 127.0.0.1:5353\nTracker 2 = [::1]:5354',
+    '127.0.0.1,5353\n[::1];\u00a05354\u200b',
+    `127.0.0.1:5353\n${Buffer.from('[::1]:5354\r\n', 'utf16le')}`,
+  ]) {
+    assert.equal(parseTrackerInfo(text), clean, text);
+  }
+});
+
+test('what may be a title is refused by line number, never taken for a host', () => {
+  for (const title of ['Server 2', 'Updated 2026', 'Tracker\n2', 'Tracker 3']) {
+    assert.throws(() => parseTrackerInfo(`127.0.0.1:5353\n${title}\n127.0.0.1:5354`), /line 2: /, title);
+  }
+  assert.equal(parseTrackerInfo('Tracker 5353').addresses, [{ host: 'Tracker', port: 5353 }]);
+});
+
 test.run();

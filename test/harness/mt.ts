@@ -15,7 +15,7 @@ export interface MtResult {
 }
 
 /** Waits until a started `mt` has ended. */
-export function resultOf(child: ChildProcessWithoutNullStreams, input: string): Promise<MtResult> {
+export function resultOf(child: ChildProcessWithoutNullStreams, input: string | Buffer): Promise<MtResult> {
   return new Promise((resolve, reject) => {
     const startedAt = performance.now();
     const timer = setTimeout(() => child.kill('SIGKILL'), RUN_MS_MAX);

@@ -324,6 +324,26 @@ testOrSkip(test, 'who has a code that is over is asked for no name and no passwo
   });
 });
 
+testOrSkip(
+  test,
+  'no name turns the direction of writing, and the daemon is asked for the real one',
+  reason,
+  inLab(
+    [file('photo\u202egpj.exe')],
+    { download_file: refuses('NO_SEEDERS', 'Nobody has photo\u202egpj.exe') },
+    async ({ tab, asked }) => {
+      await tab.getByText('photo?gpj.exe').first().waitFor();
+      await tab
+        .getByRole('button', { name: /^Download/ })
+        .first()
+        .click();
+      await tab.getByText('Nobody has photo?gpj.exe').waitFor();
+      assert.not.match(await tab.content(), '\u202e');
+      assert.is(asked('download_file')[0]!.file_name, 'photo\u202egpj.exe');
+    },
+  ),
+);
+
 const MANY = Array.from({ length: 10_000 }, (_, index) => file(`picture ${index}.jpg`, { size: index }));
 
 testOrSkip(

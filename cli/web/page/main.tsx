@@ -5,6 +5,7 @@ import { ComputerView } from './computer.tsx';
 import { GroupView } from './group.tsx';
 import { GroupList } from './groups.tsx';
 import { Icon, type IconName } from './icons.tsx';
+import { maskBidiInViews } from './mask-bidi.ts';
 import { Notices } from './notices.tsx';
 import { QuestionDialog } from './question.tsx';
 import { keepPageOnDrop } from './share.tsx';
@@ -97,6 +98,7 @@ function NoKey() {
   );
 }
 
+maskBidiInViews();
 keepPageOnDrop();
 if (hasKey) void start();
 render(<Page />, document.getElementById('page')!);

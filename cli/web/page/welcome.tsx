@@ -2,7 +2,7 @@
 import { useRef, useState } from 'preact/hooks';
 import { JoinForm, UserFields } from './join.tsx';
 import { attempt, forgetErrors } from './notices.tsx';
-import { ask } from './server.ts';
+import { AnswerError, ask } from './server.ts';
 import { lookAtDaemon, lookAtGroups, status } from './store.ts';
 import { useSubmit } from './submit.ts';
 
@@ -42,7 +42,10 @@ function EnterForm({ isNew }: { isNew: boolean }) {
   const { isBusy, submit } = useSubmit(async () => {
     const user = { user_id: name, password };
     const isIn = await attempt(async () => {
-      if (isNew && made.current !== name) await ask('create_user', user);
+      if (isNew && made.current !== name) {
+        await refuseSimilarName(name);
+        await ask('create_user', user);
+      }
       made.current = name;
       await ask('login', user);
     });
@@ -58,4 +61,15 @@ function EnterForm({ isNew }: { isNew: boolean }) {
       </button>
     </form>
   );
+}
+
+async function refuseSimilarName(name: string): Promise<void> {
+  const found = await ask('find_user', { user_id: name }).catch(() => null); // older programs cannot say
+  if (!found?.similar || found.user_id !== null) return;
+  const message = `There is already an account "${found.similar}"`;
+  throw new AnswerError({
+    code: 'USER_EXISTS',
+    message,
+    suggestion: 'If it is yours, log in. If not, choose another name.',
+  });
 }

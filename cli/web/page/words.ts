@@ -2,7 +2,7 @@
 import type { AnswerError } from './server.ts';
 
 const COMMAND = /\bmt(-\w+)? \w|\s--\w/;
-const IN_PARENTHESES = / \(mt \w+\)/g;
+const IN_PARENTHESES = / \(mt [\w <>]+\)/g;
 
 export function withoutCommands(text: string): string | null {
   const sentences = text

@@ -2,6 +2,7 @@
 // right.
 import { MtError } from '../../../codec/errors.ts';
 import { credentials, isKnownDevice, loginWaitMs, requireSessionInfo, tooManyAttempts } from '../../state/lookups.ts';
+import type { State } from '../../state/state.ts';
 import { proposeAs, type Speaker } from './commands.ts';
 import type { Caller, Handler, ServerContext } from './context.ts';
 import { randomToken } from './tokens.ts';
@@ -12,6 +13,22 @@ const createUser: Handler<'create_user'> = async (context, caller, { request, us
   const stored = await context.passwords.hash(password, caller.remote);
   return proposeAs(context.engine, speaker, 'create_user', { user_id, password: stored }, { timeoutMs });
 };
+
+const findUser: Handler<'find_user'> = async (context, caller, { user_id }, { timeoutMs }) => {
+  context.budgets.userLookups.take(caller.remote, Date.now());
+  await context.engine.readBarrier(timeoutMs);
+  const state = context.state();
+  return { user_id: state.users.has(user_id) ? user_id : null, similar: similarUser(state, user_id) };
+};
+
+/** Another account whose name differs from this one only in case. */
+export function similarUser({ users }: State, userId: string): string | null {
+  const lower = userId.toLowerCase();
+  for (const { id } of users.values()) {
+    if (id.length === lower.length && id !== userId && id.toLowerCase() === lower) return id;
+  }
+  return null;
+}
 
 const login: Handler<'login'> = async (context, caller, params, { timeoutMs }) => {
   const { request, user_id, password, address } = params;
@@ -66,4 +83,4 @@ export async function verify(
   throw new MtError('INTERNAL', 'A failed login was accepted');
 }
 
-export const accountHandlers = { create_user: createUser, login, change_password: changePassword };
+export const accountHandlers = { create_user: createUser, find_user: findUser, login, change_password: changePassword };

@@ -72,6 +72,7 @@ export class Places {
 
 export class AddressBudgets {
   readonly accounts = new Budget('new accounts', ACCOUNTS_PER_ADDRESS);
+  readonly userLookups = new Budget('questions about user names', ACCOUNTS_PER_ADDRESS);
   readonly dialBacks = new Budget('requests to be dialled', DIAL_BACKS_PER_ADDRESS);
   readonly calls = new Budget('requests to be called', CALLS_PER_USER);
   readonly clients = new Budget('new clients', CLIENTS_PER_ADDRESS);

@@ -1,12 +1,13 @@
 // Methods with the secret of an invitation. It is hashed here and then forgotten; the log gets only the hash.
 import { MtError } from '../../../codec/errors.ts';
+import { similarUserExists } from '../../../codec/ids.ts';
 import { hashSecret } from '../../../codec/invitation.ts';
 import type { RequestId } from '../../../codec/tracker-rpc.ts';
 import { toHex } from '../../state/bytes.ts';
 import { isIn, isOver, requireInvitation, requireUsable } from '../../state/invitations.ts';
 import type { Invitation } from '../../state/records.ts';
 import type { State } from '../../state/state.ts';
-import { verify } from './accounts.ts';
+import { similarUser, verify } from './accounts.ts';
 import { proposeAs, requireRules } from './commands.ts';
 import type { Handler } from './context.ts';
 import { randomToken } from './tokens.ts';
@@ -28,6 +29,8 @@ const join: Handler<'join'> = async (context, caller, params, { timeoutMs }) => 
   }
   if (user === undefined) {
     context.budgets.accounts.take(caller.remote, Date.now());
+    const similar = similarUser(context.state(), user_id);
+    if (similar !== null) throw similarUserExists(user_id, similar);
     const password = await context.passwords.hash(params.password, caller.remote);
     const payload = { ...ofInvitation, ...login, password, password_version: 0 };
     return proposeAs(context.engine, speaker, 'join', payload, { timeoutMs });

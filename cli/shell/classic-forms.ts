@@ -1,0 +1,26 @@
+// The classic forms of `mt shell`: a trailing `q` ends any command, and `upload_file <group_id> <file_name> <size>` shares that file.
+import { commandNamed, loadCommand } from '../command-table.ts';
+import { positionals } from './candidates.ts';
+
+/** The same line in the form that `mt` takes. */
+export async function fromClassicForm(typed: readonly string[], isQuotedAtEnd = false): Promise<readonly string[]> {
+  const words = isQuotedAtEnd ? typed : await withoutTrailingQ(typed);
+  if (commandNamed(words[0] ?? '') !== 'upload_file') return words;
+  const [command, groupId, path, size, ...flags] = words;
+  // The size is measured, whatever the line says.
+  const isClassic = /^\d/.test(size ?? '') && !groupId!.startsWith('-') && !path!.startsWith('-');
+  return isClassic ? [command!, path!, groupId!, ...flags] : words;
+}
+
+/** `q` stays where the command cannot do without it: as a required argument, a password, or the value of a flag. */
+export async function withoutTrailingQ(words: readonly string[]): Promise<readonly string[]> {
+  if (words.length < 2 || words.at(-1) !== 'q') return words;
+  const shorter = words.slice(0, -1);
+  const name = commandNamed(words[0]!);
+  if (!name) return shorter;
+  const command = await loadCommand(name);
+  const at = positionals(shorter.slice(1), command).length;
+  const isFlagValue = positionals(words.slice(1), command).length === at;
+  const [argument, definition] = Object.entries(command.args)[at] ?? [];
+  return isFlagValue || definition?.required || argument === 'password' ? words : shorter;
+}

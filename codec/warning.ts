@@ -1,0 +1,10 @@
+// Warnings about input that was accepted but may not mean what its author thinks. They go to stderr in all programs.
+
+export type Warn = (sentence: string) => void;
+
+/** Begins the line. */
+export const WARNING_PREFIX = 'Warning: ';
+
+export function warnOnStderr(sentence: string): void {
+  process.stderr.write(`${WARNING_PREFIX}${sentence}\n`);
+}
