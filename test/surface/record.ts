@@ -1,0 +1,180 @@
+// Lists what scripts can rely on in the programs of a world, one line each: commands, flags, configuration keys and JSON fields. It only
+// runs the programs, so it works for any release.
+import { spawn } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { describe, parseError, resultOf } from '../harness/mt.ts';
+import type { Daemon, World } from '../harness/world.ts';
+
+/** Without a JSON answer of their own; `web` needs the page, which a kept release lacks (test/e2e/web.test.ts reads its `url`). */
+const NOT_IN_TOUR = ['completion', 'help', 'shell', 'web'];
+/** Other names of commands; the completion script does not list them all. */
+const ALIASES = ['list_file', 'get', 'put'];
+const FLAG = /(?<![\w-])--[a-z][\w-]*/g;
+
+/**
+ * @param world with one tracker, not started.
+ * @returns the lines, and the commands of `mt` that the tour below does not run.
+ */
+export async function recordSurface(world: World): Promise<{ lines: string[]; unvisited: string[] }> {
+  const surface = new Surface(world);
+  await world.startTracker(1);
+  const [ann, bob] = await Promise.all([world.daemon('ann').start(), world.daemon('bob').start()]);
+  await surface.readHelp(ann);
+  for (const tour of [accounts, files, folders, programs, endings]) await tour(surface, ann, bob);
+  const unvisited = [...surface.commands].filter((name) => !surface.visited.has(name) && !NOT_IN_TOUR.includes(name));
+  return { lines: [...surface.lines].sort(), unvisited };
+}
+
+class Surface {
+  readonly lines = new Set<string>();
+  readonly commands = new Set<string>();
+  readonly visited = new Set<string>();
+  readonly world: World;
+
+  constructor(world: World) {
+    this.world = world;
+  }
+
+  async readHelp(who: Daemon): Promise<void> {
+    const script = (await who.mt('completion', 'bash')).stdout;
+    for (const [, name, flags] of script.matchAll(/^ +(\w+)\) flags='(.*)'/gm)) {
+      this.commands.add(name!);
+      for (const flag of ['', ...flags!.split(' ')]) this.lines.add(`mt ${name} ${flag}`.trim());
+    }
+    for (const name of ALIASES) if ((await who.mt(name, '--help')).code === 0) this.lines.add(`mt ${name}`);
+    for (const program of ['peerd', 'trackerd'] as const) {
+      const help = await this.output(program, '--help');
+      // A subcommand's flags are on its own line.
+      for (const line of help.split('\n')) {
+        const subcommand = /^ {2}mt[ -]trackerd ([a-z-]+\b)(?!_)/.exec(line)?.[1];
+        const name = subcommand ? `mt-${program} ${subcommand}` : `mt-${program}`;
+        const flags = subcommand || /^ {2}--/.test(line) ? (line.match(FLAG) ?? []) : [];
+        for (const flag of ['', ...flags]) this.lines.add(`${name} ${flag}`.trim());
+      }
+      const place = program === 'peerd' ? who.args : [this.world.trackerInfo, '1'];
+      const config = await this.output(program, ...place, '--print-config');
+      for (const [, key] of config.matchAll(/^(?:# )?([\w-]+) /gm)) this.lines.add(`mt-${program}.toml ${key}`);
+    }
+  }
+
+  async output(program: 'peerd' | 'trackerd', ...words: string[]): Promise<string> {
+    const [bin, { env, dir }] = [this.world.bins[program], this.world];
+    return (await resultOf(spawn(process.execPath, [bin, ...words], { env, cwd: dir }), '')).stdout;
+  }
+
+  /** Runs a line of `mt`, if this release has its command and flags, and notes the fields of its answer. */
+  async run<T>(who: Daemon, line: string, input = ''): Promise<T | null> {
+    const words = line.split(' ');
+    const name = words[0]!;
+    const flags = line.match(FLAG) ?? [];
+    if (!['', ...flags].every((flag) => this.lines.has(`mt ${name} ${flag}`.trim()))) return null;
+    const result = await this.world.mt(who.socket, [...words, '--json', '--timeout', '60'], who.dir, {}, input);
+    // What doctor finds depends on the machine.
+    if (result.code !== 0 && name !== 'doctor') throw new Error(`mt ${line}: ${describe(result)}`);
+    const answer = JSON.parse(result.stdout) as T;
+    this.visited.add(name);
+    this.note(['mt', name, ...(name === 'daemon' ? [words[1]] : []), ...flags].join(' '), answer);
+    return answer;
+  }
+
+  note(command: string, value: unknown, path = ''): void {
+    if (Array.isArray(value)) for (const item of value) this.note(command, item, `${path}[]`);
+    else if (typeof value === 'object' && value !== null) {
+      for (const [key, item] of Object.entries(value)) {
+        this.lines.add(`${command} --json ${path}.${key}`);
+        this.note(command, item, `${path}.${key}`);
+      }
+    }
+  }
+}
+
+async function accounts(surface: Surface, ann: Daemon, bob: Daemon): Promise<void> {
+  for (const who of [ann, bob]) {
+    for (const command of ['create_user', 'login']) await surface.run(who, `${command} ${who.name} pw`);
+  }
+  for (const line of ['whoami', 'sessions', 'create_group lab', 'list_groups', 'ls']) await surface.run(ann, line);
+  await surface.run(ann, 'change_password --password-stdin', 'pw\nnew\n');
+  for (const decision of ['reject_request', 'accept_request']) {
+    await surface.run(bob, 'join_group lab');
+    await surface.run(ann, 'list_requests lab');
+    await surface.run(ann, `${decision} lab bob`);
+  }
+  const invitation = await surface.run<{ code: string; invitation_id: string }>(ann, 'invite lab');
+  await surface.run(bob, `join ${invitation?.code}`);
+  for (const line of ['invitations', `revoke_invitation ${invitation?.invitation_id}`, 'list_members lab']) {
+    await surface.run(ann, line);
+  }
+  surface.note('mt', { error: parseError((await ann.mt('list_files', 'nowhere', '--json')).stdout) });
+}
+
+async function files(surface: Surface, ann: Daemon, bob: Daemon): Promise<void> {
+  ann.file('a', 10);
+  ann.file('slow', 4 * 2 ** 20);
+  for (const line of ['upload_file a lab', 'upload_file slow lab']) await surface.run(ann, line);
+  for (const line of [
+    'download_file lab a .',
+    'limits --down 1K',
+    'download_file lab slow . --detach',
+    'show_downloads',
+  ]) {
+    await surface.run(bob, line);
+  }
+  for (const verb of ['pause', 'resume', 'cancel']) await surface.run(bob, `${verb}_download lab slow`);
+  await surface.run(bob, 'limits --down 0');
+  ann.file('moved', 10, 'a');
+  for (const line of [
+    'list_files lab',
+    'ls lab',
+    'list_seeders lab a',
+    'show_shares',
+    'scrub',
+    'relocate lab a moved',
+  ]) {
+    await surface.run(ann, line);
+  }
+  ann.file('a', 10, 'second');
+  const lines = [
+    'upload_file a lab --replace',
+    'list_versions lab a',
+    'remove_file lab a',
+    'list_files lab --removed',
+    'restore_file lab a',
+    'history lab',
+    'allow_edits lab everyone',
+    'change_publisher lab slow bob',
+    'stop_share lab slow',
+  ];
+  for (const line of lines) await surface.run(ann, line);
+}
+
+async function folders(surface: Surface, ann: Daemon): Promise<void> {
+  for (const group of ['watched', 'kept', 'synced']) {
+    await surface.run(ann, `create_group ${group}`);
+    mkdirSync(ann.path(group));
+  }
+  writeFileSync(ann.path('watched', 'w'), 'w');
+  const lines = ['watch watched watched', 'watch', 'unwatch watched', 'keep kept kept', 'show_kept', 'unkeep kept'];
+  for (const line of [...lines, 'sync synced synced', 'sync', 'unsync synced']) await surface.run(ann, line);
+}
+
+async function programs(surface: Surface, ann: Daemon): Promise<void> {
+  for (const line of ['status', 'tracker_status', 'daemon status', 'daemon start']) await surface.run(ann, line);
+  const report = await surface.run<{ checks: { check: string }[] }>(ann, 'doctor');
+  for (const { check } of report!.checks) surface.lines.add(`mt doctor --json check=${check}`);
+  for (const line of ['members list', 'limits', 'users list', 'groups list', 'events', 'replay', 'backup copy']) {
+    const words = line.split(' ');
+    if (!surface.lines.has(`mt-trackerd ${words[0]} --json`)) continue;
+    const documents = (await surface.output('trackerd', ...words, '--json')).trimEnd().split('\n');
+    // Of the events, one that every run has.
+    const document = documents.find((one) => one.includes('"user_created"')) ?? documents[0]!;
+    surface.note(`mt-trackerd ${line}`, JSON.parse(document));
+  }
+}
+
+async function endings(surface: Surface, ann: Daemon, bob: Daemon): Promise<void> {
+  await surface.run(ann, 'transfer_ownership lab bob');
+  for (const line of ['remove_member lab ann', 'leave_group lab', 'logout']) await surface.run(bob, line);
+  await surface.run(bob, 'login ann new');
+  const own = await surface.run<{ sessions: { session: string; this_daemon: boolean }[] }>(ann, 'sessions');
+  await surface.run(ann, `revoke_session ${own!.sessions.find((row) => !row.this_daemon)!.session}`);
+}
