@@ -1,6 +1,7 @@
 // mt-trackerd events: shows who did what and when, from the log of a data directory. It works while the tracker runs. Events contain no
 // secrets.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { escapeBidi } from '../../codec/bidi.ts';
 import { parseIndex, parseOptions, usage } from '../arguments.ts';
 import { sha256 } from '../node/digest.ts';
 import { type MemberStanding, rosterOf } from '../node/roster.ts';
@@ -101,6 +102,6 @@ function shown(event: StateEvent): Record<string, unknown> {
 
 function inWords(fields: Record<string, unknown>): string {
   return Object.entries(fields)
-    .map(([key, value]) => `${key}=${JSON.stringify(value)}`)
+    .map(([key, value]) => escapeBidi(`${key}=${JSON.stringify(value)}`))
     .join(' ');
 }

@@ -1,4 +1,6 @@
 // mt-trackerd replay: shows the users, groups, members and files as they were after any entry of the log. It shows no secrets.
+
+import { maskBidi } from '../../codec/bidi.ts';
 import { MtError } from '../../codec/errors.ts';
 import { parseIndex, parseOptions, usage } from '../arguments.ts';
 import { sha256 } from '../node/digest.ts';
@@ -95,7 +97,7 @@ function inWords({ index, at, anchor, state_hash, sessions, users, groups }: Dum
           .slice(0, SHOWN_MAX)
           .map(
             ({ file_name, size, sharers }) =>
-              `  ${file_name}  ${size} bytes, shared by ${some(sharers.map((s) => s.user_id))}`,
+              `  ${maskBidi(file_name)}  ${size} bytes, shared by ${some(sharers.map((s) => s.user_id))}`,
           ),
         ...more(inGroup.length, 'files', '  '),
       ]),

@@ -31,7 +31,7 @@ export function readConfigFile(
   const named = flag ?? (env[environmentName(program, 'config')] || undefined);
   const path = named === undefined ? join(configDir(env), `${program}.toml`) : resolveTypedPath(named, env);
   const text = readText(path);
-  if (text !== null) return { path, values: valuesOf(text.split(LINE_BREAK).join('\n'), path, options) };
+  if (text !== null) return { path, values: valuesOf(withPlainBlanks(text), path, options) };
   if (named === undefined) return null;
   throw new MtError('PATH_NOT_FOUND', `The configuration file ${path} does not exist`);
 }
@@ -52,6 +52,12 @@ function readText(path: string): string | null {
     if (cause instanceof MtError) throw cause;
     throw new MtError('PERMISSION', `The configuration file ${path} cannot be read (${code})`, undefined, { cause });
   }
+}
+
+/** TOML takes no lone carriage return, and outside strings and comments no no-break space, which lines copied from a page have. */
+function withPlainBlanks(text: string): string {
+  const lines = text.split(LINE_BREAK).join('\n');
+  return lines.replaceAll(/("(?:[^"\\\n]|\\.)*"|'[^'\n]*'|#.*)|[\p{Zs}\p{Cf}]/gu, (_, kept?: string) => kept ?? ' ');
 }
 
 function valuesOf(text: string, path: string, options: readonly string[]): Map<string, string> {

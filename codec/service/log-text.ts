@@ -1,8 +1,9 @@
 // A line of the log as a person reads it at a terminal: `19:40:07 warning: the disk is full  path=/data`. Programs get the JSON.
 import pc from 'picocolors';
+import { maskBidi } from '../bidi.ts';
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: what peers named must not command the terminal
-const CONTROL = /[\u0000-\u001f\u007f-\u009f\u200e\u200f\u202a-\u202e\u2066-\u2069]/g;
+const CONTROL = /[\u0000-\u001f\u007f-\u009f]/g;
 
 interface Entry {
   level: number;
@@ -33,7 +34,7 @@ export function readableLine(line: string, known: Readonly<Record<string, unknow
 }
 
 function harmless(text: string): string {
-  return text.toWellFormed().replaceAll(CONTROL, '?');
+  return maskBidi(text.toWellFormed().replaceAll(CONTROL, '?'));
 }
 
 /** Local time, such as 19:40:07. */

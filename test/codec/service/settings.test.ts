@@ -116,4 +116,11 @@ test('mt-trackerd does so too', () => {
   refuses('USAGE', /are needed/, () => parseTrackerArguments(['t.txt'], env));
 });
 
+test('no-break spaces count as blanks outside strings; ~ and line ends are taken from file and environment', () => {
+  const config = file('dir\u00a0=\u00a0"~/a\u00a0b"\r');
+  assert.is(load({ config }).get('dir'), join(folder, 'a\u00a0b'));
+  const settings = load({}, { MT_THING_DIR: '~/c\r', MT_THING_EAGER: 'yes\r' });
+  assert.equal([settings.get('dir'), settings.isOn('eager')], [join(folder, 'c'), true]);
+});
+
 test.run();
