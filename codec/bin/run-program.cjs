@@ -21,6 +21,7 @@ module.exports = function runProgram(name, main) {
     reexecute(name);
     return;
   }
+  require('./prepare-process.cjs')();
   followParent();
   var file = path.join(ROOT, main);
   if (!fs.existsSync(file)) {

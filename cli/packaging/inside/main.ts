@@ -3,6 +3,7 @@
 import { basename } from 'node:path';
 import { getAssetKeys, getRawAsset } from 'node:sea';
 import { Script } from 'node:vm';
+import prepareProcess from '../../../codec/bin/prepare-process.cjs';
 import hidePassword from '../../bin/hide-password.cjs';
 
 const PROGRAMS = ['peerd', 'trackerd', 'identity-worker'];
@@ -28,4 +29,5 @@ function run(program: string): void {
 }
 
 hidePassword();
+prepareProcess();
 run(chooseProgram());

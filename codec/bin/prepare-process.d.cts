@@ -1,0 +1,3 @@
+/** Called before a program's own code. */
+declare function prepareProcess(): void;
+export = prepareProcess;
