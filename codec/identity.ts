@@ -25,8 +25,13 @@ async function loadX509(): Promise<typeof X509> {
 
 const ALGORITHM = { name: 'Ed25519' };
 const YEAR_MS = 365 * 24 * 3_600_000;
-/** Certificates begin years in the past: the clock that they are made by may be ahead, and that of their reader behind. */
+/** A daemon's certificate begins years in the past: the clock that it is made by may be ahead. */
 const BACKDATE_MS = 5 * YEAR_MS;
+/**
+ * Of a tracker's certificates, whatever the clock says: a computer without a battery starts in 1970, and its tracker keeps running once
+ * the clock is set. The end is the one that RFC 5280 §4.1.2.5 gives for "no expiry". Rotating the cluster key revokes them.
+ */
+const ALWAYS_VALID = { notBefore: new Date(0), notAfter: new Date('9999-12-31T23:59:59Z') };
 const CLUSTER_NAME = 'CN=mini-torrent cluster';
 /**
  * In the cluster's certificate while two keys are live: the other key, and its word for this one. The certificate itself is this key's
@@ -112,16 +117,14 @@ export async function makeDaemonIdentity(nowMs: number): Promise<TlsIdentity> {
 export async function makeTrackerIdentity(
   clusterKey: KeyObject,
   number: number,
-  nowMs: number,
   companion: KeyObject | null = null,
 ): Promise<TlsIdentity> {
   const cluster = await toCryptoKeys(clusterKey);
-  const validity = { notBefore: new Date(nowMs - BACKDATE_MS), notAfter: new Date(nowMs + 10 * YEAR_MS) };
   const x509 = await loadX509();
   const authority = await x509.X509CertificateGenerator.createSelfSigned({
     serialNumber: serial(),
     name: CLUSTER_NAME,
-    ...validity,
+    ...ALWAYS_VALID,
     signingAlgorithm: ALGORITHM,
     keys: cluster,
     extensions: [
@@ -135,7 +138,7 @@ export async function makeTrackerIdentity(
     serialNumber: serial(),
     subject: `CN=tracker-${number}`,
     issuer: CLUSTER_NAME,
-    ...validity,
+    ...ALWAYS_VALID,
     signingAlgorithm: ALGORITHM,
     publicKey: own.publicKey,
     signingKey: cluster.privateKey,

@@ -29,7 +29,7 @@ export function clusterKeyOf(privateKeys: readonly KeyObject[]): ClusterKey {
 }
 
 export function makeIdentity(key: ClusterKey, number: number): Promise<TlsIdentity> {
-  return makeTrackerIdentity(key.signing, number, Date.now(), key.companion);
+  return makeTrackerIdentity(key.signing, number, key.companion);
 }
 
 /** The open port. */

@@ -40,8 +40,8 @@ function untrusted(run: () => unknown, says = ''): void {
 
 const ours = newCluster();
 const foreign = newCluster();
-const tracker = await makeTrackerIdentity(ours.privateKey, 2, NOW);
-const foreignTracker = await makeTrackerIdentity(foreign.privateKey, 2, NOW);
+const tracker = await makeTrackerIdentity(ours.privateKey, 2);
+const foreignTracker = await makeTrackerIdentity(foreign.privateKey, 2);
 const daemon = await makeDaemonIdentity(NOW);
 const pinOurs = (fingerprint: string) => fingerprint === ours.fingerprint;
 
@@ -52,7 +52,7 @@ test('a tracker of this cluster is known by number, whatever key it made today',
   const { clusterKey, number } = verifyTrackerChain(chainOf(tracker), pinOurs, NOW);
   assert.is(number, 2);
   assert.is(fingerprintOf(clusterKey), ours.fingerprint);
-  const again = await makeTrackerIdentity(ours.privateKey, 2, NOW);
+  const again = await makeTrackerIdentity(ours.privateKey, 2);
   assert.is.not(again.fingerprint, tracker.fingerprint);
   assert.is(verifyTrackerChain(chainOf(again), pinOurs, NOW).number, 2);
 });
@@ -80,7 +80,7 @@ test('a daemon that pretends to be a tracker is refused', async () => {
   untrusted(() => verifyTrackerChain([], pinOurs, NOW), 'did not show');
   // Named like a tracker, signed by itself: its own key as "the cluster".
   const own = newCluster();
-  const pretender = await makeTrackerIdentity(own.privateKey, 1, NOW);
+  const pretender = await makeTrackerIdentity(own.privateKey, 1);
   assert.is(roleOf(chainOf(pretender)[0]!, [ours.publicKey], NOW).role, 'daemon');
   untrusted(() => verifyTrackerChain(chainOf(pretender), pinOurs, NOW), 'not the one trusted');
 });
@@ -99,7 +99,7 @@ test('during a rotation trackers under either key are trackers', () => {
 
 test('two live keys vouch for each other: whoever trusts either meets both', async () => {
   const other = parseClusterKeyPem(makeClusterKeyPem())[0]!;
-  const rotating = await makeTrackerIdentity(ours.privateKey, 2, NOW, other);
+  const rotating = await makeTrackerIdentity(ours.privateKey, 2, other);
   const fingerprint = fingerprintOf(other);
   const { clusterKey, companion } = verifyTrackerChain(
     chainOf(rotating),
@@ -114,8 +114,8 @@ test('two live keys vouch for each other: whoever trusts either meets both', asy
 test('nobody vouches for himself with a key that he does not hold', async () => {
   const thief = parseClusterKeyPem(makeClusterKeyPem())[0]!;
   // A real companion's word is for another key: copied into one's own certificate it says nothing.
-  const real = chainOf(await makeTrackerIdentity(ours.privateKey, 2, NOW, thief))[1]!.raw;
-  const own = await makeTrackerIdentity(foreign.privateKey, 2, NOW, thief);
+  const real = chainOf(await makeTrackerIdentity(ours.privateKey, 2, thief))[1]!.raw;
+  const own = await makeTrackerIdentity(foreign.privateKey, 2, thief);
   const authority = Buffer.from(chainOf(own)[1]!.raw);
   const mark = Buffer.from('302a300506032b6570032100', 'hex').subarray(2);
   const [from, to] = [real.lastIndexOf(mark), authority.lastIndexOf(mark)];
@@ -126,13 +126,14 @@ test('nobody vouches for himself with a key that he does not hold', async () => 
   );
 });
 
-test('a certificate has its time; a clock that is years behind accepts it', () => {
-  const [leaf] = chainOf(tracker);
-  assert.ok(isCurrent(leaf!, NOW - 4 * YEAR_MS));
-  assert.not.ok(isCurrent(leaf!, NOW - 6 * YEAR_MS));
-  assert.not.ok(isCurrent(leaf!, NOW + 11 * YEAR_MS));
-  assert.is(roleOf(leaf!, [ours.publicKey], NOW + 11 * YEAR_MS).role, 'daemon');
-  untrusted(() => verifyTrackerChain(chainOf(tracker), pinOurs, NOW + 11 * YEAR_MS));
+test("a tracker's certificate is valid by any clock; one with an end is valid until then", () => {
+  for (const nowMs of [0, NOW, NOW + 500 * YEAR_MS]) {
+    assert.is(verifyTrackerChain(chainOf(tracker), pinOurs, nowMs).number, 2);
+  }
+  const [ending] = chainOf(daemon);
+  assert.ok(isCurrent(ending!, NOW - 4 * YEAR_MS));
+  assert.not.ok(isCurrent(ending!, NOW - 6 * YEAR_MS));
+  assert.not.ok(isCurrent(ending!, NOW + 51 * YEAR_MS));
 });
 
 test('a cluster key file holds one or two Ed25519 keys', () => {

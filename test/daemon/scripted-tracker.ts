@@ -34,7 +34,7 @@ export class ScriptedTracker {
     clusterKeyPem = CLUSTER_KEY,
     port = 0,
   ): Promise<ScriptedTracker> {
-    const identity = await makeTrackerIdentity(createPrivateKey(clusterKeyPem), number, Date.now());
+    const identity = await makeTrackerIdentity(createPrivateKey(clusterKeyPem), number);
     const server = createServer({
       key: identity.keyPem,
       cert: identity.certPem,

@@ -65,6 +65,15 @@ testOrSkip(
 );
 
 test(
+  'a tracker that was started in 1970 is trusted by daemons with the right time',
+  inWorld(async (world) => {
+    await withClock(world, HOUR_MS - Date.now(), () => world.startTracker(1));
+    const { ann } = await world.people('ann');
+    assert.equal(await ann.ok('whoami'), { user_id: 'ann' });
+  }, 1),
+);
+
+test(
   'a tracker that is 400 days ahead is named, and locks nobody out, whatever it leads',
   inWorld(async (world) => {
     await withClock(world, 400 * DAY_MS, async () => world.launchTracker(1));

@@ -118,7 +118,7 @@ test(
     const otherCluster = createPrivateKey(
       generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }) as string,
     );
-    const pretender = await makeTrackerIdentity(otherCluster, 2, Date.now());
+    const pretender = await makeTrackerIdentity(otherCluster, 2);
     const trackerHello = encodeFrame(
       'hello',
       encodeCbor({
