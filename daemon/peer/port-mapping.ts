@@ -1,5 +1,6 @@
 // Asks the home router to pass on the port where peers dial this daemon (--map-port), in NAT-PMP (RFC 6886). It asks the default gateway
-// only, and hears nobody else: the socket is connected to it. A mapping is renewed at half of its life, and given back at the end.
+// only, and hears nobody else: the socket is connected to it. A mapping is renewed at half of its life and when the router
+// announces its restart, and given back at the end.
 //
 //   request: 0 ‖ 0 (which address?)                                         answer: 0 ‖ 128 ‖ result 2 ‖ epoch 4 ‖ IPv4 address 4
 //            0 ‖ 2 (map TCP) ‖ 0 0 ‖ port 2 ‖ port outside 2 ‖ seconds 4            0 ‖ 130 ‖ result 2 ‖ epoch 4 ‖ port 2 ‖ outside 2 ‖ seconds 4
@@ -7,6 +8,7 @@ import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Address, formatAddress } from '../../codec/ids.ts';
+import { onRouterAnnouncement } from './router-announcements.ts';
 
 const ROUTER_PORT = 5351;
 const ADDRESS = 0;
@@ -23,6 +25,8 @@ const GIVE_BACK_TRIES = 2;
 const AGAIN_MS = 60_000;
 /** A router that grants no time to speak of is not asked all the time. */
 const AGAIN_MS_MIN = 1_000;
+/** After an announcement, each client waits a random time up to this, so that the router is not asked by all at once (RFC 6886 §3.7). */
+const RENEW_SPREAD_MS = 5_000;
 /** By the number of the result. */
 const REFUSALS = [
   '',
@@ -49,10 +53,15 @@ export class PortMapping {
   #isElsewhere = false;
   #granted: { readonly address: Address; readonly port: number; readonly endsAtMs: number } | null = null;
   #problem: string | null = null;
+  /** The router that was asked last. */
+  #gateway: string | null = null;
+  #renewTimer: NodeJS.Timeout | null = null;
 
   constructor(options: PortMappingOptions) {
     this.#options = options;
     this.#running = this.#run();
+    const stopListening = onRouterAnnouncement((from) => this.#onAnnounced(from));
+    this.#closing.signal.addEventListener('abort', stopListening);
   }
 
   /** Where the router takes connections for this daemon; null: nowhere. */
@@ -79,6 +88,15 @@ export class PortMapping {
     if (granted === null) return;
     const giveBack = mapRequest(granted.port, 0, 0);
     await this.#withRouter((socket) => request(socket, giveBack, { tries: GIVE_BACK_TRIES })).catch(() => {});
+  }
+
+  /** The router may have lost the mapping. It repeats its announcement ten times; asking for what it still has does no harm. */
+  #onAnnounced(from: string): void {
+    if (from !== this.#gateway) return;
+    this.#renewTimer ??= setTimeout(() => {
+      this.#renewTimer = null;
+      this.#wake.abort();
+    }, Math.random() * RENEW_SPREAD_MS).unref();
   }
 
   async #run(): Promise<void> {
@@ -116,6 +134,7 @@ export class PortMapping {
 
   async #withRouter<T>(work: (socket: Socket) => Promise<T>): Promise<T> {
     const gateway = await this.#options.gateway();
+    this.#gateway = gateway;
     if (gateway === null) throw new Error('this computer has no router that it sends everything to');
     const socket = createSocket('udp4');
     try {

@@ -11,7 +11,7 @@ const OUTSIDE = '198.51.100.1';
 
 testOrSkip(
   test,
-  'with --map-port others dial a daemon at home, also after its next start; the router gets the port back',
+  'with --map-port others dial a daemon at home, also after a restart of the router; the router gets the port back',
   homesRefusal(),
   atHomes(['ann'], async ({ ann }, homes, world) => {
     const responder = join(import.meta.dirname, '..', 'harness', 'nat-pmp.ts');
@@ -27,8 +27,11 @@ testOrSkip(
     const { checks } = await ann.ok<{ checks: { check: string; level: string; detail: string }[] }>('doctor');
     const found = (name: string) => checks.find(({ check }) => check === name);
     assert.equal([found('router')?.level, found('from outside')?.level], ['good', 'good'], JSON.stringify(checks));
+    await router.kill();
+    const restarted = world.spawn('router', responder, ['10.1.0.1', OUTSIDE], homes.netns('r1'));
+    await until('it is asked again', () => /"port":18000,"outside":18000,"seconds":7200/.test(restarted.stdout));
     await ann.program.stop();
-    await until('it is given back', () => /"port":18000,"outside":0,"seconds":0/.test(router.stdout));
+    await until('it is given back', () => /"port":18000,"outside":0,"seconds":0/.test(restarted.stdout));
   }),
 );
 

@@ -4,6 +4,8 @@
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 
 const PORT = 5351;
+/** Where a router says that it has started (§3.2.1). */
+const ANNOUNCEMENT = { group: '224.0.0.1', port: 5350 };
 
 export interface RouterOptions {
   readonly host: string;
@@ -48,6 +50,8 @@ function mapAnswer(question: Buffer, lifeMax: number): Buffer {
 if (import.meta.main) {
   const [, , host, outside] = process.argv;
   const onMap = (mapping: object) => process.stdout.write(`${JSON.stringify(mapping)}\n`);
-  await serveMapping({ host: host!, outside: outside!, onMap });
+  const socket = await serveMapping({ host: host!, outside: outside!, onMap });
+  socket.setMulticastInterface(host!);
+  socket.send(addressAnswer(outside!), ANNOUNCEMENT.port, ANNOUNCEMENT.group);
   process.stdout.write(`router ready on ${host}\n`);
 }

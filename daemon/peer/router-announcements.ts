@@ -1,0 +1,33 @@
+// Listens for the announcement that a NAT-PMP router multicasts after it has restarted or got another address (RFC 6886 §3.2.1).
+//
+//   0 ‖ 128 ‖ result 2 ‖ epoch 4 ‖ IPv4 address 4
+import { createSocket } from 'node:dgram';
+
+const ALL_HOSTS = '224.0.0.1';
+const PORT = 5350;
+const ANNOUNCEMENT_SIZE = 12;
+const ADDRESS_ANSWER = 128;
+
+/**
+ * Where the port cannot be had, nothing is heard, and mappings are renewed at their usual time.
+ * @param onAnnounced gets the address of the sender, which may be anybody on the local network.
+ * @returns stops listening.
+ */
+export function onRouterAnnouncement(onAnnounced: (from: string) => void): () => void {
+  // Other NAT-PMP clients on this computer listen there too.
+  const socket = createSocket({ type: 'udp4', reuseAddr: true }).unref();
+  socket.on('message', (bytes, { address }) => {
+    if (bytes.length >= ANNOUNCEMENT_SIZE && bytes[0] === 0 && bytes[1] === ADDRESS_ANSWER) onAnnounced(address);
+  });
+  // Windows does not bind to a multicast address.
+  socket.once('error', () => socket.on('error', () => {}).bind(PORT));
+  socket.once('listening', () => {
+    try {
+      socket.addMembership(ALL_HOSTS);
+    } catch {
+      // No network yet. Every interface joins this group by itself.
+    }
+  });
+  socket.bind(PORT, ALL_HOSTS);
+  return () => socket.close();
+}
