@@ -1,6 +1,6 @@
 // Opens the data directory of a tracker. If another tracker already uses it, the error says how to start a second one.
 import { dirname, join } from 'node:path';
-import { MtError } from '../codec/errors.ts';
+import { isMtError, MtError } from '../codec/errors.ts';
 import { holdPrivateDir } from '../codec/service/private-dir.ts';
 import { shellWord } from '../codec/system/shell-word.ts';
 import type { TrackerArguments } from './arguments.ts';
@@ -24,7 +24,7 @@ export function lockDataDir(args: Place, trackerCount: number): () => void {
   try {
     release = holdPrivateDir(dataDir, { store: join(dataDir, DATABASE_FILE), lock: join(dataDir, LOCK_FILE) });
   } catch (cause) {
-    throw fileError(`The data directory ${dataDir} cannot be used`, cause);
+    throw isMtError(cause) ? cause : fileError(`The data directory ${dataDir} cannot be used`, cause);
   }
   if (!release) throw locked(args, trackerCount);
   return release;

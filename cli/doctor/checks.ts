@@ -9,6 +9,7 @@ import type { ControlApi } from '../../codec/control-api.ts';
 import type { ErrorCode } from '../../codec/errors.ts';
 import type { Result } from '../../codec/rpc.ts';
 import { CLOCK_ADVICE } from '../../codec/system/desktop.ts';
+import { freeBytes } from '../../codec/system/disks.ts';
 import { howToClose, isKeyOpenToOthers, isOpenToOthers } from '../../codec/system/private.ts';
 import { openFilesLimit } from '../../codec/system/processes.ts';
 import { HAS_MODES } from '../../codec/system/users.ts';
@@ -203,13 +204,12 @@ export function checkOutside({ address, tracker, verdict, why, relays }: PortChe
 }
 
 export function checkDisk({ data_dir }: DaemonStatus): Finding {
-  const { blocks, bavail, bsize } = statfsSync(data_dir);
-  if (blocks === 0) return good('disk', `the disk of ${data_dir} does not say how large it is`);
-  const freeBytes = bavail * bsize;
-  const detail = `${formatSize(freeBytes)} free at ${data_dir}`;
-  if (freeBytes >= FREE_BYTES_GOOD) return good('disk', detail);
+  const free = freeBytes(statfsSync(data_dir));
+  if (free === null) return good('disk', `the disk of ${data_dir} does not say how large it is`);
+  const detail = `${formatSize(free)} free at ${data_dir}`;
+  if (free >= FREE_BYTES_GOOD) return good('disk', detail);
   const advice = 'Free some space. Downloads pause when the disk is full.';
-  return (freeBytes >= FREE_BYTES_MIN ? warn : bad)('disk', 'DISK_FULL', detail, advice);
+  return (free >= FREE_BYTES_MIN ? warn : bad)('disk', 'DISK_FULL', detail, advice);
 }
 
 /** The daemon's own limit, as Linux tells it; elsewhere this check says that it cannot know. */

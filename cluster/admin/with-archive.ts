@@ -17,8 +17,15 @@ export async function withArchive<T>(dataDir: string, look: (archive: Archive) =
   }
 }
 
-/** Damage that we or SQLite found, as INTEGRITY; any other error as it is. */
+/** Damage that we or SQLite found, as INTEGRITY; a running tracker's exclusive lock, as DATA_DIR_LOCKED; any other error as it is. */
 export function explainDamage(dataDir: string, error: unknown): unknown {
+  if ((error as { code?: string }).code === 'SQLITE_BUSY') {
+    return new MtError(
+      'DATA_DIR_LOCKED',
+      `The data in ${dataDir} is locked: on this file system it cannot be read while its tracker runs`,
+      'Stop the tracker first, or move its data directory to a local disk.',
+    );
+  }
   if (!isDamage(error)) return error;
   return new MtError(
     'INTEGRITY',

@@ -4,7 +4,9 @@ import assert from 'node:assert';
 import { closeSync, openSync, readSync } from 'node:fs';
 import Database from 'better-sqlite3';
 import { MtError } from '../../codec/errors.ts';
+import { mayBeRemote } from '../../codec/system/disks.ts';
 import { FULL_SYNC } from '../../codec/system/durable.ts';
+import { explainOldSystem } from '../../codec/system/libraries.ts';
 import { readOwnFile } from '../../codec/system/own-files.ts';
 
 export type Db = Database.Database;
@@ -21,8 +23,7 @@ const SYNCHRONOUS_FULL = 2;
  */
 export function openDatabase(path: string): Db {
   try {
-    const db = new Database(path);
-    db.pragma('journal_mode = WAL');
+    const db = connect(path, {}, (opened) => opened.pragma('journal_mode = WAL'));
     db.pragma('synchronous = FULL'); // after journal_mode: WAL resets it on a new file
     db.pragma(FULL_SYNC);
     db.pragma(`wal_autocheckpoint = ${WAL_AUTOCHECKPOINT_PAGES}`);
@@ -35,10 +36,33 @@ export function openDatabase(path: string): Db {
   }
 }
 
+/**
+ * WAL shares its index through a mapped file, which some network file systems do not support. There the database must be locked
+ * exclusively, which puts the index on the heap. Only there, because `backup` and `events` cannot read a running tracker then.
+ * @param start what the caller does first with a connection.
+ */
+function connect(path: string, options: Database.Options, start: (db: Db) => void): Db {
+  const shared = new Database(path, options);
+  try {
+    start(shared);
+    if (mayBeRemote(path)) shared.pragma('user_version'); // the first read maps the index
+    return shared;
+  } catch (error) {
+    shared.close();
+    if (!(error instanceof Database.SqliteError && error.code === 'SQLITE_IOERR_SHMMAP' && mayBeRemote(path)))
+      throw error;
+  }
+  // An exclusive lock needs a file that is open for writing.
+  const exclusive = new Database(path, { ...options, readonly: false });
+  exclusive.pragma('locking_mode = EXCLUSIVE');
+  start(exclusive);
+  return exclusive;
+}
+
 /** A second view of a database that another process may have open; writes nothing. */
 export function openReadOnly(path: string): Db {
   try {
-    return new Database(path, { readonly: true, fileMustExist: true });
+    return connect(path, { readonly: true, fileMustExist: true }, () => {});
   } catch (error) {
     throw explainSqlite(error, path);
   }
@@ -93,7 +117,7 @@ export function isDiskFull(error: unknown): boolean {
 }
 
 function explainSqlite(error: unknown, path: string): unknown {
-  if (!(error instanceof Database.SqliteError)) return error;
+  if (!(error instanceof Database.SqliteError)) return explainOldSystem(error) ?? error;
   if (error.code === 'SQLITE_FULL') {
     return new MtError(
       'DISK_FULL',

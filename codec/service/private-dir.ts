@@ -2,13 +2,14 @@
 // the process is killed. Both daemons keep their data in such a directory.
 import { closeSync, openSync } from 'node:fs';
 import Database from 'better-sqlite3';
+import { explainOldSystem } from '../system/libraries.ts';
 import { isOpenToOthers, makePrivateDirectory, makePrivateFile } from '../system/private.ts';
 
 /**
  * Makes the directory (0700) and these files (0600) if need be, and takes the lock.
  * @param files paths of the database, from whose mode SQLite takes that of what it puts beside it, and of the lock.
  * @returns gives the lock back; null when another process holds it.
- * @throws what the operating system or SQLite said.
+ * @throws what the operating system or SQLite said; MtError when the system's libraries are too old.
  */
 export function holdPrivateDir(
   dir: string,
@@ -17,7 +18,7 @@ export function holdPrivateDir(
   makePrivateDirectory(dir);
   touchPrivate(files.store);
   touchPrivate(files.lock);
-  const lock = new Database(files.lock, { timeout: 0 });
+  const lock = openLock(files.lock);
   try {
     lock.pragma('locking_mode = EXCLUSIVE');
     lock.exec('BEGIN EXCLUSIVE');
@@ -26,6 +27,15 @@ export function holdPrivateDir(
     lock.close();
     if ((error as { code?: string }).code?.startsWith('SQLITE_BUSY')) return null;
     throw error;
+  }
+}
+
+/** The first use of SQLite in a daemon, which loads its addon. */
+function openLock(path: string): Database.Database {
+  try {
+    return new Database(path, { timeout: 0 });
+  } catch (error) {
+    throw explainOldSystem(error) ?? error;
   }
 }
 

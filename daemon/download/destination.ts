@@ -7,6 +7,7 @@ import { basename, dirname, join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
 import { lastNameOf } from '../../codec/folder-names.ts';
 import { FILE_NAME_BYTES_MAX } from '../../codec/limits.ts';
+import { freeBytes } from '../../codec/system/disks.ts';
 import { fileError } from '../system/disk-error.ts';
 import { HeldDirectory } from '../system/held-directory.ts';
 
@@ -134,10 +135,9 @@ export async function makePart({ directory, name }: Destination): Promise<string
  */
 export async function findSpaceProblem(path: string, bytes: number): Promise<MtError | null> {
   try {
-    const { blocks, bavail, bsize } = await statfs(dirname(path));
-    const free = bavail * bsize;
-    // Some network and FUSE mounts do not know their size and say 0: writing will tell.
-    if (blocks === 0 || free >= bytes + (bytes > 0 ? SPARE_BYTES : 0)) return null;
+    const free = freeBytes(await statfs(dirname(path)));
+    // Where the size is not known, writing will tell.
+    if (free === null || free >= bytes + (bytes > 0 ? SPARE_BYTES : 0)) return null;
     return new MtError(
       'DISK_FULL',
       `The disk has no room for "${path}": it needs ${bytes} more bytes, and ${free} are free`,

@@ -5,7 +5,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { MtError } from '../../codec/errors.ts';
+import { isMtError, MtError } from '../../codec/errors.ts';
 import { fingerprintOf, type TlsIdentity } from '../../codec/identity.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { holdPrivateDir } from '../../codec/service/private-dir.ts';
@@ -36,7 +36,7 @@ export function openDataDir(args: DaemonArguments): DataDir {
   try {
     release = holdPrivateDir(dataDir, files);
   } catch (cause) {
-    throw stateError(`The data directory ${dataDir} cannot be used`, cause);
+    throw isMtError(cause) ? cause : stateError(`The data directory ${dataDir} cannot be used`, cause);
   }
   if (!release) throw locked(args, files.running);
   return {

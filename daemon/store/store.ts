@@ -3,6 +3,7 @@ import assert from 'node:assert';
 import { open } from 'node:fs/promises';
 import Database from 'better-sqlite3';
 import { MtError } from '../../codec/errors.ts';
+import { mayBeRemote } from '../../codec/system/disks.ts';
 import { FULL_SYNC } from '../../codec/system/durable.ts';
 import { readOwnFile } from '../../codec/system/own-files.ts';
 
@@ -125,6 +126,8 @@ const MIGRATIONS: readonly string[] = [
 export function openStore(path: string): Sqlite {
   const db = new Database(path);
   try {
+    // WAL shares its index through a mapped file, which network file systems do not support. Locked exclusively, it uses the heap.
+    if (mayBeRemote(path)) db.pragma('locking_mode = EXCLUSIVE');
     db.pragma('journal_mode = WAL');
     db.pragma('foreign_keys = ON');
     db.pragma(FULL_SYNC);

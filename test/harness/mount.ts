@@ -34,6 +34,30 @@ export async function withMount(
   }
 }
 
+/** While `body` runs, `dir` is a FUSE file system that refuses shared memory maps, as sshfs and SMB do with some options. */
+export async function withUnmappableDisk(dir: string, body: () => Promise<void>): Promise<void> {
+  for (const folder of [dir, `${dir}.content`]) mkdirSync(folder, { recursive: true });
+  execFileSync('bindfs', ['-o', 'direct_io', `${dir}.content`, dir], { stdio: 'pipe' });
+  try {
+    await body();
+  } finally {
+    execFileSync('umount', ['-l', dir]);
+  }
+}
+
+/** Why there can be no such disk here; null: there can. */
+export async function whyNoUnmappableDisk(): Promise<string | null> {
+  const dir = mkdtempSync(join(tmpdir(), 'mt-disk-'));
+  try {
+    await withUnmappableDisk(join(dir, 'disk'), async () => {});
+    return null;
+  } catch (error) {
+    return `bindfs cannot mount here (${(error as Error).message.split('\n')[0]})`;
+  } finally {
+    rmSync(dir, { recursive: true, force: true });
+  }
+}
+
 /** Disks that come from Windows and cameras: how each is made on a device, and mounted. All of them take `Readme` and `README` for one name. */
 const FOREIGN = {
   /** Knows no `?`, no `name.` and no `con`, as Windows does. */

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { getRawAsset } from 'node:sea';
 import { SYSTEM } from '../../../codec/system/kind.ts';
+import { explainOldSystem } from '../../../codec/system/libraries.ts';
 import { CAN_HOLD, rootOf } from '../../../codec/system/open-files.ts';
 import { stateDir } from '../../../codec/system/places.ts';
 import { makePrivateDirectory } from '../../../codec/system/private.ts';
@@ -21,6 +22,7 @@ export function loadAddon(): unknown {
     try {
       if (folder) return loadUnnamed(code, folder);
     } catch (error) {
+      if (explainOldSystem(error)) throw error; // the same in every directory
       refusal = error;
     }
   }

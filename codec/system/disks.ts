@@ -1,0 +1,32 @@
+// What the operating system tells about the file system that holds a path.
+import { type StatsFs, statfsSync } from 'node:fs';
+import { SYSTEM } from './kind.ts';
+
+/** NFS, SMB, CIFS, SMB2, AFS (two), Ceph, Lustre, GPFS, BeeGFS, 9P and FUSE (sshfs, virtiofs), as Linux numbers them: statfs(2). */
+const REMOTE_TYPES: ReadonlySet<number> = new Set([
+  0x6969, 0x517b, 0xff534d42, 0xfe534d42, 0x5346414f, 0x6b414653, 0x00c36400, 0x0bd00bd0, 0x47504653, 0x19830326,
+  0x01021997, 0x65735546,
+]);
+
+/** Whether the path may be on another computer. Only Linux numbers its file systems in a fixed way: elsewhere any path may be. */
+export function mayBeRemote(path: string): boolean {
+  try {
+    return SYSTEM !== 'linux' || REMOTE_TYPES.has(statfsSync(path).type >>> 0);
+  } catch {
+    return true;
+  }
+}
+
+/**
+ * What an unprivileged user can still write. Blocks are counted in units of `frsize`; `bsize` is the best size for I/O, which is 256 times
+ * as much on virtiofs. Early releases of Node 24 do not report `frsize`.
+ * @returns null when the file system does not know its size, as some network and FUSE mounts do not.
+ */
+export function freeBytes({
+  blocks,
+  bavail,
+  bsize,
+  frsize,
+}: Pick<StatsFs, 'blocks' | 'bavail' | 'bsize' | 'frsize'>): number | null {
+  return blocks === 0 ? null : bavail * (frsize || bsize);
+}
