@@ -82,6 +82,8 @@ export const controlApi = {
       expires_at: countSchema,
       /** The trackers can be reached from this computer only, and so the code works only here. */
       here_only: v.optional(v.boolean()),
+      /** The addresses in the code that others would dial, when none of them answers this daemon. */
+      unanswered: v.optional(v.array(v.string())),
     }),
   ),
   /** The account of that name, and another that differs from it only in case. */

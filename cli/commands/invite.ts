@@ -39,7 +39,7 @@ They type mt join <code> on their computer and need nothing else. If you name a 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Invite);
     const group_id = args.group_id === undefined ? null : requireId('group', args.group_id);
-    const { here_only, ...invitation } = await this.ask('invite', {
+    const { here_only, unanswered, ...invitation } = await this.ask('invite', {
       group_id,
       uses: parseNumber('uses', flags.uses, INVITATION_USES_MAX, (uses) => (Number.isInteger(uses) ? uses : 0)),
       life_ms: parseNumber('days', flags.days, INVITATION_LIFE_MS_MAX / DAY_MS, (days) => Math.round(days * DAY_MS)),
@@ -58,6 +58,11 @@ They type mt join <code> on their computer and need nothing else. If you name a 
     );
     if (here_only) {
       this.warning('your trackers can be reached from this computer only, and so the code works here only.');
+    }
+    if (unanswered) {
+      this.warning(
+        `no tracker answers at ${unanswered.join(', ')}, where this code sends people. Check whether the tracker still has that address.`,
+      );
     }
   }
 }

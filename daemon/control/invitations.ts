@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { ControlApi } from '../../codec/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { fingerprintOf } from '../../codec/identity.ts';
+import { type Address, formatAddress } from '../../codec/ids.ts';
 import {
   decodeInvitation,
   drawInvitation,
@@ -14,7 +15,11 @@ import {
 import type { Handlers } from '../../codec/rpc.ts';
 import { shellWord } from '../../codec/system/shell-word.ts';
 import { isLoopback } from '../../codec/tracker-info.ts';
+import { dialTracker } from '../trackers/dial-tracker.ts';
 import { type ControlContext, waitOf } from './context.ts';
+
+/** A tracker on another continent has finished TLS and hello by then. */
+const PROBE_MS_MAX = 2_500;
 
 type Method = 'invite' | 'open_invitation' | 'join' | 'list_invitations';
 
@@ -29,7 +34,9 @@ export function invitationHandlers(context: ControlContext): Pick<Handlers<Contr
       const own = ownCluster(context);
       const isHereOnly = own.trackers.every(({ host }) => isLoopback(host));
       const made = { code: encodeInvitation({ ...own, id, secret }), invitation_id: id, group_id, uses, expires_at };
-      return { ...made, ...(isHereOnly && { here_only: true }) };
+      if (isHereOnly) return { ...made, here_only: true };
+      const outer = own.trackers.filter(({ host }) => !isLoopback(host));
+      return { ...made, ...(!(await isAnyAnswering(context, outer)) && { unanswered: outer.map(formatAddress) }) };
     },
     open_invitation: ({ code, ...rest }, { signal }) =>
       client.read('open_invitation', secretOf(context, code), waitOf(rest, signal)),
@@ -65,6 +72,18 @@ function ownCluster({ client, trust }: ControlContext): Pick<Invitation, 'tracke
   const trackers = client.members().map(({ address }) => address);
   const rank = ({ host }: { host: string }) => (isLoopback(host) ? 1 : 0);
   return { trackers: trackers.sort((a, b) => rank(a) - rank(b)), fingerprint: fingerprintOf(trust.keys[0]!) };
+}
+
+/** Whether a tracker of this cluster is at one of these addresses. This daemon itself may know another way, such as loopback. */
+async function isAnyAnswering({ client, trust }: ControlContext, addresses: readonly Address[]): Promise<boolean> {
+  const connected = client.tracker && formatAddress(client.tracker.address);
+  if (addresses.some((address) => formatAddress(address) === connected)) return true;
+  const options = { identity: client.identity, trust, signal: AbortSignal.timeout(PROBE_MS_MAX) };
+  const probes = addresses.map(async (address) => (await dialTracker(address, options)).rpc.close());
+  return Promise.any(probes).then(
+    () => true,
+    () => false,
+  );
 }
 
 /** @throws MtError INVALID_INVITATION; UNTRUSTED_CLUSTER when the code leads to other trackers than this daemon's. */

@@ -51,6 +51,11 @@ function InviteDialog({ groupId, onClose }: { groupId: string; onClose: () => vo
               <strong>Your trackers can be reached from this computer only, so the code works only here.</strong>
             </p>
           )}
+          {made.unanswered && (
+            <p>
+              <strong>No tracker answers at {made.unanswered.join(', ')}, where this code sends people.</strong>
+            </p>
+          )}
           <textarea
             readOnly
             ref={field}
