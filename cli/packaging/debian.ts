@@ -6,10 +6,18 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { gzip, gzipSync } from 'node:zlib';
+import { GLIBC_MIN, LIBSTDCXX_MIN } from '../../codec/system/libraries.ts';
 import { ar, type Entry, tar } from './archives.ts';
+import { EXECUTABLE, MAINTAINER_SCRIPTS, MANUAL_PAGE } from './debian-scripts.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 const DOCS = 'usr/share/doc/mini-torrent';
+const MAINTAINER = 'The mini-torrent authors <authors@mini-torrent.invalid>';
+const LINTIAN_OVERRIDES = `# The executable is Node's official build with the programs injected: it cannot be relinked, and strip would damage it.
+mini-torrent: embedded-library
+mini-torrent: hardening-no-pie
+mini-torrent: unstripped-binary-or-object
+`;
 
 export interface DebianPackage {
   readonly version: string;
@@ -20,29 +28,17 @@ export interface DebianPackage {
   readonly seconds: number;
 }
 
-/** A user for the trackers, whom systemd makes and who writes their key; and the units become known. */
-const AFTER_INSTALL = `#!/bin/sh
-set -e
-if command -v systemd-sysusers >/dev/null; then systemd-sysusers mini-torrent.conf; fi
-if id -u mini-torrent >/dev/null 2>&1; then chown mini-torrent /etc/mini-torrent; fi
-if [ -d /run/systemd/system ]; then systemctl daemon-reload; fi
-`;
-const AFTER_REMOVAL = `#!/bin/sh
-set -e
-if [ -d /run/systemd/system ]; then systemctl daemon-reload; fi
-`;
-
 /** The bytes of the .deb file. */
 export async function debianPackage(about: DebianPackage): Promise<Buffer> {
-  const { version, architecture, executable, licences, seconds } = about;
-  const files = installedFiles(executable, licences);
+  const { version, architecture, seconds } = about;
+  const files = installedFiles(about);
   const sizeBytes = files.reduce((sum, { content }) => sum + (Buffer.isBuffer(content) ? content.length : 0), 0);
   const control = `Package: mini-torrent
 Version: ${version}
 Architecture: ${architecture}
-Maintainer: The mini-torrent authors <mini-torrent@localhost>
+Maintainer: ${MAINTAINER}
 Installed-Size: ${Math.ceil(sizeBytes / 1024)}
-Depends: libc6 (>= 2.28), libstdc++6 (>= 8), libgcc-s1
+Depends: libc6 (>= ${GLIBC_MIN}), libstdc++6 (>= ${LIBSTDCXX_MIN.gcc}), libgcc-s1
 Section: net
 Priority: optional
 Description: group file sharing that teams run themselves
@@ -50,7 +46,8 @@ Description: group file sharing that teams run themselves
  encrypted, and every piece is checked. A few small servers, the trackers,
  keep the lists of users, groups and files.
  .
- This package has all three programs: mt, mt-peerd and mt-trackerd.
+ This package has all three programs: mt, mt-peerd and mt-trackerd. Where mt
+ is the program for tape drives, type mini-torrent instead.
 `;
   const sums = files.flatMap(({ path, content }) =>
     Buffer.isBuffer(content) ? [`${hash('md5', content)}  ${path}\n`] : [],
@@ -59,8 +56,7 @@ Description: group file sharing that teams run themselves
     { path: '', content: null, mode: 0o755 },
     { path: 'control', content: Buffer.from(control), mode: 0o644 },
     { path: 'md5sums', content: Buffer.from(sums.join('')), mode: 0o644 },
-    { path: 'postinst', content: Buffer.from(AFTER_INSTALL), mode: 0o755 },
-    { path: 'postrm', content: Buffer.from(AFTER_REMOVAL), mode: 0o755 },
+    ...Object.entries(MAINTAINER_SCRIPTS).map(([path, text]) => ({ path, content: Buffer.from(text), mode: 0o755 })),
   ];
   return ar(
     [
@@ -72,7 +68,7 @@ Description: group file sharing that teams run themselves
   );
 }
 
-function installedFiles(executable: Buffer, licences: string): Entry[] {
+function installedFiles({ version, executable, licences, seconds }: DebianPackage): Entry[] {
   const file = (path: string, content: string | Buffer, mode = 0o644) => ({
     path,
     content: Buffer.from(content),
@@ -80,19 +76,21 @@ function installedFiles(executable: Buffer, licences: string): Entry[] {
   });
   const own = (folder: string, source: string) =>
     file(`${folder}/${basename(source)}`, readFileSync(join(ROOT, source)));
-  const link = (path: string) => ({ path, content: { link: 'mt' }, mode: 0o777 });
+  const link = (path: string) => ({ path, content: { link: basename(EXECUTABLE) }, mode: 0o777 });
   const completion = (shell: string) =>
     execFileSync(process.execPath, [join(ROOT, 'cli/bin/mt.cjs'), 'completion', shell]);
+  const webUnit = readFileSync(join(ROOT, 'cli/bin/mt-web.service'), 'utf8');
   const pages = readdirSync(join(ROOT, 'dist/man')).map((name) => {
     const text = readFileSync(join(ROOT, 'dist/man', name));
-    return file(`usr/share/man/man${name.at(-1)}/${name}.gz`, gzipSync(text, { level: 9 }));
+    const path = name === 'mt.1' ? MANUAL_PAGE.slice(1) : `usr/share/man/man${name.at(-1)}/${name}.gz`;
+    return file(path, gzipSync(text, { level: 9 }));
   });
   return [
-    { path: 'usr/bin/mt', content: executable, mode: 0o755 },
+    { path: EXECUTABLE.slice(1), content: executable, mode: 0o755 },
     link('usr/bin/mt-peerd'),
     link('usr/bin/mt-trackerd'),
     own('usr/lib/systemd/user', 'daemon/bin/mt-peerd.service'),
-    own('usr/lib/systemd/user', 'cli/bin/mt-web.service'),
+    file('usr/lib/systemd/user/mt-web.service', webUnit.replace('/usr/bin/env mt ', `${EXECUTABLE} `)),
     own('usr/lib/systemd/system', 'cluster/bin/mt-trackerd@.service'),
     own('usr/lib/systemd/system', 'cluster/bin/mt-relay.service'),
     own('usr/lib/systemd/system', 'daemon/bin/mt-keeper.service'),
@@ -101,11 +99,27 @@ function installedFiles(executable: Buffer, licences: string): Entry[] {
     file('usr/share/bash-completion/completions/mt', completion('bash')),
     file('usr/share/zsh/vendor-completions/_mt', completion('zsh')),
     file('usr/share/fish/vendor_completions.d/mt.fish', completion('fish')),
-    file(`${DOCS}/copyright`, licences),
-    file(`${DOCS}/changelog.gz`, gzipSync(readFileSync(join(ROOT, 'CHANGELOG.md')), { level: 9 })),
+    file('usr/share/lintian/overrides/mini-torrent', LINTIAN_OVERRIDES),
+    file(`${DOCS}/copyright`, copyright()),
+    file(`${DOCS}/licences.txt.gz`, gzipSync(licences, { level: 9 })),
+    file(`${DOCS}/changelog.gz`, gzipSync(changelog(version, seconds), { level: 9 })),
+    file(`${DOCS}/NEWS.gz`, gzipSync(readFileSync(join(ROOT, 'CHANGELOG.md')), { level: 9 })),
     own(DOCS, 'docs/operations.md'),
     own(DOCS, 'docs/faq.md'),
   ];
+}
+
+function copyright(): string {
+  return `${readFileSync(join(ROOT, 'LICENSE'), 'utf8')}
+The executable also contains Node.js and libraries under their own licences.
+Their copyright notices and licence texts are in licences.txt.gz in this directory.
+`;
+}
+
+/** In the format of deb-changelog(5). */
+function changelog(version: string, seconds: number): string {
+  const date = new Date(seconds * 1_000).toUTCString().replace('GMT', '+0000');
+  return `mini-torrent (${version}) unstable; urgency=medium\n\n  * Release ${version}. NEWS.gz lists the changes.\n\n -- ${MAINTAINER}  ${date}\n`;
 }
 
 /** Every directory on the way to them, each before what is in it. */
