@@ -1,10 +1,11 @@
 // Connects to the daemon's socket after making sure that it belongs to this user, because passwords are sent to it. The directory of the
 // socket is held open meanwhile, so that nobody can swap it between the check and the connection.
-import { closeSync, constants, fstatSync, lstatSync, openSync, type Stats } from 'node:fs';
+import { closeSync, constants, existsSync, fstatSync, lstatSync, openSync, type Stats } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { basename, dirname } from 'node:path';
 import { AS_PLACE, rootOf } from '../codec/system/open-files.ts';
 import { HAS_PIPES, type Pipe, readPipe } from '../codec/system/pipes.ts';
+import { lastingSocket, runtimeSocket } from '../codec/system/places.ts';
 import { ownUid } from '../codec/system/users.ts';
 
 const STICKY = 0o1000;
@@ -16,9 +17,15 @@ const OTHERS_WRITE = constants.S_IWGRP | constants.S_IWOTH;
  * @throws NodeJS.ErrnoException: ENOENT, or EACCES when others can put a socket there. Root may speak to anyone's daemon.
  */
 export function connectOwn(path: string): { socket: Socket; pipe: Pipe | null } {
-  if (!HAS_PIPES) return { socket: connectHeld(path), pipe: null };
+  if (!HAS_PIPES) return { socket: connectHeld(afterLogout(path)), pipe: null };
   const pipe = readPipe(path);
   return { socket: connect(pipe.name), pipe };
+}
+
+/** The default socket goes with the runtime directory at a logout. A daemon that has outlived it still listens in its data directory. */
+function afterLogout(path: string): string {
+  if (existsSync(path) || path !== runtimeSocket(process.env)) return path;
+  return existsSync(lastingSocket(process.env)) ? lastingSocket(process.env) : path;
 }
 
 function connectHeld(path: string): Socket {

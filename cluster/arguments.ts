@@ -54,6 +54,10 @@ export interface TrackerArguments {
   readonly connections: AdmissionLimits;
   /** Null: this tracker runs no relay. */
   readonly relay: TrackerRelaySettings | null;
+  /** Whether to install or to remove the autostart entry; null: neither. */
+  readonly atLogin: boolean | null;
+  /** Arguments that start the same tracker from any directory, without the variables of this shell. */
+  readonly restartArgs: readonly string[];
   /** What --print-config shows; null: it was not asked for. */
   readonly config: string | null;
 }
@@ -72,6 +76,8 @@ export function parseTrackerArguments(argv: readonly string[], env: NodeJS.Proce
     relay: { type: 'boolean' },
     'relay-port': { type: 'string' },
     'relay-rate': { type: 'string' },
+    'at-login': { type: 'boolean' },
+    'no-at-login': { type: 'boolean' },
     config: { type: 'string' },
     'print-config': { type: 'boolean' },
   });
@@ -104,6 +110,8 @@ export function parseTrackerArguments(argv: readonly string[], env: NodeJS.Proce
     retainEvents: retain ? parseIndex('--retain-events', retain) : null,
     connections: readConnectionLimits(settings, CONNECTIONS_DEFAULT),
     relay: readRelay(settings),
+    atLogin: values['no-at-login'] ? false : (values['at-login'] ?? null),
+    restartArgs: restartArgs(settings, values.config !== undefined),
   };
   const shown = {
     'tracker-info': args.trackerInfoFile,
@@ -121,6 +129,19 @@ export function parseTrackerArguments(argv: readonly string[], env: NodeJS.Proce
     'relay-rate': args.relay?.bytesPerS ?? null,
   };
   return { ...args, config: values['print-config'] === true ? printConfig(settings, shown) : null };
+}
+
+function restartArgs(settings: Settings<keyof typeof OPTIONS>, namesConfig: boolean): string[] {
+  const names = Object.keys(OPTIONS) as (keyof typeof OPTIONS)[];
+  const told = names.filter((name) => ['flag', 'environment'].includes(settings.from(name)));
+  const isPositional = (name: keyof typeof OPTIONS) => 'positional' in OPTIONS[name];
+  const positionals = told.some(isPositional) ? names.filter(isPositional).map((name) => settings.get(name)!) : [];
+  const flags = told.flatMap((name) => {
+    if (isPositional(name)) return [];
+    if (OPTIONS[name].kind === 'switch') return settings.isOn(name) ? [`--${name}`] : [];
+    return [`--${name}`, settings.get(name)!];
+  });
+  return [...positionals, ...flags, ...(namesConfig ? ['--config', settings.file!] : [])];
 }
 
 function readRelay(settings: Settings<keyof typeof OPTIONS>): TrackerRelaySettings | null {

@@ -1,7 +1,7 @@
 // mt-trackerd: puts arguments, key, lock, log and tracker together, and stops the tracker on a signal.
 import { createInterface } from 'node:readline';
 import type { Logger } from 'pino';
-import { MtError, toMtError } from '../codec/errors.ts';
+import { isMtError, MtError, toMtError } from '../codec/errors.ts';
 import { formatAddress } from '../codec/ids.ts';
 import { createLog } from '../codec/service/log.ts';
 import { notifySystemd } from '../codec/service/notify.ts';
@@ -9,6 +9,7 @@ import { isForeground } from '../codec/system/processes.ts';
 import { onReloadSignal, onStopSignal } from '../codec/system/signals.ts';
 import { SUBCOMMANDS } from './admin/table.ts';
 import { parseTrackerArguments, type TrackerArguments } from './arguments.ts';
+import { startAtLogin, stopAtLogin } from './at-login.ts';
 import { loadClusterKey } from './cluster-key.ts';
 import { lockDataDir } from './data-dir.ts';
 import { monitorTracker } from './metrics.ts';
@@ -44,7 +45,18 @@ function endWithReader(): void {
 
 async function runOrShow(args: TrackerArguments): Promise<void> {
   if (args.config !== null) process.stdout.write(args.config);
-  else await runTracker(args);
+  else if (args.atLogin === false) stopAtLogin(args, process.env);
+  else if (args.atLogin === null) await runTracker(args);
+  else await runAlsoAtLogin(args);
+}
+
+/** The entry is written once its arguments have started a tracker, or when that tracker runs already. */
+async function runAlsoAtLogin(args: TrackerArguments): Promise<void> {
+  await runTracker(args).catch((error: unknown) => {
+    if (!isMtError(error, 'DATA_DIR_LOCKED')) throw error;
+    process.stdout.write('This tracker is already running.\n');
+  });
+  startAtLogin(args, process.env);
 }
 
 async function runTracker(args: TrackerArguments): Promise<void> {

@@ -48,7 +48,10 @@ export function everywhere({ addresses }: TrackerInfo): Address {
 }
 
 /** What to do with a tracker that has just been made, and how two more come to it. */
-export function whatNext({ trackerInfoFile, clusterKey }: TrackerArguments, { addresses }: TrackerInfo): string {
+export function whatNext(
+  { trackerInfoFile, clusterKey, atLogin }: TrackerArguments,
+  { addresses }: TrackerInfo,
+): string {
   const { host, port } = addresses[0]!;
   const lines = [
     '',
@@ -56,6 +59,7 @@ export function whatNext({ trackerInfoFile, clusterKey }: TrackerArguments, { ad
     '  mt join                 makes your account',
     '  mt create_group lab',
     '  mt invite lab           prints a code; the others type: mt join <code>',
+    ...(atLogin ? [] : ['  mt trackerd --at-login  starts this tracker whenever you log in']),
     '',
   ];
   if (isLoopback(host))

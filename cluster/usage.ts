@@ -40,6 +40,8 @@ Options:
   --metrics-port PORT    serve /metrics, /healthz and /readyz on 127.0.0.1 (0: any free port; default: not at all)
   --config FILE          TOML: options as above, and tracker-info, tracker-number (default: MT_TRACKERD_CONFIG,
                          else mini-torrent/mt-trackerd.toml in the XDG configuration directory, if it is there)
+  --at-login             also start it, with these options, whenever you log in
+  --no-at-login          no longer do that, and end
   --print-config         show what holds, and from where, and end
   --version, --help
 

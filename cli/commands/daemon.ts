@@ -1,7 +1,9 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { isMtError } from '../../codec/errors.ts';
+import { startAtLogin, startsAtLogin, stopAtLogin } from '../at-login.ts';
 import { BaseCommand } from '../base-command.ts';
+import { ControlClient } from '../control-client.ts';
 import { endOldDaemon, startDaemon } from '../daemon-process.ts';
 import { DAEMON_ERRORS } from '../error-sets.ts';
 import { facts } from '../render/table.ts';
@@ -11,10 +13,11 @@ import { socketPath } from '../socket-path.ts';
 export default class Daemon extends BaseCommand {
   static override description = `Starts or stops the daemon in the background, or shows its state.
 
-start returns as soon as the daemon is ready. Without arguments, it starts the daemon as it was started last. stop ends it cleanly: running downloads continue at the next start. You do not need this command if systemd runs mt-peerd for you.`;
+start returns as soon as the daemon is ready. Without arguments, it starts the daemon as it was started last. stop ends it cleanly: running downloads continue at the next start. With --at-login, start also makes the system start it whenever you log in, and stop ends that.`;
   static override examples = [
     'mt daemon start trackers.txt',
     { description: 'From then on:', command: 'mt daemon start' },
+    { description: 'Now, and whenever you log in:', command: 'mt daemon start --at-login' },
     'mt daemon status',
     'mt daemon stop',
     { description: 'With the page of mt web, always at the same address:', command: 'mt daemon start --web' },
@@ -37,6 +40,9 @@ start returns as soon as the daemon is ready. Without arguments, it starts the d
     }),
   };
   static override flags = {
+    'at-login': Flags.boolean({
+      description: 'For start: start it whenever you log in, too. For stop: no longer do that',
+    }),
     config: Flags.string({ description: 'For start: the configuration file of mt-peerd', helpValue: 'FILE' }),
     'data-dir': Flags.string({ description: 'For start: the data directory of the daemon', helpValue: 'DIR' }),
     'map-port': Flags.boolean({
@@ -65,13 +71,7 @@ start returns as soon as the daemon is ready. Without arguments, it starts the d
     const socket = socketPath(flags.socket, process.env);
     if (args.action === 'status') return this.#status();
     const running = await this.#runningPid();
-    if (args.action === 'stop') {
-      await this.#endPage(socket);
-      if (running === null)
-        return this.done({ stopped: null }, `mini-torrent is not running (no daemon answers at ${socket}).`);
-      await this.#stop(running);
-      return this.done({ stopped: running }, `Stopped mini-torrent (process ${running}).`);
-    }
+    if (args.action === 'stop') return this.#stop(running, socket, flags['at-login']);
     const options = Object.entries({ config: flags.config, 'data-dir': flags['data-dir'], socket: flags.socket });
     const mapPort = flags['map-port'] === undefined ? [] : [flags['map-port'] ? '--map-port' : '--no-map-port'];
     const named = options.flatMap(([k, v]) => (v ? [`--${k}`, v] : []));
@@ -83,8 +83,19 @@ start returns as soon as the daemon is ready. Without arguments, it starts the d
     if (running !== null && mapPort.length > 0)
       this.warning(`${mapPort[0]} counts from the next start on: mt daemon stop, then mt daemon start ${mapPort[0]}`);
     const page = await this.#startPage(started.socket ?? socket, flags.web);
-    const text = page === null ? started.text : `${started.text}\nThe page is always there: ${page}`;
-    this.done({ pid: started.pid, socket: started.socket, ...(page !== null && { page }) }, text);
+    const lines = [started.text, ...(page === null ? [] : [`The page is always there: ${page}`])];
+    if (flags['at-login']) lines.push(await this.#startAtLogin(started.socket ?? socket));
+    const more = { ...(page !== null && { page }), ...(flags['at-login'] && { at_login: true }) };
+    this.done({ pid: started.pid, socket: started.socket, ...more }, lines.join('\n'));
+  }
+
+  /** @param socket of the running daemon, which a configuration file may have put elsewhere than this command looked. */
+  async #startAtLogin(socket: string): Promise<string> {
+    const options = { signal: this.signal, timeoutMs: this.timeoutMs };
+    const client = await ControlClient.open(socket, options);
+    const { text, warning } = startAtLogin(await client.call('status', {}, options).finally(() => client.close()));
+    if (warning) this.warning(warning);
+    return text;
   }
 
   /** @param wanted undefined: as the last time. @returns its address; null: none is wanted. */
@@ -106,16 +117,30 @@ start returns as soon as the daemon is ready. Without arguments, it starts the d
 
   async #status(): Promise<void> {
     const { pid, version, uptime_ms, socket, data_dir } = await this.ask('status', {});
-    this.answer({ pid, version, uptime_ms, socket, data_dir }, () =>
+    const at_login = startsAtLogin(socket);
+    this.answer({ pid, version, uptime_ms, socket, data_dir, at_login }, () =>
       facts([
         ['daemon', `version ${version}, process ${pid}, running for ${formatDuration(uptime_ms)}`],
         ['socket', socket],
         ['data', data_dir],
+        ['at login', at_login ? 'starts' : 'does not start (mt daemon start --at-login)'],
       ]),
     );
   }
 
-  async #stop(pid: number): Promise<void> {
+  /** @param pid null: none runs. */
+  async #stop(pid: number | null, socket: string, isForGood: boolean): Promise<void> {
+    const atLogin = isForGood ? `\n${stopAtLogin(socket)}` : '';
+    await this.#endPage(socket);
+    if (pid !== null) await this.#endProcess(pid);
+    const text =
+      pid === null
+        ? `mini-torrent is not running (no daemon answers at ${socket}).`
+        : `Stopped mini-torrent (process ${pid}).`;
+    this.done({ stopped: pid, ...(isForGood && { at_login: startsAtLogin(socket) }) }, `${text}${atLogin}`);
+  }
+
+  async #endProcess(pid: number): Promise<void> {
     try {
       await this.stopDaemon();
     } catch (error) {

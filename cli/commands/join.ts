@@ -6,6 +6,7 @@ import { idSchema, requireId, similarUserExists } from '../../codec/ids.ts';
 import { decodeInvitation, encodeInvitation, INVITATION_TEXT_LENGTH_MAX } from '../../codec/invitation.ts';
 import { shellWord } from '../../codec/system/shell-word.ts';
 import { passwordArg } from '../arguments.ts';
+import { offerAtLogin } from '../at-login.ts';
 import { BaseCommand } from '../base-command.ts';
 import { joinCodeWords } from '../code-words.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
@@ -94,6 +95,7 @@ It starts the daemon, creates your account and makes you a member of the group. 
         ? `You are in, as ${user_id}. Make a group with: mt create_group <group_id>${there}`
         : `You are a member of ${group_id}, as ${user_id}. See its files: mt list_files ${group_id}${there}`,
     );
+    await offerAtLogin({ after: 'join', flags, status: () => this.ask('status', {}), signal: this.signal });
   }
 
   /** Makes the account, or logs in to the one that exists. */

@@ -2,6 +2,7 @@ import * as Args from '@oclif/core/args';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { requireNotEverything } from '../arguments.ts';
+import { offerAtLogin } from '../at-login.ts';
 import { BaseCommand } from '../base-command.ts';
 import { DIRECTORY_ERRORS } from '../error-sets.ts';
 import { harmless } from '../render/harmless.ts';
@@ -48,6 +49,12 @@ The directory is synced until mt unsync, also after a restart. mt keep and mt wa
     const synced = { group_id, path: await sync(ask, { group_id, path }), new_sync: known?.is_synced !== true };
     const how = synced.new_sync ? 'is now' : 'is already';
     this.done(synced, `${harmless(synced.path)} ${how} the folder of ${group_id}. See how far it is: mt sync`);
+    await offerAtLogin({
+      after: 'sync',
+      flags: this.globals,
+      status: () => this.ask('status', {}),
+      signal: this.signal,
+    });
     if (this.globals.json || this.globals.quiet) return;
     const { everyone_edits } = await this.ask('list_members', { group_id });
     if (everyone_edits) return;

@@ -66,10 +66,22 @@ export function knownTrackers(env: NodeJS.ProcessEnv): string {
 
 /** A peer daemon's control socket: MT_SOCKET, else in $XDG_RUNTIME_DIR/mini-torrent/, else in the default data directory. */
 export function defaultSocket(env: NodeJS.ProcessEnv): string {
-  if (env.MT_SOCKET) return env.MT_SOCKET;
-  if (env.XDG_RUNTIME_DIR && isAbsolute(env.XDG_RUNTIME_DIR) && !isForeign(env.XDG_RUNTIME_DIR)) {
-    return join(env.XDG_RUNTIME_DIR, 'mini-torrent', 'peerd.sock');
-  }
+  return env.MT_SOCKET || (runtimeSocket(env) ?? lastingSocket(env));
+}
+
+/** The user's runtime directory, which the system removes at their last logout; null: there is none. */
+export function runtimeDir({ XDG_RUNTIME_DIR: folder }: NodeJS.ProcessEnv): string | null {
+  return folder && isAbsolute(folder) && !isForeign(folder) ? resolve(folder) : null;
+}
+
+/** The default socket where there is a runtime directory. */
+export function runtimeSocket(env: NodeJS.ProcessEnv): string | null {
+  const folder = runtimeDir(env);
+  return folder && join(folder, 'mini-torrent', 'peerd.sock');
+}
+
+/** The default socket where there is none. A daemon at `runtimeSocket` with the default data directory listens here as well. */
+export function lastingSocket(env: NodeJS.ProcessEnv): string {
   return join(defaultPeerDir(env), 'peerd.sock');
 }
 

@@ -1,6 +1,6 @@
 // Opens the control socket so that only this user can reach it, and nobody else can take its place. One that a dead daemon left behind is
 // replaced, after it refused a connection.
-import { lstatSync, unlinkSync } from 'node:fs';
+import { chmodSync, lstatSync, unlinkSync } from 'node:fs';
 import { connect, type Server } from 'node:net';
 import type { Logger } from 'pino';
 import { MtError } from '../../codec/errors.ts';
@@ -34,6 +34,14 @@ export async function listenPrivately(server: Server, socket: string, log: Logge
   process.umask(before);
   await listening;
   return null;
+}
+
+/** The same below a directory that only this user can enter. It leaves the umask alone, which other threads of a running daemon use. */
+export async function listenInPrivateDirectory(server: Server, socket: string): Promise<void> {
+  await prepareSocketDirectory(socket);
+  await removeStale(socket);
+  await listenAt(server, socket, socket);
+  chmodSync(socket, 0o600);
 }
 
 async function listenOnPipe(server: Server, socket: string): Promise<Pipe> {

@@ -9,6 +9,7 @@ import { type Handlers, RpcConnection } from '../../codec/rpc.ts';
 import { type Pipe, proofOf } from '../../codec/system/pipes.ts';
 import { isDiskFull, stateError } from '../system/disk-error.ts';
 import { accountHandlers } from './accounts.ts';
+import { outliveLogout } from './after-logout.ts';
 import { commandHandlers } from './commands.ts';
 import type { ControlContext } from './context.ts';
 import { fileHandlers } from './files.ts';
@@ -29,7 +30,10 @@ type Connection = RpcConnection<Record<never, never>, ControlApi, typeof control
 export class ControlServer {
   readonly #context: ControlContext;
   readonly #handlers: Omit<Handlers<ControlApi>, 'stop_daemon' | 'prove_socket'>;
-  readonly #server: Server;
+  readonly #server = this.#createServer();
+  /** See after-logout.ts. */
+  readonly #secondServer = this.#createServer();
+  #stopChecks = (): void => {};
   readonly #connections = new Set<Connection>();
   readonly #log: Logger;
   readonly #onStopAsked: () => void;
@@ -54,21 +58,30 @@ export class ControlServer {
       ...keepHandlers(context),
       ...statusHandlers(context),
     });
-    this.#server = createServer((socket) => this.#serve(socket));
-    this.#server.maxConnections = CONNECTIONS_MAX;
   }
 
   /** @throws MtError ADDRESS_IN_USE when another daemon answers there, PERMISSION when the directory is open to others. */
   async listen(): Promise<void> {
-    this.#pipe = await listenPrivately(this.#server, this.#context.about.socket, this.#log);
+    const { socket, dataDir } = this.#context.about;
+    this.#pipe = await listenPrivately(this.#server, socket, this.#log);
+    const sockets = { main: this.#server, second: this.#secondServer, socket, dataDir };
+    this.#stopChecks = await outliveLogout(sockets, process.env, this.#log);
   }
 
   /** Whoever asked for the end of the daemon stays connected until the process has ended, and knows by that. */
   async close(): Promise<void> {
+    this.#stopChecks();
+    this.#secondServer.close();
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
     for (const connection of this.#connections) connection.close();
     for (const { duplex } of this.#connections) duplex.destroy();
     if (!this.#isEnding) await closed;
+  }
+
+  #createServer(): Server {
+    const server = createServer((socket) => this.#serve(socket));
+    server.maxConnections = CONNECTIONS_MAX;
+    return server;
   }
 
   /** Of the process that a connection leads to, whatever it is about. */

@@ -34,7 +34,10 @@ testOrSkip(
       await mt('join', code, 'bob', 'a password');
       await mt('download_file', 'lab', 'report', 'C:\\');
       assert.is(sha1Of(join(windows.disk, 'report')), sha1);
-      await mt('daemon', 'stop');
+      await mt('daemon', 'start', '--at-login');
+      assert.match(windows.runKey(), /mini-torrent +REG_SZ +"[^"]+\\mt\.exe" daemon start\s/);
+      await mt('daemon', 'stop', '--at-login');
+      assert.not.match(windows.runKey(), 'mini-torrent');
       assert.is((await windows.run('trackerd', ['--version'])).stdout.trim(), `mt-trackerd ${manifest.version}`);
     } finally {
       await windows.close();

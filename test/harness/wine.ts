@@ -107,6 +107,12 @@ export class Windows {
     return { ended, stdout: stdout! };
   }
 
+  /** What Windows starts at login, as `reg query` lists it. */
+  runKey(): string {
+    const words = ['reg', 'query', 'HKCU\\Software\\Microsoft\\Windows\\CurrentVersion\\Run'];
+    return spawnSync('wine', words, { env: this.#env, encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).stdout;
+  }
+
   /** Ends everything that runs there. */
   async close(): Promise<void> {
     this.#wine('wineserver', '-k');

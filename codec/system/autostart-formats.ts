@@ -1,0 +1,86 @@
+// An autostart entry in the format of each system: a systemd user unit, a launchd agent, a command line for the Run key. Pure.
+
+export interface AutostartEntry {
+  /** Of the unit, the agent or the registry value. */
+  readonly name: string;
+  readonly description: string;
+  /** Absolute paths of the executable and, unless it is the single executable, of its script. No shell and no PATH are involved. */
+  readonly program: readonly string[];
+  readonly args: readonly string[];
+  /** Variables that the user may have set in a shell's start-up file, which a service manager does not read. */
+  readonly env: Readonly<Record<string, string>>;
+  /** Whether the command ends once the process that it started runs in the background. */
+  readonly forks: boolean;
+  /** For what the command prints, where the system has no journal. */
+  readonly log: string;
+}
+
+/** A daemon has a file open for each transfer, and both systems allow few by default. */
+const OPEN_FILES_MAX = 16_384;
+/** DATA_DIR_LOCKED and ADDRESS_IN_USE: it was started by hand already. */
+const EXIT_IN_USE = 9;
+
+/** See systemd.service(5); for quoting, systemd.syntax(7). */
+export function systemdUnit({ description, program, args, env, forks }: AutostartEntry): string {
+  // Variables are expanded in arguments only.
+  const words = [...program, ...args].map((word, at) => unitWord(at === 0 ? word : word.replaceAll('$', '$$$$')));
+  return [
+    '# Written by the option --at-login of mini-torrent, which replaces it each time.',
+    '[Unit]',
+    `Description=${description}`,
+    `ConditionPathExists=${program.at(-1)!.replaceAll('%', '%%').replaceAll('\n', '')}`,
+    '',
+    '[Service]',
+    `Type=${forks ? 'forking' : 'exec'}`,
+    `ExecStart=${words.join(' ')}`,
+    ...Object.entries(env).map(([name, value]) => `Environment=${unitWord(`${name}=${value}`)}`),
+    'Restart=on-failure',
+    'RestartSec=5',
+    ...(forks ? [] : [`RestartPreventExitStatus=${EXIT_IN_USE}`]),
+    `LimitNOFILE=${OPEN_FILES_MAX}`,
+    '',
+    '[Install]',
+    'WantedBy=default.target',
+    '',
+  ].join('\n');
+}
+
+function unitWord(text: string): string {
+  // systemd reads the escapes that JSON uses.
+  return (/^[\w/.:=@+,-]+$/.test(text) ? text : JSON.stringify(text)).replaceAll('%', '%%');
+}
+
+/** See launchd.plist(5). */
+export function launchdAgent({ name, program, args, env, forks, log }: AutostartEntry): string {
+  const text = (value: string) => value.replaceAll(/[&<>]/g, (char) => `&#${char.charCodeAt(0)};`);
+  const string = (value: string) => `<string>${text(value)}</string>`;
+  return [
+    '<?xml version="1.0" encoding="UTF-8"?>',
+    '<!DOCTYPE plist PUBLIC "-//Apple//DTD PLIST 1.0//EN" "http://www.apple.com/DTDs/PropertyList-1.0.dtd">',
+    '<plist version="1.0">',
+    '<dict>',
+    `  <key>Label</key>${string(name)}`,
+    '  <key>ProgramArguments</key>',
+    '  <array>',
+    ...[...program, ...args].map((word) => `    ${string(word)}`),
+    '  </array>',
+    '  <key>EnvironmentVariables</key>',
+    '  <dict>',
+    ...Object.entries(env).map(([variable, value]) => `    <key>${variable}</key>${string(value)}`),
+    '  </dict>',
+    '  <key>RunAtLoad</key><true/>',
+    '  <key>KeepAlive</key><dict><key>SuccessfulExit</key><false/></dict>',
+    ...(forks ? ['  <key>AbandonProcessGroup</key><true/>'] : []),
+    `  <key>SoftResourceLimits</key><dict><key>NumberOfFiles</key><integer>${OPEN_FILES_MAX}</integer></dict>`,
+    `  <key>StandardErrorPath</key>${string(log)}`,
+    '</dict>',
+    '</plist>',
+    '',
+  ].join('\n');
+}
+
+/** As CommandLineToArgvW reads it: backslashes are doubled only before a quote. */
+export function windowsCommandLine({ program, args }: AutostartEntry): string {
+  const quote = (word: string) => `"${word.replaceAll(/(\\*)"/g, '$1$1\\"').replace(/\\+$/, '$&$&')}"`;
+  return [...program.map(quote), ...args.map((word) => (/^[\w.:-]+$/.test(word) ? word : quote(word)))].join(' ');
+}

@@ -1,0 +1,179 @@
+// Installs and removes the entry that makes the system start a program when its user logs in. It starts and stops nothing itself.
+import { spawnSync } from 'node:child_process';
+import { hash } from 'node:crypto';
+import {
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
+import { isMtError, MtError } from '../errors.ts';
+import { type AutostartEntry, launchdAgent, systemdUnit, windowsCommandLine } from './autostart-formats.ts';
+import { SYSTEM } from './kind.ts';
+import { IS_SINGLE } from './own-files.ts';
+import { configDir, homeDir, stateDir } from './places.ts';
+import { makePrivateDirectory } from './private.ts';
+
+const RUN_KEY = 'HKCU\\Software\\Microsoft\\Windows\\CurrentVersion\\Run';
+/** Windows does not run a longer command from that key. */
+const RUN_COMMAND_LENGTH_MAX = 260;
+const TOOL_MS_MAX = 10_000;
+/** They decide where the programs find their data and configuration. */
+const CARRIED_VARIABLES = ['XDG_STATE_HOME', 'XDG_CONFIG_HOME', 'MT_PEERD_CONFIG', 'MT_TRACKERD_CONFIG'];
+
+type Env = NodeJS.ProcessEnv;
+
+/** Where one system keeps the entries. */
+interface Registry {
+  /** The file or registry value, to show to people. */
+  place(name: string, env: Env): string;
+  has(name: string, env: Env): boolean;
+  add(entry: AutostartEntry, env: Env): void;
+  remove(name: string, env: Env): void;
+}
+
+const systemd: Registry = {
+  place: (name, env) => join(unitsDir(env), `${name}.service`),
+  has: (name, env) => lstatSync(unitLink(name, env), { throwIfNoEntry: false }) !== undefined,
+  // What `systemctl --user enable` does. That needs a running user manager, which `su` and some ssh sessions lack.
+  add(entry, env) {
+    replaceFile(this.place(entry.name, env), systemdUnit(entry));
+    const link = unitLink(entry.name, env);
+    mkdirSync(dirname(link), { recursive: true });
+    rmSync(link, { force: true });
+    symlinkSync(this.place(entry.name, env), link);
+    runTool('systemctl', ['--user', 'daemon-reload'], env);
+  },
+  remove(name, env) {
+    rmSync(unitLink(name, env), { force: true });
+    rmSync(this.place(name, env), { force: true });
+    runTool('systemctl', ['--user', 'daemon-reload'], env);
+  },
+};
+
+/** launchd loads every agent of this directory at login. */
+const launchd: Registry = {
+  place: (name, env) => join(homeDir(env), 'Library', 'LaunchAgents', `${name}.plist`),
+  has(name, env) {
+    return existsSync(this.place(name, env));
+  },
+  add(entry, env) {
+    makePrivateDirectory(dirname(entry.log));
+    replaceFile(this.place(entry.name, env), launchdAgent(entry));
+  },
+  remove(name, env) {
+    rmSync(this.place(name, env), { force: true });
+  },
+};
+
+const runKey: Registry = {
+  place: (name) => `${RUN_KEY}\\${name}`,
+  has: (name, env) => runTool(regExe(env), ['query', RUN_KEY, '/v', name], env),
+  add(entry, env) {
+    const line = windowsCommandLine(entry);
+    if (line.length > RUN_COMMAND_LENGTH_MAX) {
+      throw new MtError(
+        'INVALID_ARGUMENT',
+        `Windows runs at most ${RUN_COMMAND_LENGTH_MAX} characters at login, and this command has ${line.length}: ${line}`,
+        'Use shorter paths, or put the options into the configuration file.',
+      );
+    }
+    if (!runTool(regExe(env), ['add', RUN_KEY, '/v', entry.name, '/d', line, '/f'], env))
+      throw new Error('reg add failed');
+  },
+  remove(name, env) {
+    if (!runTool(regExe(env), ['delete', RUN_KEY, '/v', name, '/f'], env)) throw new Error('reg delete failed');
+  },
+};
+
+const REGISTRY = { linux: systemd, macos: launchd, windows: runKey }[SYSTEM];
+
+/** @param instance the path that tells this daemon or tracker from the user's usual one; null: it is the usual one. */
+export function autostartName(base: string, instance: string | null): string {
+  return instance === null ? base : `${base}-${hash('sha256', instance).slice(0, 8)}`;
+}
+
+export function hasAutostart(name: string, env: Env): boolean {
+  return REGISTRY.has(name, env);
+}
+
+/**
+ * Makes the running program start at login with these arguments. An entry of that name is replaced.
+ * @param args what follows the script, or the single executable.
+ * @returns where the entry is, and why it will have no effect here, if so. @throws MtError PERMISSION, DISK_FULL, INVALID_ARGUMENT
+ */
+export function installAutostart(
+  wanted: Pick<AutostartEntry, 'name' | 'description' | 'args' | 'forks'>,
+  env: Env,
+): { place: string; warning: string | null } {
+  const carried = CARRIED_VARIABLES.flatMap((name) => (env[name] ? [[name, env[name]]] : []));
+  const log = join(stateDir(env), `${wanted.name}.log`);
+  const place = REGISTRY.place(wanted.name, env);
+  explaining(`${place} cannot be written`, () => {
+    REGISTRY.add({ ...wanted, program: thisProgram(), env: Object.fromEntries(carried), log }, env);
+  });
+  // sd_booted(3)
+  const isUnused = SYSTEM === 'linux' && !existsSync('/run/systemd/system');
+  return { place, warning: isUnused ? 'systemd is not running on this computer, so nothing starts at login.' : null };
+}
+
+/** @returns whether there was one. @throws MtError PERMISSION */
+export function removeAutostart(name: string, env: Env): boolean {
+  if (!REGISTRY.has(name, env)) return false;
+  explaining(`${REGISTRY.place(name, env)} cannot be removed`, () => REGISTRY.remove(name, env));
+  return true;
+}
+
+/** How an entry comes to run from boot on, without a login; null: this system has no such command. */
+export const BEFORE_LOGIN_COMMAND: string | null = SYSTEM === 'linux' ? 'loginctl enable-linger' : null;
+
+function thisProgram(): string[] {
+  // Homebrew removes the directory of a version at the next upgrade, and keeps a link to the current one.
+  const linked = process.execPath.replace(/\/Cellar\/(node[^/]*)\/[^/]+\//, '/opt/$1/');
+  const executable = existsSync(linked) ? linked : process.execPath;
+  return IS_SINGLE ? [executable] : [executable, realpathSync(process.argv[1]!)];
+}
+
+function unitsDir(env: Env): string {
+  return join(dirname(configDir(env)), 'systemd', 'user');
+}
+
+function unitLink(name: string, env: Env): string {
+  return join(unitsDir(env), 'default.target.wants', `${name}.service`);
+}
+
+/** By its full path: Windows looks in the working directory first, which may be a shared folder. */
+function regExe(env: Env): string {
+  return join(env.SystemRoot ?? 'C:\\Windows', 'System32', 'reg.exe');
+}
+
+function runTool(command: string, args: readonly string[], env: Env): boolean {
+  return spawnSync(command, args, { env, stdio: 'ignore', windowsHide: true, timeout: TOOL_MS_MAX }).status === 0;
+}
+
+function replaceFile(path: string, text: string): void {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(`${path}.new`, text, { mode: 0o644 });
+  renameSync(`${path}.new`, path);
+}
+
+function explaining(what: string, work: () => void): void {
+  try {
+    work();
+  } catch (cause) {
+    if (isMtError(cause)) throw cause;
+    const { code, message } = cause as NodeJS.ErrnoException;
+    const isFull = code === 'ENOSPC' || code === 'EDQUOT';
+    throw new MtError(
+      isFull ? 'DISK_FULL' : 'PERMISSION',
+      `The autostart entry ${what} (${code ?? message})`,
+      undefined,
+      { cause },
+    );
+  }
+}

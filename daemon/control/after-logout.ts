@@ -1,0 +1,52 @@
+// Keeps the daemon reachable after its user has logged out, when the system removes XDG_RUNTIME_DIR with the control socket in it. The
+// socket is made again once that directory is back. The default daemon also has a second socket, in its data directory, for the time between.
+import { existsSync } from 'node:fs';
+import type { Server } from 'node:net';
+import { sep } from 'node:path';
+import type { Logger } from 'pino';
+import { toMtError } from '../../codec/errors.ts';
+import { HAS_PIPES } from '../../codec/system/pipes.ts';
+import {
+  defaultPeerDir,
+  lastingSocket,
+  requireSocketPath,
+  runtimeDir,
+  runtimeSocket,
+} from '../../codec/system/places.ts';
+import { listenInPrivateDirectory } from './listen.ts';
+
+const CHECK_MS = 1_000;
+
+interface Sockets {
+  /** Listens at `socket` already. */
+  readonly main: Server;
+  readonly second: Server;
+  readonly socket: string;
+  readonly dataDir: string;
+}
+
+/** @returns stops the checks; closing the servers is the caller's job. */
+export async function outliveLogout(sockets: Sockets, env: NodeJS.ProcessEnv, log: Logger): Promise<() => void> {
+  const { main, second, socket, dataDir } = sockets;
+  const runtime = runtimeDir(env);
+  if (HAS_PIPES || runtime === null || !socket.startsWith(`${runtime}${sep}`)) return () => {};
+  let lastProblem = '';
+  const listen = async (server: Server, path: string): Promise<void> => {
+    try {
+      await listenInPrivateDirectory(server, requireSocketPath(path));
+    } catch (error) {
+      const { message } = toMtError(error);
+      if (message !== lastProblem) log.warn({ socket: path, why: message }, 'cannot listen on a control socket');
+      lastProblem = message;
+    }
+  };
+  if (socket === runtimeSocket(env) && dataDir === defaultPeerDir(env)) await listen(second, lastingSocket(env));
+
+  const check = async (): Promise<void> => {
+    // Closing unlinks the path, so it must happen before anything is there again.
+    if (main.listening && !existsSync(socket)) main.close();
+    if (!main.listening && existsSync(runtime)) await listen(main, socket);
+  };
+  const timer = setTimeout(() => check().then(() => timer.refresh()), CHECK_MS).unref();
+  return () => clearTimeout(timer);
+}

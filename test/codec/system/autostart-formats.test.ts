@@ -1,0 +1,42 @@
+// Paths with the characters that each format gives a meaning to.
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import {
+  type AutostartEntry,
+  launchdAgent,
+  systemdUnit,
+  windowsCommandLine,
+} from '../../../codec/system/autostart-formats.ts';
+
+const test = suite('autostart formats');
+const entry: AutostartEntry = {
+  name: 'mini-torrent',
+  description: 'mini-torrent daemon',
+  program: ['/home/a b/100%/mt'],
+  args: ['daemon', 'start', '--data-dir', '/x/$HOME "q" \\ <&>\nExecStop=y'],
+  env: { XDG_STATE_HOME: '/s t/%h' },
+  forks: true,
+  log: '/log',
+};
+
+test('systemd expands nothing, and a newline starts no setting', () => {
+  const lines = systemdUnit(entry).split('\n');
+  assert.equal(
+    lines.filter((line) => /^(Exec|Environment)/.test(line)),
+    [
+      String.raw`ExecStart="/home/a b/100%%/mt" daemon start --data-dir "/x/$$HOME \"q\" \\ <&>\nExecStop=y"`,
+      'Environment="XDG_STATE_HOME=/s t/%%h"',
+    ],
+  );
+});
+
+test('launchd gets each word as text', () => {
+  assert.match(launchdAgent(entry), '<string>/x/$HOME "q" \\ &#60;&#38;&#62;\nExecStop=y</string>');
+});
+
+test('Windows splits the line into the same words', () => {
+  const line = windowsCommandLine({ ...entry, program: ['C:\\A B\\mt.exe'], args: ['--data-dir', 'D:\\', 'a\\"b'] });
+  assert.is(line, String.raw`"C:\A B\mt.exe" --data-dir "D:\\" "a\\\"b"`);
+});
+
+test.run();
