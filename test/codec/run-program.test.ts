@@ -1,15 +1,6 @@
 // The door of the programs under an older Node, in a package made for the test. Skipped where there is no older Node.
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
-import {
-  copyFileSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { suite } from 'uvu';
@@ -40,11 +31,7 @@ const MAIN = `
 
 function makePackage({ withNode = true, isBuilt = true } = {}): { dir: string; bin: string } {
   const dir = mkdtempSync(join(tmpdir(), 'mt-'));
-  mkdirSync(join(dir, 'codec', 'bin'), { recursive: true });
-  copyFileSync(
-    join(import.meta.dirname, '../../codec/bin/run-program.cjs'),
-    join(dir, 'codec', 'bin', 'run-program.cjs'),
-  );
+  cpSync(join(import.meta.dirname, '../../codec/bin'), join(dir, 'codec', 'bin'), { recursive: true });
   const bin = join(dir, 'bin.cjs');
   writeFileSync(bin, "require('./codec/bin/run-program.cjs')('mt-test', 'dist/main.cjs');");
   mkdirSync(join(dir, 'dist'));
