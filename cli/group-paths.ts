@@ -1,14 +1,34 @@
 // Paths in a group, as people type them and as JSON listings show them.
 import { realpathSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join, relative, sep } from 'node:path';
+import { unescapeBidi } from '../codec/bidi.ts';
+import type { ControlApi } from '../codec/control-api.ts';
 import { MtError } from '../codec/errors.ts';
-import { fileNameOfPath, pathOfFileName, pathProblem } from '../codec/group-path.ts';
+import { pathOfFileName, pathProblem } from '../codec/group-path.ts';
 import { printable } from '../codec/ids.ts';
+import type { Params, Result } from '../codec/rpc.ts';
+import { isDiskPath } from './arguments.ts';
 
-/** The group's name for a typed path: `notes/plan.txt` is `notes∕plan.txt`. An invalid path stays as typed, for the error that names it. */
-export function fileNameOfTyped(typed: string): string {
-  const path = typed.normalize('NFC');
-  return pathProblem(path) === null ? fileNameOfPath(path) : typed;
+type Listing = 'show_kept' | 'list_watches' | 'show_shares';
+type AskDaemon = <M extends Listing>(method: M, params: Params<ControlApi, M>) => Promise<Result<ControlApi, M>>;
+
+/**
+ * What a group calls a path on this disk, so that people can name a file as their file manager or shell completes it.
+ * @param path absolute; it need not exist any more.
+ * @returns '' for the group's folder itself, null when it is neither in a folder of the group nor shared with it.
+ */
+export async function pathInGroup(groupId: string, path: string, ask: AskDaemon): Promise<string | null> {
+  const [{ kept }, { watches }] = await Promise.all([ask('show_kept', {}), ask('list_watches', {})]);
+  const roots = [
+    ...kept.filter((row) => row.group_id === groupId).map((row) => row.directory),
+    ...watches.filter((row) => row.group_id === groupId).map((row) => row.path),
+  ];
+  const inside = belowAny(roots, path);
+  if (inside !== null) return inside;
+  const { shares } = await ask('show_shares', {});
+  const spellings = spellingsOf(path);
+  const share = shares.find((row) => row.group_id === groupId && spellings.includes(row.path));
+  return share ? pathOfFileName(share.file_name) : null;
 }
 
 /**
@@ -19,8 +39,8 @@ export function fileNameOfTyped(typed: string): string {
  * @throws MtError INVALID_ARGUMENT, INVALID_NAME
  */
 export function groupPathOf(typed: string, roots: readonly string[], resolve: (typed: string) => string): string {
-  const slashed = typed.replaceAll(sep, '/');
-  const isLocal = isAbsolute(typed) || /^(\.\.?|~)(\/|$)/.test(slashed);
+  const slashed = unescapeBidi(typed).replaceAll(sep, '/');
+  const isLocal = isDiskPath(typed) || isAbsolute(typed) || /^(\.\.?|~)(\/|$)/.test(slashed);
   const below = isLocal ? belowAny(roots, resolve(typed)) : null;
   // Outside the folder, `./docs` can only mean the folder's own `docs`.
   if (isLocal && below === null && !slashed.startsWith('./')) {
@@ -38,14 +58,18 @@ export function groupPathOf(typed: string, roots: readonly string[], resolve: (t
 }
 
 function belowAny(roots: readonly string[], absolute: string): string | null {
-  // A link inside the folder is an entry of its own, so the path as typed is tried first.
-  for (const path of [absolute, withoutLinks(absolute)]) {
-    for (const root of roots) {
+  for (const path of spellingsOf(absolute)) {
+    for (const root of roots.flatMap((one) => [one, withoutLinks(one)])) {
       const names = relative(root, path).split(sep);
       if (names[0] !== '..' && !isAbsolute(names.join(sep))) return names.join('/');
     }
   }
   return null;
+}
+
+/** The path as typed comes first, because a link inside a folder is an entry of its own. */
+function spellingsOf(path: string): string[] {
+  return [path, join(withoutLinks(dirname(path)), basename(path)), withoutLinks(path)];
 }
 
 /** Resolves the links in the part of a path that exists. */

@@ -7,11 +7,13 @@ import { type Address, printable } from '../codec/ids.ts';
 import { type AdmissionLimits, readConnectionLimits } from '../codec/service/admission.ts';
 import { type LogLevel, parseLogLevel } from '../codec/service/log.ts';
 import { parsePort } from '../codec/service/monitor.ts';
-import { loadSettings, printConfig } from '../codec/service/settings.ts';
+import { loadSettings, printConfig, type Settings } from '../codec/service/settings.ts';
 import { ownTrackerDir, ownTrackerInfo } from '../codec/system/places.ts';
 import { parseAddress } from '../codec/tracker-info.ts';
+import { joinUnits, parseRate } from '../codec/typed-size.ts';
 import { CONNECTIONS_DEFAULT } from './node/settings.ts';
-import { defaultClusterKey, defaultDataDir } from './paths.ts';
+import { clusterKeyPath, defaultDataDir } from './paths.ts';
+import type { TrackerRelaySettings } from './relay/start.ts';
 
 /** What environment and configuration file may set too. */
 const OPTIONS = {
@@ -25,7 +27,13 @@ const OPTIONS = {
   'retain-events': { kind: 'text' },
   'max-connections': { kind: 'text' },
   'max-connections-per-address': { kind: 'text' },
+  relay: { kind: 'switch' },
+  'relay-port': { kind: 'text' },
+  'relay-rate': { kind: 'text' },
 } as const;
+
+/** Of the tracker and all its subcommands. */
+const SIZE_OPTIONS: ReadonlySet<string> = new Set(['rate', 'relay-rate', 'user-rate', 'metadata-per-user']);
 
 export interface TrackerArguments {
   readonly trackerInfoFile: string;
@@ -44,6 +52,12 @@ export interface TrackerArguments {
   /** 0: any free one; null: no monitoring. */
   readonly metricsPort: number | null;
   readonly connections: AdmissionLimits;
+  /** Null: this tracker runs no relay. */
+  readonly relay: TrackerRelaySettings | null;
+  /** Whether to install or to remove the autostart entry; null: neither. */
+  readonly atLogin: boolean | null;
+  /** Arguments that start the same tracker from any directory, without the variables of this shell. */
+  readonly restartArgs: readonly string[];
   /** What --print-config shows; null: it was not asked for. */
   readonly config: string | null;
 }
@@ -59,6 +73,11 @@ export function parseTrackerArguments(argv: readonly string[], env: NodeJS.Proce
     'retain-events': { type: 'string' },
     'max-connections': { type: 'string' },
     'max-connections-per-address': { type: 'string' },
+    relay: { type: 'boolean' },
+    'relay-port': { type: 'string' },
+    'relay-rate': { type: 'string' },
+    'at-login': { type: 'boolean' },
+    'no-at-login': { type: 'boolean' },
     config: { type: 'string' },
     'print-config': { type: 'boolean' },
   });
@@ -84,12 +103,15 @@ export function parseTrackerArguments(argv: readonly string[], env: NodeJS.Proce
     number,
     isOwn,
     dataDir: isOwn ? ownDir : (settings.get('data-dir') ?? resolve(defaultDataDir(env, number))),
-    clusterKey: settings.get('cluster-key') ?? resolve(defaultClusterKey(env)),
+    clusterKey: settings.get('cluster-key') ?? clusterKeyPath(undefined, env),
     listen: listen === undefined ? null : parseListen(listen),
     logLevel: parseLogLevel(settings.get('log-level') ?? 'info'),
     metricsPort: metricsPort ? parsePort('--metrics-port', metricsPort) : null,
     retainEvents: retain ? parseIndex('--retain-events', retain) : null,
     connections: readConnectionLimits(settings, CONNECTIONS_DEFAULT),
+    relay: readRelay(settings),
+    atLogin: values['no-at-login'] ? false : (values['at-login'] ?? null),
+    restartArgs: restartArgs(settings, values.config !== undefined),
   };
   const shown = {
     'tracker-info': args.trackerInfoFile,
@@ -102,8 +124,37 @@ export function parseTrackerArguments(argv: readonly string[], env: NodeJS.Proce
     'retain-events': args.retainEvents,
     'max-connections': args.connections.total,
     'max-connections-per-address': args.connections.perAddress,
+    relay: args.relay !== null,
+    'relay-port': args.relay?.port ?? null,
+    'relay-rate': args.relay?.bytesPerS ?? null,
   };
   return { ...args, config: values['print-config'] === true ? printConfig(settings, shown) : null };
+}
+
+function restartArgs(settings: Settings<keyof typeof OPTIONS>, namesConfig: boolean): string[] {
+  const names = Object.keys(OPTIONS) as (keyof typeof OPTIONS)[];
+  const told = names.filter((name) => ['flag', 'environment'].includes(settings.from(name)));
+  const isPositional = (name: keyof typeof OPTIONS) => 'positional' in OPTIONS[name];
+  const positionals = told.some(isPositional) ? names.filter(isPositional).map((name) => settings.get(name)!) : [];
+  const flags = told.flatMap((name) => {
+    if (isPositional(name)) return [];
+    if (OPTIONS[name].kind === 'switch') return settings.isOn(name) ? [`--${name}`] : [];
+    return [`--${name}`, settings.get(name)!];
+  });
+  return [...positionals, ...flags, ...(namesConfig ? ['--config', settings.file!] : [])];
+}
+
+function readRelay(settings: Settings<keyof typeof OPTIONS>): TrackerRelaySettings | null {
+  const port = settings.get('relay-port');
+  if (!settings.isOn('relay')) {
+    const idle = (['relay-port', 'relay-rate'] as const).find((name) => settings.from(name) === 'flag');
+    if (idle) throw usage(`--${idle} needs --relay`);
+    return null;
+  }
+  return {
+    port: port ? parsePort('--relay-port', port) : null,
+    bytesPerS: parseRate('--relay-rate', settings.get('relay-rate') ?? '0'),
+  };
 }
 
 /** A tracker number as typed. @throws MtError INVALID_ARGUMENT */
@@ -126,7 +177,7 @@ export function parseIndex(option: string, text: string): number {
 /** node:util's parseArgs, with an error of ours. @throws MtError USAGE */
 export function parseOptions<const O extends ParseArgsOptionsConfig>(argv: readonly string[], options: O) {
   try {
-    return parseArgs({ args: [...argv], allowPositionals: true, options });
+    return parseArgs({ args: joinUnits(argv, (option) => SIZE_OPTIONS.has(option)), allowPositionals: true, options });
   } catch (error) {
     throw usage((error as Error).message);
   }

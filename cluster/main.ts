@@ -1,7 +1,7 @@
 // mt-trackerd: puts arguments, key, lock, log and tracker together, and stops the tracker on a signal.
 import { createInterface } from 'node:readline';
 import type { Logger } from 'pino';
-import { MtError, toMtError } from '../codec/errors.ts';
+import { isMtError, MtError, toMtError } from '../codec/errors.ts';
 import { formatAddress } from '../codec/ids.ts';
 import { createLog } from '../codec/service/log.ts';
 import { notifySystemd } from '../codec/service/notify.ts';
@@ -9,10 +9,12 @@ import { isForeground } from '../codec/system/processes.ts';
 import { onReloadSignal, onStopSignal } from '../codec/system/signals.ts';
 import { SUBCOMMANDS } from './admin/table.ts';
 import { parseTrackerArguments, type TrackerArguments } from './arguments.ts';
+import { startAtLogin, stopAtLogin } from './at-login.ts';
 import { loadClusterKey } from './cluster-key.ts';
 import { lockDataDir } from './data-dir.ts';
 import { monitorTracker } from './metrics.ts';
 import { everywhere, foundOwnCluster, whatNext } from './own-cluster.ts';
+import { offerTrackerRelay, startTrackerRelay } from './relay/start.ts';
 import { UnknownCommandError } from './state/commands.ts';
 import { Supervisor } from './supervisor.ts';
 import { readTrackerInfo } from './tracker-info-file.ts';
@@ -43,7 +45,18 @@ function endWithReader(): void {
 
 async function runOrShow(args: TrackerArguments): Promise<void> {
   if (args.config !== null) process.stdout.write(args.config);
-  else await runTracker(args);
+  else if (args.atLogin === false) stopAtLogin(args, process.env);
+  else if (args.atLogin === null) await runTracker(args);
+  else await runAlsoAtLogin(args);
+}
+
+/** The entry is written once its arguments have started a tracker, or when that tracker runs already. */
+async function runAlsoAtLogin(args: TrackerArguments): Promise<void> {
+  await runTracker(args).catch((error: unknown) => {
+    if (!isMtError(error, 'DATA_DIR_LOCKED')) throw error;
+    process.stdout.write('This tracker is already running.\n');
+  });
+  startAtLogin(args, process.env);
 }
 
 async function runTracker(args: TrackerArguments): Promise<void> {
@@ -75,12 +88,18 @@ async function runTracker(args: TrackerArguments): Promise<void> {
   const supervisor = new Supervisor({ ...args, addresses, listen, key, log, onFatal: fatal, onRemoved });
   const monitor = args.metricsPort === null ? null : await monitorTracker(args.metricsPort, supervisor);
   if (monitor) log.info({ port: monitor.port }, 'metrics are served on loopback');
+  const relay = args.relay && (await startTrackerRelay(args.relay, { listen, key, log }));
   const stop = stopWhenAsked(async () => {
+    relay?.close();
     await Promise.all([notifySystemd(log, 'STOPPING=1'), supervisor.stop(), monitor?.close()]);
     unlock();
   });
   onReloadSignal(() => reload(log));
   const tracker = await supervisor.start();
+  if (relay) {
+    offerTrackerRelay(relay, { number: args.number, bound: tracker.address, addresses }).catch(fatal);
+    log.info({ port: relay.address.port }, 'the relay listens; members must be able to reach this TCP port');
+  }
   const address = args.isOwn ? info.addresses[0]! : tracker.address;
   process.stdout.write(`mt-trackerd ${args.number} ready on ${formatAddress(address)}\n`);
   if (args.isOwn) process.stdout.write(whatNext(args, info));

@@ -4,14 +4,13 @@ import type { DownloadRow } from '../../codec/control-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
 import { requireFileName, requireId } from '../../codec/ids.ts';
+import { fileArgument } from '../../codec/system/shell-word.ts';
 import { fileOrDirectoryArg, groupArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { downloadSubdirectory, type SubdirectoryRequest, subdirectoryText } from '../download-subdirectory.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
-import { fileNameOfTyped } from '../group-paths.ts';
 import { harmless } from '../render/harmless.ts';
 import { ProgressBar, progressText } from '../render/progress.ts';
-import { quoted } from '../render/quoted.ts';
 import { formatSize, parseVersion, shortHash } from '../render/units.ts';
 
 export default class DownloadFile extends BaseCommand {
@@ -73,7 +72,7 @@ A path that ends with a slash fetches that subdirectory of a synced folder once,
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(DownloadFile);
     const group_id = requireId('group', args.group_id);
-    const file_name = requireFileName(fileNameOfTyped(args.file_name.replace(/(?<=[^/])\/$/, '')));
+    const file_name = requireFileName(await this.fileNameOf(group_id, args.file_name));
     const peer = flags.peer === undefined ? null : requireId('user', flags.peer);
     const destination = this.absolutePath(args.destination_path ?? '.');
     const version = flags.version === undefined ? null : parseVersion(flags.version);
@@ -124,6 +123,6 @@ function goesOn(group: string, file: string): MtError {
   return new MtError(
     'INTERRUPTED',
     'The download continues in the background',
-    `Watch it with: mt show_downloads --watch. Cancel it with: mt cancel_download ${group} ${quoted(file)}`,
+    `Watch it with: mt show_downloads --watch. Cancel it with: mt cancel_download ${group} ${fileArgument(file)}`,
   );
 }

@@ -4,6 +4,7 @@ import { isMtError, MtError } from '../../codec/errors.ts';
 import { type FolderRow, SELECTED_PATHS_MAX, type Selection } from '../../codec/folder-api.ts';
 import { requireId } from '../../codec/ids.ts';
 import { requireNotEverything } from '../arguments.ts';
+import { offerAtLogin } from '../at-login.ts';
 import { BaseCommand } from '../base-command.ts';
 import { DIRECTORY_ERRORS } from '../error-sets.ts';
 import { groupPathOf } from '../group-paths.ts';
@@ -76,7 +77,14 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     ];
     this.done(synced, lines.join('\n'));
     if (selection !== null) await this.#warnOfUnknown(group_id, selection);
-    if (path !== null) await this.#explainEditRights(group_id, synced.new_sync);
+    if (path === null) return;
+    await this.#explainEditRights(group_id, synced.new_sync);
+    await offerAtLogin({
+      after: 'sync',
+      flags: this.globals,
+      status: () => this.ask('status', {}),
+      signal: this.signal,
+    });
   }
 
   async #list(): Promise<void> {

@@ -1,7 +1,7 @@
 // The table `left_names`: shares whose file has left its name in a watched directory, and which name took its place. Knows only SQL.
 import { dirname, sep } from 'node:path';
 import type { Statement } from 'better-sqlite3';
-import { pathOfName } from '../../codec/folder-names.ts';
+import { pathOfFileName as pathOfName } from '../../codec/group-path.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import type { Sqlite } from './store.ts';
 import type { WatchRecord } from './watch-store.ts';

@@ -14,12 +14,15 @@ import type { EventOf, Params, Result } from '../../codec/rpc.ts';
 import { ClusterClock } from '../../codec/service/cluster-clock.ts';
 import type { RequestId, TrackerApi } from '../../codec/tracker-rpc.ts';
 import type { SettingsStore } from '../store/settings-store.ts';
+import { type Attempts, verdictOf } from './attempts.ts';
 import { TrackerConnector } from './connector.ts';
 import { explained, type TrackerLink } from './dial-tracker.ts';
-import { isRetryable, noQuorum, noTracker, notLoggedIn, outcomeUnknown } from './errors.ts';
+import { isRetryable, noQuorum, notLoggedIn, outcomeUnknown } from './errors.ts';
 import { type Page, type ReadParams, type RowsOf, rowsIn, untilSent, withShape } from './listing.ts';
 import { RequestIds } from './request-ids.ts';
+import { withLocalSuggestion } from './suggestions.ts';
 import type { ClusterTrust } from './trust.ts';
+import { WITHOUT_SESSION } from './without-session.ts';
 
 /** How long a command waits for a quorum unless the user says otherwise. */
 export const COMMAND_MS_DEFAULT = 10_000;
@@ -59,26 +62,6 @@ export interface TrackerClientOptions {
   readonly addresses: readonly Address[];
   /** A tracker answers, or none does any more. */
   readonly onLink?: (link: TrackerLink | null) => void;
-}
-
-/** Asked by who is not logged in yet. */
-const WITHOUT_SESSION: ReadonlySet<string> = new Set([
-  'login',
-  'create_user',
-  'join',
-  'open_invitation',
-  'tracker_status',
-  'read_clocks',
-]);
-
-interface Attempts {
-  readonly method: string;
-  readonly signal: AbortSignal;
-  readonly deadlineMs: number;
-  /** A tracker may have taken it. */
-  uncertain: boolean;
-  /** Why the last attempt failed. */
-  lastError: MtError | null;
 }
 
 export class TrackerClient {
@@ -176,6 +159,22 @@ export class TrackerClient {
     return this.#read(method, full, this.#begin(method, settings));
   }
 
+  /** One read over `TrackerConnector.extraLink`. @returns null when that tracker cannot answer now. @throws MtError as it decided. */
+  async readFromNewPort<M extends ReadMethod>(
+    method: M,
+    params: ReadParams<M>,
+    settings: { readonly timeoutMs: number; readonly signal: AbortSignal },
+  ): Promise<{ answer: Result<TrackerApi, M>; local: Address } | null> {
+    const full = { session: this.#requireSession({}), ...params } as unknown as Params<TrackerApi, M>;
+    const link = await this.#connector.extraLink(settings.signal);
+    try {
+      return link && { answer: await link.rpc.call(method, full, settings), local: link.local };
+    } catch (error) {
+      if (isRetryable(error)) return null;
+      throw explained(error, link!, method);
+    }
+  }
+
   /** A whole listing. @param from the key behind which it begins; null: at its start. */
   async listAll<M extends ListMethod>(
     method: M,
@@ -227,7 +226,8 @@ export class TrackerClient {
         await link.rpc.call(method, full, { signal: either, onEvent });
       } catch (error) {
         if (either.aborted) return;
-        if (!isRetryable(error) && !isMtError(error, 'UNTRUSTED_CLUSTER', 'PROTOCOL_VERSION')) throw error;
+        if (!isRetryable(error) && !isMtError(error, 'UNTRUSTED_CLUSTER', 'PROTOCOL_VERSION'))
+          throw withLocalSuggestion(error);
       }
       await sleep(RETRY_MS * (0.5 + Math.random()), null, { ref: false });
     }
@@ -311,17 +311,18 @@ export class TrackerClient {
     for (;;) {
       const link = await this.#linkBefore(attempts);
       const leftMs = Math.ceil(attempts.deadlineMs - performance.now());
-      if (leftMs <= 0) throw this.#verdict(attempts);
+      if (leftMs <= 0) throw verdictOf(attempts, this.linkError);
       try {
         const answer = send(link, Math.min(ATTEMPT_MS_MAX, leftMs));
         return await this.#connector.answered(link, answer);
       } catch (error) {
-        if (attempts.signal.aborted || !isRetryable(error)) throw explained(error, link, attempts.method);
+        if (attempts.signal.aborted || !isRetryable(error))
+          throw withLocalSuggestion(explained(error, link, attempts.method));
         attempts.lastError = error;
         if (isMtError(error, 'CLOSED', 'TIMEOUT', 'OUTCOME_UNKNOWN')) attempts.uncertain = true;
         if (isMtError(error, 'NO_QUORUM', 'TIMEOUT', 'OUTCOME_UNKNOWN')) this.#connector.leave(link, error);
       }
-      if (performance.now() >= attempts.deadlineMs) throw this.#verdict(attempts);
+      if (performance.now() >= attempts.deadlineMs) throw verdictOf(attempts, this.linkError);
       // A link that broke is replaced at once; a cluster that cannot answer is not hammered.
       if (!isMtError(attempts.lastError, 'CLOSED')) await sleep(RETRY_MS * (0.5 + Math.random()));
     }
@@ -333,17 +334,9 @@ export class TrackerClient {
     try {
       return await this.#connector.link(signal);
     } catch (error) {
-      if (isMtError(error, 'CANCELLED') && !attempts.signal.aborted) throw this.#verdict(attempts);
+      if (isMtError(error, 'CANCELLED') && !attempts.signal.aborted) throw verdictOf(attempts, this.linkError);
       if (attempts.uncertain) throw outcomeUnknown(attempts.method);
       throw error;
     }
-  }
-
-  #verdict(attempts: Attempts): MtError {
-    if (attempts.uncertain) return outcomeUnknown(attempts.method);
-    if (attempts.lastError) return noQuorum();
-    const why = this.#connector.lastError;
-    if (why && !isMtError(why, 'CLOSED')) return why;
-    return noTracker();
   }
 }

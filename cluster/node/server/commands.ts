@@ -5,9 +5,9 @@ import { isValidFileName } from '../../../codec/ids.ts';
 import { loggedCommands } from '../../../codec/logged-commands.ts';
 import { decodeManifest, manifestHash } from '../../../codec/manifest.ts';
 import type { Params } from '../../../codec/rpc.ts';
-import { shellWord } from '../../../codec/system/shell-word.ts';
 import type { RequestId, TrackerApi } from '../../../codec/tracker-rpc.ts';
 import { toHex } from '../../state/bytes.ts';
+import { shellWord } from '../../state/files.ts';
 import {
   needsNewerTrackers,
   requireGroup,
