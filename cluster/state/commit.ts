@@ -81,15 +81,15 @@ function applyStep(tx: Transaction, group: Group, daemon: Daemon, step: LoggedSt
   const entry = tree.entries.get(step.path);
   if (step.op === 'move') return move(tx, entry!, step.to, daemon.user);
   if (step.op === 'touch') return touch(tx, fileOf(entry!), step);
-  if (step.op === 'mkdir' && entry?.kind === 'directory') return touchEntry(state, entry);
+  if (step.op === 'mkdir' && entry?.kind === 'directory')
+    return touchEntry(state, entry, { origin: entry.origin || tx.index });
   if (step.op === 'link' && entry?.kind === 'link') {
     return touchEntry(state, entry, { target: step.target, origin: tx.index });
   }
   if (entry?.kind === 'file') dropFile(tx, fileOf(entry), 'removed');
   else if (entry !== undefined) removeEntry(state, entry, NO_CONTENT);
   if (step.op === 'link') createLink(state, tree, step.path, step.target, daemon.user);
-  // A file with descendants has left a directory already.
-  if (step.op === 'mkdir' && !tree.entries.has(step.path)) createDirectory(state, tree, step.path, daemon.user);
+  if (step.op === 'mkdir') createDirectory(state, tree, step.path, { maker: daemon.user, origin: tx.index });
 }
 
 function put(tx: Transaction, group: Group, daemon: Daemon, step: Extract<LoggedStep, { op: 'put' }>): File {

@@ -3,6 +3,7 @@
 // file's having versions is in versions.ts.
 
 import { MtError } from '../../codec/errors.ts';
+import { pathOfFileName } from '../../codec/group-path.ts';
 import { isValidFileName } from '../../codec/ids.ts';
 import { fromHex, toHex } from './bytes.ts';
 import { requireFile, requireGroup, requireMember, requireMemberNamed } from './guards.ts';
@@ -13,7 +14,7 @@ import { type Attributes, type Content, type Daemon, File, type Group, Share, ty
 import { changeFile, unretireFile } from './retired.ts';
 import type { State } from './state.ts';
 import type { Rules, Transaction } from './transaction.ts';
-import { createFileEntry, entryOf, removeEntry, touchEntry } from './tree.ts';
+import { createFileEntry, entryOf, pruneParents, removeEntry, touchEntry } from './tree.ts';
 import { TREE_SINCE } from './tree-records.ts';
 import type { Payloads } from './types.ts';
 import {
@@ -237,7 +238,7 @@ export function endShare(tx: Transaction, share: Share, how: 'stopped' | 'droppe
   if (file.completeCount > 0 || (!share.complete && tx.state.version >= TREE_SINCE)) return;
   if (how === 'dropped' && file.mtime !== null) return;
   if (how === 'left' && fallBack(tx, file, share.daemon.user)) return;
-  dropFile(tx, file, 'last_share');
+  dropAndPrune(tx, file, 'last_share');
 }
 
 /** The change feed names the publisher of a current version. */
@@ -258,7 +259,13 @@ function bringBack(state: State, file: File): void {
 function remove(tx: Transaction, file: File, daemon: Daemon): void {
   const own = file.sharers.has(daemon) ? `mt stop_share ${file.group.id} ${shellWord(file.name)}` : undefined;
   requireEditor(file, daemon, 'remove it', own && `You can stop sharing it yourself: ${own}`);
-  dropFile(tx, file, 'removed');
+  dropAndPrune(tx, file, 'removed');
+}
+
+/** A commit removes directories with steps of their own; the other commands have none. */
+function dropAndPrune(tx: Transaction, file: File, reason: 'removed' | 'last_share'): void {
+  dropFile(tx, file, reason);
+  if (file.group.tree !== null) pruneParents(tx.state, file.group.tree, pathOfFileName(file.name));
 }
 
 export function dropFile(tx: Transaction, file: File, reason: 'removed' | 'last_share'): void {

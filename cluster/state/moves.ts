@@ -16,7 +16,7 @@ export function move(tx: Transaction, root: Entry, to: string, user: User): void
   const { tree } = root;
   const entries = root.kind === 'directory' ? [root, ...below(tree.entries, root.path)] : [root];
   const isTold = entries.length <= MOVE_EVENTS_MAX;
-  makeParents(state, tree, to, user);
+  makeParents(state, tree, to, { maker: user, origin: state.index });
   // Descendants first, so that no file is left with any and turns into a directory.
   for (const entry of entries.reverse()) {
     const path = to + entry.path.slice(root.path.length);

@@ -70,7 +70,10 @@ export interface EntryFields {
   readonly kind: EntryKind;
   /** 0 for a tombstone. */
   readonly id: number;
-  /** File: its first version; lower ones belong to a deleted file of the same name. Link or directory: the revision that made it. */
+  /**
+   * File: its first version; lower ones belong to a deleted file of the same name. Link or directory: the revision that made it, or 0 for
+   * an implicit directory, which no commit made and which exists only for the files in it.
+   */
   readonly origin: number;
   readonly target: string;
   /** Whose metadata quota a link or directory counts against. Null for those that the upgrade made, and for other kinds. */

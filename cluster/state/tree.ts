@@ -10,6 +10,9 @@ import { Entry, type EntryFields, TREE_SINCE, Tree } from './tree-records.ts';
 
 const BLANK = { id: 0, origin: 0, target: '', maker: null, past: '' } as const;
 
+/** What new directories get. */
+type Parents = Pick<EntryFields, 'maker' | 'origin'>;
+
 export function treeOf(state: State, group: Group): Tree {
   return group.tree ?? addTree(state, new Tree(group));
 }
@@ -92,15 +95,15 @@ export function touchEntry(state: State, entry: Entry, change: Partial<EntryFiel
   setEntry(state, entry.tree, entry.path, entry, { ...entry, ...change });
 }
 
-/** A new entry at a path that has none, or in place of a link or directory. Makes its missing parents too. */
+/** A new entry at a path that has none, or in place of a link or an implicit directory. Makes its missing parents too. */
 function createEntry(
   state: State,
   tree: Tree,
   path: string,
   fields: Pick<EntryFields, 'kind' | 'origin' | 'target' | 'maker'>,
-  author: User | null,
+  parents: Parents,
 ): void {
-  makeParents(state, tree, path, author);
+  makeParents(state, tree, path, parents);
   const before = recordAt(tree, path);
   const past = before?.kind === 'link' ? withPast(before.past, NO_CONTENT) : (before?.past ?? '');
   changeTree(state, tree, { lastId: tree.lastId + 1 });
@@ -108,17 +111,17 @@ function createEntry(
   setEntry(state, tree, path, before, { kind, id: tree.lastId, origin, target, maker, past });
 }
 
-export function makeParents(state: State, tree: Tree, path: string, maker: User | null): void {
+export function makeParents(state: State, tree: Tree, path: string, parents: Parents): void {
   const parent = parentOf(path);
-  if (parent !== '' && !tree.entries.has(parent)) createDirectory(state, tree, parent, maker);
+  if (parent !== '' && !tree.entries.has(parent)) createDirectory(state, tree, parent, parents);
 }
 
-export function createDirectory(state: State, tree: Tree, path: string, maker: User | null): void {
-  createEntry(state, tree, path, { kind: 'directory', origin: state.index, target: '', maker }, maker);
+export function createDirectory(state: State, tree: Tree, path: string, { maker, origin }: Parents): void {
+  createEntry(state, tree, path, { kind: 'directory', origin, target: '', maker }, { maker, origin });
 }
 
 export function createLink(state: State, tree: Tree, path: string, target: string, maker: User): void {
-  createEntry(state, tree, path, { kind: 'link', origin: state.index, target, maker }, maker);
+  createEntry(state, tree, path, { kind: 'link', origin: state.index, target, maker }, { maker, origin: state.index });
 }
 
 /**
@@ -132,7 +135,13 @@ export function createFileEntry(state: State, file: File, author: User | null, o
   if (before?.kind === 'directory') {
     for (const empty of [before, ...below(tree.entries, path)].reverse()) removeEntry(state, empty, NO_CONTENT);
   }
-  createEntry(state, tree, path, { kind: 'file', origin, target: '', maker: null }, author);
+  createEntry(
+    state,
+    tree,
+    path,
+    { kind: 'file', origin, target: '', maker: null },
+    { maker: author, origin: file.mtime === null ? 0 : state.index },
+  );
 }
 
 /**
@@ -142,8 +151,17 @@ export function createFileEntry(state: State, file: File, author: User | null, o
 export function removeEntry(state: State, entry: Entry, content: string): void {
   const { tree, path } = entry;
   setEntry(state, tree, path, entry, { ...BLANK, kind: 'removed', past: withPast(entry.past, content) });
-  if (entry.kind === 'file' && hasDescendants(tree, path)) createDirectory(state, tree, path, null);
+  if (entry.kind === 'file' && hasDescendants(tree, path))
+    createDirectory(state, tree, path, { maker: null, origin: 0 });
   forgetTombstones(state, tree);
+}
+
+/** Removes the implicit directories above a path that are empty now. Older daemons remove files only, also when a directory goes. */
+export function pruneParents(state: State, tree: Tree, path: string): void {
+  const parent = tree.entries.get(parentOf(path));
+  if (parent?.kind !== 'directory' || parent.origin > 0 || hasDescendants(tree, parent.path)) return;
+  removeEntry(state, parent, NO_CONTENT);
+  pruneParents(state, tree, parent.path);
 }
 
 /** When all groups together have too many, the one that adds a tombstone forgets its own. */

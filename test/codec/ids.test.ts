@@ -16,6 +16,7 @@ import {
   requireFileName,
   requireId,
   requirePassword,
+  rowsThatFit,
   tokenSchema,
 } from '../../codec/ids.ts';
 
@@ -176,6 +177,23 @@ test('a plain name is judged like all others', () => {
   }
   for (const name of ['', '.', '..', 'x'.repeat(256)]) assert.not.ok(isValidFileName(name), name);
   for (const name of ['...', ' ', 'x'.repeat(255)]) assert.ok(isValidFileName(name), name);
+});
+
+test('a file name may be as long as a path, but no single name in it', () => {
+  const flat = (count: number, length: number) =>
+    Array.from({ length: count }, () => 'x'.repeat(length)).join('\u2215');
+  for (const name of [flat(8, 255), flat(64, 31)]) assert.is(v.parse(fileNameSchema, requireFileName(name)), name);
+  for (const name of [flat(1, 256), flat(2, 256), flat(9, 255), flat(65, 9), `${flat(2, 255)}\u2215..`]) {
+    assert.not.ok(v.is(fileNameSchema, name));
+  }
+});
+
+test('a long name counts as several rows of a frame', () => {
+  const rows = ['a', 'x'.repeat(255), 'ä'.repeat(255), 'b'].map((file_name) => ({ file_name }));
+  assert.equal(
+    [3, 4, 5].map((room) => rowsThatFit(rows, room).length),
+    [2, 3, 4],
+  );
 });
 
 test.run();

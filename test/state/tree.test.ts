@@ -402,6 +402,18 @@ test('older commands respect directories and links, but replace empty directorie
   assert.is(world.files('carol', 'g').files.length, 4);
 });
 
+test('a directory that only older commands made goes with its last file', () => {
+  const { world, alice } = team();
+  const paths = ['a/b/1', 'a/b/2', 'claimed/f', 'made/f'];
+  alice.commit([alice.mkdir('made')]);
+  for (const path of paths) ok(share(world, 'carol', path));
+  alice.commit([alice.mkdir('claimed')]);
+  ok(world.run('carol', 'remove_file', fileAt('a/b/1')));
+  assert.ok(alice.at('a/b'));
+  ok(world.run('carol', 'leave_group', G));
+  assert.equal(alice.picture(), ['claimed/', 'made/']);
+});
+
 test('forgotten tombstones raise the horizon, and a replica that missed them starts again', () => {
   const { world, alice, bob } = team();
   const paths = numbered(TOMBSTONES_PER_GROUP_MIN);
