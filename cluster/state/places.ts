@@ -7,18 +7,19 @@ import { below } from './tree.ts';
 import type { Entry, Tree } from './tree-records.ts';
 
 /**
- * Directories without any file or link in them do not stand in the way: older daemons can neither see nor remove them.
- * @param name one that no listed file has. @throws MtError FILE_EXISTS, or FORBIDDEN at the limit over all accounts.
+ * Directories without any file or link in them do not stand in the way: older daemons can neither see nor remove them. Nor does a file
+ * that has the name of a parent: when a directory replaces a file, they publish its contents before they remove the file.
+ * @param name one that no listed file has. @throws MtError FILE_EXISTS or FORBIDDEN
  */
 export function requirePlace({ policy, entryCount }: State, { id, tree }: Group, name: string): void {
   const path = pathOfFileName(name);
-  const obstacle = tree && obstacleAt(tree, path);
-  if (obstacle) {
-    throw new MtError(
-      'FILE_EXISTS',
-      `The group ${id} has a ${obstacle.kind} named "${obstacle.path}"${obstacle.path === path ? '' : ', where this file needs a directory'}`,
-      'Rename your file, or remove the other one first.',
-    );
+  const entry = tree && nearestEntry(tree, path);
+  if (entry?.path === path && holdsSomething(entry)) {
+    throw new MtError('FILE_EXISTS', `The group ${id} has a ${entry.kind} named "${path}"`, 'Rename your file.');
+  }
+  // Not FILE_EXISTS, which older daemons answer by renaming the file, again and again.
+  if (entry?.kind === 'link') {
+    throw new MtError('FORBIDDEN', `"${entry.path}" is a link in ${id}, not a directory`, 'Rename your directory.');
   }
   if (policy.entriesTotal === 0 || entryCount < policy.entriesTotal) return;
   throw new MtError(
@@ -28,13 +29,13 @@ export function requirePlace({ policy, entryCount }: State, { id, tree }: Group,
   );
 }
 
-function obstacleAt({ entries }: Tree, path: string): Entry | undefined {
-  for (let at = path; at !== ''; at = parentOf(at)) {
-    const entry = entries.get(at);
-    if (entry === undefined) continue;
-    if (entry.kind !== 'directory') return entry;
-    if (at === path) for (const { kind } of below(entries, path)) if (kind !== 'directory') return entry;
-    return undefined;
-  }
-  return undefined;
+/** The entry at the path, or else that of its nearest ancestor. */
+function nearestEntry(tree: Tree, path: string): Entry | undefined {
+  return path === '' ? undefined : (tree.entries.get(path) ?? nearestEntry(tree, parentOf(path)));
+}
+
+function holdsSomething({ tree, path, kind }: Entry): boolean {
+  if (kind !== 'directory') return true;
+  for (const descendant of below(tree.entries, path)) if (descendant.kind !== 'directory') return true;
+  return false;
 }

@@ -47,7 +47,7 @@ export class Tree implements StateRecord {
   lastId = 0;
   team = false;
 
-  /** Derived. Invariant: the parent of every entry is in `entries`; it is a directory unless rules 2 had a file of that name. */
+  /** Derived. Invariant: the parent of every entry is in `entries`; it is a directory unless an older command made it a file. */
   readonly entries = new Ordered<Entry, string>(byPath);
   readonly tombstones = new Ordered<Entry, string>(byPath);
   readonly tombstonesByAge = new Ordered<Entry, FeedKey>(byRevision);

@@ -145,7 +145,7 @@ export function createFileEntry(state: State, file: File, author: User | null, o
 }
 
 /**
- * Leaves a tombstone. A file that has descendants, which rules 2 allowed, leaves a directory.
+ * Leaves a tombstone. A file that has descendants, which the older commands allow, leaves a directory.
  * @param content what the path held: a manifest hash in hex, or NO_CONTENT.
  */
 export function removeEntry(state: State, entry: Entry, content: string): void {

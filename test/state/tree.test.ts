@@ -395,11 +395,21 @@ test('older commands respect directories and links, but replace empty directorie
   const { world, alice } = team();
   alice.commit([alice.put('d/f'), alice.link('l', 'd'), alice.mkdir('empty/inner'), alice.put('gone')]);
   alice.commit([alice.mkdir('gone'), alice.put('gone/f')]);
-  for (const path of ['d', 'l', 'l/x', 'd/f/x']) refused(share(world, 'carol', path), 'FILE_EXISTS');
+  for (const path of ['d', 'l']) refused(share(world, 'carol', path), 'FILE_EXISTS');
+  refused(share(world, 'carol', 'l/x'), 'FORBIDDEN');
   refused(world.run('carol', 'restore_file', { ...fileAt('gone'), version: null }), 'FILE_EXISTS');
   for (const path of ['empty', 'new/f']) ok(share(world, 'carol', path));
   assert.equal(alice.picture(), ['d/', 'd/f v1', 'empty v1', 'gone/', 'gone/f v1', 'l -> d', 'new/', 'new/f v1']);
   assert.is(world.files('carol', 'g').files.length, 4);
+});
+
+test('an older daemon replaces a file by a directory, publishing before it removes', () => {
+  const { world, alice } = team();
+  alice.commit([alice.put('notes')]);
+  ok(share(world, 'carol', 'notes/one'));
+  assert.equal(alice.picture(), ['notes v1', 'notes/one v1']);
+  ok(world.run('carol', 'remove_file', fileAt('notes')));
+  assert.equal(alice.picture(), ['notes/', 'notes/one v1']);
 });
 
 test('a directory that only older commands made goes with its last file', () => {
