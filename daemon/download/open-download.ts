@@ -168,6 +168,11 @@ export class OpenDownload {
     return this.#sources !== null;
   }
 
+  /** Whether the first answer of the trackers, or of a peer, is still due. */
+  get isConnecting(): boolean {
+    return this.#sources !== null && (!this.#sources.isAsked || this.#sources.isConnecting);
+  }
+
   /** Peers that content came from lately, and how sources are reached; null: none is. */
   get sourcesNow(): { readonly peers: number; readonly via: 'direct' | 'relay' | null } {
     const links = [...this.swarm.links('download')];

@@ -123,6 +123,11 @@ export class Sources {
     return count;
   }
 
+  /** Whether a peer that has not failed yet is being dialled. */
+  get isConnecting(): boolean {
+    return [...this.#sources.values()].some(({ state, error }) => state === 'dialling' && !error);
+  }
+
   /** Whether the trackers have said which peers there are. */
   get isAsked(): boolean {
     return this.#ticket !== null;

@@ -59,7 +59,13 @@ export class BatchSender {
       }
       const { number, reader } = next;
       const end = BLOCK_FRAME_HEADER_SIZE + upLimiter.releaseSize(BLOCK_SIZE);
-      const size = reader.fill(into.subarray(BLOCK_FRAME_HEADER_SIZE, end));
+      let size: number;
+      try {
+        size = reader.fill(into.subarray(BLOCK_FRAME_HEADER_SIZE, end));
+      } catch (error) {
+        buffers.give(into, userId);
+        throw error;
+      }
       if (this.#batches.delete(number) && !reader.isDone) this.#batches.set(number, { reader });
       await sendBlock(this.#link, this.#resources, into, { piece: number, offset: 0, size });
       await nextTurn();

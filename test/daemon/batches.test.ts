@@ -103,6 +103,16 @@ test('bytes that changed without a trace are not delivered', async ({ alice, bob
   assert.equal((await bob.batch([bad, good])).errors, { 'file-0': 'NO_SEEDERS' });
 });
 
+test('a file that is cut short while it is sent does not disturb the next one', async ({ alice, bob }) => {
+  const items = syncMany([alice], 2, 300_000);
+  alice.plane.limits({ up: 100_000, down: null });
+  const fetching = bob.batch(items);
+  await until('it runs', () => alice.plane.rates().bytesUploaded > 0);
+  writeFileSync(join(alice.folder.root, 'd0/0'), '');
+  alice.plane.limits({ up: 0, down: null });
+  assert.equal((await fetching).errors, { 'file-0': 'NO_SEEDERS' });
+});
+
 for (const linked of ['folder/sub/file', 'folder/sub', 'folder']) {
   test(`a link at ${linked} is not followed, although it leads to the very file`, async ({ alice, bob }) => {
     const item = alice.sync('file', randomBytes(100), { relative: 'sub/file' });
@@ -139,7 +149,11 @@ test('a download from a folder survives a rename there, and ends when the folder
   await until('it is refused', () => bob.row('big')?.reason_code === 'NO_SUCH_SHARE');
 });
 
-test('a file with a basis comes as a delta, and whole if the basis is edited or gone', async ({ relay, alice, bob }) => {
+test('a file with a basis comes as a delta, and whole if the basis is edited or gone', async ({
+  relay,
+  alice,
+  bob,
+}) => {
   const old = randomBytes(600_000);
   const basis = bob.sync('doc', old).hash;
   const next = Buffer.concat([old.subarray(0, 1_000), Buffer.from('inserted'), old.subarray(1_000)]);

@@ -193,7 +193,7 @@ export class StagedDownload {
       // Counted in checks, not by the clock: a process that was frozen gives its sources the full time again.
       const reason = open.swarm.stats.sources > 0 ? null : open.standstill();
       sourcelessMs = reason ? sourcelessMs + CHECK_MS : 0;
-      if (reason && sourcelessMs > (reason.code === 'CONNECTING' ? CONNECTING_MS_MAX : SOURCELESS_MS_MAX)) {
+      if (reason && sourcelessMs > (open.isConnecting ? CONNECTING_MS_MAX : SOURCELESS_MS_MAX)) {
         throw noSeeders(record.fileName, reason.text);
       }
       const woken = new AbortController();
