@@ -47,7 +47,7 @@ export class Tree implements StateRecord {
   lastId = 0;
   team = false;
 
-  /** Derived. Invariant: the parent of every entry is in `entries`; it is a directory unless rules 2 had a file of that name. */
+  /** Derived. Invariant: the parent of every entry is in `entries`; it is a directory unless an older command made it a file. */
   readonly entries = new Ordered<Entry, string>(byPath);
   readonly tombstones = new Ordered<Entry, string>(byPath);
   readonly tombstonesByAge = new Ordered<Entry, FeedKey>(byRevision);
@@ -70,7 +70,10 @@ export interface EntryFields {
   readonly kind: EntryKind;
   /** 0 for a tombstone. */
   readonly id: number;
-  /** File: its first version; lower ones belong to a deleted file of the same name. Link or directory: the revision that made it. */
+  /**
+   * File: its first version; lower ones belong to a deleted file of the same name. Link or directory: the revision that made it, or 0 for
+   * an implicit directory, which no commit made and which exists only for the files in it.
+   */
   readonly origin: number;
   readonly target: string;
   /** Whose metadata quota a link or directory counts against. Null for those that the upgrade made, and for other kinds. */
