@@ -12,7 +12,8 @@ import type { AdmissionLimits } from '../codec/service/admission.ts';
 import { PieceDisk } from './disk/piece-disk.ts';
 import type { PieceFile } from './disk/piece-file.ts';
 import { BatchFetcher } from './download/batch/fetcher.ts';
-import type { FetchContext } from './download/context.ts';
+import type { DownloadContext, FetchContext } from './download/context.ts';
+import { removeKeeperLeftovers } from './download/keeper-leftovers.ts';
 import { DownloadManager } from './download/manager.ts';
 import { fetchPieces } from './download/piece-fetch.ts';
 import { SmallFileFetcher } from './download/small-files.ts';
@@ -39,7 +40,6 @@ import type {
   DownloadCallOptions,
   DownloadRequest,
   FetchRequest,
-  SmallFileRequest,
   TransferLimits,
 } from './transfer/ports.ts';
 import { RateMeter } from './transfer/rate-meter.ts';
@@ -67,6 +67,7 @@ export async function startDataPlane(options: DataPlaneOptions): Promise<{ dataP
   const plane = new PeerDataPlane(options);
   try {
     await plane.door.open();
+    await plane.removeKeeperLeftovers();
     return { dataPlane: plane, door: plane.door };
   } catch (error) {
     await plane.close();
@@ -79,6 +80,7 @@ const ONCE_BACK = 'what was fetched is kept, and the download goes on if that ch
 class PeerDataPlane implements DataPlane {
   readonly #resources;
   readonly #fetching: FetchContext;
+  readonly #downloading: DownloadContext;
   readonly door: Door;
   readonly #listener: PeerListener;
   readonly #serving: Serving;
@@ -125,7 +127,7 @@ class PeerDataPlane implements DataPlane {
     this.door = new Door(this.#listener, listen, keptPort);
     const maps = join(dirname(db.name), 'downloads');
     mkdirSync(maps, { recursive: true, mode: 0o700 });
-    this.#manager = new DownloadManager({
+    this.#downloading = {
       ports,
       store: new DownloadStore(db),
       resources: this.#resources,
@@ -133,12 +135,17 @@ class PeerDataPlane implements DataPlane {
       dialler: this.#fetching.dialler,
       log,
       mapPath: ({ id }) => join(maps, `${id}.map`),
-    });
+    };
+    this.#manager = new DownloadManager(this.#downloading);
     this.#staged = new StagedDownloads(
       { ...this.#fetching, serving: this.#serving },
       join(dirname(db.name), 'staging'),
     );
     this.#batches = new BatchFetcher(this.#fetching, { smallFiles: this.#smallFiles, staged: this.#staged });
+  }
+
+  removeKeeperLeftovers(): Promise<void> {
+    return removeKeeperLeftovers(this.#downloading);
   }
 
   download(request: DownloadRequest, options: DownloadCallOptions): Promise<DownloadAnswer> {
@@ -147,10 +154,6 @@ class PeerDataPlane implements DataPlane {
 
   list() {
     return [...this.#manager.list(), ...this.#staged.list()];
-  }
-
-  listKept(groupId: string) {
-    return this.#manager.listKept(groupId);
   }
 
   pieces(file: FileRef) {
@@ -169,10 +172,10 @@ class PeerDataPlane implements DataPlane {
     if (staged.length === 0) await this.#manager.resume(file);
   }
 
-  async cancel(file: FileRef): Promise<boolean> {
+  async cancel(file: FileRef): Promise<void> {
     const staged = this.#stagedOf(file);
     await Promise.all(staged.map((download) => download.cancel()));
-    return staged.length === 0 && (await this.#manager.cancel(file));
+    if (staged.length === 0) await this.#manager.cancel(file);
   }
 
   fetchPieces(request: FetchRequest): Promise<PieceFile> {
@@ -189,10 +192,6 @@ class PeerDataPlane implements DataPlane {
 
   discardStaging(directory: string, wanted: ReadonlySet<string>): Promise<void> {
     return this.#staged.discard(directory, wanted);
-  }
-
-  fetchSmall(request: SmallFileRequest) {
-    return this.#smallFiles.fetch(request);
   }
 
   partials() {

@@ -116,11 +116,11 @@ export async function discardStaging(record: DownloadRecord): Promise<void> {
  * @param index of its files when they were made: what was edited since is no part of the share. null: not known any more.
  */
 export async function shareOfTree(record: DownloadRecord, index: Uint8Array | null = null): Promise<ServableShare> {
-  const { groupId, fileName, destination: path, manifest, manifestHash, sizeBytes, isKept: kept } = record;
+  const { groupId, fileName, destination: path, manifest, manifestHash, sizeBytes } = record;
   return await inFinished(record, async (root) => {
     const tree = index ?? (await indexUnpacked(root, (await documentOf(record)).document));
     const { inode } = root;
-    return { groupId, fileName, path, manifest, manifestHash, inode, sizeBytes, mtimeNs: 0n, tree, kept };
+    return { groupId, fileName, path, manifest, manifestHash, inode, sizeBytes, mtimeNs: 0n, tree };
   });
 }
 

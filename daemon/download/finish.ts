@@ -12,7 +12,6 @@ import type { PieceDisk } from '../disk/piece-disk.ts';
 import type { PieceFile, PieceFileContent } from '../disk/piece-file.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
 import type { ServableShare } from '../store/share-store.ts';
-import { attributesOf, type FileAttributes, setAttributes } from '../system/attributes.ts';
 import { fileError } from '../system/disk-error.ts';
 import type { SharePort } from '../transfer/ports.ts';
 import { requireFree, type Unpacked } from '../tree/unpack.ts';
@@ -35,7 +34,7 @@ import { inPlaceOf, removePart, wasReplaced } from './place.ts';
 import type { DownloadState } from './state.ts';
 import { type Earlier, mayReplace, takePlace, tidyUp } from './take-place.ts';
 
-type Whole = Pick<OpenDownload, 'file' | 'hash' | 'lending' | 'attributes'>;
+type Whole = Pick<OpenDownload, 'file' | 'hash' | 'lending'>;
 
 /**
  * From the last verified piece to the final name.
@@ -67,10 +66,6 @@ export async function finishWhole(
     }
     await state.surelyNoted();
     if (unpacked) await requireUnwritten(state.record, unpacked);
-    else if (state.record.isKept) {
-      const attributes = open.attributes ?? (await ownAttributes(state.record, ports.shares));
-      if (attributes) setAttributes(open.file.fd, attributes);
-    }
     const last = await earlier();
     // Of a directory, take-place.ts keeps the files that were written since.
     const differs = found === 'differing' || (!unpacked && ctimeNs !== (await ctimeOf(state.record.destination)));
@@ -89,19 +84,6 @@ async function isOldContent(record: DownloadRecord, shares: SharePort, isCancell
   for (const copy of shares.copiesAt(record, record.destination))
     if (await hasOwnContent(copy, isCancelled)) return true;
   return false;
-}
-
-/** The same content under another name: it was renamed, and nobody was asked for it. */
-async function ownAttributes(
-  { groupId, manifestHash }: DownloadRecord,
-  shares: SharePort,
-): Promise<FileAttributes | null> {
-  for (const fileName of shares.namesOf(groupId, manifestHash)) {
-    const share = shares.find({ groupId, fileName }, manifestHash);
-    const stats = share && (await lstat(share.path, { bigint: true }).catch(() => null));
-    if (stats?.isFile()) return attributesOf(stats);
-  }
-  return null;
 }
 
 /**
@@ -211,7 +193,7 @@ async function nameFile(record: DownloadRecord, force: boolean): Promise<void> {
 /** What the finished file is, for the registry of shares. @param index as `finishWhole` says. */
 export async function shareOf(record: DownloadRecord, index: Uint8Array | null = null): Promise<ServableShare> {
   if (isDirectory(record)) return await shareOfTree(record, index);
-  const { groupId, fileName, destination, manifest, manifestHash, isKept: kept } = record;
+  const { groupId, fileName, destination, manifest, manifestHash } = record;
   const stat = await lstat(destination, { bigint: true });
   if (!stat.isFile() || stat.ino !== record.inode) throw wasReplaced(destination);
   return {
@@ -223,7 +205,6 @@ export async function shareOf(record: DownloadRecord, index: Uint8Array | null =
     inode: stat.ino,
     sizeBytes: Number(stat.size),
     mtimeNs: stat.mtimeNs,
-    kept,
   };
 }
 

@@ -33,14 +33,9 @@ export interface Choice {
 export async function chooseVersion(
   ports: Pick<DataPlanePorts, 'shares' | 'trackers'>,
   file: FileRef,
-  { version, content, timeout_ms }: DownloadRequest,
+  { version, timeout_ms }: DownloadRequest,
 ): Promise<Choice> {
   const { shares, trackers } = ports;
-  if (content) {
-    const wanted = await locate(trackers, { ...file, manifestHash: content }, timeout_ms);
-    const standing = { isEarlier: true, isRemoved: false };
-    return { wanted, standing, isHere: shares.find(file, content) !== null, earlier: null };
-  }
   const copy = shares.copyOf(file);
   const asked = version ?? null;
   // Asked together with the rest, whether it matters or not: each question is a round trip.

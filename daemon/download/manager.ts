@@ -12,7 +12,6 @@ import type {
   DownloadCallOptions,
   DownloadRequest,
   Downloads,
-  KeptDownload,
   LocatedFile,
   VersionStanding,
 } from '../transfer/ports.ts';
@@ -24,7 +23,7 @@ import { type Destination, type EarlierCopy, leadsTo, makePart, resolveDestinati
 import { Download } from './download.ts';
 import { chooseVersion, locate } from './locating.ts';
 import { requireNames } from './names.ts';
-import { isEnding, isLost, isReplaced } from './newer-version.ts';
+import { isEnding, isReplaced } from './newer-version.ts';
 import type { Outcome } from './outcome.ts';
 import type { PieceMap } from './piece-map.ts';
 import { noSourceError } from './reasons.ts';
@@ -33,7 +32,7 @@ const PROGRESS_MS = 200;
 /** Without any source for so long, a caller is told; the download goes on. */
 const SOURCELESS_MS_MAX = 30_000;
 
-type Managed = Pick<Downloads, 'download' | 'list' | 'listKept' | 'pause' | 'resume' | 'cancel' | 'partials'>;
+type Managed = Pick<Downloads, 'download' | 'list' | 'pause' | 'resume' | 'cancel' | 'partials'>;
 
 interface Beginning {
   readonly destination: Destination;
@@ -80,7 +79,7 @@ export class DownloadManager implements Managed {
     const download = await this.#startOnce(request);
     if (request.detach && download.isActive) return answerOf(download, null);
     // One that was joined at its end heard of no newer version any more, and who asks for the newest means that one.
-    const mayBeOld = isEnding(download) && (request.version ?? request.content ?? null) === null;
+    const mayBeOld = isEnding(download) && (request.version ?? null) === null;
     const answer = await this.#follow(download, options);
     const isOld = mayBeOld && (await isReplaced(download.record, this.#context.ports.trackers).catch(() => false));
     return isOld ? await this.download(request, options) : answer;
@@ -90,15 +89,6 @@ export class DownloadManager implements Managed {
     return [...this.#downloads.values()]
       .filter(({ record }) => this.#userId === null || record.userId === this.#userId)
       .map((download) => download.row());
-  }
-
-  listKept(groupId: string): KeptDownload[] {
-    return this.#ofUser()
-      .filter(({ record }) => record.isKept && record.groupId === groupId)
-      .map((download) => ({
-        ...download.record,
-        treeBytes: download.isActive ? (download.manifest.treeSize ?? 0) : 0,
-      }));
   }
 
   /** Whether the logged-in user has an unfinished download of this file. */
@@ -118,10 +108,8 @@ export class DownloadManager implements Managed {
     this.#find(file).resumeAnyhow();
   }
 
-  async cancel(file: FileRef): Promise<boolean> {
-    const download = this.#find(file);
-    await this.#remove(download);
-    return download.record.settled;
+  async cancel(file: FileRef): Promise<void> {
+    await this.#remove(this.#find(file));
   }
 
   partials(): ReturnType<Downloads['partials']> {
@@ -154,7 +142,7 @@ export class DownloadManager implements Managed {
 
   /** Of what people wait for, in bytes a second; null: nothing comes. */
   #peoplesRate(): number | null {
-    const moving = this.#active().filter(({ record, open }) => !record.isKept && open && open.sourcesNow.peers > 0);
+    const moving = this.#active().filter(({ open }) => open && open.sourcesNow.peers > 0);
     return moving.length === 0 ? null : moving.reduce((sum, { open }) => sum + (open?.swarm.meter.rate() ?? 0), 0);
   }
 
@@ -203,8 +191,7 @@ export class DownloadManager implements Managed {
     const existing = this.#downloads.get(key);
     const { ports } = this.#context;
     const isOther = existing?.isWithdrawn && (await isReplaced(existing.record, ports.trackers));
-    const isGivenUp = isOther || (request.isKept && existing && isLost(existing));
-    if (existing?.isActive && !isGivenUp) return await this.#join(existing, request);
+    if (existing?.isActive && !isOther) return await this.#join(existing, request);
     const { wanted, standing, isHere, earlier } = await chooseVersion(ports, file, request);
     if (isHere) await this.#refuseShared(file, request);
     const destination = await resolveDestination(request.destination, file.fileName, request.force, earlier);
@@ -246,7 +233,7 @@ export class DownloadManager implements Managed {
       manifest,
       sizeBytes: content.size,
       version: request.version ?? located.file.version ?? 1,
-      isKept: request.isKept ?? false,
+      isKept: false,
       createdAt: Date.now(),
     });
     const download = new Download(this.#context, record, 0, located);
@@ -292,20 +279,17 @@ export class DownloadManager implements Managed {
         'Wait until it is complete, or cancel it with mt cancel_download.',
       );
     }
-    // A keeper comes back at once after each attempt that failed, so it waits for the next one.
-    if (!request.isKept || existing.isWithdrawn) existing.resume(request.force || record.force);
+    existing.resume(request.force || record.force);
     return existing;
   }
 
   /** @throws MtError ALREADY_DOWNLOADED, unless the file was moved away or edited since it was looked at. */
-  async #refuseShared(file: FileRef, { force, isKept, isMoved, content }: DownloadRequest): Promise<void> {
+  async #refuseShared(file: FileRef, { force }: DownloadRequest): Promise<void> {
     const { shares } = this.#context.ports;
-    const share = shares.find(file, content);
-    // What a keeper has it may move to another disk, and what people share from elsewhere it may copy.
-    if (!share || (isKept ? isMoved : force)) return;
+    const share = shares.find(file);
+    if (!share || force) return;
     const found = await compareShare(share);
     if (found !== 'intact') return shares.reportChanged(file, found, share.manifestHash);
-    if (isKept && share.kept) throw new MtError('VERSION_CONFLICT', `"${file.fileName}" came meanwhile`);
     throw new MtError(
       'ALREADY_DOWNLOADED',
       `You already have "${file.fileName}" from ${file.groupId}: it is at "${share.path}"`,

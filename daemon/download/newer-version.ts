@@ -22,11 +22,6 @@ export function isEnding({ record: { phase }, open }: Download): boolean {
   return phase === 'finishing' || (phase === 'downloading' && open !== null && open.isWhole);
 }
 
-/** Its unfinished file is not at its place any more, and nothing of it could be put back. Keepers know that its disk is there. */
-export function isLost({ record: { phase, reasonCode }, open }: Download): boolean {
-  return phase === 'paused' && reasonCode === 'PATH_NOT_FOUND' && open === null;
-}
-
 /** Whether the group has another file under that name now. @throws MtError as the trackers refuse */
 export async function isReplaced(
   { groupId, fileName, manifestHash }: DownloadRecord,
@@ -47,10 +42,6 @@ export async function beginNewer(
   located: LocatedFile,
 ): Promise<NewContent> {
   const { manifest_hash: manifestHash, version = 1, publisher } = located.file;
-  if (record.isKept && located.file.size > record.sizeBytes) {
-    // The keeper has room for what it began, and begins anew with what it has room for.
-    throw new MtError('VERSION_CONFLICT', `"${record.fileName}" has a larger version now`);
-  }
   const manifest = await ports.trackers.getManifest({ groupId: record.groupId, fileName: record.fileName });
   if (Buffer.compare(hashOf(manifest), manifestHash) !== 0) {
     throw new MtError(
@@ -102,7 +93,7 @@ async function isListed(trackers: VersionPorts['trackers'], copy: ServableShare)
 }
 
 /** Nothing in it was changed, and nothing was added to a directory. */
-export async function isUntouched(share: Omit<ServableShare, 'manifest'>): Promise<boolean> {
+async function isUntouched(share: Omit<ServableShare, 'manifest'>): Promise<boolean> {
   if ((await compareShare(share)) !== 'intact') return false;
   return !share.tree || (await findAdded(share.path, readTreeIndex(share.tree))) === null;
 }

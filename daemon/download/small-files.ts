@@ -1,12 +1,13 @@
-// Fetches small files whole, many over one connection to each peer, into memory. Whatever does not work in this way is left to an ordinary
-// download, which knows more ways and says what is wrong.
+// Fetches small files one by one into memory, over one connection to each peer: as deltas, or from peers that know no batches. Whatever does
+// not work in this way is left to the caller (batch/fetcher.ts).
 import { hash } from 'node:crypto';
 import { MtError } from '../../codec/errors.ts';
+import type { FileRef } from '../../codec/ids.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../codec/limits.ts';
 import { decodeManifest, type Manifest, pieceSha256 } from '../../codec/manifest.ts';
 import type { PeerInfo } from '../../codec/reach.ts';
+import type { FileAttributes } from '../system/attributes.ts';
 import { sameBytes } from '../system/same-bytes.ts';
-import type { SmallFile, SmallFileRequest } from '../transfer/ports.ts';
 import type { FetchContext } from './context.ts';
 import { locate } from './locating.ts';
 import { type FirstFile, SmallFileLink } from './small-file-link.ts';
@@ -18,6 +19,22 @@ const ATTEMPTS_MAX = 2;
 const LOOK_MS = 1_000;
 /** Of one group: more sources than that bring no speed. */
 const LINKS_MAX = 8;
+
+/** One content of a file. */
+interface SmallFileRequest extends FileRef {
+  readonly manifestHash: Uint8Array;
+  /** What is here in an older version, if anything: only what differs comes. At most SMALL_FILE_BYTES_MAX. */
+  readonly earlier: Buffer | null;
+  readonly signal: AbortSignal;
+}
+
+/** All of a file, checked. */
+export interface SmallFile {
+  readonly content: Uint8Array;
+  readonly attributes: FileAttributes | null;
+  /** Encoded. */
+  readonly manifest: Uint8Array;
+}
 
 export class SmallFileFetcher {
   readonly #context: FetchContext;
@@ -40,7 +57,7 @@ export class SmallFileFetcher {
   }
 
   /**
-   * @returns null: to be fetched by an ordinary download. @throws MtError as the trackers cannot be asked.
+   * @returns null: to be fetched in another way. @throws MtError as the trackers cannot be asked.
    */
   async fetch({ groupId, fileName, manifestHash, earlier, signal }: SmallFileRequest): Promise<SmallFile | null> {
     const { trackers } = this.#context.ports;

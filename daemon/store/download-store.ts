@@ -40,7 +40,7 @@ export interface DownloadRecord extends FileRef {
   readonly isRemoved: boolean;
   /** Content that came from peers, in bytes. */
   readonly bytesFetched: number;
-  /** A keeper wants it (keep/): people's downloads come first. */
+  /** A folder wants it: people's downloads come first. Only keepers of release 0.2.0 stored such records. */
   readonly isKept: boolean;
   readonly createdAt: number;
 }
@@ -84,10 +84,11 @@ const REMOVED = 2;
 
 export class DownloadStore {
   readonly #insert: Statement<unknown[]>;
-  readonly #all: Statement<[], Row>;
+  readonly #all: Statement<[number], Row>;
   readonly #update: Statement<unknown[]>;
   readonly #replace: Statement<unknown[]>;
   readonly #delete: Statement<[number]>;
+  readonly #deleteKeepers: Statement<[string, string, string]>;
   readonly #db: Sqlite;
 
   constructor(db: Sqlite) {
@@ -97,7 +98,7 @@ export class DownloadStore {
          manifest_hash, manifest, size_bytes, version, is_earlier, is_kept, created_at, state, settled)
        VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 'downloading', 0)`,
     );
-    this.#all = db.prepare('SELECT * FROM downloads ORDER BY id');
+    this.#all = db.prepare('SELECT * FROM downloads WHERE is_kept = ? ORDER BY id');
     this.#update = db.prepare(
       `UPDATE downloads SET state = ?, reason_code = ?, reason = ?, inode = ?, settled = ?, boot_id = ?, force = ?,
          bytes_fetched = ?, manifest = iif(? = 1, x'', manifest)
@@ -107,11 +108,22 @@ export class DownloadStore {
       'UPDATE downloads SET publisher = ?, manifest_hash = ?, manifest = ?, size_bytes = ?, version = ? WHERE id = ?',
     );
     this.#delete = db.prepare('DELETE FROM downloads WHERE id = ?');
+    this.#deleteKeepers = db.prepare(
+      'DELETE FROM downloads WHERE user_id = ? AND group_id = ? AND file_name = ? AND is_kept = 1',
+    );
   }
 
-  /** Oldest first. */
+  /** People's downloads, oldest first. */
   all(): DownloadRecord[] {
-    return this.#all.all().map((row) => ({
+    return this.#read(false);
+  }
+
+  ofKeepers(): DownloadRecord[] {
+    return this.#read(true);
+  }
+
+  #read(isKept: boolean): DownloadRecord[] {
+    return this.#all.all(Number(isKept)).map((row) => ({
       id: row.id,
       userId: row.user_id,
       groupId: row.group_id,
@@ -140,6 +152,8 @@ export class DownloadStore {
   }
 
   add(download: NewDownload): DownloadRecord {
+    // One whose disk is away still has its row (download/keeper-leftovers.ts).
+    this.#quickly(this.#deleteKeepers, download.userId, download.groupId, download.fileName);
     const { lastInsertRowid } = this.#quickly(
       this.#insert,
       download.userId,

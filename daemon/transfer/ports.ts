@@ -11,35 +11,12 @@ import type { TrackerApi } from '../../codec/tracker-rpc.ts';
 import type { PieceFile } from '../disk/piece-file.ts';
 import type { BanReason } from '../pieces/types.ts';
 import type { ServableShare } from '../store/share-store.ts';
-import type { FileAttributes } from '../system/attributes.ts';
 import type { FolderContents, FolderTransfers } from './folder-ports.ts';
 
-export type DownloadRequest = Params<ControlApi, 'download_file'> & {
-  /** A keeper wants it (keep/): people's downloads come first. */
-  readonly isKept?: boolean;
-  /** It is here elsewhere, and is to be served from its destination from now on. */
-  readonly isMoved?: boolean;
-  /** Manifest hash of an earlier version or of a removed file; absent: `version` tells. */
-  readonly content?: Uint8Array;
-};
+export type DownloadRequest = Params<ControlApi, 'download_file'>;
 export type DownloadAnswer = Result<ControlApi, 'download_file'>;
 export type LocatedFile = Result<TrackerApi, 'locate_file'>;
 export type LocatedBatch = Result<TrackerApi, 'locate_batch'>;
-
-/** What a keeper began to fetch. */
-export interface KeptDownload extends FileRef {
-  readonly version: number;
-  readonly manifestHash: Uint8Array;
-  readonly destination: string;
-  readonly sizeBytes: number;
-  /** Of an earlier version, or of a removed file. */
-  readonly isEarlier: boolean;
-  readonly phase: 'downloading' | 'paused' | 'finishing' | 'complete' | 'failed';
-  readonly reasonCode: string | null;
-  readonly reason: string | null;
-  /** Bytes of the list that a directory begins with; 0: it is a file. */
-  readonly treeBytes: number;
-}
 
 export interface DownloadCallOptions {
   /** Aborted when the caller gave up (Ctrl-C): the call ends with CANCELLED, the download goes on. */
@@ -63,18 +40,13 @@ export interface Downloads {
   download(request: DownloadRequest, options: DownloadCallOptions): Promise<DownloadAnswer>;
   /** Every download this daemon remembers, oldest first. */
   list(): DownloadRow[];
-  /** What keepers fetch of this group, done or not. */
-  listKept(groupId: string): KeptDownload[];
   /** Where the parts of a running download came from. @throws MtError NO_SUCH_DOWNLOAD */
   pieces(file: FileRef): Result<ControlApi, 'show_pieces'>;
   /** @throws MtError NO_SUCH_DOWNLOAD; pausing a paused download is no error. */
   pause(file: FileRef): Promise<void>;
   resume(file: FileRef): Promise<void>;
-  /**
-   * Gives the download up: the `.part` file goes, the trackers are told. A finished one is only taken off the list.
-   * @returns whether that one surely outlives a power loss.
-   */
-  cancel(file: FileRef): Promise<boolean>;
+  /** Gives the download up: the `.part` file goes, the trackers are told. A finished one is only taken off the list. */
+  cancel(file: FileRef): Promise<void>;
   /** Sets what is not null, for running transfers too; answers what holds now. */
   limits(change: { readonly up: number | null; readonly down: number | null }): TransferLimits;
   /** Content bytes a second now, both ways, over all transfers; and in all since the daemon started. */
@@ -125,25 +97,7 @@ export interface FetchRequest {
   readonly onNews: (why: string | null) => void;
 }
 
-/** One content of a file. */
-export interface SmallFileRequest extends FileRef {
-  readonly manifestHash: Uint8Array;
-  /** What is here in an older version, if anything: only what differs comes. At most SMALL_FILE_BYTES_MAX. */
-  readonly earlier: Buffer | null;
-  readonly signal: AbortSignal;
-}
-
-/** All of a file, checked. */
-export interface SmallFile {
-  readonly content: Uint8Array;
-  readonly attributes: FileAttributes | null;
-  /** Encoded. */
-  readonly manifest: Uint8Array;
-}
-
 export interface DataPlane extends Downloads, DataPlaneEvents, FolderTransfers {
-  /** Fetches a small file into memory. @returns null: to be fetched by `download`. @throws MtError as the trackers cannot be asked. */
-  fetchSmall(request: SmallFileRequest): Promise<SmallFile | null>;
   /** Fetches pieces to mend a shared file with (piece-fetch.ts). */
   fetchPieces(request: FetchRequest): Promise<PieceFile>;
   /** Stops listening, ends all transfers and writes what is to be remembered. */

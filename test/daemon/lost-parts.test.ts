@@ -13,8 +13,10 @@ import {
   utimesSync,
   writeFileSync,
 } from 'node:fs';
+import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { openStore } from '../../daemon/store/store.ts';
 import { until } from '../harness/until.ts';
 import { GROUP, type TestDaemon, World } from './data-plane-world.ts';
 
@@ -167,28 +169,26 @@ test('moved away while it runs: waited for', async (context) => {
   await isComplete(context);
 });
 
-test('moved away while a keeper waits for it, which knows that its disk is there: begun anew', async (context) => {
-  const { bob, part, world } = context;
-  renameSync(part, `${world.dir}/kept`);
-  const answers: string[] = [];
-  while (answers.length < 10 && answers.at(-1) !== 'complete') {
-    const { answer } = bob.download('file', { isKept: true });
-    answers.push(await answer.then(({ state }) => state).catch(({ code }) => code));
-  }
-  assert.is(answers.pop(), 'complete');
-  assert.ok(answers.length <= 2, answers.join());
-  await isComplete(context);
-});
-
-test('a keeper that comes back after each failure makes no attempt come sooner', async (context) => {
-  const { alice, bob } = context;
-  writeFileSync(bob.path('file'), 'mine');
-  alice.plane.limits({ up: 0, down: null });
-  await until('it is told', () => bob.row('file')?.reason_code === 'DESTINATION_EXISTS');
-  const beganMs = performance.now();
-  for (let i = 0; i < 3; i++) await bob.download('file', { isKept: true }).answer.catch(() => {});
-  assert.ok(performance.now() - beganMs > 2_000);
-});
+for (const isAway of [false, true]) {
+  test(`one that a keeper of 0.2.0 left is deleted at the start${isAway ? ' at which its disk is back' : ''}`, async (t) => {
+    const { bob, world } = t;
+    writeFileSync(bob.path('mine'), 'stays');
+    await bob.stop();
+    const db = openStore(join(bob.dir, 'peer.sqlite'));
+    db.exec('UPDATE downloads SET is_kept = 1');
+    if (isAway) {
+      renameSync(join(bob.dir, 'got'), join(world.dir, 'away'));
+      await bob.start();
+      assert.equal(bob.plane.list(), []);
+      await bob.stop();
+      renameSync(join(world.dir, 'away'), join(bob.dir, 'got'));
+    }
+    await bob.start();
+    const left = [readdirSync(bob.path('')), readdirSync(join(bob.dir, 'downloads'))];
+    assert.equal([...left, db.prepare('SELECT id FROM downloads').all()], [['mine'], [], []]);
+    db.close();
+  });
+}
 
 test('what is in the way at the end may be moved away', async (context) => {
   const { alice, bob } = context;

@@ -9,8 +9,9 @@ import { MtError } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
 import { notLoggedIn } from '../../trackers/errors.ts';
 import type { StagedContent, StagingRequest } from '../../transfer/folder-ports.ts';
-import type { Downloads, SmallFile } from '../../transfer/ports.ts';
+import type { Downloads } from '../../transfer/ports.ts';
 import type { OpenContext } from '../context.ts';
+import type { SmallFile } from '../small-files.ts';
 import { StagedDownload } from './staged-download.ts';
 import { StagingFiles } from './staging-files.ts';
 
