@@ -91,7 +91,8 @@ export class Publisher {
       case 'touch': {
         const { executable } = step;
         const mtimeMs = local!.kind === 'file' ? mtimeMsOf(local!) : 0;
-        const effect = becomes({ mtimeMs, executable }, step.op === 'put');
+        // If the published bit is the group's and not this disk's, the feed then shows it as a change to apply.
+        const effect = becomes({ mtimeMs, executable: local!.executable }, step.op === 'put');
         const attributes = { ...at, mtime_ms: mtimeMs, executable };
         if (step.op === 'touch') return { paths, effect, step: { op: 'touch', ...attributes } };
         return { paths, effect, step: { op: 'put', ...attributes, manifest: this.#manifestOf(row) } };

@@ -110,7 +110,8 @@ function mergeAttributes({ row, policy }: Situation, local: Local, remote: Remot
     const executable = isModeChanged ? local.executable : remote.executable;
     if (remote.mtimeMs !== mtimeMsOf(local) || executable !== local.executable) return { op: 'attributes', executable };
   }
-  if (!base || policy.mode === 'receive' || !policy.mayEdit(remote)) return null;
+  if (!base || policy.mode === 'receive') return null;
+  if (!policy.mayEdit(remote)) return isModeChanged ? problem('FORBIDDEN', MESSAGES.forbidden(remote.publisher)) : null;
   if (!isModeChanged && mtimeMsOf(local) === mtimeMsOf(base.local)) return null;
   const executable = executableOf(row, local);
   const isNews = remote.mtimeMs !== mtimeMsOf(local) || remote.executable !== executable;

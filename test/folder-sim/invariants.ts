@@ -1,0 +1,72 @@
+// Checks a world that has come to rest against the invariants in docs/folders.md.
+import { fileNameOfPath } from '../../codec/group-path.ts';
+import { MESSAGES } from '../../daemon/folder/core/messages.ts';
+import { hashBytes } from '../../daemon/folder/scan/hasher.ts';
+import type { Computer } from './computer.ts';
+import { type Sim, Violation } from './sim.ts';
+import { IGNORED_NAME, visibleEntries } from './users.ts';
+
+/** Problems that the workload can rightly cause, and that only a person can solve. */
+const EXPECTED: readonly string[] = [MESSAGES.caseTwin, MESSAGES.unicodeTwin, MESSAGES.ignoredInTheWay, MESSAGES.unshared];
+
+const hashOf = (text: string) => hashBytes(Buffer.from(text)).hash;
+
+/** A folder as lines that can be compared. A directory that only ignored files keep alive is left out unless the group has it. */
+export function pictureOf(computer: Computer, groupPaths: ReadonlySet<string> | null): string[] {
+  const all = visibleEntries(computer).map(([path, node]) => [path.normalize(), node] as const);
+  const lingers = (path: string): boolean => {
+    const below = all.filter(([other]) => other.startsWith(`${path}/`));
+    const isKept = ([other, { kind }]: (typeof all)[number]) => other.endsWith(IGNORED_NAME) || (kind === 'directory' && lingers(other));
+    return groupPaths !== null && !groupPaths.has(path) && below.length > 0 && below.every(isKept);
+  };
+  return all
+    .filter(([path, { kind }]) => !path.endsWith(IGNORED_NAME) && !(kind === 'directory' && lingers(path)))
+    .map(([path, { kind, text, executable }]) => `${path} ${kind} ${kind === 'file' ? hashOf(text).slice(0, 8) : text} ${executable}`)
+    .sort();
+}
+
+/** @param expected of a user who worked alone: the folder as that user left it. @returns false if a problem waits for a person. */
+export function checkAtRest(sim: Sim, expected: readonly string[] | null): boolean {
+  const visible = new Set(sim.computers.flatMap((computer) => visibleEntries(computer).map(([, { text }]) => text)));
+  const lost = [...sim.live].filter((text) => !visible.has(text));
+  if (lost.length > 0) throw new Violation(`invariant 1: no folder shows ${lost}`);
+
+  const tree = sim.trackers.tree();
+  const group = tree
+    .map(({ path, kind, hash, target, executable }) => `${path} ${kind} ${hash ? Buffer.from(hash).toString('hex').slice(0, 8) : target} ${executable}`)
+    .sort();
+  if (expected) requireSame('the group and what its only user made', group, expected);
+  let isClean = true;
+  for (const computer of sim.computers) {
+    const problems = requireNothingSilent(computer);
+    isClean &&= problems === 0;
+    if (problems > 0) continue;
+    requireSame(`${computer.name} and the group`, pictureOf(computer, new Set(tree.map(({ path }) => path))), group);
+    for (const { path, hash } of tree) {
+      const isCounted = !hash || sim.trackers.holdersOf(fileNameOfPath(path), Buffer.from(hash).toString('hex')).includes(computer);
+      if (!isCounted) throw new Violation(`invariant 6: the trackers do not count ${computer.name}'s copy of ${path}`);
+    }
+  }
+  return isClean;
+}
+
+/** @returns how many problems the folder reports. */
+function requireNothingSilent(computer: Computer): number {
+  const { trees } = computer.running!.engine.space;
+  const rows = [...trees.below('')];
+  const problems = rows.filter(({ problem }) => problem !== null);
+  const odd = rows.find(({ state, problem }) => {
+    if (problem) return !EXPECTED.includes(problem.message);
+    return !['synced', 'ignored', 'lingering'].includes(state) && !(problems.length > 0 && ['waiting', 'moving'].includes(state));
+  });
+  if (odd) throw new Violation(`invariant 5: ${computer.name}'s ${odd.path} stays ${odd.state} ${odd.problem?.message ?? ''}`);
+  const unknown = visibleEntries(computer).find(([path]) => !trees.get(path.normalize()).local);
+  if (unknown && problems.length === 0) throw new Violation(`invariant 6: ${computer.name} has no row for ${unknown[0]}`);
+  return problems.length;
+}
+
+function requireSame(what: string, a: readonly string[], b: readonly string[]): void {
+  const only = (these: readonly string[], others: readonly string[]) => these.filter((line) => !others.includes(line));
+  if (only(a, b).length + only(b, a).length === 0) return;
+  throw new Violation(`invariant 5: ${what} differ: [${only(a, b).join(', ')}] against [${only(b, a).join(', ')}]`);
+}

@@ -1,0 +1,39 @@
+// A scenario is everything that a seed decides in advance: the disks, and a list of actions that can be shrunk.
+import { Prng } from '../sim/prng.ts';
+import { FAULTS } from './faults.ts';
+import { USER_ACTIONS } from './users.ts';
+
+export type ActionKind = keyof typeof USER_ACTIONS | keyof typeof FAULTS | 'handOver';
+
+export interface Action {
+  readonly kind: ActionKind;
+  readonly computer: number;
+  /** Decides the action's paths, and the schedule until the next action. */
+  readonly seed: number;
+  readonly steps: number;
+}
+
+export interface Scenario {
+  /** One user works at a time, and another takes over only when everything is in sync. The result is then known exactly. */
+  readonly isAlone: boolean;
+  readonly disks: readonly { ignoresCase: boolean; hasHardLinks: boolean }[];
+  readonly actions: readonly Action[];
+}
+
+export function scenarioOf(seed: number): Scenario {
+  const prng = new Prng(seed);
+  const isAlone = prng.chance(0.5);
+  const disks = [0, 1, 2].map(() => ({ ignoresCase: prng.chance(0.25), hasHardLinks: prng.chance(0.8) }));
+  // Each seed leaves some kinds out, so that the others meet more often.
+  const some = <T>(kinds: T[]) => kinds.filter(() => prng.chance(0.6));
+  const users: ActionKind[] = ['create', 'create', 'mkdir', 'edit', 'rename', 'remove', ...some(Object.keys(USER_ACTIONS) as ActionKind[])];
+  const faults: ActionKind[] = ['start', 'start', 'start', 'killSoon', 'handOver', ...some(Object.keys(FAULTS) as ActionKind[])];
+  const faultShare = prng.pick([0, 0.2, 0.4]);
+  const actions = Array.from({ length: prng.int(10, 40) }, () => ({
+    kind: prng.pick(prng.chance(faultShare) ? faults : users),
+    computer: prng.int(0, 2),
+    seed: prng.uint32(),
+    steps: prng.pick([0, 0, 3, 10, 30, 80]),
+  }));
+  return { isAlone, disks, actions };
+}
