@@ -80,7 +80,7 @@ class Batch {
     const { space, executor, publisher } = this.#parts;
     const { trees } = space;
     const { path } = row;
-    if (isRemoval(step) && !this.#removals) {
+    if (isRemoval(step, row) && !this.#removals) {
       trees.setState(path, 'removing');
       return false;
     }

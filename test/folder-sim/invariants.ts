@@ -38,7 +38,7 @@ export function checkAtRest(sim: Sim, expected: readonly string[] | null): boole
   if (expected) requireSame('the group and what its only user made', group, expected);
   let isClean = true;
   for (const computer of sim.computers) {
-    const problems = requireNothingSilent(computer);
+    const problems = requireNothingSilent(sim, computer);
     isClean &&= problems === 0;
     if (problems > 0) continue;
     requireSame(`${computer.name} and the group`, pictureOf(computer, new Set(tree.map(({ path }) => path))), group);
@@ -51,11 +51,14 @@ export function checkAtRest(sim: Sim, expected: readonly string[] | null): boole
 }
 
 /** @returns how many problems the folder reports. */
-function requireNothingSilent(computer: Computer): number {
+function requireNothingSilent(sim: Sim, computer: Computer): number {
   const { trees } = computer.running!.engine.space;
   const rows = [...trees.below('')];
   const problems = rows.filter(({ problem }) => problem !== null);
-  const odd = rows.find(({ state, problem }) => {
+  const existing = new Set(sim.computers.flatMap((other) => visibleEntries(other).map(([, { text }]) => hashOf(text))));
+  const odd = rows.find(({ state, problem, remote }) => {
+    // One user destroyed the only copy while another renamed the entry.
+    if (problem?.code === 'NO_SEEDERS') return sim.scenario.isAlone || existing.has(remote!.content);
     if (problem) return !EXPECTED.includes(problem.message);
     return !['synced', 'ignored', 'lingering'].includes(state) && !(problems.length > 0 && ['waiting', 'moving'].includes(state));
   });

@@ -3,6 +3,7 @@
 // somebody else's.
 import { MtError } from '../../../codec/errors.ts';
 import { BATCH_ITEMS_MAX, type Commit, type CommitResult, type FolderMode } from '../../../codec/tree-rpc.ts';
+import type { RowState } from '../core/entries.ts';
 import type { Effect } from '../store/folder-db.ts';
 import { type FolderTrackers, hashBytesOf } from '../tracker-port.ts';
 import type { Workspace } from '../workspace.ts';
@@ -24,6 +25,8 @@ export interface CommitPorts {
 export interface Batch extends Pick<Commit, 'steps' | 'evict'> {
   readonly effects: readonly Effect[];
 }
+
+const UNDECIDED: readonly RowState[] = ['dirty', 'removing', 'publishing', 'unsettled'];
 
 export const NO_STEPS: Batch = { steps: [], evict: [], effects: [] };
 
@@ -53,16 +56,17 @@ export class Committer {
 
   /** Whether the trackers lack a claim, the mode or the applied revision. */
   get hasNews(): boolean {
-    const { db, contents } = this.#space;
-    return db.progress.reported !== this.#report() || contents.claims(1).length > 0;
+    const { db } = this.#space;
+    if (db.progress.reported !== this.#report()) return true;
+    const { held, released } = this.#claims();
+    return held.length + released.length > 0;
   }
 
   /** Sends a batch, and with it some claims. @throws MtError; then `settle` must run before the next commit. */
   async send(batch: Batch): Promise<CommitResult> {
     const space = this.#space;
     const { db, contents, trees } = space;
-    const claims = contents.claims(BATCH_ITEMS_MAX);
-    const held = new Set(claims.filter((hash) => this.#ports.holds(hash)));
+    const { held, released } = this.#claims();
     const next = 2 * this.#ports.newToken();
     db.progress.intent = { next, effects: batch.effects };
     // A backup from before this commit must not pass for the state after it. Advancing the marker also proves the root once more.
@@ -70,12 +74,11 @@ export class Committer {
     await space.checkpoint();
     if (batch.steps.length > 0) this.isFeedCurrent = false;
     const report = this.#report();
-    const hold = [...held].map(hashBytesOf);
-    const release = claims.filter((hash) => !held.has(hash)).map(hashBytesOf);
+    const [hold, release] = [held.map(hashBytesOf), released.map(hashBytesOf)];
     const result = await this.#commit(next, { steps: batch.steps, evict: batch.evict, hold, release });
     if (result.outcome === 'applied') {
       db.progress.reported = report;
-      for (const hash of claims) {
+      for (const hash of [...held, ...released]) {
         contents.unclaim(hash);
         if (!this.#ports.usesManifest(hash)) contents.delete(hash);
       }
@@ -117,6 +120,17 @@ export class Committer {
     // The membership has ended in between, and with it everything that the trackers knew of this folder.
     if (result.is_new && previous !== 0) contents.claimAll();
     return result;
+  }
+
+  /**
+   * Releasing the last copy makes the trackers go back to an earlier version. So nothing is released while a row that may have the content
+   * is still to be scanned, judged or published.
+   */
+  #claims(): { held: string[]; released: string[] } {
+    const { contents, trees, db } = this.#space;
+    const { held = [], released = [] } = Object.groupBy(contents.claims(BATCH_ITEMS_MAX), (hash) => (this.#ports.holds(hash) ? 'held' : 'released'));
+    const mayRelease = released.length > 0 && db.progress.firstScan === null && !UNDECIDED.some((state) => trees.has(state));
+    return { held, released: mayRelease ? released : [] };
   }
 
   #takeOver(token: number): void {

@@ -50,9 +50,9 @@ export class Executor {
     const { trees, disk, contents } = this.#space;
     const { fetcher, archive, scanner } = this.#parts;
     const { path } = row;
-    const remote = row.remote!;
-    const staged = hasContent(remote) ? fetcher.take(row) : null;
-    if (hasContent(remote) && !staged) return false;
+    const staged = hasContent(row.remote) ? fetcher.take(row) : null;
+    if (hasContent(row.remote) && !staged) return false;
+    const remote = staged?.remote ?? row.remote!;
     const before = this.#requireReplaceable(row);
     const isUpdate = row.local?.kind === 'file' && remote.kind === 'file';
     if (isUpdate) {

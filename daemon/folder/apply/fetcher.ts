@@ -27,6 +27,8 @@ export interface FetchPorts {
 
 export interface Staged extends StagedContent {
   readonly diskPath: string;
+  /** The entry whose attributes it has. The group may have changed them since. */
+  readonly remote: Remote;
 }
 
 interface Fetch {
@@ -180,7 +182,7 @@ export class Fetcher {
         const diskPath = this.#newStagingPath();
         disk.write(diskPath, bytes);
         this.#setAttributes(diskPath, fetch.remote, content);
-        staged.set(fetch, { ...content, tree: null, diskPath });
+        staged.set(fetch, { ...content, tree: null, diskPath, remote: fetch.remote });
       }
     };
     try {
@@ -223,7 +225,7 @@ export class Fetcher {
     disk.rename(resumable, diskPath);
     if (!content.tree) this.#setAttributes(diskPath, fetch.remote, content);
     await disk.flush(content.tree ? [] : [diskPath], []);
-    fetch.outcome = { ...content, diskPath };
+    fetch.outcome = { ...content, diskPath, remote: fetch.remote };
   }
 
   #wanted({ path, remote }: Fetch): WantedContent {

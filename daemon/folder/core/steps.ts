@@ -57,7 +57,11 @@ export function problem(code: string, message: string): Step {
   return { op: 'problem', problem: { code, message } };
 }
 
-/** Removals wait until all other steps are done, and run children first. */
-export function isRemoval({ op }: Step): boolean {
-  return op === 'remove' || op === 'delete' || op === 'evict';
+/**
+ * Whether the step ends the entry that the row has. Such steps wait until all others are done, because another row may turn out to be that
+ * entry's new place. They run children first.
+ */
+export function isRemoval(step: Step, { path, base, local, remote }: Row): boolean {
+  if (step.op !== 'pull') return step.op === 'remove' || step.op === 'delete' || step.op === 'evict';
+  return step.path === path && local !== null && base !== null && base.remote.id !== 0 && base.remote.id !== remote?.id;
 }
