@@ -10,8 +10,8 @@ import { FolderDb } from '../../daemon/folder/store/folder-db.ts';
 import type { BatchRequest } from '../../daemon/transfer/folder-ports.ts';
 import { tokenOf } from '../state/world.ts';
 import { FileSystem, type Node } from './file-system.ts';
-import { type Process, SimDisk } from './sim-disk.ts';
 import type { Sim } from './sim.ts';
+import { type Process, SimDisk } from './sim-disk.ts';
 
 class Died extends Error {}
 
@@ -61,9 +61,22 @@ export class Computer {
     };
   }
 
+  get isKeeper(): boolean {
+    return this.#sim.scenario.hasKeeper && this === this.#sim.computers[2];
+  }
+
   get settings(): FolderSettings {
     const { selection } = this;
-    return { mode: 'two-way', isActive: true, isPaused: false, selection, localRules: [], isDeep: true, nested: [], groupMadeAt: null };
+    return {
+      mode: this.isKeeper ? 'receive' : 'two-way',
+      isActive: true,
+      isPaused: false,
+      selection,
+      localRules: [],
+      isDeep: true,
+      nested: [],
+      groupMadeAt: null,
+    };
   }
 
   start(): void {
@@ -80,11 +93,25 @@ export class Computer {
     const disk = new SimDisk(this.fs, process);
     const refuse = () => Promise.reject(new Error('the simulator has no large files'));
     const engine = new Engine({
-      ...{ id: tokenOf(`${this.name} ${this.#installation}`), groupId: 'g', userId: this.name, computerName: this.name },
+      ...{
+        id: tokenOf(`${this.name} ${this.#installation}`),
+        groupId: 'g',
+        userId: this.name,
+        computerName: this.name,
+      },
       ...{ db: new FolderDb(this.#sql), disk, settings: this.settings, signal: new AbortController().signal },
-      clock: { wallMs: () => sim.nowMs, monotonicMs: () => sim.nowMs, isSliceOver: () => sim.prng.chance(0.05), pause: process.gate },
+      clock: {
+        wallMs: () => sim.nowMs,
+        monotonicMs: () => sim.nowMs,
+        isSliceOver: () => sim.prng.chance(0.05),
+        pause: process.gate,
+      },
       trackers: sim.trackers.portFor(this, process),
-      transfers: { fetchBatch: (request) => this.#fetch(request, process), fetchToStaging: refuse, discardStaging: async () => {} },
+      transfers: {
+        fetchBatch: (request) => this.#fetch(request, process),
+        fetchToStaging: refuse,
+        discardStaging: async () => {},
+      },
       newToken: () => sim.newToken(),
       root: () => '/folder',
       isHeldElsewhere: () => false,
@@ -93,7 +120,16 @@ export class Computer {
         running.isWoken = true;
       },
     });
-    const running: Running = { engine, disk, isDead: false, isInRound: false, isWoken: true, gates: [], events: [], commands: [] };
+    const running: Running = {
+      engine,
+      disk,
+      isDead: false,
+      isInRound: false,
+      isWoken: true,
+      gates: [],
+      events: [],
+      commands: [],
+    };
     this.running = running;
     this.hasLostEvents = false;
     this.command((started) => started.reportAgain());
@@ -154,7 +190,8 @@ export class Computer {
       for (const work of running.commands.splice(0)) await engine.transact(() => work(engine));
       if (await engine.round(this.isOnline)) running.isWoken = true;
       this.isMissing = false;
-      if (this.#sim.prng.chance(0.05) && this.isOnline) running.isWoken ||= await engine.collectArchive(this.#sim.nowMs);
+      if (this.#sim.prng.chance(0.05) && this.isOnline)
+        running.isWoken ||= await engine.collectArchive(this.#sim.nowMs);
     } catch (error) {
       if (running.isDead) return;
       this.#sim.trace(`  ${this.name}: ${error}`);
@@ -162,7 +199,8 @@ export class Computer {
       // Another directory has taken the root's place in the middle of a round.
       const isReplaced = error instanceof RootChanged || (error as { code?: string }).code === 'ENOENT';
       if (isReplaced) running.isWoken = true;
-      else if (!this.isMissing) this.#sim.fail(`${this.name} failed: ${isMtError(error) ? error.message : (error as Error).stack}`);
+      else if (!this.isMissing)
+        this.#sim.fail(`${this.name} failed: ${isMtError(error) ? error.message : (error as Error).stack}`);
     } finally {
       running.isInRound = false;
     }
@@ -173,7 +211,9 @@ export class Computer {
     for (const [index, { fileName, hash }] of items.entries()) {
       await process.gate();
       if (signal.aborted) throw new MtError('CANCELLED', 'stopped');
-      const sources = this.isOnline ? this.#sim.trackers.holdersOf(fileName, hash).filter((other) => other !== this) : [];
+      const sources = this.isOnline
+        ? this.#sim.trackers.holdersOf(fileName, hash).filter((other) => other !== this)
+        : [];
       const found = sources.flatMap((source) => (source.isOnline && !source.isFrozen && source.#serve(hash)) || []);
       const good = found.find((bytes) => hashBytes(bytes).hash === hash);
       if (good) onContent(index, good, { manifest: hashBytes(good).manifest, attributes: null });

@@ -63,8 +63,12 @@ export const FAULTS = {
   },
   browse: (sim, computer) => browse(sim, computer) ?? false,
   select: (sim, computer) => {
-    if (!sim.passive.has(computer) || !sim.scenario.isAlone) return false;
-    computer.selection = sim.prng.pick([{ only: [], skip: ['a', 'b'] }, { only: ['c', 'a/b'], skip: [] }, { only: [], skip: [] }]);
+    if (!sim.passive.has(computer) || !sim.scenario.isAlone || computer.isKeeper) return false;
+    computer.selection = sim.prng.pick([
+      { only: [], skip: ['a', 'b'] },
+      { only: ['c', 'a/b'], skip: [] },
+      { only: [], skip: [] },
+    ]);
     computer.command((engine) => engine.configure(computer.settings));
     return JSON.stringify(computer.selection);
   },
@@ -86,7 +90,7 @@ export const FAULTS = {
   restrictEdits: (sim) => !sim.scenario.isAlone && sim.trackers.allowEdits(sim.prng.chance(0.3)),
   backUpTrackers: (sim) => sim.trackers.takeBackup(),
   recoverTrackers: (sim) => {
-    if (sim.scenario.isAlone || !sim.trackers.recover()) return false;
+    if (sim.scenario.isAlone || sim.scenario.hasKeeper || !sim.trackers.recover()) return false;
     // Every computer may now publish what the group has lost.
     sim.passive.clear();
     return true;

@@ -41,7 +41,17 @@ export class FileSystem {
     const now = this.#nowMs();
     const inode = this.#freeInodes.pop() ?? ++this.#lastInode;
     const durableText = kind === 'file' ? '' : text;
-    return { kind, inode, text, durableText, mtimeMs: now, ctimeMs: now, birthMs: now, executable: false, children: new Map() };
+    return {
+      kind,
+      inode,
+      text,
+      durableText,
+      mtimeMs: now,
+      ctimeMs: now,
+      birthMs: now,
+      executable: false,
+      children: new Map(),
+    };
   }
 
   /** Follows no link. */
@@ -53,7 +63,10 @@ export class FileSystem {
 
   /** Every entry below the root, parents first. */
   entries(directory = this.root, prefix = ''): [path: string, node: Node][] {
-    return [...directory.children].flatMap(([name, node]) => [[prefix + name, node], ...this.entries(node, `${prefix + name}/`)]);
+    return [...directory.children].flatMap(([name, node]) => [
+      [prefix + name, node],
+      ...this.entries(node, `${prefix + name}/`),
+    ]);
   }
 
   linkCount(node: Node): number {
@@ -83,7 +96,8 @@ export class FileSystem {
   rename(from: string, to: string): void {
     const [node, replaced] = [this.find(from), this.find(to)];
     if (!node) throw errno('ENOENT', from);
-    if (replaced && replaced !== node && (replaced.kind === 'directory' || node.kind === 'directory')) throw errno('EISDIR', to);
+    if (replaced && replaced !== node && (replaced.kind === 'directory' || node.kind === 'directory'))
+      throw errno('EISDIR', to);
     const [source, oldName] = this.#place(from);
     const [target, newName] = this.#place(to);
     if (target === node || this.entries(node).some(([, inner]) => inner === target)) throw errno('EINVAL', to);
@@ -122,7 +136,12 @@ export class FileSystem {
 
   /** As `cp -a`: the same names, contents and modification times in new inodes. */
   copy(node: Node): Node {
-    const copy = { ...this.newNode(node.kind, node.text), durableText: node.text, mtimeMs: node.mtimeMs, executable: node.executable };
+    const copy = {
+      ...this.newNode(node.kind, node.text),
+      durableText: node.text,
+      mtimeMs: node.mtimeMs,
+      executable: node.executable,
+    };
     for (const [name, child] of node.children) copy.children.set(name, this.copy(child));
     return copy;
   }
@@ -148,7 +167,8 @@ export class FileSystem {
 
   /** One atomic entry of the journal. */
   #change(edits: Edit[]): void {
-    const set = ([directory, name, node]: Edit) => (node ? directory.children.set(name, node) : directory.children.delete(name));
+    const set = ([directory, name, node]: Edit) =>
+      node ? directory.children.set(name, node) : directory.children.delete(name);
     const undo: Edit[] = [];
     for (const edit of edits) {
       undo.unshift([edit[0], edit[1], edit[0].children.get(edit[1])]);

@@ -7,7 +7,12 @@ import { type Sim, Violation } from './sim.ts';
 import { IGNORED_NAME, visibleEntries } from './users.ts';
 
 /** Problems that the workload can rightly cause, and that only a person can solve. */
-const EXPECTED: readonly string[] = [MESSAGES.caseTwin, MESSAGES.unicodeTwin, MESSAGES.ignoredInTheWay, MESSAGES.unshared];
+const EXPECTED: readonly string[] = [
+  MESSAGES.caseTwin,
+  MESSAGES.unicodeTwin,
+  MESSAGES.ignoredInTheWay,
+  MESSAGES.unshared,
+];
 
 const hashOf = (text: string) => hashBytes(Buffer.from(text)).hash;
 
@@ -16,12 +21,16 @@ export function pictureOf(computer: Computer, groupPaths: ReadonlySet<string> | 
   const all = visibleEntries(computer).map(([path, node]) => [path.normalize(), node] as const);
   const lingers = (path: string): boolean => {
     const below = all.filter(([other]) => other.startsWith(`${path}/`));
-    const isKept = ([other, { kind }]: (typeof all)[number]) => other.endsWith(IGNORED_NAME) || (kind === 'directory' && lingers(other));
+    const isKept = ([other, { kind }]: (typeof all)[number]) =>
+      other.endsWith(IGNORED_NAME) || (kind === 'directory' && lingers(other));
     return groupPaths !== null && !groupPaths.has(path) && below.length > 0 && below.every(isKept);
   };
   return all
     .filter(([path, { kind }]) => !path.endsWith(IGNORED_NAME) && !(kind === 'directory' && lingers(path)))
-    .map(([path, { kind, text, executable }]) => `${path} ${kind} ${kind === 'file' ? hashOf(text).slice(0, 8) : text} ${executable}`)
+    .map(
+      ([path, { kind, text, executable }]) =>
+        `${path} ${kind} ${kind === 'file' ? hashOf(text).slice(0, 8) : text} ${executable}`,
+    )
     .sort();
 }
 
@@ -33,7 +42,10 @@ export function checkAtRest(sim: Sim, expected: readonly string[] | null): boole
 
   const tree = sim.trackers.tree();
   const group = tree
-    .map(({ path, kind, hash, target, executable }) => `${path} ${kind} ${hash ? Buffer.from(hash).toString('hex').slice(0, 8) : target} ${executable}`)
+    .map(
+      ({ path, kind, hash, target, executable }) =>
+        `${path} ${kind} ${hash ? Buffer.from(hash).toString('hex').slice(0, 8) : target} ${executable}`,
+    )
     .sort();
   if (expected) requireSame('the group and what its only user made', group, expected);
   let isClean = true;
@@ -43,7 +55,8 @@ export function checkAtRest(sim: Sim, expected: readonly string[] | null): boole
     if (problems > 0) continue;
     requireSame(`${computer.name} and the group`, pictureOf(computer, new Set(tree.map(({ path }) => path))), group);
     for (const { path, hash } of tree) {
-      const isCounted = !hash || sim.trackers.holdersOf(fileNameOfPath(path), Buffer.from(hash).toString('hex')).includes(computer);
+      const isCounted =
+        !hash || sim.trackers.holdersOf(fileNameOfPath(path), Buffer.from(hash).toString('hex')).includes(computer);
       if (!isCounted) throw new Violation(`invariant 6: the trackers do not count ${computer.name}'s copy of ${path}`);
     }
   }
@@ -60,11 +73,16 @@ function requireNothingSilent(sim: Sim, computer: Computer): number {
     // One user destroyed the only copy while another renamed the entry.
     if (problem?.code === 'NO_SEEDERS') return sim.scenario.isAlone || existing.has(remote!.content);
     if (problem) return !EXPECTED.includes(problem.message);
-    return !['synced', 'ignored', 'lingering'].includes(state) && !(problems.length > 0 && ['waiting', 'moving'].includes(state));
+    return (
+      !['synced', 'ignored', 'lingering'].includes(state) &&
+      !(problems.length > 0 && ['waiting', 'moving'].includes(state))
+    );
   });
-  if (odd) throw new Violation(`invariant 5: ${computer.name}'s ${odd.path} stays ${odd.state} ${odd.problem?.message ?? ''}`);
+  if (odd)
+    throw new Violation(`invariant 5: ${computer.name}'s ${odd.path} stays ${odd.state} ${odd.problem?.message ?? ''}`);
   const unknown = visibleEntries(computer).find(([path]) => !trees.get(path.normalize()).local);
-  if (unknown && problems.length === 0) throw new Violation(`invariant 6: ${computer.name} has no row for ${unknown[0]}`);
+  if (unknown && problems.length === 0)
+    throw new Violation(`invariant 6: ${computer.name} has no row for ${unknown[0]}`);
   return problems.length;
 }
 

@@ -19,7 +19,7 @@ async function replay(seed: number): Promise<boolean> {
   const { violation } = await run(scenario);
   if (violation) scenario = await shrink(scenario, violation);
   const outcome = await run(scenario);
-  console.log(JSON.stringify({ isAlone: scenario.isAlone, disks: scenario.disks }));
+  console.log(JSON.stringify({ ...scenario, actions: scenario.actions.length }));
   console.log(outcome.lines.join('\n'));
   console.log(outcome.violation ? `seed ${seed} FAILED: ${outcome.violation}` : `seed ${seed} is clean`);
   return outcome.violation === null;
@@ -30,7 +30,11 @@ async function many(from: number, count: number, seconds: number): Promise<boole
   for (let seed = from; seed < from + count && performance.now() < seconds * 1_000; seed++) {
     const { violation } = await run(scenarioOf(seed));
     if (violation === null) passed++;
-    else console.log(`seed ${seed} FAILED: ${violation}`, ++failed === 1 ? `\n  Replay: npm run sim:folders -- --seed ${seed}` : '');
+    else
+      console.log(
+        `seed ${seed} FAILED: ${violation}`,
+        ++failed === 1 ? `\n  Replay: npm run sim:folders -- --seed ${seed}` : '',
+      );
     if (violation && values['stop-at-first']) break;
   }
   console.log(`${passed} passed, ${failed} failed`);
@@ -41,5 +45,9 @@ const isClean = values.mutants
   ? await huntMutants()
   : values.seed
     ? await replay(Number(values.seed))
-    : await many(Number(values.from ?? 1), Number(values.seeds ?? 1_000), Number(values.seconds ?? Number.POSITIVE_INFINITY));
+    : await many(
+        Number(values.from ?? 1),
+        Number(values.seeds ?? 1_000),
+        Number(values.seconds ?? Number.POSITIVE_INFINITY),
+      );
 process.exitCode = isClean ? 0 : 1;

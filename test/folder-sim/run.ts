@@ -56,7 +56,7 @@ class Run {
       sim.prng = new Prng(action.seed);
       if (action.kind === 'handOver') {
         if (!(await this.#check())) return;
-        this.#worker = sim.computers[action.computer]!;
+        this.#worker = this.#withUser(action.computer);
       } else {
         this.#perform(action);
       }
@@ -65,22 +65,35 @@ class Run {
     await this.#check();
   }
 
+  #withUser(index: number): Computer {
+    const { computers } = this.#sim;
+    return computers[index]!.isKeeper ? computers[0]! : computers[index]!;
+  }
+
   #perform({ kind, computer: index }: Action): void {
     const sim = this.#sim;
     const isUsers = Object.hasOwn(USER_ACTIONS, kind);
-    const computer = isUsers && sim.scenario.isAlone ? this.#worker : sim.computers[index]!;
+    const computer = !isUsers ? sim.computers[index]! : sim.scenario.isAlone ? this.#worker : this.#withUser(index);
     // The worker's disk is what the result is compared with, so nobody replaces or thins it.
     if (sim.scenario.isAlone) sim.passive.delete(this.#worker);
     const before = pictureOf(this.#worker, null);
     const at = sim.lines.length;
-    const done = isUsers ? act(sim, computer, kind as keyof typeof USER_ACTIONS) : (FAULTS[kind as keyof typeof FAULTS](sim, computer) ?? true);
+    const done = isUsers
+      ? act(sim, computer, kind as keyof typeof USER_ACTIONS)
+      : (FAULTS[kind as keyof typeof FAULTS](sim, computer) ?? true);
     if (done === undefined || done === false) return;
     sim.lines.splice(at, 0, `${computer.name}: ${kind} ${done === true ? '' : done}`);
     if (isUsers) sim.passive.delete(computer);
     const after = pictureOf(this.#worker, null);
-    this.#expected = [...this.#expected.filter((line) => after.includes(line) || !before.includes(line)), ...after.filter((line) => !before.includes(line))];
+    this.#expected = [
+      ...this.#expected.filter((line) => after.includes(line) || !before.includes(line)),
+      ...after.filter((line) => !before.includes(line)),
+    ];
     // Entries in a directory that lingers bring it back.
-    const needed = after.filter((line) => line.includes(' directory ') && this.#expected.some((other) => other.startsWith(`${line.split(' ')[0]}/`)));
+    const needed = after.filter(
+      (line) =>
+        line.includes(' directory ') && this.#expected.some((other) => other.startsWith(`${line.split(' ')[0]}/`)),
+    );
     this.#expected = [...new Set([...this.#expected, ...needed])];
   }
 

@@ -16,6 +16,8 @@ export interface Action {
 export interface Scenario {
   /** One user works at a time, and another takes over only when everything is in sync. The result is then known exactly. */
   readonly isAlone: boolean;
+  /** The third computer only receives, and nobody works on it. */
+  readonly hasKeeper: boolean;
   readonly disks: readonly { ignoresCase: boolean; hasHardLinks: boolean }[];
   readonly actions: readonly Action[];
 }
@@ -26,8 +28,23 @@ export function scenarioOf(seed: number): Scenario {
   const disks = [0, 1, 2].map(() => ({ ignoresCase: prng.chance(0.25), hasHardLinks: prng.chance(0.8) }));
   // Each seed leaves some kinds out, so that the others meet more often.
   const some = <T>(kinds: T[]) => kinds.filter(() => prng.chance(0.6));
-  const users: ActionKind[] = ['create', 'create', 'mkdir', 'edit', 'rename', 'remove', ...some(Object.keys(USER_ACTIONS) as ActionKind[])];
-  const faults: ActionKind[] = ['start', 'start', 'start', 'killSoon', 'handOver', ...some(Object.keys(FAULTS) as ActionKind[])];
+  const users: ActionKind[] = [
+    'create',
+    'create',
+    'mkdir',
+    'edit',
+    'rename',
+    'remove',
+    ...some(Object.keys(USER_ACTIONS) as ActionKind[]),
+  ];
+  const faults: ActionKind[] = [
+    'start',
+    'start',
+    'start',
+    'killSoon',
+    'handOver',
+    ...some(Object.keys(FAULTS) as ActionKind[]),
+  ];
   const faultShare = prng.pick([0, 0.2, 0.4]);
   const actions = Array.from({ length: prng.int(10, 40) }, () => ({
     kind: prng.pick(prng.chance(faultShare) ? faults : users),
@@ -35,5 +52,5 @@ export function scenarioOf(seed: number): Scenario {
     seed: prng.uint32(),
     steps: prng.pick([0, 0, 3, 10, 30, 80]),
   }));
-  return { isAlone, disks, actions };
+  return { isAlone, disks, actions, hasKeeper: prng.chance(0.3) };
 }

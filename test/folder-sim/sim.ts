@@ -62,7 +62,8 @@ export class Sim {
   }
 
   onPublished(computer: Computer, steps: readonly string[]): void {
-    if (this.passive.has(computer)) this.fail(`invariant 2: ${computer.name}'s user did nothing, and it published ${steps}`);
+    if (this.passive.has(computer))
+      this.fail(`invariant 2: ${computer.name}'s user did nothing, and it published ${steps}`);
   }
 
   /** Runs random steps, with time passing in between. */

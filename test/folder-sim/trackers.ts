@@ -7,8 +7,8 @@ import type { Change, Commit, CommitResult } from '../../codec/tree-rpc.ts';
 import type { FolderTrackers } from '../../daemon/folder/tracker-port.ts';
 import { ok, restoreFrom, snapshotOf, tokenOf, World } from '../state/world.ts';
 import type { Computer } from './computer.ts';
-import type { Process } from './sim-disk.ts';
 import type { Sim } from './sim.ts';
+import type { Process } from './sim-disk.ts';
 
 const G = { group_id: 'g' };
 /** Small pages, so that the tree changes between two of them. */
@@ -118,7 +118,8 @@ export class Trackers {
     const outcome = result.outcome === 'refused' ? JSON.stringify(result.refusals) : result.outcome;
     this.#sim.trace(`  ${computer.name} commits [${steps.join(', ')}] ${claims}: ${outcome}`);
     if (result.outcome !== 'applied') return result;
-    for (const step of payload.steps) if (step.op === 'put') this.received.add(Buffer.from(step.manifest_hash).toString('hex'));
+    for (const step of payload.steps)
+      if (step.op === 'put') this.received.add(Buffer.from(step.manifest_hash).toString('hex'));
     if (steps.length > 0) this.#sim.onPublished(computer, steps);
     this.#notify();
     return result;
@@ -128,7 +129,8 @@ export class Trackers {
     for (const { running } of this.#sim.computers) {
       const revision = this.world.state.groups.get('g')!.tree?.revision ?? 0;
       const progress = running?.engine.space.db.progress;
-      if (!running || (progress!.revision === revision && progress!.epoch === tokenOf(`epoch ${this.#epoch}`))) continue;
+      if (!running || (progress!.revision === revision && progress!.epoch === tokenOf(`epoch ${this.#epoch}`)))
+        continue;
       running.engine.onRemoteChange();
       running.isWoken = true;
     }

@@ -28,7 +28,9 @@ class User {
   }
 
   pick(kinds: string): [string, Node] | undefined {
-    return this.prng.pick(visibleEntries(this.computer).filter(([path, { kind }]) => kinds.includes(kind) && !path.endsWith(IGNORED_NAME)));
+    return this.prng.pick(
+      visibleEntries(this.computer).filter(([path, { kind }]) => kinds.includes(kind) && !path.endsWith(IGNORED_NAME)),
+    );
   }
 
   /** A path that is free on every kind of disk. @param own a path that is about to go. */

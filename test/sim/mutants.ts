@@ -1,17 +1,6 @@
 // Does the simulator see what it must? Each known consensus bug is put back, by an edit of a copy of the sources, and must be
 // caught within a number of seeds. Nothing of this is in the shipped code.
-import { spawn } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-
-interface Mutant {
-  readonly name: string;
-  /** Below the project's root. */
-  readonly file: string;
-  /** Must stand there exactly once. */
-  readonly find: string;
-  readonly replace: string;
-}
+import { huntAll, type Mutant } from '../harness/mutants.ts';
 
 const RAFT = 'cluster/raft';
 const SEEDS_MAX = 1_000;
@@ -177,59 +166,6 @@ export const MUTANTS: readonly Mutant[] = [
 export async function checkMutants(names: readonly string[], threads: number): Promise<boolean> {
   const chosen = MUTANTS.filter((mutant) => names.length === 0 || names.some((name) => mutant.name.includes(name)));
   if (chosen.length === 0) throw new Error('no mutant of that name');
-  const rows: { name: string; seed: number | null; violation: string; seconds: number }[] = [];
-  for (const mutant of chosen) {
-    const startedAt = performance.now();
-    const { seed, violation } = await hunt(mutant, threads);
-    rows.push({ name: mutant.name, seed, violation, seconds: (performance.now() - startedAt) / 1000 });
-    const { seconds } = rows.at(-1)!;
-    const verdict = seed === null ? `SURVIVED ${SEEDS_MAX} seeds` : `caught by seed ${seed}`;
-    console.log(
-      `${verdict.padEnd(22)} ${seconds.toFixed(1).padStart(6)} s  ${mutant.name}\n${' '.repeat(32)}${violation.slice(0, 110)}`,
-    );
-  }
-  const survivors = rows.filter((row) => row.seed === null);
-  const seconds = rows.reduce((sum, row) => sum + row.seconds, 0);
-  console.log(
-    `every mutant has ${SEEDS_MAX} seeds, from seed 1 on; ${seconds.toFixed(0)} s in all\n` +
-      `${rows.length - survivors.length} passed, ${survivors.length} failed (mutants caught)`,
-  );
-  return survivors.length === 0;
-}
-
-/** Runs seeds against a copy of the sources with the bug in it, until one fails. */
-async function hunt(mutant: Mutant, threads: number): Promise<{ seed: number | null; violation: string }> {
-  const root = join(import.meta.dirname, '../..');
-  const copy = join(root, '.tsbuild', 'mutants', mutant.name.replaceAll(/[^a-z0-9]+/gi, '-'));
-  rmSync(copy, { recursive: true, force: true });
-  try {
-    for (const folder of COPIED) cpSync(join(root, folder), join(copy, folder), { recursive: true });
-    mkdirSync(copy, { recursive: true });
-    const file = join(copy, mutant.file);
-    const source = readFileSync(file, 'utf8');
-    if (source.split(mutant.find).length !== 2)
-      throw new Error(`mutant "${mutant.name}": its place in ${mutant.file} has changed`);
-    writeFileSync(
-      file,
-      source.replace(mutant.find, () => mutant.replace),
-    );
-    const many = ['--seeds', String(SEEDS_MAX), '--stop-at-first', '--threads', String(threads)];
-    const output = await run(join(copy, 'test/sim/main.ts'), many);
-    const [, seed, violation] = /^seed (\d+) FAILED: (.*)$/m.exec(output) ?? [];
-    return seed === undefined ? { seed: null, violation: '' } : { seed: Number(seed), violation: violation! };
-  } finally {
-    rmSync(copy, { recursive: true, force: true });
-  }
-}
-
-function run(script: string, args: readonly string[]): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const child = spawn(process.execPath, [script, ...args], { stdio: ['ignore', 'pipe', 'inherit'] });
-    let output = '';
-    child.stdout.on('data', (chunk: Buffer) => {
-      output += chunk;
-    });
-    child.on('error', reject);
-    child.on('close', () => resolve(output));
-  });
+  const args = ['--seeds', String(SEEDS_MAX), '--stop-at-first', '--threads', String(threads)];
+  return await huntAll(chosen, { copied: COPIED, script: 'test/sim/main.ts', args });
 }

@@ -128,8 +128,11 @@ export class Committer {
    */
   #claims(): { held: string[]; released: string[] } {
     const { contents, trees, db } = this.#space;
-    const { held = [], released = [] } = Object.groupBy(contents.claims(BATCH_ITEMS_MAX), (hash) => (this.#ports.holds(hash) ? 'held' : 'released'));
-    const mayRelease = released.length > 0 && db.progress.firstScan === null && !UNDECIDED.some((state) => trees.has(state));
+    const { held = [], released = [] } = Object.groupBy(contents.claims(BATCH_ITEMS_MAX), (hash) =>
+      this.#ports.holds(hash) ? 'held' : 'released',
+    );
+    const mayRelease =
+      released.length > 0 && db.progress.firstScan === null && !UNDECIDED.some((state) => trees.has(state));
     return { held, released: mayRelease ? released : [] };
   }
 
@@ -143,16 +146,24 @@ export class Committer {
   }
 
   #apply(effects: readonly Effect[], revision: number): void {
-    const { trees } = this.#space;
+    const { trees, db } = this.#space;
+    // Entries that this commit has replaced must not pass for changes of others that were never pulled. The feed brings the new ones.
+    const isFeedOlder = db.progress.revision < revision;
     for (const effect of effects) {
       if ('from' in effect) {
-        rebase(trees, effect.from, effect.path);
+        rebase(trees, effect.from, effect.path, isFeedOlder);
         continue;
       }
       const { path, base, isNewVersion } = effect;
       const applied = base && isNewVersion ? { ...base, remote: { ...base.remote, began: revision } } : base;
       const { spelling } = trees.get(path).marks;
-      trees.update(path, { base: applied, marks: { spelling }, problem: null, state: 'dirty' });
+      trees.update(path, {
+        base: applied,
+        ...(isFeedOlder && { remote: applied?.remote ?? null }),
+        marks: { spelling },
+        problem: null,
+        state: 'dirty',
+      });
     }
   }
 

@@ -2,12 +2,15 @@
 import type { Base, Row } from '../core/entries.ts';
 import type { Trees } from '../store/trees.ts';
 
-/** After a move on the disk and in the group: the bases of `from` and its descendants now belong to `to`. */
-export function rebase(trees: Trees, from: string, to: string): void {
+/**
+ * After a move on the disk and in the group: the bases of `from` and its descendants now belong to `to`.
+ * @param clearsRemote the remote tree still has the entries at their old paths.
+ */
+export function rebase(trees: Trees, from: string, to: string, clearsRemote = false): void {
   for (const row of subtree(trees, from)) {
     if (!row.base) continue;
     trees.update(to + row.path.slice(from.length), { base: row.base, state: 'dirty' });
-    trees.update(row.path, { base: null, state: 'dirty' });
+    trees.update(row.path, { base: null, ...(clearsRemote && { remote: null }), state: 'dirty' });
   }
 }
 
