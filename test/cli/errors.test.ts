@@ -11,6 +11,7 @@ import * as assert from 'uvu/assert';
 import { COMMAND_NAMES, commandNamed } from '../../cli/command-table.ts';
 import { LIKELY_WORDS } from '../../cli/likely-words.ts';
 import { type ErrorCode, EXIT_OF } from '../../codec/errors.ts';
+import { testOrSkip } from '../harness/skip.ts';
 import { until } from '../harness/until.ts';
 import { ControlServer, hangs, refuses } from './control-server.ts';
 import { MT, mt, mtHere, RunningMt } from './run-mt.ts';
@@ -245,8 +246,8 @@ test('the socket is looked up in the order of the contract', async () => {
   );
 });
 
-test('after su, the runtime directory is that of another user, and no daemon is looked for there', async () => {
-  if (process.getuid!() !== 0) return; // only root can be another user
+const noSu = process.getuid!() === 0 ? null : 'only root can run mt as another user';
+testOrSkip(test, 'after su, no daemon is looked for in the runtime directory of another user', noSu, () => {
   const run = mkdtempSync(join(tmpdir(), 'mt-other-'));
   const env = { PATH: process.env.PATH, HOME: '/n/home', XDG_RUNTIME_DIR: run };
   const whoami = (...more: string[]) =>
