@@ -28,7 +28,7 @@ export interface BaseFlags {
 }
 
 /** What a command is about: where the help lists it. */
-export type Subject = 'ACCOUNT' | 'GROUPS' | 'FILES' | 'DOWNLOADS' | 'STATE' | 'TERMINAL';
+export type Subject = 'ACCOUNT' | 'GROUPS' | 'FOLDERS' | 'FILES' | 'DOWNLOADS' | 'STATE' | 'TERMINAL';
 
 /** An oclif command class of ours, with what the help and the shell read from it. */
 export interface MtCommandClass {

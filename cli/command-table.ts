@@ -19,11 +19,28 @@ export const ALIASES: Readonly<Record<string, string>> = {
   put: 'upload_file',
 };
 
-/** The subjects of the help, in order, each with the commands that people need first. The others follow by name. */
+/** What `mt help` lists, in this order. `mt help all` lists every command. */
+export const EVERYDAY_COMMANDS: readonly string[] = [
+  'join',
+  'sync',
+  'invite',
+  'web',
+  'create_group',
+  'list_files',
+  'upload_file',
+  'download_file',
+  'restore_file',
+  'status',
+  'doctor',
+  'daemon',
+];
+
+/** The subjects of `mt help all`, in order, each with the commands that people need first. The others follow by name. */
 const FIRST: Readonly<Record<Subject, readonly string[]>> = {
-  ACCOUNT: ['create_user', 'login', 'logout', 'whoami'],
-  GROUPS: ['create_group', 'join_group', 'leave_group', 'list_groups', 'list_members', 'list_requests'],
-  FILES: ['upload_file', 'watch', 'unwatch', 'list_files', 'list_seeders', 'show_shares', 'stop_share', 'remove_file'],
+  ACCOUNT: ['join', 'create_user', 'login', 'logout', 'whoami'],
+  GROUPS: ['create_group', 'invite', 'join_group', 'leave_group', 'list_groups', 'list_members', 'list_requests'],
+  FOLDERS: ['sync', 'wait', 'ignore', 'unsync', 'keep', 'show_kept', 'unkeep', 'watch', 'unwatch'],
+  FILES: ['upload_file', 'list_files', 'list_seeders', 'show_shares', 'stop_share', 'remove_file'],
   DOWNLOADS: ['download_file', 'show_downloads', 'pause_download', 'resume_download', 'cancel_download'],
   STATE: ['status', 'tracker_status', 'doctor'],
   TERMINAL: ['shell'],

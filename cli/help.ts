@@ -1,12 +1,12 @@
-// `mt help` and `mt help <command>`: oclif's command help with a section of exit numbers, and our own front page by subject.
-// Loaded only when help is asked for.
+// `mt help` (the everyday commands), `mt help all` (every command, by subject) and `mt help <command>` (oclif's command help with a
+// section of exit numbers). Loaded only when help is asked for.
 
 import type { Interfaces } from '@oclif/core';
 import type { Command } from '@oclif/core/command';
 import { CommandHelp } from '@oclif/core/help';
 import type { ErrorCode } from '../codec/errors.ts';
 import { BaseCommand, type MtCommandClass } from './base-command.ts';
-import { commandNamed, commandsBySubject, loadCommand } from './command-table.ts';
+import { commandNamed, commandsBySubject, EVERYDAY_COMMANDS, loadCommand } from './command-table.ts';
 import { errorHelp, isErrorCode } from './error-guide.ts';
 import { byExit } from './error-sets.ts';
 import { oclifConfig } from './oclif-config.ts';
@@ -59,12 +59,12 @@ class MtCommandHelp extends CommandHelp {
 }
 
 /**
- * Prints to stdout: all commands, everything about one, or what an error code means.
+ * Prints to stdout: a list of commands, everything about one, or what an error code means.
  * @throws MtError USAGE when there is no such command
  */
 export async function printHelp(word: string | undefined): Promise<void> {
-  if (word === undefined) {
-    print(process.stdout, await frontPage());
+  if (word === undefined || word === 'all') {
+    print(process.stdout, await (word === 'all' ? allCommands() : frontPage()));
     return;
   }
   const name = commandNamed(word);
@@ -91,23 +91,38 @@ function named<T extends object>(definitions: Record<string, T>): Record<string,
 }
 
 async function frontPage(): Promise<string> {
-  const lines = [
-    `mini-torrent ${VERSION}: share files in groups, directly between your computers.`,
+  const rows = EVERYDAY_COMMANDS.map(async (name) => row(name, summaryOf((await loadCommand(name)).description)));
+  return listing([
+    'COMMANDS',
+    ...(await Promise.all(rows)).flat(),
+    '',
+    'If somebody sent you a code: mt join <code>',
+    'To start a new team, on a computer that stays on: mt trackerd',
+    '',
+    'All commands: mt help all',
+  ]);
+}
+
+async function allCommands(): Promise<string> {
+  const lines = (await commandsBySubject()).flatMap(({ title, commands }) => [
+    title,
+    ...commands.flatMap(([name, { description }]) => row(name, summaryOf(description))),
+    '',
+  ]);
+  return listing([...lines, 'The daemon and the tracker: mt peerd --help, mt trackerd --help']);
+}
+
+function listing(body: readonly string[]): string {
+  return [
+    `mini-torrent ${VERSION}: synced folders and file sharing for teams, on your own computers.`,
     '',
     'USAGE',
     '  $ mt <command> [arguments] [flags]',
-  ];
-  for (const { title, commands } of await commandsBySubject()) {
-    lines.push('', title);
-    for (const [name, { description }] of commands) lines.push(...row(name, summaryOf(description)));
-  }
-  lines.push(
     '',
-    'To learn more about a command, with examples: mt help <command>',
-    'To learn what an error means: mt help <ERROR_CODE>',
-    'The daemon and the trackers have their own help: mt peerd --help, mt trackerd --help',
-  );
-  return lines.join('\n');
+    ...body,
+    'One command, with examples: mt help <command>',
+    'What an error means: mt help <ERROR_CODE>',
+  ].join('\n');
 }
 
 /** A name, and beside it what it is, on as many lines as that takes. */

@@ -14,7 +14,7 @@ export function unknownCommand(word: string, before = ''): MtError {
     flag
       ? `"${printable(word)}" is a flag, and a command must come before it`
       : `There is no command "${printable(word)}"`,
-    near ? `Did you mean: mt ${before}${before ? near.split(' ')[0] : near}` : 'List all commands with: mt help',
+    near ? `Did you mean: mt ${before}${before ? near.split(' ')[0] : near}` : 'List all commands with: mt help all',
   );
 }
 

@@ -56,10 +56,11 @@ export function whatNext(
   const lines = [
     '',
     'Leave this running. In another terminal on this computer:',
-    '  mt join                 makes your account',
-    '  mt create_group lab',
-    '  mt invite lab           prints a code; the others type: mt join <code>',
-    ...(atLogin ? [] : ['  mt trackerd --at-login  starts this tracker whenever you log in']),
+    '  mt join                     creates your account',
+    '  mt create_group lab --team',
+    '  mt sync lab ~/Team          syncs this folder with the group',
+    '  mt invite lab               prints a code; the others type: mt join <code>',
+    ...(atLogin ? [] : ['  mt trackerd --at-login      starts this tracker whenever you log in']),
     '',
   ];
   if (isLoopback(host))
@@ -74,8 +75,8 @@ export function whatNext(
   const files = [trackerInfoFile, clusterKey].map((path) => shellWord(path)).join(' ');
   return `${[
     ...lines,
-    'One tracker stops when this computer does. Two more, each on a computer of its own (IP), keep everything going:',
-    `  mt trackerd members add IP:${port}     here; it tells the new tracker's number N`,
+    'Optional: with three trackers, any one may fail. To add one at the address IP:',
+    `  mt trackerd members add IP:${port}     here; it prints the new tracker's number N`,
     `  scp ${files} IP:`,
     `  mt trackerd ${shellWord(basename(trackerInfoFile))} N --listen IP:${port} --cluster-key ${shellWord(basename(clusterKey))}     there`,
   ].join('\n')}\n`;

@@ -41,7 +41,7 @@ A rule has one of four sources. fixed: always applies (.git, our own files, link
     'NOT_MEMBER',
     'NOT_OWNER',
   ] as const;
-  static override subject = 'FILES' as const;
+  static override subject = 'FOLDERS' as const;
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Ignore);

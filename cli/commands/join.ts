@@ -92,8 +92,8 @@ It starts the daemon, creates your account and makes you a member of the group. 
     this.done(
       joined,
       group_id === null
-        ? `You are in, as ${user_id}. Make a group with: mt create_group <group_id>${there}`
-        : `You are a member of ${group_id}, as ${user_id}. See its files: mt list_files ${group_id}${there}`,
+        ? `You are in, as ${user_id}. Make a group with: mt create_group <group_id> --team${there}`
+        : `You are a member of ${group_id}, as ${user_id}. See its files: mt list_files ${group_id}${there}\nSync them with a folder: mt sync ${group_id} <directory>${there}`,
     );
     await offerAtLogin({ after: 'join', flags, status: () => this.ask('status', {}), signal: this.signal });
   }

@@ -46,7 +46,7 @@ Run the command again to change a limit. With another directory it moves the fol
     }),
   };
   static override errors = [...DIRECTORY_ERRORS, 'DISK_FULL'] as const;
-  static override subject = 'FILES' as const;
+  static override subject = 'FOLDERS' as const;
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Keep);

@@ -14,7 +14,7 @@ export default class ShowKept extends BaseCommand {
 complete: everything is here. fetching: files are being transferred. full: there is no room for the rest. waiting: it is blocked, and the lines below the table say why.`;
   static override examples = ['mt show_kept', 'mt show_kept --json'];
   static override errors = [...DAEMON_ERRORS, 'NOT_LOGGED_IN'] as const;
-  static override subject = 'FILES' as const;
+  static override subject = 'FOLDERS' as const;
 
   override async run(): Promise<void> {
     await this.parseLine(ShowKept);

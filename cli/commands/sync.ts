@@ -47,7 +47,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     resume: Flags.boolean({ description: 'Continue after --pause' }),
   };
   static override errors = [...DIRECTORY_ERRORS, 'NO_SUCH_SHARE', 'TOO_LARGE', 'DISK_FULL'] as const;
-  static override subject = 'FILES' as const;
+  static override subject = 'FOLDERS' as const;
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Sync);

@@ -12,7 +12,7 @@ The files stay on this computer, and stay shared. mt stop_share ends that.`;
   static override examples = ['mt unkeep lab'];
   static override args = { group_id: groupArg };
   static override errors = [...CHANGE_ERRORS, 'INVALID_NAME', 'NO_SUCH_GROUP'] as const;
-  static override subject = 'FILES' as const;
+  static override subject = 'FOLDERS' as const;
 
   override async run(): Promise<void> {
     const { args } = await this.parseLine(Unkeep);

@@ -31,7 +31,7 @@ There is no time limit unless you give --timeout. If only a person can unblock t
     'NO_SUCH_SHARE',
     'NEEDS_ATTENTION',
   ] as const;
-  static override subject = 'FILES' as const;
+  static override subject = 'FOLDERS' as const;
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Wait);

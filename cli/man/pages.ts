@@ -64,7 +64,7 @@ async function frontPage(): Promise<Page> {
     const rows = commands.map(([name, { description }]) => tagged(name, summaryOf(description)));
     return `.SS ${title}\n${rows.join('\n')}`;
   });
-  return page('mt', 1, 'share files in groups, from peer to peer', [
+  return page('mt', 1, 'synced folders and file sharing for teams', [
     section('SYNOPSIS', '.B mt\n<command> [arguments] [flags]'),
     section(
       'DESCRIPTION',

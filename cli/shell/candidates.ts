@@ -35,7 +35,7 @@ const NONE: Candidates = { words: [], paths: false };
  */
 export async function candidatesFor(before: readonly string[], current: string, lists: Lists): Promise<Candidates> {
   if (before.length === 0) return startingWith(current, [...COMMAND_NAMES, 'help']);
-  if (before[0] === 'help') return startingWith(current, COMMAND_NAMES);
+  if (before[0] === 'help') return startingWith(current, [...COMMAND_NAMES, 'all']);
   const name = commandNamed(before[0]!);
   if (!name) return NONE;
   const command = await loadCommand(name);

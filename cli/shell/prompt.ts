@@ -38,9 +38,7 @@ export async function runShell(options: ShellOptions): Promise<number> {
 async function runInteractive({ lists, inherited, greet }: ShellOptions): Promise<number> {
   const history = new History(process.env);
   if (greet)
-    process.stderr.write(
-      'Type a command, such as: list_groups. Tab completes it, help lists all commands, quit leaves.\n',
-    );
+    process.stderr.write('Type a command, such as: list_groups. Tab completes it, help lists commands, quit leaves.\n');
   const end = new AbortController();
   for (const signal of ENDS) process.once(signal, () => end.abort());
   while (!end.signal.aborted) {

@@ -168,8 +168,7 @@ export class Tracker {
       else if (role.role === 'tracker') this.#links.accept(socket, role.number);
       else this.#daemons.accept(socket, role.fingerprint, known);
     });
-    if (addresses.length < VOTERS_MIN)
-      log.warn(`if a tracker stops, nothing can be changed until it is back: with ${VOTERS_MIN} of them, one may`);
+    if (addresses.length < VOTERS_MIN) log.warn(noFailoverWarning(addresses.length));
     if (this.#store.identity.cluster_id !== null) {
       this.#startMember(false);
       return;
@@ -288,4 +287,12 @@ function peersOf(addresses: readonly Address[], number: number): Map<number, Add
   return new Map(
     [...addresses.entries()].map(([at, address]) => [at + 1, address] as const).filter(([n]) => n !== number),
   );
+}
+
+function noFailoverWarning(trackerCount: number): string {
+  const advice =
+    trackerCount === 1
+      ? 'keep this computer on: files sync only while this tracker runs'
+      : 'keep both trackers running: files sync only while both do';
+  return `${advice} (a cluster of ${VOTERS_MIN} trackers tolerates one failure)`;
 }

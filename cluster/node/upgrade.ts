@@ -35,7 +35,7 @@ export class Upgrade {
       const actor = { fingerprint: null, session: null };
       const command = { type: 'upgrade', clientId: null, seq: 0, acked: 0, actor, payload: { version } } as const;
       await this.#engine.propose(command, { timeoutMs: COMMAND_MS_DEFAULT });
-      this.#log.info({ version }, 'all trackers are of a newer version now: what is new in it works');
+      this.#log.info({ version }, 'every tracker supports the current log rules: all features are enabled');
     } catch (error) {
       this.#log.debug({ error: toMtError(error).message }, 'newer rules wait'); // looked at again in a second
     } finally {

@@ -7,6 +7,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ALIASES, COMMAND_NAMES, commandsBySubject, loadCommand } from '../../cli/command-table.ts';
 import { summaryOf } from '../../cli/help.ts';
+import { testOrSkip } from '../harness/skip.ts';
 import { mt } from './run-mt.ts';
 
 const test = suite('mt help and completion');
@@ -38,10 +39,9 @@ test('aliases of the table are those that oclif knows', async () => {
 });
 
 test('mt help <command> and --help say the same, on stdout, without a daemon', async () => {
-  const [asked, flagged, front] = await Promise.all([
+  const [asked, flagged] = await Promise.all([
     mt(['help', 'download_file']),
     mt(['download_file', '--help', 'x', 'y']),
-    mt([]),
   ]);
   assert.is(asked.stdout, flagged.stdout);
   assert.equal([asked.exit, asked.stderr], [0, '']);
@@ -53,24 +53,40 @@ test('mt help <command> and --help say the same, on stdout, without a daemon', a
   ]) {
     assert.ok(asked.stdout.includes(part), part);
   }
-  for (const name of COMMAND_NAMES) assert.match(front.stdout, `  ${name} `);
   const mistyped = await mt(['help', 'dowload_file']);
   assert.is(mistyped.exit, 2);
   assert.match(mistyped.stderr, 'Did you mean: mt help download_file');
   assert.match((await mt(['--version'])).stdout, /^mt \d+\.\d+\.\d+\n$/);
 });
 
+test('mt help lists a dozen everyday commands, and mt help all every command', async () => {
+  const [bare, front, all] = await Promise.all([mt([]), mt(['help']), mt(['help', 'all'])]);
+  const listed = (text: string) => [...text.matchAll(/^ {2}([a-z_]+) {2,}\S/gm)].map((match) => match[1]);
+  assert.is(bare.stdout, front.stdout);
+  assert.equal(listed(front.stdout).slice(0, 4), ['join', 'sync', 'invite', 'web']);
+  assert.is(listed(front.stdout).length, 12);
+  assert.match(front.stdout, 'mt help all');
+  assert.equal(listed(all.stdout).toSorted(), COMMAND_NAMES);
+});
+
+const SHELLS = ['bash', 'zsh', 'fish'];
+
 test('every shell gets a script; another is USAGE', async () => {
-  for (const shell of ['bash', 'zsh', 'fish']) {
+  for (const shell of SHELLS) {
     const { exit, stdout } = await mt(['completion', shell]);
     assert.is(exit, 0);
     for (const name of COMMAND_NAMES) assert.match(stdout, name);
-    if (spawnSync(shell, ['-c', 'exit 0']).status !== 0) continue;
-    writeFileSync(join(folder, shell), stdout);
-    const parsed = spawnSync(shell, ['-n', join(folder, shell)], { encoding: 'utf8' });
-    assert.equal([parsed.status, parsed.stderr], [0, ''], shell);
   }
   assert.is((await mt(['completion', 'tcsh'])).exit, 2);
 });
+
+for (const shell of SHELLS) {
+  const missing = spawnSync(shell, ['-c', 'exit 0']).status === 0 ? null : `${shell} is not installed`;
+  testOrSkip(test, `${shell} parses its completion script`, missing, async () => {
+    writeFileSync(join(folder, shell), (await mt(['completion', shell])).stdout);
+    const parsed = spawnSync(shell, ['-n', join(folder, shell)], { encoding: 'utf8' });
+    assert.equal([parsed.status, parsed.stderr], [0, '']);
+  });
+}
 
 test.run();

@@ -57,7 +57,7 @@ test('one tracker forms alone, says what a failure costs, and holds its data dir
   const tracker = cluster.spawn(1);
   await ready(tracker);
   assert.is(tracker.stdout, `mt-trackerd 1 ready on 127.0.0.1:${tracker.port}\n`);
-  assert.match(tracker.stderr, /nothing can be changed until it is back/);
+  assert.match(tracker.stderr, /files sync only while this tracker runs/);
   assert.is(statSync(tracker.dataDir).mode & 0o777, 0o700);
   for (const file of readdirSync(tracker.dataDir)) {
     assert.is(statSync(join(tracker.dataDir, file)).mode & 0o077, 0, file);
