@@ -1,7 +1,6 @@
-// Explains every error code: its meaning, its cause and its remedy. `mt help <CODE>`, docs/faq.md and the manual page mt-errors(7) are
+// Explains every error code: its meaning, its cause and its remedy. `mt help <CODE>`, docs/errors.md and the manual page mt-errors(7) are
 // made from this text. A code of codec/errors.ts that is missing here does not compile.
 import { type ErrorCode, EXIT_OF } from '../codec/errors.ts';
-import { byExit } from './error-sets.ts';
 
 export interface ErrorEntry {
   /** What happened, in one sentence. */
@@ -13,7 +12,7 @@ export interface ErrorEntry {
 export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   INTERNAL: {
     means: 'Something unexpected went wrong in a program.',
-    why: 'This is a mistake of ours, not yours. Nothing that was confirmed to you is lost.',
+    why: 'This is a bug in mini-torrent. Nothing that was confirmed to you is lost.',
     todo: "Look at the end of the program's log (`peerd.log` in the data directory, or `journalctl`) and report it with those lines.",
   },
   USAGE: {
@@ -39,7 +38,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   DAEMON_UNREACHABLE: {
     means: 'mini-torrent is not running on this computer.',
     why: '`mt` gives its work to a daemon in the background, `mt-peerd`. The daemon was not started, or it was started by another user or with another `--socket`.',
-    todo: 'Start it with `mt daemon start`. The first time, add the file of your trackers: `mt daemon start trackers.txt`.',
+    todo: 'Start it with `mt daemon start`. The first time, use `mt join <code>`, or name the file of your trackers: `mt daemon start trackers.txt`.',
   },
   DAEMON_VERSION: {
     means: '`mt` and the daemon have different versions and do not understand each other.',
@@ -52,7 +51,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
     todo: 'Log in with `mt login <user_id>`. Everything that you shared here before is shared again.',
   },
   INVALID_INVITATION: {
-    means: 'This invitation code lets nobody in.',
+    means: 'This invitation code is not valid.',
     why: 'A part of the code is missing or mistyped, or the invitation has expired, was used as often as it may be, or was revoked. An invitation into a group also ends when its maker no longer owns the group.',
     todo: 'Copy the whole code again, from `mt1` to its end. If that does not help, ask for a new one: its maker runs `mt invite`.',
   },
@@ -83,8 +82,8 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   },
   FORBIDDEN: {
     means: 'You are not allowed to do this.',
-    why: 'Only the owner of a group and the publisher of a file can change or remove the file, unless the owner lets everyone do that: `mt allow_edits`. There are also limits for each user, which the message names. If a member refuses to send you a file, a clock may be wrong by more than a minute.',
-    todo: 'Do what the message suggests. `mt doctor` compares the clocks.',
+    why: 'Only the owner of a group and the publisher of a file can change or remove the file, unless the owner lets everyone do that: `mt allow_edits`. There are also limits for each user, which the message names.',
+    todo: 'Do what the message suggests. The person who runs the trackers raises a limit with `mt trackerd limits`.',
   },
   UNTRUSTED_CLUSTER: {
     means: 'The daemon does not trust these trackers.',
@@ -134,7 +133,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   NO_QUORUM: {
     means: 'Too few trackers are running, so nothing can be changed.',
     why: 'More than half of the trackers must be up and reach each other: two of three, or three of five. Your command changed nothing.',
-    todo: '`mt tracker_status` shows which trackers are missing. Start them, then run the command again. If most of them are lost for good, see “Disaster” in operations.md.',
+    todo: '`mt tracker_status` shows which trackers are missing. Start them, then run the command again. If most of them are lost for good, see docs/recovery.md.',
   },
   OUTCOME_UNKNOWN: {
     means: 'Nobody can say whether the command took effect.',
@@ -237,7 +236,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
     todo: '`mt show_downloads` lists the downloads, and `mt cancel_download` cancels one.',
   },
   PROTOCOL: {
-    means: 'The other program does not speak the language of mini-torrent.',
+    means: 'The other program does not speak the mini-torrent protocol.',
     why: 'A different program uses this port, or the two versions are too far apart.',
     todo: 'Compare the addresses, and the versions: `mt --version`, `mt peerd --version`, `mt trackerd --version`.',
   },
@@ -249,7 +248,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   TOO_LARGE: {
     means: 'This is larger than the programs allow.',
     why: 'There are limits for the size of a message, of a list, and of a directory that is shared as a whole.',
-    todo: 'Share less at once: split the directory, or pack it into one file.',
+    todo: 'Sync a large directory with `mt sync`, or split it. docs/limits.md lists every limit.',
   },
   OVERLOADED: {
     means: 'The other program has too much to do, or you asked for too much at once.',
@@ -282,16 +281,4 @@ export function errorHelp(code: ErrorCode): string {
   const { means, why, todo } = ERROR_GUIDE[code];
   const plain = (text: string) => text.replaceAll('`', '');
   return [`${code} (exit ${EXIT_OF[code]})`, '', plain(means), plain(why), '', plain(todo)].join('\n');
-}
-
-/** The part of docs/faq.md that is made from here (`npm run man`). */
-export function faqSections(): string {
-  const sections = byExit(Object.keys(EXIT_OF) as ErrorCode[]).map(([exit, codes]) => {
-    const entries = codes.map((code) => {
-      const { means, why, todo } = ERROR_GUIDE[code];
-      return `### ${code}\n\n**${means}** ${why}\n\n→ ${todo}\n`;
-    });
-    return `## Exit ${exit}\n\n${entries.join('\n')}`;
-  });
-  return sections.join('\n');
 }

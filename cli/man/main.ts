@@ -1,10 +1,8 @@
 // npm run man: writes the manual pages into dist/man/, with the help that the built daemons print, and lists them in package.json: npm
 // installs only what stands there.
-// npm run man -- faq: writes the part of docs/faq.md that is made from the table of errors.
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { faqSections } from '../error-guide.ts';
 import { mtPages, programPage } from './pages.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
@@ -18,14 +16,7 @@ const PROGRAMS = [
   { name: 'mt-trackerd', bin: 'cluster/bin/mt-trackerd.cjs', summary: 'one tracker of a mini-torrent cluster' },
 ];
 
-if (process.argv[2] === 'faq') writeFaq();
-else await writePages();
-
-function writeFaq(): void {
-  const path = join(ROOT, 'docs', 'faq.md');
-  const [begin] = readFileSync(path, 'utf8').split('## Exit 1\n');
-  writeFileSync(path, `${begin}${faqSections()}`);
-}
+await writePages();
 
 async function writePages(): Promise<void> {
   const pages = await mtPages();

@@ -104,8 +104,7 @@ function installedFiles({ version, executable, licences, seconds }: DebianPackag
     file(`${DOCS}/licences.txt.gz`, gzipSync(licences, { level: 9 })),
     file(`${DOCS}/changelog.gz`, gzipSync(changelog(version, seconds), { level: 9 })),
     file(`${DOCS}/NEWS.gz`, gzipSync(readFileSync(join(ROOT, 'CHANGELOG.md')), { level: 9 })),
-    own(DOCS, 'docs/operations.md'),
-    own(DOCS, 'docs/faq.md'),
+    ...readdirSync(join(ROOT, 'docs')).map((name) => own(DOCS, `docs/${name}`)),
   ];
 }
 

@@ -16,7 +16,7 @@ import type { PiecePlace, PieceTarget } from './piece-disk.ts';
 import { NOT_BLOCKING } from './piece-io.ts';
 import { type Owner, ResumeMap, type ResumeState } from './resume.ts';
 
-/** Power loss costs at most what was verified in this time (ARCHITECTURE.md, decision 17). */
+/** Power loss costs at most what was verified in this time (ARCHITECTURE.md, "A crash is the normal stop"). */
 const SYNC_INTERVAL_MS = 2_000;
 
 export interface PieceFileContent {

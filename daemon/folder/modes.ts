@@ -19,7 +19,7 @@ import { markerPath } from './scan/marker.ts';
 import type { FolderRecord, KeepOptions } from './store/folder-records.ts';
 
 /** Each has a database and a stream of notifications. */
-const FOLDERS_MAX = 200;
+export const FOLDERS_MAX = 200;
 
 export interface Started {
   readonly folder: Folder;

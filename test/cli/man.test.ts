@@ -1,4 +1,4 @@
-// Manual pages and the FAQ of errors: made from what `mt help` shows, whole, and as package.json and docs/faq.md have them.
+// Manual pages and the guide to errors: made from what `mt help` shows, whole, and as package.json lists them.
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { COMMAND_NAMES } from '../../cli/command-table.ts';
-import { ERROR_GUIDE, faqSections } from '../../cli/error-guide.ts';
+import { ERROR_GUIDE } from '../../cli/error-guide.ts';
 import { mtPages, programPage } from '../../cli/man/pages.ts';
 import { type ErrorCode, EXIT_OF } from '../../codec/errors.ts';
 import { BINS, PROJECT } from '../harness/program.ts';
@@ -55,19 +55,6 @@ testOrSkip(test, 'mandoc reads every page without a warning', noLint, () => {
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
-});
-
-test('docs/faq.md has every code with its exit number, and is what the table says', () => {
-  const faq = readFileSync(join(PROJECT, 'docs/faq.md'), 'utf8');
-  assert.ok(faq.endsWith(faqSections()), 'docs/faq.md is not up to date: npm run man -- faq');
-  let exit = '';
-  const found: Record<string, number> = {};
-  for (const line of faq.split('\n')) {
-    exit = /^## Exit (\d+)$/.exec(line)?.[1] ?? exit;
-    const code = /^### ([A-Z_]+)$/.exec(line)?.[1];
-    if (code) found[code] = Number(exit);
-  }
-  assert.equal(found, { ...EXIT_OF });
 });
 
 test('every entry says what, why and what to do', () => {

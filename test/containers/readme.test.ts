@@ -1,5 +1,5 @@
-// README.md, "Three machines": a reader who types what stands there gets a cluster. Each line is typed as it is, at the machine that it
-// is for; `scp` is done by us, for the machines have no sshd, and `npm pack` keeps its file out of the checkout.
+// docs/operations.md, "Three machines", and README.md, "A synced folder": each line is typed as it is, at the machine that it is
+// for; `scp` is done by us, for the machines have no sshd, and `npm pack` keeps its file out of the checkout.
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -18,7 +18,7 @@ const reason = await whyNoContainers();
 const test = suite('containers: readme');
 
 testOrSkip(test, 'three machines, word by word', reason, async () => {
-  const blocks = shellBlocks('README.md', '## Three machines');
+  const blocks = shellBlocks('docs/operations.md', '## Three machines');
   assert.is(blocks.length, 6, 'pack, install, key, copy, trackers, a user');
   const [pack, install, key, copy, trackers, user] = blocks as [
     string[],
@@ -57,7 +57,7 @@ testOrSkip(test, 'three machines, word by word', reason, async () => {
     assert.match(shown, /good +from outside +192\.0\.2\.77:18000 answers the tracker at 192\.0\.2\./);
     assert.not.match(shown, /^broken /m);
 
-    await firstGroup(machines);
+    await syncedFolder(machines);
 
     // What it was all for.
     machines.kill(TRACKERS[0]!);
@@ -77,9 +77,9 @@ testOrSkip(test, 'three machines, word by word', reason, async () => {
   }
 });
 
-/** "Your first group", on two computers with nothing but the package: one line, and the second one's user is a member. */
-async function firstGroup(machines: Machines): Promise<void> {
-  const [[tracker, join, group], [joinByCode]] = shellBlocks('README.md', '## Your first group') as [
+/** The README's first steps, on two computers with nothing but the package: a file saved on one appears on the other. */
+async function syncedFolder(machines: Machines): Promise<void> {
+  const [[tracker, join, group, invite], [joinByCode, sync]] = shellBlocks('README.md', '## A synced folder') as [
     string[],
     string[],
   ];
@@ -89,10 +89,13 @@ async function firstGroup(machines: Machines): Promise<void> {
   machines.leaveRunning(first, tracker!);
   await machines.runs(first, ' ready on 192.0.2.11:');
   assert.match(await machines.answer(first, join!, 'ann'), /You are in, as ann/);
-  const code = /mt1\w+/.exec(machines.type(first, group!))![0];
+  machines.type(first, group!);
+  const code = /mt1\w+/.exec(machines.type(first, invite!))![0];
   const joined = await machines.answer(second, joinByCode!.replace('<code>', code), 'bob');
   assert.match(joined, /You are a member of lab, as bob/);
-  assert.equal(JSON.parse(machines.type(second, 'mt list_files lab --json')), { files: [] });
+  machines.type(second, sync!);
+  machines.type(second, 'echo hello > ~/Team/plan.txt && mt wait lab --everyone');
+  assert.is(machines.type(first, 'cat ~/Team/plan.txt'), 'hello\n');
 }
 
 /** Trackers that have just met may still be dialling each other: a reader would ask again. */

@@ -1,4 +1,4 @@
-// npm run pictures: runs the real programs at real (pseudo) terminals and draws what they showed, for the tour in README.md.
+// npm run pictures: runs the real programs at real (pseudo) terminals and draws what they showed, for docs/tour.md.
 //
 //   npm run pictures                all, into cli/pictures/
 //   npm run pictures -- /some/dir   elsewhere

@@ -1,0 +1,76 @@
+// The Markdown files against the code: generated parts are current, and links, source paths, commands and flags exist.
+import { existsSync, globSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { BaseCommand } from '../../cli/base-command.ts';
+import { commandNamed, loadCommand } from '../../cli/command-table.ts';
+import { PROJECT } from '../harness/program.ts';
+import { generatedPages } from './generated.ts';
+
+const test = suite('docs');
+const pages = globSync(['*.md', '{docs,cli,cluster,codec,daemon,test}/**/*.md'], { cwd: PROJECT });
+const read = (file: string): string => readFileSync(join(PROJECT, file), 'utf8');
+const found = (file: string, pattern: RegExp): string[] => [...read(file).matchAll(pattern)].map((match) => match[1]!);
+
+/** As GitHub derives them from the headings. */
+function anchorsOf(file: string): string[] {
+  return found(file, /^#+ (.+)$/gm).map((title) =>
+    title
+      .toLowerCase()
+      .replaceAll(/[^\w -]/g, '')
+      .replaceAll(' ', '-'),
+  );
+}
+
+test('the generated parts are current', async () => {
+  for (const { file, text } of await generatedPages())
+    assert.fixture(read(file), text, `${file} is not up to date: npm run docs`);
+});
+
+test('every link leads to a file, and to a heading in it', () => {
+  const broken = pages.flatMap((page) =>
+    found(page, /\]\((?!https?:)([^)\s]+)\)/g).flatMap((link) => {
+      const [path, anchor] = link.split('#');
+      const file = path ? join(dirname(page), path) : page;
+      const isGood = existsSync(join(PROJECT, file)) && (!anchor || anchorsOf(file).includes(anchor));
+      return isGood ? [] : `${page}: ${link}`;
+    }),
+  );
+  assert.equal(broken, []);
+});
+
+test('the README links every page under docs/', () => {
+  const linked = found('README.md', /\]\((docs\/[\w-]+\.md)/g);
+  assert.equal(
+    pages.filter((page) => page.startsWith('docs/') && !linked.includes(page)),
+    [],
+  );
+});
+
+test('every source path that a page names exists', () => {
+  const missing = pages.flatMap((page) =>
+    found(page, /`((?:cli|cluster|codec|daemon|test)\/[\w./@-]*)`/g)
+      .filter((path) => ![path, `${path}.test.ts`].some((each) => existsSync(join(PROJECT, each))))
+      .map((path) => `${page}: ${path}`),
+  );
+  assert.equal(missing, []);
+});
+
+test('every command and flag of mt that a page names exists', async () => {
+  const unknown: string[] = [];
+  for (const page of pages) {
+    for (const line of found(page, /(?:^|`|&& )mt ([a-z][^`#&\n]*)/gm)) {
+      const [word, ...rest] = line.split(' ');
+      if (['help', 'peerd', 'trackerd'].includes(word!)) continue;
+      const name = commandNamed(word!);
+      const flags = name ? { ...(await loadCommand(name)).flags, ...BaseCommand.baseFlags } : {};
+      const isKnown = (flag: string): boolean => flag in flags || flag.replace(/^no-/, '') in flags;
+      if (!name || rest.some((each) => /^--\w/.test(each) && !isKnown(each.slice(2))))
+        unknown.push(`${page}: mt ${line}`);
+    }
+  }
+  assert.equal(unknown, []);
+});
+
+test.run();

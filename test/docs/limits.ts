@@ -1,0 +1,140 @@
+// The rows of docs/limits.md: every limit that a user can meet, with the number taken from the constant that enforces it.
+import * as tracker from '../../cluster/node/settings.ts';
+import * as state from '../../cluster/state/limits.ts';
+import { SELECTED_PATHS_MAX } from '../../codec/folder-api.ts';
+import * as codec from '../../codec/limits.ts';
+import { IGNORE_RULE_LENGTH_MAX, IGNORE_RULES_MAX } from '../../codec/tree-rpc.ts';
+import { FOLDERS_MAX } from '../../daemon/folder/modes.ts';
+import { DEBOUNCE_MS } from '../../daemon/folder/scan/debounce.ts';
+import { PEER_CONNECTIONS_DEFAULT } from '../../daemon/peer/connection-limits.ts';
+import { FILE_SIZE_MAX } from '../../daemon/pieces/geometry.ts';
+
+type Row = readonly [what: string, limit: string, note: string];
+
+const count = (value: number): string => value.toLocaleString('en-US');
+const rate = ({ burst, perSecond }: { burst: number; perSecond: number }): string =>
+  `${count(burst)} at once, then ${perSecond} a second`;
+
+/** In the largest unit that divides it. */
+function inUnits(value: number, units: Readonly<Record<string, number>>): string {
+  const [name, unit] = Object.entries(units).findLast(([, each]) => value % each === 0)!;
+  return `${count(value / unit)} ${name}`;
+}
+const bytes = (value: number): string => `${count(value)} bytes`;
+const size = (value: number): string => inUnits(value, { KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30, TiB: 2 ** 40 });
+const time = (ms: number): string => inUnits(ms, { s: 1_000, min: 60_000, days: 86_400_000 });
+
+export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
+  'Names and files': [
+    [
+      'user or group name',
+      `${codec.ID_LENGTH_MAX} characters`,
+      'ASCII letters, digits, `.`, `_` and `-`; the first is a letter or digit',
+    ],
+    ['password', bytes(codec.PASSWORD_BYTES_MAX), ''],
+    ['one name in a path', bytes(codec.FILE_NAME_BYTES_MAX), 'UTF-8, without `/`, `\\` and control characters'],
+    ['path in a group', `${bytes(codec.TREE_PATH_BYTES_MAX)}, ${codec.TREE_DEPTH_MAX} levels`, ''],
+    ['one file', size(FILE_SIZE_MAX), ''],
+    [
+      'a directory shared with `mt upload_file`',
+      `${count(codec.TREE_ENTRIES_MAX)} entries, ${size(codec.TREE_BYTES_MAX)} of names`,
+      'a synced folder has no such limit',
+    ],
+  ],
+  Quotas: [
+    ['groups that one user owns', count(state.GROUPS_PER_USER_DEFAULT), '`--groups-per-user`'],
+    [
+      'files that one user shares, counted once for each computer that has them',
+      count(state.FILES_PER_USER_NEW),
+      `\`--files-per-user\`; ${count(state.FILES_PER_USER_DEFAULT)} in an upgraded cluster`,
+    ],
+    [
+      'the same, for a user who syncs or keeps a group',
+      `${state.KEPT_FACTOR} × that`,
+      'further fetched copies are not counted as sources',
+    ],
+    [
+      'metadata of one user',
+      size(state.METADATA_PER_USER_NEW),
+      `\`--metadata-per-user\`; ${size(state.METADATA_PER_USER_DEFAULT)} in an upgraded cluster. An entry counts ${bytes(state.FILE_METADATA_BYTES)}, and each piece ${state.PIECE_METADATA_BYTES} more`,
+    ],
+    [
+      'files, directories and links of all users',
+      count(state.ENTRIES_TOTAL_NEW),
+      '`--entries-total`; no limit in an upgraded cluster',
+    ],
+  ],
+  Folders: [
+    ['synced, kept and watched directories of one daemon', count(FOLDERS_MAX), ''],
+    ['folders of one member in one group', count(state.FOLDERS_PER_MEMBER_MAX), 'over all computers'],
+    ['time that a file must stay unchanged before it syncs', time(DEBOUNCE_MS), ''],
+    [
+      'ignore rules',
+      `${count(IGNORE_RULES_MAX)} of ${IGNORE_RULE_LENGTH_MAX} characters`,
+      'for the group, and again for each computer',
+    ],
+    ['all ignore rules of a group', `${count(state.IGNORE_RULES_LENGTH_MAX)} characters`, ''],
+    ['paths in `--only`, and in `--skip`', count(SELECTED_PATHS_MAX), ''],
+    ['entries and copies in one directory move', count(state.MOVED_ROWS_MAX), 'a larger directory is moved in parts'],
+    [
+      'removals that the change feed of a group remembers',
+      count(state.TOMBSTONES_PER_GROUP_MAX),
+      'a folder that missed older ones reloads the tree',
+    ],
+    [
+      'earlier contents of a path that a safe first sync recognises',
+      count(state.PAST_CONTENTS_MAX),
+      'an older copy becomes a conflict copy',
+    ],
+  ],
+  'Versions and history': [
+    [
+      'time that folders keep replaced and deleted files',
+      time(codec.RETIRED_MS),
+      '`mt keep --versions` keeps them longer',
+    ],
+    [
+      'earlier versions of one file',
+      count(state.RETIRED_PER_FILE_MAX),
+      `the latest ${state.LATEST_KEPT} stay; older ones are thinned out`,
+    ],
+    [
+      'earlier versions and deleted files of the cluster',
+      count(state.RETIRED_FILES_MAX),
+      'the group with the most loses its oldest; the last version of a deleted file goes last',
+    ],
+    [
+      'events in `mt history`',
+      `${count(state.HISTORY_PER_GROUP_MAX)} for a group`,
+      `${count(state.HISTORY_EVENTS_MAX)} in the cluster; \`mt trackerd events\` reads the whole log`,
+    ],
+  ],
+  Accounts: [
+    ['accounts', count(state.USERS_MAX), ''],
+    ['new accounts from one address', rate(tracker.ACCOUNTS_PER_ADDRESS), ''],
+    ['daemons of one user', count(state.SESSIONS_PER_USER_MAX), 'the one that has been offline longest is logged out'],
+    ['open invitations of one user', count(state.INVITATIONS_PER_USER_MAX), ''],
+    ['one invitation', `${count(codec.INVITATION_USES_MAX)} uses, ${time(codec.INVITATION_LIFE_MS_MAX)}`, ''],
+    [
+      'failed logins without a wait',
+      `${state.FREE_FAILURES_PER_USER} for a user, ${state.FREE_FAILURES_PER_ADDRESS} for an address`,
+      `then the wait doubles from ${time(state.LOGIN_WAIT_FIRST_MS)} to ${time(state.LOGIN_WAIT_MAX_MS)}`,
+    ],
+  ],
+  'Connections and timeouts': [
+    [
+      'connections to a tracker',
+      `${count(tracker.CONNECTIONS_DEFAULT.total)}; ${count(tracker.CONNECTIONS_DEFAULT.perAddress)} from one address`,
+      '`--max-connections`, `--max-connections-per-address`',
+    ],
+    [
+      'connections to a daemon',
+      `${count(PEER_CONNECTIONS_DEFAULT.total)}; ${count(PEER_CONNECTIONS_DEFAULT.perAddress)} from one address`,
+      'the same options',
+    ],
+    ['connection reversals that one user requests', rate(tracker.CALLS_PER_USER), ''],
+    ['wait for a quorum', time(tracker.COMMAND_MS_DEFAULT), '`--timeout`'],
+    ['silence after which a daemon counts as offline', time(codec.LEASE_MS), ''],
+    ['life of a ticket', time(codec.TICKET_LIFE_MS), 'without trackers, a running transfer ends when its ticket does'],
+  ],
+};
