@@ -124,7 +124,8 @@ export const versionReads = {
   list_removed: fileListing,
   /** Newest first; of a removed file those that can be brought back. */
   list_versions: {
-    params: v.strictObject({ session: tokenSchema, ...ofFile }),
+    /** `own` (protocol 4; always so before): without the versions of a deleted file whose name the listed one took. */
+    params: v.strictObject({ session: tokenSchema, ...ofFile, own: v.optional(v.boolean()) }),
     result: v.strictObject({
       versions: v.array(
         v.strictObject({

@@ -17,8 +17,8 @@ import {
 } from './queries.ts';
 import type { File } from './records.ts';
 import type { State } from './state.ts';
-import type { Actor, Reader } from './types.ts';
-import { versionsOf } from './versions.ts';
+import type { Reader } from './types.ts';
+import { ownEarlier, versionsOf } from './versions.ts';
 
 /** Versions that are looked at for one page. */
 const LOOKED_MAX = 2_000;
@@ -51,11 +51,16 @@ export function listRemoved(
 }
 
 /** Newest first. Of a removed file those that it had. */
-export function listVersions(state: State, actor: Actor, { group_id, file_name }: OfFile, shortfallOf = noShortfall) {
+export function listVersions(
+  state: State,
+  actor: Reader,
+  { group_id, file_name, own = actor.isLegacy }: OfFile & { readonly own?: boolean | undefined },
+  shortfallOf = noShortfall,
+) {
   const group = membersGroup(state, actor, group_id);
   const { earlier, removed } = versionsOf(state, group, file_name);
   const listed = group.files.get(file_name);
-  const all = listed ? [...earlier, listed] : removed;
+  const all = listed ? [...(own ? ownEarlier(state, listed) : earlier), listed] : removed;
   if (all.length === 0) requireFile(group, file_name);
   const versions = all.map((file) => {
     // Who has the same content is counted with the newest version that has it.

@@ -2,6 +2,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type * as v from 'valibot';
 import { type Columns, PACKED_SINCE, type Row, toColumns, toRows } from '../../codec/columns.ts';
+import { TREE_PROTOCOL_MIN } from '../../codec/limits.ts';
 import type { Params } from '../../codec/rpc.ts';
 import { type TrackerApi, trackerApi } from '../../codec/tracker-rpc.ts';
 
@@ -22,6 +23,10 @@ export type RowsOf<R> = { [K in keyof R]: R[K] extends readonly unknown[] ? R[K]
  * @param version of the protocol. Trackers of release 0.1.0 (1) know rows only, and refuse what they do not know.
  */
 export function withShape<P extends object>(method: keyof typeof trackerApi, params: P, version: number): P {
+  if (method === 'list_versions' && version < TREE_PROTOCOL_MIN) {
+    const { own: _own, ...older } = params as P & { own?: boolean };
+    return older as P;
+  }
   if (!('columns' in trackerApi[method].params.entries)) return params;
   const { manifest_hashes, ...older } = params as P & { manifest_hashes?: boolean };
   const known = (version < PACKED_SINCE ? older : params) as P;

@@ -84,7 +84,7 @@ export async function hasVersion(
   { size, sha1 }: Pick<Manifest, 'size' | 'sha1'>,
   options?: CallSettings,
 ): Promise<boolean> {
-  const { versions } = await client.read('list_versions', ofFile(file), options);
+  const { versions } = await client.read('list_versions', { ...ofFile(file), own: true }, options);
   return versions.some((version) => version.size === size && Buffer.compare(version.sha1, sha1) === 0);
 }
 

@@ -15,6 +15,7 @@ import {
 import { locateFile } from '../../cluster/state/locating.ts';
 import { listFiles } from '../../cluster/state/queries.ts';
 import { changes, checkContents, checkPast, listDevices } from '../../cluster/state/tree-queries.ts';
+import { listVersions } from '../../cluster/state/version-queries.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import type { CommitStep } from '../../codec/tree-rpc.ts';
 import { hashOf, MTIME_MS, manifestOf, realContentOf, TestFolder } from './folder.ts';
@@ -328,6 +329,21 @@ test('a deleted file stays restorable under a reused name, but never comes back 
   bob.commit([bob.put('f', 'new')]);
   assert.equal(alice.copies('f'), ['v2:1', 'v1:1']);
   assert.is.not(alice.at('f')!.id, id);
+  // A download overwrites an earlier version, so it must not take the deleted file for one.
+  for (const [isLegacy, params] of [
+    [true, {}],
+    [false, { own: true }],
+  ] as const) {
+    const { versions } = listVersions(
+      world.state,
+      { ...world.actor('alice'), isLegacy },
+      { ...fileAt('f'), ...params },
+    );
+    assert.equal(
+      versions.map(({ version }) => version),
+      [2],
+    );
+  }
   ok(world.run('bob', 'leave_group', G));
   assert.equal(alice.picture(), []);
   ok(share(world, 'carol', 'f', 'newer'));
