@@ -11,6 +11,8 @@ const MiB = 1024 * KiB;
  */
 export const PROTOCOL_VERSION_MIN = 1;
 export const PROTOCOL_VERSION_MAX = 4;
+/** A program of an earlier protocol version would drop `team` and create an ordinary group. */
+export const TEAMS_SINCE = 4;
 /** The first protocol version whose daemons know long and hidden paths. */
 export const TREE_PROTOCOL_MIN = 4;
 

@@ -95,6 +95,7 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
       transfers: () => dataPlane,
       hasher: new FileHasher(pool),
     });
+    shares.folders = folders;
 
     const { dataPlane, door } = await startDataPlane({
       ports: {
@@ -175,8 +176,7 @@ interface SharingParts {
 /** What makes single shares and looks after them. */
 function startSharing(parts: SharingParts, closers: (() => unknown)[]) {
   const { args, pool, client, shares, dataPlane, log } = parts;
-  const hashers = { hasher: new FileHasher(pool), watchHasher: new FileHasher(pool, 1) };
-  const uploads = new Uploads({ shares, ...hashers, client });
+  const uploads = new Uploads({ shares, hasher: new FileHasher(pool), client });
   const directory = join(args.dataDir, 'repairs');
   const nowMs = () => client.clock.surelyMs();
   const keeper = new ShareKeeper({ shares, pool, dataPlane, directory, settings: args.scrub, nowMs, log });

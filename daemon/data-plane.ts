@@ -19,6 +19,7 @@ import { fetchPieces } from './download/piece-fetch.ts';
 import { SmallFileFetcher } from './download/small-files.ts';
 import type { StagedDownload } from './download/staged/staged-download.ts';
 import { StagedDownloads } from './download/staged/staged-downloads.ts';
+import { withFolders } from './download/with-folders.ts';
 import { Answering } from './peer/answering.ts';
 import { Calling } from './peer/calling.ts';
 import { Door, type KeptPort } from './peer/door.ts';
@@ -128,7 +129,7 @@ class PeerDataPlane implements DataPlane {
     const maps = join(dirname(db.name), 'downloads');
     mkdirSync(maps, { recursive: true, mode: 0o700 });
     this.#downloading = {
-      ports,
+      ports: { ...ports, shares: withFolders(ports) },
       store: new DownloadStore(db),
       resources: this.#resources,
       serving: this.#serving,

@@ -1,12 +1,10 @@
 import * as Flags from '@oclif/core/flags';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
+import { TEAMS_SINCE } from '../../codec/limits.ts';
 import { groupArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
-
-/** A daemon of an earlier protocol version would drop `team` and create an ordinary group. */
-const TEAM_SINCE = 4;
 
 export default class CreateGroup extends BaseCommand {
   static override description = `Creates a group. You become its owner and its first member.
@@ -26,7 +24,7 @@ With --team, the group is set up for a shared folder: every member may edit ever
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(CreateGroup);
     const group_id = requireId('group', args.group_id);
-    if (flags.team && (await this.client()).protocolVersion < TEAM_SINCE) {
+    if (flags.team && (await this.client()).protocolVersion < TEAMS_SINCE) {
       const suggestion = 'Restart it: mt daemon stop, then mt daemon start';
       throw new MtError('DAEMON_VERSION', 'The running daemon is too old for --team', suggestion);
     }

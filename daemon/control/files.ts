@@ -4,6 +4,8 @@ import type { ControlApi } from '../../codec/control-api.ts';
 import { type FilesPage, filesIn } from '../../codec/control-versions.ts';
 import { listedFile } from '../../codec/file-reads.ts';
 import type { Handlers } from '../../codec/rpc.ts';
+import { isOutdated as isOutdatedRow, placeOf } from '../folder/files.ts';
+import { uploadFile } from '../folder/upload.ts';
 import { collectAfter } from '../system/garbage.ts';
 import { columnsIn } from '../trackers/listing.ts';
 import { type ControlContext, fileOf, toHex, waitOf } from './context.ts';
@@ -14,12 +16,19 @@ export function fileHandlers({
   client,
   shares,
   uploads,
+  folders,
   dataPlane,
 }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
   return {
     list_files: async ({ group_id, removed, in_pages, brief, ...rest }, { signal, emit }) => {
-      const isOutdated = (fileName: string) => shares.newerVersion({ groupId: group_id, fileName }) !== null;
+      const inFolder = (fileName: string) => folders.files.intact({ groupId: group_id, fileName });
+      const isOutdated = (fileName: string) => {
+        const found = inFolder(fileName);
+        return found ? isOutdatedRow(found.row) : shares.newerVersion({ groupId: group_id, fileName }) !== null;
+      };
       const pathOf = (fileName: string) => {
+        const found = inFolder(fileName);
+        if (found) return placeOf(found);
         const record = shares.record({ groupId: group_id, fileName });
         return record && shares.files.isServable(record) ? record.path : undefined;
       };
@@ -62,7 +71,7 @@ export function fileHandlers({
         signal,
         onProgress,
       } as const;
-      const { manifest, newFile, version, ...uploaded } = await uploads.upload(request);
+      const { manifest, newFile, version, ...uploaded } = await uploadFile(folders, uploads, request);
       return {
         group_id,
         file_name: uploaded.fileName,
@@ -75,7 +84,8 @@ export function fileHandlers({
       };
     },
     stop_share: async (params) => {
-      await shares.stop(fileOf(params), params.timeout_ms);
+      const file = fileOf(params);
+      await shares.stop(file, params.timeout_ms, await folders.files.stop(file));
       return {};
     },
   };

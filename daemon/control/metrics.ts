@@ -3,6 +3,7 @@ import { createMetrics, type Metrics, single } from '../../codec/service/gauges.
 import { type Monitor, startMonitor } from '../../codec/service/monitor.ts';
 import { statusOf } from '../folder/status.ts';
 import type { ControlContext } from './context.ts';
+import { countShares } from './status.ts';
 
 /** @throws MtError ADDRESS_IN_USE */
 export async function monitorDaemon(port: number, context: ControlContext): Promise<Monitor> {
@@ -15,10 +16,8 @@ export async function monitorDaemon(port: number, context: ControlContext): Prom
   });
 }
 
-function describeDaemon(
-  { gauge }: Metrics,
-  { client, session, shares, outbox, uploads, keeper, folders, dataPlane }: ControlContext,
-): void {
+function describeDaemon({ gauge }: Metrics, context: ControlContext): void {
+  const { client, session, shares, outbox, uploads, keeper, folders, dataPlane } = context;
   gauge({
     name: 'mt_peer_tracker_connected',
     help: '1 while the daemon has a link to a tracker',
@@ -29,7 +28,7 @@ function describeDaemon(
     help: '1 while somebody is logged in',
     rows: single(() => Number(session.userId !== null)),
   });
-  gauge({ name: 'mt_peer_shares', help: 'Files that are shared', rows: single(() => shares.records().length) });
+  gauge({ name: 'mt_peer_shares', help: 'Files that are shared', rows: single(() => countShares(context).shared) });
   gauge({
     name: 'mt_peer_downloads',
     help: 'Downloads by state',

@@ -1,30 +1,50 @@
 // Control methods about what this daemon shares: keeping it whole for a long time, and who else has it.
-import type { ControlApi } from '../../codec/control-api.ts';
+import type { ControlApi, Copies } from '../../codec/control-api.ts';
+import { fileNameOfPath, pathOfFileName } from '../../codec/group-path.ts';
+import type { FileRef } from '../../codec/ids.ts';
 import type { Handlers } from '../../codec/rpc.ts';
+import { hashBytesOf } from '../folder/tracker-port.ts';
 import { waitForCopies } from '../shares/copies.ts';
+import { notSharedHere } from '../shares/errors.ts';
 import { listShares } from '../shares/listing.ts';
 import { COMMAND_MS_DEFAULT } from '../trackers/client.ts';
 import { type ControlContext, fileOf, waitOf } from './context.ts';
 
+const COUNT_MS_MIN = 1_000;
+
 type Methods = 'show_shares' | 'wait_for_copies' | 'relocate' | 'scrub' | 'scrub_status';
 
-export function shareHandlers({ client, shares, keeper }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
+export function shareHandlers(context: ControlContext): Pick<Handlers<ControlApi>, Methods> {
+  const { client, shares, keeper, folders } = context;
   return {
     show_shares: async ({ only_here, ...params }, { signal }) => {
-      const rows = await listShares(shares);
+      const singles = await listShares(shares);
+      const listed = new Set(singles.map(keyOf));
+      const rows = [...singles, ...(await folders.listShares()).filter((row) => !listed.has(keyOf(row)))];
       if (!only_here) return { shares: rows };
       const files = await client.listAll('list_only_here', {}, waitOf(params, signal));
-      const names = new Set(files.map(({ group_id, file_name }) => `${group_id}/${file_name}`));
-      return { shares: rows.filter(({ group_id, file_name }) => names.has(`${group_id}/${file_name}`)) };
+      const names = new Set(files.map(keyOf));
+      return { shares: rows.filter((row) => names.has(keyOf(row))) };
     },
-    wait_for_copies: ({ copies, timeout_ms = COMMAND_MS_DEFAULT, ...params }, { signal, emit }) => {
-      const wait = { copies, timeoutMs: timeout_ms, signal, onCount: emit };
-      return waitForCopies({ client, shares }, fileOf(params), wait);
+    wait_for_copies: async ({ copies, timeout_ms = COMMAND_MS_DEFAULT, ...params }, { signal, emit }) => {
+      const endMs = performance.now() + timeout_ms;
+      let fewest: Copies | null = null;
+      for (const content of contentsOf(context, fileOf(params))) {
+        // The count of each further file is asked for even when the time is over.
+        const timeoutMs = fewest ? Math.max(COUNT_MS_MIN, Math.ceil(endMs - performance.now())) : timeout_ms;
+        const found = await waitForCopies(client, content, { copies, timeoutMs, signal, onCount: emit });
+        if (!fewest || found.copies < fewest.copies) fewest = found;
+        if (copies === null && performance.now() >= endMs) break;
+      }
+      if (!fewest) throw notSharedHere(fileOf(params));
+      return fewest;
     },
     relocate: async ({ path, ...params }, { signal, emit }) => {
       const onProgress = (bytes_done: number, size: number) => emit({ bytes_done, size });
       const { group_id, file_name } = params;
-      return { group_id, file_name, path: await keeper.relocate({ file: fileOf(params), path, signal, onProgress }) };
+      const file = fileOf(params);
+      const [inFolder] = folders.contents.copiesOf(file, 'all');
+      return { group_id, file_name, path: await keeper.relocate({ file, path, inFolder, signal, onProgress }) };
     },
     scrub: async (params, { signal, emit }) => {
       const onProgress = (bytes_done: number, size: number) => emit({ bytes_done, size });
@@ -36,4 +56,19 @@ export function shareHandlers({ client, shares, keeper }: ControlContext): Pick<
       return keeper.status();
     },
   };
+}
+
+function keyOf({ group_id, file_name }: { group_id: string; file_name: string }): string {
+  return `${group_id}/${file_name}`;
+}
+
+/** What this daemon shares under a name: one content, or the files of a folder's directory. */
+function contentsOf({ shares, folders }: ControlContext, file: FileRef): (FileRef & { manifestHash: Uint8Array })[] {
+  const record = shares.record(file);
+  if (record) return [record];
+  const [named] = folders.files.named(file);
+  const found = named ? [named] : [...folders.files.below(file.groupId, pathOfFileName(file.fileName))];
+  return found.map(({ row }) => {
+    return { ...file, fileName: fileNameOfPath(row.path), manifestHash: hashBytesOf(row.base!.local.content) };
+  });
 }

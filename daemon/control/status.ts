@@ -17,7 +17,7 @@ const TRACKERS_MS_MAX = 3_000;
 type StatusMethod = 'status' | 'tracker_status' | 'check_clocks' | 'check_port';
 
 export function statusHandlers(context: ControlContext): Pick<Handlers<ControlApi>, StatusMethod> {
-  const { client, session, shares, outbox, dataPlane, about } = context;
+  const { client, session, outbox, dataPlane, about } = context;
   const onlyHere = new OnlyHere(client);
   return {
     status: async (_params, { signal }) => {
@@ -25,7 +25,8 @@ export function statusHandlers(context: ControlContext): Pick<Handlers<ControlAp
       const rates = dataPlane.rates();
       const leader = tracker === null ? null : await leaderOf(context, signal);
       const timeoutMs = leader === null ? LEADER_MS_MAX : TRACKERS_MS_MAX;
-      const overview = await onlyHere.ask(session.userId, shares.records().length, tracker && { timeoutMs, signal });
+      const counts = countShares(context);
+      const overview = await onlyHere.ask(session.userId, counts.shared, tracker && { timeoutMs, signal });
       const downloads = { downloading: 0, complete: 0, failed: 0, paused: 0 };
       for (const { state } of dataPlane.list()) downloads[state] += 1;
       return {
@@ -50,10 +51,10 @@ export function statusHandlers(context: ControlContext): Pick<Handlers<ControlAp
           error: client.linkError?.toWire() ?? null,
         },
         requests: overview.requests,
-        shares: shares.records().length,
+        shares: counts.shared,
         only_here: overview.only_here,
         only_here_files: overview.files,
-        outdated: shares.versions.outdatedCount,
+        outdated: counts.outdated,
         downloads,
         upload_rate: rates.upload,
         download_rate: rates.download,
@@ -87,6 +88,16 @@ export function statusHandlers(context: ControlContext): Pick<Handlers<ControlAp
       const tracker = client.tracker;
       return { address: formatAddress(address), tracker: tracker ? formatAddress(tracker.address) : '', ...found };
     },
+  };
+}
+
+/** Single shares and the files of folders, each name once. */
+export function countShares({ shares, folders }: ControlContext): { shared: number; outdated: number } {
+  const { shared, outdated } = folders.files.counts();
+  const singles = shares.records().filter((record) => shared === 0 || folders.files.named(record).length === 0);
+  return {
+    shared: shared + singles.length,
+    outdated: outdated + singles.filter((record) => shares.newerVersion(record) !== null).length,
   };
 }
 

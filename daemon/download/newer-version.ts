@@ -58,9 +58,12 @@ export async function beginNewer(
 }
 
 /** What has the final name now: an earlier version, or this one, which is fetched again. One that is older itself replaces nothing. */
-export async function earlierAt(record: DownloadRecord, ports: VersionPorts): Promise<Earlier> {
+export async function earlierAt(record: DownloadRecord, ports: DataPlanePorts): Promise<Earlier> {
+  if (!record.isEarlier && (await isAnyUntouched(ports, ports.shares.copiesAt(record, record.destination))))
+    return 'untouched';
+  // Even --force does not destroy bytes in a folder that the group never received.
+  if (record.force && ports.folders.isUnpublished(record.destination)) return 'differing';
   if (record.isEarlier) return null;
-  if (await isAnyUntouched(ports, ports.shares.copiesAt(record, record.destination))) return 'untouched';
   const isThere = () => lstat(record.destination).then(Boolean, () => false);
   return ports.shares.copyOf(record)?.path === record.destination && (await isThere()) ? 'edited' : null;
 }

@@ -37,6 +37,8 @@ export interface FolderParts {
   readonly hasher: FileHasher;
   readonly log: Logger;
   readonly databasePath: string;
+  /** Runs before each round, which it can prevent by throwing. */
+  readonly beforeRound: (folder: Folder) => Promise<void>;
   readonly isHeldElsewhere: (hash: string) => boolean;
   readonly readElsewhere: (hash: string) => Uint8Array | null;
 }
@@ -173,6 +175,7 @@ export class Folder {
     const { tracker } = this.#parts.client;
     if (tracker && tracker.clusterId !== engine.space.db.progress.epoch) engine.onRemoteChange();
     try {
+      await this.#parts.beforeRound(this);
       if (await this.maintenance.round(tracker !== null)) this.wake();
       this.failure = null;
       this.#wakeAt(engine.parts.scanner.debounce.nextDueMs);

@@ -1,24 +1,39 @@
 // The folders of the user who is logged in: starts and stops them, and stores their settings. modes.ts has the commands that change them.
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, rmSync } from 'node:fs';
-import { join, relative, sep } from 'node:path';
+import { existsSync, mkdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import * as fastq from 'fastq';
 import type { Logger } from 'pino';
+import type { ShareRow } from '../../codec/control-api.ts';
+import type { FileRef } from '../../codec/ids.ts';
+import type { GroupSettings } from '../../codec/tree-rpc.ts';
 import type { FileHasher } from '../disk/hash.ts';
+import type { FolderPort } from '../shares/folder-port.ts';
+import type { Shares } from '../shares/registry.ts';
 import type { Sqlite } from '../store/store.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import { notLoggedIn } from '../trackers/errors.ts';
 import type { FolderTransfers } from '../transfer/folder-ports.ts';
+import { RootChanged } from './disk.ts';
+import { FolderMissing } from './engine.ts';
+import { FolderFiles, listStopped } from './files.ts';
 import { Folder } from './folder.ts';
-import { ServedContents, type SingleShares } from './served-contents.ts';
+import type { IgnoreRules } from './ignore.ts';
+import { diskPathWithin, importShares, importStopped } from './import.ts';
+import { rulesOf } from './policy.ts';
+import { ServedContents } from './served-contents.ts';
+import { Contents } from './store/contents.ts';
+import { FolderDb } from './store/folder-db.ts';
 import { DEFAULT_SETTINGS, type FolderRecord, FolderRecords } from './store/folder-records.ts';
+import { Trees } from './store/trees.ts';
+import { hexOf } from './tracker-port.ts';
 
 export interface FoldersParts {
   readonly db: Sqlite;
   /** Where each folder's database is. */
   readonly directory: string;
   readonly client: TrackerClient;
-  readonly shares: SingleShares;
+  readonly shares: Shares;
   readonly transfers: () => FolderTransfers;
   readonly hasher: FileHasher;
   readonly log: Logger;
@@ -27,12 +42,17 @@ export interface FoldersParts {
 export type NewFolder = Pick<FolderRecord, 'groupId' | 'path' | 'inode' | 'mode' | 'groupMadeAt'> &
   Partial<FolderRecord>;
 
-export class Folders {
+export class Folders implements FolderPort {
+  readonly files: FolderFiles;
   readonly contents: ServedContents;
   readonly #parts: FoldersParts;
   readonly #records: FolderRecords;
   /** Commands and changes of the user run one at a time. */
   readonly #turns = fastq.promise((work: () => Promise<unknown>) => work(), 1);
+  /** Folders in which no single share waits to be imported. */
+  readonly #imported = new WeakSet<Folder>();
+  /** For a new folder, until it has read its group's settings itself. */
+  readonly #firstSettings = new WeakMap<Folder, GroupSettings>();
   #userId: string | null = null;
   #userChange: Promise<unknown> = Promise.resolve();
   #folders: Folder[] = [];
@@ -40,7 +60,8 @@ export class Folders {
   constructor(parts: FoldersParts) {
     this.#parts = parts;
     this.#records = new FolderRecords(parts.db);
-    this.contents = new ServedContents((groupId) => this.of(groupId), parts.shares);
+    this.contents = new ServedContents(this, parts.shares);
+    this.files = new FolderFiles(() => this.#folders);
     mkdirSync(parts.directory, { recursive: true, mode: 0o700 });
   }
 
@@ -63,6 +84,54 @@ export class Folders {
     await this.#userChange;
     if (this.#userId === null) throw notLoggedIn();
     return this.#folders.filter(({ record }) => record.isActive);
+  }
+
+  /** Without the group's settings, the rules are those of release 0.2.0. */
+  rulesOf(folder: Folder): IgnoreRules {
+    const { settings, space } = folder.engine;
+    const group = space.db.progress.settings ?? this.#firstSettings.get(folder);
+    return rulesOf(settings, group ?? { team: false, rules: [] });
+  }
+
+  owns(groupId: string, absolute: string): boolean {
+    return this.#around(groupId, absolute).some((folder) => {
+      return this.rulesOf(folder).ignoredBy(pathWithin(folder.record.path, absolute)!, false) === null;
+    });
+  }
+
+  holds(groupId: string, manifestHash: Uint8Array): boolean {
+    return this.of(groupId).some(({ engine, signal }) => !signal.aborted && engine.holdings.has(hexOf(manifestHash)));
+  }
+
+  has(file: FileRef): boolean {
+    return this.files.intact(file) !== undefined;
+  }
+
+  onShared(groupId: string, absolute: string): void {
+    for (const folder of this.#around(groupId, absolute)) {
+      this.#imported.delete(folder);
+      folder.wake();
+    }
+  }
+
+  onLost(groupId: string, manifestHash: Uint8Array): void {
+    const [folder] = this.of(groupId);
+    // A folder that has failed or closed cannot tell the trackers.
+    folder?.change(({ space }) => space.contents.claim(hexOf(manifestHash))).catch(() => {});
+  }
+
+  /** The rows of `show_shares`: of the user who is logged in, else of all users. */
+  async listShares(): Promise<ShareRow[]> {
+    await this.#userChange;
+    if (this.#userId !== null) return await this.files.list();
+    return this.#records.of(null).flatMap((record) => {
+      const db = new FolderDb(this.#databasePath(record));
+      try {
+        return listStopped(new Trees(db, new Contents(db)), record.groupId, record.path);
+      } finally {
+        db.sql.close();
+      }
+    });
   }
 
   /** Stops the folders of the user before, and starts those of this one. */
@@ -94,12 +163,13 @@ export class Folders {
     })) as T;
   }
 
-  async add(folder: NewFolder): Promise<Folder> {
+  async add(folder: NewFolder, group: GroupSettings): Promise<Folder> {
     const record = { ...DEFAULT_SETTINGS, ...folder, id: randomBytes(16).toString('hex'), userId: this.#userId! };
     // The folders around it learn first, so that none of them publishes what arrives in it.
     await this.#updateNesting([...this.#allRecords(), record]);
     this.#records.put(record);
     const started = this.#start(record, this.#allRecords());
+    this.#firstSettings.set(started, group);
     this.#folders = [...this.#folders, started];
     this.#parts.log.info({ group: record.groupId, directory: record.path, mode: record.mode }, 'a folder was added');
     return started;
@@ -107,9 +177,10 @@ export class Folders {
 
   /** @param isNamed the user has named the directory again, and so accepts it as the folder. */
   async update(folder: Folder, change: Partial<FolderRecord>, isNamed = false): Promise<void> {
-    const record = { ...folder.record, ...change };
+    const record = { ...folder.record, ...change, ...(isNamed && { isUpgraded: false }) };
     const records = this.#allRecords().map((other) => (other.id === record.id ? record : other));
     await folder.configure(record, nestedIn(record, records), isNamed);
+    this.#imported.delete(folder);
     this.#records.put(record);
     await this.#updateNesting(records);
   }
@@ -143,9 +214,42 @@ export class Folders {
     const { client, transfers, hasher, log } = this.#parts;
     return new Folder(record, nestedIn(record, records), {
       ...{ client, hasher, log, transfers: transfers(), databasePath: this.#databasePath(record) },
+      beforeRound: (folder) => this.#beforeRound(folder),
       isHeldElsewhere: (hash) => this.contents.isHeldBeside(record, hash),
       readElsewhere: (hash) => this.contents.readBeside(record, hash),
     });
+  }
+
+  /** @throws FolderMissing */
+  async #beforeRound(folder: Folder): Promise<void> {
+    const { record, engine } = folder;
+    const { db, archiveDirectory, hasMarker } = engine.space;
+    if (record.isActive && !this.#imported.has(folder)) await this.#import(folder);
+    const isUnproven = record.isUpgraded && hasMarker && db.progress.generation === 0;
+    if (isUnproven && !existsSync(join(record.path, archiveDirectory))) throw new FolderMissing();
+  }
+
+  async #import(folder: Folder): Promise<void> {
+    const { record, engine, disk } = folder;
+    this.#imported.add(folder);
+    // The first import needs no disk, and the round reports why it cannot be opened.
+    await disk.open().catch(() => {});
+    try {
+      const parts = { engine, root: record.path, rules: this.rulesOf(folder), shares: this.#parts.shares };
+      if (await importShares(parts)) this.#imported.delete(folder);
+      const stopped = this.#records.stoppedIn(record);
+      if (stopped.length === 0) return;
+      await engine.transact(() => importStopped(engine.space, stopped));
+      this.#records.forgetStopped(record);
+    } catch (error) {
+      this.#imported.delete(folder);
+      if (!(error instanceof RootChanged)) throw error;
+    }
+  }
+
+  /** The active folders of a group that contain an absolute path. */
+  #around(groupId: string, absolute: string): Folder[] {
+    return this.of(groupId).filter(({ record }) => record.isActive && diskPathWithin(record.path, absolute) !== null);
   }
 
   #databasePath({ id }: FolderRecord): string {
@@ -161,7 +265,7 @@ export class Folders {
 
 /** The path of `inner` below `outer`, as the trees spell it; null if it is not below. Both are absolute and without links. */
 export function pathWithin(outer: string, inner: string): string | null {
-  return inner.startsWith(join(outer, sep)) ? relative(outer, inner).replaceAll(sep, '/').normalize() : null;
+  return diskPathWithin(outer, inner)?.normalize() ?? null;
 }
 
 /** Directories inside a folder that it leaves out: they are shared with the same group already, or receive another group's files. */

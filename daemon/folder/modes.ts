@@ -205,7 +205,7 @@ export class Modes {
       return folder;
     }
     if (this.#folders.all.filter((other) => other.record.isActive).length < FOLDERS_MAX)
-      return await this.#folders.add(record);
+      return await this.#folders.add(record, group);
     throw new MtError(
       'TOO_LARGE',
       `At most ${FOLDERS_MAX} directories can be synced, kept or watched`,

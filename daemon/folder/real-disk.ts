@@ -17,6 +17,7 @@ import { AS_PLACE, rootOf } from '../../codec/system/open-files.ts';
 import { HAS_MODES } from '../../codec/system/users.ts';
 import type { FileHasher } from '../disk/hash.ts';
 import { Descent, type DirectoryIdentity, HeldDirectory } from '../system/held-directory.ts';
+import { mayBePlanted, planted } from '../system/others.ts';
 import { isLocal } from '../system/own-disks.ts';
 import { type Attributes, type Disk, errnoOf, RootChanged, type Stat } from './disk.ts';
 import { PRIVATE_DIRECTORY, TEMPORARY_PREFIX } from './ignore.ts';
@@ -127,7 +128,10 @@ export class RealDisk implements Disk {
   }
 
   read(path: string): Uint8Array {
-    return this.#withFile(path, O_RDONLY, (fd) => fs.readFileSync(fd));
+    return this.#withFile(path, O_RDONLY, (fd) => {
+      this.#requireOwn(path, fd);
+      return fs.readFileSync(fd);
+    });
   }
 
   readLink(path: string): string {
@@ -159,6 +163,7 @@ export class RealDisk implements Disk {
         },
       };
       try {
+        this.#requireOwn(path, fd);
         return encodeManifest(await this.#hasher.hash({ handle, sizeBytes: size, signal, onProgress: () => {} }));
       } finally {
         await Promise.allSettled(reads);
@@ -343,6 +348,13 @@ export class RealDisk implements Disk {
       if (['ENOENT', 'ENOTDIR', 'ELOOP'].includes(errnoOf(error))) return null;
       throw error;
     }
+  }
+
+  /** Refuses a pipe or device that has taken a file's place, and a hard link that another user may have made to a private file. */
+  #requireOwn(path: string, fd: number): void {
+    const stats = fs.fstatSync(fd, { bigint: true });
+    if (!stats.isFile()) throw Object.assign(new Error('the file was replaced'), { code: 'ENOENT' });
+    if (stats.nlink > 1n && mayBePlanted(stats, this.#lstat(parentOf(path))!)) throw planted(path);
   }
 
   #hasRealBirths(): boolean {

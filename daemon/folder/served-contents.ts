@@ -1,23 +1,25 @@
 // Finds a group's content on this computer, for the data plane to serve and for a folder to copy instead of fetching it.
-import { readFileSync, statSync } from 'node:fs';
+import { lstatSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import type { FileRef } from '../../codec/ids.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../codec/limits.ts';
 import type { Shares } from '../shares/registry.ts';
 import type { ServableShare } from '../store/share-store.ts';
 import type { ContentFile, FolderContents } from '../transfer/folder-ports.ts';
+import { servable, shareOf } from './files.ts';
 import type { Folder } from './folder.ts';
+import type { Folders } from './folders.ts';
 import type { Holding } from './holdings.ts';
+import { diskPathWithin } from './import.ts';
 import type { FolderRecord } from './store/folder-records.ts';
 import { hashBytesOf } from './tracker-port.ts';
 
-export type SingleShares = Shares;
-
 export class ServedContents implements FolderContents {
-  readonly #foldersOf: (groupId: string) => readonly Folder[];
-  readonly #shares: SingleShares;
+  readonly #folders: Folders;
+  readonly #shares: Shares;
 
-  constructor(foldersOf: (groupId: string) => readonly Folder[], shares: SingleShares) {
-    this.#foldersOf = (groupId) => foldersOf(groupId).filter(({ signal }) => !signal.aborted);
+  constructor(folders: Folders, shares: Shares) {
+    this.#folders = folders;
     this.#shares = shares;
   }
 
@@ -36,24 +38,30 @@ export class ServedContents implements FolderContents {
   }
 
   findShare(groupId: string, fileName: string, hash: string): ServableShare | null {
-    for (const [{ disk, engine }, { diskPath, local }] of this.#find(groupId, hash)) {
-      const content = engine.space.contents.get(hash);
-      if (!content) continue;
-      const identity = {
-        inode: BigInt(local.inode),
-        sizeBytes: local.size,
-        mtimeNs: local.kind === 'file' ? BigInt(local.mtime) : 0n,
-      };
-      return {
-        groupId,
-        fileName,
-        path: join(disk.root, diskPath),
-        manifestHash: hashBytesOf(hash),
-        ...content,
-        ...identity,
-      };
+    for (const [folder, { diskPath, local }] of this.#find(groupId, hash)) {
+      const share = servable(folder, { groupId, fileName }, join(folder.disk.root, diskPath), local);
+      if (share) return share;
     }
     return null;
+  }
+
+  copiesOf(file: FileRef, which: 'intact' | 'all'): ServableShare[] {
+    const { files } = this.#folders;
+    const found = which === 'all' ? files.named(file) : [files.intact(file)];
+    return found.flatMap((one) => (one && shareOf(one)) ?? []);
+  }
+
+  isUnpublished(absolute: string): boolean {
+    return this.#folders.all.some((folder) => {
+      const { record, engine, signal } = folder;
+      const receives = record.isActive && record.mode !== 'send' && !signal.aborted;
+      const path = receives ? diskPathWithin(record.path, absolute)?.normalize() : undefined;
+      if (!path || this.#folders.rulesOf(folder).ignoredBy(path, false)) return false;
+      const stats = lstatSync(absolute, { bigint: true, throwIfNoEntry: false });
+      if (!stats?.isFile()) return false;
+      const base = engine.space.trees.get(path).base?.local;
+      return base?.inode !== String(stats.ino) || base.ctime !== String(stats.ctimeNs);
+    });
   }
 
   reportChanged(groupId: string, hash: string): void {
@@ -85,6 +93,10 @@ export class ServedContents implements FolderContents {
     } catch {
       return null; // a peer has it
     }
+  }
+
+  #foldersOf(groupId: string): Folder[] {
+    return this.#folders.of(groupId).filter(({ signal }) => !signal.aborted);
   }
 
   #findSingle(groupId: string, hash: string): ServableShare | null {

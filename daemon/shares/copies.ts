@@ -4,19 +4,12 @@ import type { FileRef } from '../../codec/ids.ts';
 import type { Result } from '../../codec/rpc.ts';
 import type { TrackerApi } from '../../codec/tracker-rpc.ts';
 import type { CallSettings, TrackerClient } from '../trackers/client.ts';
-import { notSharedHere } from './errors.ts';
-import type { Shares } from './registry.ts';
 
 type Copies = Result<TrackerApi, 'count_copies'>;
 type Overview = Result<TrackerApi, 'overview'>;
 
 /** Every keeper is to have it, and there may be none. */
 const WITH_KEEPERS = null;
-
-export interface CopiesParts {
-  readonly client: Pick<TrackerClient, 'read' | 'watch'>;
-  readonly shares: Pick<Shares, 'record'>;
-}
 
 interface Wait {
   /** Others that must have all of it; null: every keeper that is online. */
@@ -29,12 +22,14 @@ interface Wait {
 /**
  * Looks again whenever the trackers tell of another source.
  * @returns who has it; with `copies` null also when the time is over.
- * @throws MtError TIMEOUT when too few have it by then: the share stands. NO_SUCH_SHARE; or why no tracker answers.
+ * @throws MtError TIMEOUT when too few have it by then: the share stands. Or why no tracker answers.
  */
-export async function waitForCopies({ client, shares }: CopiesParts, file: FileRef, wait: Wait): Promise<Copies> {
-  const share = shares.record(file);
-  if (!share) throw notSharedHere(file);
-  const manifest_hash = Uint8Array.from(share.manifestHash);
+export async function waitForCopies(
+  client: Pick<TrackerClient, 'read' | 'watch'>,
+  file: FileRef & { readonly manifestHash: Uint8Array },
+  wait: Wait,
+): Promise<Copies> {
+  const manifest_hash = Uint8Array.from(file.manifestHash);
   const content = { group_id: file.groupId, file_name: file.fileName, manifest_hash };
   const isEnough = ({ copies, keepers, kept }: Copies) =>
     wait.copies === WITH_KEEPERS ? kept === keepers : copies >= wait.copies;

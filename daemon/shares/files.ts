@@ -12,10 +12,7 @@ import { damagedAmong } from './records.ts';
 
 export type Problem = 'missing' | 'changed';
 
-/** A missing file may only have been renamed: a watch finds that out within this time, of thousands too. Until then no keeper fetches it. */
-export const GONE_MS = 60_000;
-
-/** Mostly it is found again sooner. The trackers need not hear of that: they would send nobody here, and bring nothing back, for a while. */
+/** A missing file is mostly found again sooner. The trackers need not hear of that: they would send nobody here, and bring nothing back, for a while. */
 const TOLD_MS = 2_000;
 
 /** Names a share of a user, in maps. */
@@ -25,8 +22,8 @@ export function keyOf(userId: string, { groupId, fileName }: FileRef): string {
 
 export class ShareFiles {
   readonly #problems = new Map<string, Problem>();
-  /** When files were first missed, on the clock of performance.now(); null: that was long ago, and is told. */
-  readonly #goneAtMs = new Map<string, number | null>();
+  /** When files were first missed, on the clock of performance.now(). */
+  readonly #goneAtMs = new Map<string, number>();
   /** What is being done about a share that is not whole. */
   readonly #notes = new Map<string, string>();
   /** What the last repair of a share left behind. */
@@ -66,33 +63,6 @@ export class ShareFiles {
     else this.#problems.delete(key);
     if (problem !== 'missing') this.#goneAtMs.delete(key);
     else if (!this.#goneAtMs.has(key)) this.#goneAtMs.set(key, performance.now());
-  }
-
-  /** It is gone, and somebody looks after that: no keeper fetches it until half of GONE_MS after the last word. */
-  noteGone(record: ShareRecord): void {
-    this.setProblem(record, 'missing');
-    const [key, nowMs] = [keyOf(record.userId, record), performance.now()];
-    if (nowMs - (this.#goneAtMs.get(key) ?? Number.NEGATIVE_INFINITY) > GONE_MS / 2) this.#goneAtMs.set(key, nowMs);
-  }
-
-  /** It may only have been moved. */
-  isJustGone(record: ShareRecord): boolean {
-    return this.#goneAtMs.size > 0 && typeof this.#goneAtMs.get(keyOf(record.userId, record)) === 'number';
-  }
-
-  isLongGone(record: ShareRecord): boolean {
-    return this.#goneAtMs.get(keyOf(record.userId, record)) === null;
-  }
-
-  /** Groups of files that were not moved, and are gone: each is told once. */
-  lost(nowMs: number): Set<string> {
-    const groups = new Set<string>();
-    for (const [key, atMs] of this.#goneAtMs) {
-      if (atMs === null || nowMs - atMs < GONE_MS) continue;
-      this.#goneAtMs.set(key, null);
-      groups.add(key.split('/')[1]!);
-    }
-    return groups;
   }
 
   /** Whether any of it may be served now. */

@@ -124,7 +124,7 @@ export class LostVersions {
 
   /**
    * A colleague was sooner with an older one, perhaps: what the trackers have never heard of is no earlier version of that. It belongs to its
-   * user again, and a watched folder gives it a name of its own.
+   * user again.
    */
   async #setFree(file: FileRef): Promise<void> {
     const { client, shares, log } = this.#parts;

@@ -65,7 +65,7 @@ export function newRecord(
   known: Pick<ShareRecord, 'userId' | 'published' | 'announced'>,
 ): ShareRecord {
   const { manifest, ...rest } = share;
-  return { tree: null, kept: false, ...rest, ...known, ...freshlyRead() };
+  return { tree: null, ...rest, ...known, ...freshlyRead() };
 }
 
 /** All of it was read and compared just now. */
@@ -74,15 +74,12 @@ export function freshlyRead() {
 }
 
 /** What changes of a share when the same content was put elsewhere. */
-export function movedTo({ path, inode, sizeBytes, mtimeNs, tree = null, kept = false }: ServableShare): ShareChange {
-  return { path, inode, sizeBytes, mtimeNs, tree, kept, ...freshlyRead() };
+export function movedTo({ path, inode, sizeBytes, mtimeNs, tree = null }: ServableShare): ShareChange {
+  return { path, inode, sizeBytes, mtimeNs, tree, ...freshlyRead() };
 }
 
-/**
- * Whether something that was fetched stays beside what is shared under its name.
- * @param known what that is. A keeper's copy of something removed never takes its place, also when there is nothing.
- */
+/** Whether something that was fetched stays beside `known`, which is shared under its name. */
 export function isOfThePast(share: ServableShare, known: ShareRecord | null, standing?: VersionStanding): boolean {
-  const isOther = known ? !sameBytes(known.manifestHash, share.manifestHash) : share.kept === true;
+  const isOther = known !== null && !sameBytes(known.manifestHash, share.manifestHash);
   return standing?.isRemoved === true || (standing?.isEarlier === true && isOther);
 }

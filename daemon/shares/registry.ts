@@ -4,7 +4,7 @@ import type { Logger } from 'pino';
 import { isMtError } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import { SHORTFALLS_MAX } from '../../codec/limits.ts';
-import { EarlierStore } from '../store/earlier-store.ts';
+import { type EarlierCopy, EarlierStore } from '../store/earlier-store.ts';
 import type { OutboxRow } from '../store/outbox-store.ts';
 import type { StoredSession } from '../store/settings-store.ts';
 import type { ServableShare, ShareChange, ShareRecord, ShareStore } from '../store/share-store.ts';
@@ -16,6 +16,7 @@ import type { Delivery, Outbox, OutboxOwner, OutboxPayload } from '../trackers/o
 import type { SharePort, VersionStanding } from '../transfer/ports.ts';
 import { endedUntold, FILE_IS_GONE, lateWarning, notSharedHere } from './errors.ts';
 import { type Problem, ShareFiles } from './files.ts';
+import { type FolderPort, NO_FOLDERS } from './folder-port.ts';
 import { freshlyRead, isOfThePast, movedTo, newRecord, ShareRecords } from './records.ts';
 import { ShareVersions, type VersionsOwner } from './versions.ts';
 
@@ -40,6 +41,8 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   readonly versions: ShareVersions;
   /** Who is logged in; null: nothing is served. */
   session: StoredSession | null = null;
+  /** Set once the folders exist, which need the registry. */
+  folders: FolderPort = NO_FOLDERS;
 
   constructor(parts: SharesParts) {
     this.#parts = parts;
@@ -136,7 +139,9 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
 
   /** For heartbeats: shares and removed files that cannot be had whole from here, with the pieces that can. */
   shortfalls(): ReturnType<ShareFiles['shortfalls']> {
-    return [...this.files.shortfalls(this.records()), ...this.versions.shortfalls()].slice(0, SHORTFALLS_MAX);
+    return [...this.files.shortfalls(this.records()), ...this.versions.shortfalls()]
+      .filter(({ group_id, file_name }) => !this.folders.has({ groupId: group_id, fileName: file_name }))
+      .slice(0, SHORTFALLS_MAX);
   }
 
   /** Of all who used this daemon. */
@@ -173,6 +178,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     this.versions.forget(record.userId, record);
     this.files.forget(record);
     this.#parts.onStopped(share, share.manifestHash); // others may be fetching it already
+    this.folders.onShared(share.groupId, share.path);
   }
 
   prepare(): void {
@@ -186,6 +192,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     if (isSame && known.path !== share.path && known.announced === this.session?.token) {
       this.files.forget(known);
       this.change(known, movedTo(share));
+      this.folders.onShared(share.groupId, share.path);
       return null;
     }
     const isBeside = isOfThePast(share, known, standing) || this.versions.isReplaced(share, standing?.seenAtMs);
@@ -201,6 +208,8 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
       return null;
     } catch (error) {
       return isMtError(error, 'ALREADY_SHARED') ? null : lateWarning(this.record(share) !== null, error);
+    } finally {
+      this.folders.onShared(share.groupId, share.path);
     }
   }
 
@@ -210,21 +219,24 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     if (!record) return;
     this.files.forget(record);
     this.change(record, { path, ...identity, tree, ...freshlyRead() });
+    this.folders.onShared(file.groupId, path);
   }
 
   /**
    * stop_share: ends here at once and stays ended; the trackers are told as soon as they listen.
+   * @param wasInFolder a folder has just stopped sharing it.
    * @throws MtError NO_SUCH_SHARE; or what keeps the trackers from hearing it within `timeoutMs`.
    */
-  async stop(file: FileRef, timeoutMs?: number): Promise<void> {
+  async stop(file: FileRef, timeoutMs?: number, wasInFolder = false): Promise<void> {
     this.#requireSession();
     const record = this.record(file);
-    if (!record) throw notSharedHere(file);
+    if (!record && !wasInFolder) throw notSharedHere(file);
     const row = this.#parts.db.transaction(() => {
-      this.#parts.store.end(record);
+      if (record) this.#parts.store.delete(record.userId, record);
       return this.#enqueue('stop_share', file, null);
     })();
-    this.#forget(record);
+    if (record) this.#forget(record);
+    else this.#parts.onStopped(file);
     await this.#parts.outbox.wait(row, { timeoutMs, withdrawable: false }).catch((caught: unknown) => {
       if (isMtError(caught, 'NO_SUCH_SHARE', 'NO_SUCH_FILE', 'NO_SUCH_GROUP', 'NOT_MEMBER', 'NOT_LOGGED_IN')) return;
       throw endedUntold(caught);
@@ -233,8 +245,14 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
 
   giveUp(file: FileRef, manifestHash: Uint8Array): void {
     if (!this.session || this.isBack({ file, manifestHash })) return;
-    if (this.record(file)) this.tell('drop_copy', file, manifestHash);
+    if (this.record(file) || this.folders.has(file)) this.tell('drop_copy', file, manifestHash);
     else this.tell('stop_share', file, null);
+  }
+
+  tellLost(file: FileRef, manifestHash: Uint8Array): void {
+    if (this.folders.holds(file.groupId, manifestHash)) return;
+    this.tell('drop_copy', file, manifestHash);
+    this.folders.onLost(file.groupId, manifestHash);
   }
 
   /** Also while its disk is away. */
@@ -242,7 +260,8 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     const record = file && this.record(file);
     if (!file || !manifestHash) return record !== null;
     const isShared = record !== null && sameBytes(record.manifestHash, manifestHash);
-    return isShared || this.versions.find(file, manifestHash) !== null;
+    const isCopy = this.versions.find(file, manifestHash) !== null;
+    return isShared || isCopy || this.folders.holds(file.groupId, manifestHash);
   }
 
   /** The trackers say that it ended: the file left the group. It can be brought back while the copy is here. */
@@ -252,14 +271,30 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     // There may be 10,000 at once, and after a power loss the trackers say it again.
     quickly(this.#parts.db, () => {
       if (record.published) this.versions.setAside(record, null);
-      this.#parts.store.end(record, this.files.problemOf(record) !== 'missing');
+      this.#parts.store.delete(record.userId, record);
     });
     this.#forget(record);
   }
 
-  /** A share of this very file, in a watched directory, was stopped or removed: it is not to come back by itself. */
-  isEnded(file: FileRef, { path, identity }: { path: string; identity: FileIdentity }): boolean {
-    return this.#parts.store.ended.has({ ...file, userId: this.#requireSession().userId, path }, identity);
+  /** The manifest of a share or an earlier copy; null if the registry no longer has that content under its name. */
+  contentOf(single: ShareRecord | EarlierCopy): Uint8Array | null {
+    const record = this.record(single);
+    if (record && sameBytes(record.manifestHash, single.manifestHash)) return this.manifestOf(record);
+    return this.versions.find(single, single.manifestHash)?.manifest ?? null;
+  }
+
+  /** Forgets shares and earlier copies that a folder serves from now on. The trackers are not told, and uploads continue. */
+  handOver(singles: readonly (ShareRecord | EarlierCopy)[]): void {
+    this.#parts.db.transaction(() => {
+      for (const single of singles) {
+        const { manifestHash, path } = single;
+        if (this.versions.find(single, manifestHash)?.path === path) this.versions.release(single, manifestHash);
+        const record = this.record(single);
+        if (record?.path !== path || !sameBytes(record.manifestHash, manifestHash)) continue;
+        this.#parts.store.delete(record.userId, record);
+        this.#remove(record);
+      }
+    })();
   }
 
   /** The user is no longer a member there. */
@@ -280,6 +315,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     if (!known) return;
     this.#parts.store.markAnnounced(record.userId, record, session);
     this.#records.set({ ...known, published: true, announced: session });
+    this.folders.onShared(known.groupId, known.path);
   }
 
   payload(row: OutboxRow): OutboxPayload | null {
@@ -336,10 +372,14 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     this.#forget(record);
   }
 
-  #forget(record: ShareRecord): void {
+  #remove(record: ShareRecord): void {
     this.#records.delete(record);
     this.versions.forget(record.userId, record);
     this.files.forget(record);
+  }
+
+  #forget(record: ShareRecord): void {
+    this.#remove(record);
     if (record.userId === this.session?.userId) this.#parts.onStopped(record);
   }
 

@@ -2,7 +2,7 @@
 // unnoticed.
 import { constants } from 'node:fs';
 import { type FileHandle, lstat, open, realpath } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
 import { isRefusedName } from '../../codec/system/names.ts';
 import { CAN_HOLD, pathOf } from '../../codec/system/open-files.ts';
@@ -60,33 +60,6 @@ export async function openUpload(typed: string, signal: AbortSignal): Promise<Up
   } catch (error) {
     await handle?.close();
     throw error instanceof MtError ? error : pathError(typed, error as NodeJS.ErrnoException);
-  }
-}
-
-/**
- * Opens a file that was seen in a directory, if it is still that one.
- * @param name or a path below it, with `/` between the names.
- * @throws MtError INVALID_ARGUMENT when it is not, PATH_NOT_FOUND, PERMISSION, TOO_LARGE
- */
-export async function openSeen(directory: HeldDirectory, name: string, seen: FileIdentity): Promise<UploadSource> {
-  const path = join(directory.path, name);
-  const slash = name.lastIndexOf('/');
-  if (slash >= 0) {
-    const inner = await directory.enter(name.slice(0, slash)).catch((error: unknown) => {
-      throw pathError(path, error as NodeJS.ErrnoException);
-    });
-    return await openSeen(inner, name.slice(slash + 1), seen).finally(() => inner.close());
-  }
-  let handle: FileHandle | undefined;
-  try {
-    handle = await directory.openFile(name, constants.O_RDONLY);
-    const stats = await handle.stat({ bigint: true });
-    if (!stats.isFile() || !sameFile(identityOf(stats), seen)) throw changed(path);
-    if (mayBePlanted(stats, await directory.handle.stat({ bigint: true }))) throw planted(path);
-    return openedFile(path, handle, seen);
-  } catch (error) {
-    await handle?.close();
-    throw error instanceof MtError ? error : pathError(path, error as NodeJS.ErrnoException);
   }
 }
 

@@ -21,22 +21,13 @@ import { openUpload, type UploadSource } from './upload-source.ts';
 export interface UploadRequest {
   /** Absolute, as the user means it. */
   readonly path: string;
-  /** Opens what was seen there already; absent: whatever `path` leads to now. */
-  readonly open?: () => Promise<UploadSource>;
   readonly groupId: string;
   /** Its name in the group; absent: the one that it has on the disk. */
   readonly fileName?: string;
-  /**
-   * `replace`: as the new version of the listed file; `force`: even when that is one that this daemon has not had; `follow`: only as the
-   * next version of what was shared from this path, for a file that nobody named.
-   */
-  readonly mode: 'add' | 'replace' | 'force' | 'follow';
-  /** For `follow`: what was shared from this path last. */
-  readonly last?: ShareRecord | undefined;
-  /** When the group was made that is meant; absent: the one of today is. */
-  readonly groupMadeAt?: number | null;
-  /** Its content is known, which may have taken hours, and nobody has heard of it yet. Throws when the group is not to have it any more. */
-  readonly beforePublish?: (share: ServableShare) => Promise<void>;
+  /** `replace`: as the new version of the listed file; `force`: even when that is one that this daemon has not had. */
+  readonly mode: 'add' | 'replace' | 'force';
+  /** The version that a folder has under that name. */
+  readonly inFolder?: ServableShare | null | undefined;
   /** That it is shared from here already is as good. */
   readonly orKnown?: boolean;
   /** For the trackers; hashing takes as long as it takes. */
@@ -55,24 +46,19 @@ export interface Uploaded {
 
 /** Manifests in memory, 400 KB each at most: files that are worked on get one version after the other. */
 const HASHED_MAX = 8;
-/** More takes long enough for others to wait. */
-const LONG_BYTES = 64 * 1024 * 1024;
 
 export class Uploads {
   readonly #shares: Shares;
   readonly #hasher: FileHasher;
-  /** For large watched files: nobody waits for them, and nothing waits behind them. */
-  readonly #watchHasher: FileHasher;
   readonly #client: TrackerClient;
   /** One upload of a name at a time: the second sees what the first did. */
   readonly #underWay = new Map<string, Promise<unknown>>();
   /** What was hashed here last, by name. Of what came from others, nobody has checked the SHA-1 of each piece. */
   readonly #hashed = new Map<string, Manifest>();
 
-  constructor(parts: { shares: Shares; hasher: FileHasher; watchHasher: FileHasher; client: TrackerClient }) {
+  constructor(parts: { shares: Shares; hasher: FileHasher; client: TrackerClient }) {
     this.#shares = parts.shares;
     this.#hasher = parts.hasher;
-    this.#watchHasher = parts.watchHasher;
     this.#client = parts.client;
   }
 
@@ -88,11 +74,17 @@ export class Uploads {
   async upload(request: UploadRequest): Promise<Uploaded> {
     if (!this.#shares.session) throw notLoggedIn();
     const fileName = request.fileName ?? requireFileName(basename(request.path));
-    return this.inTurn({ groupId: request.groupId, fileName }, () => this.#upload(request, fileName));
+    return this.#inTurn({ groupId: request.groupId, fileName }, () => this.#upload(request, fileName));
+  }
+
+  /** The manifest that `upload` would publish. @throws MtError as `upload` for the path. */
+  async describe(request: UploadRequest): Promise<Manifest> {
+    const source = await openUpload(request.path, request.signal);
+    return await this.#hash(source, request, source.path).finally(() => source.close());
   }
 
   /** Works while nothing of that name is uploaded. */
-  async inTurn<T>({ groupId, fileName }: FileRef, work: () => Promise<T>): Promise<T> {
+  async #inTurn<T>({ groupId, fileName }: FileRef, work: () => Promise<T>): Promise<T> {
     const key = `${groupId}/${fileName}`;
     const before = this.#underWay.get(key);
     const turn = (before ?? Promise.resolve()).catch(() => {}).then(work);
@@ -108,14 +100,14 @@ export class Uploads {
     const { groupId, timeoutMs } = request;
     const file: FileRef = { groupId, fileName };
     const userId = this.#shares.session?.userId;
-    const source = await (request.open?.() ?? openUpload(request.path, request.signal));
+    const source = await openUpload(request.path, request.signal);
     try {
       const known = this.#shares.record(file);
-      const isReplacing =
-        request.mode === 'follow' ? await this.#isNext(file, source, request.last) : request.mode !== 'add';
+      const isReplacing = request.mode !== 'add';
       const isKnown = known !== null && isSameSource(known, source);
       const mayBeKnown = isReplacing || request.orKnown;
-      if (isKnown && !mayBeKnown) throw alreadyShared(file);
+      const { inFolder } = request;
+      if ((isKnown || (inFolder && isSameSource(inFolder, source))) && !mayBeKnown) throw alreadyShared(file);
       const { path, identity, tree } = source;
       const [listed, madeAt] = await Promise.all([this.#askGroup(file, request), this.#askMadeAt(request)]);
       if (!isReplacing && listed && listed.size !== identity.sizeBytes) throw fileExists(file, path);
@@ -131,7 +123,6 @@ export class Uploads {
       const hash = manifestHash(encoded);
       if (isListed && sameBytes(hash, copy.manifestHash)) return { fileName, manifest, newFile: false, version };
       const share = { ...file, path, ...identity, tree, manifest: encoded, manifestHash: hash, groupMadeAt: madeAt };
-      await request.beforePublish?.(share);
       // Another user may be logged in by now: it is not theirs.
       if (this.#shares.session?.userId !== userId) throw notLoggedIn();
       // The group's name may have ended or come to be ours while we hashed.
@@ -141,7 +132,7 @@ export class Uploads {
         const isUpdate = nowKnown !== null && !sameBytes(nowKnown.manifestHash, hash);
         if (isUpdate) return { fileName, manifest, ...(await this.#replace(share, hash, request)) };
       } else if (listed && isReplacing) {
-        const last = known?.manifestHash ?? listed.manifest_hash;
+        const last = ((inFolder?.path === path ? inFolder : known) ?? inFolder)?.manifestHash ?? listed.manifest_hash;
         return { fileName, manifest, ...(await this.#replace(share, request.mode === 'force' ? null : last, request)) };
       }
       if (nowKnown && (sameBytes(nowKnown.manifestHash, hash) || !isReplacing)) {
@@ -153,20 +144,6 @@ export class Uploads {
     } finally {
       await source.close();
     }
-  }
-
-  /**
-   * Whether a watched file is the next version of what is shared under its name; false: nothing is.
-   * @throws MtError NO_SUCH_SHARE when people ended its share, FILE_EXISTS when another file has its name.
-   */
-  async #isNext(file: FileRef, source: UploadSource, last: ShareRecord | undefined): Promise<boolean> {
-    if (this.#shares.isEnded(file, source)) throw ended(file, source.path);
-    const known = this.#shares.record(file);
-    if (!known) return false;
-    if (known.path === source.path || (last && sameBytes(known.manifestHash, last.manifestHash))) return true;
-    // It may have been moved here; only its content tells.
-    if ((await compareShare(known)) === 'missing') return false;
-    throw sharedElsewhere(known, source.path);
   }
 
   /** What the group has under this name; null: nothing. */
@@ -181,8 +158,7 @@ export class Uploads {
     }
   }
 
-  #askMadeAt({ groupId, groupMadeAt: known, timeoutMs, signal }: UploadRequest): Promise<number | null> {
-    if (known !== undefined) return Promise.resolve(known);
+  #askMadeAt({ groupId, timeoutMs, signal }: UploadRequest): Promise<number | null> {
     return groupMadeAt(this.#client, groupId, { ...(timeoutMs !== undefined && { timeoutMs }), signal });
   }
 
@@ -226,9 +202,7 @@ export class Uploads {
     const { sizeBytes } = identity;
     const onProgress = (bytesDone: number) => request.onProgress(bytesDone, sizeBytes);
     const before = this.#hashed.get(key);
-    const isLong = request.mode === 'follow' && sizeBytes > LONG_BYTES;
-    const hasher = isLong ? this.#watchHasher : this.#hasher;
-    const manifest = await hasher.hash({
+    const manifest = await this.#hasher.hash({
       handle: content,
       sizeBytes,
       before,
@@ -248,9 +222,9 @@ export class Uploads {
 }
 
 /** Shared from here already, and not touched since. */
-function isSameSource(known: ShareRecord, { path, identity, tree }: UploadSource): boolean {
+function isSameSource(known: ShareRecord | ServableShare, { path, identity, tree }: UploadSource): boolean {
   if (known.path !== path || !sameFile(known, identity)) return false;
-  return tree === null ? known.tree === null : known.tree !== null && Buffer.compare(known.tree, tree) === 0;
+  return tree && known.tree ? sameBytes(known.tree, tree) : !tree && !known.tree;
 }
 
 function alreadyShared({ groupId, fileName }: FileRef): MtError {
@@ -262,20 +236,5 @@ function fileExists({ groupId, fileName }: FileRef, path: string): MtError {
     'FILE_EXISTS',
     `The group ${groupId} already has a different file named "${fileName}"`,
     `To make yours its new version: mt upload_file ${shellWord(path)} ${groupId} --replace. Otherwise rename it.`,
-  );
-}
-
-// What `mt watch` shows of an error is its message.
-function sharedElsewhere({ groupId, fileName, path }: ShareRecord, watched: string): MtError {
-  return new MtError(
-    'FILE_EXISTS',
-    `You share "${fileName}" in ${groupId} from ${path}. To make this one its new version: mt upload_file ${shellWord(watched)} ${groupId} --replace`,
-  );
-}
-
-function ended({ groupId, fileName }: FileRef, path: string): MtError {
-  return new MtError(
-    'NO_SUCH_SHARE',
-    `"${fileName}" was removed from ${groupId}, or its sharing was stopped. It is shared again when it changes, or with: mt upload_file ${shellWord(path)} ${groupId}`,
   );
 }

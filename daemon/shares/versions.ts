@@ -5,7 +5,6 @@ import { isMtError } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import { RETIRED_MS } from '../../codec/limits.ts';
 import type { EarlierCopy, EarlierStore } from '../store/earlier-store.ts';
-import type { OutboxRow } from '../store/outbox-store.ts';
 import type { StoredSession } from '../store/settings-store.ts';
 import type { ServableShare, ShareRecord } from '../store/share-store.ts';
 import type { FileIdentity } from '../system/file-identity.ts';
@@ -18,10 +17,9 @@ export interface VersionsOwner {
   readonly session: StoredSession | null;
   record(file: FileRef): ShareRecord | null;
   copyOf(file: FileRef): ServableShare | null;
-  records(): readonly ShareRecord[];
   becomeVersion(share: ServableShare, session: string): void;
-  /** Tells the trackers of one version (by the outbox). */
-  tell(method: 'record_share' | 'drop_copy', file: FileRef, manifestHash: Uint8Array): OutboxRow;
+  /** Tells the trackers that this content is no longer here. */
+  tellLost(file: FileRef, manifestHash: Uint8Array): void;
 }
 
 /** Of versions that were replaced longer ago, no fetch is under way that does not know it. */
@@ -74,11 +72,6 @@ export class ShareVersions {
     return (user !== undefined && this.#newer.get(keyOf(user, file))) || null;
   }
 
-  /** Shares that are earlier versions. */
-  get outdatedCount(): number {
-    return this.#owner.records().filter((record) => this.newer(record) !== null).length;
-  }
-
   /** A version that is published from here takes the place of this one. */
   noteReplaced(before: ShareRecord): void {
     const nowMs = performance.now();
@@ -122,14 +115,14 @@ export class ShareVersions {
    */
   dropReplaced(known: ShareRecord | null, { path, manifestHash }: ServableShare): void {
     if (known?.path !== path || sameBytes(known.manifestHash, manifestHash)) return;
-    this.#owner.tell('drop_copy', known, known.manifestHash);
+    this.#owner.tellLost(known, known.manifestHash);
   }
 
   add(share: ServableShare, isUnanswered = false): void {
-    const { manifest, tree = null, kept = false, groupId, fileName, path } = share;
+    const { manifest, tree = null, groupId, fileName, path } = share;
     const { manifestHash, inode, sizeBytes, mtimeNs } = share;
     const { userId } = this.#owner.session!;
-    const identity = { path, manifestHash, inode, sizeBytes, mtimeNs, tree, kept };
+    const identity = { path, manifestHash, inode, sizeBytes, mtimeNs, tree };
     const copy: EarlierCopy = { userId, groupId, fileName, ...identity, addedAtMs: Date.now(), isUnanswered };
     this.#delete(this.#record(copy, manifestHash));
     this.#store.put(copy, manifest);
@@ -158,8 +151,7 @@ export class ShareVersions {
   }
 
   /**
-   * Looks at every copy: those that changed, are gone for good or are too old are forgotten, and the trackers are told. Copies of a keeper do
-   * not grow too old here: it decides about them.
+   * Looks at every copy: those that changed, are gone for good or are too old are forgotten, and the trackers are told.
    * @param nowMs Unix ms, by a clock that is surely not ahead.
    * @returns those that have other inode numbers: only their content tells whether they are what they were.
    */
@@ -182,7 +174,7 @@ export class ShareVersions {
       if (fate !== 'intact') unreadable.add(copy);
       if (this.#isOver(copy, fate, nowMs)) {
         this.#delete(copy);
-        this.#owner.tell('drop_copy', copy, copy.manifestHash);
+        this.#owner.tellLost(copy, copy.manifestHash);
       }
     }
     this.#unreadable = unreadable;
@@ -192,18 +184,7 @@ export class ShareVersions {
   #isOver(copy: EarlierCopy, fate: Fate, nowMs: number): boolean {
     const isUnderWay = this.#publishing.has(copyKey(copy.userId, copy, copy.manifestHash));
     if (!(this.isCompared || this.#fresh.has(copy)) || isUnderWay) return false;
-    return fate === 'changed' || fate === 'absent' || (!copy.kept && nowMs - copy.addedAtMs > RETIRED_MS);
-  }
-
-  /** It may have become the newest version, and the trackers' answer is not known, also since before a restart. */
-  isPublishing(copy: EarlierCopy): boolean {
-    return copy.isUnanswered || this.#publishing.has(copyKey(copy.userId, copy, copy.manifestHash));
-  }
-
-  /** The trackers took it then: they know it as an earlier version. */
-  wasTaken(copy: EarlierCopy): void {
-    this.#publishing.delete(copyKey(copy.userId, copy, copy.manifestHash));
-    if (copy.isUnanswered) this.#change(copy, { isUnanswered: false });
+    return fate === 'changed' || fate === 'absent' || nowMs - copy.addedAtMs > RETIRED_MS;
   }
 
   /** For heartbeats: removed files of which nothing can be had from here now. */
@@ -237,11 +218,6 @@ export class ShareVersions {
   moved(copy: EarlierCopy, path: string, identity: FileIdentity = copy): void {
     const { inode, sizeBytes, mtimeNs } = identity;
     this.#change(copy, { path, inode, sizeBytes, mtimeNs });
-  }
-
-  /** Whether a keeper looks after it from now on. */
-  setKept(copy: EarlierCopy, kept: boolean): void {
-    this.#change(copy, { kept });
   }
 
   #change(copy: EarlierCopy, change: Partial<EarlierCopy>): void {

@@ -9,7 +9,6 @@ import { quickly, type Sqlite, syncStore } from './store.ts';
 export interface EarlierCopy extends Omit<ServableShare, 'manifest'> {
   readonly userId: string;
   readonly tree: Uint8Array | null;
-  readonly kept: boolean;
   /** Unix ms. */
   readonly addedAtMs: number;
   /** The trackers were asked to make it the newest version, and their answer is not known. */
@@ -27,12 +26,11 @@ interface Row {
   mtime_ns: string;
   tree: Buffer | null;
   added_at: number;
-  kept: number;
   unanswered: number;
 }
 
 const COLUMNS =
-  'user_id, group_id, file_name, manifest_hash, path, inode, size_bytes, mtime_ns, tree, added_at, kept, unanswered';
+  'user_id, group_id, file_name, manifest_hash, path, inode, size_bytes, mtime_ns, tree, added_at, unanswered';
 const BY_KEY = 'user_id = ? AND group_id = ? AND file_name = ? AND manifest_hash = ?';
 type Key = [string, string, string, Uint8Array];
 
@@ -46,7 +44,7 @@ export class EarlierStore {
   constructor(db: Sqlite) {
     this.#db = db;
     this.#insert = db.prepare(
-      `INSERT OR REPLACE INTO earlier_copies (${COLUMNS}, manifest) VALUES (${'?, '.repeat(12)}?)`,
+      `INSERT OR REPLACE INTO earlier_copies (${COLUMNS}, manifest) VALUES (${'?, '.repeat(11)}?)`,
     );
     this.#all = db.prepare(`SELECT ${COLUMNS} FROM earlier_copies ORDER BY added_at`);
     this.#manifest = db.prepare(`SELECT manifest FROM earlier_copies WHERE ${BY_KEY}`);
@@ -65,15 +63,13 @@ export class EarlierStore {
       mtimeNs: BigInt(row.mtime_ns),
       tree: row.tree,
       addedAtMs: row.added_at,
-      kept: row.kept === 1,
       isUnanswered: row.unanswered === 1,
     }));
   }
 
   put(copy: EarlierCopy, manifest: Uint8Array): void {
-    const { inode, sizeBytes, mtimeNs, tree, path, addedAtMs, kept, isUnanswered } = copy;
-    const marks = [Number(kept), Number(isUnanswered)];
-    const what = [path, String(inode), sizeBytes, String(mtimeNs), tree, addedAtMs, ...marks];
+    const { inode, sizeBytes, mtimeNs, tree, path, addedAtMs, isUnanswered } = copy;
+    const what = [path, String(inode), sizeBytes, String(mtimeNs), tree, addedAtMs, Number(isUnanswered)];
     this.#insert.run(...keyOf(copy), ...what, manifest);
   }
 

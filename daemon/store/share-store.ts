@@ -1,8 +1,6 @@
 // The table `shares`: the files on this disk that users share. Knows only SQL.
 import type { Statement } from 'better-sqlite3';
 import type { FileRef } from '../../codec/ids.ts';
-import { EndedShares } from './ended-shares.ts';
-import { LeftNames } from './left-names.ts';
 import { quickly, type Sqlite } from './store.ts';
 
 /** A file on this daemon's disk that it may serve, as the share registry knows it. */
@@ -22,8 +20,6 @@ export interface ServableShare {
   readonly rotten?: Uint8Array | null;
   /** Of a directory: what is in it, and what each file was when it was hashed (tree/tree-index.ts). Absent or null: it is a file. */
   readonly tree?: Uint8Array | null;
-  /** A keeper fetched it, and may take it away again (keep/). Absent: its user has it. */
-  readonly kept?: boolean;
   /** When the group was made that it was published for (trackers/group-life.ts). Absent or null: not known, or it came from others. */
   readonly groupMadeAt?: number | null;
 }
@@ -42,15 +38,11 @@ export interface ShareRecord extends Omit<ServableShare, 'manifest'> {
   /** The piece at which an unfinished round of the scrub goes on. */
   readonly scrubNext: number;
   readonly tree: Uint8Array | null;
-  readonly kept: boolean;
 }
 
 /** What a scrub, a repair or a move changes. */
 export type ShareChange = Partial<
-  Pick<
-    ShareRecord,
-    'path' | 'inode' | 'sizeBytes' | 'mtimeNs' | 'rotten' | 'scrubbedAtMs' | 'scrubNext' | 'tree' | 'kept'
-  >
+  Pick<ShareRecord, 'path' | 'inode' | 'sizeBytes' | 'mtimeNs' | 'rotten' | 'scrubbedAtMs' | 'scrubNext' | 'tree'>
 >;
 
 interface Row {
@@ -68,12 +60,11 @@ interface Row {
   scrubbed_at: number;
   scrub_next: number;
   tree: Buffer | null;
-  kept: number;
   group_made_at: number | null;
 }
 
 const COLUMNS = `user_id, group_id, file_name, path, inode, size_bytes, mtime_ns, manifest_hash, published, announced,
-  rotten, scrubbed_at, scrub_next, tree, kept, group_made_at`;
+  rotten, scrubbed_at, scrub_next, tree, group_made_at`;
 const BY_KEY = 'user_id = ? AND group_id = ? AND file_name = ?';
 
 /** Of one content: each is as good as the others. */
@@ -82,8 +73,6 @@ const NAMES_MAX = 4;
 const SCRUB_FIELDS: readonly string[] = ['scrubbedAtMs', 'scrubNext'] satisfies (keyof ShareChange)[];
 
 export class ShareStore {
-  /** In watched directories. */
-  readonly ended: EndedShares;
   readonly #db: Sqlite;
   readonly #insert: Statement<unknown[]>;
   readonly #all: Statement<[], Row>;
@@ -91,25 +80,22 @@ export class ShareStore {
   readonly #delete: Statement<[string, string, string]>;
   readonly #announce: Statement<[string, string, string, string]>;
   readonly #change: Statement<unknown[]>;
-  readonly #leftNames: LeftNames;
   readonly #namesOf: Statement<unknown[], { file_name: string }>;
 
   constructor(db: Sqlite) {
     this.#db = db;
     this.#insert = db.prepare(
-      `INSERT OR REPLACE INTO shares (${COLUMNS}, manifest, added_at) VALUES (${'?, '.repeat(17)}?)`,
+      `INSERT OR REPLACE INTO shares (${COLUMNS}, manifest, added_at) VALUES (${'?, '.repeat(16)}?)`,
     );
     // The order in which they came. To sort 100,000 rows by time would take a second, and memory that is never given back.
     this.#all = db.prepare(`SELECT ${COLUMNS} FROM shares ORDER BY rowid`);
     this.#manifest = db.prepare(`SELECT manifest FROM shares WHERE ${BY_KEY}`);
     this.#delete = db.prepare(`DELETE FROM shares WHERE ${BY_KEY}`);
     this.#change = db.prepare(
-      `UPDATE shares SET path = ?, inode = ?, size_bytes = ?, mtime_ns = ?, rotten = ?, scrubbed_at = ?, scrub_next = ?, tree = ?, kept = ?
+      `UPDATE shares SET path = ?, inode = ?, size_bytes = ?, mtime_ns = ?, rotten = ?, scrubbed_at = ?, scrub_next = ?, tree = ?
        WHERE ${BY_KEY}`,
     );
     this.#announce = db.prepare(`UPDATE shares SET published = 1, announced = ? WHERE ${BY_KEY}`);
-    this.ended = new EndedShares(db);
-    this.#leftNames = new LeftNames(db);
     const named = (table: string) =>
       `SELECT file_name FROM ${table} WHERE user_id = ? AND group_id = ? AND manifest_hash = ?`;
     this.#namesOf = db.prepare(`${named('shares')} UNION ALL ${named('earlier_copies')} LIMIT ${NAMES_MAX}`);
@@ -139,7 +125,6 @@ export class ShareStore {
         scrubbedAtMs: row.scrubbed_at,
         scrubNext: row.scrub_next,
         tree: row.tree,
-        kept: row.kept === 1,
         ...(row.group_made_at !== null && { groupMadeAt: row.group_made_at }),
       };
     }
@@ -162,25 +147,22 @@ export class ShareStore {
       record.scrubbedAtMs,
       record.scrubNext,
       record.tree,
-      Number(record.kept),
       record.groupMadeAt ?? null,
       manifest,
       addedAtMs,
     );
-    this.ended.delete(record);
   }
 
   /** Returns the record as it is now. */
   change(record: ShareRecord, change: ShareChange): ShareRecord {
     const next = { ...record, ...change };
-    const { path, inode, sizeBytes, mtimeNs, rotten, scrubbedAtMs, scrubNext, tree, kept } = next;
+    const { path, inode, sizeBytes, mtimeNs, rotten, scrubbedAtMs, scrubNext, tree } = next;
     const identity = [path, String(inode), sizeBytes, String(mtimeNs)];
-    const values = [...identity, rotten, scrubbedAtMs, scrubNext, tree, Number(kept ?? false)];
+    const values = [...identity, rotten, scrubbedAtMs, scrubNext, tree];
     const write = () => this.#change.run(...values, next.userId, next.groupId, next.fileName);
     // What a power loss takes of that is read again. There may be 100,000 files, and each wait for the disk stops the daemon.
     if (Object.keys(change).every((field) => SCRUB_FIELDS.includes(field))) quickly(this.#db, write);
-    else if (path === record.path) write();
-    else this.#db.transaction(() => [write(), this.#leftNames.moved(record, path), this.ended.delete(next)])();
+    else write();
     return next;
   }
 
@@ -201,14 +183,5 @@ export class ShareStore {
 
   delete(userId: string, file: FileRef): void {
     this.#delete.run(userId, file.groupId, file.fileName);
-  }
-
-  /**
-   * Deletes what people ended. In a watched directory, the file is then not taken for a new one, unless it has another name by now.
-   * @param isThere else it may come back: out of the trash, say.
-   */
-  end(record: ShareRecord, isThere = true): void {
-    if (isThere) this.ended.add(record);
-    this.delete(record.userId, record);
   }
 }

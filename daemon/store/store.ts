@@ -10,12 +10,12 @@ import { readOwnFile } from '../../codec/system/own-files.ts';
 export type Sqlite = Database.Database;
 
 /** The schema of schema.sql with all migrations. */
-const SCHEMA_VERSION = 14;
+const SCHEMA_VERSION = 15;
 /** PRAGMA synchronous = FULL, as SQLite answers it. */
 const SYNCHRONOUS_FULL = 2;
 
 /** Of each user of this daemon, logged in or not. */
-const USERS_TABLES = ['shares', 'earlier_copies', 'downloads', 'watches', 'keeps', 'folders'] as const;
+const USERS_TABLES = ['shares', 'earlier_copies', 'downloads', 'folders'] as const;
 
 /** Migrations from version n to n + 1, at index n - 1. */
 const MIGRATIONS: readonly string[] = [
@@ -126,6 +126,33 @@ const MIGRATIONS: readonly string[] = [
      settings TEXT NOT NULL,    -- JSON: folder/store/folder-records.ts
      UNIQUE (user_id, group_id, path)
    ) STRICT;`,
+  // Watches and keeps become folders, both on one path a two-way folder. folder/import.ts takes over their shares and stopped_files.
+  `INSERT OR IGNORE INTO folders
+     SELECT lower(hex(randomblob(16))), k.user_id, k.group_id, k.path, k.inode, json_object(
+       'mode', iif(w.path IS NULL, 'receive', 'two-way'),
+       'isDeep', json(iif(w.is_deep = 0, 'false', 'true')),
+       'groupMadeAt', coalesce(k.group_made_at, w.group_made_at),
+       'keep', json_object('roomBytes', room_bytes, 'copies', copies, 'versions', versions),
+       'isUpgraded', json('true'))
+     FROM keeps k LEFT JOIN watches w ON (w.user_id, w.group_id, w.path) = (k.user_id, k.group_id, k.path)
+       AND coalesce(w.group_made_at = k.group_made_at, TRUE);
+   INSERT OR IGNORE INTO folders
+     SELECT lower(hex(randomblob(16))), user_id, group_id, path, coalesce(inode, '0'),
+       json_object('mode', 'send', 'isDeep', json(iif(is_deep, 'true', 'false')), 'groupMadeAt', group_made_at)
+     FROM watches ORDER BY added_at;
+   CREATE TABLE stopped_files (
+     folder_id TEXT NOT NULL REFERENCES folders (id) ON DELETE CASCADE,
+     path      TEXT NOT NULL,    -- in the folder, as the disk spells it
+     size      INTEGER NOT NULL, -- bytes
+     mtime     TEXT NOT NULL     -- decimal Unix ns; '0': a directory
+   ) STRICT;
+   INSERT INTO stopped_files SELECT id, name, size_bytes, mtime_ns
+     FROM ended_shares e JOIN folders f ON (f.user_id, f.group_id, f.path) = (e.user_id, e.group_id, e.directory);
+   DROP TABLE seen_directories;
+   DROP TABLE left_names;
+   DROP TABLE ended_shares;
+   DROP TABLE watches;
+   DROP TABLE keeps;`,
 ];
 
 /**

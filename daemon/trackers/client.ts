@@ -16,7 +16,7 @@ import type { RequestId, TrackerApi } from '../../codec/tracker-rpc.ts';
 import type { SettingsStore } from '../store/settings-store.ts';
 import { type Attempts, verdictOf } from './attempts.ts';
 import { TrackerConnector } from './connector.ts';
-import { explained, type TrackerLink } from './dial-tracker.ts';
+import { explained, requireTeams, type TrackerLink } from './dial-tracker.ts';
 import { isRetryable, noQuorum, notLoggedIn, outcomeUnknown } from './errors.ts';
 import { type Page, type ReadParams, type RowsOf, rowsIn, untilSent, withShape } from './listing.ts';
 import { RequestIds } from './request-ids.ts';
@@ -134,6 +134,7 @@ export class TrackerClient {
         const request = settings.request ?? own!.ids.requestId(own!.seq);
         if (!attempts.uncertain) settings.onSend?.();
         const full = { request, ...session, ...params } as unknown as Params<TrackerApi, M>;
+        requireTeams(link, full);
         return link.rpc.call(method, full, { timeoutMs, graceMs: GRACE_MS, signal: attempts.signal });
       });
     } catch (error) {

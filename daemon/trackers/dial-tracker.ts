@@ -6,7 +6,7 @@ import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import type { TlsIdentity } from '../../codec/identity.ts';
 import { type Address, formatAddress, plainHost } from '../../codec/ids.ts';
-import { PROTOCOL_VERSION_MAX } from '../../codec/limits.ts';
+import { PROTOCOL_VERSION_MAX, TEAMS_SINCE } from '../../codec/limits.ts';
 import { RpcConnection } from '../../codec/rpc.ts';
 import { explainSilence } from '../../codec/service/large-packets.ts';
 import { type TrackerHello, trackerApi, trackerHelloSchema } from '../../codec/tracker-rpc.ts';
@@ -124,9 +124,18 @@ function unreachable(address: Address, cause: Error): MtError {
 /** A tracker of an earlier release does not know what this daemon asks for. */
 export function explained(error: unknown, { rpc }: TrackerLink, method: string): unknown {
   if (!isMtError(error, 'PROTOCOL') || rpc.version >= PROTOCOL_VERSION_MAX) return error;
+  return unknownThere(method);
+}
+
+/** An older tracker would ignore `team` and create an ordinary group. @throws MtError PROTOCOL_VERSION */
+export function requireTeams({ rpc }: TrackerLink, params: object): void {
+  if ('team' in params && params.team === true && rpc.version < TEAMS_SINCE) throw unknownThere('team groups');
+}
+
+function unknownThere(what: string): MtError {
   return new MtError(
     'PROTOCOL_VERSION',
-    `The trackers run an older version, which does not know ${method}`,
+    `The trackers run an older version, which does not know ${what}`,
     'Ask the people who run them to update all trackers. Then it works by itself.',
   );
 }

@@ -1,6 +1,7 @@
 // The interfaces between synced folders and the data plane. A folder asks for content and serves content; the data plane never changes a
 // folder's files or rows, and registers no share for them.
 import type { MtError } from '../../codec/errors.ts';
+import type { FileRef } from '../../codec/ids.ts';
 import type { ServableShare } from '../store/share-store.ts';
 import type { FileAttributes } from '../system/attributes.ts';
 import type { FileIdentity } from '../system/file-identity.ts';
@@ -66,6 +67,10 @@ export interface FolderContents {
   /** Without the manifest, for batches. null for a directory content. @param hash in hex */
   findFile(groupId: string, hash: string): ContentFile | null;
   findShare(groupId: string, fileName: string, hash: string): ServableShare | null;
+  /** The versions that folders have under this name, the best first. `all` includes files that have changed since. */
+  copiesOf(file: FileRef, which: 'intact' | 'all'): ServableShare[];
+  /** Whether a folder that receives files has bytes at this absolute path that its group does not have. */
+  isUnpublished(path: string): boolean;
   /** The file was not as `findFile` or `findShare` described it. */
   reportChanged(groupId: string, hash: string): void;
 }

@@ -271,7 +271,13 @@ function portsOf(
       addDownloaded: async () => null,
       giveUp: () => {},
     },
-    folders: { findFile: () => null, findShare: () => null, reportChanged: () => {} },
+    folders: {
+      findFile: () => null,
+      findShare: () => null,
+      copiesOf: () => [],
+      isUnpublished: () => false,
+      reportChanged: () => {},
+    },
     identity: {
       ...identity,
       userId: () => user,

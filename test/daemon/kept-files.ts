@@ -50,7 +50,7 @@ function open(home: string): KeptFiles {
   };
   const add = async (path: string, fileName: string, text: string) => {
     const share = put(path, fileName, text);
-    await shares.addDownloaded({ ...share, kept: true });
+    await shares.addDownloaded(share);
     return share;
   };
   const record = (fileName: string) => shares.record({ groupId: GROUP, fileName })!;

@@ -149,8 +149,7 @@ function daemon(directory: string, addresses: Address[]) {
     whereabouts: WHEREABOUTS,
     ownPort: OWN_PORT,
     dataPlane,
-    onNameFree: () => {},
-    onContents: () => {},
+    folders: { setUser: () => {}, onGap: () => {} },
     log,
   });
   outbox.start(shares);

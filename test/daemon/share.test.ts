@@ -13,11 +13,8 @@ import { FileHasher } from '../../daemon/disk/hash.ts';
 import { HashPool } from '../../daemon/disk/hash-pool.ts';
 import { chooseVersion } from '../../daemon/download/locating.ts';
 import { announceShares, forgetRemoved } from '../../daemon/shares/announcer.ts';
-import { GONE_MS } from '../../daemon/shares/files.ts';
 import { listShares } from '../../daemon/shares/listing.ts';
 import { Uploads } from '../../daemon/shares/upload.ts';
-import { openStore } from '../../daemon/store/store.ts';
-import { WatchStore } from '../../daemon/store/watch-store.ts';
 import { identityOf } from '../../daemon/system/file-identity.ts';
 import { makeTrackerPort } from '../../daemon/trackers/tracker-port.ts';
 import { failsWith } from '../harness/fails-with.ts';
@@ -126,26 +123,6 @@ test('a file that changed or went is no longer served, and shown so', async () =
   unlinkSync(shared.path);
   assert.is((await listShares(shares))[0]!.state, 'missing');
   assert.is(shares.find(FILE), null);
-});
-
-test('a file that is gone has a minute to turn up again; then its group hears of it, once', async () => {
-  const directory = temporary();
-  const one = await tracker({ share_file: () => ({ new_file: true }) });
-  const { shares } = daemon(directory, [one.address]);
-  await shares.publish(share(directory));
-  const record = shares.record(FILE)!;
-  const aside = join(directory, 'aside');
-  const inMs = (ms: number) => [...shares.files.lost(performance.now() + ms)];
-  renameSync(record.path, aside);
-  await shares.look(record);
-  assert.equal([shares.files.isJustGone(record), inMs(GONE_MS - 1_000)], [true, []]);
-  renameSync(aside, record.path);
-  await shares.look(record);
-  assert.equal([shares.files.isJustGone(record), inMs(GONE_MS)], [false, []]);
-  unlinkSync(record.path);
-  await shares.look(record);
-  assert.equal([inMs(GONE_MS), inMs(2 * GONE_MS)], [[FILE.groupId], []]);
-  assert.not(shares.files.isJustGone(record));
 });
 
 test('nothing is served without a session, or to another user; a login shares it again', async () => {
@@ -316,7 +293,7 @@ test('a file that was edited while it was removed from the group is no copy of t
   writeFileSync(before.path, 'edited');
   const pool = new HashPool(1);
   const hasher = new FileHasher(pool);
-  const uploads = new Uploads({ ...parts, hasher, watchHasher: hasher });
+  const uploads = new Uploads({ ...parts, hasher });
   const options = {
     groupId: 'g',
     path: before.path,
@@ -421,7 +398,7 @@ test('a download that is given up ends no share of the same content, also while 
   assert.is(outbox.size, 0);
 });
 
-test('a file that was removed while it was fetched is not taken for a new one of a watched directory', async () => {
+test('a file that was removed while it was fetched stays as an earlier copy', async () => {
   const directory = temporary();
   const one = await tracker({
     record_share: () => {
@@ -430,15 +407,9 @@ test('a file that was removed while it was fetched is not taken for a new one of
   });
   const { shares } = daemon(directory, [one.address]);
   const fetched = share(directory);
-  const db = openStore(join(directory, 'store.sqlite'));
-  new WatchStore(db).add(
-    { userId: 'alice', groupId: 'g', groupMadeAt: null, path: directory, inode: 1n, isDeep: false },
-    Date.now(),
-  );
-  db.close();
   assert.match((await shares.addDownloaded(fetched)) ?? '', 'removed');
   assert.is(shares.record(FILE), null);
-  assert.ok(shares.isEnded(FILE, { path: fetched.path, identity: fetched }));
+  assert.is(shares.find(FILE, fetched.manifestHash)?.path, fetched.path);
 });
 
 test('an edit that the trackers never took as a version is not replaced like an earlier one', async () => {

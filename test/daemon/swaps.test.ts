@@ -26,15 +26,18 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type ErrorCode, isMtError } from '../../codec/errors.ts';
 import { encodeManifest, manifestHash } from '../../codec/manifest.ts';
+import { FileHasher } from '../../daemon/disk/hash.ts';
+import { HashPool } from '../../daemon/disk/hash-pool.ts';
 import { LentChanged } from '../../daemon/disk/lender.ts';
 import { resolveDestination } from '../../daemon/download/destination.ts';
 import { giveFinalName, shareOf } from '../../daemon/download/finish.ts';
 import { discardStaging, giveTreeFinalName, unpackDownload } from '../../daemon/download/finish-tree.ts';
 import { discardOld, takePlace } from '../../daemon/download/take-place.ts';
-import { Shelf } from '../../daemon/keep/shelf.ts';
-import { openSeen, openUpload } from '../../daemon/shares/upload-source.ts';
+import { RealDisk } from '../../daemon/folder/real-disk.ts';
+import { requireDirectory, requireWritableDirectory } from '../../daemon/folder/root.ts';
+import { Watcher } from '../../daemon/folder/scan/watcher.ts';
+import { openUpload } from '../../daemon/shares/upload-source.ts';
 import type { DownloadRecord } from '../../daemon/store/download-store.ts';
-import { identityOf } from '../../daemon/system/file-identity.ts';
 import { HeldDirectory } from '../../daemon/system/held-directory.ts';
 import { Colleague } from '../harness/colleague.ts';
 import { manifestOf } from '../harness/files.ts';
@@ -58,6 +61,8 @@ test.before.each((scene) => {
   makeTree(scene.home, { secret: 'private', '.profile': 'mine', 'sub/other': 'private too' });
   mkdirSync(scene.shared);
 });
+const pool = new HashPool(1);
+test.after(() => pool.close());
 test.after.each(({ dir }) => rmSync(dir, { recursive: true, force: true }));
 
 async function refusal(work: Promise<unknown>, ...codes: [ErrorCode, ...ErrorCode[]]): Promise<void> {
@@ -100,43 +105,86 @@ test('a directory that is replaced after it was listed is read on, and no other 
   await source.close();
 });
 
-test('a file in a watched directory that is another one by now', async ({ shared, home }) => {
+async function diskOf(root: string): Promise<RealDisk> {
+  const identity = await requireDirectory(root);
+  const disk = new RealDisk(() => identity, new Watcher(() => {}), new FileHasher(pool));
+  await disk.open();
+  return disk;
+}
+
+/** How a folder reads a small file, and a large one. */
+function readsOf(disk: RealDisk, path: string): (() => Promise<unknown>)[] {
+  return [async () => disk.read(path), () => disk.hash(path, 'private'.length, signal)];
+}
+
+async function failure(work: () => Promise<unknown>): Promise<string> {
+  return await work().then(
+    () => 'it was done',
+    ({ code }: { code: string }) => code,
+  );
+}
+
+test('a file in a folder that is another one by now', async ({ shared, home }) => {
   const path = join(shared, 'report');
   const aside = join(shared, 'aside');
   writeFileSync(path, 'for all');
-  const seen = identityOf(statSync(path, { bigint: true }));
-  const held = await HeldDirectory.open(shared);
-  await (await openSeen(held, 'report', seen)).close();
+  chmodSync(shared, 0o777);
+  chmodSync(join(home, 'secret'), 0o600);
+  const disk = await diskOf(shared);
+  for (const read of readsOf(disk, 'report')) await read();
   renameSync(path, aside);
   const replacements = [
-    () => symlinkSync(join(home, 'secret'), path),
-    () => symlinkSync(aside, path),
-    () => linkSync(join(home, 'secret'), path),
-    () => execFileSync('mkfifo', [path]),
-    () => mkdirSync(path),
-    () => {},
-  ];
-  for (const replace of replacements) {
+    ['ELOOP', () => symlinkSync(join(home, 'secret'), path)],
+    ['ELOOP', () => symlinkSync(aside, path)],
+    ['PERMISSION', () => linkSync(join(home, 'secret'), path)],
+    ['ENOENT', () => execFileSync('mkfifo', [path])],
+    ['ENOENT', () => mkdirSync(path)],
+    ['ENOENT', () => {}],
+  ] as const;
+  for (const [code, replace] of replacements) {
     replace();
-    await refusal(openSeen(held, 'report', seen), 'INVALID_ARGUMENT', 'PATH_NOT_FOUND');
+    for (const read of readsOf(disk, 'report')) assert.is(await failure(read), code);
     rmSync(path, { recursive: true, force: true });
   }
-  await held.close();
+});
+
+test('a directory in a folder that is a link by now is neither read nor written', async ({ shared, home }) => {
+  makeTree(join(shared, 'sub'), { secret: 'for all' });
+  writeFileSync(join(shared, 'staged'), 'theirs');
+  const before = pictureOf(home);
+  const disk = await diskOf(shared);
+  assert.ok(disk.stat('sub/secret'));
+  disk.release();
+  renameSync(join(shared, 'sub'), join(shared, 'aside'));
+  symlinkSync(home, join(shared, 'sub'));
+  assert.is(disk.stat('sub/secret'), null);
+  const steps = [
+    () => disk.list('sub'),
+    () => disk.write('sub/new', Buffer.from('theirs')),
+    () => disk.makeDirectory('sub/new'),
+    () => disk.rename('staged', 'sub/.profile'),
+    () => disk.rename('sub/secret', 'taken'),
+    () => disk.hardLink('sub/secret', 'taken'),
+    () => disk.unlink('sub/secret'),
+    () => disk.removeTree('sub/sub'),
+  ];
+  for (const step of [...readsOf(disk, 'sub/secret'), ...steps.map((one) => async () => one())]) {
+    assert.match(await failure(step), /^(ENOTDIR|ELOOP)$/);
+  }
+  assert.equal(pictureOf(home), before);
 });
 
 test('a hard link to a private file, made where others may write, is not shared', async ({ shared, home }) => {
   const [secret, link] = [join(home, 'secret'), join(shared, 'report')];
   chmodSync(secret, 0o600);
   linkSync(secret, link);
-  const seen = identityOf(statSync(link, { bigint: true }));
   for (const mode of [0o777, 0o755]) {
     chmodSync(shared, mode);
-    const held = await HeldDirectory.open(shared);
-    for (const open of [() => openSeen(held, 'report', seen), () => openUpload(shared, signal)]) {
-      if (mode === 0o777) await refusal(open(), 'PERMISSION');
-      else await (await open()).close();
+    const upload = async () => (await openUpload(shared, signal)).close();
+    for (const read of [...readsOf(await diskOf(shared), 'report'), upload]) {
+      if (mode === 0o777) await refusal(read(), 'PERMISSION');
+      else await read();
     }
-    await held.close();
   }
 });
 
@@ -195,8 +243,8 @@ test('a link that others made before the command is typed leads no watch, keep o
   symlinkSync(shared, join(dir, 'way')); // one's own, to what others made
   const close = ({ directory }: { directory: HeldDirectory }) => directory.close();
   const ways = (path: string) => [
-    () => HeldDirectory.named(path).then((held) => held.close()), // as for mt watch
-    () => Shelf.prepare(join(path, 'kept'), 'lab'),
+    () => requireDirectory(path),
+    () => requireWritableDirectory(join(path, 'kept')),
     () => resolveDestination(path, '.bash_profile', false).then(close),
     () => resolveDestination(join(path, 'new'), '.bash_profile', false).then(close),
   ];

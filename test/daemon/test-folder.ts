@@ -39,6 +39,14 @@ export class TestFolder implements FolderContents {
     return this.contents.get(hash) ?? null;
   }
 
+  copiesOf(): ServableShare[] {
+    return [];
+  }
+
+  isUnpublished(): boolean {
+    return false;
+  }
+
   findShare(groupId: string, fileName: string, hash: string): ServableShare | null {
     const file = this.contents.get(hash);
     if (!file) return null;

@@ -15,6 +15,8 @@ import { type Daemon, inWorld, type World } from '../harness/world.ts';
 const test = suite('folder upgrade');
 const RELEASE = '0.2.0';
 const SAVED = { trackerCount: 1, addresses: FOLDER_DATA_ADDRESSES };
+/** Release 0.2.0 left out of a folder what its user shared from elsewhere. It is now copied from there. */
+const FROM_OUTBOX = { 'scans/scan.txt': 'scanned' };
 
 /** The world of test/fixtures/make-folder-data.ts, with nothing running. */
 function restore(world: World): Record<'team' | 'outbox' | 'bobs' | 'kept', Folder> {
@@ -77,7 +79,7 @@ test(
     assert.equal(await groupState(world, old, team.member), stateBefore);
     assert.equal(
       folders.map((folder) => folder.content()),
-      contentBefore,
+      contentBefore.with(0, { ...contentBefore[0], ...FROM_OUTBOX }),
     );
     const filesAfter = new Set(folders.flatMap(filesOf));
     assert.equal(
@@ -136,7 +138,7 @@ test(
     await world.startTrackers();
     await bobs.member.start();
     await bobs.untilHas('plan.txt', 'edited before the upgrade');
-    await expectEverywhere([team], before);
+    await expectEverywhere([team], { ...before, ...FROM_OUTBOX });
   }, SAVED),
 );
 

@@ -3,7 +3,7 @@
 import { appendFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { SETTLE_MS } from '../../daemon/watch/watch-plan.ts';
+import { DEBOUNCE_MS } from '../../daemon/folder/scan/debounce.ts';
 import { sha1Of } from '../harness/files.ts';
 import { inLab, inWiredLab } from '../harness/lab.ts';
 import { BINS } from '../harness/program.ts';
@@ -263,7 +263,7 @@ test(
     }
     await until('the whole of it is shared', async () => (await newest())?.endsWith(' 95'));
     // On a machine that stood still for so long, the half was quiet enough to be one more version.
-    if (longestMs < SETTLE_MS) assert.is(await newest(), 'v2 95');
+    if (longestMs < DEBOUNCE_MS) assert.is(await newest(), 'v2 95');
     await bob.ok('download_file', 'lab', 'log.txt');
     assert.is(readFileSync(bob.path('log.txt'), 'utf8'), readFileSync(path, 'utf8'));
   }),

@@ -7,6 +7,7 @@ import { type Local, NO_LOCAL, type Row } from '../core/entries.ts';
 import { fileEntry, hasStamp, StaleScan } from '../disk.ts';
 import { bundleStamp } from '../scan/bundle-stamp.ts';
 import type { Hasher } from '../scan/hasher.ts';
+import { confirmImported } from '../scan/imported.ts';
 import { unreadable } from '../scan/observer.ts';
 import type { Scanner } from '../scan/scanner.ts';
 import type { Archived, ArchiveFate } from '../store/archive-store.ts';
@@ -150,7 +151,8 @@ export class Archive {
         return true;
       }
       let local = file.local.kind === 'bundle' && this.#isUnchanged(file) ? file.local : null;
-      if (stat.kind === 'file') {
+      local ??= confirmImported(this.#space, file.local, this.diskPathOf(file), stat);
+      if (stat.kind === 'file' && !local) {
         const hashed = this.#hasher.hash(this.diskPathOf(file), stat, () => {});
         if (hashed === 'pending') return false;
         if (hashed !== 'changed' && hashed.hash === file.local.content) {

@@ -40,6 +40,9 @@ export interface Remote {
 /** `began` of a base that does not prove that the file was in this directory. Its absence is not published as a deletion or a move. */
 export const UNCONFIRMED = -1;
 
+/** `ctime` of a local entry that a single share described, and that no scan has seen yet. */
+export const IMPORTED = 'imported';
+
 /** Both sides are kept, because a disk may round a time or drop a mode that the group has. */
 export interface Base {
   readonly local: Local;
@@ -91,6 +94,8 @@ export interface Marks {
   readonly unmovable?: true | undefined;
   /** Its hash changed while its stamp did not. */
   readonly corrupt?: true | undefined;
+  /** The `stopStamp` of an entry whose sharing the user ended with stop_share. */
+  readonly stopped?: string | undefined;
   /** The rule that makes it ignored. */
   readonly rule?: string | undefined;
 }
@@ -148,6 +153,11 @@ export function isIdentical<T extends object>(a: T | null, b: T | null): boolean
   if (a === null || b === null) return false;
   for (const key in a) if (a[key] !== b[key]) return false;
   return true;
+}
+
+/** Changes when a file is edited, and never for a directory. */
+export function stopStamp({ size, mtime }: Pick<Local, 'size' | 'mtime'>): string {
+  return `${size} ${mtime}`;
 }
 
 /** Unix ms; a time before 1970 counts as 0. */

@@ -18,7 +18,9 @@ export const MESSAGES = {
   directoryInGroup: 'The group has a directory with this name. Rename your file',
   nameTaken: 'The group has a different file with this name. Rename yours, or publish it with mt upload_file --replace',
   replaced: 'Somebody else published a newer version. To replace it with yours: mt upload_file --replace --force',
-  removed: 'It was removed from the group. It is shared again when it changes, or with mt upload_file',
+  removed:
+    'It was removed from the group, or its sharing was stopped. It is shared again when it changes, or with mt upload_file',
+  stoppedRule: 'mt stop_share',
   editedAtKeeper:
     "Your copy differs from the group's version, and a keeper overwrites nothing. Move it away to get the group's version",
   keeperRule: 'a keeper publishes nothing',

@@ -6,6 +6,7 @@ import {
   assumedRemote,
   type Base,
   hasContent,
+  IMPORTED,
   isIdentical,
   isSame,
   type Local,
@@ -13,6 +14,7 @@ import {
   NO_LOCAL,
   type Remote,
   type Row,
+  stopStamp,
   type TreeView,
   UNCONFIRMED,
 } from './entries.ts';
@@ -77,6 +79,10 @@ function exclude({ row, ancestors, policy }: Situation): Step | null {
   if (ancestors.some(hidesDescendants) && (row.base || local || remote)) return rest('waiting');
   if (local?.kind === 'unsettled') return local.note === '' ? rest('unsettled') : problem('TIMEOUT', local.note);
   if (local?.kind === 'problem') return problem(local.content, local.note);
+  if (ancestors.some(isStopped) || (isStopped(row) && policy.mode !== 'send')) {
+    return { op: 'rest', state: 'ignored', rule: MESSAGES.stoppedRule };
+  }
+  if (isStopped(row)) return problem('NO_SUCH_SHARE', MESSAGES.removed);
   if (isMissingMount(row)) return problem('PATH_NOT_FOUND', MESSAGES.notMounted);
   if (local?.kind === 'special') {
     if (remote && policy.mode !== 'send') return problem('FILE_EXISTS', MESSAGES.specialInTheWay(local.note));
@@ -86,6 +92,13 @@ function exclude({ row, ancestors, policy }: Situation): Step | null {
     return { op: 'rest', state: 'ignored', forget: true, rule: MESSAGES.outsideLinkRule };
   }
   return null;
+}
+
+/** stop_share holds until the file changes here or in the group. */
+function isStopped({ base, local, remote, marks }: Row): boolean {
+  if (!local || !marks.stopped) return false;
+  if (base ? !isSame(local, base.local) : marks.stopped !== stopStamp(local)) return false;
+  return !remote || isSame(local, remote) || (local.kind === 'directory' && remote.kind === 'bundle');
 }
 
 /** Both sides have the same content. What remains are the attributes, the base, and the selection. */
@@ -102,7 +115,9 @@ function agree(situation: Situation, local: Local, remote: Remote): Step {
 }
 
 function mergeAttributes({ row, policy }: Situation, local: Local, remote: Remote): Step | null {
-  const base = row.base && isSame(row.base.local, local) && isSame(row.base.remote, remote) ? row.base : null;
+  // An imported base says nothing about attributes.
+  const known = row.base?.local.ctime === IMPORTED ? null : row.base;
+  const base = known && isSame(known.local, local) && isSame(known.remote, remote) ? known : null;
   const isModeChanged = base !== null && local.executable !== base.local.executable;
   const isRemoteChanged =
     !base || remote.mtimeMs !== base.remote.mtimeMs || remote.executable !== base.remote.executable;

@@ -9,6 +9,7 @@ import type { Workspace } from '../workspace.ts';
 import { bundleStamp } from './bundle-stamp.ts';
 import type { Debounce } from './debounce.ts';
 import type { Hasher } from './hasher.ts';
+import { confirmImported } from './imported.ts';
 
 export interface ObserverParts {
   readonly space: Workspace;
@@ -51,6 +52,8 @@ function describe(parts: ObserverParts, row: Row, diskPath: string, stat: Stat):
   const rule = policy.ignoredBy(path, stat.kind === 'directory');
   if (rule) return { ...NO_LOCAL, kind: 'ignored', note: rule };
   if (hasStamp(row.local, stat)) return row.local!;
+  const imported = confirmImported(parts.space, row.local, diskPath, stat);
+  if (imported) return imported;
   const refusal = pathProblem(path);
   if (refusal)
     return problemEntry('INVALID_NAME', path === path.normalize() ? `${refusal}. Rename it` : MESSAGES.unicodeTwin);
@@ -90,7 +93,9 @@ function describeFile(
 function describeDirectory({ space }: ObserverParts, row: Row, diskPath: string, stat: Stat): Local {
   const { disk, trees } = space;
   const moved = row.base || row.local ? [] : trees.withInode(stat.inode);
-  const bundle = [row, ...moved].map(({ base }) => base?.local).find((local) => local?.kind === 'bundle');
+  const bundle = [row.local, ...[row, ...moved].map(({ base }) => base?.local)].find(
+    (local) => local?.kind === 'bundle',
+  );
   if (bundle && bundle.mtime === bundleStamp(disk, diskPath, (path) => disk.watch(path))) return bundle;
   const volume = disk.volumeOf(diskPath);
   const base = row.base?.local;

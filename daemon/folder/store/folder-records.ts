@@ -22,6 +22,16 @@ export interface FolderRecord extends Omit<FolderSettings, 'nested'> {
   readonly path: string;
   readonly inode: bigint;
   readonly keep: KeepOptions;
+  /** A keeper of release 0.2.0 that its user has not named again. Until it has a marker, its archive directory proves the root. */
+  readonly isUpgraded?: boolean;
+}
+
+/** A file in a watched directory whose share a user ended in release 0.2.0. */
+export interface StoppedFile {
+  readonly diskPath: string;
+  readonly size: number;
+  /** Decimal Unix ns; '0' for a directory. */
+  readonly mtime: string;
 }
 
 export const DEFAULT_SETTINGS: Pick<
@@ -38,6 +48,7 @@ export const DEFAULT_SETTINGS: Pick<
 
 interface Row {
   id: string;
+  user_id: string;
   group_id: string;
   path: string;
   inode: string;
@@ -45,27 +56,40 @@ interface Row {
 }
 
 export class FolderRecords {
-  readonly #of: Statement<[string], Row>;
+  readonly #of: Statement<[string | null], Row>;
   readonly #put: Statement<unknown[]>;
   readonly #delete: Statement<[string]>;
+  readonly #stopped: Statement<[string], StoppedFile>;
+  readonly #forgetStopped: Statement<[string]>;
 
   constructor(db: Sqlite) {
-    this.#of = db.prepare('SELECT id, group_id, path, inode, settings FROM folders WHERE user_id = ? ORDER BY rowid');
+    this.#of = db.prepare('SELECT * FROM folders WHERE user_id = coalesce(?, user_id) ORDER BY rowid');
     this.#put = db.prepare(
       `INSERT INTO folders (id, user_id, group_id, path, inode, settings) VALUES (?, ?, ?, ?, ?, ?)
        ON CONFLICT (id) DO UPDATE SET path = excluded.path, inode = excluded.inode, settings = excluded.settings`,
     );
     this.#delete = db.prepare('DELETE FROM folders WHERE id = ?');
+    this.#stopped = db.prepare('SELECT path AS diskPath, size, mtime FROM stopped_files WHERE folder_id = ?');
+    this.#forgetStopped = db.prepare('DELETE FROM stopped_files WHERE folder_id = ?');
   }
 
-  of(userId: string): FolderRecord[] {
-    return this.#of.all(userId).map(({ id, group_id: groupId, path, inode, settings }) => {
+  /** @param user null: of all users. */
+  of(user: string | null): FolderRecord[] {
+    return this.#of.all(user).map(({ id, user_id: userId, group_id: groupId, path, inode, settings }) => {
       return { ...DEFAULT_SETTINGS, ...JSON.parse(settings), id, userId, groupId, path, inode: BigInt(inode) };
     });
   }
 
   put({ id, userId, groupId, path, inode, ...settings }: FolderRecord): void {
     this.#put.run(id, userId, groupId, path, String(inode), JSON.stringify(settings));
+  }
+
+  stoppedIn({ id }: FolderRecord): StoppedFile[] {
+    return this.#stopped.all(id);
+  }
+
+  forgetStopped({ id }: FolderRecord): void {
+    this.#forgetStopped.run(id);
   }
 
   delete({ id }: FolderRecord): void {

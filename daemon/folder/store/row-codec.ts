@@ -104,8 +104,8 @@ export function isBehind({ base, local, remote, state }: Row): boolean {
 }
 
 /** The content for which the trackers should count this row as a copy. */
-export function heldBy({ base, local, state, problem }: Row): string | null {
-  if (!base || !hasContent(base.local)) return null;
+export function heldBy({ base, local, state, problem, marks }: Row): string | null {
+  if (!base || marks.stopped || !hasContent(base.local)) return null;
   // A row that is being retried was judged before.
   const isUndecided = UNDECIDED.has(state) && problem === null;
   return isSame(local, base.local) || isUndecided ? base.local.content : null;

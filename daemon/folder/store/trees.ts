@@ -21,6 +21,8 @@ const PAGE_ROWS = 1_000;
 const CACHED_ROWS_MAX = 4_096;
 /** A hard-linked or duplicated file may have thousands of rows, and any few of them will do. */
 const MATCHES_MAX = 16;
+const SHARED = `base IS NOT NULL AND (size IS NOT NULL OR (state = 'dirty' AND held IS NOT NULL))
+  AND (marks IS NULL OR marks ->> 'stopped' IS NULL)`;
 const DECIDED: ReadonlySet<RowState> = new Set(['problem', 'ignored', 'unselected', 'deferred']);
 
 export class Trees implements TreeView {
@@ -183,6 +185,18 @@ export class Trees implements TreeView {
     const query = `SELECT count(*) AS files, coalesce(sum(size), 0) AS bytes FROM entries
       WHERE size IS NOT NULL AND held IS NOT NULL AND behind = 0 AND local = '=' AND problem IS NULL`;
     return this.#prepare(query).get() as { files: number; bytes: number };
+  }
+
+  /** How many of the group's files have a base here. Reads the whole table, as does `sharedPaths`. */
+  sharedCount(): number {
+    return this.#prepare(`SELECT count(*) FROM entries WHERE ${SHARED}`).pluck().get() as number;
+  }
+
+  /** @param which `outdated`: at least those of which the group has a newer version. */
+  sharedPaths(which: 'all' | 'outdated'): string[] {
+    const where = which === 'all' ? SHARED : `${SHARED} AND remote <> '='`;
+    const path = `CASE parent WHEN '' THEN name ELSE parent || '/' || name END`;
+    return this.#prepare(`SELECT ${path} FROM entries WHERE ${where}`).pluck().all() as string[];
   }
 
   /** After a rollback, or a statement that changed many rows. */

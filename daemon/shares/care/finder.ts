@@ -98,6 +98,10 @@ export class Finder {
   async #search(record: ShareRecord, problem: 'missing' | 'changed'): Promise<void> {
     const { shares, log } = this.#parts;
     if (this.#closing.signal.aborted || !(await shares.look(record))) return;
+    if (shares.folders.owns(record.groupId, record.path)) return;
+    // It was moved into a folder, or that has another copy.
+    if (problem === 'missing' && shares.folders.holds(record.groupId, record.manifestHash))
+      return shares.handOver([record]);
     if (record.tree && problem === 'changed') return void (await this.#isTreeAt(record, record.path));
     const inSight: Candidate[] = [];
     const trees: string[] = [];
@@ -106,6 +110,7 @@ export class Finder {
     if (atOldPlace) inSight.push(atOldPlace);
     for await (const candidate of this.#candidatesFor(record)) {
       if (this.#closing.signal.aborted) return;
+      if (shares.folders.owns(record.groupId, candidate.path)) continue;
       if (await isMoved(candidate, record)) {
         if (basename(candidate.path) === basename(record.path)) {
           this.#movedTo.set(dirname(record.path), dirname(candidate.path));

@@ -1,7 +1,6 @@
 // Looks at many shared files at once. One by one, an await for each costs ten times what the system needs for it: with 100,000 shares
 // that was the most of what an idle daemon did.
-import { dirname } from 'node:path';
-import { belowHome, homeOf } from '../../store/left-names.ts';
+import { basename, dirname } from 'node:path';
 import type { ShareRecord } from '../../store/share-store.ts';
 import { sameFile } from '../../system/file-identity.ts';
 import { HeldDirectory } from '../../system/held-directory.ts';
@@ -14,12 +13,12 @@ const WORTHWHILE_MIN = 50;
 export async function glance(records: readonly ShareRecord[]): Promise<ReadonlySet<ShareRecord>> {
   const intact = new Set<ShareRecord>();
   const files = records.filter(({ tree }) => !tree);
-  for (const [path, some] of Map.groupBy(files, placeOf)) {
+  for (const [path, some] of Map.groupBy(files, (record) => dirname(record.path))) {
     if (some.length < WORTHWHILE_MIN) continue;
     const directory = await HeldDirectory.open(path).catch(() => null);
     if (!directory) continue;
     try {
-      const paths = some.map((record) => belowHome(record.path, path));
+      const paths = some.map((record) => basename(record.path));
       const { stats } = await runTreeJob(directory, { op: 'look', paths });
       for (const [i, record] of some.entries()) {
         const [, inode, mtimeNs, size] = stats!.subarray(i * STATS_LENGTH, (i + 1) * STATS_LENGTH);
@@ -32,9 +31,4 @@ export async function glance(records: readonly ShareRecord[]): Promise<ReadonlyS
     }
   }
   return intact;
-}
-
-/** The files of a whole folder with its subdirectories are looked at together. */
-function placeOf({ path, fileName }: ShareRecord): string {
-  return homeOf(path, fileName) ?? dirname(path);
 }

@@ -4,7 +4,7 @@ import { MtError } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
 import { encodeManifest, manifestHash } from '../../../codec/manifest.ts';
 import type { FileHasher } from '../../disk/hash.ts';
-import type { ShareRecord } from '../../store/share-store.ts';
+import type { ServableShare } from '../../store/share-store.ts';
 import { notSharedHere } from '../errors.ts';
 import type { Shares } from '../registry.ts';
 import { openUpload, type UploadSource } from '../upload-source.ts';
@@ -13,6 +13,8 @@ export interface RelocateRequest {
   readonly file: FileRef;
   /** Absolute, as the user means it. */
   readonly path: string;
+  /** The version that a folder has or had under that name. */
+  readonly inFolder?: ServableShare | null | undefined;
   readonly signal: AbortSignal;
   readonly onProgress: (bytesDone: number, size: number) => void;
 }
@@ -27,7 +29,7 @@ export async function relocate(
   request: RelocateRequest,
 ): Promise<string> {
   const { file, path: typed, signal } = request;
-  const record = shares.record(file);
+  const record = shares.record(file) ?? request.inFolder;
   if (!record) throw notSharedHere(file);
   const source = await openUpload(typed, signal);
   try {
@@ -37,8 +39,9 @@ export async function relocate(
     const found = await hashOf(source, hasher, request);
     if (Buffer.compare(found, record.manifestHash) !== 0) throw otherContent(typed, record, 'its hashes differ');
     await source.requireUnchanged();
-    if (!shares.record(file)) throw notSharedHere(file);
-    shares.relocate(file, path, identity, tree);
+    if (shares.record(file)) shares.relocate(file, path, identity, tree);
+    else if (request.inFolder) await shares.addDownloaded({ ...request.inFolder, path, ...identity, tree });
+    else throw notSharedHere(file);
     return path;
   } finally {
     await source.close();
@@ -56,7 +59,7 @@ async function hashOf(
   return manifestHash(encodeManifest(treeSize === undefined ? manifest : { ...manifest, treeSize }));
 }
 
-function otherContent(typed: string, { fileName, groupId }: ShareRecord, why: string): MtError {
+function otherContent(typed: string, { fileName, groupId }: FileRef, why: string): MtError {
   return new MtError(
     'INTEGRITY',
     `${typed} is not the same file as "${fileName}" in ${groupId}: ${why}`,

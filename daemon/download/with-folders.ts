@@ -1,0 +1,25 @@
+// To a download, a folder's file counts like a single share: it is not fetched twice, a newer version may replace it while it is unedited,
+// and only the difference is fetched.
+import { sameBytes } from '../system/same-bytes.ts';
+import type { DataPlanePorts, SharePort } from '../transfer/ports.ts';
+
+export function withFolders({ shares, folders }: DataPlanePorts): SharePort {
+  return {
+    find: (file, hash) => {
+      const single = shares.find(file, hash);
+      if (single) return single;
+      return folders.copiesOf(file, 'intact').find((copy) => !hash || sameBytes(copy.manifestHash, hash)) ?? null;
+    },
+    copyOf: (file) => shares.copyOf(file) ?? folders.copiesOf(file, 'all')[0] ?? null,
+    copiesAt: (file, path) => [
+      ...shares.copiesAt(file, path),
+      ...folders.copiesOf(file, 'all').filter((copy) => copy.path === path),
+    ],
+    namesOf: (groupId, hash) => shares.namesOf(groupId, hash),
+    newerVersion: (file) => shares.newerVersion(file),
+    reportChanged: (file, state, hash) => shares.reportChanged(file, state, hash),
+    prepare: () => shares.prepare(),
+    addDownloaded: (share, standing) => shares.addDownloaded(share, standing),
+    giveUp: (file, hash) => shares.giveUp(file, hash),
+  };
+}

@@ -1,0 +1,166 @@
+// A folder's files as the commands for single files see them: by their name in the group. Every answer is read from the trees.
+import { join } from 'node:path';
+import type { ShareRow } from '../../codec/control-api.ts';
+import { fileNameOfPath, pathOfFileName } from '../../codec/group-path.ts';
+import type { FileRef } from '../../codec/ids.ts';
+import type { ServableShare } from '../store/share-store.ts';
+import { hasContent, isSame, type Local, type Row, stopStamp } from './core/entries.ts';
+import { sentenceOf } from './failures.ts';
+import type { Folder } from './folder.ts';
+import type { Trees } from './store/trees.ts';
+import { hashBytesOf } from './tracker-port.ts';
+
+/** A file that a folder has published or received. It may have changed since. */
+export interface FolderFile {
+  readonly folder: Folder;
+  readonly row: Row;
+}
+
+export class FolderFiles {
+  readonly #all: () => readonly Folder[];
+
+  constructor(all: () => readonly Folder[]) {
+    this.#all = () => all().filter(({ signal }) => !signal.aborted);
+  }
+
+  /** In every folder of the group; unchanged and current ones first, and of those the one in a watched directory. */
+  named({ groupId, fileName }: FileRef): FolderFile[] {
+    const rank = ({ folder, row }: FolderFile): number =>
+      4 * Number(isIntact(row)) + 2 * Number(!isOutdated(row)) + Number(folder.record.mode === 'send');
+    return this.#of(groupId)
+      .map((folder) => ({ folder, row: folder.engine.space.trees.get(pathOfFileName(fileName)) }))
+      .filter(({ row }) => isShared(row))
+      .sort((a, b) => rank(b) - rank(a));
+  }
+
+  /** The best of them, if it was unchanged at the last scan. */
+  intact(file: FileRef): FolderFile | undefined {
+    return this.named(file).find(({ folder, row }) => isIntact(row) && folder.failure?.code !== 'PATH_NOT_FOUND');
+  }
+
+  /** The shared files below a directory. */
+  *below(groupId: string, path: string): Generator<FolderFile> {
+    for (const folder of this.#of(groupId)) {
+      for (const row of folder.engine.space.trees.below(path)) if (isShared(row)) yield { folder, row };
+    }
+  }
+
+  /** How many names the folders share, and of how many they have only an earlier version. */
+  counts(): { shared: number; outdated: number } {
+    const counts = { shared: 0, outdated: 0 };
+    for (const [groupId, folders] of Map.groupBy(this.#all(), ({ record }) => record.groupId)) {
+      const trees = folders.map(({ engine }) => engine.space.trees);
+      const pathsOf = (which: 'all' | 'outdated') => new Set(trees.flatMap((one) => one.sharedPaths(which)));
+      counts.shared += trees.length === 1 ? trees[0]!.sharedCount() : pathsOf('all').size;
+      for (const path of pathsOf('outdated')) {
+        const [best] = this.named({ groupId, fileName: fileNameOfPath(path) });
+        if (best && isOutdated(best.row)) counts.outdated++;
+      }
+    }
+    return counts;
+  }
+
+  /** The rows of `show_shares`, one for each name. */
+  async list(): Promise<ShareRow[]> {
+    const rows: ShareRow[] = [];
+    for (const folder of this.#all()) {
+      const { groupId } = folder.record;
+      const { trees, clock } = folder.engine.space;
+      const isAlone = this.#of(groupId).length === 1;
+      for (const row of trees.below('')) {
+        const fileName = fileNameOfPath(row.path);
+        if (isShared(row) && (isAlone || this.named({ groupId, fileName })[0]?.folder === folder)) {
+          rows.push({
+            group_id: groupId,
+            file_name: fileName,
+            path: placeOf({ folder, row }),
+            ...stateOf(folder, row),
+          });
+        }
+        if (clock.isSliceOver()) await clock.pause();
+        if (folder.signal.aborted) break;
+      }
+    }
+    return rows;
+  }
+
+  /**
+   * Ends the sharing of a name until its file changes. The caller tells the trackers.
+   * @returns whether a folder shared it.
+   */
+  async stop(file: FileRef): Promise<boolean> {
+    const found = this.named(file);
+    for (const { folder, row } of found) {
+      await folder.change(({ space: { trees, contents } }) => {
+        const { base, marks } = trees.get(row.path);
+        if (!base) return;
+        trees.update(row.path, { marks: { ...marks, stopped: stopStamp(base.local) }, state: 'dirty' });
+        // stop_share releases this name. A release by content would keep the entry in the group without a holder.
+        contents.unclaim(base.local.content);
+      });
+    }
+    return found.length > 0;
+  }
+
+  #of(groupId: string): Folder[] {
+    return this.#all().filter(({ record }) => record.groupId === groupId);
+  }
+}
+
+/** The rows of `show_shares` for a folder whose user is logged out. */
+export function listStopped(trees: Trees, groupId: string, root: string): ShareRow[] {
+  const rows: ShareRow[] = [];
+  for (const row of trees.below('')) {
+    if (!isShared(row)) continue;
+    const { path } = row;
+    rows.push({ group_id: groupId, file_name: fileNameOfPath(path), path: join(root, path), state: 'not_shared' });
+  }
+  return rows;
+}
+
+export function placeOf({ folder, row }: FolderFile): string {
+  return join(folder.disk.root, folder.engine.space.diskPath(row.path));
+}
+
+/** The file as it was when the group last agreed on it. */
+export function shareOf(file: FolderFile): ServableShare | null {
+  const { folder, row } = file;
+  const local = isIntact(row) ? row.local! : row.base!.local;
+  const ref = { groupId: folder.record.groupId, fileName: fileNameOfPath(row.path) };
+  return servable(folder, ref, placeOf(file), local);
+}
+
+/** null if the folder no longer has the manifest. */
+export function servable({ engine }: Folder, file: FileRef, path: string, local: Local): ServableShare | null {
+  const content = engine.space.contents.get(local.content);
+  const mtimeNs = local.kind === 'file' ? BigInt(local.mtime) : 0n;
+  const identity = { inode: BigInt(local.inode), sizeBytes: local.size, mtimeNs };
+  return content && { ...file, path, manifestHash: hashBytesOf(local.content), ...content, ...identity };
+}
+
+export function isOutdated({ base, remote }: Row): boolean {
+  return remote !== null && !isSame(remote, base?.remote);
+}
+
+/** A dirty row without a remote entry is still being compared with the group. */
+function isShared({ base, remote, state, marks }: Row): boolean {
+  return hasContent(base?.local) && !marks.stopped && (remote !== null || state === 'dirty');
+}
+
+function isIntact({ base, local }: Row): boolean {
+  return isSame(local, base?.local);
+}
+
+function stateOf({ failure, record }: Folder, row: Row): Pick<ShareRow, 'state' | 'note'> {
+  if (failure?.code === 'PATH_NOT_FOUND') return { state: 'missing', note: sentenceOf(failure) };
+  if (record.isPaused) return { state: 'not_shared', note: 'Its folder is paused' };
+  const note = row.problem?.message;
+  if (row.marks.corrupt) return { state: 'damaged', note: note ?? 'Its content is damaged on the disk' };
+  if (isIntact(row)) return { state: 'shared' };
+  const isGone = row.local === null || (row.local.kind === 'unsettled' && row.local.inode === '');
+  const what = isGone ? 'is gone from its folder' : 'has changed in its folder';
+  return {
+    state: isGone ? 'missing' : 'changed',
+    note: note ?? `This file ${what}, so nobody can fetch this version from you`,
+  };
+}
