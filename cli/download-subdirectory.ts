@@ -4,7 +4,7 @@ import { chmodSync, lstatSync, mkdirSync, readlinkSync, realpathSync, statSync, 
 import { basename, dirname, join } from 'node:path';
 import type { ControlApi } from '../codec/control-api.ts';
 import { isMtError, MtError } from '../codec/errors.ts';
-import { fileNameOfPath, isBelow, isInsideLink } from '../codec/group-path.ts';
+import { fileNameOfPath, isInsideLink } from '../codec/group-path.ts';
 import type { Result } from '../codec/rpc.ts';
 import type { Ask } from './folders.ts';
 import type { TransferProgress } from './render/progress.ts';
@@ -40,7 +40,7 @@ export interface FetchedSubdirectory {
 }
 
 /**
- * @returns null if the group has no such directory.
+ * @returns null if the group has no such directory, or has it as one content from upload_file.
  * @throws MtError with the code of the first file that failed, after the other files were fetched.
  */
 export async function downloadSubdirectory(
@@ -49,9 +49,14 @@ export async function downloadSubdirectory(
   onProgress: (progress: TransferProgress) => void,
 ): Promise<FetchedSubdirectory | null> {
   const { group_id, path } = request;
-  const tree = await ask('list_tree', { group_id, paths: [path], descendants: true }, { unbounded: true });
-  const below = tree.entries.filter((entry) => isBelow(entry.path, path));
-  if (below.length === 0 && tree.entries[0]?.kind !== 'directory') return null;
+  const listing = ask('list_tree', { group_id, paths: [path], descendants: true }, { unbounded: true });
+  const tree = await listing.catch((error: unknown) => {
+    // Daemons and trackers of earlier releases know no tree.
+    if (isMtError(error, 'PROTOCOL', 'PROTOCOL_VERSION', 'DAEMON_VERSION')) return { entries: [] };
+    throw error;
+  });
+  const [top, ...below] = tree.entries;
+  if (top?.path !== path || top.kind !== 'directory') return null;
   const inner = (entry: Entry) => entry.path.slice(path.length + 1);
   const isSafe = (entry: Entry) =>
     !NEVER_FETCHED.test(inner(entry)) && (entry.kind !== 'link' || isInsideLink(inner(entry), entry.target));

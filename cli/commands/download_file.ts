@@ -78,6 +78,10 @@ A path that ends with a slash fetches that subdirectory of a synced folder once,
     const version = flags.version === undefined ? null : parseVersion(flags.version);
     const { force, detach, json, quiet, progress } = flags;
     const bar = new ProgressBar(file_name, json || quiet || detach);
+    if (args.file_name.endsWith('/') && version === null) {
+      const request = { group_id, path: pathOfFileName(file_name), destination, force, detach, peer };
+      if (await this.#fetchSubdirectory(request, bar)) return;
+    }
     const onEvent = (row: DownloadRow) => (progress ? this.#report(row) : bar.update(row));
     try {
       const params = { group_id, file_name, destination, force, detach, peer, ...(version !== null && { version }) };
@@ -91,10 +95,6 @@ A path that ends with a slash fetches that subdirectory of a synced folder once,
       this.done(result, sentence);
     } catch (error) {
       bar.stop();
-      if (isMtError(error, 'NO_SUCH_FILE') && args.file_name.endsWith('/') && version === null) {
-        const request = { group_id, path: pathOfFileName(file_name), destination, force, detach, peer };
-        if (await this.#fetchSubdirectory(request, bar)) return;
-      }
       throw isMtError(error, 'INTERRUPTED') ? goesOn(group_id, file_name) : error;
     }
   }

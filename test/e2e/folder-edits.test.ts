@@ -217,11 +217,12 @@ runSideBySide('folder edits', [
 f = open(sys.argv[1], 'r+b')
 m = mmap.mmap(f.fileno(), 0)
 m[:] = b'1111'
-input()
+input('written')
 m[:] = b'2222'`;
       const writer = spawn('python3', ['-c', script, a.path('f')]);
       const ended = once(writer, 'close');
-      await b.untilHas('f', '1111').finally(() => writer.stdin.end('\n'));
+      await once(writer.stdout, 'data');
+      await expectEverywhere([a, b], { f: '1111' }).finally(() => writer.stdin.end('\n'));
       await ended;
       await a.ok('scrub', 'f');
       await until('both folders have the same f', () => a.read('f') !== null && a.read('f') === b.read('f'));
@@ -411,10 +412,13 @@ m[:] = b'2222'`;
   {
     name: 'the archive keeps no version that the trackers have forgotten',
     async run(scene) {
-      const [a, b] = await scene.pair({ f: 'save 0' });
-      for (let save = 1; save <= 260; save++) {
+      const [a, b] = await scene.join();
+      await b.sync();
+      // upload_file has no debounce to wait for.
+      for (let save = 0; save <= 260; save++) {
         a.write({ f: `save ${save}` });
-        await a.ok('wait', '--everyone');
+        await a.member.ok('upload_file', a.path('f'), a.group, '--replace');
+        await b.untilHas('f', `save ${save}`);
       }
       const restorable = (await a.versionsOf('f')).length - 1;
       assert.ok(restorable < 260, 'the trackers keep fewer versions than were saved');

@@ -46,7 +46,7 @@ runSideBySide('folder projects', [
       chmodSync(b.path('secret'), 0o600);
       a.write({ secret: 'two' });
       await expectEverywhere([a, b], { 'run.sh': 'one', secret: 'two' });
-      assert.equal([modeOf(b.path('run.sh')) & 0o100, statSync(b.path('run.sh')).mtimeMs], [0o100, 1e12]);
+      assert.equal([modeOf(b.path('run.sh')) & 0o100, Math.floor(statSync(b.path('run.sh')).mtimeMs)], [0o100, 1e12]);
       assert.is(modeOf(b.path('secret')), 0o600);
       assert.is((await a.versionsOf('run.sh')).length, 1);
       chmodSync(b.path('run.sh'), 0o644);

@@ -228,8 +228,10 @@ export function runSideBySide(title: string, all: readonly FolderCase[]): void {
       const queue = cases.entries();
       const work = async () => {
         for (const [index, one] of queue) {
-          if (!one.skip)
-            await one.run(new Scene(world, `g${index}`, people)).catch((error) => failures.set(one, error));
+          if (one.skip) continue;
+          const startedAt = performance.now();
+          await one.run(new Scene(world, `g${index}`, people)).catch((error) => failures.set(one, error));
+          console.log(`g${index} took ${((performance.now() - startedAt) / 1_000).toFixed(1)} s: ${one.name}`);
         }
       };
       await Promise.all(Array.from({ length: CASES_AT_ONCE }, work));
