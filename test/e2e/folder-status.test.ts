@@ -3,6 +3,7 @@ import { renameSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Finding } from '../../cli/doctor/checks.ts';
+import { KEPT_FACTOR } from '../../cluster/state/limits.ts';
 import type { FolderRow } from '../../codec/folder-api.ts';
 import { makeFile } from '../harness/files.ts';
 import { expectEverywhere, type Folder, Scene, settle } from '../harness/folders.ts';
@@ -67,15 +68,16 @@ test(
     await world.startTracker(1);
     await a.untilHas('plan', 'offline');
 
-    await setLimit(world, '--files-per-user', '3');
-    const five = { f1: '1', f2: '2', f3: '3', f4: '4', f5: '5' };
-    a.write(five);
+    await setLimit(world, '--files-per-user', '1');
+    // A member with a folder may have KEPT_FACTOR times the limit.
+    const many = Object.fromEntries(Array.from({ length: KEPT_FACTOR + 2 }, (_, index) => [`f${index}`, `${index}`]));
+    a.write(many);
     assert.ok((await reports(a, 'attention')).length > 0);
     await setLimit(world, '--files-per-user', '100');
-    await until('all have arrived', () => Object.keys(five).every((path) => b.read(path) !== null), {
+    await until('all have arrived', () => Object.keys(many).every((path) => b.read(path) !== null), {
       timeoutMs: 20_000,
     });
-    await expectEverywhere([a, b], { plan: 'offline', ...five });
+    await expectEverywhere([a, b], { plan: 'offline', ...many });
     assert.equal(await reports(a, 'up_to_date'), []);
   }),
 );
