@@ -51,7 +51,12 @@ testOrSkip(test, 'three machines, word by word', reason, async () => {
       if (line.startsWith('mt doctor')) shown += await whenContent(machines, line);
       else shown += asks ? await machines.answer(ANN, line, 'a password') : machines.type(ANN, line);
     }
-    for (const sentence of [/Created user ann/, /Logged in as ann/, /Created group lab/, /3 of 3 trackers answer/]) {
+    for (const sentence of [
+      /Created user ann/,
+      /Logged in as ann/,
+      /Created team group lab/,
+      /3 of 3 trackers answer/,
+    ]) {
       assert.match(shown, sentence);
     }
     assert.match(shown, /good +from outside +192\.0\.2\.77:18000 answers the tracker at 192\.0\.2\./);
