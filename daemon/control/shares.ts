@@ -3,6 +3,7 @@ import type { ControlApi, Copies } from '../../codec/control-api.ts';
 import { fileNameOfPath, pathOfFileName } from '../../codec/group-path.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import type { Handlers } from '../../codec/rpc.ts';
+import { versionOf } from '../folder/files.ts';
 import { hashBytesOf } from '../folder/tracker-port.ts';
 import { waitForCopies } from '../shares/copies.ts';
 import { notSharedHere } from '../shares/errors.ts';
@@ -43,7 +44,7 @@ export function shareHandlers(context: ControlContext): Pick<Handlers<ControlApi
       const onProgress = (bytes_done: number, size: number) => emit({ bytes_done, size });
       const { group_id, file_name } = params;
       const file = fileOf(params);
-      const [inFolder] = folders.contents.copiesOf(file, 'all');
+      const [inFolder] = folders.files.named(file).map(versionOf);
       return { group_id, file_name, path: await keeper.relocate({ file, path, inFolder, signal, onProgress }) };
     },
     scrub: async (params, { signal, emit }) => {

@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import type { ShareRow } from '../../codec/control-api.ts';
 import { fileNameOfPath, pathOfFileName } from '../../codec/group-path.ts';
 import type { FileRef } from '../../codec/ids.ts';
-import type { ServableShare } from '../store/share-store.ts';
+import type { LocalVersion, ServableShare } from '../store/share-store.ts';
 import { hasContent, isSame, type Local, type Row, stopStamp } from './core/entries.ts';
 import { sentenceOf } from './failures.ts';
 import type { Folder } from './folder.ts';
 import type { Trees } from './store/trees.ts';
-import { hashBytesOf } from './tracker-port.ts';
+import { hashBytesOf, hexOf } from './tracker-port.ts';
 
 /** A file that a folder has published or received. It may have changed since. */
 export interface FolderFile {
@@ -122,20 +122,23 @@ export function placeOf({ folder, row }: FolderFile): string {
   return join(folder.disk.root, folder.engine.space.diskPath(row.path));
 }
 
-/** The file as it was when the group last agreed on it. */
-export function shareOf(file: FolderFile): ServableShare | null {
+/** The file as it was when the group last agreed on it. The folder may no longer have its manifest. */
+export function versionOf(file: FolderFile): LocalVersion {
   const { folder, row } = file;
-  const local = isIntact(row) ? row.local! : row.base!.local;
   const ref = { groupId: folder.record.groupId, fileName: fileNameOfPath(row.path) };
-  return servable(folder, ref, placeOf(file), local);
+  return describe(folder, ref, placeOf(file), isIntact(row) ? row.local! : row.base!.local);
 }
 
-/** null if the folder no longer has the manifest. */
-export function servable({ engine }: Folder, file: FileRef, path: string, local: Local): ServableShare | null {
-  const content = engine.space.contents.get(local.content);
-  const mtimeNs = local.kind === 'file' ? BigInt(local.mtime) : 0n;
-  const identity = { inode: BigInt(local.inode), sizeBytes: local.size, mtimeNs };
-  return content && { ...file, path, manifestHash: hashBytesOf(local.content), ...content, ...identity };
+export function describe({ engine }: Folder, file: FileRef, path: string, local: Local): LocalVersion {
+  const isFile = local.kind === 'file';
+  const tree = isFile ? null : (engine.space.contents.get(local.content)?.tree ?? null);
+  const identity = { inode: BigInt(local.inode), sizeBytes: local.size, mtimeNs: isFile ? BigInt(local.mtime) : 0n };
+  return { ...file, path, manifestHash: hashBytesOf(local.content), tree, ...identity };
+}
+
+export function withManifest({ engine }: Folder, version: LocalVersion): ServableShare | null {
+  const content = engine.space.contents.get(hexOf(version.manifestHash));
+  return content && { ...version, manifest: content.manifest };
 }
 
 export function isOutdated({ base, remote }: Row): boolean {

@@ -208,7 +208,8 @@ export class RealDisk implements Disk {
   setAttributes(path: string, { mtimeMs, executable, mode }: Attributes): void {
     this.#withFile(path, FOR_SYNC, (fd) => {
       // Half a microsecond keeps the conversion from seconds from rounding down to the millisecond before.
-      if (mtimeMs !== null) ifSupported(() => fs.futimesSync(fd, Date.now() / 1000, (mtimeMs + 0.0005) / 1000));
+      const seconds = mtimeMs === null ? null : (mtimeMs + (mtimeMs % 1000 === 0 ? 0 : 0.0005)) / 1000;
+      if (seconds !== null) ifSupported(() => fs.futimesSync(fd, Date.now() / 1000, seconds));
       if (!HAS_MODES) return;
       const current = fs.fstatSync(fd).mode & 0o777;
       const bits = (mode ?? current) & 0o777;

@@ -1,11 +1,12 @@
 // Checks the directory that a user names as a folder's root.
+import { existsSync } from 'node:fs';
 import { access, constants, mkdir, readdir } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { fileError } from '../system/disk-error.ts';
 import { type DirectoryIdentity, HeldDirectory } from '../system/held-directory.ts';
 import { errnoOf } from './disk.ts';
-import type { IgnoreRules } from './ignore.ts';
+import { type IgnoreRules, PRIVATE_DIRECTORY } from './ignore.ts';
 import { join } from './workspace.ts';
 
 /** Where `typed` leads, through the user's own links only. @param typed absolute. @throws MtError */
@@ -46,8 +47,8 @@ export async function countSubdirectories(root: string, rules: IgnoreRules, path
   let count = 0;
   for (const entry of await readdir(`${root}/${path}`, { withFileTypes: true }).catch(() => [])) {
     const below = join(path, entry.name);
-    if (entry.isDirectory() && rules.ignoredBy(below.normalize(), true) === null)
-      count += 1 + (await countSubdirectories(root, rules, below));
+    if (!entry.isDirectory() || existsSync(`${root}/${below}/${PRIVATE_DIRECTORY}`)) continue;
+    if (rules.ignoredBy(below.normalize(), true) === null) count += 1 + (await countSubdirectories(root, rules, below));
   }
   return count;
 }

@@ -6,7 +6,7 @@ import { SMALL_FILE_BYTES_MAX } from '../../codec/limits.ts';
 import type { Shares } from '../shares/registry.ts';
 import type { ServableShare } from '../store/share-store.ts';
 import type { ContentFile, FolderContents } from '../transfer/folder-ports.ts';
-import { servable, shareOf } from './files.ts';
+import { describe, versionOf, withManifest } from './files.ts';
 import type { Folder } from './folder.ts';
 import type { Folders } from './folders.ts';
 import type { Holding } from './holdings.ts';
@@ -39,7 +39,10 @@ export class ServedContents implements FolderContents {
 
   findShare(groupId: string, fileName: string, hash: string): ServableShare | null {
     for (const [folder, { diskPath, local }] of this.#find(groupId, hash)) {
-      const share = servable(folder, { groupId, fileName }, join(folder.disk.root, diskPath), local);
+      const share = withManifest(
+        folder,
+        describe(folder, { groupId, fileName }, join(folder.disk.root, diskPath), local),
+      );
       if (share) return share;
     }
     return null;
@@ -48,7 +51,7 @@ export class ServedContents implements FolderContents {
   copiesOf(file: FileRef, which: 'intact' | 'all'): ServableShare[] {
     const { files } = this.#folders;
     const found = which === 'all' ? files.named(file) : [files.intact(file)];
-    return found.flatMap((one) => (one && shareOf(one)) ?? []);
+    return found.flatMap((one) => (one && withManifest(one.folder, versionOf(one))) ?? []);
   }
 
   isUnpublished(absolute: string): boolean {

@@ -7,7 +7,7 @@ import { fileNameOfPath, pathProblem } from '../../codec/group-path.ts';
 import type { Uploaded, UploadRequest, Uploads } from '../shares/upload.ts';
 import { COMMAND_MS_DEFAULT } from '../trackers/client.ts';
 import type { Row } from './core/entries.ts';
-import { shareOf } from './files.ts';
+import { versionOf } from './files.ts';
 import type { Folder } from './folder.ts';
 import { type Folders, pathWithin } from './folders.ts';
 
@@ -28,7 +28,7 @@ export async function uploadFile(folders: Folders, uploads: Uploads, request: Up
   const fileName = publisher ? fileNameOfPath(publisher.row.path) : basename(request.path).normalize();
   const copies = folders.files.named({ groupId, fileName });
   const own = copies.find(({ folder }) => folder === publisher?.folder) ?? copies[0];
-  return await uploads.upload({ ...request, ...(publisher && { fileName }), inFolder: own && shareOf(own) });
+  return await uploads.upload({ ...request, ...(publisher && { fileName }), inFolder: own && versionOf(own) });
 }
 
 async function findPublisher(

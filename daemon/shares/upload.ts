@@ -7,7 +7,7 @@ import { decodeManifest, encodeManifest, type Manifest, manifestHash } from '../
 import { shellWord } from '../../codec/system/shell-word.ts';
 import type { FileInfo } from '../../codec/tracker-rpc.ts';
 import type { FileHasher } from '../disk/hash.ts';
-import type { ServableShare, ShareRecord } from '../store/share-store.ts';
+import type { LocalVersion, ServableShare, ShareRecord } from '../store/share-store.ts';
 import { sameFile } from '../system/file-identity.ts';
 import { sameBytes } from '../system/same-bytes.ts';
 import { COMMAND_MS_DEFAULT, type TrackerClient } from '../trackers/client.ts';
@@ -27,7 +27,7 @@ export interface UploadRequest {
   /** `replace`: as the new version of the listed file; `force`: even when that is one that this daemon has not had. */
   readonly mode: 'add' | 'replace' | 'force';
   /** The version that a folder has under that name. */
-  readonly inFolder?: ServableShare | null | undefined;
+  readonly inFolder?: LocalVersion | undefined;
   /** That it is shared from here already is as good. */
   readonly orKnown?: boolean;
   /** For the trackers; hashing takes as long as it takes. */
@@ -222,7 +222,7 @@ export class Uploads {
 }
 
 /** Shared from here already, and not touched since. */
-function isSameSource(known: ShareRecord | ServableShare, { path, identity, tree }: UploadSource): boolean {
+function isSameSource(known: LocalVersion, { path, identity, tree }: UploadSource): boolean {
   if (known.path !== path || !sameFile(known, identity)) return false;
   return tree && known.tree ? sameBytes(known.tree, tree) : !tree && !known.tree;
 }

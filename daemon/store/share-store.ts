@@ -24,8 +24,11 @@ export interface ServableShare {
   readonly groupMadeAt?: number | null;
 }
 
-/** A share without its manifest, which is large: what the registry keeps in memory. */
-export interface ShareRecord extends Omit<ServableShare, 'manifest'> {
+/** A share without its manifest, which is large. */
+export type LocalVersion = Omit<ServableShare, 'manifest'>;
+
+/** What the registry keeps in memory. */
+export interface ShareRecord extends LocalVersion {
   readonly userId: string;
   /** The trackers acknowledged it once, so that the group knows the file. */
   readonly published: boolean;

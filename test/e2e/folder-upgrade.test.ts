@@ -1,5 +1,5 @@
 // Folders of release 0.2.0 are upgraded in place, and its programs work beside today's.
-import { globSync, lstatSync } from 'node:fs';
+import { globSync, lstatSync, mkdirSync, readdirSync, renameSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -140,6 +140,61 @@ test(
     await bobs.untilHas('plan.txt', 'edited before the upgrade');
     await expectEverywhere([team], { ...before, ...FROM_OUTBOX });
   }, SAVED),
+);
+
+test(
+  'directories, ended shares, edits and an unmounted keeper survive the upgrade',
+  inWorld(async (world) => {
+    world.bins = unpackRelease(RELEASE, world.dir);
+    await world.startTrackers();
+    const { ann, kim } = await world.people('ann', 'kim');
+    await world.group('lab', ann, kim);
+    const [out, kept] = [new Folder(ann, 'lab'), new Folder(kim, 'lab')];
+    out.write({ 'photos/cat': 'meow', 'old/dog': 'woof', edited: 'one', removed: 'r', stopped: 's' });
+    for (const path of ['photos', 'old']) await ann.ok('upload_file', out.path(path), 'lab');
+    await ann.ok('watch', out.root, 'lab');
+    const names = async () =>
+      (await out.ok<{ files: { file_name: string }[] }>('list_files')).files.map(({ file_name }) => file_name);
+    await until('all are shared', async () => (await names()).length === 5);
+    await out.ok('stop_share', 'stopped');
+    await kept.ok('keep', kept.root);
+    await until('all are kept', () => Object.keys(kept.content()).length === 4);
+    for (const name of ['removed', 'old']) await out.ok('remove_file', name);
+    await Promise.all([kept.untilHas('removed', null), kept.untilHas('old/dog', null)]);
+    for (const { program } of [ann, kim]) await program.stop();
+    await world.trackers.get(1)!.stop();
+    const filesBefore = filesOf(kept);
+    out.write({ edited: 'two' });
+    renameSync(kept.root, kim.path('disk'));
+    mkdirSync(kept.root);
+
+    world.bins = BINS;
+    await world.startTrackers();
+    await Promise.all([ann.start(), kim.start()]);
+    await kept.untilStatus('attention');
+    assert.equal(readdirSync(kept.root), []);
+    const failed = async () => {
+      const [watch] = (await ann.ok<{ watches: { waiting: number; failed: { file: string }[] }[] }>('watch')).watches;
+      return watch!.waiting === 0 && watch!.failed.map(({ file }) => file).join() === 'old,removed,stopped';
+    };
+    await until('ended shares stay ended', failed, { everyMs: 200 });
+    await until('the edit is published', async () => (await out.versionsOf('edited')).length === 2);
+    assert.equal(await names(), ['edited', 'photos']);
+
+    rmdirSync(kept.root);
+    renameSync(kim.path('disk'), kept.root);
+    await kept.untilHas('edited', 'two');
+    await expectEverywhere([kept], { edited: 'two', 'photos/cat': 'meow' });
+    const filesAfter = new Set(filesOf(kept));
+    assert.equal(
+      filesBefore.filter((file) => !filesAfter.has(file) && !file.startsWith('edited ')),
+      [],
+    );
+    await ann.ok('unwatch', out.root);
+    out.remove('old');
+    await out.ok('restore_file', 'old');
+    await kept.untilHas('old/dog', 'woof');
+  }, 1),
 );
 
 test(

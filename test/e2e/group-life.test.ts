@@ -18,7 +18,7 @@ const shows = (who: Daemon, ...names: string[]) =>
 /** As a daemon of an earlier version left them. */
 function forgetLives(who: Daemon): void {
   const db = new Database(join(who.path('data'), 'peerd.sqlite'));
-  for (const table of ['watches', 'keeps']) db.exec(`UPDATE ${table} SET group_made_at = NULL`);
+  db.exec(`UPDATE folders SET settings = json_set(settings, '$.groupMadeAt', NULL)`);
   db.close();
 }
 

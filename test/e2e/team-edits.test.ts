@@ -165,8 +165,8 @@ test(
     for (const path of ['plan', 'drafts/only', 'notes']) rmSync(at(bob, path), { recursive: true });
     renameSync(at(bob, 'photos'), at(bob, 'pictures'));
     await bob.start();
-    await until('alice has the same', () => namesOf(alice).sort().join() === 'pictures,report', WAIT);
-    assert.equal(namesOf(bob).sort(), ['drafts', 'pictures', 'report'], 'an empty directory is nobody else’s business');
+    await until('alice has the same', () => namesOf(alice).sort().join() === 'drafts,pictures,report', WAIT);
+    assert.equal(namesOf(bob).sort(), ['drafts', 'pictures', 'report']);
   }),
 );
 

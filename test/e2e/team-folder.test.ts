@@ -65,14 +65,12 @@ test(
     await areAll({ photo: 'two', report: 'one' });
     writeFileSync(alice.path('Team/report'), 'one, edited');
     await areAll({ photo: 'two', report: 'one, edited' });
-    // What the group no longer lists is kept out of sight.
-    const kept = () => readdirSync(alice.path('Team/.mt-kept/lab')).length;
-    await until('the old content is kept under both names', () => kept() === 2, WAIT);
-    await areAll({ photo: 'two', report: 'one, edited' });
     const path = bob.path('Team');
     assert.equal(await bob.ok('sync', 'lab', 'Team'), { group_id: 'lab', path, new_sync: false });
+    await bob.ok('wait', 'lab');
+    const counts = { missing: 0, pending: 0, conflicts: 0, ignored: 0 };
     assert.equal(await bob.ok('sync'), {
-      synced: [{ group_id: 'lab', path, state: 'complete', missing: 0, troubles: [] }],
+      synced: [{ group_id: 'lab', path, state: 'complete', status: 'up_to_date', troubles: [], ...counts }],
     });
     await bob.fails('INVALID_ARGUMENT', 'sync', 'lab', 'Other');
     await bob.ok('unsync', 'lab');
@@ -82,7 +80,7 @@ test(
 );
 
 test(
-  'has what its members shared or fetched elsewhere before, too, but for what they watch there',
+  'also receives what its members shared, fetched or watch elsewhere',
   inLab(['alice', 'bob'], async ({ alice, bob }) => {
     const large = alice.file('film', 2 * SMALL_FILE_BYTES_MAX);
     writeFileSync(alice.path('plan'), 'one');
@@ -106,7 +104,7 @@ test(
     writeFileSync(alice.path('Notes/mine'), 'edited');
     await until('so is that of the watched file', () => has(bob, 'mine', 'edited'), WAIT);
     assert.is(readFileSync(alice.path('plan'), 'utf8'), 'one');
-    assert.not(existsSync(alice.path('Team/mine')));
+    await until('her own folder has it too', () => has(alice, 'mine', 'edited'), WAIT);
   }),
 );
 
@@ -156,8 +154,7 @@ test(
     };
     await areAll({ ...archive, ...photos });
     await bob.ok('remove_file', 'lab', 'photos/cat');
-    await areAll(archive);
-    mkdirSync(bob.path('Team/photos'));
+    await areAll({ ...archive, 'photos/': '' });
     writeFileSync(bob.path('Team/photos/dog'), 'woof');
     await until('another one is there', () => existsSync(alice.path('Team/photos/dog')), WAIT);
     assert.equal(await names(), ['archive∕old∕draft', 'archive∕old∕plan', 'photos∕dog'], 'what was removed stays so');

@@ -63,7 +63,7 @@ test(
     );
     assert.match(
       (await alice.mt('watch')).stdout,
-      /lab +3 +0 +1 .*out\n.*out: without its subdirectories\ntaken: The group lab already has a different file/,
+      /lab +3 +0 +1 .*out\n.*out: without its subdirectories\ntaken: The group has a different file/,
     );
 
     // Killed, and logged out and in: it goes on, and also tells of the name again.
@@ -115,7 +115,7 @@ test(
     await alice.ok('watch', 'out', 'lab', '--no-subdirectories');
     await shows(bob, 'photos', 'list', 'top');
     const said = await alice.mt('watch', 'out', 'lab');
-    assert.match(said.stdout, /^Already watching .*out and its 2 subdirectories for lab/);
+    assert.match(said.stdout, /^Already watching .*out and its 3 subdirectories for lab/);
     const all = ['photos', 'list', 'top', 'notes∕plan', 'notes∕old∕draft'];
     await shows(bob, ...all);
     const [, { failed }] = (await watches(alice)) as [Watching, Watching];

@@ -23,11 +23,13 @@ async function refused(who: Daemon, ...rows: string[]): Promise<void> {
   await until(`refused: ${rows}`, isSo, { everyMs: 100 });
 }
 async function listed(who: Daemon, ...rows: string[]): Promise<void> {
+  let found: string[] = [];
   const isSo = async () => {
     const { files } = await who.ok<{ files: { file_name: string; version: number }[] }>('list_files', 'lab');
-    return files.map(({ file_name, version }) => `${file_name} ${version}`).join() === rows.join();
+    found = files.map(({ file_name, version }) => `${file_name} ${version}`);
+    return found.join() === rows.join();
   };
-  await until(`the group has ${rows}`, isSo, { everyMs: 100 });
+  await until(`the group has ${rows}`, isSo, { everyMs: 100 }).catch(() => assert.equal(found, rows));
 }
 
 test(
@@ -40,14 +42,14 @@ test(
     await bob.ok('watch', 'out', 'lab');
     await listed(alice, 'notes 1', 'same 1');
     await bob.ok('watch', 'other', 'lab');
-    await refused(bob, 'notes FILE_EXISTS', 'same FILE_EXISTS');
+    await refused(bob, 'notes FILE_EXISTS');
 
     // A correction that is fetched to another place is not undone by the old file.
     await alice.ok('download_file', 'lab', 'notes');
     writeFileSync(alice.path('notes'), 'corrected');
     await alice.ok('upload_file', 'notes', 'lab', '--replace');
     await bob.ok('download_file', 'lab', 'notes', 'fetched');
-    await refused(bob, 'notes FILE_EXISTS', 'notes FILE_EXISTS', 'same FILE_EXISTS');
+    await refused(bob, 'notes FILE_EXISTS');
     await listed(alice, 'notes 2', 'same 1');
 
     // The old log steps aside, and its share with it.
@@ -78,10 +80,11 @@ test(
     appendFileSync(at('a'), 'new');
     await bob.ok('upload_file', at('b'), 'lab');
     await refused(bob, 'c NO_SUCH_SHARE');
-    await listed(alice, 'a 1', 'b 1', 'd 1');
+    // A name that is used again continues the versions of the removed file.
+    await listed(alice, 'a 2', 'b 1', 'd 1');
     await bob.ok('unwatch', 'out');
     await bob.ok('watch', 'out', 'lab');
-    await listed(alice, 'a 1', 'b 1', 'c 1', 'd 1');
+    await listed(alice, 'a 2', 'b 1', 'c 2', 'd 1');
     assert.is((await bob.ok<{ shares: unknown[] }>('show_shares')).shares.length, 4);
   }),
 );

@@ -23,7 +23,9 @@ async function listing(who: Daemon): Promise<string[]> {
   return files.map(({ file_name, version }) => `${file_name} ${version}`);
 }
 const listed = (who: Daemon, ...rows: string[]) =>
-  until(`the group has ${rows}`, async () => (await listing(who)).join() === rows.join(), { everyMs: 50 });
+  until(`the group has ${rows}`, async () => (await listing(who)).join() === rows.join(), { everyMs: 50 }).catch(
+    async () => assert.equal(await listing(who), rows),
+  );
 
 /** Bob watches a directory with these files, each with its name as content. */
 async function watching(bob: Daemon, ...names: string[]): Promise<(name: string) => string> {
@@ -58,10 +60,10 @@ test(
     const after = others.map((row) => row.replace('old', 'new')).sort();
     await listed(alice, ...after);
 
-    await alice.ok('restore_file', 'lab', 'old');
-    await alice.ok('download_file', 'lab', 'old');
-    assert.is(readFileSync(alice.path('old'), 'utf8'), 'old');
-    await alice.ok('remove_file', 'lab', 'old');
+    // The rename is a move, so the file keeps its history and nothing counts as removed.
+    await alice.fails('NO_SUCH_FILE', 'restore_file', 'lab', 'old');
+    await alice.ok('download_file', 'lab', 'new');
+    assert.is(readFileSync(alice.path('new'), 'utf8'), 'old');
     renameSync(at('new'), at('old'));
     await listed(alice, ...others);
     renameSync(at('old'), at('new'));
@@ -117,10 +119,10 @@ test(
     await world.trackers.get(1)!.kill();
     renameSync(at('two'), at('2'));
     const isFound = async () => {
-      const { shares } = await bob.ok<{ shares: { file_name: string; path: string }[] }>('show_shares');
-      return shares.some(({ file_name, path }) => file_name === 'two' && path === at('2'));
+      const { shares } = await bob.ok<{ shares: { file_name: string; state: string }[] }>('show_shares');
+      return shares.some(({ file_name, state }) => file_name === 'two' && state === 'missing');
     };
-    await until('the old share is served from its new place', isFound, { everyMs: 100 });
+    await until('the daemon has seen it', isFound, { everyMs: 100 });
     await bob.program.kill();
     await bob.start();
     await world.startTracker(1);

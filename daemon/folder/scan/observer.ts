@@ -5,6 +5,7 @@ import { isErrno } from '../../system/disk-error.ts';
 import { type Local, NO_LOCAL, type Row } from '../core/entries.ts';
 import { MESSAGES } from '../core/messages.ts';
 import { directoryEntry, errnoOf, fileEntry, hasStamp, linkEntry, type Stat } from '../disk.ts';
+import { PRIVATE_DIRECTORY } from '../ignore.ts';
 import type { Workspace } from '../workspace.ts';
 import { bundleStamp } from './bundle-stamp.ts';
 import type { Debounce } from './debounce.ts';
@@ -92,6 +93,9 @@ function describeFile(
 
 function describeDirectory({ space }: ObserverParts, row: Row, diskPath: string, stat: Stat): Local {
   const { disk, trees } = space;
+  // It holds the files of a folder that was ended, or that another daemon syncs.
+  if (disk.stat(`${diskPath}/${PRIVATE_DIRECTORY}`))
+    return { ...NO_LOCAL, kind: 'ignored', note: MESSAGES.otherFolderRule };
   const moved = row.base || row.local ? [] : trees.withInode(stat.inode);
   const bundle = [row.local, ...[row, ...moved].map(({ base }) => base?.local)].find(
     (local) => local?.kind === 'bundle',

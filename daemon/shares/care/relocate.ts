@@ -4,7 +4,7 @@ import { MtError } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
 import { encodeManifest, manifestHash } from '../../../codec/manifest.ts';
 import type { FileHasher } from '../../disk/hash.ts';
-import type { ServableShare } from '../../store/share-store.ts';
+import type { LocalVersion } from '../../store/share-store.ts';
 import { notSharedHere } from '../errors.ts';
 import type { Shares } from '../registry.ts';
 import { openUpload, type UploadSource } from '../upload-source.ts';
@@ -14,7 +14,7 @@ export interface RelocateRequest {
   /** Absolute, as the user means it. */
   readonly path: string;
   /** The version that a folder has or had under that name. */
-  readonly inFolder?: ServableShare | null | undefined;
+  readonly inFolder?: LocalVersion | undefined;
   readonly signal: AbortSignal;
   readonly onProgress: (bytesDone: number, size: number) => void;
 }
@@ -36,11 +36,12 @@ export async function relocate(
     const { path, identity, tree } = source;
     const [is, was] = [identity.sizeBytes, record.sizeBytes];
     if (is !== was) throw otherContent(typed, record, `it has ${is} bytes instead of ${was}`);
-    const found = await hashOf(source, hasher, request);
-    if (Buffer.compare(found, record.manifestHash) !== 0) throw otherContent(typed, record, 'its hashes differ');
+    const manifest = await manifestOf(source, hasher, request);
+    if (Buffer.compare(manifestHash(manifest), record.manifestHash) !== 0)
+      throw otherContent(typed, record, 'its hashes differ');
     await source.requireUnchanged();
     if (shares.record(file)) shares.relocate(file, path, identity, tree);
-    else if (request.inFolder) await shares.addDownloaded({ ...request.inFolder, path, ...identity, tree });
+    else if (request.inFolder) await shares.addDownloaded({ ...request.inFolder, path, ...identity, tree, manifest });
     else throw notSharedHere(file);
     return path;
   } finally {
@@ -48,7 +49,7 @@ export async function relocate(
   }
 }
 
-async function hashOf(
+async function manifestOf(
   { content, identity, treeSize }: UploadSource,
   hasher: FileHasher,
   { signal, onProgress }: RelocateRequest,
@@ -56,7 +57,7 @@ async function hashOf(
   const { sizeBytes } = identity;
   const progress = (bytesDone: number) => onProgress(bytesDone, sizeBytes);
   const manifest = await hasher.hash({ handle: content, sizeBytes, signal, onProgress: progress });
-  return manifestHash(encodeManifest(treeSize === undefined ? manifest : { ...manifest, treeSize }));
+  return encodeManifest(treeSize === undefined ? manifest : { ...manifest, treeSize });
 }
 
 function otherContent(typed: string, { fileName, groupId }: FileRef, why: string): MtError {
