@@ -2,12 +2,14 @@
 // loaded only when metrics are asked for.
 import type { Gauge, Registry } from 'prom-client';
 
+type GaugeRow = readonly [labels: Readonly<Record<string, string>>, value: number];
+
 /** A family of numbers, read when someone asks. */
 export interface GaugeSpec {
   readonly name: string;
   readonly help: string;
   /** With labels: one row each. */
-  readonly rows: () => readonly (readonly [labels: Readonly<Record<string, string>>, value: number])[];
+  readonly rows: () => readonly GaugeRow[] | Promise<readonly GaugeRow[]>;
   readonly labels?: readonly string[];
   /** It only grows. */
   readonly isCounter?: boolean;
@@ -37,9 +39,10 @@ export async function createMetrics(version: string): Promise<Metrics> {
         help,
         labelNames: [...labels],
         registers: [registry],
-        collect() {
+        async collect() {
+          const all = await rows();
           this.reset();
-          for (const [own, value] of rows()) (this as Gauge).inc({ ...own }, value);
+          for (const [own, value] of all) (this as Gauge).inc({ ...own }, value);
         },
       });
     },

@@ -1,11 +1,16 @@
 // Control methods about folders that receive a group's files.
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { ControlApi } from '../../codec/control-api.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import type { Handlers } from '../../codec/rpc.ts';
+import { keptTotals } from '../folder/keeper/report.ts';
 import { type ControlContext, waitOf } from './context.ts';
 import { currentStatus } from './folders.ts';
 
 type Methods = 'keep' | 'unkeep' | 'show_kept';
+
+/** A move within one disk is usually done by then. A longer one continues in the background. */
+const MOVE_MS_MAX = 3_000;
 
 export function keepHandlers({ client, folders, modes }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
   return {
@@ -16,22 +21,26 @@ export function keepHandlers({ client, folders, modes }: ControlContext): Pick<H
         { roomBytes: room, copies, versions },
         waitOf(rest, signal),
       );
+      const deadline = AbortSignal.any([signal, folder.signal, AbortSignal.timeout(MOVE_MS_MAX)]);
+      while (folder.isMoving && !folder.failure && !deadline.aborted) await sleep(20);
       return { group_id, directory: folder.record.path, room, copies, versions, new_keep: isNew };
     },
     unkeep: async ({ group_id }) => ({ group_id, directory: (await modes.unkeep(group_id)).record.path }),
     show_kept: async (_params, { signal }) => {
       const receivers = (await folders.active()).filter(({ record }) => record.mode !== 'send');
       const rows = receivers.map(async (folder) => {
-        const { state, missing, troubles } = (await currentStatus(client, folder, signal)).status;
+        const { status } = await currentStatus(client, folder, signal);
+        const { state, troubles, shortfall } = status;
         const { groupId, path, keep } = folder.record;
-        const { files, bytes } = folder.engine.space.trees.totals();
+        const ofFiles = [
+          ...troubles.flatMap(({ file, message }) => (file === null ? [] : { path: file, message })),
+          ...folder.keeper.troubles,
+        ];
         return {
-          ...{ group_id: groupId, directory: path, files, bytes, room: keep.roomBytes, used: bytes, missing },
+          ...{ group_id: groupId, directory: path, room: keep.roomBytes, ...keptTotals(folder, status) },
           state: state === 'sharing' ? ('fetching' as const) : state,
-          reason: troubles.find(({ file }) => file === null)?.message ?? null,
-          troubles: troubles.flatMap(({ file, message }) =>
-            file === null ? [] : { file_name: fileNameOfPath(file), message },
-          ),
+          reason: troubles.find(({ file }) => file === null)?.message ?? shortfall,
+          troubles: ofFiles.map(({ path, message }) => ({ file_name: fileNameOfPath(path), message })),
         };
       });
       return { kept: await Promise.all(rows) };

@@ -1,6 +1,9 @@
 // The numbers that a daemon gives to Prometheus: transfers, rates, peers, waiting work. They never name a user, group or file.
 import { createMetrics, type Metrics, single } from '../../codec/service/gauges.ts';
 import { type Monitor, startMonitor } from '../../codec/service/monitor.ts';
+import type { Folder } from '../folder/folder.ts';
+import { keptTotals } from '../folder/keeper/report.ts';
+import { usageOf } from '../folder/keeper/usage.ts';
 import { statusOf } from '../folder/status.ts';
 import type { ControlContext } from './context.ts';
 import { countShares } from './status.ts';
@@ -95,36 +98,28 @@ function describeDaemon({ gauge }: Metrics, context: ControlContext): void {
 }
 
 function describeKeeps(gauge: Metrics['gauge'], folders: ControlContext['folders']): void {
-  const keeps = {
-    now: () =>
-      folders.all
-        .filter(({ record }) => record.isActive && record.mode !== 'send')
-        .map((folder) => ({
-          record: folder.record.keep,
-          thin: 0,
-          missing: statusOf(folder, 0).missing,
-          usedBytes: folder.engine.space.trees.totals().bytes,
-        })),
-  };
+  const kept = (): Folder[] => folders.all.filter(({ record }) => record.isActive && record.mode !== 'send');
+  const sum = (counts: readonly number[]): number => counts.reduce((total, count) => total + count, 0);
   gauge({
     name: 'mt_peer_kept_thin_files',
     help: 'Files of kept groups that fewer daemons have than wanted',
-    rows: single(() => keeps.now().reduce((sum, { thin }) => sum + thin, 0)),
+    rows: async () => {
+      const counts = kept().map(({ thinFiles, record }) => thinFiles.count(record.keep.copies));
+      return [[{}, sum(await Promise.all(counts))]];
+    },
   });
   gauge({
     name: 'mt_peer_kept_missing_files',
     help: 'Files of kept groups that are not here',
-    rows: single(() => keeps.now().reduce((sum, { missing }) => sum + missing, 0)),
+    rows: single(() => sum(kept().map((folder) => keptTotals(folder, statusOf(folder, 0)).missing))),
   });
   gauge({
     name: 'mt_peer_kept_room_bytes',
     help: 'Room left in the fullest of the kept groups that have a limit; none: there is no limit',
     rows: () => {
-      const left = keeps
-        .now()
-        .flatMap(({ record: { roomBytes }, usedBytes }) =>
-          roomBytes === null ? [] : [Math.max(0, roomBytes - usedBytes)],
-        );
+      const left = kept().flatMap(({ record: { keep }, engine }) =>
+        keep.roomBytes === null ? [] : Math.max(0, keep.roomBytes - usageOf(engine.space).usedBytes),
+      );
       return left.length === 0 ? [] : [[{}, Math.min(...left)]];
     },
   });

@@ -77,7 +77,7 @@ export class Engine {
       ...parts,
       folderId: parts.id,
       mode: () => (this.#settings.isActive ? this.#settings.mode : 'off'),
-      holds: (hash) => holdings.has(hash) || parts.isHeldElsewhere(hash),
+      holds: (hash) => this.holds(hash) || parts.isHeldElsewhere(hash),
       usesManifest: (hash) => holdings.has(hash),
     });
     const executorParts = { space, preconditions, scanner, fetcher, archive };
@@ -110,6 +110,26 @@ export class Engine {
   /** Whether the trackers know everything about this folder. */
   get isReported(): boolean {
     return !this.#committer.hasNews;
+  }
+
+  /** Whether the trackers should count this folder as a copy. */
+  holds(hash: string): boolean {
+    return !this.space.db.progress.isWithdrawn && this.holdings.has(hash);
+  }
+
+  /** Releases every content of an ended folder whose directory is missing. They are claimed again when it is back. */
+  withdraw(): Promise<void> {
+    return this.transact(async () => {
+      const { db, contents } = this.space;
+      if (!db.progress.isWithdrawn) contents.claimAll();
+      db.progress.isWithdrawn = true;
+      await this.#withTrackers(async () => {
+        while (db.progress.settings && this.#committer.hasNews) {
+          await this.#catchUp();
+          await this.#committer.send(NO_STEPS);
+        }
+      });
+    });
   }
 
   /** The trackers may have forgotten this folder, because its user has left the group and come back. Call it within `transact`. */
@@ -163,7 +183,10 @@ export class Engine {
   /** Applies the archive's retention rules. @param nowMs by a clock that is surely not ahead. @returns false if that has to wait. */
   async collectArchive(nowMs: number): Promise<boolean> {
     const mayRun = this.space.hasMarker && this.isSettled && !this.space.db.progress.intent && !this.#settings.isPaused;
-    return mayRun && (await this.transact(() => this.#withTrackers(() => this.parts.evictor.collect(nowMs))));
+    return (
+      mayRun &&
+      (await this.transact(() => this.#withTrackers(() => this.parts.evictor.collect(nowMs, this.quota !== null))))
+    );
   }
 
   /** Tries again the steps that failed for a reason of this kind. Call it within `transact`. */
@@ -244,6 +267,8 @@ export class Engine {
       await marker.create(generation);
       db.progress.generation = generation;
     }
+    if (db.progress.isWithdrawn) this.space.contents.claimAll();
+    delete db.progress.isWithdrawn;
     if (!this.#needsRestart) return;
     this.#needsRestart = false;
     this.parts.fetcher.stop();
@@ -318,7 +343,7 @@ export class Engine {
     else if (trees.has('removing')) await runBatch(this.parts, true);
     fetcher.start();
     if (!this.#committer.isFeedCurrent) return;
-    if (!trees.isBehind()) {
+    if (!trees.isBehind() && !this.quota?.isBehind) {
       db.progress.applied = db.progress.revision;
       if (space.hasMarker) await fetcher.tidy();
     }

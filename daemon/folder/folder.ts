@@ -13,12 +13,15 @@ import { FolderCloned } from './apply/committer.ts';
 import { RootChanged } from './disk.ts';
 import { Engine } from './engine.ts';
 import { explainFailure } from './failures.ts';
+import { Keeper } from './keeper/keeper.ts';
+import { ThinFiles } from './keeper/thin-files.ts';
 import { Maintenance } from './maintenance.ts';
 import type { FolderSettings } from './policy.ts';
 import { RealDisk } from './real-disk.ts';
+import { MoveRunner } from './relocate-runner.ts';
 import { Watcher } from './scan/watcher.ts';
 import { FolderDb } from './store/folder-db.ts';
-import type { FolderRecord } from './store/folder-records.ts';
+import type { FolderRecord, MoveSource } from './store/folder-records.ts';
 import type { FolderTrackers } from './tracker-port.ts';
 import type { Clock } from './workspace.ts';
 
@@ -41,6 +44,8 @@ export interface FolderParts {
   readonly beforeRound: (folder: Folder) => Promise<void>;
   readonly isHeldElsewhere: (hash: string) => boolean;
   readonly readElsewhere: (hash: string) => Uint8Array | null;
+  /** Stores that the folder has left this directory, unless its record names another one by now. */
+  readonly onMoved: (folder: Folder, from: MoveSource) => Promise<void>;
 }
 
 export class Folder {
@@ -48,11 +53,14 @@ export class Folder {
   readonly disk: RealDisk;
   readonly watcher: Watcher;
   readonly maintenance: Maintenance;
+  readonly keeper: Keeper;
+  readonly thinFiles: ThinFiles;
   /** Why the whole folder cannot go on. */
   failure: MtError | null = null;
   #record: FolderRecord;
   readonly #parts: FolderParts;
   readonly #db: FolderDb;
+  readonly #move: MoveRunner;
   readonly #closing = new AbortController();
   readonly #turns = fastq.promise((work: () => Promise<unknown>) => work(), 1);
   readonly #listeners = new Set<() => void>();
@@ -81,6 +89,9 @@ export class Folder {
       wake: () => this.wake(),
     });
     this.maintenance = new Maintenance(this.engine, this.disk, this.watcher, parts.client.clock);
+    this.keeper = new Keeper(this, parts);
+    this.thinFiles = new ThinFiles(parts.client, groupId, signal);
+    this.#move = new MoveRunner(this, parts, (error) => this.#onFailure(error));
     this.#tick = setInterval(() => this.#onTick(), TICK_MS).unref();
     void this.#subscribe();
     this.wake();
@@ -97,6 +108,11 @@ export class Folder {
   /** Whether a round is running or about to. */
   get isBusy(): boolean {
     return !this.#turns.idle();
+  }
+
+  /** Whether its files are on their way to another directory. */
+  get isMoving(): boolean {
+    return this.#move.isPending;
   }
 
   /** Asks for a round. */
@@ -126,17 +142,23 @@ export class Folder {
    */
   async configure(record: FolderRecord, nested: readonly string[], isNamed: boolean): Promise<void> {
     const before = { record: this.#record, settings: this.engine.settings };
+    await this.#move.stop();
     try {
       await this.change(async (engine) => {
         this.#record = record;
+        if (isNamed && record.movingFrom) await this.#markNewRoot();
         engine.configure(settingsOf(record, nested));
         if (isNamed) await engine.accept();
+        this.keeper.configure();
       });
       this.failure = this.#isCloned ? this.failure : null;
     } catch (error) {
       this.#record = before.record;
       await this.change((engine) => engine.configure(before.settings)).catch(() => {});
+      this.keeper.configure();
       throw error;
+    } finally {
+      this.#move.resume();
     }
   }
 
@@ -159,6 +181,7 @@ export class Folder {
     this.#closing.abort();
     clearInterval(this.#tick);
     clearTimeout(this.#alarm ?? undefined);
+    await this.#move.stop();
     await this.#turns.push(async () => {
       this.watcher.close();
       this.disk.release();
@@ -166,11 +189,23 @@ export class Folder {
     });
   }
 
+  /** The base moves with the files, so the marker goes first. */
+  async #markNewRoot(): Promise<void> {
+    const { marker, db } = this.engine.space;
+    this.watcher.remove('', true);
+    await this.disk.open();
+    await marker.create(db.progress.generation);
+  }
+
   async #round(): Promise<void> {
     // Other work gets a turn between two rounds, and pending events are delivered.
     await nextTurn();
     this.#isRoundQueued = false;
     if (this.signal.aborted || this.#isCloned) return;
+    if (this.isMoving) {
+      this.#move.start();
+      return this.#notify();
+    }
     const { engine } = this;
     const { tracker } = this.#parts.client;
     if (tracker && tracker.clusterId !== engine.space.db.progress.epoch) engine.onRemoteChange();
@@ -179,8 +214,12 @@ export class Folder {
       if (await this.maintenance.round(tracker !== null)) this.wake();
       this.failure = null;
       this.#wakeAt(engine.parts.scanner.debounce.nextDueMs);
+      this.keeper.afterRound();
     } catch (error) {
       this.#onFailure(error);
+      const isAbandoned = !this.#record.isActive && this.failure?.code === 'PATH_NOT_FOUND';
+      // After a failure the next tick tries again.
+      if (isAbandoned && tracker) await engine.withdraw().catch(() => {});
     }
     setImmediate(() => this.#notify());
   }
@@ -233,6 +272,7 @@ export class Folder {
       const isNews = revision !== this.engine.space.db.progress.revision;
       if (isNews) this.engine.onRemoteChange();
       if (sources) this.#wakeAt(this.maintenance.onSources());
+      if (sources) this.keeper.onSources();
       if (isNews || !this.engine.isSettled) this.wake();
       this.#notify();
     };

@@ -100,7 +100,7 @@ export class Folders implements FolderPort {
   }
 
   holds(groupId: string, manifestHash: Uint8Array): boolean {
-    return this.of(groupId).some(({ engine, signal }) => !signal.aborted && engine.holdings.has(hexOf(manifestHash)));
+    return this.of(groupId).some(({ engine, signal }) => !signal.aborted && engine.holds(hexOf(manifestHash)));
   }
 
   has(file: FileRef): boolean {
@@ -217,6 +217,10 @@ export class Folders implements FolderPort {
       beforeRound: (folder) => this.#beforeRound(folder),
       isHeldElsewhere: (hash) => this.contents.isHeldBeside(record, hash),
       readElsewhere: (hash) => this.contents.readBeside(record, hash),
+      onMoved: (folder, from) =>
+        this.inTurn(async () => {
+          if (folder.record.movingFrom === from) await this.update(folder, { movingFrom: null });
+        }),
     });
   }
 
@@ -272,5 +276,6 @@ export function pathWithin(outer: string, inner: string): string | null {
 function nestedIn(outer: FolderRecord, records: readonly FolderRecord[]): string[] {
   return records
     .filter(({ isActive, groupId, mode }) => isActive && (groupId === outer.groupId || mode !== 'send'))
-    .flatMap(({ path }) => pathWithin(outer.path, path) ?? []);
+    .flatMap(({ path, movingFrom }) => [path, movingFrom?.path ?? []].flat())
+    .flatMap((path) => pathWithin(outer.path, path) ?? []);
 }

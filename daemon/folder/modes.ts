@@ -1,8 +1,6 @@
 // The commands that start, change and end folders. `keep` adds the receiving half to a directory and `watch` the sending half, so both
 // together are `sync`.
-import { existsSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
-import { join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
 import type { Selection } from '../../codec/folder-api.ts';
 import { shellWord } from '../../codec/system/shell-word.ts';
@@ -10,13 +8,14 @@ import type { GroupSettings } from '../../codec/tree-rpc.ts';
 import type { DirectoryIdentity } from '../system/held-directory.ts';
 import type { CallSettings, TrackerClient } from '../trackers/client.ts';
 import { isAnother } from '../trackers/group-life.ts';
+import type { KeepOptions } from './core/keeper-plan.ts';
 import type { Mode } from './core/steps.ts';
 import type { Folder } from './folder.ts';
 import { type Folders, pathWithin } from './folders.ts';
 import { rulesOf } from './policy.ts';
+import { hasMarker, requireMovable } from './relocate.ts';
 import { countSubdirectories, requireDirectory, requireWritableDirectory } from './root.ts';
-import { markerPath } from './scan/marker.ts';
-import type { FolderRecord, KeepOptions } from './store/folder-records.ts';
+import type { FolderRecord, MoveSource } from './store/folder-records.ts';
 
 /** Each has a database and a stream of notifications. */
 export const FOLDERS_MAX = 200;
@@ -57,7 +56,11 @@ export class Modes {
       }
       const group = await this.#enterGroup(groupId, wait);
       const known = this.#folders.receiver(groupId);
-      if (known && isPresent(known.record) && known.record.path !== (await realpath(typed).catch(() => typed))) {
+      if (
+        known &&
+        hasMarker(known.record.path, known.record) &&
+        known.record.path !== (await realpath(typed).catch(() => typed))
+      ) {
         throw new MtError(
           'INVALID_ARGUMENT',
           `The files of ${groupId} are kept in ${known.record.path} already`,
@@ -85,8 +88,9 @@ export class Modes {
           : isSending
             ? 'two-way'
             : 'receive';
+      const movingFrom = known ? this.#moveSource(known, directory.path) : null;
       return {
-        folder: await this.#place(groupId, group, directory, { mode, isDeep: true, keep }, known),
+        folder: await this.#place(groupId, group, directory, { mode, isDeep: true, keep, movingFrom }, known),
         isNew: !known,
       };
     });
@@ -197,11 +201,18 @@ export class Modes {
     moved?: Folder,
   ): Promise<Folder> {
     const there = this.#at(groupId, path);
-    if (moved && there && there !== moved) await this.#folders.remove(there);
+    const replaced = moved && there !== moved ? there : undefined;
+    const inherited = replaced?.engine.space.contents.hashes() ?? [];
+    if (replaced) await this.#folders.remove(replaced);
     const folder = moved ?? there;
     const record = { groupId, path, inode, groupMadeAt: group.created_at, isActive: true, ...change };
     if (folder) {
       await this.#folders.update(folder, record, true);
+      // The trackers count the contents of the replaced folder until this one has declared whether it has them.
+      if (inherited.length > 0)
+        await folder.change(({ space }) => {
+          for (const hash of inherited) space.contents.claim(hash);
+        });
       return folder;
     }
     if (this.#folders.all.filter((other) => other.record.isActive).length < FOLDERS_MAX)
@@ -211,6 +222,23 @@ export class Modes {
       `At most ${FOLDERS_MAX} directories can be synced, kept or watched`,
       'End one with mt unsync, mt unkeep or mt unwatch.',
     );
+  }
+
+  /** Where the folder's files are to be moved from; null if they are at `to` already, or nowhere. @throws MtError */
+  #moveSource(folder: Folder, to: string): MoveSource | null {
+    const { record } = folder;
+    const pending = record.movingFrom && hasMarker(record.movingFrom.path, record) ? record.movingFrom : null;
+    if (record.path === to || !hasMarker(record.path, record)) return pending?.path === to ? null : pending;
+    if (pending && pending.path !== to) {
+      throw new MtError(
+        'INVALID_ARGUMENT',
+        `The files of ${record.groupId} are still being moved to ${record.path}`,
+        `Wait with: mt wait ${record.groupId}. Or move them back: mt keep ${record.groupId} ${shellWord(pending.path)}`,
+      );
+    }
+    const others = this.#folders.all.flatMap((other) => (other === folder ? [] : other.record));
+    if (!pending) requireMovable(folder, to, others);
+    return { path: record.path, inode: String(record.inode), isWhole: pending?.isWhole ?? record.mode === 'two-way' };
   }
 
   #at(groupId: string, path: string): Folder | undefined {
@@ -224,11 +252,6 @@ export class Modes {
       return inner !== null && rulesOf(engine.settings, group).ignoredBy(inner, true) === null;
     });
   }
-}
-
-/** Whether the folder is still where its record says. */
-function isPresent({ path, groupId, id }: FolderRecord): boolean {
-  return existsSync(join(path, markerPath(groupId, id)));
 }
 
 function notSynced(groupId: string): MtError {

@@ -28,6 +28,8 @@ export interface Quota {
   want(row: Row): 'fetch' | 'hold' | 'evict';
   /** How many other daemons must have a content before it is evicted. */
   othersFor(hash: string): number;
+  /** Whether a deferred row may be one that the folder should have. The applied revision waits for it. */
+  readonly isBehind: boolean;
 }
 
 export function rulesOf(settings: FolderSettings, group: Pick<GroupSettings, 'team' | 'rules'>): IgnoreRules {

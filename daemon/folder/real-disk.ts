@@ -105,6 +105,11 @@ export class RealDisk implements Disk {
     fs.closeSync(fd);
   }
 
+  /** What functions of node:fs take for a path. It is valid until the next call or the end of this turn of the event loop. */
+  locate(path: string): string {
+    return this.#at(path);
+  }
+
   stat(path: string): Stat | null {
     const stats = this.#lstat(path);
     if (!stats) return null;

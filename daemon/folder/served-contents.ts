@@ -77,9 +77,7 @@ export class ServedContents implements FolderContents {
 
   /** Whether another folder of the group, or a single share, has the content. */
   isHeldBeside({ id, groupId }: FolderRecord, hash: string): boolean {
-    const isInFolder = this.#foldersOf(groupId).some(
-      ({ record, engine }) => record.id !== id && engine.holdings.has(hash),
-    );
+    const isInFolder = this.#foldersOf(groupId).some(({ record, engine }) => record.id !== id && engine.holds(hash));
     return isInFolder || this.#findSingle(groupId, hash) !== null;
   }
 

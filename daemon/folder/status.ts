@@ -10,6 +10,7 @@ import type { Problem, Row, RowState } from './core/entries.ts';
 import { explainFailure, sentenceOf } from './failures.ts';
 import type { Folder } from './folder.ts';
 import { PRIVATE_DIRECTORY } from './ignore.ts';
+import { describeShortfall } from './keeper/report.ts';
 
 const IN_PROGRESS: readonly RowState[] = [
   'dirty',
@@ -30,6 +31,8 @@ export type Probe = number | MtError;
 export interface FolderStatus extends FolderRow {
   /** Why nothing at all can sync. */
   readonly failure: MtError | null;
+  /** Which files a keeper has left out, and why. */
+  readonly shortfall: string | null;
   readonly problems: readonly Row[];
   /** Whether steps are under way or files are being debounced. Other pending rows wait for those, or for a problem. */
   readonly isProgressing: boolean;
@@ -41,7 +44,7 @@ export function needsPerson({ retry, code }: Problem): boolean {
 }
 
 export function statusOf(folder: Folder, probe: Probe): FolderStatus {
-  const { engine, record } = folder;
+  const { engine, record, keeper } = folder;
   const { trees, db } = engine.space;
   const sum = (states: readonly RowState[], what: 'rows' | 'missing'): number =>
     states.reduce((total, state) => total + trees.count(state)[what], 0);
@@ -51,45 +54,62 @@ export function statusOf(folder: Folder, probe: Probe): FolderStatus {
   const failure = folder.failure ?? (trackerError && !isOffline ? explainFailure(trackerError, record) : null);
   const pending = sum([...IN_PROGRESS, ...WAITING], 'rows');
   const missing = sum([...IN_PROGRESS, ...WAITING, 'problem', 'deferred'], 'missing');
+  const { short, isDiskFull, sourceless } = keeper.shortfall;
   const isProgressing =
-    folder.isBusy || !engine.isSettled || trees.has('unsettled') || db.progress.revision < Number(probe);
-  const isBlocked = problems.some(({ problem }) => needsPerson(problem!));
+    folder.isBusy ||
+    folder.isMoving ||
+    keeper.isBusy ||
+    !engine.isSettled ||
+    trees.has('unsettled') ||
+    db.progress.revision < Number(probe);
+  const isFull = short > 0 && !isProgressing;
+  const isBlocked = (isFull && isDiskFull) || problems.some(({ problem }) => needsPerson(problem!));
+  // What --room leaves out is no trouble, and a full keeper would not fetch a file without a source either.
+  const isLacking = short > 0 ? isDiskFull : sourceless > 0;
+  const shortfall = isProgressing ? null : describeShortfall(keeper.shortfall);
   const status = ((): FolderRow['status'] => {
     if (failure) return failure.code === 'PROTOCOL_VERSION' ? 'paused' : 'attention';
     if (record.isPaused) return 'paused';
     if (isOffline) return 'offline';
     if (isBlocked) return 'attention';
-    return isProgressing || pending + problems.length > 0 ? 'syncing' : 'up_to_date';
+    return isProgressing || isLacking || pending + problems.length > 0 ? 'syncing' : 'up_to_date';
   })();
   const isMoving =
     isProgressing && !failure && !record.isPaused && !isOffline && sum(IN_PROGRESS, 'rows') >= problems.length;
   const whole = failure ?? (isOffline ? trackerError : null);
+  const state = ((): FolderRow['state'] => {
+    if (isFull && !whole && !record.isPaused) return 'full';
+    if (status === 'up_to_date') return 'complete';
+    if (!isMoving) return 'waiting';
+    return missing > 0 || record.mode === 'receive' ? 'fetching' : 'sharing';
+  })();
   return {
     ...{ group_id: record.groupId, path: record.path, mode: record.mode, status, missing, pending },
-    state:
-      status === 'up_to_date'
-        ? 'complete'
-        : !isMoving
-          ? 'waiting'
-          : missing > 0 || record.mode === 'receive'
-            ? 'fetching'
-            : 'sharing',
+    state,
     conflicts: trees.conflictCopies().length,
     ignored: ignoredPaths(folder).length,
     troubles: [
       ...(whole ? [{ file: null, message: sentenceOf(whole) }] : []),
+      ...(shortfall && isLacking ? [{ file: null, message: shortfall }] : []),
       ...problems.slice(0, LISTED_MAX).map(({ path, problem }) => ({ file: path, message: problem!.message })),
     ],
     notes: folder.watcher.isAtLimit
       ? [`The kernel refuses more watches, so changes are found later, by scanning. ${WATCH_LIMIT_ADVICE}`]
       : [],
     failure,
+    shortfall,
     problems,
     isProgressing,
   };
 }
 
-export function rowOf({ failure: _, problems: __, isProgressing: ___, ...row }: FolderStatus): FolderRow {
+export function rowOf({
+  failure: _,
+  problems: __,
+  isProgressing: ___,
+  shortfall: ____,
+  ...row
+}: FolderStatus): FolderRow {
   return row;
 }
 

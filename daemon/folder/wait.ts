@@ -56,6 +56,7 @@ class Wait {
     const rescan = (): void => {
       scanCount = engine.fullScanCount;
       folder.maintenance.hurry();
+      folder.keeper.hurry();
     };
     folder.change(rescan).catch(() => {});
     let target: number | MtError = await this.#revision();
@@ -133,6 +134,8 @@ function requireUnblocked(status: FolderStatus, isScanned: boolean): void {
       `Continue with: mt sync ${group_id} --resume`,
     );
   }
+  if (isScanned && status.status === 'attention' && status.state === 'full' && status.problems.length === 0)
+    throw new MtError('NEEDS_ATTENTION', status.shortfall!, `See the details with: mt show_kept`);
   const blocked = status.problems.filter(({ problem }) => needsPerson(problem!));
   if (!isScanned || status.isProgressing || blocked.length === 0) return;
   const more = blocked.length > 1 ? ` (and ${blocked.length - 1} more)` : '';
@@ -146,6 +149,7 @@ function requireUnblocked(status: FolderStatus, isScanned: boolean): void {
 function describeOwn({ status, pending, troubles: [trouble], failure }: FolderStatus): string {
   if (failure) return sentenceOf(failure);
   if (status === 'offline') return 'this computer reaches no quorum of trackers';
+  if (trouble?.file === null) return trouble.message;
   return trouble
     ? `this computer waits for ${trouble.file}: ${trouble.message}`
     : `this computer has ${pending} changes pending`;

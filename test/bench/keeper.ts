@@ -70,9 +70,7 @@ async function makeScene(world: World): Promise<{ kim: Daemon; sharedMs: number;
   execFileSync('cp', ['-r', shared, kept]);
   const watchedAtMs = performance.now();
   await ann.ok('watch', shared, 'lab');
-  // Asked once a second for a list of them all, the programs would do little else.
-  const shares = async () => (await ann.ok<{ shares: number }>('status')).shares;
-  await until('all files are shared', async () => (await shares()) === FILES, PREPARE);
+  await ann.ok('wait', 'lab');
   const sharedMs = performance.now() - watchedAtMs;
   await kim.ok('keep', 'lab', kept);
   await until('all files are kept', () => isComplete(kim), PREPARE);

@@ -108,7 +108,7 @@ test(
       (await bob.ok<{ kept: [{ files: number }] }>('show_kept')).kept[0].files === count;
     await until('it has both', () => isKept(2));
     await ann.ok('remove_file', 'team', 'gone');
-    const hidden = () => readdirSync(`${directory}/.mt-kept/team`).length;
+    const hidden = () => readdirSync(`${directory}/.mt-kept/team`).filter((name) => !name.startsWith('.')).length;
     await until('one is hidden', () => hidden() === 1);
     await tracker.stop();
     await withClock(world, 400 * DAY_MS, () => world.startTracker(1));

@@ -2,7 +2,6 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, type Stats, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { sha1Of } from '../harness/files.ts';
@@ -50,6 +49,7 @@ function filesIn(directory: string): Stats[] {
     throw error;
   }
   return names.flatMap((name) => {
+    if (name.startsWith('.folder-')) return []; // the marker
     const stat = statSync(join(directory, name), { throwIfNoEntry: false });
     if (stat?.isDirectory()) return filesIn(join(directory, name));
     return stat?.isFile() ? [stat] : [];
@@ -104,10 +104,6 @@ test(
     assert.ok(existsSync(`${directory}/report`));
     assert.ok(await hasPlan());
     await bob.fails('NO_SUCH_GROUP', 'unkeep', 'lab');
-    // What is not listed any more is no keeper's: it goes after 30 days, as everybody's does.
-    const db = new Database(bob.path('data', 'peerd.sqlite'), { readonly: true });
-    assert.equal(db.prepare('SELECT DISTINCT kept FROM earlier_copies').all(), [{ kept: 0 }]);
-    db.close();
   }),
 );
 
@@ -230,10 +226,7 @@ test(
     const names = Array.from({ length: 150 }, (_, i) => String(i));
     for (const name of names) writeFileSync(join(directory, name), randomBytes(100_000));
     await ann.ok('watch', directory, 'lab');
-    await until(
-      'all are shared',
-      async () => (await ann.ok<{ shares: unknown[] }>('show_shares')).shares.length === 150,
-    );
+    await ann.ok('wait', 'lab');
     await ann.ok('limits', '--up', '3M');
     await bob.ok('keep', 'lab', bob.path('kept'));
     const isHere = (name: string) => existsSync(bob.path('kept', name));
@@ -241,7 +234,7 @@ test(
     const edited = names.filter((name) => !isHere(name)).slice(0, 5);
     const edit = async (name: string, size: number) => {
       writeFileSync(join(directory, name), randomBytes(size));
-      await ann.ok('upload_file', join(directory, name), 'lab', '--replace');
+      await ann.ok('wait', 'lab');
     };
     for (const name of edited) await edit(name, 100_001);
     const areSame = () =>

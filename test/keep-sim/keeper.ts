@@ -58,12 +58,12 @@ export class SimKeeper {
       hash,
       sizeBytes: row.size,
       treeBytes: 0,
-      isListed: row.listed,
+      isCurrent: row.listed,
       retiredAtMs: row.retired_at,
       copies: row.copies,
       seeders: row.seeders,
       keepers: row.keepers_online,
-      here: this.held.has(key) ? 'kept' : this.coming.has(key) ? 'coming' : null,
+      here: this.held.has(key) ? 'kept' : this.coming.has(key) ? 'fetching' : null,
     };
   }
 }

@@ -115,7 +115,7 @@ export class KeepSim {
       const plan = keeper.look(this.world);
       for (const content of plan.cancel) keeper.coming.delete(keyOf(content));
       // Others look and act meanwhile.
-      for (const { content, others } of plan.giveUp) this.#later(3_000, () => this.#giveUp(keeper, content, others));
+      for (const { content, others } of plan.evict) this.#later(3_000, () => this.#giveUp(keeper, content, others));
       this.#later(5_000, () => this.#fetch(keeper, [...plan.fetch]));
     });
   }
@@ -132,7 +132,7 @@ export class KeepSim {
     keeper.moves++;
     keeper.held.delete(keyOf(content));
     const wanted = Math.max(2, keeper.options.copies ?? 0);
-    if (content.isListed) assert.ok(this.#copiesOf(content) >= wanted, `${content.fileName}: too few copies are left`);
+    if (content.isCurrent) assert.ok(this.#copiesOf(content) >= wanted, `${content.fileName}: too few copies are left`);
     this.#news();
   }
 

@@ -133,7 +133,7 @@ export class Committer {
     );
     const mayRelease =
       released.length > 0 && db.progress.firstScan === null && !UNDECIDED.some((state) => trees.has(state));
-    return { held, released: mayRelease ? released : [] };
+    return { held, released: mayRelease || db.progress.isWithdrawn ? released : [] };
   }
 
   #takeOver(token: number): void {

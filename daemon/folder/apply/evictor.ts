@@ -42,8 +42,11 @@ export class Evictor {
     return released;
   }
 
-  /** Applies the retention rules to the archive. @param nowMs by a clock that is surely not ahead. @throws MtError */
-  async collect(nowMs: number): Promise<void> {
+  /**
+   * Applies the retention rules to the archive.
+   * @param nowMs by a clock that is surely not ahead. @param isKeeper as in `retain`. @throws MtError
+   */
+  async collect(nowMs: number, isKeeper: boolean): Promise<void> {
     const space = this.#space;
     for (const files of space.archived.pages(BATCH_ITEMS_MAX)) {
       space.disk.release();
@@ -58,7 +61,7 @@ export class Evictor {
           .some((row) => row.state === 'synced' && isSame(row.local, file.local));
         const isExempt = file.fate === 'exempt' || file.fate === 'orphan';
         const facts = { archivedAtMs: file.archivedAtMs, isExempt, retiredAtMs, isInFolder };
-        const verdict = retain(facts, nowMs, space.policy.mode === 'receive');
+        const verdict = retain(facts, nowMs, isKeeper);
         if (verdict === 'discard') this.#archive.discard(file);
         else if (verdict === 'evict' && !space.trees.isBehind()) evictable.push(file);
         else if (isExempt) space.archived.setFate(file, retiredAtMs === 0 ? 'orphan' : 'exempt');

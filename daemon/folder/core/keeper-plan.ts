@@ -1,188 +1,159 @@
-// Decides what a keeper fetches next and what it gives up, from what the group has, what is here, and the room. Knows no disk, no network
-// and no clock. A keeper gives up a copy only by a command of the trackers' log, so that two of them never drop the last ones together.
+// Decides what a keeper fetches and what it evicts, from the group's contents, the local ones and the quota. It is pure. An eviction is
+// only a proposal: the trackers confirm it in their log, so two keepers never drop the last copies together.
 //
-//   fewest copies first;  out of room: expired ──▶ removed files and earlier versions, oldest first ──▶ files that others have enough of
+//   fetch:  current versions with the fewest copies ──▶ retired versions, newest first
+//   evict:  expired versions ──▶ retired versions, oldest first ──▶ current versions with the most copies
+//
+// A retired version is an earlier version of a file, or any version of a removed file.
 import { RETIRED_MS } from '../../../codec/limits.ts';
 import { costOf, peakOf, type Sized } from './room.ts';
 
-/** A listed file is given up only while so many others have all of it, and can be asked for it now: who is off may be gone for good. */
+/** A current version is evicted only while this many other daemons have it and are online: an offline one may never return. */
 export const OTHERS_MIN = 2;
-/** Removed files and earlier versions are fetched only while this part of the room stays free: new files would push them out again. */
-const SPARE_FOR_NEW = 1 / 10;
-/** In one plan: another one follows. */
-const GIVEN_UP_MAX = 1_000;
+/** Retired versions are fetched only while this fraction of the quota stays free, since new files would evict them again. */
+const RESERVE_FOR_NEW = 1 / 10;
+/** Per plan. The next plan continues. */
+const EVICTIONS_MAX = 1_000;
 
+/** The options of `mt keep`. */
 export interface KeepOptions {
   /** null: as much as the disk has. */
   readonly roomBytes: number | null;
-  /** Only files that fewer than so many others keep; null: all. */
+  /** Only files that fewer than this many other keepers have; null: all. */
   readonly copies: number | null;
   /** Earlier versions to keep of each file, however old. */
   readonly versions: number;
 }
 
-/** One content of the group: a listed file, an earlier version, or a version of a removed file. */
+/** One version of a file. */
 export interface Content extends Sized {
   readonly fileName: string;
   readonly version: number;
-  readonly isListed: boolean;
-  /** When it was removed or replaced; Unix ms. */
+  readonly isCurrent: boolean;
+  /** When it was removed or replaced, in Unix ms. */
   readonly retiredAtMs: number | null;
-  /** Other daemons that have all of it; how many of them are keepers, and how many can send it now. */
+  /** Other daemons that have all of it; those of them that are keepers; those that are online. */
   readonly copies: number;
   readonly keepers: number;
   readonly seeders: number;
-  /** `kept`: fetched by this keeper, which may give it up; `own`: here, and not its business; `coming`: being fetched. */
-  readonly here: 'kept' | 'own' | 'coming' | null;
-  /** This keeper has it, in the directory that it had before: it is fetched from there, or given up there. */
-  readonly movesFrom?: object;
+  /** `kept` may be evicted, `pinned` may not. null: it is not on this computer. */
+  readonly here: 'kept' | 'pinned' | 'fetching' | null;
+}
+
+export interface PlannedEviction<C extends Content> {
+  readonly content: C;
+  /** How many other daemons must have it. */
+  readonly others: number;
 }
 
 export interface Plan<C extends Content> {
-  /** In this order; together they fit. */
+  /** By priority. They all fit once the evictions are done. */
   readonly fetch: readonly C[];
-  /** First, so that there is room. `others`: how many others must have it for that. */
-  readonly giveUp: readonly { readonly content: C; readonly others: number }[];
-  /** Under way, and not wanted any more. */
+  readonly evict: readonly PlannedEviction<C>[];
+  /** Running downloads that are no longer wanted. */
   readonly cancel: readonly C[];
-  /** Listed files that are wanted and do not fit. */
+  /** Wanted current versions that do not fit. */
   readonly short: number;
-  /** Listed files that are wanted, and that nobody can send now. */
+  /** Wanted current versions that no online daemon has. */
   readonly sourceless: number;
 }
 
-export interface Situation<C extends Content> {
-  /** By name, then version. */
+export interface PlanInput<C extends Content> {
   readonly contents: readonly C[];
   readonly options: KeepOptions;
-  /** Taken by what this keeper has, whether the group still has it or not; what is coming aside. */
+  /** The cost of everything stored, whether or not the group still knows it. Running downloads are not included. */
   readonly usedBytes: number;
   readonly nowMs: number;
-  /** Another one for each keeper: with equal needs they begin with different files. */
+  /** Differs between keepers, so that they start with different files. */
   readonly salt: number;
 }
 
-export function planKeep<C extends Content>(situation: Situation<C>): Plan<C> {
-  const { contents, options, usedBytes, nowMs, salt } = situation;
-  const isWorthwhile = retention(contents, options, nowMs);
-  const othersMin = Math.max(OTHERS_MIN, options.copies ?? 0);
-  const isNeeded = ({ keepers, movesFrom, seeders }: C) =>
-    options.copies === null || keepers < options.copies || (movesFrom !== undefined && seeders < othersMin);
-  const isWanted = (content: C) => (content.isListed ? isNeeded(content) : isWorthwhile(content));
-  const isInTheWay = earlierInTheWay(contents);
-  const cancel = contents.filter((content) => content.here === 'coming' && !isWanted(content));
-  const left = contents.filter((content) => content.here === null && content.movesFrom && !isWanted(content));
-  const expired = contents.filter((content) => content.here === 'kept' && !content.isListed && !isWorthwhile(content));
-  const holds = new Holds(contents, new Set(expired), options, usedBytes);
-  cancel.push(...holds.stopComing(new Set(cancel)));
-  holds.shrink();
+export function planKeep<C extends Content>({ contents, options, usedBytes, nowMs, salt }: PlanInput<C>): Plan<C> {
+  const isRetained = retention(contents, options, nowMs);
+  const isWanted = (content: C): boolean =>
+    content.isCurrent ? options.copies === null || content.keepers < options.copies : isRetained(content);
+  const cancel = contents.filter((content) => content.here === 'fetching' && !isWanted(content));
+  const expired = contents.filter((content) => content.here === 'kept' && !content.isCurrent && !isRetained(content));
+  const budget = new Budget(contents, new Set(expired), options, usedBytes);
+  const stopped = budget.stopDownloads(new Set(cancel));
+  budget.shrink();
   const wanted = contents.filter((content) => content.here === null && isWanted(content));
+  const current = wanted.filter(({ isCurrent }) => isCurrent);
   const fetch: C[] = [];
   let [short, sourceless] = [0, 0];
-  const files = wanted.filter(({ isListed }) => isListed);
-  for (const content of byNeed(files, salt)) {
+  for (const content of rarestFirst(current, salt)) {
     if (content.seeders === 0) sourceless++;
-    else if (holds.makeRoom(content)) fetch.push(content);
+    else if (budget.makeRoom(content)) fetch.push(content);
     else short++;
   }
-  // Only now: for a newest version that does not fit, an earlier one would be cancelled and fetched for ever.
-  const next = new Set(fetch.map(({ fileName }) => fileName));
-  const stopped = new Set(cancel);
-  cancel.push(...contents.filter((one) => isInTheWay(one) && next.has(one.fileName) && !stopped.has(one)));
-  const spare = (options.roomBytes ?? 0) * SPARE_FOR_NEW;
-  const retired = wanted.filter(({ isListed, seeders }) => !isListed && seeders > 0);
+  const reserve = (options.roomBytes ?? 0) * RESERVE_FOR_NEW;
+  const retired = wanted.filter(({ isCurrent, seeders }) => !isCurrent && seeders > 0);
   for (const content of retired.sort((a, b) => b.retiredAtMs! - a.retiredAtMs!)) {
-    if (holds.freeBytes - peakOf(content) >= (content.movesFrom ? 0 : spare)) {
-      holds.take(content);
-      fetch.push(content);
-    }
+    if (budget.freeBytes - peakOf(content) < reserve) continue;
+    budget.take(content);
+    fetch.push(content);
   }
-  return {
-    fetch,
-    giveUp: [
-      ...[...expired, ...left].map((content) => ({ content, others: content.isListed ? othersMin : 0 })),
-      ...holds.givenUp,
-    ],
-    cancel,
-    short,
-    sourceless,
-  };
+  const evict = [...expired.map((content) => ({ content, others: 0 })), ...budget.evictions];
+  return { fetch, evict, cancel: [...cancel, ...stopped], short, sourceless };
 }
 
-/** Which of the removed files and earlier versions are to be here. */
+/** Which retired versions this keeper should have. */
 function retention(
   contents: readonly Content[],
   { versions }: KeepOptions,
   nowMs: number,
 ): (content: Content) => boolean {
-  /** Of each listed file, the first of the versions that are kept however old. */
+  /** For each current file, the oldest version that `--versions` covers. */
   const firstKept = new Map<string, number>();
-  if (versions > 0) {
-    const earlier = new Map<string, number[]>();
-    const listed = new Map(contents.filter(({ isListed }) => isListed).map((content) => [content.fileName, content]));
-    for (const { fileName, version, isListed } of contents) {
-      const newest = listed.get(fileName);
-      if (isListed || !newest || version >= newest.version) continue;
-      earlier.set(fileName, [...(earlier.get(fileName) ?? []), version]);
-    }
-    for (const [name, numbers] of earlier)
-      firstKept.set(name, numbers.sort((a, b) => a - b).at(-versions) ?? numbers[0]!);
+  for (const [name, all] of Map.groupBy(versions > 0 ? contents : [], ({ fileName }) => fileName)) {
+    const current = all.find(({ isCurrent }) => isCurrent)?.version ?? 0;
+    const earlier = all.map(({ version }) => version).filter((version) => version < current);
+    if (earlier.length > 0) firstKept.set(name, earlier.sort((a, b) => a - b).slice(-versions)[0]!);
   }
-  return ({ fileName, version, retiredAtMs, copies, here, movesFrom }) => {
+  return ({ fileName, version, retiredAtMs, copies, here }) => {
     if (version >= (firstKept.get(fileName) ?? Number.POSITIVE_INFINITY)) return true;
     if (retiredAtMs === null || nowMs - retiredAtMs > RETIRED_MS) return false;
-    // What is here stays; of the rest, what the next loss would end is saved.
-    return here !== null || movesFrom !== undefined || copies < OTHERS_MIN;
+    // A version is fetched only if the loss of one computer would destroy it.
+    return here !== null || copies < OTHERS_MIN;
   };
 }
 
-/** One download of a name runs at a time. Who has an earlier version may be slow or gone, and the newest waits for nobody. */
-function earlierInTheWay(contents: readonly Content[]): (content: Content) => boolean {
-  const isEarlierComing = ({ here, isListed }: Content) => here === 'coming' && !isListed;
-  if (!contents.some(isEarlierComing)) return () => false;
-  const isAwaited = ({ here, isListed, seeders }: Content) => isListed && here === null && seeders > 0;
-  const awaited = new Set(contents.filter(isAwaited).map(({ fileName }) => fileName));
-  return (content) => isEarlierComing(content) && awaited.has(content.fileName);
-}
-
-/** Fewest copies first; ties in another order at each keeper. */
-function byNeed<C extends Content>(files: readonly C[], salt: number): C[] {
-  const keyed = files.map((content) => ({ content, key: scatter(content.fileName, salt) }));
+/** Ties are ordered differently by each keeper. */
+function rarestFirst<C extends Content>(files: readonly C[], salt: number): C[] {
+  const keyed = files.map((content) => ({ content, key: fnv1a(content.fileName, salt) }));
   keyed.sort((a, b) => a.content.copies - b.content.copies || a.key - b.key);
   return keyed.map(({ content }) => content);
 }
 
-/** FNV-1a. */
-function scatter(text: string, salt: number): number {
+function fnv1a(text: string, salt: number): number {
   let hash = (0x811c9dc5 ^ salt) >>> 0;
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193) >>> 0;
   return hash;
 }
 
-/** What is here and may go, and the room that is left. */
-class Holds<C extends Content> {
-  readonly givenUp: { content: C; others: number }[] = [];
+/** The free part of the quota, and the contents that can be evicted to enlarge it. */
+class Budget<C extends Content> {
+  readonly evictions: PlannedEviction<C>[] = [];
   freeBytes: number;
   readonly #othersMin: number;
-  /** Removed files and earlier versions, oldest first; then files, what most others have first. */
-  #going: C[];
-  /** Being fetched; what most others have first. */
-  readonly #coming: readonly C[];
-  /** What could go at most for a file, by how many others have that. */
-  readonly #reach = new Map<number, number>();
+  /** In the order of eviction. */
+  #candidates: C[];
+  /** Most copies first. */
+  readonly #downloads: readonly C[];
+  /** The bytes that can be freed for a file, by its number of copies. */
+  readonly #evictableBytes = new Map<number, number>();
 
   constructor(contents: readonly C[], expired: ReadonlySet<C>, { roomBytes, copies }: KeepOptions, usedBytes: number) {
     this.#othersMin = Math.max(OTHERS_MIN, copies ?? 0);
     const kept = contents.filter((content) => content.here === 'kept' && !expired.has(content));
-    const coming = contents.filter(({ here }) => here === 'coming');
-    this.#coming = coming.toSorted((a, b) => b.copies - a.copies);
-    const taken = usedBytes - sumOf([...expired]) + sumOf(coming);
+    this.#downloads = contents.filter(({ here }) => here === 'fetching').sort((a, b) => b.copies - a.copies);
+    const taken = usedBytes - totalCost([...expired]) + totalCost(this.#downloads);
     this.freeBytes = (roomBytes ?? Number.POSITIVE_INFINITY) - taken;
-    // The version before one that is coming saves most of its bytes: it goes last.
-    const updated = new Set(coming.map(({ fileName }) => fileName));
-    const rank = ({ fileName, retiredAtMs }: C) => (updated.has(fileName) ? Number.MAX_VALUE : retiredAtMs!);
-    const retired = kept.filter(({ isListed }) => !isListed).sort((a, b) => rank(a) - rank(b));
-    this.#going = [...retired, ...kept.filter(({ isListed }) => isListed).sort((a, b) => b.copies - a.copies)];
+    // The predecessor of a running download is the basis of its delta transfer, so it is evicted last.
+    const updated = new Set(this.#downloads.map(({ fileName }) => fileName));
+    const rank = ({ fileName, retiredAtMs }: C): number => (updated.has(fileName) ? Number.MAX_VALUE : retiredAtMs!);
+    const retired = kept.filter(({ isCurrent }) => !isCurrent).sort((a, b) => rank(a) - rank(b));
+    this.#candidates = [...retired, ...kept.filter(({ isCurrent }) => isCurrent).sort((a, b) => b.copies - a.copies)];
   }
 
   take(content: C): void {
@@ -190,60 +161,58 @@ class Holds<C extends Content> {
   }
 
   /**
-   * Its user gave it less room than it has taken: what is still coming goes first, and nobody misses it.
-   * @param cancelled are not wanted any more. @returns what is to be cancelled, too.
+   * When the quota is exceeded, downloads are cancelled before anything is evicted.
+   * @param cancelled downloads that end in any case. @returns the further ones to cancel.
    */
-  stopComing(cancelled: ReadonlySet<C>): C[] {
-    this.freeBytes += sumOf([...cancelled]);
-    const stopped = enough(
-      this.#coming.filter((content) => !cancelled.has(content)),
-      -this.freeBytes,
-    );
-    this.freeBytes += sumOf(stopped);
+  stopDownloads(cancelled: ReadonlySet<C>): C[] {
+    this.freeBytes += totalCost([...cancelled]);
+    const running = this.#downloads.filter((content) => !cancelled.has(content));
+    const stopped = prefixOf(running, -this.freeBytes);
+    this.freeBytes += totalCost(stopped);
     return stopped;
   }
 
-  /** Then a file that one other has may go too, for that is what it is told. */
+  /** Evicts until the quota holds. If need be, one other copy is enough. */
   shrink(): void {
     for (const others of [this.#othersMin, 1]) {
       if (this.freeBytes >= 0) return;
-      const mayGo = this.#going.filter(({ isListed, seeders }) => !isListed || seeders >= others);
-      this.#giveUp(fewest(mayGo, -this.freeBytes), others);
+      const evictable = this.#candidates.filter(({ isCurrent, seeders }) => !isCurrent || seeders >= others);
+      this.#evict(minimalSubset(evictable, -this.freeBytes), others);
     }
   }
 
-  /** @returns false: it does not fit, and too little may go for it. */
+  /** @returns false if it does not fit, even after all evictions that its rarity justifies. */
   makeRoom(content: C): boolean {
     const missing = peakOf(content) - this.freeBytes;
     if (missing > 0) {
-      if (this.givenUp.length >= GIVEN_UP_MAX || this.#reachOf(content.copies) < missing) return false;
-      this.#giveUp(fewest(this.#mayGoFor(content.copies), missing), this.#othersMin);
+      if (this.evictions.length >= EVICTIONS_MAX || this.#evictableBytesFor(content.copies) < missing) return false;
+      this.#evict(minimalSubset(this.#evictableFor(content.copies), missing), this.#othersMin);
     }
     this.take(content);
     return true;
   }
 
-  #mayGoFor(copies: number): C[] {
-    return this.#going.filter((one) => !one.isListed || (one.seeders >= this.#othersMin && one.copies > copies));
+  #evictableFor(copies: number): C[] {
+    return this.#candidates.filter((one) => !one.isCurrent || (one.seeders >= this.#othersMin && one.copies > copies));
   }
 
-  #reachOf(copies: number): number {
-    const known = this.#reach.get(copies) ?? sumOf(this.#mayGoFor(copies));
-    this.#reach.set(copies, known);
-    return known;
+  #evictableBytesFor(copies: number): number {
+    const bytes = this.#evictableBytes.get(copies) ?? totalCost(this.#evictableFor(copies));
+    this.#evictableBytes.set(copies, bytes);
+    return bytes;
   }
 
-  #giveUp(contents: readonly C[], others: number): void {
-    const gone = new Set(contents);
-    this.givenUp.push(...contents.map((content) => ({ content, others: content.isListed ? others : 0 })));
-    this.freeBytes += sumOf(contents);
-    this.#going = this.#going.filter((content) => !gone.has(content));
-    this.#reach.clear();
+  #evict(contents: readonly C[], others: number): void {
+    const evicted = new Set(contents);
+    for (const content of contents) this.evictions.push({ content, others: content.isCurrent ? others : 0 });
+    this.freeBytes += totalCost(contents);
+    this.#candidates = this.#candidates.filter((content) => !evicted.has(content));
+    this.#evictableBytes.clear();
   }
 }
 
-/** The first of them that take so many bytes together. */
-function enough<C extends Content>(contents: readonly C[], bytes: number): C[] {
+/** The shortest prefix that costs at least `bytes`. */
+function prefixOf<C extends Content>(contents: readonly C[], bytes: number): C[] {
   let left = bytes;
   return contents.filter((content) => {
     if (left <= 0) return false;
@@ -252,11 +221,11 @@ function enough<C extends Content>(contents: readonly C[], bytes: number): C[] {
   });
 }
 
-/** The same without those that need not go: so nothing of it fits into what is left, and comes back. The last of them stay first. */
-function fewest<C extends Content>(contents: readonly C[], bytes: number): C[] {
-  const going = enough(contents, bytes);
-  let excess = sumOf(going) - bytes;
-  const needed = going.toReversed().filter((one) => {
+/** That prefix without the contents that it can spare, last ones first. Otherwise the next plan would fetch them again. */
+function minimalSubset<C extends Content>(contents: readonly C[], bytes: number): C[] {
+  const prefix = prefixOf(contents, bytes);
+  let excess = totalCost(prefix) - bytes;
+  const needed = prefix.toReversed().filter((one) => {
     if (costOf(one) > excess) return true;
     excess -= costOf(one);
     return false;
@@ -264,6 +233,6 @@ function fewest<C extends Content>(contents: readonly C[], bytes: number): C[] {
   return needed.reverse();
 }
 
-function sumOf(contents: readonly Content[]): number {
+function totalCost(contents: readonly Content[]): number {
   return contents.reduce((sum, content) => sum + costOf(content), 0);
 }

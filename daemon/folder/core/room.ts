@@ -1,26 +1,25 @@
-// What a content takes of a disk. Computes only.
+// The disk space that a content takes, as a keeper's quota counts it.
 
 const BLOCK_BYTES = 4096;
-/** An entry of a directory's list, with a short path. */
+/** The size of an entry with a short path in a bundle's tree document. */
 const TREE_ENTRY_BYTES = 32;
-/** Below this part of its size, what a file wastes of its last block is not counted. */
-const WASTE_COUNTED = 1 / 100;
+/** The unused rest of the last block counts only if it exceeds this fraction of the content. */
+const SLACK_COUNTED = 1 / 100;
 
 export interface Sized {
-  /** Of the whole content. */
   readonly sizeBytes: number;
-  /** Of a directory: bytes of the list that it begins with; 0: it is a file. */
+  /** The size of a bundle's tree document, which `sizeBytes` includes; 0 for a file. */
   readonly treeBytes: number;
 }
 
-/** On the disk for good: small files take whole blocks. */
+/** The space of a stored content. Small files take whole blocks. */
 export function costOf({ sizeBytes, treeBytes }: Sized): number {
   const blocks = Math.ceil(sizeBytes / BLOCK_BYTES) * BLOCK_BYTES;
-  const waste = Math.floor(treeBytes / TREE_ENTRY_BYTES) * BLOCK_BYTES + blocks - sizeBytes;
-  return waste > sizeBytes * WASTE_COUNTED ? sizeBytes + waste : sizeBytes;
+  const slack = Math.floor(treeBytes / TREE_ENTRY_BYTES) * BLOCK_BYTES + blocks - sizeBytes;
+  return slack > sizeBytes * SLACK_COUNTED ? sizeBytes + slack : sizeBytes;
 }
 
-/** While it is fetched: a directory is unpacked beside its content. */
+/** The space during the download: a bundle is unpacked beside its packed form. */
 export function peakOf(content: Sized): number {
   return costOf(content) + (content.treeBytes > 0 ? content.sizeBytes : 0);
 }

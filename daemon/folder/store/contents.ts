@@ -61,6 +61,11 @@ export class Contents {
     this.#db.sql.exec('INSERT OR IGNORE INTO claims SELECT lower(hex(hash)) FROM manifests');
   }
 
+  /** The hashes of all manifests. */
+  hashes(): string[] {
+    return this.#db.sql.prepare('SELECT lower(hex(hash)) FROM manifests').pluck().all() as string[];
+  }
+
   claims(limit: number): string[] {
     return this.#claims.all(limit) as string[];
   }

@@ -88,6 +88,8 @@ export interface Progress {
   reported: string;
   /** A safe first sync whose scan has not finished. `restored`: another program may still be copying files back. */
   firstScan: 'new' | 'restored' | null;
+  /** The folder has ended and its directory is missing, so the trackers do not count its contents. */
+  isWithdrawn?: true;
 }
 
 export class FolderDb {

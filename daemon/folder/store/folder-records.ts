@@ -1,16 +1,16 @@
 // The table `folders` in the daemon's database: which directories a user syncs, watches or keeps, and how. Knows only SQL.
 import type { Statement } from 'better-sqlite3';
 import type { Sqlite } from '../../store/store.ts';
+import type { KeepOptions } from '../core/keeper-plan.ts';
 import type { FolderSettings } from '../policy.ts';
 
-/** The limits of `mt keep`. */
-export interface KeepOptions {
-  /** null: as much as the disk has. */
-  readonly roomBytes: number | null;
-  /** Only files that fewer than this many others keep; null: all. */
-  readonly copies: number | null;
-  /** Earlier versions to keep of each file, however old. */
-  readonly versions: number;
+/** The directory that a folder is leaving. */
+export interface MoveSource {
+  readonly path: string;
+  /** Decimal. */
+  readonly inode: string;
+  /** Everything in it moves, not only the group's files. */
+  readonly isWhole: boolean;
 }
 
 export interface FolderRecord extends Omit<FolderSettings, 'nested'> {
@@ -22,6 +22,8 @@ export interface FolderRecord extends Omit<FolderSettings, 'nested'> {
   readonly path: string;
   readonly inode: bigint;
   readonly keep: KeepOptions;
+  /** Set until its files have arrived at `path`. */
+  readonly movingFrom: MoveSource | null;
   /** A keeper of release 0.2.0 that its user has not named again. Until it has a marker, its archive directory proves the root. */
   readonly isUpgraded?: boolean;
 }
@@ -36,7 +38,7 @@ export interface StoppedFile {
 
 export const DEFAULT_SETTINGS: Pick<
   FolderRecord,
-  'isActive' | 'isPaused' | 'selection' | 'localRules' | 'isDeep' | 'keep'
+  'isActive' | 'isPaused' | 'selection' | 'localRules' | 'isDeep' | 'keep' | 'movingFrom'
 > = {
   isActive: true,
   isPaused: false,
@@ -44,6 +46,7 @@ export const DEFAULT_SETTINGS: Pick<
   localRules: [],
   isDeep: true,
   keep: { roomBytes: null, copies: null, versions: 0 },
+  movingFrom: null,
 };
 
 interface Row {

@@ -1,6 +1,15 @@
 // The base, local and remote trees of a folder in SQLite. Rows are ordered by directory, then name, so a parent comes before its children.
 import type { Statement } from 'better-sqlite3';
-import { emptyRow, hasContent, isIdentical, isSame, type Row, type RowState, type TreeView } from '../core/entries.ts';
+import {
+  emptyRow,
+  hasContent,
+  isIdentical,
+  isSame,
+  type Local,
+  type Row,
+  type RowState,
+  type TreeView,
+} from '../core/entries.ts';
 import type { Contents } from './contents.ts';
 import type { FolderDb } from './folder-db.ts';
 import {
@@ -197,6 +206,18 @@ export class Trees implements TreeView {
     const where = which === 'all' ? SHARED : `${SHARED} AND remote <> '='`;
     const path = `CASE parent WHEN '' THEN name ELSE parent || '/' || name END`;
     return this.#prepare(`SELECT ${path} FROM entries WHERE ${where}`).pluck().all() as string[];
+  }
+
+  /** The size of the group's files that the disk lacks. */
+  missingBytes(): number {
+    const query = `SELECT coalesce(sum(size), 0) FROM entries WHERE state <> 'synced' AND behind = 1`;
+    return this.#prepare(query).pluck().get() as number;
+  }
+
+  /** The file or bundle of every row that counts as a copy. Reads the whole table. */
+  heldContents(): Pick<Local, 'kind' | 'content' | 'size'>[] {
+    const columns = `base ->> '$[0][0]' AS kind, base ->> '$[0][1]' AS content, base ->> '$[0][3]' AS size`;
+    return this.#prepare(`SELECT ${columns} FROM entries WHERE held IS NOT NULL`).all() as Local[];
   }
 
   /** After a rollback, or a statement that changed many rows. */

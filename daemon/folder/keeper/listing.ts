@@ -1,0 +1,42 @@
+// Reads the versions of a group's files from the trackers, with the number of copies of each.
+import type { TrackerClient } from '../../trackers/client.ts';
+import { rowsIn } from '../../trackers/listing.ts';
+import type { Content } from '../core/keeper-plan.ts';
+import { hexOf } from '../tracker-port.ts';
+
+/** For 100,000 files from a busy tracker. */
+const LISTING_MS_MAX = 120_000;
+/** Listing is work for the trackers too: the pause after one is 20 s for 100,000 versions. */
+export const PAUSE_MS_PER_VERSION = 0.2;
+
+export interface Listed extends Omit<Content, 'here'> {
+  /** Hex. */
+  readonly hash: string;
+  readonly keepersOnline: number;
+  /** The trackers count this daemon as a copy. */
+  readonly isCounted: boolean;
+}
+
+/** A version that no daemon has in full is not listed. @throws MtError */
+export async function* listVersions(
+  client: TrackerClient,
+  group_id: string,
+  signal: AbortSignal,
+): AsyncGenerator<Listed[]> {
+  for await (const page of client.pages('list_contents', { group_id }, { signal, timeoutMs: LISTING_MS_MAX })) {
+    yield rowsIn(page).map((row) => ({
+      fileName: row.file_name,
+      version: row.version,
+      hash: hexOf(row.manifest_hash),
+      sizeBytes: row.size,
+      treeBytes: row.tree_size ?? 0,
+      isCurrent: row.listed,
+      retiredAtMs: row.retired_at,
+      copies: row.copies,
+      keepers: row.keepers,
+      keepersOnline: row.keepers_online,
+      seeders: row.seeders,
+      isCounted: row.here,
+    }));
+  }
+}
