@@ -1,6 +1,7 @@
 // A folder's files as the commands for single files see them: by their name in the group. Every answer is read from the trees.
 import { join } from 'node:path';
 import type { ShareRow } from '../../codec/control-api.ts';
+import { isMtError } from '../../codec/errors.ts';
 import { fileNameOfPath, pathOfFileName } from '../../codec/group-path.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import type { LocalVersion, ServableShare } from '../store/share-store.ts';
@@ -20,7 +21,9 @@ export class FolderFiles {
   readonly #all: () => readonly Folder[];
 
   constructor(all: () => readonly Folder[]) {
-    this.#all = () => all().filter(({ signal }) => !signal.aborted);
+    // Nothing is shared with a group that the user has left.
+    const isMember = ({ engine }: Folder): boolean => !isMtError(engine.trackerError, 'NOT_MEMBER', 'NO_SUCH_GROUP');
+    this.#all = () => all().filter((folder) => !folder.signal.aborted && isMember(folder));
   }
 
   /** In every folder of the group; unchanged and current ones first, and of those the one in a watched directory. */
