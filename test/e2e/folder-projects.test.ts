@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert';
 import type { IgnoreRule } from '../../codec/folder-api.ts';
 import { makeFile, sha1Of } from '../harness/files.ts';
 import { contentOf, expectEverywhere, Folder, runSideBySide, settle } from '../harness/folders.ts';
+import { until } from '../harness/until.ts';
 
 const MIB = 2 ** 20;
 const modeOf = (path: string) => statSync(path).mode & 0o777;
@@ -161,7 +162,8 @@ runSideBySide('folder projects', [
       await b.ok('sync', '--pause');
       b.write({ 'd/unpublished': 'new' });
       await b.ok('sync', '--skip', 'd', '--resume');
-      await b.member.mt('wait', b.group, '--timeout', '60');
+      const staying = async () => (await b.status()).troubles.map(({ file }) => file);
+      await until('both are named', async () => (await staying()).length === 2, { everyMs: 200 });
       assert.equal(b.content(), { 'd/last': 'only here', 'd/unpublished': 'new' });
       await a.ok('sync', '--resume');
       await a.untilHas('d/last', 'only here');

@@ -8,6 +8,7 @@ import type { FolderRow } from '../../codec/folder-api.ts';
 import { makeFile } from '../harness/files.ts';
 import { expectEverywhere, type Folder, Scene, settle } from '../harness/folders.ts';
 import { mountRefusal, withMount } from '../harness/mount.ts';
+import { netnsRefusal, withNetns } from '../harness/netns.ts';
 import { testOrSkip } from '../harness/skip.ts';
 import { until } from '../harness/until.ts';
 import { inWorld, type World } from '../harness/world.ts';
@@ -16,22 +17,30 @@ const test = suite('folder status');
 const MIB = 2 ** 20;
 const LEVEL_OF = { up_to_date: 'good', offline: 'warning', attention: 'broken' } as const;
 
-function inScene(body: (scene: Scene) => Promise<void>): () => Promise<void> {
-  return inWorld(async (world) => {
-    await world.startTrackers();
-    await body(new Scene(world, 'lab', await world.people('ann', 'bob')));
-  }, 1);
+/** In a network namespace, because `mt doctor` examines the network. */
+function testInScene(name: string, refusal: string | null, body: (scene: Scene) => Promise<void>): void {
+  const inNamespace = (netns: string) =>
+    inWorld(
+      async (world) => {
+        await world.startTrackers();
+        await body(new Scene(world, 'lab', await world.people('ann', 'bob')));
+      },
+      { trackerCount: 1, netns },
+    )();
+  testOrSkip(test, name, refusal ?? netnsRefusal(), () => withNetns([], inNamespace));
 }
 
 /** Waits for the status, and checks that every command agrees. @returns the paths with a problem. */
-async function reports(folder: Folder, status: keyof typeof LEVEL_OF): Promise<(string | null)[]> {
+async function reports({ world }: Scene, folder: Folder, status: keyof typeof LEVEL_OF): Promise<(string | null)[]> {
   const { troubles } = await folder.untilStatus(status);
   const { synced } = await folder.member.ok<{ synced: FolderRow[] }>('sync');
   const { folders } = await folder.member.ok<{ folders: FolderRow[] }>('status');
   for (const row of [synced[0]!, folders[0]!]) {
     assert.equal([row.status, row.state === 'complete'], [status, status === 'up_to_date']);
   }
-  const doctor = await folder.member.mt('doctor', '--json', '--timeout', '2');
+  const { socket, dir } = folder.member;
+  const doctor = await world.mt(socket, ['doctor', '--json', '--timeout', '2'], dir, {}, '', world.netns);
+
   const { checks } = JSON.parse(doctor.stdout) as { checks: Finding[] };
   assert.is(checks.find(({ check }) => check === 'folder')?.level, LEVEL_OF[status]);
   if (status === 'attention') assert.is(doctor.code, 9);
@@ -43,84 +52,76 @@ async function setLimit(world: World, ...flags: string[]): Promise<void> {
   assert.is((await limits.exit()).code, 0, limits.stderr);
 }
 
-test(
-  'a refused edit, a missing folder, a stopped tracker and a limit',
-  inScene(async (scene) => {
-    const { world } = scene;
-    const [a, b] = await scene.pair({ plan: 'one' }, { team: false });
-    assert.equal(await reports(b, 'up_to_date'), []);
+testInScene('a refused edit, a missing folder, a stopped tracker and a limit', null, async (scene) => {
+  const { world } = scene;
+  const [a, b] = await scene.pair({ plan: 'one' }, { team: false });
+  assert.equal(await reports(scene, b, 'up_to_date'), []);
 
-    b.write({ plan: 'by bob' });
-    assert.equal(await reports(b, 'attention'), ['plan']);
-    await a.ok('allow_edits', 'everyone');
-    await a.untilHas('plan', 'by bob');
+  b.write({ plan: 'by bob' });
+  assert.equal(await reports(scene, b, 'attention'), ['plan']);
+  await a.ok('allow_edits', 'everyone');
+  await a.untilHas('plan', 'by bob');
 
-    renameSync(b.root, `${b.root}-away`);
-    assert.equal(await reports(b, 'attention'), [null]);
-    a.write({ plan: 'while away' });
-    renameSync(`${b.root}-away`, b.root);
-    await b.untilHas('plan', 'while away');
+  renameSync(b.root, `${b.root}-away`);
+  assert.equal(await reports(scene, b, 'attention'), [null]);
+  a.write({ plan: 'while away' });
+  renameSync(`${b.root}-away`, b.root);
+  await b.untilHas('plan', 'while away');
 
-    await world.trackers.get(1)!.stop();
-    b.write({ plan: 'offline' });
-    await reports(b, 'offline');
-    await b.member.fails('TIMEOUT', 'wait', 'lab', '--timeout', '1');
-    await world.startTracker(1);
-    await a.untilHas('plan', 'offline');
+  await world.trackers.get(1)!.stop();
+  b.write({ plan: 'offline' });
+  await reports(scene, b, 'offline');
+  await b.member.fails('TIMEOUT', 'wait', 'lab', '--timeout', '1');
+  await world.startTracker(1);
+  await a.untilHas('plan', 'offline');
 
-    await setLimit(world, '--files-per-user', '1');
-    // A member with a folder may have KEPT_FACTOR times the limit.
-    const many = Object.fromEntries(Array.from({ length: KEPT_FACTOR + 2 }, (_, index) => [`f${index}`, `${index}`]));
-    a.write(many);
-    assert.ok((await reports(a, 'attention')).length > 0);
-    await setLimit(world, '--files-per-user', '100');
-    await until('all have arrived', () => Object.keys(many).every((path) => b.read(path) !== null), {
-      timeoutMs: 20_000,
-    });
-    await expectEverywhere([a, b], { plan: 'offline', ...many });
-    assert.equal(await reports(a, 'up_to_date'), []);
-  }),
-);
+  await setLimit(world, '--files-per-user', '1');
+  // A member with a folder may have KEPT_FACTOR times the limit.
+  const many = Object.fromEntries(Array.from({ length: KEPT_FACTOR + 2 }, (_, index) => [`f${index}`, `${index}`]));
+  a.write(many);
+  assert.ok((await reports(scene, a, 'attention')).length > 0);
+  await setLimit(world, '--files-per-user', '100');
+  await until('all have arrived', () => Object.keys(many).every((path) => b.read(path) !== null), {
+    timeoutMs: 20_000,
+  });
+  await expectEverywhere([a, b], { plan: 'offline', ...many });
+  assert.equal(await reports(scene, a, 'up_to_date'), []);
+});
 
-testOrSkip(
-  test,
-  'a full disk',
-  mountRefusal(),
-  inScene(async (scene) => {
-    const [a, b] = await scene.join();
-    await withMount(b.root, 'size=16m', async () => {
-      await b.sync();
-      await b.ok('ignore', '--local', 'filler');
-      a.write({});
-      makeFile(b.path('filler'), 14 * MIB, 'filler');
-      makeFile(a.path('film'), 4 * MIB, 'film');
-      await settle(await a.sync());
-      assert.ok((await reports(b, 'attention')).includes('film'));
-      b.remove('filler');
-      await b.untilStatus('up_to_date');
-      assert.is(b.read('film'), a.read('film'));
-      await b.ok('unsync');
-    });
-  }),
-);
+testInScene('a full disk', mountRefusal(), async (scene) => {
+  const [a, b] = await scene.join();
+  await withMount(b.root, 'size=16m', async () => {
+    // `ip netns exec` gives a program the mounts that exist when it starts.
+    await b.member.program.stop();
+    await b.member.start();
+    await b.sync();
+    await b.ok('ignore', '--local', 'filler');
+    a.write({});
+    makeFile(b.path('filler'), 14 * MIB, 'filler');
+    makeFile(a.path('film'), 4 * MIB, 'film');
+    await settle(await a.sync());
+    assert.ok((await reports(scene, b, 'attention')).includes('film'));
+    b.remove('filler');
+    await b.untilStatus('up_to_date');
+    assert.is(b.read('film'), a.read('film'));
+    await b.ok('unsync');
+  });
+});
 
-test(
-  'at the metadata limit, intermediate versions are forgotten before a deleted file',
-  inScene(async (scene) => {
-    await setLimit(scene.world, '--metadata-per-user', '64K');
-    const [a, b] = await scene.pair({ deleted: 'the only copy' });
-    a.remove('deleted');
-    await expectEverywhere([a, b], {});
-    // The manifest of each version takes 6.5 KB.
-    const saves = 14;
-    for (let save = 0; save < saves; save++) {
-      makeFile(a.path('large'), 8 * MIB + save, 'large');
-      await a.ok('wait', '--everyone');
-    }
-    assert.ok((await a.versionsOf('large')).length < saves, 'the limit was reached');
-    await a.ok('restore_file', 'deleted');
-    await a.untilHas('deleted', 'the only copy');
-  }),
-);
+testInScene('at the metadata limit, intermediate versions are forgotten before a deleted file', null, async (scene) => {
+  await setLimit(scene.world, '--metadata-per-user', '64K');
+  const [a, b] = await scene.pair({ deleted: 'the only copy' });
+  a.remove('deleted');
+  await expectEverywhere([a, b], {});
+  // The manifest of each version takes 6.5 KB.
+  const saves = 14;
+  for (let save = 0; save < saves; save++) {
+    makeFile(a.path('large'), 8 * MIB + save, 'large');
+    await a.ok('wait', '--everyone');
+  }
+  assert.ok((await a.versionsOf('large')).length < saves, 'the limit was reached');
+  await a.ok('restore_file', 'deleted');
+  await a.untilHas('deleted', 'the only copy');
+});
 
 test.run();

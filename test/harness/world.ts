@@ -163,17 +163,17 @@ export class World {
   readonly env: NodeJS.ProcessEnv;
   /** Which programs are started from now on: test/harness/release.ts has earlier ones. */
   bins: Bins = BINS;
+  readonly netns: string | undefined;
   readonly #startsMt: boolean;
   readonly trackers = new Map<number, Program>();
   readonly daemons: Daemon[] = [];
   readonly #programs: Program[] = [];
   readonly #trackerCount: number;
   readonly #addresses: readonly Address[] | undefined;
-  readonly #netns: string | undefined;
 
   constructor({ trackerCount = 3, addresses, netns, asMacos = false, startsMt = false }: WorldOptions = {}) {
     this.#trackerCount = trackerCount;
-    this.#netns = netns;
+    this.netns = netns;
     this.#startsMt = startsMt;
     this.#addresses = addresses;
     for (const name of ['home', 'state', 'run']) mkdirSync(join(this.dir, name), { mode: 0o700 });
@@ -208,7 +208,7 @@ export class World {
     return this.#addresses?.[this.#trackerCount + index] ?? { host: `${this.#net}.${100 + index}`, port: DAEMON_PORT };
   }
 
-  spawn(name: string, bin: string, args: string[], netns = this.#netns, cwd = this.dir): Program {
+  spawn(name: string, bin: string, args: string[], netns = this.netns, cwd = this.dir): Program {
     const program = new Program({ name, bin, args, env: this.env, cwd, netns });
     this.#programs.push(program);
     return program;
