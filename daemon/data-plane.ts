@@ -1,5 +1,5 @@
-// The data plane of one daemon: the listener, the disk workers, memory, limits, and the downloads and shares that use them. This file
-// connects these parts and passes news on; the parts make all decisions.
+// The data plane of one daemon: the peer listener, disk workers, buffers, rate limits, and the downloads and shares
+// that use them. This file only wires the parts together and forwards events.
 import { createPrivateKey } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -20,9 +20,9 @@ import { SmallFileFetcher } from './download/small-files.ts';
 import type { StagedDownload } from './download/staged/staged-download.ts';
 import { StagedDownloads } from './download/staged/staged-downloads.ts';
 import { withFolders } from './download/with-folders.ts';
-import { Answering } from './peer/answering.ts';
-import { Calling } from './peer/calling.ts';
-import { Door, type KeptPort } from './peer/door.ts';
+import { ReversalResponder } from './peer/answering.ts';
+import { ReversalRequester } from './peer/calling.ts';
+import { type KeptPort, ListenPort } from './peer/door.ts';
 import { PeerListener } from './peer/listener.ts';
 import { Serving } from './peer/serving.ts';
 import { peerTlsOptions } from './peer/tls.ts';
@@ -31,7 +31,7 @@ import { DownloadStore } from './store/download-store.ts';
 import type { Sqlite } from './store/store.ts';
 import { notLoggedIn } from './trackers/errors.ts';
 import { BufferPool } from './transfer/buffer-pool.ts';
-import { Courtesy } from './transfer/courtesy.ts';
+import { BackgroundLimiter } from './transfer/courtesy.ts';
 import type { BatchRequest, StagedContent, StagingRequest } from './transfer/folder-ports.ts';
 import { Limiter } from './transfer/limiter.ts';
 import type {
@@ -53,18 +53,18 @@ export interface DataPlaneOptions {
   readonly keptPort: KeptPort;
   readonly limits: TransferLimits;
   readonly connections?: AdmissionLimits;
-  /** The daemon's store; maps of unfinished downloads lie beside it. */
+  /** The daemon's database. Resume maps are stored beside it. */
   readonly db: Sqlite;
   readonly log: Logger;
-  /** A worker died: a broken invariant of our own, the daemon must end. */
+  /** Called when a worker thread dies. That is a bug, and the daemon must exit. */
   readonly onCrash: (error: Error) => void;
 }
 
 /**
- * Listens, and takes up the downloads of earlier runs once `onSession` names their user.
+ * Starts listening, and resumes the downloads of earlier runs once `onSession` names their user.
  * @throws MtError ADDRESS_IN_USE, PERMISSION, INVALID_ARGUMENT
  */
-export async function startDataPlane(options: DataPlaneOptions): Promise<{ dataPlane: DataPlane; door: Door }> {
+export async function startDataPlane(options: DataPlaneOptions): Promise<{ dataPlane: DataPlane; door: ListenPort }> {
   const plane = new PeerDataPlane(options);
   try {
     await plane.door.open();
@@ -82,16 +82,16 @@ class PeerDataPlane implements DataPlane {
   readonly #resources;
   readonly #fetching: FetchContext;
   readonly #downloading: DownloadContext;
-  readonly door: Door;
+  readonly door: ListenPort;
   readonly #listener: PeerListener;
   readonly #serving: Serving;
-  readonly #answering: Answering;
+  readonly #reversalResponder: ReversalResponder;
   readonly #manager: DownloadManager;
   readonly #smallFiles: SmallFileFetcher;
   readonly #staged: StagedDownloads;
   readonly #batches: BatchFetcher;
   readonly #log: Logger;
-  /** Users come and go one after the other. */
+  /** Serialises session changes. */
   #turn: Promise<void> = Promise.resolve();
 
   constructor({ ports, listen, keptPort, limits, connections, db, log, onCrash }: DataPlaneOptions) {
@@ -104,7 +104,7 @@ class PeerDataPlane implements DataPlane {
       buffers: new BufferPool(),
       upLimiter: new Limiter(limits.up),
       downLimiter,
-      keepLimiter: new Courtesy(downLimiter),
+      keepLimiter: new BackgroundLimiter(downLimiter),
       upMeter: new RateMeter(),
       downMeter: new RateMeter(),
       userFiles: new UserFiles(),
@@ -112,12 +112,12 @@ class PeerDataPlane implements DataPlane {
     const tls = peerTlsOptions(ports.identity);
     const context = createSecureContext(tls);
     const key = createPrivateKey(ports.identity.keyPem);
-    const calling = new Calling(ports.trackers, key, (socket) => this.#listener.take(socket));
-    this.#fetching = { ports, resources: this.#resources, dialler: { context, calling }, log };
+    const reversalRequester = new ReversalRequester(ports.trackers, key, (socket) => this.#listener.take(socket));
+    this.#fetching = { ports, resources: this.#resources, dialler: { context, reversalRequester }, log };
     this.#smallFiles = new SmallFileFetcher(this.#fetching);
     this.#serving = new Serving(ports, this.#resources, log);
-    this.#listener = new PeerListener(tls, this.#serving, calling, connections);
-    this.#answering = new Answering({
+    this.#listener = new PeerListener(tls, this.#serving, reversalRequester, connections);
+    this.#reversalResponder = new ReversalResponder({
       context,
       key,
       trackers: ports.trackers,
@@ -125,7 +125,7 @@ class PeerDataPlane implements DataPlane {
       accept: (socket, fingerprint) => this.#listener.serve(socket, fingerprint),
       log,
     });
-    this.door = new Door(this.#listener, listen, keptPort);
+    this.door = new ListenPort(this.#listener, listen, keptPort);
     const maps = join(dirname(db.name), 'downloads');
     mkdirSync(maps, { recursive: true, mode: 0o700 });
     this.#downloading = {
@@ -257,7 +257,7 @@ class PeerDataPlane implements DataPlane {
   }
 
   onCalled(call: PeerCall): void {
-    this.#answering.answer(call);
+    this.#reversalResponder.answer(call);
   }
 
   /** The folder downloads that a command about this file means: none while a person downloads it too. */
@@ -267,7 +267,7 @@ class PeerDataPlane implements DataPlane {
 
   async close(): Promise<void> {
     const { upLimiter, downLimiter, keepLimiter, disk } = this.#resources;
-    this.#answering.close();
+    this.#reversalResponder.close();
     this.#smallFiles.close();
     this.#batches.close();
     await this.#staged.close();

@@ -1,4 +1,5 @@
-// What a daemon tells its tracker again and again: that it lives, what can be had from it, and how others reach it.
+// Periodic heartbeats to the tracker. They renew the daemon's lease and report its addresses and the pieces that it can
+// serve.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Address, rowsThatFit } from '../codec/ids.ts';
 import { HEARTBEAT_MS, PARTIALS_MAX, SHORTFALLS_MAX } from '../codec/limits.ts';
@@ -18,7 +19,7 @@ export interface HeartbeatParts {
   readonly whereabouts: {
     readonly main: Address;
     readonly others: readonly Address[];
-    /** A tracker sees this daemon come from there. */
+    /** Reports the source address that a tracker observed. */
     seenFrom(address: Address): void;
   };
   /** Whether others can dial this daemon. */
@@ -42,7 +43,7 @@ export class Heartbeats {
   async due(signal: AbortSignal): Promise<void> {
     const either = AbortSignal.any([signal, this.#early.signal]);
     await sleep(HEARTBEAT_MS, null, { signal: either, ref: false }).catch(() => {});
-    // What changes together is told together, and no stream of changes becomes one of heartbeats.
+    // Debounces changes, so that a burst of them causes one heartbeat.
     if (this.#early.signal.aborted) await sleep(BEAT_SOON_MS, null, { signal, ref: false }).catch(() => {});
     this.#early = new AbortController();
   }

@@ -1,4 +1,4 @@
-// mt-peerd: reads the command line, starts the daemon, and stops it on a signal. daemon.ts puts the daemon together.
+// Entry point of mt-peerd: parses the command line, starts the daemon (daemon.ts), and stops it on a signal.
 import type { Logger } from 'pino';
 import { toMtError } from '../codec/errors.ts';
 import { formatAddress } from '../codec/ids.ts';
@@ -14,7 +14,7 @@ import { noteStart } from './process/last-start.ts';
 import { optimiseLater } from './system/compiler.ts';
 import { keepHeapSmall } from './system/garbage.ts';
 
-/** A clean stop takes milliseconds; a disk that hangs may not keep us. */
+/** A clean stop takes milliseconds. A hanging disk must not block the exit. */
 const STOP_MS_MAX = 5_000;
 
 async function main(): Promise<void> {
@@ -75,7 +75,7 @@ async function monitorIfAsked({ metricsPort }: DaemonArguments, daemon: RunningD
   }
 }
 
-/** Limits and log level hold from now on; what else changed needs a restart. */
+/** Applies new limits and the log level. Other changes need a restart. */
 function reload({ context }: RunningDaemon, log: Logger): void {
   try {
     const { logLevel, uploadLimit, downloadLimit, scrub } = parseArguments(process.argv.slice(2), process.env);

@@ -1,29 +1,29 @@
-// Keeps track of where this daemon is, and of who can reach it there. When the computer's network changes, the trackers are dialled anew
-// and hear of it.
+// Tracks the daemon's addresses and whether peers can dial them. After a network change it reconnects to the trackers
+// and reports the new addresses.
 import type { Logger } from 'pino';
 import { toMtError } from '../codec/errors.ts';
 import { defaultGateway } from '../codec/system/gateway.ts';
-import type { Door } from './peer/door.ts';
+import type { ListenPort } from './peer/door.ts';
 import { PortMapping } from './peer/port-mapping.ts';
-import { Whereabouts } from './peer/whereabouts.ts';
+import { LocalAddresses } from './peer/whereabouts.ts';
 import type { DaemonArguments } from './process/arguments.ts';
 import { ownHosts } from './system/network.ts';
 import type { TrackerClient } from './trackers/client.ts';
-import { OwnPort } from './trackers/own-port.ts';
+import { PortCheck } from './trackers/own-port.ts';
 
 interface PlaceParts {
   readonly args: DaemonArguments;
-  readonly door: Door;
+  readonly door: ListenPort;
   readonly client: TrackerClient;
   readonly log: Logger;
-  /** The trackers are to hear something new. */
+  /** Called when there is something new to report to the trackers. */
   readonly onNews: () => void;
 }
 
 export interface Place {
-  readonly door: Door;
-  readonly whereabouts: Whereabouts;
-  readonly ownPort: OwnPort;
+  readonly door: ListenPort;
+  readonly whereabouts: LocalAddresses;
+  readonly ownPort: PortCheck;
   /** Null: its user did not ask for one. */
   readonly mapping: PortMapping | null;
 }
@@ -35,12 +35,12 @@ export function findPlace({ args, door, client, log, onNews }: PlaceParts, close
     log.warn(`this computer does not have the address ${listen?.host} now: the daemon listens there once it does`);
   const mapping = args.mapPort ? new PortMapping({ door: () => door.address, gateway: defaultGateway }) : null;
   closers.push(() => mapping?.close());
-  const whereabouts: Whereabouts = new Whereabouts({
+  const whereabouts: LocalAddresses = new LocalAddresses({
     listen,
     announce,
     mapped: () => mapping?.address ?? null,
     door: () => door.address,
-    openDoor: () => {
+    openListenPort: () => {
       door.open().catch((error: unknown) => log.debug({ code: toMtError(error).code }, toMtError(error).message));
     },
     ownHosts,
@@ -57,7 +57,7 @@ export function findPlace({ args, door, client, log, onNews }: PlaceParts, close
       ownPort.look();
     },
   });
-  const ownPort: OwnPort = new OwnPort(client, () => whereabouts.outer, onNews);
+  const ownPort: PortCheck = new PortCheck(client, () => whereabouts.outer, onNews);
   closers.push(() => whereabouts.close());
   closers.push(() => ownPort.close());
   return { door, whereabouts, ownPort, mapping };

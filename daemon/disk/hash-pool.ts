@@ -1,9 +1,9 @@
-// The main thread's end of the hashing threads: hands out jobs, keeps their order per thread, says which thread is free first.
-// Threads start with the first upload and live as long as the daemon; idle ones do not keep the process alive.
+// A pool of hashing threads. It keeps the job order within each thread and reports which one is least busy. Threads
+// start with the first upload and live as long as the daemon; idle ones do not keep the process alive.
 import { availableParallelism } from 'node:os';
 import { JobThread, type Unnumbered } from './job-thread.ts';
 
-/** The whole SHA-1 is one unbroken chain: more threads than it and its companions only wait. */
+/** The whole-file SHA-1 is sequential, so more threads would only wait for it. */
 const THREADS_MAX = 4;
 
 /** `at` and `size` in bytes of `memory`; `task` names one file being hashed. */
@@ -18,7 +18,7 @@ export type HashJob =
       at: number;
       size: number;
       pieceSize: number;
-      /** Rows that these pieces had in an earlier version, as far as there were any. */
+      /** Hash rows of these pieces in an earlier version, if any. */
       known: Uint8Array | null;
     }
   | { id: number; op: 'part'; task: number; memory: SharedArrayBuffer; at: number; size: number; last: boolean }
@@ -26,7 +26,7 @@ export type HashJob =
 
 export interface HashAnswer {
   id: number;
-  /** A digest or rows; null when the job has nothing to say. */
+  /** A digest or hash rows; null for a job without a result. */
   bytes: Uint8Array | null;
 }
 
@@ -35,7 +35,7 @@ export class HashThread {
   readonly #thread: JobThread<HashJob, HashAnswer>;
   /** Of the jobs under way. */
   readonly #rejections = new Set<(error: Error) => void>();
-  /** Bytes × hashes that wait: how busy it is. */
+  /** Queued work, in bytes × hashes. */
   #load = 0;
   #dead: Error | null = null;
 
@@ -85,7 +85,7 @@ export class HashPool {
     this.#size = size;
   }
 
-  /** A number for one file, unlike that of any other in these threads: they keep its unfinished hashes under it. */
+  /** A unique id for one file, under which the threads keep its running hashes. */
   nextTask(): number {
     return ++this.#taskCount;
   }

@@ -1,4 +1,4 @@
-// A thread that hashes data in shared memory, without copying it. Jobs come in the order of the bytes in the file.
+// The worker thread that hashes data in shared memory, without copying it. Jobs arrive in file order.
 import { createHash, type Hash, hash } from 'node:crypto';
 import { parentPort } from 'node:worker_threads';
 import { ROW_SIZE, SHA1_SIZE } from '../../codec/manifest.ts';
@@ -67,7 +67,7 @@ function hashPart({ task, memory, at, size, last }: Extract<HashJob, { op: 'part
   return alone([piece.sha1.digest(), piece.sha256.digest()]);
 }
 
-/** In memory of its own: a view of Node's pool would take the whole 64 KiB of it along to the main thread. */
+/** Copies into a buffer of its own: a view of Node's pool would send all 64 KiB of it to the main thread. */
 function alone(rows: readonly Uint8Array[]): Uint8Array {
   return new Uint8Array(Buffer.concat(rows));
 }

@@ -1,5 +1,5 @@
-// Hashes a file for sharing: one read gives the whole SHA-1 and every piece's SHA-1 and SHA-256. Reads ahead into shared
-// memory on the main thread's event loop (libuv reads), hashes in the threads of the pool. Files wait in a fastq queue.
+// Computes a file's manifest in one pass: the whole SHA-1, and each piece's SHA-1 and SHA-256. The main thread reads
+// ahead into shared memory, and the thread pool hashes. Files wait in a fastq queue.
 //
 //   read chunk ──▶ slot ──▶ thread of this file: whole SHA-1, in order
 //                      └──▶ the least busy thread: SHA-1 and SHA-256 of the pieces in it        slot free when both are done
@@ -31,7 +31,7 @@ export interface HashSource {
 export interface HashRequest {
   readonly handle: HashSource;
   readonly sizeBytes: number;
-  /** What this hasher said of an earlier version: pieces that are the same cost one hash less. */
+  /** The manifest of an earlier version. An unchanged piece then needs only its SHA-256. */
   readonly before?: Manifest | undefined;
   readonly signal: AbortSignal;
   /** Bytes hashed so far, at most every PROGRESS_MS. */
@@ -41,7 +41,7 @@ export interface HashRequest {
 export class FileHasher {
   readonly #pool: HashPool;
   readonly #queue: fastq.queueAsPromised<HashRequest, Manifest>;
-  /** Used again: memory that threads have seen stays until each of them has collected its garbage, which they hardly have. */
+  /** Reused, because shared memory is freed only after every thread has collected garbage, which they rarely do. */
   readonly #memories: SharedArrayBuffer[] = [];
 
   /** @param atOnce files hashed at the same time; the others wait in their order. */
@@ -55,7 +55,7 @@ export class FileHasher {
    * @throws MtError INVALID_ARGUMENT when the file became shorter meanwhile, CANCELLED when `signal` aborts, PERMISSION when it cannot be read.
    */
   hash(request: HashRequest): Promise<Manifest> {
-    // The way to a thread and back costs more than one small piece.
+    // A round trip to a thread costs more than hashing one small piece.
     return request.sizeBytes <= PIECE_SIZE_MIN ? hashSmall(request) : this.#queue.push(request);
   }
 

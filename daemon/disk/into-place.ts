@@ -1,11 +1,14 @@
-// The last name of a finished file.
+// Renames a finished part file to its destination, without overwriting a file that appeared meanwhile.
 import { link, open, rename, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CAN_UNLINK_OPEN } from '../../codec/system/open-files.ts';
 import { fileError } from '../system/disk-error.ts';
 import type { HeldDirectory } from '../system/held-directory.ts';
 
-/** Gives a file one more name, unless it is taken, which rename does not notice. @returns false: this disk has no hard links. */
+/**
+ * Hard-links a file under a new name. Unlike rename, this fails if the name is taken.
+ * @returns false: this disk has no hard links.
+ */
 async function isLinked(path: string, name: string): Promise<boolean> {
   try {
     await link(path, name);

@@ -1,11 +1,11 @@
-// A worker thread that does numbered jobs in their order, and answers each. An idle one does not keep the process alive.
+// A worker thread that runs numbered jobs in order and answers each. An idle one does not keep the process alive.
 import type { Worker } from 'node:worker_threads';
 import { startThread } from '../system/thread.ts';
 
-/** Content is not on a thread's heap, only small messages are: it need not grow to Node's defaults. */
+/** Only small messages are on a thread's heap, so it needs less than Node's default. */
 const HEAP = { maxYoungGenerationSizeMb: 2, maxOldGenerationSizeMb: 64 };
 
-/** What a caller says of a job: the number comes here. `Omit` over each member of a union. */
+/** A job without its id: `Omit` over each member of a union. */
 export type Unnumbered<Job> = Job extends unknown ? Omit<Job, 'id'> : never;
 
 export class JobThread<Job extends { id: number }, Answer extends { id: number }> {

@@ -1,22 +1,22 @@
-// Content of an unfinished file that lies elsewhere on this disk and stays there: in the files of an older copy, where it was verified. So
-// updating a large directory writes and needs room for what changed, and no more.
+// The interface for reuse by reference: verified pieces of a download that stay in the files of its basis instead of
+// being copied. Updating a large directory thus writes, and needs space for, only what changed.
 import type { Follower, PieceDisk } from './piece-disk.ts';
 
 /** Read and hashed at a time. */
 const CHUNK_SIZE = 1024 * 1024;
 
-export interface Lender {
+export interface ReferencedContent {
   has(piece: number): boolean;
   /**
-   * Fills `into` with content from `position` on, all of it of one piece that it has.
-   * @throws LentChanged
+   * Fills `into` from `position` on. The range must be within one referenced piece.
+   * @throws BasisChanged
    */
   read(into: Uint8Array, position: number): Promise<void>;
   close(): Promise<void>;
 }
 
-/** Somebody changed or removed what was lent: these pieces are fetched instead. */
-export class LentChanged extends Error {}
+/** A referenced file of the basis was changed or removed. Its pieces are fetched instead. */
+export class BasisChanged extends Error {}
 
 /** Hashes content in a thread while the next bytes are read. One at a time. */
 export class ReadHasher {

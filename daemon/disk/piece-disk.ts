@@ -1,11 +1,11 @@
-// Chooses which threads hash and write received pieces, by the size of the file. Starting a thread costs as much as hashing 64 MiB (50
-// ms of a core, 20 MiB of memory), and each job costs two messages. So a small file gets no thread.
+// Assigns the hashing and writing of received pieces to threads, by file size. Starting a thread costs as much as
+// hashing 64 MiB (50 ms of CPU, 20 MiB of memory) and each job costs two messages, so a small file gets no thread.
 //
 //   up to 256 MiB  the main thread hashes a piece at a time (a millisecond at most), and writes it as piece-io.ts says
 //   up to 512 MiB  one thread verifies and writes; the main thread, which has less to do, follows with the SHA-1 of the whole file
 //   beyond         one thread verifies and writes, one follows, so that the whole hash never holds up the pieces
 //
-// An older copy on this disk gives its pieces faster than any line: beyond 32 MiB a thread follows, while the main thread verifies.
+// A local basis delivers faster than any network: above 32 MiB a thread computes the whole hash while the main thread verifies.
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Slot, SlotPool } from '../transfer/slots.ts';
 import { JobThread, type Unnumbered } from './job-thread.ts';
@@ -22,7 +22,7 @@ type OnAnswer = (answer: PieceAnswer) => void;
 
 /** Does jobs one after the other. */
 interface Lane {
-  /** Jobs will come. */
+  /** Prepares for jobs. */
   start(): void;
   /** @param io how the main thread reaches the disk; default: it never waits for it. */
   post(job: NewJob, onAnswer: OnAnswer, io?: PieceIo): void;
@@ -44,7 +44,7 @@ class OwnLane implements Lane {
 
   post(job: NewJob, onAnswer: OnAnswer, io = NOT_BLOCKING): void {
     const run = async () => {
-      // Long stretches follow each other, and plain calls leave no gap for others between them.
+      // Synchronous reads of long ranges would starve the event loop.
       if (job.op === 'follow' && job.size > MIB) await nextTurn();
       onAnswer(await this.#jobs.answer({ ...job, id: 0 }, io));
     };
@@ -91,7 +91,7 @@ export interface PieceTarget {
   readonly io?: PieceIo;
 }
 
-/** A hash that is being made: the SHA-1 of a whole file, or the SHA-256 of a piece that lies elsewhere. */
+/** A running hash: the SHA-1 of a whole file, or the SHA-256 of a referenced piece. */
 export interface Follower {
   readonly id: number;
   readonly algorithm: HashAlgorithm;
@@ -112,7 +112,7 @@ export class PieceDisk {
   /** Received and not yet on the disk. */
   #backlogBytes = 0;
 
-  /** @param onCrash a worker died: a broken invariant of our own, the daemon must end. */
+  /** @param onCrash called when a worker thread dies. That is a bug, and the daemon must exit. */
   constructor(pool: SlotPool, onCrash: (error: Error) => void) {
     this.#own = new OwnLane(pool.memory);
     this.#verifier = new ThreadLane(pool.memory, onCrash);
@@ -123,7 +123,7 @@ export class PieceDisk {
     return this.#backlogBytes;
   }
 
-  /** Pieces of a file of that size will come: its threads start while the sources are still being asked for. */
+  /** Starts the threads for a file of this size while its sources are still being located. */
   warmUp(fileBytes: number): void {
     this.#verifierOf(fileBytes).start();
     this.#followerOf(fileBytes).start();
@@ -154,7 +154,7 @@ export class PieceDisk {
     this.#verifierOf(fileBytes).post({ op: 'check', fd, map: null, ...place, sha256 }, onAnswer);
   }
 
-  /** A new SHA-1 of a whole file of that size. @param isUpdate an older copy has most of it. */
+  /** Starts the SHA-1 of a whole file of this size. @param isUpdate most of it comes from a basis. */
   follower(fileBytes: number, isUpdate = false): Follower {
     const isFast = isUpdate && fileBytes > UPDATE_WITHOUT_THREAD_BYTES_MAX;
     const lane = isFast ? this.#follower : this.#followerOf(fileBytes);
@@ -167,7 +167,7 @@ export class PieceDisk {
     return { id: this.#nextFollower++, algorithm: 'sha256', lane: this.#verifierOf(fileBytes) };
   }
 
-  /** Adds bytes that lie in shared memory, and must stay there until this has ended. */
+  /** Adds bytes from shared memory, which must stay unchanged until the job ends. */
   add({ id, algorithm, lane }: Follower, bytes: Uint8Array): Promise<void> {
     return new Promise((resolve) => lane.post({ op: 'add', follower: id, algorithm, bytes }, () => resolve()));
   }

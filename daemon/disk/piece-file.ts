@@ -1,5 +1,5 @@
-// A file on the disk as pieces: the `.part` file of a download, or a complete share. It owns the descriptor, the map of verified pieces
-// and their sync in the background. disk/piece-disk.ts does the hashing.
+// Piece-level access to a download's part file or to a complete share. It owns the file descriptor, the resume map and
+// their background fsync. disk/piece-disk.ts does the hashing.
 import assert from 'node:assert';
 import { type BigIntStats, constants } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
@@ -11,7 +11,7 @@ import { identityOf, sameFile } from '../system/file-identity.ts';
 import { HeldDirectory, openInPlace } from '../system/held-directory.ts';
 import { readTreeIndex } from '../tree/tree-index.ts';
 import { TreeSource } from '../tree/tree-source.ts';
-import type { Lender } from './lender.ts';
+import type { ReferencedContent } from './lender.ts';
 import type { PiecePlace, PieceTarget } from './piece-disk.ts';
 import { NOT_BLOCKING } from './piece-io.ts';
 import { type Owner, ResumeMap, type ResumeState } from './resume.ts';
@@ -32,12 +32,12 @@ export class PieceFile {
   readonly #map: ResumeMap | null;
   /** The files of a shared directory; `#file` is the directory itself then. */
   readonly #tree: TreeSource | null;
-  /** Has some of the content elsewhere. */
-  #lender: Lender | null = null;
+  /** Holds the pieces that are reused by reference. */
+  #referencedContent: ReferencedContent | null = null;
   #syncTimer: NodeJS.Timeout | null = null;
   #syncing: Promise<void> | null = null;
   #closed: Promise<void> | null = null;
-  /** Reads and worker jobs under way: the descriptor outlives them. */
+  /** Pending reads and worker jobs. The descriptor stays open until they end. */
   #users = 0;
   #onUnused: (() => void) | null = null;
 
@@ -54,7 +54,7 @@ export class PieceFile {
   }
 
   /**
-   * Makes a `.part` file and its map, at its full size and without blocks (sparse). What was there counts for nothing.
+   * Creates a sparse `.part` file at its full size, and its map. Existing content is discarded.
    * @throws MtError DISK_FULL, PERMISSION, PATH_NOT_FOUND
    */
   static async makePart(partPath: string, mapPath: string, content: PieceFileContent): Promise<PieceFile> {
@@ -108,8 +108,8 @@ export class PieceFile {
   }
 
   /**
-   * Opens a finished file, or a directory, to serve it, if it is still the one that was hashed: of a directory, each file is looked
-   * at when it is read.
+   * Opens a finished file or directory for serving, if it is still the one that was hashed. A directory's files are
+   * checked when they are read.
    * @param options `followsLinks` false: no link may lead to its directory either.
    * @returns null when it is another file now.
    * @throws NodeJS.ErrnoException or MtError when it cannot be opened.
@@ -153,7 +153,7 @@ export class PieceFile {
     return this.#closed !== null;
   }
 
-  /** Where a piece lies. */
+  /** A piece's position in the file and in the map. */
   place(piece: number): PiecePlace {
     const { manifest } = this.content;
     const position = piece * manifest.pieceSize;
@@ -171,20 +171,20 @@ export class PieceFile {
     this.#map?.noteWritten(piece);
   }
 
-  /** Reads what the lender has there from now on, and nothing from an earlier one. */
-  async borrow(lender: Lender): Promise<void> {
-    const before = this.#lender;
-    this.#lender = lender;
+  /** Reads referenced pieces from this content from now on, instead of from an earlier one. */
+  async borrow(referencedContent: ReferencedContent): Promise<void> {
+    const before = this.#referencedContent;
+    this.#referencedContent = referencedContent;
     await before?.close();
   }
 
-  isLent(piece: number): boolean {
-    return this.#lender?.has(piece) ?? false;
+  isReferenced(piece: number): boolean {
+    return this.#referencedContent?.has(piece) ?? false;
   }
 
-  /** Lent pieces count, too. */
-  async noteLent(pieces: readonly number[]): Promise<void> {
-    await this.#map?.noteLent(pieces);
+  /** Records pieces that are reused by reference. */
+  async noteReferenced(pieces: readonly number[]): Promise<void> {
+    await this.#map?.noteReferenced(pieces);
   }
 
   /** Verified pieces that are in the file itself, as the map has them now. */
@@ -217,7 +217,7 @@ export class PieceFile {
     const part = into.subarray(at, at + size);
     const reading =
       this.#tree?.read(into, at, size, position) ??
-      (this.#lender ? this.readAll(part, position) : this.#readOwn(part, position, io));
+      (this.#referencedContent ? this.readAll(part, position) : this.#readOwn(part, position, io));
     const end = (error: Error | null): void => {
       this.release();
       done(error);
@@ -228,13 +228,13 @@ export class PieceFile {
     );
   }
 
-  /** Fills `into` from `position` on, of a file that is at its full size. @throws LentChanged */
+  /** Fills `into` from `position` on, of a file that is at its full size. @throws BasisChanged */
   async readAll(into: Uint8Array, position: number): Promise<void> {
     const { pieceSize } = this.content.manifest;
     for (let done = 0; done < into.length; ) {
       const piece = Math.floor((position + done) / pieceSize);
       const part = into.subarray(done, (piece + 1) * pieceSize - position);
-      if (this.isLent(piece)) await this.#lender!.read(part, position + done);
+      if (this.isReferenced(piece)) await this.#referencedContent!.read(part, position + done);
       else {
         this.hold();
         await this.#readOwn(part, position + done).finally(() => this.release());
@@ -251,7 +251,7 @@ export class PieceFile {
     }
   }
 
-  /** Writes bytes that nobody has checked yet: no piece counts by that. @throws NodeJS.ErrnoException */
+  /** Writes unverified bytes, and marks no piece. @throws NodeJS.ErrnoException */
   async writeAll(bytes: Uint8Array, position: number): Promise<void> {
     for (let done = 0; done < bytes.length; ) {
       done += (await this.#file.write(bytes, done, bytes.length - done, position + done)).bytesWritten;
@@ -287,14 +287,14 @@ export class PieceFile {
     }
   }
 
-  /** The map says which file it is about, as that is now. */
+  /** Records the file's current identity in the map. */
   async #note(): Promise<void> {
     await this.#map?.note(ownerOf(await this.stat()));
   }
 
   #syncSoon(): void {
     if (this.#syncing || this.#closed || !this.#map?.hasUnsynced) return;
-    // A disk that cannot sync also fails to write, and that is where it is told; the pieces stay unsynced.
+    // A disk that cannot sync also fails to write, and the error is reported there. The pieces stay unsynced.
     this.sync().catch(() => {});
   }
 
@@ -316,7 +316,7 @@ export class PieceFile {
     if (hasBegun) await this.#note().catch(() => {});
     await this.#map?.close();
     await this.#tree?.close();
-    await this.#lender?.close();
+    await this.#referencedContent?.close();
     await this.#file.close();
   }
 }
@@ -325,7 +325,7 @@ function ownerOf({ ino, mtimeNs }: BigIntStats): Owner {
   return { inode: ino, mtimeNs };
 }
 
-/** What keeps an unfinished download from going on, while its file is not there. */
+/** The error that pauses a download while its part file is missing. */
 export function partIsGone(path: string): MtError {
   return new MtError(
     'PATH_NOT_FOUND',

@@ -1,12 +1,13 @@
-// The ways in which pieces are read and written: by plain calls, through Node's pool of threads, or by whichever suits the disk just now.
+// I/O strategies for pieces: synchronous calls, Node's thread pool, or an adaptive choice between the two by measured
+// disk latency.
 import { read, readSync, write, writeSync } from 'node:fs';
 
 const MIB = 1024 * 1024;
 /** Calls that take longer than this on average wait for the disk. With the kernel's cache alone, they take less than a millisecond. */
 const SLOW_MS = 10;
-/** The average is that of about so many calls: a single one may be late because the processors are busy. */
+/** The moving average covers about this many calls, since a single one may be late under CPU load. */
 const AVERAGED_CALLS = 16;
-/** After slow calls, the threads do the work for so long, and for 20 times as long as the last call took. */
+/** After slow calls, the thread pool is used for this long, and for 20 times the duration of the last call. */
 const PAUSE_MS = 30_000;
 const PAUSE_FACTOR = 20;
 
@@ -26,7 +27,8 @@ export const BLOCKING = {
 } satisfies PieceIo;
 
 export const NOT_BLOCKING: PieceIo = {
-  // Each read takes a turn of a busy loop: with 1 MiB the whole SHA-1 fell behind the line, and a quarter of a second came after the last piece.
+  // Each read waits for a turn of a busy event loop. With 1 MiB, the whole-file SHA-1 finished 250 ms after the last
+  // piece.
   readSize: 4 * MIB,
   read: (fd, into, size, position) =>
     new Promise((resolve, reject) => {
@@ -39,8 +41,8 @@ export const NOT_BLOCKING: PieceIo = {
 };
 
 /**
- * For the main thread, and a download to a local disk. Its pieces only pass through the kernel's cache, and the way to a thread and back
- * costs more than that. So it makes plain calls for as long as they are quick.
+ * Synchronous calls for as long as they are fast, for a download to a local disk. Its pieces only pass through the page
+ * cache, which costs less than a round trip to a thread.
  */
 export class BlockingWhileQuick implements PieceIo {
   readonly #now: () => number;

@@ -1,6 +1,6 @@
-// The work for every received byte: hashing, comparing, writing, and adding to the SHA-1 of the whole file. Each job brings its file
-// descriptor, positions and expected hashes. The jobs run one after the other, in a worker thread or on the main thread
-// (see disk/piece-disk.ts).
+// The jobs that process received data: hash, compare, write, and update the whole-file SHA-1. Each job carries its file
+// descriptor, positions and expected hashes. Jobs run in order, in a worker thread or on the main thread (see
+// disk/piece-disk.ts).
 import { createHash, type Hash } from 'node:crypto';
 import { writeSync } from 'node:fs';
 import { sameBytes } from '../system/same-bytes.ts';
@@ -54,7 +54,7 @@ export class PieceJobs {
     this.#memory = new Uint8Array(memory);
   }
 
-  /** Never throws: what the disk says goes into the answer. */
+  /** Never throws: disk errors go into the answer. */
   async answer(job: PieceJob, io: PieceIo): Promise<PieceAnswer> {
     try {
       return { id: job.id, ...(await this.#perform(job, io)) };
@@ -104,8 +104,8 @@ export class PieceJobs {
   }
 
   /**
-   * The map's byte of a piece: from here on a kill -9 loses nothing of it. On the main thread, too, this is a plain call: a byte of a file
-   * that is in memory takes 12 µs, and through the kernel's threads it cost a swarm next door a tenth of its CPU.
+   * Marks a piece in the map, after which it survives kill -9. The call is synchronous on the main thread too: it takes
+   * 12 µs, while the thread pool cost a LAN swarm a tenth of its CPU time.
    */
   #markIn(map: number, at: number): void {
     writeSync(map, this.#mark, 0, 1, at);

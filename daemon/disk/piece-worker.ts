@@ -1,4 +1,4 @@
-// The worker thread for received pieces. It does the jobs of disk/piece-jobs.ts in their order and answers each one.
+// The worker thread for received pieces. It runs the jobs of disk/piece-jobs.ts in order and answers each.
 import { parentPort, workerData } from 'node:worker_threads';
 import { yieldToMain } from '../../codec/system/processes.ts';
 import { BLOCKING } from './piece-io.ts';

@@ -1,6 +1,7 @@
-// The map of verified pieces of one unfinished download: a small file, one byte a piece, written beside no lock and no fsync.
-// The disk worker marks a piece right after writing it, so a kill -9 loses nothing; what a power loss may have taken is told by
-// the boot id. Not in SQLite, because a durable transaction a piece would put an fsync on the thread that answers commands.
+// The resume map of an unfinished download: a small file with one state byte per piece, written without a lock or
+// fsync. A piece is marked right after it is written, so kill -9 loses nothing; a changed boot id reveals a possible
+// power loss. It is not in SQLite, because a durable transaction per piece would put an fsync on the thread that
+// answers commands.
 //
 //   0      4        8            12     16                48            64
 //   ┌──────┬────────┬────────────┬──────┬─────────────────┬─────────────┬────────────────┬───────────────────────┐
@@ -9,7 +10,7 @@
 //
 //   0 missing ──verified──▶ 1 written in this boot ──background sync──▶ 2 on the disk for certain
 //   After another boot, a 1 is only a candidate: hashed again before it counts.
-//   3: its bytes lie in an older copy (disk/lender.ts). It is looked for there again; until then it counts as progress only.
+//   3: referenced in the basis (disk/lender.ts). After a restart it counts only as progress until it is found there again.
 //
 // The marks are about one file, the one whose inode and time stand at the end. In any other (its disk is not mounted, or an older copy was
 // put back) they are in doubt: all of them must be right there, or it is not that file. Inodes change without that, too: FAT has none.
@@ -24,7 +25,7 @@ export const MAP_HEADER_SIZE = 64;
 const MISSING = 0;
 const WRITTEN = 1;
 const SYNCED = 2;
-const LENT = 3;
+const REFERENCED = 3;
 const OWNER_SIZE = 16;
 
 /** What a map says of each piece when it is opened. */
@@ -35,7 +36,7 @@ export interface ResumeState {
   candidates: number[];
 }
 
-/** The file that a map is about, as it was when that was written last. */
+/** The identity of the data file when the map was last written. */
 export interface Owner {
   readonly inode: bigint;
   readonly mtimeNs: bigint;
@@ -56,7 +57,7 @@ export function readMap(
   const isSameBoot = isOurs && bytes.subarray(48, 64).equals(boot);
   for (let piece = 0; piece < pieceCount; piece++) {
     const mark = isOurs ? bytes[MAP_HEADER_SIZE + piece]! : WRITTEN;
-    if (mark === MISSING || (isOurs && mark === LENT)) continue;
+    if (mark === MISSING || (isOurs && mark === REFERENCED)) continue;
     if (isOurs && (mark === SYNCED || (mark === WRITTEN && isSameBoot))) state.verified.push(piece);
     else state.candidates.push(piece);
   }
@@ -83,7 +84,7 @@ function hasMapSize(size: number, pieceCount: number): boolean {
 }
 
 /**
- * Of the pieces that a map counts as verified, those that are in doubt in the file that was found: it may be another one.
+ * The verified pieces that must be hashed again, because the file that was found may be a different one.
  * @param bytes of a map, as `readMap` takes them.
  */
 export function doubtful(bytes: Buffer, verified: readonly number[], found: Owner): number[] {
@@ -91,7 +92,7 @@ export function doubtful(bytes: Buffer, verified: readonly number[], found: Owne
   const isTold = verified.length > 0 && bytes.readUInt32BE(8) === end - MAP_HEADER_SIZE;
   if (!isTold || bytes.readBigUInt64BE(end) !== BigInt.asUintN(64, found.inode)) return [...verified];
   if (bytes.readBigInt64BE(end + 8) === BigInt.asIntN(64, found.mtimeNs)) return [];
-  // Written to since: by us, before a kill -9. Then what came last is there, which no older copy has.
+  // Modified since, probably by us before a kill -9. Then it has the latest pieces, which an older copy would lack.
   const latest = verified.filter((piece) => bytes[MAP_HEADER_SIZE + piece] === WRITTEN);
   return latest.length > 0 ? latest : [...verified];
 }
@@ -107,10 +108,10 @@ export function verifiedBytes(path: string, manifest: Manifest, manifestHash: Ui
   const { size, pieceSize, pieceCount } = manifest;
   const content = { manifestHash, pieceCount };
   if (!isMapOf(bytes, content)) return 0;
-  const lent = [...bytes.subarray(MAP_HEADER_SIZE, MAP_HEADER_SIZE + pieceCount).keys()].filter(
-    (piece) => bytes[MAP_HEADER_SIZE + piece] === LENT,
+  const referenced = [...bytes.subarray(MAP_HEADER_SIZE, MAP_HEADER_SIZE + pieceCount).keys()].filter(
+    (piece) => bytes[MAP_HEADER_SIZE + piece] === REFERENCED,
   );
-  return [...readMap(bytes, content, bootId()).verified, ...lent].reduce(
+  return [...readMap(bytes, content, bootId()).verified, ...referenced].reduce(
     (sum, piece) => sum + Math.min(pieceSize, size - piece * pieceSize),
     0,
   );
@@ -150,7 +151,7 @@ export class ResumeMap {
   /**
    * Opens the map at `path`, or makes one. Nothing in it changes before `begin`.
    * @param owner the data file as it was found.
-   * @returns `doubtful`: those of the verified pieces that must be looked at, or the file may be another one.
+   * @returns `doubtful`: those of the verified pieces that must be hashed again, or the file may be another one.
    */
   static async open(
     path: string,
@@ -171,7 +172,7 @@ export class ResumeMap {
     }
   }
 
-  /** From now on the map is about this file, and says that these pieces are in it, of those that it named before. */
+  /** Binds the map to this file, and keeps only these of its verified pieces. */
   async begin(verified: readonly number[], owner: Owner): Promise<void> {
     const fresh = encodeMap(this.#content, [], bootId());
     // Marks of this boot stay what they are: written, not yet synced.
@@ -182,7 +183,7 @@ export class ResumeMap {
     await this.#file.truncate(bytes.length);
   }
 
-  /** What the data file is now, with all that the map names written. */
+  /** Records the data file's identity, after all marked pieces were written. */
   async note(owner: Owner): Promise<void> {
     await this.#file.write(encodeOwner(owner), 0, OWNER_SIZE, MAP_HEADER_SIZE + this.#content.pieceCount);
   }
@@ -200,12 +201,12 @@ export class ResumeMap {
   async marked(): Promise<number[]> {
     const marks = Buffer.alloc(this.#content.pieceCount);
     await this.#file.read(marks, 0, marks.length, MAP_HEADER_SIZE);
-    return [...marks.keys()].filter((piece) => marks[piece] !== MISSING && marks[piece] !== LENT);
+    return [...marks.keys()].filter((piece) => marks[piece] !== MISSING && marks[piece] !== REFERENCED);
   }
 
-  /** The bytes of these pieces lie elsewhere. */
-  async noteLent(pieces: readonly number[]): Promise<void> {
-    await this.#mark(pieces, LENT);
+  /** Marks pieces whose bytes are in the basis. */
+  async noteReferenced(pieces: readonly number[]): Promise<void> {
+    await this.#mark(pieces, REFERENCED);
   }
 
   /** The worker has marked this piece. */

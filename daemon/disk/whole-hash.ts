@@ -1,5 +1,5 @@
-// The SHA-1 of a whole download, kept up while its pieces arrive in any order: the next piece in order is hashed from the memory
-// it came in, others are read back once the gap before them is closed. So there is no second pass over the file at the end.
+// Computes the whole-file SHA-1 of a download while pieces arrive out of order. The next piece in order is hashed from
+// its receive buffer; later ones are read back once the gap before them closes. No second pass is needed at the end.
 //
 //   pieces   # # # # . # # .        next = 4: pieces 5 and 6 wait on the disk until 4 is verified
 import assert from 'node:assert';
@@ -10,9 +10,12 @@ import type { PieceFile } from './piece-file.ts';
 
 /** Read back at a time. */
 const READ_BACK_SIZE_MAX = 8 * 1024 * 1024;
-/** Beyond this much unhashed memory, slots are given back at once and the file is read instead. */
+/** With more unhashed slots than this, slots are released at once and the file is read back instead. */
 const SLOTS_HELD_MAX = 6;
-/** An older copy gives pieces in their order and can wait, but what it lends is slow to read again (download/earlier/passing.ts). */
+/**
+ * Higher for an update: a basis delivers in order and can wait, but referenced pieces are slow to read again
+ * (download/earlier/passing.ts).
+ */
 export const UPDATE_SLOTS_HELD_MAX = 24;
 
 export class WholeHash {
@@ -21,18 +24,18 @@ export class WholeHash {
   readonly #follower: Follower;
   readonly #verified: Uint8Array;
   readonly #slotsMax: number;
-  /** Made when something is lent. */
-  #lentHasher: ReadHasher | null = null;
+  /** Created with the first referenced piece. */
+  #referenceHasher: ReadHasher | null = null;
   /** Pieces before this one were given to the worker. */
   #next = 0;
   #slotsHeld = 0;
   #isReading = false;
-  #isReadingLent = false;
+  #isReadingReferenced = false;
   #isBroken = false;
   #onEnd: (() => void) | null = null;
   #digest: Promise<Uint8Array | null> | null = null;
 
-  /** @param verified pieces that are in the file already. @param isUpdate an older copy has most of the others. */
+  /** @param verified pieces that are already in the file. @param isUpdate most of the others come from a basis. */
   constructor(file: PieceFile, disk: PieceDisk, verified: readonly number[], isUpdate = false) {
     this.#file = file;
     this.#disk = disk;
@@ -46,8 +49,8 @@ export class WholeHash {
   /** @param done the slot is no longer needed here; called at once when it is not used. */
   onVerified(piece: number, slot: Slot | null, done: () => void): void {
     this.#verified[piece] = 1;
-    // What is lent is added bit by bit: nothing may come in between.
-    if (piece !== this.#next || !slot || this.#isReadingLent || this.#slotsHeld >= this.#slotsMax) {
+    // Referenced pieces are added in several steps, which must not be interleaved.
+    if (piece !== this.#next || !slot || this.#isReadingReferenced || this.#slotsHeld >= this.#slotsMax) {
       done();
     } else {
       this.#next++;
@@ -89,9 +92,13 @@ export class WholeHash {
   #readOn(): void {
     if (!this.#isReading && !this.#isBroken && this.#slotsHeld < this.#slotsMax && this.#isStretchDue()) {
       const { position } = this.#file.place(this.#next);
-      const isLent = this.#file.isLent(this.#next);
+      const isReferenced = this.#file.isReferenced(this.#next);
       let size = 0;
-      while (this.#isStretchDue() && this.#file.isLent(this.#next) === isLent && size < READ_BACK_SIZE_MAX) {
+      while (
+        this.#isStretchDue() &&
+        this.#file.isReferenced(this.#next) === isReferenced &&
+        size < READ_BACK_SIZE_MAX
+      ) {
         size += this.#file.place(this.#next).size;
         this.#next++;
       }
@@ -100,12 +107,12 @@ export class WholeHash {
       const onRead = (ok: boolean) => {
         this.#file.release();
         this.#isReading = false;
-        this.#isReadingLent = false;
+        this.#isReadingReferenced = false;
         if (!ok) this.#isBroken = true;
         this.#readOn();
       };
       const { fd, io } = this.#file;
-      if (isLent) this.#readLent({ position, size }, onRead);
+      if (isReferenced) this.#readReferenced({ position, size }, onRead);
       else this.#disk.follow(this.#follower, { fd, io, position, size }, null, ({ ok }) => onRead(ok));
     }
     const wake = this.#onEnd;
@@ -113,10 +120,10 @@ export class WholeHash {
     wake?.();
   }
 
-  #readLent(part: { position: number; size: number }, onRead: (ok: boolean) => void): void {
-    this.#isReadingLent = true;
-    this.#lentHasher ??= new ReadHasher(this.#disk);
-    this.#lentHasher
+  #readReferenced(part: { position: number; size: number }, onRead: (ok: boolean) => void): void {
+    this.#isReadingReferenced = true;
+    this.#referenceHasher ??= new ReadHasher(this.#disk);
+    this.#referenceHasher
       .add(this.#follower, part, (into, position) => this.#file.readAll(into, position))
       .then(
         () => onRead(true),

@@ -1,4 +1,4 @@
-// What callers are told of a download.
+// Builds the results and errors that callers of a download receive.
 import { isMtError, MtError } from '../../codec/errors.ts';
 import type { DownloadAnswer } from '../transfer/ports.ts';
 import type { Download } from './download.ts';

@@ -1,4 +1,4 @@
-// What the files of this folder work with.
+// The dependencies that the download modules share.
 import type { Logger } from 'pino';
 import type { Dialler } from '../peer/dial.ts';
 import type { Serving } from '../peer/serving.ts';
@@ -23,7 +23,7 @@ export interface DownloadContext extends OpenContext {
   readonly store: DownloadStore;
 }
 
-/** The newest version is not named: whoever fetches that follows when there is another. */
+/** The newest version is left unnamed, so that its download follows a newer one. */
 export function versionRef(record: DownloadRecord): VersionRef {
   const { groupId, fileName, version, isEarlier, isRemoved, isKept, manifestHash } = record;
   const which = isKept || isRemoved ? { manifestHash } : { version };

@@ -1,5 +1,5 @@
-// Checks the destination of a download before anything starts. The path comes from the user. Trackers and peers add only the name of the
-// file, which has passed its schema (codec/ids.ts): no separators, no NUL, not `.` or `..`.
+// Resolves and validates a download's destination. The path comes from the user. Trackers and peers contribute only the
+// file name, which has passed its schema (codec/ids.ts).
 import { randomBytes } from 'node:crypto';
 import type { Stats } from 'node:fs';
 import { access, constants, lstat, mkdir, realpath, stat, statfs } from 'node:fs/promises';
@@ -11,12 +11,12 @@ import { freeBytes } from '../../codec/system/disks.ts';
 import { fileError } from '../system/disk-error.ts';
 import { HeldDirectory } from '../system/held-directory.ts';
 
-/** Left to others on a nearly full disk: databases and logs need room too. */
+/** Space left free on a nearly full disk, for databases and logs. */
 const SPARE_BYTES = 4 * 1024 * 1024;
 
 /** Where the finished file goes. */
 export interface Destination {
-  /** Held, so that it stays the one that the user named. */
+  /** Open, so that it stays the directory that the user named. */
   readonly directory: HeldDirectory;
   readonly name: string;
   readonly path: string;
@@ -29,7 +29,8 @@ export interface EarlierCopy {
 }
 
 /**
- * Looks at the destination. Links on the way to its directory are followed this once, if others cannot have put them there.
+ * Resolves the destination. Symbolic links on the way to its directory are followed once, unless other users could have
+ * planted them.
  * @param asked an existing directory (the file keeps its name, without a subdirectory) or a file's path. One that ends with a slash is a directory, made if need be.
  * @param earlier may be replaced there.
  * @returns with a directory that the caller closes.
@@ -59,7 +60,7 @@ export async function resolveDestination(
   }
 }
 
-/** Whether this is where a download is to end, as its user typed it. An earlier version may lie there. */
+/** Whether the path that the user typed leads to this destination, which may hold an earlier version. */
 export async function leadsTo(
   asked: string,
   { fileName, destination }: { readonly fileName: string; readonly destination: string },
@@ -75,7 +76,7 @@ export async function leadsTo(
 
 async function makeDirectory(path: string): Promise<void> {
   const parent = await HeldDirectory.named(dirname(path)).catch(() => null);
-  // What is wrong with it is said when the file is to be put there.
+  // A failure is reported when the file is created.
   await mkdir(parent?.at(basename(path)) ?? path).catch(() => {});
   await parent?.close();
 }

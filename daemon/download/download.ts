@@ -1,5 +1,5 @@
-// One download from its start to its end: it runs, pauses, continues, finishes or fails. Its record and the map of verified pieces
-// survive a crash. Everything else is rebuilt from them.
+// The state machine of one download. Its record and resume map survive a crash, and everything else is rebuilt from
+// them.
 //
 //   running ⇄ halted (by the user, a disk, logout) ──▶ finishing ──▶ complete        failed: nothing is left behind
 //
@@ -16,7 +16,7 @@ import type { DownloadContext } from './context.ts';
 import { findSpaceProblem } from './destination.ts';
 import { findCopy } from './earlier/reuse-earlier.ts';
 import { finishWhole, giveFinalName, hadFinalName, shareOf } from './finish.ts';
-import { discardStaging, lenderOf, roomToFinish } from './finish-tree.ts';
+import { discardStaging, referencedContentOf, roomToFinish } from './finish-tree.ts';
 import { beginNewer, newerVersion } from './newer-version.ts';
 import { OpenDownload } from './open-download.ts';
 import { Waiters } from './outcome.ts';
@@ -32,7 +32,7 @@ export class Download {
   readonly #context: DownloadContext;
   readonly #state: DownloadState;
   #open: OpenDownload | null = null;
-  /** Its disk failed: what is open may stay dead when the disk is back. */
+  /** Set after a disk error: open descriptors may stay dead when the disk returns. */
   #mustReopen = false;
   /** Bytes of verified pieces while it is not open. */
   #bytesKnown: number;
@@ -41,7 +41,7 @@ export class Download {
   #work: Promise<void> = Promise.resolve();
   #settling: Promise<void> | null = null;
   #isStopped = true;
-  /** Aborted: what an earlier version saves is no longer looked for. */
+  /** Aborted to stop searching the basis. */
   #opening = new AbortController();
   #located: LocatedFile | null;
   /** Since when no linked peer has a piece we lack; on the clock of performance.now(). null: one has. */
@@ -80,7 +80,7 @@ export class Download {
     return this.#open;
   }
 
-  /** Goes on from wherever the record says that it is. */
+  /** Continues from the state in the record. */
   start(): void {
     if (!this.#isStopped) return;
     this.#isStopped = false;
@@ -89,7 +89,7 @@ export class Download {
     this.#then(() => (phase === 'complete' && !settled ? this.#settleLate() : this.#run()));
   }
 
-  /** Logged out, or the daemon ends: everything is closed and nothing forgotten. */
+  /** Closes everything and keeps the record, for a logout or shutdown. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#disconnect();
@@ -113,14 +113,14 @@ export class Download {
     this.#then(() => this.#run());
   }
 
-  /** The user says so: with what is there, when the unfinished file is gone or another one. */
+  /** Resumes on the user's command, even if the part file is missing or was replaced. */
   resumeAnyhow(): void {
     const takesAnything = this.#state.isHalted && this.record.reasonCode === 'PATH_NOT_FOUND';
     if (takesAnything) this.#then(() => this.#run(true));
     else this.resume();
   }
 
-  /** Gives it up: what was fetched goes. Of a finished one, nothing does. */
+  /** Cancels it and deletes what was fetched. A finished file is kept. */
   async cancel(): Promise<void> {
     const wasActive = this.isActive;
     this.#isStopped = true;
@@ -139,13 +139,13 @@ export class Download {
     this.#then(() => this.#close());
   }
 
-  /** It cannot be finished: says why, and leaves nothing behind. */
+  /** Fails it for good: records the reason and deletes its files. */
   #fail(error: MtError): void {
     if (!this.isActive) return;
     this.#state.logTrouble(error);
     this.#state.change({ phase: 'failed', reasonCode: error.code, reason: error.message });
     this.#disconnect();
-    // Whoever waits finds nothing left behind.
+    // Waiters are notified after the cleanup.
     this.#then(() => this.#discard().finally(() => this.waiters.end({ error })));
   }
 
@@ -167,12 +167,12 @@ export class Download {
 
   /** Keeps `sourcelessSinceMs`. */
   noteSources(): void {
-    // Before it is open, an older copy is looked through: of a large one that takes minutes, and nobody is missed.
+    // Searching a large basis takes minutes, and needs no source.
     const hasSource = this.record.phase !== 'downloading' || !this.#open || this.#open.swarm.stats.sources > 0;
     this.sourcelessSinceMs = hasSource ? null : (this.sourcelessSinceMs ?? performance.now());
   }
 
-  /** Why nothing moves; null if it does. */
+  /** Why it is stalled; null if it is not. */
   reason(): Reason | null {
     const known = reasonOf(this.record, this.#isStopped);
     return known === undefined ? (this.#open?.standstill() ?? null) : known;
@@ -182,7 +182,7 @@ export class Download {
     return !this.#isStopped && this.isActive && !this.#state.isPausedByUser;
   }
 
-  /** Each step says what is in its way by an error, and is tried again (#onError). */
+  /** Each step throws what blocks it, and is retried (#onError). */
   async #run(takesAnything = false): Promise<void> {
     if (!this.#isDue) return;
     if (this.#state.isWithdrawn) {
@@ -198,7 +198,7 @@ export class Download {
     this.#open ??= await this.#openFile(takesAnything);
     await this.#open.requireNames();
     if (this.#open.isWhole) return await this.#finish();
-    const toCome = (await this.#open.bytesToCome()) + roomToFinish(this.record, this.#open.lending);
+    const toCome = (await this.#open.bytesToCome()) + roomToFinish(this.record, this.#open.references);
     const problem = await findSpaceProblem(this.record.partPath, toCome);
     if (problem) throw problem;
     if (!this.#isDue || this.#open.isConnected) return;
@@ -238,7 +238,7 @@ export class Download {
     await this.#run();
   }
 
-  /** The open file is no longer the one at its place, or its disk failed. What was deleted is written there anew. */
+  /** Closes a part file that is no longer at its path, or whose disk failed. A deleted one is recreated. */
   async #letGo(open: OpenDownload): Promise<void> {
     const { partPath } = this.record;
     if (await open.restore()) this.#context.log.warn({ file: partPath }, 'an unfinished file was deleted: it is back');
@@ -256,7 +256,7 @@ export class Download {
     this.#disconnect();
   }
 
-  /** Pauses with the reason, and tries again later: for errors that may pass, of the disk or of the trackers. */
+  /** Pauses with the reason and schedules a retry, for transient disk or tracker errors. */
   #onError(error: MtError): void {
     if (!this.#isDue) return;
     const { reasonCode, reason } = this.record;
@@ -285,12 +285,12 @@ export class Download {
     if (finished !== 'cancelled') await this.#conclude(finished.index);
   }
 
-  /** The file has its final name: it becomes a share, and is made safe while it is served already. */
+  /** Registers the renamed file as a share. It is flushed while it is already being served. */
   async #conclude(index: Uint8Array | null): Promise<void> {
     const { ports, serving } = this.#context;
     const share = await shareOf(this.record, index);
     const open = this.#open;
-    if (open?.lending) await open.file.borrow(await lenderOf(share));
+    if (open?.references) await open.file.borrow(await referencedContentOf(share));
     this.#state.noteFetched(open?.bytesFetched ?? 0);
     this.#open = null;
     // The registry remembers it at once; the trackers may take a while.
@@ -340,7 +340,7 @@ export class Download {
   #then(work: () => Promise<void>): void {
     this.#work = this.#work.then(work).catch((caught: unknown) => {
       const error = isErrno(caught) ? fileError(caught, this.record.partPath) : toMtError(caught);
-      if (error.code === 'INTERNAL') this.#context.log.error({ err: caught }, 'a download met something unexpected');
+      if (error.code === 'INTERNAL') this.#context.log.error({ err: caught }, 'a download failed unexpectedly');
       if (isMtError(error, 'INTEGRITY', 'INVALID_NAME', 'TOO_LARGE')) this.#fail(error);
       else this.#onError(error);
     });

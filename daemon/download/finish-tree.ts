@@ -1,5 +1,5 @@
-// The end of a directory's download: from the content that came whole to the directory, and to the certainty that it is on the
-// disk. As in download/finish.ts each step can be repeated: a kill -9 between any two of them is met again by the next start.
+// Completes a directory download: unpack, rename, share, fsync. As in download/finish.ts, each step is idempotent, so
+// the next start continues after a crash between any two.
 //
 //   content whole ──▶ unpacked, hidden ──▶ final name ──▶ share ──▶ synced, the content goes
 import { constants, lstat, rename, rm } from 'node:fs/promises';
@@ -8,7 +8,7 @@ import type { Logger } from 'pino';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { decodeManifest } from '../../codec/manifest.ts';
 import { syncDirectory } from '../../codec/system/durable.ts';
-import type { Lender } from '../disk/lender.ts';
+import type { ReferencedContent } from '../disk/lender.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
 import type { ServableShare } from '../store/share-store.ts';
 import { HeldDirectory } from '../system/held-directory.ts';
@@ -29,7 +29,7 @@ import {
   unpackTree,
 } from '../tree/unpack.ts';
 import { findSpaceProblem } from './destination.ts';
-import type { Lending } from './earlier/lending.ts';
+import type { BasisReferences } from './earlier/lending.ts';
 import { requireNames } from './names.ts';
 import { isContent } from './old-content.ts';
 import { inPlaceOf, removePart, wasReplaced } from './place.ts';
@@ -39,17 +39,17 @@ export function isDirectory(record: DownloadRecord): boolean {
   return record.manifest.length > 0 && decodeManifest(record.manifest).treeSize !== undefined;
 }
 
-/** Bytes that finishing takes on the disk beside the content, at most: files that did not change are shared with the old copy. */
-export function roomToFinish(record: DownloadRecord, lending: Lending | null): number {
-  return isDirectory(record) ? record.sizeBytes - (lending?.stepsAside ? lending.sizeBytes : 0) : 0;
+/** An upper bound on the extra disk space for unpacking. Unchanged files are shared with the basis. */
+export function roomToFinish(record: DownloadRecord, references: BasisReferences | null): number {
+  return isDirectory(record) ? record.sizeBytes - (references?.stepsAside ? references.sizeBytes : 0) : 0;
 }
 
 /**
- * Unpacks the content into its hidden place; all of it was verified.
- * @param content open; of an update, with the old copy that has some of it. `stepsAside` as in Lending, as it is now.
- * @param call `onMade` hears the inode of the directory, by which the record knows it from then on.
- * @returns null: cancelled, and nothing is lost.
- * @throws MtError INTEGRITY when the publisher shared something that is no directory; DISK_FULL, PERMISSION …; LentChanged
+ * Unpacks the verified content into its hidden directory.
+ * @param content open, with the basis of an update. `stepsAside` as in `BasisReferences`.
+ * @param call `onMade` receives the directory's inode, which identifies it in the record.
+ * @returns null if cancelled; nothing is lost.
+ * @throws MtError INTEGRITY if the content is no valid directory; DISK_FULL, PERMISSION …; BasisChanged
  */
 export async function unpackDownload(
   record: DownloadRecord,
@@ -68,7 +68,7 @@ export async function unpackDownload(
 }
 
 /**
- * Looks at the list of a directory, which comes first, before the rest is fetched.
+ * Checks the names in the tree document, which is fetched before the rest.
  * @throws MtError INVALID_NAME when the destination does not take a name in it; INTEGRITY as `unpackDownload`.
  */
 export async function requireListedNames(record: DownloadRecord): Promise<void> {
@@ -91,7 +91,10 @@ export async function blamingPublisher<T>({ fileName, publisher }: DownloadRecor
   }
 }
 
-/** Before the old copy steps aside. @throws LentChanged when somebody wrote to a file that the new directory shares with it. */
+/**
+ * Call before the basis is moved aside.
+ * @throws BasisChanged when somebody wrote to a file that the new directory shares with it.
+ */
 export async function requireUnwritten(record: DownloadRecord, unpacked: Unpacked): Promise<void> {
   await inPlaceOf(record, (place) => requireSameLinks(stagingOf(record, place), unpacked));
 }
@@ -101,7 +104,7 @@ export async function giveTreeFinalName(record: DownloadRecord): Promise<void> {
   await inPlaceOf(record, (place) => moveTreeIntoPlace(stagingOf(record, place), basename(record.destination)));
 }
 
-/** What was begun and is not to be finished goes, if it is where it was. */
+/** Removes a partly unpacked directory, if it is still at its path. */
 export async function discardStaging(record: DownloadRecord): Promise<void> {
   if (!isDirectory(record)) return;
   try {
@@ -124,8 +127,8 @@ export async function shareOfTree(record: DownloadRecord, index: Uint8Array | nu
   });
 }
 
-/** Reads a finished directory where it is now: its old copy goes away. */
-export async function lenderOf({ path, inode, tree }: ServableShare): Promise<Lender> {
+/** Reads referenced pieces from the finished directory, since the basis is about to be removed. */
+export async function referencedContentOf({ path, inode, tree }: ServableShare): Promise<ReferencedContent> {
   const root = await HeldDirectory.again({ path, inode });
   const source = new TreeSource(root, readTreeIndex(tree!));
   return {
@@ -138,7 +141,9 @@ export async function lenderOf({ path, inode, tree }: ServableShare): Promise<Le
   };
 }
 
-/** Makes a finished directory survive a power loss; its old copy, its content and its map are no longer needed then. */
+/**
+ * Makes a finished directory durable. The replaced directory, the packed content and the map are then no longer needed.
+ */
 export async function settleTree(record: DownloadRecord, mapPath: string, log: Logger): Promise<void> {
   const { tree } = await documentOf(record);
   await inFinished(record, (root) => syncTree(root, tree));
@@ -149,7 +154,7 @@ export async function settleTree(record: DownloadRecord, mapPath: string, log: L
 }
 
 /**
- * A directory that was finished in an earlier boot, and perhaps not on the disk when that ended: hashes all of it.
+ * Rehashes a directory that was finished in an earlier boot and may not have been flushed.
  * @returns whether it is whole; false: it was set aside under a hidden name, and its content is what there is of the download.
  */
 export async function recheckTree(record: DownloadRecord, mapPath: string, log: Logger): Promise<boolean> {
@@ -176,7 +181,7 @@ async function isRight(record: DownloadRecord): Promise<boolean> {
   }
 }
 
-/** Does something in the finished directory: in the one that was unpacked, whatever has its name now. */
+/** Runs `work` in the directory that was unpacked, identified by its inode. */
 async function inFinished<T>(record: DownloadRecord, work: (root: HeldDirectory) => Promise<T>): Promise<T> {
   const root = await HeldDirectory.open(record.destination);
   try {
@@ -202,7 +207,7 @@ function stagingOf(record: DownloadRecord, parent: HeldDirectory): Staging {
   return { parent, name: hiddenName(record), inode: record.inode };
 }
 
-/** Of the directory until it has its own. Short whatever that is; the same after each restart. */
+/** The directory's temporary name: short, and stable across restarts. */
 export function hiddenName({ id, manifestHash }: DownloadRecord): string {
   return `.mt-${id}-${Buffer.from(manifestHash).toString('hex', 0, 8)}.part`;
 }

@@ -1,5 +1,5 @@
-// The end of a download: the whole SHA-1, the final name, and (after it was reported) the certainty that it is on the disk.
-// Each step can be repeated: a kill -9 between any two of them is met again by the next start.
+// Completes a download: checks the whole-file SHA-1, renames the part file, and flushes it after success was reported.
+// Each step is idempotent, so the next start continues after a crash between any two.
 import { lstat, rename, rm } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import type { Logger } from 'pino';
@@ -7,7 +7,7 @@ import { MtError } from '../../codec/errors.ts';
 import { bootId } from '../../codec/system/boot.ts';
 import { syncDirectory } from '../../codec/system/durable.ts';
 import { moveIntoPlace } from '../disk/into-place.ts';
-import { LentChanged } from '../disk/lender.ts';
+import { BasisChanged } from '../disk/lender.ts';
 import type { PieceDisk } from '../disk/piece-disk.ts';
 import type { PieceFile, PieceFileContent } from '../disk/piece-file.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
@@ -34,7 +34,7 @@ import { inPlaceOf, removePart, wasReplaced } from './place.ts';
 import type { DownloadState } from './state.ts';
 import { type Earlier, mayReplace, takePlace, tidyUp } from './take-place.ts';
 
-type Whole = Pick<OpenDownload, 'file' | 'hash' | 'lending'>;
+type Whole = Pick<OpenDownload, 'file' | 'hash' | 'references'>;
 
 /**
  * From the last verified piece to the final name.
@@ -58,8 +58,8 @@ export async function finishWhole(
     if (found === 'differing' && isCancelled()) return 'cancelled';
     let unpacked: Unpacked | null = null;
     if (isDirectory(state.record)) {
-      // What somebody edited, or put elsewhere, stays: it keeps its files for itself.
-      const twins = open.lending?.asTwins(found === 'untouched') ?? null;
+      // An edited or moved basis is kept, so it must share no files with the new directory.
+      const twins = open.references?.asTwins(found === 'untouched') ?? null;
       const onMade = (inode: bigint) => state.noteDirectory(inode);
       unpacked = await unpackDownload(state.record, { fd: open.file.fd, twins }, { onMade, isCancelled });
       if (!unpacked) return 'cancelled';
@@ -74,7 +74,7 @@ export async function finishWhole(
     if (old === 'differing' && keptAs !== null) state.noteOldCopy(keptAs);
     return { index: unpacked?.index ?? null };
   } catch (error) {
-    if (error instanceof LentChanged) return 'damaged';
+    if (error instanceof BasisChanged) return 'damaged';
     throw error;
   }
 }
@@ -93,16 +93,16 @@ async function isOldContent(record: DownloadRecord, shares: SharePort, isCancell
  */
 export async function checkWhole(
   record: DownloadRecord,
-  { file, hash, lending }: Whole,
+  { file, hash, references }: Whole,
   disk: PieceDisk,
 ): Promise<boolean> {
   const { manifest } = file.content;
   const digest = await hash.digest();
   if (digest && Buffer.compare(digest, manifest.sha1) === 0) return true;
   const all = Array.from({ length: manifest.pieceCount }, (_, piece) => piece);
-  const own = all.filter((piece) => !file.isLent(piece));
+  const own = all.filter((piece) => !file.isReferenced(piece));
   const right = new Set(await checkPieces(file, disk, own));
-  const damaged = own.filter((piece) => !right.has(piece)).concat((await lending?.recheck()) ?? []);
+  const damaged = own.filter((piece) => !right.has(piece)).concat((await references?.recheck()) ?? []);
   if (damaged.length > 0) {
     await file.clearPieces(damaged);
     return false;
@@ -143,7 +143,7 @@ export async function exists(path: string): Promise<boolean> {
 }
 
 /**
- * Looks before the end is begun, which takes a while; the last step makes sure again.
+ * An early check, since finishing takes a while. The rename checks again.
  * @param earlier what has that name.
  * @throws MtError DESTINATION_EXISTS
  */
@@ -155,9 +155,9 @@ async function requireFreeName(record: DownloadRecord, earlier: Earlier): Promis
 }
 
 /**
- * @param earlier as above. @param isLinked a directory has files in common with the old copy, which must go then.
+ * @param earlier as above. @param isLinked a directory has files in common with the basis, which must go then.
  * @returns as `takePlace`.
- * @throws MtError DESTINATION_EXISTS, PERMISSION, DISK_FULL, PATH_NOT_FOUND; LentChanged when its user has moved the old copy away to keep it.
+ * @throws MtError DESTINATION_EXISTS, PERMISSION, DISK_FULL, PATH_NOT_FOUND; BasisChanged when its user has moved the basis away to keep it.
  */
 export async function giveFinalName(
   record: DownloadRecord,
@@ -168,7 +168,7 @@ export async function giveFinalName(
   // A directory's content stays beside it until the directory is surely on the disk.
   if (isDirectory(record)) {
     const move = () => {
-      if (isLinked) throw new LentChanged('The old copy stays: it is to share no files with the new one');
+      if (isLinked) throw new BasisChanged('The old copy stays: it is to share no files with the new one');
       return giveTreeFinalName(record);
     };
     if (isLinked && earlier !== 'untouched') return await move().then(() => null);

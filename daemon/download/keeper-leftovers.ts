@@ -1,5 +1,6 @@
-// Deletes the downloads that keepers of release 0.2.0 left in the database, with their unfinished files. Those lie among the folder's own
-// files, so this runs before any folder starts. The folder then fetches what it lacks into its staging area.
+// Deletes the downloads that keepers of release 0.2.0 left in the database, with their part files. Those are stored
+// among the folder's own files, so this runs before any folder starts. The folder then fetches what it lacks into its
+// staging area.
 import { rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { RETIRED_MS } from '../../codec/limits.ts';
@@ -16,7 +17,7 @@ export async function removeKeeperLeftovers(context: Context): Promise<void> {
   const { store, mapPath, log } = context;
   for (const record of store.ofKeepers()) {
     try {
-      // Its disk may not be mounted: the next start tries again.
+      // Its disk may be unmounted. The next start tries again.
       const isAway = !(await exists(dirname(record.partPath)));
       if (isAway && Date.now() - record.createdAt < RETIRED_MS) continue;
       if (!isAway && !record.settled && record.phase !== 'failed') await removeFiles(record, context);
@@ -29,7 +30,7 @@ export async function removeKeeperLeftovers(context: Context): Promise<void> {
 }
 
 async function removeFiles(record: DownloadRecord, { log }: Context): Promise<void> {
-  // The old version stepped aside, and the new one either has its name or never got it.
+  // The old version was moved aside, and the new one either has its name or never got it.
   if (await isInPlace(record)) await tidyUp(record, log);
   else if (record.phase === 'finishing') await putBack(record);
   // Otherwise the name of the part file may belong to another file by now.

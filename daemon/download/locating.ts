@@ -1,4 +1,4 @@
-// What a download is about: the trackers' word on a file, and which version of it is wanted here.
+// Looks a file up at the trackers, verifies its manifest, and chooses the version to download.
 import { isMtError, MtError } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import { decodeManifest, manifestHash } from '../../codec/manifest.ts';
@@ -38,7 +38,7 @@ export async function chooseVersion(
   const { shares, trackers } = ports;
   const copy = shares.copyOf(file);
   const asked = version ?? null;
-  // Asked together with the rest, whether it matters or not: each question is a round trip.
+  // Requested in parallel even if it turns out unneeded, to save a round trip.
   const wasVersion = copy && trackers.hasVersion(copy, decodeManifest(copy.manifest), waitOf(timeout_ms));
   wasVersion?.catch(() => {});
   // What is here already may be an earlier version: the trackers know.

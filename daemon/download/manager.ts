@@ -1,4 +1,4 @@
-// All downloads of this daemon: starts them, finds them by name, and answers the control server. What they share is the data plane's.
+// The registry of users' downloads: it starts them, finds them by name, and serves the control API's calls about them.
 import { rm, unlink } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import type { DownloadRow } from '../../codec/control-api.ts';
@@ -29,7 +29,7 @@ import type { PieceMap } from './piece-map.ts';
 import { noSourceError } from './reasons.ts';
 
 const PROGRESS_MS = 200;
-/** Without any source for so long, a caller is told; the download goes on. */
+/** After this long without a source, the caller gets an error. The download continues. */
 const SOURCELESS_MS_MAX = 30_000;
 
 type Managed = Pick<Downloads, 'download' | 'list' | 'pause' | 'resume' | 'cancel' | 'partials'>;
@@ -67,7 +67,7 @@ export class DownloadManager implements Managed {
     this.#timer.unref();
   }
 
-  /** Downloads of this user go on, those of others rest. */
+  /** Resumes this user's downloads and stops those of others. */
   async setUser(userId: string | null): Promise<void> {
     this.#userId = userId;
     const others = [...this.#downloads.values()].filter(({ record }) => record.userId !== userId);
@@ -78,7 +78,7 @@ export class DownloadManager implements Managed {
   async download(request: DownloadRequest, options: DownloadCallOptions): Promise<DownloadAnswer> {
     const download = await this.#startOnce(request);
     if (request.detach && download.isActive) return answerOf(download, null);
-    // One that was joined at its end heard of no newer version any more, and who asks for the newest means that one.
+    // A download that was joined while finishing may have missed a newer version, which this caller wants.
     const mayBeOld = isEnding(download) && (request.version ?? null) === null;
     const answer = await this.#follow(download, options);
     const isOld = mayBeOld && (await isReplaced(download.record, this.#context.ports.trackers).catch(() => false));
@@ -140,7 +140,7 @@ export class DownloadManager implements Managed {
     await Promise.all([...this.#downloads.values()].map((download) => download.stop()));
   }
 
-  /** Of what people wait for, in bytes a second; null: nothing comes. */
+  /** The rate of users' downloads in bytes per second; null if none is receiving. */
   #peoplesRate(): number | null {
     const moving = this.#active().filter(({ open }) => open && open.sourcesNow.peers > 0);
     return moving.length === 0 ? null : moving.reduce((sum, { open }) => sum + (open?.swarm.meter.rate() ?? 0), 0);
@@ -217,7 +217,7 @@ export class DownloadManager implements Managed {
     ]);
     const partPath = await makePart(destination);
     if (existing) await this.#remove(existing);
-    // Another download may have begun to the same place since it was looked at.
+    // Another download to the same path may have started since the check.
     if (this.#isTaken(destination.path)) {
       await unlink(destination.directory.at(basename(partPath)));
       throw beingDownloaded(destination.path);
@@ -238,7 +238,7 @@ export class DownloadManager implements Managed {
     });
     const download = new Download(this.#context, record, 0, located);
     this.#downloads.set(keyOf(record.userId, record), download);
-    // A map of an earlier download of the same number cannot be: numbers are never used again. But a crash may have left one.
+    // Ids are never reused, but a crash may have left a map under this one.
     await rm(this.#context.mapPath(record), { force: true });
     download.start();
     this.#context.ports.shares.prepare();
@@ -283,7 +283,7 @@ export class DownloadManager implements Managed {
     return existing;
   }
 
-  /** @throws MtError ALREADY_DOWNLOADED, unless the file was moved away or edited since it was looked at. */
+  /** @throws MtError ALREADY_DOWNLOADED, unless the file was moved or edited since the last check. */
   async #refuseShared(file: FileRef, { force }: DownloadRequest): Promise<void> {
     const { shares } = this.#context.ports;
     const share = shares.find(file);

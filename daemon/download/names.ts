@@ -1,6 +1,7 @@
-// Whether a destination takes the names that are to lie there: a USB stick may know no `?`, drop the dot at the end of `name.`, or take
-// `Readme` and `README` for one file. The type of a file system does not tell (mount options, network servers and drivers differ), so the
-// names are tried, in a hidden directory beside the destination. Letters, digits, `.`, `-` and `_` pass everywhere and cost nothing.
+// Tests whether the destination's file system accepts the names of a download. A USB stick may reject `?`, drop a
+// trailing dot, or treat `Readme` and `README` as one file. The file system type does not tell (mount options, servers
+// and drivers differ), so the names are created in a hidden test directory. Letters, digits, `.`, `-` and `_` need no
+// test.
 import { hash } from 'node:crypto';
 import { lstat, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { MtError } from '../../codec/errors.ts';
@@ -10,11 +11,11 @@ import type { HeldDirectory } from '../system/held-directory.ts';
 import { removeStaging } from '../tree/unpack.ts';
 
 const PLAIN = /^[A-Za-z0-9_](?:[A-Za-z0-9_.-]*[A-Za-z0-9_-])?$/;
-/** Windows keeps them for itself, with any ending, and some drivers keep to that. */
+/** Windows reserves these names, with any extension, and some drivers do the same. */
 const DEVICE = /^(?:con|prn|aux|nul|com\d|lpt\d)(?:\.|$)/i;
 const PLAIN_BYTES_MAX = 64;
 
-/** Names that lie side by side. */
+/** Names in one directory. */
 type Siblings = readonly string[];
 
 /**
@@ -60,7 +61,7 @@ async function makeEmpty(directory: HeldDirectory, name: string): Promise<HeldDi
   if (!isLeft) return place;
   for (const entry of await readdir(place.root)) {
     const stats = await lstat(place.at(entry));
-    // All that we ever make there.
+    // This test creates only empty files.
     if (stats.isFile() && stats.size === 0) await rm(place.at(entry));
   }
   return place;

@@ -1,4 +1,5 @@
-// A download meets versions: a newer one comes out while it runs, or what it replaces at its end is an earlier one.
+// Version handling in downloads: switching to a version that is published meanwhile, and deciding whether the
+// destination holds an unedited earlier one.
 import { constants } from 'node:fs';
 import { lstat, rm } from 'node:fs/promises';
 import { isMtError, MtError } from '../../codec/errors.ts';
@@ -14,10 +15,10 @@ import type { Download } from './download.ts';
 import type { Earlier } from './take-place.ts';
 
 type VersionPorts = Pick<DataPlanePorts, 'shares' | 'trackers'>;
-/** Longer than that, nobody waits to hear whether there is a newer version. */
+/** The timeout for asking whether there is a newer version. */
 const ASK_MS_MAX = 2_000;
 
-/** All of it came, and it hears of no newer version any more. */
+/** All pieces have arrived, and it no longer switches to a newer version. */
 export function isEnding({ record: { phase }, open }: Download): boolean {
   return phase === 'finishing' || (phase === 'downloading' && open !== null && open.isWhole);
 }
@@ -32,7 +33,7 @@ export async function isReplaced(
 }
 
 /**
- * Lets the file of a download begin a newer version: what came of the old one is looked through when it is opened again.
+ * Retargets a download's part file to a newer version. Its existing bytes are searched for reuse when it is reopened.
  * @returns what the record is about from now on.
  * @throws MtError PROTOCOL when the trackers' manifest is not the one that they named; or as they cannot be asked.
  */
@@ -50,7 +51,7 @@ export async function beginNewer(
     );
   }
   const { size: sizeBytes } = decodeManifest(manifest);
-  // Without a map every piece is looked at again.
+  // Without a map, every piece is hashed again.
   await rm(mapPath(record), { force: true });
   const part = await openInPlace(record.partPath, constants.O_RDWR);
   await part.truncate(sizeBytes).finally(() => part.close());
@@ -69,8 +70,8 @@ export async function earlierAt(record: DownloadRecord, ports: DataPlanePorts): 
 }
 
 /**
- * Whether one of these versions of a file lies where it was noted, as it was. An edit is noted before the trackers take it as a new version,
- * and they may never have: then nobody else has it.
+ * Whether one of these versions is unchanged at its recorded path. An edit is recorded before the trackers accept it as
+ * a version; if they never did, this is its only copy.
  * @throws MtError as the trackers cannot be asked.
  */
 export async function isAnyUntouched(

@@ -1,10 +1,10 @@
-// Compares the old copy that a download is about to replace with its manifest. Size and mtime do not prove that it is unedited: `touch -r`
-// restores the mtime, and a write through mmap may set no time at all.
+// Compares the file that a download is about to replace with its manifest. Size and mtime do not prove that it is
+// unedited: `touch -r` restores the mtime, and a write through mmap may set no time at all.
 import { createHash } from 'node:crypto';
 import { lstat } from 'node:fs/promises';
 import { decodeManifest, type Manifest, pieceSha256 } from '../../codec/manifest.ts';
 import type { ServableShare } from '../store/share-store.ts';
-import { OldCopy } from './earlier/old-copy.ts';
+import { Basis } from './earlier/old-copy.ts';
 
 const READ_SIZE = 1024 * 1024;
 /** One piece is read while another is hashed. */
@@ -12,7 +12,7 @@ const LANES = 3;
 
 /** Whether the file or directory still has the content of the share. False also if it cannot be read, or on cancellation. */
 export async function hasOwnContent(share: ServableShare, isCancelled: () => boolean): Promise<boolean> {
-  const old = await OldCopy.open(share);
+  const old = await Basis.open(share);
   if (!old) return false;
   const read = async (into: Buffer, position: number) => !isCancelled() && (await old.read(into, position));
   return await isContent(read, decodeManifest(share.manifest)).finally(() => old.close());

@@ -1,5 +1,5 @@
-// The open parts of a download: its file, its swarm, and its sources while it runs. They are made from the record and the map of pieces,
-// and closing them loses nothing. download.ts decides when they are needed.
+// The runtime resources of a download: its part file, swarm and sources. They are rebuilt from the record and the
+// resume map, so closing them loses nothing. download.ts decides when they are open.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import type { Manifest } from '../../codec/manifest.ts';
@@ -14,7 +14,7 @@ import type { FileAttributes } from '../system/attributes.ts';
 import { fileError } from '../system/disk-error.ts';
 import type { LocatedFile } from '../transfer/ports.ts';
 import { type OpenContext, versionRef } from './context.ts';
-import type { Lending } from './earlier/lending.ts';
+import type { BasisReferences } from './earlier/lending.ts';
 import type { OnGained } from './earlier/passing.ts';
 import { reuseEarlier } from './earlier/reuse-earlier.ts';
 import { requireListedNames } from './finish-tree.ts';
@@ -25,19 +25,19 @@ import { joining, Sources } from './sources.ts';
 
 /** Content that came so recently counts as moving. */
 const MOVING_MS = 3_000;
-/** Whether the unfinished file is still at its place. */
+/** How often to check that the part file is still at its path. */
 const LOOK_MS = 5_000;
 /** A tracker that could not take `begin_download` is asked again after this. */
 const BEGIN_RETRY_MS = 2_000;
 
 export interface OpenDownloadEvents {
-  /** Its user said to go on with what is there, when the unfinished file is gone or another one. */
+  /** The user asked to continue even if the part file is missing or was replaced. */
   readonly takesAnything: boolean;
-  /** Its unfinished file is open; an earlier version is looked through next. */
+  /** The part file is open. The basis is searched next. */
   onOpened(file: PieceFile): Promise<void>;
-  /** So many bytes are here, while an earlier version is still looked through. */
+  /** Progress while the basis is searched. */
   onFound(bytesVerified: number): void;
-  /** Of a directory: the list of what is in it has come. */
+  /** A directory's tree document has arrived. */
   onList(): void;
   /** Every piece is verified. */
   onWhole(): void;
@@ -55,8 +55,8 @@ export class OpenDownload {
   readonly file: PieceFile;
   readonly hash: WholeHash;
   readonly swarm: Swarm;
-  /** Of a directory: what its earlier version has, and where. */
-  readonly lending: Lending | null;
+  /** For a directory: the pieces that are referenced in its basis. */
+  readonly references: BasisReferences | null;
   /** As a source told them; null: none has. */
   attributes: FileAttributes | null = null;
   /** The trackers may know this daemon as a partial source. */
@@ -86,7 +86,7 @@ export class OpenDownload {
     this.#listPieces = new Set(Array.from({ length: Math.ceil(treeSize / pieceSize) }, (_, piece) => piece));
     for (const piece of opened.verified) this.#listPieces.delete(piece);
     this.hash = opened.hash;
-    this.lending = opened.reused.lending;
+    this.references = opened.reused.references;
     this.#fetchedBefore = opened.reused.bytesFetched;
     this.swarm = this.#makeSwarm(opened.verified);
     context.serving.add(record, this.swarm, record.manifestHash);
@@ -108,7 +108,7 @@ export class OpenDownload {
     const { file, verified } = await openPartFile(context.resources.disk, paths, content, events.takesAnything);
     try {
       await events.onOpened(file);
-      // It follows while an earlier version is looked through.
+      // The hash runs while the basis is searched.
       const hash = new WholeHash(file, context.resources.disk, verified, basis !== null);
       const gained: number[] = [];
       let bytesVerified = verified.reduce((sum, piece) => sum + file.place(piece).size, 0);
@@ -118,7 +118,8 @@ export class OpenDownload {
         events.onFound(bytesVerified);
         hash.onVerified(piece, slot, done);
       };
-      // Of an earlier version nobody would hear that it was fetched, if all of it is made from the newer one.
+      // If an earlier version is built entirely from the newer one, the trackers would otherwise not learn of the
+      // download.
       if (record.isEarlier && !record.isKept) await announceOnce(context, record, signal);
       const reused = await reuseEarlier(context, record, { file, verified }, { basis, onGained, signal, located });
       return new OpenDownload(context, record, events, { file, hash, reused, verified: verified.concat(gained) });
@@ -140,11 +141,11 @@ export class OpenDownload {
 
   /** Where its parts came from. */
   pieceMap(): PieceMap {
-    const { bitfield, stats, intake } = this.swarm;
-    return makePieceMap(bitfield, stats.piecesTotal, intake!.suppliers);
+    const { bitfield, stats, pieceReceiver } = this.swarm;
+    return makePieceMap(bitfield, stats.piecesTotal, pieceReceiver!.suppliers);
   }
 
-  /** Looks once at the list of a directory, when it is there. @throws MtError INVALID_NAME, INTEGRITY */
+  /** Checks the names in a directory's tree document, once it has arrived. @throws MtError INVALID_NAME, INTEGRITY */
   async requireNames(): Promise<void> {
     if (this.#isListKnown || this.#listPieces.size > 0) return;
     if (this.file.content.manifest.treeSize !== undefined) await requireListedNames(this.#record);
@@ -205,7 +206,7 @@ export class OpenDownload {
       },
       located,
     );
-    this.#looking = setInterval(() => void this.#lookForFile(), LOOK_MS);
+    this.#looking = setInterval(() => void this.#checkPartFile(), LOOK_MS);
     this.#looking.unref();
     this.#announcing = new AbortController();
     void this.#announce(this.#announcing.signal, announceAfterMs);
@@ -217,7 +218,7 @@ export class OpenDownload {
     this.swarm.addLink(link);
   }
 
-  /** Fetches no more; serves on. */
+  /** Stops fetching, and keeps serving. */
   disconnect(): void {
     clearInterval(this.#looking ?? undefined);
     this.#announcing?.abort();
@@ -231,7 +232,7 @@ export class OpenDownload {
     this.#sources?.renewSoon();
   }
 
-  /** Why nothing moves; null when something does. */
+  /** Why it is stalled; null if it is not. */
   standstill(): Reason | null {
     if (!this.#sources || this.sourcesNow.peers > 0) return null;
     return explainStandstill(this.#context, { sources: this.#sources, swarm: this.swarm }, this.#record.peer);
@@ -281,8 +282,8 @@ export class OpenDownload {
     if (this.#listPieces.delete(piece) && this.#listPieces.size === 0) this.#events.onList();
   }
 
-  /** Somebody deleted it or moved it away: noticed before its last piece. */
-  async #lookForFile(): Promise<void> {
+  /** Detects a deleted or moved part file before the last piece arrives. */
+  async #checkPartFile(): Promise<void> {
     const { partPath } = this.#record;
     if (!(await this.isInPlace()) && this.isConnected) this.#events.onDiskError(partIsGone(partPath));
   }

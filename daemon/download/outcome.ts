@@ -1,9 +1,9 @@
-// How a download ends, for those who wait for it.
+// The outcome of a download, and the callers that wait for it.
 import type { MtError } from '../../codec/errors.ts';
 
 export type Outcome = { readonly warning: string | null } | { readonly error: MtError };
 
-/** Told when it is complete or has failed, or something other than the user halted it. */
+/** Callers that are notified when a download completes, fails, or is paused by anything but the user. */
 export class Waiters {
   readonly #all = new Set<(outcome: Outcome) => void>();
 

@@ -1,5 +1,5 @@
-// Opens the unfinished file of a download, with all pieces that count as verified. Because these pieces are sent to others, it makes
-// sure that it is the right file. After a disk was not mounted, or an old copy was put back, another file may have its name.
+// Opens a download's part file and establishes its verified pieces. Those are served to peers, so it first checks the
+// file's identity: an unmounted disk or a restored backup can put another file at the path.
 import { constants, type FileHandle, lstat, rm } from 'node:fs/promises';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { type PieceDisk, WITHOUT_THREAD_BYTES_MAX } from '../disk/piece-disk.ts';
@@ -10,7 +10,7 @@ import { openInPlace } from '../system/held-directory.ts';
 import { isLocal } from '../system/own-disks.ts';
 import type { Slot } from '../transfer/slots.ts';
 
-/** Looked at together: enough to keep a disk busy. */
+/** Pieces hashed at once: enough to keep a disk busy. */
 const LOOKS_AT_ONCE = 16;
 const COPY_SIZE = 1024 * 1024;
 
@@ -120,13 +120,13 @@ export async function checkPieces(file: PieceFile, disk: PieceDisk, pieces: read
       }),
   );
   const right = (await Promise.all(checks)).filter((piece) => piece !== null);
-  // A sector that cannot be read is a damaged piece, and is mended by writing it. A disk that is away has damaged none.
+  // An unreadable sector is a corrupt piece, which a write repairs. An unavailable disk corrupts nothing.
   const away = errors.find(({ code }) => right.length === 0 || code !== 'EIO');
   if (away) throw away;
   return right;
 }
 
-/** Hashes a piece that lies in memory, and writes it when it is right. @returns whether it is. @throws what the disk says */
+/** Hashes a piece in memory, and writes it when it is right. @returns whether it is. @throws what the disk says */
 export async function writePiece(file: PieceFile, disk: PieceDisk, piece: number, slot: Slot): Promise<boolean> {
   file.hold();
   return await new Promise((resolve, reject) => {

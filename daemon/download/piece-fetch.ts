@@ -1,5 +1,5 @@
-// Fetches some pieces to repair a shared file. It works like a download, into a separate file that is served to nobody, and does not
-// tell the trackers, because this daemon already shares the file.
+// Fetches selected pieces to repair a share. They go into a separate file that is not served, and the trackers are not
+// told, because this daemon already shares the content.
 import { MtError } from '../../codec/errors.ts';
 import { PieceFile } from '../disk/piece-file.ts';
 import { Swarm } from '../peer/swarm.ts';
@@ -12,7 +12,7 @@ import { explainStandstill } from './reasons.ts';
 import { joining, Sources } from './sources.ts';
 
 const LOOK_MS = 250;
-/** Without a piece for so long, others have their turn. */
+/** After this long without a piece, other repairs get their turn. */
 const PATIENCE_MS = 60_000;
 /** Content that came so recently counts as moving. */
 const MOVING_MS = 3_000;
@@ -64,7 +64,7 @@ export async function fetchInto(
       ...resources,
       file,
       have: have.toBytes(),
-      // The whole is not here: its pieces speak for themselves.
+      // There is no whole-file hash for a subset of the pieces.
       hash: { onVerified: (_piece, _slot, done) => done() },
       events: {
         onComplete: () => end(null),

@@ -1,4 +1,4 @@
-// A download as a small map for people: which of its parts are here, and who sent them.
+// Summarises a download for display: which ranges are present, and which user sent them.
 import { Bitfield } from '../pieces/bitfield.ts';
 
 /** As many as fit on a screen. */

@@ -1,4 +1,4 @@
-// Holds the directory of a download open while something is done there.
+// Runs file operations through a handle on the download's directory, so that a swapped path cannot redirect them.
 import { unlink } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { isMtError, MtError } from '../../codec/errors.ts';
@@ -28,7 +28,7 @@ export async function removePart(record: DownloadRecord): Promise<void> {
   }
 }
 
-/** Somebody who may write there too gave this name to something else: that is neither finished nor shared. */
+/** Another user with write access put something else under this name. It is neither finished nor shared. */
 export function wasReplaced(path: string): MtError {
   return new MtError('PERMISSION', `Something else has taken the place of "${path}"`);
 }

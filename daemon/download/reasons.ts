@@ -1,4 +1,4 @@
-// Explains why a download does not move, with a sentence for people and a code for programs.
+// Explains why a download is stalled, with a message for people and a code for programs.
 import { type ErrorCode, MtError } from '../../codec/errors.ts';
 import { LARGE_LOST, LARGE_LOST_ADVICE } from '../../codec/service/large-packets.ts';
 import { NO_RELAY } from '../peer/calling.ts';
@@ -32,7 +32,7 @@ interface Standstill {
   readonly limit: number | null;
 }
 
-/** Why nothing comes, of all that can be seen of a download. */
+/** Explains a stall from the download's observable state. */
 export function explainStandstill(
   { ports, resources }: FetchContext,
   { sources, swarm }: { readonly sources: Sources; readonly swarm: Swarm },
@@ -58,7 +58,7 @@ const RELAY_ADVICE =
 
 const REFUSALS: ReadonlySet<string> = new Set(['FORBIDDEN', 'NO_SUCH_SHARE', 'OVERLOADED']);
 
-/** The codes are part of the public face (`reason_code`): they are added to, never changed. */
+/** The codes are public (`reason_code`): they may be added to, never changed. */
 function explain(standstill: Standstill): Reason {
   const { known, banned, linked, useful, failures, trackers, isAsked, onlyUser, limit } = standstill;
   if (limit !== null) {
@@ -131,7 +131,10 @@ export function noSeeders(fileName: string, why = 'Nobody who has this file is o
   return new MtError('NO_SEEDERS', `"${fileName}" cannot be fetched right now. ${why}`);
 }
 
-/** What the record alone says of a standstill; null: there is none, undefined: it is being fetched, and others know more. */
+/**
+ * The reason for a stall according to the record alone. null: not stalled; undefined: it is running, so its sources
+ * must be asked.
+ */
 export function reasonOf(
   { phase, reason, reasonCode, userId }: DownloadRecord,
   isStopped: boolean,

@@ -1,7 +1,7 @@
-// Says when to try again after a failure: soon, then after growing pauses, without an end. Disks get mounted again and space gets free
-// without anybody telling us.
+// A retry timer with growing delays and no attempt limit. No event announces that a disk was remounted or space was
+// freed.
 const PAUSE_MS_MIN = 1_000;
-/** A person who has just mended something looks for so long. */
+/** About as long as a person waits after fixing the cause. */
 const PAUSE_MS_MAX = 10_000;
 /** For what may take days, and where trackers are asked. */
 export const LONG_PAUSE_MS_MAX = 60_000;

@@ -1,15 +1,15 @@
-// A download as listings show it. Computes only.
+// Builds a download's row for listings. A pure function.
 import type { DownloadRow } from '../../codec/control-api.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
 import type { Reason } from './reasons.ts';
 
-/** What can be seen of a download beside its record: bytes on the disk, bytes a second, peers that content comes from. */
+/** A download's live figures: bytes on disk, bytes per second, and active sources. */
 export interface Seen {
   readonly bytesVerified: number;
   readonly rate: number;
   readonly peers: number;
   readonly via: 'direct' | 'relay' | null;
-  /** Why nothing moves; null: it does, or need not. */
+  /** Why it is stalled; null if it is not. */
   readonly reason: Reason | null;
   readonly newerVersion: number | null;
 }

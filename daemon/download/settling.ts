@@ -1,4 +1,4 @@
-// Makes sure that a finished download is safely on the disk. This happens after the user was told, so nobody waits for it.
+// Makes a finished download durable. It runs after success was reported, so nobody waits for the fsync.
 import { constants } from 'node:fs';
 import { lstat, open } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ import type { DownloadContext } from './context.ts';
 import { exists, isInPlace, recheck, settle } from './finish.ts';
 import { isDirectory, settleTree } from './finish-tree.ts';
 
-/** A finished file is made safe after so long, also when the trackers have not answered yet. */
+/** The fsync starts after this long, even if the trackers have not answered. */
 const SETTLE_MS_MAX = 1_000;
 
 /**
@@ -35,7 +35,7 @@ export async function settleNow(
     () => false,
   );
   const isLate = new Promise<true>((resolve) => setTimeout(() => resolve(true), SETTLE_MS_MAX).unref());
-  if (!(await Promise.race([isNoted, isLate]))) return false; // its end is done again, and needs all that there is
+  if (!(await Promise.race([isNoted, isLate]))) return false; // finishing is repeated, and needs all its files
   try {
     await settle(record, file, mapPath(record), log);
     return true;
@@ -64,8 +64,8 @@ async function isEdited(record: DownloadRecord, shares: SharePort): Promise<bool
 }
 
 /**
- * Looks at a file that was finished in an earlier run, and perhaps lost with the power since.
- * @returns `damaged`: it is a `.part` file again, without the damaged pieces; `unsure`: it could not be looked at.
+ * Checks a file that was finished in an earlier run and may have been damaged by a power loss.
+ * @returns `damaged`: it is a `.part` file again, without the damaged pieces; `unsure`: it could not be checked.
  */
 export async function settleLate(
   { resources, mapPath, ports, log }: DownloadContext,
@@ -74,12 +74,12 @@ export async function settleLate(
 ): Promise<'safe' | 'damaged' | 'unsure'> {
   const content = { manifest, manifestHash: record.manifestHash };
   try {
-    // Perhaps its disk is not mounted yet; what may have been lost on it must not be served unseen.
+    // Its disk may not be mounted yet. It must not be served unchecked.
     if (!(await exists(record.destination))) return 'unsure';
     // Replaced by its user since: no longer our concern.
     if (!(await isInPlace(record))) return 'safe';
     const places = { mapPath: mapPath(record), log };
-    // Only a power loss takes what was written, and what people wrote since is no damage.
+    // Only a power loss drops written data, and later edits are not damage.
     if (record.bootId === bootId().toString('hex') || (await isEdited(record, ports.shares))) {
       await settleAsIs(record, places);
       return 'safe';

@@ -1,4 +1,5 @@
-// A connection to one peer over which small files of a group come (peer/small-files.ts). It is opened with the ticket of the first of them.
+// A connection to one peer that carries single small files of a group (peer/small-files.ts). It opens with the ticket
+// of the first one.
 import { isMtError, MtError } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import { PIECE_COUNT_MAX, PIECE_SIZE_MIN } from '../../codec/limits.ts';
@@ -13,7 +14,7 @@ import type { LinkOwner, PeerLink } from '../peer/peer-link.ts';
 import type { FileAttributes } from '../system/attributes.ts';
 import type { FetchContext } from './context.ts';
 
-/** Without a byte for so long, the files are fetched otherwise. Nor is anybody waited for who sends a few now and then. */
+/** After this long without a byte, or with only a trickle, the files are fetched another way. */
 const PATIENCE_MS = 15_000;
 const BYTES_PER_MS_MIN = 4;
 /** Files that are asked for at once: more of a peer that answers soon, so that few wait for a slow one. */
@@ -23,7 +24,7 @@ const LATE_MS = 3_000;
 /** Nobody asks for anything: who works on a file saves it every minute or so. */
 const IDLE_MS = 90_000;
 
-/** What a peer sent, which nobody has checked. */
+/** Unverified data from a peer. */
 export interface Received {
   readonly content: Buffer;
   readonly attributes: FileAttributes | null;
@@ -31,7 +32,7 @@ export interface Received {
 
 interface Question {
   readonly into: Buffer;
-  /** What is here in an older version. */
+  /** The basis, if any. */
   readonly earlier: Buffer | null;
   attributes: FileAttributes | null;
   readonly dueMs: number;
@@ -84,12 +85,12 @@ export class SmallFileLink implements LinkOwner {
     return this.#over === null;
   }
 
-  /** How many more it may be asked for now. */
+  /** Free places in the request window. */
   get room(): number {
     return this.#window - this.#askedCount;
   }
 
-  /** @param earlier an older version, of which only what differs comes. @returns null: it does not come. */
+  /** @param earlier the basis, against which a delta is sent. @returns null if the file does not arrive. */
   async receive(ticket: Uint8Array, sizeBytes: number, earlier: Buffer | null): Promise<Received | null> {
     this.#askedCount++;
     try {
@@ -122,7 +123,7 @@ export class SmallFileLink implements LinkOwner {
     return isThere ? { content: into, attributes: question.attributes } : null;
   }
 
-  /** Ends it when it is of no use. */
+  /** Closes the link if it is idle or stalled. */
   look(nowMs: number): void {
     if (this.#isDialling) return;
     const silentMs = nowMs - this.#heardAtMs;
@@ -173,7 +174,7 @@ export class SmallFileLink implements LinkOwner {
     else if (detail.type === 'reuse' && question) this.#reuse(link, question, detail);
   }
 
-  /** What the older version has is taken from there. */
+  /** Copies the ranges that the basis has. */
   #reuse(link: PeerLink, question: Question, { piece, parts }: Extract<Detail, { type: 'reuse' }>): void {
     const { into, earlier, missing } = question;
     const isWithin = ({ offset, size, from }: Reused, i: number) => {

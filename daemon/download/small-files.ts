@@ -1,5 +1,5 @@
-// Fetches small files one by one into memory, over one connection to each peer: as deltas, or from peers that know no batches. Whatever does
-// not work in this way is left to the caller (batch/fetcher.ts).
+// Fetches small files one by one into memory, over one connection per peer: as deltas, or from peers without batch
+// support. The caller (batch/fetcher.ts) handles the files for which this fails.
 import { hash } from 'node:crypto';
 import { MtError } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
@@ -23,7 +23,7 @@ const LINKS_MAX = 8;
 /** One content of a file. */
 interface SmallFileRequest extends FileRef {
   readonly manifestHash: Uint8Array;
-  /** What is here in an older version, if anything: only what differs comes. At most SMALL_FILE_BYTES_MAX. */
+  /** The basis for a delta, if any. At most SMALL_FILE_BYTES_MAX. */
   readonly earlier: Buffer | null;
   readonly signal: AbortSignal;
 }
@@ -78,11 +78,11 @@ export class SmallFileFetcher {
       const received = await link.receive(located.ticket, manifest.size, base);
       this.#wake();
       if (received && isContentOf(manifest, received.content)) {
-        // All pieces are right: that is nobody's fault but the publisher's, whom an ordinary download names.
+        // If all pieces match, a wrong whole-file hash is the publisher's fault, which an ordinary download reports.
         const isWhole = sameBytes(hash('sha1', received.content, 'buffer'), manifest.sha1);
         return isWhole ? { ...received, manifest: encoded } : null;
       }
-      // Two parts with the same checksum are taken for one. Then all of it is to come.
+      // After a weak checksum collision, the whole file is fetched.
       const isMistaken = received !== null && base !== null;
       if (isMistaken) base = null;
       else if (received) link.giveUp(new MtError('PROTOCOL', 'It sent something else'));

@@ -1,5 +1,5 @@
-// The sources of one download. It connects to every peer that the trackers name, and tries again later if a peer cannot be reached or
-// refuses. It skips this daemon itself and banned peers. It also renews the ticket, and knows why there is no connection.
+// The peer connections of one download. It dials every peer that the trackers list, except itself and banned ones, and
+// retries failures. It also renews the ticket and records why connections failed.
 import { isDeepStrictEqual } from 'node:util';
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
 import { formatAddress } from '../../codec/ids.ts';
@@ -20,19 +20,19 @@ const DIALS_MAX = 24;
 const RETRY_MS_MIN = 200;
 /** While a source may be restarting, it is used again within this time … */
 const RETRY_MS_SOON = 1_000;
-/** … until the trackers have surely missed it (LEASE_MS), and tell of its return: one that is back before that is no news. */
+/** … until its lease has surely expired (LEASE_MS). The trackers report no return before that. */
 const SOON_ATTEMPTS = 40;
 const RETRY_MS_MAX = 15_000;
-/** A source that is reached through a relay is dialled again so often: another way may have opened. */
+/** How often a direct connection is retried for a source that is reached through a relay. */
 const BETTER_MS = 20_000;
-/** Before a ticket ends, and at most so often. */
+/** Before a ticket ends, and at most this often. */
 const RENEW_AHEAD_MS = 60_000;
 const RENEW_PAUSE_MS = 1_000;
-/** With nobody to dial, the trackers are asked again: their news may have been lost, and whether they answer is worth knowing. */
+/** With no peer to dial, the trackers are polled: an event may have been lost, and an outage should be reported. */
 const ASK_AGAIN_MS = 3_000;
 /** Less and less often: many downloads may wait for days. */
 const ASK_AGAIN_MS_MAX = 30_000;
-/** A tracker with a quorum answers in milliseconds; without one it would keep us waiting for its own patience. */
+/** A tracker with a quorum answers in milliseconds; without one, it would wait for its own timeout. */
 const ASK_MS_MAX = 3_000;
 /** After a new epoch, holders renew spread over this time: seeders wait 10 s. */
 const RENEW_SPREAD_MS = 2_000;
@@ -96,7 +96,7 @@ export class Sources {
   readonly #stop = new AbortController();
   #ticket: Uint8Array | null = null;
   #renewing = false;
-  /** On performance.now()'s clock: when a ticket ends is the seeder's question, and this computer's calendar may be wrong. */
+  /** On the clock of performance.now(), since this computer's wall clock may be wrong. */
   #renewAtMs = 0;
   #renewedAtMs = -Infinity;
   #locateError: MtError | null = null;
@@ -136,7 +136,7 @@ export class Sources {
     return this.#ticket !== null;
   }
 
-  /** The trackers' last word when they could not be asked for a ticket. */
+  /** The error of the last failed ticket request. */
   get locateError(): MtError | null {
     return this.#locateError;
   }
@@ -153,7 +153,7 @@ export class Sources {
     const source = this.#sources.get(link.fingerprint);
     // A better one may have taken its place.
     if (!source || source.link !== link) return;
-    source.cancel?.(); // another way to it was looked for
+    source.cancel?.(); // a direct route was being tried
     source.link = null;
     source.state = 'idle';
     if (source.isNamed) this.#failed(source, error);
@@ -266,7 +266,7 @@ export class Sources {
     const { file, manifestHash, onLink, isBulk = false, have } = this.#options;
     const { dialler } = this.#context;
     const peer = source.info;
-    // An open link goes on while another way is looked for.
+    // An open link goes on while a direct route is tried.
     const mayRelay = source.state !== 'linked' || (source.isLinkInDoubt && source.link?.isRelayed === true);
     if (source.state !== 'linked') source.state = 'dialling';
     source.isLinkInDoubt = false;
@@ -310,7 +310,7 @@ export class Sources {
     const most = source.attempts < SOON_ATTEMPTS ? RETRY_MS_SOON : RETRY_MS_MAX;
     const pauseMs = Math.min(most, RETRY_MS_MIN * 2 ** Math.min(source.attempts, 10));
     source.retryAtMs = performance.now() + pauseMs * (0.5 + Math.random() / 2);
-    // Perhaps we have not heard of a new epoch yet, or of a newer version, which this source has instead: that is asked once.
+    // We may have missed a new epoch, or a newer version that this source has instead. Ask the trackers once.
     const isNews = isMtError(error, 'NO_SUCH_SHARE') && source.attempts <= 1;
     if (isNews || isMtError(error, 'FORBIDDEN')) this.#renewAtMs = 0;
     const { fileName } = this.#options.file;

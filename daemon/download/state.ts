@@ -1,4 +1,4 @@
-// The record of one download, which survives a crash. It knows the state of the download; download.ts decides what happens next.
+// The persistent record of one download and its state transitions. download.ts decides when they happen.
 import type { Logger } from 'pino';
 import type { MtError } from '../../codec/errors.ts';
 import { decodeManifest, type Manifest } from '../../codec/manifest.ts';
@@ -19,7 +19,7 @@ export class DownloadState {
   #record: DownloadRecord;
   #manifest: Manifest | null = null;
   #oldCopyWarning: string | null = null;
-  /** The row, with what the `.part` file is, survives a power loss. */
+  /** Resolves when the row, with the part file's identity, is durable. */
   #noted: Promise<void> = Promise.resolve();
 
   constructor({ store, log }: { readonly store: DownloadStore; readonly log: Logger }, record: DownloadRecord) {
@@ -43,12 +43,12 @@ export class DownloadState {
     return this.#record.phase !== 'complete' && this.#record.phase !== 'failed';
   }
 
-  /** By something that may have healed since, and not by the user. */
+  /** Paused by a possibly transient error, not by the user. */
   get isHalted(): boolean {
     return this.#record.phase === 'paused' && this.#record.reasonCode !== null;
   }
 
-  /** The group has not got the file now, or not this user. Both may come back, and then what was fetched is worth something. */
+  /** The file left the group, or the user did. Either may return, so the fetched pieces are kept. */
   get isWithdrawn(): boolean {
     return this.isHalted && (WITHDRAWN as readonly (string | null)[]).includes(this.#record.reasonCode);
   }
@@ -70,12 +70,12 @@ export class DownloadState {
     } catch (error) {
       // The next change writes all of it; killed before that, this step is done again.
       if (!isDiskFull(error)) throw error;
-      this.#log.warn({ err: error }, 'what became of a download could not be noted');
+      this.#log.warn({ err: error }, 'the state of a download could not be stored');
       this.#record = { ...this.#record, ...change };
     }
   }
 
-  /** Of a finished one: what had no room to be noted as a share is no share, and its end is to be done again. @returns its warnings. */
+  /** Reverts a finished download to finishing if the disk was too full to record its share. @returns its warnings. */
   async unlessForgotten(recorded: Promise<string | null>): Promise<string | null> {
     const warning = await recorded.catch((error: unknown) => {
       this.change({ phase: 'finishing' });
@@ -102,14 +102,14 @@ export class DownloadState {
     this.#manifest = null;
   }
 
-  /** So many bytes more came from peers. */
+  /** Counts bytes received from peers. */
   noteFetched(bytes: number): void {
     if (bytes > 0) this.change({ bytesFetched: this.#record.bytesFetched + bytes });
   }
 
   /**
-   * Notes which file it is, long before that has its final name: after a power loss, one that has it must not be taken for one that
-   * is still to be fetched. Other threads wait for the disk meanwhile. A directory's place is known when it is unpacked.
+   * Records the part file's identity durably, long before the rename, so that after a power loss a renamed file is
+   * recognised as finished. The fsync runs in the background. A directory's identity is recorded when it is unpacked.
    */
   async noteFile(file: PieceFile): Promise<void> {
     if (!isDirectory(this.#record)) {
@@ -135,7 +135,7 @@ export class DownloadState {
     this.#log.warn({ group: groupId, file: fileName, code: error.code }, error.message);
   }
 
-  /** What was noted of the file is on the disk when this returns. */
+  /** Resolves when the recorded identity is durable. */
   async surelyNoted(): Promise<void> {
     await this.#noted.catch(() => this.#store.sync());
   }

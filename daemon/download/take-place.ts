@@ -1,5 +1,5 @@
-// A newer version takes the place of an earlier one where one rename is not enough: a directory cannot be renamed over another. The old
-// one steps aside first. Killed in between, the next start puts it back.
+// Replaces an earlier version where one rename is not enough, since a directory cannot be renamed over another. The old
+// one is moved aside first; after a crash between the two renames, the next start moves it back.
 import { renameSync } from 'node:fs';
 import { chmod, lstat, open, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
@@ -14,12 +14,12 @@ import { removeStaging } from '../tree/unpack.ts';
 import { inPlaceOf, wasReplaced } from './place.ts';
 
 /**
- * The mode of a directory that is to go. Others who may write beside it could give its name to another one of ours, but not this mode,
- * which no directory in use has.
+ * Marks a directory for deletion. Another user with write access to the parent could rename one of our directories into
+ * its place, but could not give it this mode.
  */
 const GIVEN_UP = 0o1700;
 
-/** To remove what stepped aside. */
+/** Attempts to remove the replaced directory. */
 const ATTEMPTS_MAX = 4;
 
 /**
@@ -33,7 +33,7 @@ export function mayReplace({ force }: DownloadRecord, earlier: Earlier): boolean
 }
 
 /**
- * Gives the new version its name. What was edited stays beside it, under a name of its own.
+ * Renames the new version into place. An edited old version is kept beside it under another name.
  * @param madeAs the new version's name until then, in the same directory.
  * @param move gives it its name where nothing has that, or nothing that may be replaced.
  * @returns the path of what was kept; null if nothing was.
@@ -53,7 +53,7 @@ export async function takePlace(
     const old = earlier === 'untouched' ? await place.enter(basename(record.destination)).catch(() => null) : null;
     try {
       if (!swap({ name, aside, made }, record)) return null;
-      // Some disks know no modes; discardOld looks at who may write there, too.
+      // Some file systems have no modes; discardOld also checks who may write there.
       if (old) await chmod(old.root, GIVEN_UP).catch(() => {});
       return join(place.path, basename(aside));
     } finally {
@@ -85,32 +85,33 @@ function swap({ name, aside, made }: { name: string; aside: string; made: string
   }
 }
 
-/** After a kill between the two steps. */
+/** Restores the old version after a crash between the two renames. */
 export async function putBack(record: DownloadRecord): Promise<void> {
   if (await exists(record.destination)) return;
   const back = (place: HeldDirectory) => rename(place.at(steppedAside(record)), place.at(basename(record.destination)));
   await inPlaceOf(record, back).catch(() => {});
 }
 
-/** The new version is safe on the disk. What keeps the old one from going is no trouble of the new one. */
+/** Removes the old version once the new one is durable. A failure does not affect the download. */
 export async function tidyUp(record: DownloadRecord, log: Logger): Promise<void> {
   const about = { file: record.destination };
   for (let attempt = 1; ; attempt++) {
     try {
       const kept = await discardOld(record);
-      if (kept) log.warn({ ...about, kept }, 'somebody wrote into the old copy of a directory when the new one came');
+      if (kept) log.warn({ ...about, kept }, 'a directory was edited while it was being replaced');
       return;
     } catch (error) {
-      // A program may look into it just then: on Windows, that is in the way.
-      if (attempt === ATTEMPTS_MAX) return log.warn({ ...about, err: error }, 'an old copy could not be removed');
+      // On Windows, removal fails while another program has it open.
+      if (attempt === ATTEMPTS_MAX)
+        return log.warn({ ...about, err: error }, 'a replaced version could not be removed');
       await sleep(attempt * 1_000, null, { ref: false });
     }
   }
 }
 
 /**
- * Removes what stepped aside. Another directory that others gave its name to stays. So does what was written there meanwhile: somebody may
- * have had the old directory open.
+ * Removes the replaced version, unless another directory was renamed into its place. Files written there meanwhile are
+ * kept, since a program may have had it open.
  * @returns where that is now; null: there is nothing.
  */
 export async function discardOld(record: DownloadRecord): Promise<string | null> {
@@ -139,8 +140,8 @@ export async function discardOld(record: DownloadRecord): Promise<string | null>
 }
 
 /**
- * A ctime in ns. Until then, whatever was written to the old copy was seen when it was compared, and kept it in its place: the content was
- * whole before that. When that is gone already, the moment in which the old copy stepped aside must do.
+ * A ctime in ns. Writes to the old version before this time were seen by the comparison, which ran after the content
+ * was complete. If the part file is gone, the time at which the old version was moved aside is used.
  */
 async function comparedAtNs({ partPath }: DownloadRecord, place: HeldDirectory, old: HeldDirectory): Promise<bigint> {
   const content = await lstat(place.at(basename(partPath)), { bigint: true }).catch(() => null);

@@ -1,5 +1,5 @@
-// To a download, a folder's file counts like a single share: it is not fetched twice, a newer version may replace it while it is unedited,
-// and only the difference is fetched.
+// Presents folder files to downloads as single shares. They are then not fetched twice, can be replaced by a newer
+// version while unedited, and serve as a delta basis.
 import { sameBytes } from '../system/same-bytes.ts';
 import type { DataPlanePorts, SharePort } from '../transfer/ports.ts';
 

@@ -1,5 +1,6 @@
-// Answers calls (calling.ts): somebody wants a file that we share and cannot reach us, so we dial. Only holders of a ticket, only addresses
-// that the trackers saw them at, and few at a time: nobody makes a port scanner of this daemon.
+// The responding side of connection reversal (calling.ts): a peer cannot reach this daemon, so this daemon dials it. It
+// dials only ticket holders, only at addresses that the trackers observed, and at a limited rate, so that it cannot be
+// used as a port scanner.
 import type { KeyObject } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -21,26 +22,26 @@ const CALLS_OF_ONE_MAX = 16;
 const TRIES_MAX = 30;
 const TRY_PAUSE_MS = 2_000;
 
-export interface AnsweringOptions {
+export interface ReversalResponderOptions {
   readonly context: SecureContext;
   /** This daemon's own key. */
   readonly key: KeyObject;
   readonly trackers: TrackerPort;
   /** @throws MtError when the caller has no right to the file. */
   readonly check: (call: PeerCall) => void;
-  /** Lets the caller speak, as if it had dialled. */
+  /** Hands the socket to the listener, as if the caller had dialled. */
   readonly accept: (socket: TLSSocket, fingerprint: string) => void;
   readonly log: Logger;
 }
 
-export class Answering {
-  readonly #options: AnsweringOptions;
+export class ReversalResponder {
+  readonly #options: ReversalResponderOptions;
   readonly #underWay = new Map<string, number>();
   readonly #tries = new Map<string, { left: number; atMs: number }>();
   readonly #stop = new AbortController();
   #count = 0;
 
-  constructor(options: AnsweringOptions) {
+  constructor(options: ReversalResponderOptions) {
     this.#options = options;
   }
 

@@ -1,5 +1,6 @@
-// Reaches a sharer that cannot be dialled: the trackers ask it to dial us, and both sides try to get through their routers at that moment.
-// What comes of it arrives at our own listener, and says which call it answers.
+// The requesting side of connection reversal, for a peer that cannot be dialled. The trackers ask it to dial this
+// daemon, and both sides attempt hole punching at the same time. The connection arrives at our listener and names the
+// call that it answers.
 import { type KeyObject, randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -11,13 +12,13 @@ import { meetAtRelay, punch, RELAY_AFTER_MS } from './connecting.ts';
 /** From the request to the first word of the other side, a relay included. */
 const CALL_MS_MAX = 12_000;
 const ASK_MS_MAX = 3_000;
-/** Of one sharer, at the same time: a keeper fetches many small files, and each needs a call. Others wait for their turn. */
+/** Concurrent calls to one peer. Others are queued. */
 const CALLS_AT_ONCE_MAX = 8;
 
 /** The message of a call that failed while the trackers knew no relay. */
 export const NO_RELAY = 'The peer was called and did not come, and there is no relay';
 
-/** A connection from the sharer on which it is our turn to say hello. */
+/** Receives the peer's connection, on which this side sends the hello. */
 export type OnCalled = (socket: TLSSocket, isRelayed: boolean) => void;
 
 interface Waiting {
@@ -25,12 +26,12 @@ interface Waiting {
   readonly onCalled: OnCalled;
 }
 
-export class Calling {
+export class ReversalRequester {
   readonly #trackers: TrackerPort;
   readonly #key: KeyObject;
   readonly #accept: (socket: Socket) => void;
   readonly #waiting = new Map<string, Waiting>();
-  /** By the sharer's key: what begins its calls, those under way first. */
+  /** Queued calls by the peer's key, the running ones first. */
   readonly #lines = new Map<string, (() => void)[]>();
 
   /**
@@ -75,7 +76,7 @@ export class Calling {
         onCalled(socket, isRelayed);
       },
     });
-    const leave = this.#standInLine(peer.fingerprint, () => {
+    const leave = this.#enqueue(peer.fingerprint, () => {
       let why = 'The peer was called and did not come';
       timer = setTimeout(() => fail(new MtError('TIMEOUT', why)), CALL_MS_MAX);
       this.#ask(file, { ...peer, call }, stop.signal).then(({ hasRelay }) => {
@@ -85,8 +86,8 @@ export class Calling {
     return end;
   }
 
-  /** @returns leaves, and the next one begins. */
-  #standInLine(sharer: string, begin: () => void): () => void {
+  /** @returns a function that leaves the queue and starts the next call. */
+  #enqueue(sharer: string, begin: () => void): () => void {
     const line = this.#lines.get(sharer) ?? [];
     this.#lines.set(sharer, line);
     if (line.push(begin) <= CALLS_AT_ONCE_MAX) begin();
@@ -99,7 +100,7 @@ export class Calling {
     };
   }
 
-  /** Somebody says that it answers this call. @returns null when nobody waits for it, or for somebody else. */
+  /** Matches an incoming connection to its call. @returns null if the call is unknown, or was made to another peer. */
   take(call: string, fingerprint: string): OnCalled | null {
     const waiting = this.#waiting.get(call);
     return waiting?.fingerprint === fingerprint ? waiting.onCalled : null;
@@ -120,7 +121,7 @@ export class Calling {
     if (from) punch(from, seen, signal).then(this.#accept, () => {});
     if (meeting && peer.mayRelay) {
       await sleep(RELAY_AFTER_MS, null, { signal });
-      // A relay that is gone ends nothing: the other ways may still lead here.
+      // A failed relay does not end the call, since a direct connection may still succeed.
       await meetAtRelay(meeting, this.#key, signal).then(this.#accept, () => {});
     }
     return { hasRelay: meeting !== null };

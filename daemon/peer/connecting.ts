@@ -1,4 +1,4 @@
-// Ways to a TCP connection with a peer whose port cannot simply be dialled. None of them says anything on it yet.
+// TCP connection methods for NAT traversal: direct, hole punching and relay. Each returns a raw socket, before TLS.
 import type { KeyObject } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -55,7 +55,7 @@ export async function punch(from: Address, to: Address, signal: AbortSignal): Pr
   }
 }
 
-/** Where nothing else leads: both sides dial a relay, which passes on what it cannot read. @param key this daemon's own. */
+/** The last resort: both sides dial a relay, which forwards their encrypted traffic. @param key this daemon's own. */
 export async function meetAtRelay({ address, pass }: Meeting, key: KeyObject, signal: AbortSignal): Promise<Socket> {
   const socket = await connectTcp(address, signal);
   const onAbort = () => socket.destroy();

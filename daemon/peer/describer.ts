@@ -1,16 +1,16 @@
-// Answers those who have an older copy: what a piece is made of, and the parts of it that they lack.
+// The serving side of delta transfer: sends a piece's chunk signatures, and then the byte ranges that the peer lacks.
 import { MtError } from '../../codec/errors.ts';
 import { encodeOutline, OUTLINED_PIECE_SIZE_MAX } from '../../codec/outline.ts';
 import type { PieceFile } from '../disk/piece-file.ts';
 import type { Detail, Parts } from './link-messages.ts';
 import type { PeerLink } from './peer-link.ts';
 
-/** Questions of one peer that may wait; ours asks fewer at once. */
+/** Queued requests per peer. Our own client sends fewer at once. */
 export const WAITING_MAX = 64;
-/** Answers that are remembered: to hash a large piece again for each who asks would keep everybody waiting. */
-const OUTLINES_MAX = 256;
+/** Cached signature lists, since rehashing a large piece for every peer would delay all of them. */
+const CACHED_SIGNATURES_MAX = 256;
 
-export class Describer {
+export class DeltaServer {
   readonly #file: PieceFile;
   readonly #waiting = new Map<PeerLink, number[]>();
   readonly #outlines = new Map<number, Uint8Array>();
@@ -61,7 +61,7 @@ export class Describer {
       const piece = asked.shift()!;
       if (asked.length > 0) this.#waiting.set(link, asked);
       const bytes = link.isOpen ? await this.#outlineOf(piece, memory) : null;
-      // An empty one: ask for the whole piece.
+      // Empty signatures tell the peer to request the whole piece.
       if (link.isOpen) link.tell({ type: 'outline', piece, bytes: bytes ?? new Uint8Array() });
     }
     this.#isWorking = false;
@@ -78,7 +78,7 @@ export class Describer {
     );
     if (!isRead) return null;
     const outline = encodeOutline(into, this.#file.content.manifest.pieceSize);
-    if (this.#outlines.size >= OUTLINES_MAX) this.#outlines.delete(this.#outlines.keys().next().value!);
+    if (this.#outlines.size >= CACHED_SIGNATURES_MAX) this.#outlines.delete(this.#outlines.keys().next().value!);
     this.#outlines.set(piece, outline);
     return outline;
   }

@@ -1,5 +1,5 @@
-// Connects to a peer that the trackers named, checks its identity, shows the ticket, and returns a link for the content. The socket
-// reads directly into the memory of the frame reader (`onread`), which is only possible on this side of a connection.
+// Dials a peer, verifies its key, presents the ticket, and returns a download link. The socket reads directly into the
+// frame reader's buffers (`onread`), which Node allows only on outgoing connections.
 import type { SecureContext, TLSSocket } from 'node:tls';
 import { MtError } from '../../codec/errors.ts';
 import { agreeOnVersion, OWN_VERSIONS } from '../../codec/hello.ts';
@@ -13,23 +13,25 @@ import {
 } from '../../codec/peer-messages.ts';
 import { addressesOf, type PeerInfo } from '../../codec/reach.ts';
 import { explainSilence } from '../../codec/service/large-packets.ts';
-import { type Calling, NO_RELAY } from './calling.ts';
-import { Inlet } from './inlet.ts';
+import { NO_RELAY, type ReversalRequester } from './calling.ts';
+import { LinkReader } from './inlet.ts';
 import { PeerLink } from './peer-link.ts';
-import { FAR_MS, Strands } from './strands.ts';
+import { FAR_MS, ParallelStreams } from './strands.ts';
 import { fingerprintOfPeer } from './tls.ts';
 
-/** For TCP and TLS, and again for the welcome. A call has its own limit, which starts when its turn in the line comes. */
+/**
+ * The timeout for TCP and TLS, and again for the welcome. A call has its own, which starts when it leaves the queue.
+ */
 const DIAL_MS_MAX = 5_000;
 /** Seven addresses are all under way within a second. RFC 8305 §5 wants 100 ms at least. */
 const NEXT_ADDRESS_MS = 150;
 /** A peer that can be dialled has answered by then, unless it is on the other side of the world. */
 const CALL_AFTER_MS = 700;
-/** What dialling takes, the same for all files. */
+/** The dependencies of dialling, shared by all files. */
 export interface Dialler {
   readonly context: SecureContext;
   /** null: peers are dialled only. */
-  readonly calling: Pick<Calling, 'call'> | null;
+  readonly reversalRequester: Pick<ReversalRequester, 'call'> | null;
 }
 
 export interface DialOptions {
@@ -37,7 +39,7 @@ export interface DialOptions {
   readonly dialler: Dialler;
   /** Default: true. Without it only a way that needs no relay will do. */
   readonly mayRelay?: boolean;
-  /** Much is to come from this peer alone: over a far line by several connections. */
+  /** A large transfer from this peer alone: use parallel streams if the latency is high. */
   readonly isBulk?: boolean;
   readonly groupId: string;
   readonly fileName: string;
@@ -71,9 +73,9 @@ export function dial(
 interface Attempt {
   readonly address: Address;
   readonly socket: TLSSocket;
-  readonly inlet: Inlet;
+  readonly linkReader: LinkReader;
   readonly isRelayed: boolean;
-  strands: Strands | null;
+  streams: ParallelStreams | null;
 }
 
 class Dial {
@@ -87,10 +89,10 @@ class Dial {
   #nextTimer: NodeJS.Timeout | undefined;
   #callTimer: NodeJS.Timeout | undefined;
   /** Gives up the call; null: the peer was not called, or will not come. */
-  #stopCalling: (() => void) | null = null;
+  #cancelReversal: (() => void) | null = null;
   /** Why addresses did not answer. */
   readonly #errors: MtError[] = [];
-  /** The first that was the peer: all that follows is said there. */
+  /** The first attempt that authenticated as the peer. */
   #chosen: Attempt | null = null;
   /** Where a connection opened, and ended before anything came. */
   #silent: Address | undefined;
@@ -132,11 +134,11 @@ class Dial {
     clearTimeout(this.#timer);
     clearTimeout(this.#nextTimer);
     clearTimeout(this.#callTimer);
-    this.#stopCalling?.();
+    this.#cancelReversal?.();
     for (const attempt of this.#attempts) {
       if (attempt === chosen) continue;
       attempt.socket.destroy();
-      attempt.strands?.close();
+      attempt.streams?.close();
     }
   }
 
@@ -153,19 +155,19 @@ class Dial {
     if (this.#left.length > 0) this.#nextTimer = setTimeout(() => this.#tryNext(), NEXT_ADDRESS_MS);
   }
 
-  /** Perhaps it reaches us, while its own addresses may still answer. Daemons of release 0.1.0 are never called. */
+  /** Starts connection reversal while the direct attempts continue. Daemons of release 0.1.0 do not support it. */
   #call(): void {
     const { peer, groupId, fileName, version, ticket, dialler, mayRelay = true } = this.#options;
-    if (this.#isOver || this.#chosen || this.#stopCalling || !peer.reach || !dialler.calling) return;
+    if (this.#isOver || this.#chosen || this.#cancelReversal || !peer.reach || !dialler.reversalRequester) return;
     clearTimeout(this.#callTimer);
     clearTimeout(this.#timer);
     const { manifestHash, isByContent } = this.#options;
-    this.#stopCalling = dialler.calling.call(
+    this.#cancelReversal = dialler.reversalRequester.call(
       { groupId, fileName, ...(version !== undefined && { version }), ...(isByContent && { manifestHash }) },
       { fingerprint: peer.fingerprint, ticket, mayRelay },
       (socket, isRelayed) => this.#onCalled(socket, isRelayed),
       (error) => {
-        this.#stopCalling = null;
+        this.#cancelReversal = null;
         // The direct attempts began before the call, and have had more than their time.
         if (error.message === NO_RELAY) return this.#giveUp(error);
         this.#errors.push(error);
@@ -177,16 +179,16 @@ class Dial {
 
   #onCalled(socket: TLSSocket, isRelayed: boolean): void {
     if (this.#isOver || this.#chosen) return void socket.destroy();
-    const inlet = this.#makeInlet();
-    const attempt: Attempt = { address: this.#options.peer.address, socket, inlet, isRelayed, strands: null };
+    const linkReader = this.#makeLinkReader();
+    const attempt: Attempt = { address: this.#options.peer.address, socket, linkReader, isRelayed, streams: null };
     this.#attempts.add(attempt);
-    inlet.readFrom(socket);
+    linkReader.readFrom(socket);
     this.#watchEnd(attempt);
     this.#choose(attempt);
   }
 
-  #makeInlet(): Inlet {
-    return new Inlet({
+  #makeLinkReader(): LinkReader {
+    return new LinkReader({
       payloadMax: (type) => peerPayloadMax(type, 'acceptor', false),
       onFrame: (type, payload) => this.#onWelcome(type, payload),
       onBroken: (error) => this.fail(error),
@@ -194,26 +196,26 @@ class Dial {
   }
 
   #connect(address: Address): Attempt {
-    const inlet = this.#makeInlet();
-    const socket = inlet.connect(address, this.#options.dialler.context);
-    const attempt: Attempt = { address, socket, inlet, isRelayed: false, strands: null };
-    if (this.#options.isBulk) this.#addStrandsIfFar(attempt);
+    const linkReader = this.#makeLinkReader();
+    const socket = linkReader.connect(address, this.#options.dialler.context);
+    const attempt: Attempt = { address, socket, linkReader, isRelayed: false, streams: null };
+    if (this.#options.isBulk) this.#addStreamsIfFar(attempt);
     socket.on('secureConnect', () => this.#onSecure(attempt));
     this.#watchEnd(attempt);
     return attempt;
   }
 
-  /** At the main address of a peer that can be dialled, an answer that is still missing tells that it is far. Other addresses may be dead. */
-  #addStrandsIfFar(attempt: Attempt): void {
+  /** A slow answer from a reachable peer's main address means high latency. Its other addresses may simply be dead. */
+  #addStreamsIfFar(attempt: Attempt): void {
     const { dialler, peer } = this.#options;
     const { socket, address } = attempt;
     const add = (): void => {
-      if (!socket.destroyed) attempt.strands = new Strands(address, dialler.context, peer.fingerprint);
+      if (!socket.destroyed) attempt.streams = new ParallelStreams(address, dialler.context, peer.fingerprint);
     };
     const isLikely = peer.reach?.open !== false && formatAddress(address) === formatAddress(peer.address);
     const timer = setTimeout(() => (isLikely ? add() : socket.once('connect', add)), FAR_MS);
     socket.once('connect', () => clearTimeout(timer));
-    socket.once('close', () => attempt.strands?.close());
+    socket.once('close', () => attempt.streams?.close());
   }
 
   #watchEnd(attempt: Attempt): void {
@@ -235,16 +237,16 @@ class Dial {
     if (attempt === this.#chosen) return this.fail(error);
     if (this.#isOver || this.#chosen || !this.#attempts.delete(attempt)) return;
     attempt.socket.destroy();
-    attempt.strands?.close();
+    attempt.streams?.close();
     this.#errors.push(error);
     this.#tryNext();
-    if (this.#attempts.size === 0 && !this.#stopCalling) this.#call();
+    if (this.#attempts.size === 0 && !this.#cancelReversal) this.#call();
     this.#failIfNoneIsLeft();
   }
 
   #failIfNoneIsLeft(): void {
-    if (this.#attempts.size > 0 || this.#stopCalling) return;
-    // That somebody else answers at one of several addresses is no news: each home has a 192.168.1.2.
+    if (this.#attempts.size > 0 || this.#cancelReversal) return;
+    // A wrong key at one of several addresses is expected: every home network has a 192.168.1.2.
     this.#giveUp(this.#errors.find(({ code }) => code !== 'FORBIDDEN') ?? this.#errors[0]!);
   }
 
@@ -257,24 +259,24 @@ class Dial {
     this.#choose(attempt);
   }
 
-  /** It is the peer: it is told what we want. */
+  /** The peer is authenticated: sends the hello. */
   #choose(attempt: Attempt): void {
     const { groupId, fileName, manifestHash, ticket, have, peer, isForGroup } = this.#options;
     this.#chosen = attempt;
-    attempt.inlet.isHeard = true;
+    attempt.linkReader.isHeard = true;
     this.#endTries(attempt);
     this.#timer = this.#failIn(DIAL_MS_MAX);
     this.#helloSentAtMs = performance.now();
     const wanted = { group_id: groupId, file_name: fileName, manifest_hash: manifestHash, ticket };
-    // Who tells how it can be reached is no daemon of release 0.1.0.
-    const { strands } = attempt;
+    // Daemons of release 0.1.0 report no `reach`.
+    const { streams } = attempt;
     const told = peer.reach && {
       ...(have && { have: have() }),
-      ...(strands && { link: strands.number }),
+      ...(streams && { link: streams.number }),
       ...(isForGroup && { small_files: true }),
     };
     attempt.socket.write(encodePeerHello({ versions: OWN_VERSIONS, ...wanted, ...told }));
-    strands?.announce();
+    streams?.announce();
   }
 
   /** The first frame: a welcome, or a refusal. */
@@ -290,14 +292,14 @@ class Dial {
       fingerprint: peer.fingerprint,
       userId: peer.user_id,
       rttMs: performance.now() - this.#helloSentAtMs,
-      input: this.#chosen!.inlet,
+      input: this.#chosen!.linkReader,
       isRelayed: this.#chosen!.isRelayed,
       skills,
     });
-    const { inlet, strands } = this.#chosen!;
-    inlet.link = this.#link;
-    if (number !== undefined && number === strands?.number) strands.open(this.#link);
-    else strands?.close();
+    const { linkReader, streams } = this.#chosen!;
+    linkReader.link = this.#link;
+    if (number !== undefined && number === streams?.number) streams.open(this.#link);
+    else streams?.close();
     this.#onLink(this.#link);
   }
 }

@@ -1,5 +1,5 @@
-// Where the data plane listens: on every address of the machine, or on the one that its user chose, also when the machine has that one
-// only later. Decides on the port; accepting is the listener's.
+// Chooses and binds the peer port: on all interfaces, or on a configured address, which may appear only later.
+// listener.ts accepts the connections.
 import { isMtError } from '../../codec/errors.ts';
 import type { Address } from '../../codec/ids.ts';
 import type { PeerListener } from './listener.ts';
@@ -12,7 +12,7 @@ export interface KeptPort {
   set(port: number): void;
 }
 
-export class Door {
+export class ListenPort {
   readonly #listener: Pick<PeerListener, 'listen'>;
   readonly #listen: Address | null;
   readonly #kept: KeptPort;

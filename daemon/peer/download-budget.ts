@@ -1,5 +1,5 @@
-// Applies the download limit. Each download pays for the content that came before more is read from its links. So downloads share the
-// limit fairly, however many sources each has.
+// Applies the download rate limit. A link is not read again until its last bytes are charged to its download, so
+// downloads share the limit equally, however many sources each has.
 import type { Limiter } from '../transfer/limiter.ts';
 import type { PeerLink } from './peer-link.ts';
 

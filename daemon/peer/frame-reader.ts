@@ -1,7 +1,7 @@
-// Reads frames from a link without copying. The socket writes headers and small frames into a small buffer, and content directly to its
-// final place (except a few bytes that arrive together with a header). It knows frames, but not their meaning.
+// A zero-copy frame parser. The socket writes headers and small frames into a small buffer, and block payloads directly
+// to their destination (except the bytes that arrive with a header). It does not interpret frames.
 //
-//   HEAD ──block header──▶ BODY ──last byte──▶ HEAD        BODY without a place: the bytes go into nowhere
+//   HEAD ──block header──▶ BODY ──last byte──▶ HEAD        BODY without a place: the bytes are discarded
 //                 └─ no room yet ─▶ WAIT ──place()──▶ BODY  WAIT keeps what the socket still had in hand
 import assert from 'node:assert';
 import type { Socket } from 'node:net';
@@ -26,7 +26,9 @@ export interface FrameReaderHandlers {
   payloadMax(type: string): number | undefined;
   /** Any frame but a block. `payload` is only valid during the call. */
   onFrame(type: string, payload: Buffer): void;
-  /** Where the content goes: memory of exactly that size, null for nowhere, or 'wait' until `place` is called. */
+  /**
+   * The payload's destination: a buffer of exactly that size, null to discard it, or 'wait' until `place` is called.
+   */
   onBlock(header: BlockHeader): Buffer | null | 'wait';
   /** The content of a block frame is all there (`kept`: in the memory that was given). */
   onBlockEnd(header: BlockHeader, kept: boolean): void;
@@ -38,7 +40,7 @@ export class FrameReader {
   #head = Buffer.allocUnsafeSlow(HEAD_SIZE);
   #headSize = 0;
   #block: BlockHeader | null = null;
-  /** Where the content goes; null: nowhere. Meaningful while #block is set and #isWaiting is not. */
+  /** The payload's destination; null discards it. Meaningful while #block is set and #isWaiting is not. */
   #body: Buffer | null = null;
   #bodyDone = 0;
   #isWaiting = false;
@@ -111,7 +113,7 @@ export class FrameReader {
     return this.#parseHead();
   }
 
-  /** The place that `onBlock` had no room for (null: nowhere). Parses on; may come to wait again. */
+  /** Supplies the buffer that `onBlock` deferred (null discards the payload). Parsing continues, and may wait again. */
   place(body: Buffer | null): void {
     assert(this.#isWaiting);
     this.#isWaiting = false;
@@ -128,7 +130,7 @@ export class FrameReader {
   }
 
   /**
-   * The rest of the block under way goes into nowhere. The socket may still write once where it was told to before.
+   * Discards the rest of the current block. The socket may still write once to the old buffer.
    * @param released called when it no longer can: at once, or with the next bytes, or when the link ends.
    */
   drop(released: () => void): void {
@@ -142,7 +144,7 @@ export class FrameReader {
     };
   }
 
-  /** The link is over: no memory but nowhere is written from now on. */
+  /** Ends the link. Later bytes are discarded. */
   end(): void {
     this.#isOver = true;
     this.#overflow = [];

@@ -9,7 +9,7 @@ import { Bitfield } from '../pieces/bitfield.ts';
 import type { PieceMessage } from '../pieces/messages.ts';
 import { BatchReader, type BatchSources } from './batch-reader.ts';
 import { BatchSender } from './batch-sender.ts';
-import type { Holders } from './holders.ts';
+import type { TicketHolders } from './holders.ts';
 import type { Detail } from './link-messages.ts';
 import type { LinkOwner, PeerLink } from './peer-link.ts';
 import { SmallFileSender } from './small-files.ts';
@@ -18,7 +18,7 @@ import type { TicketCheck } from './ticket-check.ts';
 
 export interface GroupLinksParts extends BatchSources {
   readonly tickets: TicketCheck;
-  readonly holders: Holders;
+  readonly holders: TicketHolders;
   readonly resources: SwarmResources;
 }
 

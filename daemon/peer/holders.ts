@@ -1,13 +1,13 @@
-// Finds out who is no longer allowed to fetch, after news were missed. A seeder checks tickets without the trackers; a stream tells it
-// who logged out, left or was removed. If that stream was broken, this file asks the trackers about everybody who is connected or shows
-// an older ticket. Without trackers, a ticket is good until it expires.
+// Rechecks ticket holders after revocation events were missed. A seeder verifies tickets offline and learns of logouts
+// and removals from an event stream. After a gap in that stream, it asks the trackers about every connected peer and
+// every older ticket. Without trackers, a ticket is valid until it expires.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MtError } from '../../codec/errors.ts';
 import { CLOCK_SKEW_MS, type Grant } from '../../codec/ticket.ts';
 import type { TrackerPort } from '../transfer/ports.ts';
 import type { Holder, Revocation, Revocations } from './revocations.ts';
 
-/** A peer that knocks waits so long for the trackers' word at most. */
+/** How long a connecting peer waits for the trackers' answer. */
 const ASK_MS_MAX = 2_000;
 const RETRY_MS = 300;
 /** Holders asked about at once, and remembered; a daemon has fewer peers. */
@@ -15,13 +15,13 @@ const HOLDERS_MAX = 1_000;
 
 export type HolderStanding = 'valid' | 'logged_out' | 'left';
 
-export class Holders {
+export class TicketHolders {
   readonly #trackers: TrackerPort;
   readonly #revocations: Revocations;
   readonly #cut: (revocation: Revocation) => void;
-  /** Unix ms: when the stream began anew the last time. What happened before may not have been told. */
+  /** Unix ms of the last restart of the event stream. Earlier events may have been missed. */
   #gapEndedAtMs = 0;
-  /** The trackers' word on tickets from before that. */
+  /** The trackers' answers about tickets from before that time. */
   readonly #known = new Map<string, Promise<HolderStanding | null>>();
   #asking = new AbortController();
 
@@ -31,7 +31,9 @@ export class Holders {
     this.#cut = cut;
   }
 
-  /** The stream of news begins anew: asks about all who are connected, until the trackers answer or it begins anew again. */
+  /**
+   * Called when the event stream restarts. Checks all connected peers, until the trackers answer or it restarts again.
+   */
   onGap(connected: readonly Holder[], nowMs: number): void {
     this.#asking.abort();
     this.#asking = new AbortController();
@@ -44,9 +46,8 @@ export class Holders {
   }
 
   /**
-   * Before a ticket counts: what was missed about its holder is made up for. One who was logged out and is back, under the same key
-   * and user, is welcome at once, whatever the clocks say about the age of the ticket. Where the clocks say that nothing can have been
-   * missed, nobody waits for a far tracker: it may only confirm it, and whoever should not be here is cut off then.
+   * Checks a ticket's holder for missed revocations. A user who logged in again with the same key is admitted whatever
+   * the ticket's age. If the ticket is newer than the gap, the peer is admitted at once and checked in the background.
    * @throws MtError FORBIDDEN when the trackers say so.
    */
   async confirm(ticket: Grant): Promise<void> {
@@ -70,7 +71,7 @@ export class Holders {
     if (standing !== null && standing !== 'valid') throw new MtError('FORBIDDEN', 'The ticket is no longer valid');
   }
 
-  /** The session is over: nobody can be asked, until the news of the next one begin. */
+  /** Ends the checks until the next session's event stream starts. */
   close(): void {
     this.#asking.abort();
   }
@@ -93,7 +94,7 @@ export class Holders {
       const standing = standings[at];
       if (standing === 'valid') this.#revocations.lift({ userId, fingerprint, groupId });
       else if (standing === 'left') this.#cut({ userId, fingerprint: null, groupId });
-      else if (standing !== undefined) this.#cut({ userId, fingerprint, groupId: null }); // also a word of newer trackers
+      else if (standing !== undefined) this.#cut({ userId, fingerprint, groupId: null }); // including values of newer trackers
     }
     return standings[0] ?? null;
   }

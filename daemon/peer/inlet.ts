@@ -1,5 +1,5 @@
-// The reading side of one connection that brings content: it tells the link's owner of the bytes, and stands still for want of memory or
-// because of the limit.
+// The reading side of one download connection. It reports received bytes to the link's owner, and pauses the socket for
+// lack of memory or for the rate limit.
 import type { OnReadOpts, Socket } from 'node:net';
 import { type ConnectionOptions, type SecureContext, type TLSSocket, connect as tlsConnect } from 'node:tls';
 import { isMtError, type MtError } from '../../codec/errors.ts';
@@ -8,14 +8,15 @@ import { FrameReader, readByCopying } from './frame-reader.ts';
 import type { PeerLink } from './peer-link.ts';
 
 /**
- * A TLS record brings at most 16 KiB, and each is a call: what is told of content is gathered for so long, or to the end of its block.
+ * Each TLS record (at most 16 KiB) is one callback, so byte counts are reported in batches: after this long, or at the
+ * end of a block.
  */
 const CONTENT_TOLD_MS = 20;
 
 /** No memory for the content that comes, or no tokens left in the download limit. */
 export type PauseReason = 'memory' | 'limit';
 
-export interface InletHandlers {
+export interface LinkReaderHandlers {
   /** Before there is a link. */
   payloadMax(type: string): number | undefined;
   onFrame(type: string, payload: Buffer): void;
@@ -23,14 +24,14 @@ export interface InletHandlers {
   onBroken(error: MtError): void;
 }
 
-export class Inlet {
+export class LinkReader {
   readonly #reader: FrameReader;
   link: PeerLink | null = null;
-  /** Of a connection on which nobody was asked anything, not a byte is taken. */
+  /** False until a request was sent. Any earlier byte is a protocol error. */
   isHeard = false;
-  readonly #handlers: InletHandlers;
+  readonly #handlers: LinkReaderHandlers;
   #socket: Socket | null = null;
-  /** Why nothing is read now; empty: it is. */
+  /** Why the socket is paused; empty while it reads. */
   readonly #pauses = new Set<PauseReason>();
   /** Content that the link's owner has not been told of, and when it was told last. */
   #untoldBytes = 0;
@@ -38,7 +39,7 @@ export class Inlet {
   /** As the owner said then. */
   #isLimited = true;
 
-  constructor(handlers: InletHandlers) {
+  constructor(handlers: LinkReaderHandlers) {
     this.#handlers = handlers;
     this.#reader = new FrameReader({
       payloadMax: (type) => (this.link ? this.link.payloadMax(type) : handlers.payloadMax(type)),
@@ -50,7 +51,7 @@ export class Inlet {
     });
   }
 
-  /** Dials, so that what comes is written straight to its place: only possible on this side of a connection. */
+  /** Dials with `onread`, which writes data directly to its destination and works only on outgoing connections. */
   connect({ host, port }: Address, secureContext: SecureContext): TLSSocket {
     const options: ConnectionOptions & { onread: OnReadOpts } = {
       host,
@@ -135,7 +136,7 @@ export class Inlet {
     return !this.isPaused;
   }
 
-  /** What the other side did wrong ends the link; what we did wrong ends the process. */
+  /** A peer's error closes the link. Our own error crashes the process. */
   #fail(error: unknown): void {
     if (!isMtError(error)) throw error;
     this.#handlers.onBroken(error);

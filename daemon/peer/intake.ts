@@ -1,6 +1,6 @@
-// The receiving half of one file's swarm: it brings arriving content through the hash to the disk. Pieces that fit a slot are assembled
-// in memory and written after their hash matched. Larger ones are written block by block and hashed from the file. The policy says which
-// blocks are wanted (`wants`).
+// The receive path of one swarm, from socket through hash to disk. Pieces that fit a slot are assembled in memory and
+// written once their hash matches. Larger ones are written block by block and hashed from the file. The policy decides
+// which blocks are wanted (`wants`).
 import { MtError } from '../../codec/errors.ts';
 import { BLOCK_SIZE } from '../../codec/limits.ts';
 import type { PieceDisk } from '../disk/piece-disk.ts';
@@ -9,10 +9,10 @@ import type { WholeHash } from '../disk/whole-hash.ts';
 import type { BlockClaim, TransferEvent } from '../pieces/types.ts';
 import { SLOT_SIZE_MAX, type Slot, type SlotPool } from '../transfer/slots.ts';
 import type { BlockHeader } from './frame-reader.ts';
-import type { Inlet } from './inlet.ts';
+import type { LinkReader } from './inlet.ts';
 import type { PeerLink } from './peer-link.ts';
 
-/** Received and not yet hashed and written: beyond it the sockets wait, and so do the senders. */
+/** Bytes received but not yet written. Above this, sockets pause, which applies backpressure to senders. */
 const BACKLOG_BYTES_MAX = 8 * 1024 * 1024;
 
 /** The block that a connection is in the middle of: its frames come one after the other. */
@@ -30,7 +30,7 @@ interface Incoming {
   slot: Slot | null;
 }
 
-export interface IntakeOptions {
+export interface PieceReceiverOptions {
   readonly file: PieceFile;
   readonly disk: PieceDisk;
   readonly pool: SlotPool;
@@ -43,20 +43,20 @@ export interface IntakeOptions {
   readonly onDiskError: (error: { code: string; message: string }) => void;
 }
 
-export class Intake {
+export class PieceReceiver {
   /** Piece → who sent the last of it. */
   readonly suppliers = new Map<number, string>();
-  readonly #options: IntakeOptions;
+  readonly #options: PieceReceiverOptions;
   readonly #isAssembled: boolean;
   /** Memory of pieces on their way, while they fit a slot. */
   readonly #slots = new Map<number, Slot>();
-  readonly #incoming = new Map<Inlet, Incoming>();
-  readonly #wakes = new Map<Inlet, () => void>();
+  readonly #incoming = new Map<LinkReader, Incoming>();
+  readonly #wakes = new Map<LinkReader, () => void>();
   /** Memory that some socket may still write to once, with the number of such sockets. */
   readonly #pins = new Map<Slot, number>();
   readonly #givenLater = new Set<Slot>();
 
-  constructor(options: IntakeOptions) {
+  constructor(options: PieceReceiverOptions) {
     this.#options = options;
     this.#isAssembled = options.file.content.manifest.pieceSize <= SLOT_SIZE_MAX;
   }
@@ -65,25 +65,25 @@ export class Intake {
    * Where the content of this frame goes.
    * @throws MtError PROTOCOL when it does not continue the block under way.
    */
-  onFrame(link: PeerLink, header: BlockHeader, inlet: Inlet): Buffer | null | 'wait' {
-    const incoming = this.#begin(link, header, inlet);
+  onFrame(link: PeerLink, header: BlockHeader, linkReader: LinkReader): Buffer | null | 'wait' {
+    const incoming = this.#begin(link, header, linkReader);
     if (!incoming.wanted) return null;
     const slot = this.#slotFor(incoming);
     if (!slot) {
-      this.#waitForMemory(link, header, inlet);
+      this.#waitForMemory(link, header, linkReader);
       return 'wait';
     }
     const at = this.#isAssembled ? header.offset : header.offset - incoming.block * BLOCK_SIZE;
     return slot.bytes.subarray(at, at + header.size);
   }
 
-  onFrameEnd(link: PeerLink, header: BlockHeader, kept: boolean, inlet: Inlet): void {
-    const incoming = this.#incoming.get(inlet);
+  onFrameEnd(link: PeerLink, header: BlockHeader, kept: boolean, linkReader: LinkReader): void {
+    const incoming = this.#incoming.get(linkReader);
     if (!incoming) return;
     incoming.next += header.size;
     if (!kept) incoming.wanted = false;
     if (incoming.next < incoming.block * BLOCK_SIZE + incoming.size) return;
-    this.#incoming.delete(inlet);
+    this.#incoming.delete(linkReader);
     const { piece, block, size, wanted } = incoming;
     if (incoming.slot) this.#writeBlock(incoming);
     if (wanted) this.suppliers.set(piece, link.userId);
@@ -92,7 +92,7 @@ export class Intake {
 
   /** Whether content of this link waits for memory. */
   isWaiting(link: PeerLink): boolean {
-    return [...this.#wakes.keys()].some((inlet) => inlet.link === link);
+    return [...this.#wakes.keys()].some((linkReader) => linkReader.link === link);
   }
 
   /** Every block is there: hash, write, mark, and tell. */
@@ -128,13 +128,13 @@ export class Intake {
   }
 
   linkDown(link: PeerLink): void {
-    for (const [inlet, incoming] of this.#incoming) {
+    for (const [linkReader, incoming] of this.#incoming) {
       if (incoming.link !== link) continue;
-      this.#incoming.delete(inlet);
+      this.#incoming.delete(linkReader);
       if (incoming.slot) this.#give(incoming.slot);
-      const wake = this.#wakes.get(inlet);
+      const wake = this.#wakes.get(linkReader);
       if (wake) this.#options.pool.forget(wake);
-      this.#wakes.delete(inlet);
+      this.#wakes.delete(linkReader);
     }
   }
 
@@ -143,9 +143,9 @@ export class Intake {
     for (const piece of [...this.#slots.keys()]) this.discard(piece);
   }
 
-  #begin(link: PeerLink, header: BlockHeader, inlet: Inlet): Incoming {
+  #begin(link: PeerLink, header: BlockHeader, linkReader: LinkReader): Incoming {
     const { piece, offset } = header;
-    const current = this.#incoming.get(inlet);
+    const current = this.#incoming.get(linkReader);
     if (current) {
       const end = current.block * BLOCK_SIZE + current.size;
       if (current.piece !== piece || current.next !== offset || offset + header.size > end) {
@@ -165,7 +165,7 @@ export class Intake {
     }
     const wanted = this.#options.wants(link, { piece, offset, size });
     const incoming = { link, piece, block: offset / BLOCK_SIZE, size, next: offset, wanted, slot: null };
-    this.#incoming.set(inlet, incoming);
+    this.#incoming.set(linkReader, incoming);
     return incoming;
   }
 
@@ -173,7 +173,7 @@ export class Intake {
     const { pool, file, disk } = this.#options;
     const known = this.#isAssembled ? this.#slots.get(incoming.piece) : incoming.slot;
     if (known) return known;
-    // The disk cannot keep up: its next answer gives memory back and wakes who waits.
+    // The disk is behind. Its next completed job frees memory and wakes the waiters.
     if (disk.backlogBytes >= BACKLOG_BYTES_MAX) return null;
     const slot = pool.take(this.#isAssembled ? file.place(incoming.piece).size : incoming.size);
     if (slot && this.#isAssembled) this.#slots.set(incoming.piece, slot);
@@ -181,18 +181,18 @@ export class Intake {
     return slot;
   }
 
-  /** The link's socket stands still until there is memory; by then the block may be wanted no more. */
-  #waitForMemory(link: PeerLink, header: BlockHeader, inlet: Inlet): void {
+  /** Pauses the socket until a slot is free. The block may be unwanted by then. */
+  #waitForMemory(link: PeerLink, header: BlockHeader, linkReader: LinkReader): void {
     const wake = (): void => {
-      if (this.#wakes.get(inlet) !== wake) return;
-      this.#wakes.delete(inlet);
+      if (this.#wakes.get(linkReader) !== wake) return;
+      this.#wakes.delete(linkReader);
       this.#options.pool.forget(wake);
-      const incoming = this.#incoming.get(inlet);
+      const incoming = this.#incoming.get(linkReader);
       if (!incoming || !link.isOpen) return;
-      const place = this.onFrame(link, header, inlet);
-      if (place !== 'wait') inlet.place(place);
+      const place = this.onFrame(link, header, linkReader);
+      if (place !== 'wait') linkReader.place(place);
     };
-    this.#wakes.set(inlet, wake);
+    this.#wakes.set(linkReader, wake);
     this.#options.pool.whenFree(wake);
   }
 
@@ -209,19 +209,19 @@ export class Intake {
     });
   }
 
-  /** Frames of this piece that are still arriving go into nowhere: its memory may soon belong to another one. */
+  /** Discards frames of this piece that are still arriving, since its slot may be reused. */
   #redirect(piece: number): void {
-    for (const [inlet, incoming] of this.#incoming) {
+    for (const [linkReader, incoming] of this.#incoming) {
       if (incoming.piece !== piece) continue;
       incoming.wanted = false;
       const slot = incoming.slot ?? this.#slots.get(piece) ?? null;
       if (slot) {
         this.#pins.set(slot, (this.#pins.get(slot) ?? 0) + 1);
-        inlet.drop(() => this.#unpin(slot));
+        linkReader.drop(() => this.#unpin(slot));
       }
       this.#give(incoming.slot);
       incoming.slot = null;
-      const wake = this.#wakes.get(inlet);
+      const wake = this.#wakes.get(linkReader);
       if (wake) setImmediate(wake);
     }
   }

@@ -1,4 +1,4 @@
-// Frames of a link as plain values, and back.
+// Converts between link frames and message values.
 
 import type { Reused } from '../../codec/outline.ts';
 import { decodePeerFrame, encodePeerFrame, type PeerFrameType } from '../../codec/peer-messages.ts';
@@ -10,7 +10,8 @@ export type Detail =
   | { readonly type: 'describe'; readonly piece: number }
   | { readonly type: 'outline'; readonly piece: number; readonly bytes: Uint8Array }
   | { readonly type: 'parts'; readonly piece: number; readonly parts: Parts }
-  // Of a small file: see small-files.ts. Its number stands for the piece's. The outline is of an older copy, of so many bytes; or of none.
+  // A request for a small file: see small-files.ts. `number` takes the place of the piece index. `outline` holds the
+  // chunk signatures of the requester's basis, if it has one.
   | {
       readonly type: 'fetch';
       readonly piece: number;
@@ -32,15 +33,15 @@ export type Detail =
 /** Offsets in a piece, ascending, and sizes. */
 export type Parts = readonly (readonly [number, number])[];
 
-type NewsMessage = Extract<PieceMessage, { type: 'have' | 'getting' | 'want' }>;
-const newsFrames = new WeakMap<NewsMessage, Buffer>();
+type NotificationMessage = Extract<PieceMessage, { type: 'have' | 'getting' | 'want' }>;
+const notificationFrames = new WeakMap<NotificationMessage, Buffer>();
 
-/** The same news go to every neighbour: encoded once. */
-export function newsFrame(message: NewsMessage): Buffer {
-  let frame = newsFrames.get(message);
+/** Encodes a notification once for all neighbours. */
+export function notificationFrame(message: NotificationMessage): Buffer {
+  let frame = notificationFrames.get(message);
   if (!frame) {
     frame = encodePeerFrame(message.type, [...message.pieces]);
-    newsFrames.set(message, frame);
+    notificationFrames.set(message, frame);
   }
   return frame;
 }

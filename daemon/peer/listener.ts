@@ -1,5 +1,5 @@
-// Accepts connections of peers: TLS, then the hello, then the gate decides whether the peer may enter. Before that, a connection costs
-// little memory and time, and a stranger learns nothing about any file.
+// Accepts peer connections: TLS handshake, hello, then admission by the `Gate`. Until admitted, a connection has tight
+// memory and time limits and learns nothing about any file.
 import { once } from 'node:events';
 import type { AddressInfo, Socket } from 'node:net';
 import { createServer, type SecureContextOptions, type Server, type TLSSocket } from 'node:tls';
@@ -21,12 +21,12 @@ import {
 import { Admission, type AdmissionLimits } from '../../codec/service/admission.ts';
 import type { Ticket } from '../../codec/ticket.ts';
 import type { FileAttributes } from '../system/attributes.ts';
-import type { Calling } from './calling.ts';
+import type { ReversalRequester } from './calling.ts';
 import { PEER_CONNECTIONS_DEFAULT } from './connection-limits.ts';
 import { PeerLink } from './peer-link.ts';
 import { fingerprintOfPeer } from './tls.ts';
 
-/** A refusal may take so long to leave. */
+/** A refusal may take this long to leave. */
 const REFUSAL_LINGER_MS = 1_000;
 
 /** Of one link: the first, and more for content only. */
@@ -40,7 +40,7 @@ export interface Admitted {
   readonly enter: (link: PeerLink) => void;
 }
 
-/** Decides who may come in. */
+/** Admission control for incoming links. */
 export interface Gate {
   /**
    * Checks the hello of the holder of `fingerprint`.
@@ -53,17 +53,17 @@ export interface Gate {
 export class PeerListener {
   readonly #server: Server;
   readonly #gate: Gate;
-  readonly #calls: Pick<Calling, 'take'>;
+  readonly #calls: Pick<ReversalRequester, 'take'>;
   readonly #sockets = new Set<Socket>();
   readonly #admission: Admission;
   /** By the dialler's key and the number that it gave: the link that more connections may join, once it is open. null: none may. */
   readonly #links = new Map<string, Promise<PeerLink | null>>();
 
-  /** @param calls whom we asked to dial us: on what they bring we are the ones who ask. */
+  /** @param calls pending connection reversals. On their connections, this side sends the hello. */
   constructor(
     tlsOptions: SecureContextOptions,
     gate: Gate,
-    calls: Pick<Calling, 'take'>,
+    calls: Pick<ReversalRequester, 'take'>,
     limits: AdmissionLimits = PEER_CONNECTIONS_DEFAULT,
   ) {
     this.#gate = gate;
@@ -148,7 +148,7 @@ export class PeerListener {
     return resolve;
   }
 
-  /** Another connection of a link: its dialler says no more here, and content leaves. @returns whether it may. */
+  /** Adds a parallel stream to a link. It only carries content to the dialler. @returns whether it may. */
   async #join(name: string, socket: TLSSocket): Promise<boolean> {
     const link = await this.#links.get(name);
     if (!link?.isOpen || socket.destroyed || link.connectionCount >= CONNECTIONS_MAX) return false;
@@ -196,7 +196,7 @@ export class PeerListener {
       link.ticket = { expiresAtMs: ticket.expires_at, epoch: ticket.epoch };
       enter(link);
     };
-    /** It is our turn to say hello: the connection is its caller's from here on. */
+    /** A reversed connection: it is handed to the caller, which sends the hello. */
     const onCalled = ({ call, relayed }: { call: string; relayed: boolean }): void => {
       const take = this.#calls.take(call, fingerprint);
       if (!take || !this.#admission.welcome(nameOf(socket))) return void socket.destroy();
@@ -220,7 +220,7 @@ export class PeerListener {
         helloSeen = true;
         if (type === 'called') return onCalled(decodeCalled(payload));
         if (type === 'join') return onJoin(decodeJoin(payload));
-        // A copy: the gate looks at it later.
+        // A copy, since the gate reads it later.
         admit(decodePeerHello(Buffer.from(payload), wantHelloSchema)).catch(fail);
       },
     );

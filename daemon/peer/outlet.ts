@@ -1,4 +1,5 @@
-// The sending side of one connection. Control frames of one turn of the event loop leave together, and then one block at a time.
+// The writing side of one connection. The control frames of one event loop turn are written together, then one block at
+// a time.
 import type { TLSSocket } from 'node:tls';
 import { BLOCK_SIZE } from '../../codec/limits.ts';
 
@@ -7,7 +8,7 @@ const UNSENT_BYTES_MAX = 1024 * 1024 + 2 * BLOCK_SIZE;
 /** A block that the kernel could not take in this time: the peer asks and does not read. A floor of some 8 KB/s. */
 const STUCK_MS_MAX = 30_000;
 
-export class Outlet {
+export class LinkWriter {
   /** Blocks given to the socket whose bytes the kernel has not taken yet. */
   unsentBlocks = 0;
   saidAtMs = performance.now();
@@ -23,7 +24,7 @@ export class Outlet {
   #isWriting = false;
   #isOver = false;
 
-  /** @param onFull the other side does not read what is said. */
+  /** @param onFull called when the peer does not read its control frames. */
   constructor(socket: TLSSocket, onFull: () => void) {
     this.#socket = socket;
     this.#onFull = onFull;
@@ -50,7 +51,7 @@ export class Outlet {
     return this.unsentBlocks > 0 && nowMs - this.#takenAtMs > STUCK_MS_MAX;
   }
 
-  /** What was said leaves; content that waits does not. */
+  /** Flushes control frames and drops queued content. */
   end(): void {
     if (this.#isOver) return;
     for (const { done } of this.#queue.splice(0)) setImmediate(done);

@@ -1,23 +1,23 @@
-// The connections that the content of a link leaves through: the first one alone, or several over a far line. Each block goes where it will
-// have arrived first. Else the slowest connection would still be sending alone when the others are done.
+// Stripes a link's blocks over its connections: one, or several on a high-latency path. Each block takes the connection
+// with the earliest expected arrival, so that the slowest one does not finish last on its own.
 import { BLOCK_SIZE } from '../../codec/limits.ts';
-import type { Outlet } from './outlet.ts';
+import type { LinkWriter } from './outlet.ts';
 
-/** What arrived so long ago counts half: it tells how fast a connection is. */
+/** The half-life of the moving average of each connection's throughput. */
 const HALF_LIFE_MS = 1_000;
 /** Before anything has arrived, all are taken for equally fast. */
 const ARRIVED_BYTES_MIN = 4 * BLOCK_SIZE;
 
 interface Lane {
-  readonly outlet: Outlet;
+  readonly linkWriter: LinkWriter;
   /** Given to it, and not known to have arrived. */
   bytesUnderWay: number;
   /** The older, the less they count. */
   bytesArrived: number;
 }
 
-export class Outlets {
-  readonly #main: Outlet;
+export class StripedWriter {
+  readonly #main: LinkWriter;
   readonly #lanes: Lane[] = [];
   #last: Lane;
   /** Pieces that were sent, at least in part: which lanes have how much of them. */
@@ -26,17 +26,17 @@ export class Outlets {
   #isNarrow = false;
 
   /** @param main where control frames leave: an offer goes there before its content. */
-  constructor(main: Outlet) {
+  constructor(main: LinkWriter) {
     this.#main = main;
     this.#last = this.add(main);
   }
 
-  *[Symbol.iterator](): Generator<Outlet> {
-    for (const { outlet } of this.#lanes) yield outlet;
+  *[Symbol.iterator](): Generator<LinkWriter> {
+    for (const { linkWriter } of this.#lanes) yield linkWriter;
   }
 
-  add(outlet: Outlet): Lane {
-    const lane = { outlet, bytesUnderWay: 0, bytesArrived: 0 };
+  add(linkWriter: LinkWriter): Lane {
+    const lane = { linkWriter, bytesUnderWay: 0, bytesArrived: 0 };
     this.#lanes.push(lane);
     return lane;
   }
@@ -48,7 +48,7 @@ export class Outlets {
 
   /** Blocks that wait where the next one would go. */
   get unsentBlocks(): number {
-    return this.#next.outlet.unsentBlocks;
+    return this.#next.linkWriter.unsentBlocks;
   }
 
   /** @param piece null: nobody will say that it arrived. @param isRest it continues the block that was sent last. */
@@ -58,8 +58,8 @@ export class Outlets {
     const { length } = bytes;
     lane.bytesUnderWay += length;
     if (piece !== null) this.#note(piece, lane, length);
-    if (lane.outlet !== this.#main) this.#main.flush();
-    lane.outlet.sendContent(bytes, () => {
+    if (lane.linkWriter !== this.#main) this.#main.flush();
+    lane.linkWriter.sendContent(bytes, () => {
       if (piece === null) lane.bytesUnderWay -= length;
       done();
     });

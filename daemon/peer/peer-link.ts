@@ -1,5 +1,5 @@
-// One authenticated connection with one peer about one file. It owns the sending side of the socket (all control frames of a turn leave
-// together, before any content), the signs of life, and the end. The swarm knows the meaning of the messages.
+// An authenticated link to one peer for one file. It owns the write order (control frames before content), keepalives
+// and shutdown. The swarm interprets the messages.
 import type { TLSSocket } from 'node:tls';
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
 import { PROTOCOL_VERSION_MIN } from '../../codec/limits.ts';
@@ -14,48 +14,54 @@ import {
 import type { PieceMessage } from '../pieces/messages.ts';
 import type { LinkRole } from '../pieces/types.ts';
 import type { BlockHeader } from './frame-reader.ts';
-import type { Inlet, PauseReason } from './inlet.ts';
-import { type Detail, newsFrame, toDetail, toMessage } from './link-messages.ts';
-import { Outlet } from './outlet.ts';
-import { Outlets } from './outlets.ts';
+import type { LinkReader, PauseReason } from './inlet.ts';
+import { type Detail, notificationFrame, toDetail, toMessage } from './link-messages.ts';
+import { LinkWriter } from './outlet.ts';
+import { StripedWriter } from './outlets.ts';
 
-/** Each side says something when it said nothing for so long, so that a silent host is told from an idle peer. */
+/** A keepalive is sent after this much idle time, to tell a dead host from an idle peer. */
 const ALIVE_INTERVAL_MS = 1_000;
-/** How often silence is looked for: a silent host may be noticed so much later. */
+/** How often the timeout is checked. */
 const ALIVE_CHECK_MS = 500;
-/** Three signs of life lost: the host is gone. With a check's delay it is forgotten within 5 s. */
+/** Three missed keepalives. With the check interval, a dead host is dropped within 5 s. */
 const SILENT_MS_MAX = 4_400;
-/** A thin line lets signs of life wait behind content, or repeats a lost packet seconds later. Beyond what is usual, that earns patience. */
+/**
+ * On a slow link, keepalives queue behind content or are retransmitted seconds later. Silences longer than this extend
+ * the timeout.
+ */
 const USUAL_SILENCE_MS = 1_600;
 const PATIENCE = 4;
 const PATIENCE_MS_MAX = 30_000;
-/** While content is on its way that takes long anyhow. */
+/** The timeout while slow content is in flight. */
 const SLOW_SILENT_MS_MAX = 15_000;
 /**
- * Every so many checks ask for an echo, which measures the round trip. Who was dialled knows nothing of it yet, and asks at once,
- * before content is in the way, and with the first checks, since two processes that just met answer slowly.
+ * Every nth check sends an echo request to measure the round trip. The accepting side also sends one at once, before
+ * content queues up, and with its first checks, since new connections answer slowly.
  */
 const ECHO_EVERY = 12;
 const FIRST_ECHOES = 3;
-/** Blocks given to the socket and not yet taken by the kernel: enough to keep it busy, few enough for news to overtake the rest. */
+/**
+ * Blocks written to the socket but not yet taken by the kernel: enough to keep it busy, few enough for control frames
+ * to overtake the rest.
+ */
 export const UNSENT_BLOCKS_MAX = 2;
-/** A link that ends with a reason waits so long for the reason to leave. */
+/** A link that ends with a reason waits this long for the reason to leave. */
 const LINGER_MS = 1_000;
 
-/** What the link tells, in the swarm's terms. Content events come on download links only. */
+/** The link's callbacks. Content events occur on download links only. */
 export interface LinkOwner {
   onMessage(link: PeerLink, message: PieceMessage): void;
-  onBlock(link: PeerLink, header: BlockHeader, inlet: Inlet): Buffer | null | 'wait';
-  onBlockEnd(link: PeerLink, header: BlockHeader, kept: boolean, inlet: Inlet): void;
-  /** What is said about the inside of a piece. */
+  onBlock(link: PeerLink, header: BlockHeader, linkReader: LinkReader): Buffer | null | 'wait';
+  onBlockEnd(link: PeerLink, header: BlockHeader, kept: boolean, linkReader: LinkReader): void;
+  /** A delta, small-file or batch message. */
   onDetail(link: PeerLink, detail: Detail): void;
   onTicket(link: PeerLink, ticket: Uint8Array): void;
   /** Content bytes arrived, perhaps only a part of a block, perhaps in several reads. */
   onContent(link: PeerLink, bytes: number): void;
-  /** Content has a limit: it is to be told of with every read. */
+  /** Under a rate limit, every read is reported. */
   readonly isContentLimited: boolean;
   onRtt(link: PeerLink, rttMs: number): void;
-  /** Content is under way on a line that may be so thin that signs of life wait behind it. Default: no. */
+  /** Whether keepalives may be queued behind content on a slow link. Default: false. */
   isSlow?(link: PeerLink): boolean;
   onClose(link: PeerLink, error: MtError): void;
 }
@@ -71,10 +77,10 @@ export interface LinkOptions {
   /** null: not measured yet. */
   readonly rttMs: number | null;
   /** Of a download link. */
-  readonly input: Inlet | null;
+  readonly input: LinkReader | null;
   /** Its bytes go through a relay. */
   readonly isRelayed?: boolean;
-  /** What else the other side can do. */
+  /** The peer's optional protocol features. */
   readonly skills?: Skills;
 }
 
@@ -84,7 +90,7 @@ export class PeerLink {
   readonly userId: string;
   readonly isRelayed: boolean;
   readonly skills: Skills;
-  /** Smallest round trip seen: what the line takes, without what waits in it. */
+  /** The smallest round trip seen, which excludes queueing delay. */
   rttMs: number | null;
   owner: LinkOwner | null = null;
   /** Called when it has another connection: content that waits may leave there. */
@@ -92,10 +98,10 @@ export class PeerLink {
   /** When the ticket of the dialler ends, Unix ms, and the group epoch it was made in; of an upload link. */
   ticket: { expiresAtMs: number; epoch: number } | null = null;
   readonly #sockets: TLSSocket[];
-  readonly #main: Outlet;
-  readonly #outlets: Outlets;
+  readonly #main: LinkWriter;
+  readonly #stripedWriter: StripedWriter;
   /** Where content comes in. */
-  readonly #inlets: Inlet[];
+  readonly #linkReaders: LinkReader[];
   #over: MtError | null = null;
   #heardAtMs = performance.now();
   /** The longest silence that ended, and the slowest answer. */
@@ -112,9 +118,9 @@ export class PeerLink {
     this.isRelayed = options.isRelayed ?? false;
     this.skills = options.skills ?? {};
     this.#sockets = [options.socket];
-    this.#inlets = options.input ? [options.input] : [];
-    this.#main = new Outlet(options.socket, () => this.fail(new MtError('CLOSED', 'The peer does not read')));
-    this.#outlets = new Outlets(this.#main);
+    this.#linkReaders = options.input ? [options.input] : [];
+    this.#main = new LinkWriter(options.socket, () => this.fail(new MtError('CLOSED', 'The peer does not read')));
+    this.#stripedWriter = new StripedWriter(this.#main);
     this.#timer = setInterval(() => this.#checkAlive(), ALIVE_CHECK_MS);
     this.#timer.unref();
     if (this.rttMs === null) this.#checkAlive();
@@ -164,8 +170,9 @@ export class PeerLink {
         return this.owner?.onDetail(this, toDetail(type, payload));
       default: {
         const message = toMessage(type, payload);
-        if (message.type === 'got') this.#outlets.onArrived(message.piece, true);
-        else if (message.type === 'cancel' || message.type === 'decline') this.#outlets.onArrived(message.piece, false);
+        if (message.type === 'got') this.#stripedWriter.onArrived(message.piece, true);
+        else if (message.type === 'cancel' || message.type === 'decline')
+          this.#stripedWriter.onArrived(message.piece, false);
         this.owner?.onMessage(this, message);
       }
     }
@@ -178,7 +185,7 @@ export class PeerLink {
       case 'have':
       case 'getting':
       case 'want':
-        return this.#put(newsFrame(message));
+        return this.#put(notificationFrame(message));
       case 'offer':
         return this.#say('offer', [message.piece, message.endgame]);
       case 'accept': {
@@ -212,18 +219,22 @@ export class PeerLink {
     this.#say('ticket', [ticket]);
   }
 
-  /** Another connection of this link, for content only. @param inlet of a download link. */
-  join(socket: TLSSocket, inlet: Inlet | null): void {
+  /** Another connection of this link, for content only. @param linkReader of a download link. */
+  join(socket: TLSSocket, linkReader: LinkReader | null): void {
     if (this.#over) return void socket.destroy();
     this.#sockets.push(socket);
-    if (inlet) this.#inlets.push(inlet);
-    else this.#outlets.add(new Outlet(socket, () => this.fail(new MtError('CLOSED', 'The peer does not read'))));
+    if (linkReader) this.#linkReaders.push(linkReader);
+    else
+      this.#stripedWriter.add(new LinkWriter(socket, () => this.fail(new MtError('CLOSED', 'The peer does not read'))));
     this.onJoined?.();
   }
 
-  /** Others fetch as well. They fill the line with a connection each: more would only push each other aside. */
+  /**
+   * Stops using parallel streams once other peers fetch too. One connection each fills the uplink, and more would only
+   * compete.
+   */
   narrow(): void {
-    this.#outlets.narrow();
+    this.#stripedWriter.narrow();
   }
 
   get connectionCount(): number {
@@ -232,7 +243,7 @@ export class PeerLink {
 
   /** Blocks that wait where the next one would go. */
   get unsentBlocks(): number {
-    return this.#outlets.unsentBlocks;
+    return this.#stripedWriter.unsentBlocks;
   }
 
   /**
@@ -241,22 +252,22 @@ export class PeerLink {
    * @param piece which the other side will say that it has; null: it will not. @param isRest it continues the block that was sent last.
    */
   sendContent(bytes: Buffer, done: () => void, piece: number | null = null, isRest = false): void {
-    this.#outlets.send(bytes, done, { piece, isRest });
+    this.#stripedWriter.send(bytes, done, { piece, isRest });
   }
 
   get isPaused(): boolean {
-    return this.#inlets.some(({ isPaused }) => isPaused);
+    return this.#linkReaders.some(({ isPaused }) => isPaused);
   }
 
   pause(reason: PauseReason): void {
-    for (const inlet of this.#inlets) inlet.pause(reason);
+    for (const linkReader of this.#linkReaders) linkReader.pause(reason);
   }
 
   resume(reason: PauseReason): void {
-    for (const inlet of this.#inlets) inlet.resume(reason);
+    for (const linkReader of this.#linkReaders) linkReader.resume(reason);
   }
 
-  /** It was silent because we did not read. */
+  /** Resets the silence timer, because this side was not reading. */
   excuse(): void {
     this.#heardAtMs = performance.now();
   }
@@ -268,10 +279,10 @@ export class PeerLink {
       this.#say('refused', error.toWire(PROTOCOL_VERSION_MIN));
     this.#over = error;
     clearInterval(this.#timer);
-    for (const outlet of this.#outlets) outlet.end();
+    for (const linkWriter of this.#stripedWriter) linkWriter.end();
     // Reading on would keep a paused socket from ever noticing the end.
     if (this.role === 'download') this.#destroy();
-    for (const inlet of this.#inlets) inlet.end();
+    for (const linkReader of this.#linkReaders) linkReader.end();
     if (this.role === 'upload') setTimeout(() => this.#destroy(), LINGER_MS).unref();
     this.owner?.onClose(this, error);
   }
@@ -307,7 +318,7 @@ export class PeerLink {
       this.#destroy();
       return this.fail(new MtError('CLOSED', 'The peer went silent'));
     }
-    if ([...this.#outlets].some((outlet) => outlet.isStuck(nowMs))) {
+    if ([...this.#stripedWriter].some((linkWriter) => linkWriter.isStuck(nowMs))) {
       this.#destroy();
       return this.fail(new MtError('CLOSED', 'The peer does not read what it asked for'));
     }

@@ -1,6 +1,6 @@
-// Asks the home router to pass on the port where peers dial this daemon (--map-port), in NAT-PMP (RFC 6886). It asks the default gateway
-// only, and hears nobody else: the socket is connected to it. A mapping is renewed at half of its life and when the router
-// announces its restart, and given back at the end.
+// A NAT-PMP client (RFC 6886) that maps the peer port on the router (--map-port). Its socket is connected to the
+// default gateway, so other senders are ignored. The mapping is renewed at half its lifetime and when the router
+// announces a restart, and is released on shutdown.
 //
 //   request: 0 ‖ 0 (which address?)                                         answer: 0 ‖ 128 ‖ result 2 ‖ epoch 4 ‖ IPv4 address 4
 //            0 ‖ 2 (map TCP) ‖ 0 0 ‖ port 2 ‖ port outside 2 ‖ seconds 4            0 ‖ 130 ‖ result 2 ‖ epoch 4 ‖ port 2 ‖ outside 2 ‖ seconds 4

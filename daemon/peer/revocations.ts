@@ -1,18 +1,18 @@
-// Remembers removed users, so that their older tickets no longer work: a ticket lasts for minutes, but a removal counts at once. It also
-// knows when the epoch of each group changed, because all other members then have a moment to renew their tickets.
+// The ticket revocation list: a ticket lasts minutes, but a removal must take effect at once. It also records when each
+// group's epoch changed, since the remaining members get a grace period to renew their tickets.
 import { TICKET_LIFE_MS } from '../../codec/limits.ts';
 import { CLOCK_SKEW_MS } from '../../codec/ticket.ts';
 
-/** After a new epoch, tickets of the older one are good for so long: honest holders renew within it. */
+/** The grace period for tickets of the previous epoch, within which valid holders renew. */
 const RENEWAL_MS_MAX = 10_000;
 /**
- * The same when the epoch grew while no tracker was heard: nobody told who left, so everyone has only this long, and whoever did
- * leave still gets its last byte within 5 s. Honest holders renew within 2 s of the news.
+ * The grace period when the epoch rose during a gap in the event stream. It is unknown who left, so it is short enough
+ * to cut that user off within 5 s. Valid holders renew within 2 s of the event.
  */
 const RENEWAL_AFTER_GAP_MS = 4_000;
 /** After that, any ticket from before the revocation has expired by itself. */
 const REMEMBERED_MS = TICKET_LIFE_MS + 2 * CLOCK_SKEW_MS;
-/** Beyond so many, the oldest is forgotten: a group's epoch still refuses its tickets within RENEWAL_MS_MAX. */
+/** Above this many, the oldest is dropped. The group's epoch still rejects its tickets within RENEWAL_MS_MAX. */
 const REVOCATIONS_MAX = 100_000;
 
 export interface Holder {
@@ -89,7 +89,7 @@ export class Revocations {
     return known !== undefined && epoch < known.epoch && nowMs - known.sinceMs > RENEWAL_MS_MAX;
   }
 
-  /** Another user, another view: what was known came from the old session. */
+  /** Forgets the epochs that the previous session reported. */
   forgetEpochs(): void {
     this.#epochs.clear();
   }

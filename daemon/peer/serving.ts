@@ -1,5 +1,6 @@
-// Decides who gets which file from this daemon. It checks new connections, keeps the swarms behind them, and watches open links for
-// expired tickets, removed users and changed files. A running download serves from its own swarm; other shares get one when asked for.
+// Admission and lifetime of uploads. It authorises new links, opens their swarms, and closes links when a ticket
+// expires, a user is removed or a file changes. A running download serves from its own swarm; a share gets one on
+// demand.
 import type { Logger } from 'pino';
 import { MtError } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
@@ -13,7 +14,7 @@ import { sameBytes } from '../system/same-bytes.ts';
 import type { DataPlanePorts } from '../transfer/ports.ts';
 import { compareShare } from '../tree/tree-index.ts';
 import { GroupLinks } from './group-links.ts';
-import { Holders } from './holders.ts';
+import { TicketHolders } from './holders.ts';
 import type { Admitted, Gate } from './listener.ts';
 import { hexOf, type LocalContent, LocalContents } from './local-contents.ts';
 import type { PeerLink } from './peer-link.ts';
@@ -23,9 +24,9 @@ import type { SwarmResources } from './swarm-resources.ts';
 import { TicketCheck } from './ticket-check.ts';
 
 const WATCH_MS = 1_000;
-/** A share nobody fetches is closed after so many watches in a row. */
+/** An unused share is closed after this many consecutive checks. */
 const IDLE_WATCHES_MAX = 5;
-/** Looking at the files of a large directory takes a while: it may take this part of the time. */
+/** The fraction of time that checking the files of a large directory may take. */
 const LOOKING_SHARE = 1 / 20;
 const NO_LONGER_VALID = new MtError('FORBIDDEN', 'The ticket is no longer valid');
 
@@ -36,7 +37,7 @@ interface Served extends FileRef {
   content: LocalContent | null;
   idleWatches: number;
   /** On the clock of performance.now(). */
-  lookAtMs: number;
+  checkAtMs: number;
 }
 
 export class Serving implements Gate {
@@ -49,7 +50,7 @@ export class Serving implements Gate {
   /** Shares being opened: the second comer waits for the first. */
   readonly #opening = new Map<string, Promise<Served>>();
   readonly #tickets: TicketCheck;
-  readonly #holders: Holders;
+  readonly #holders: TicketHolders;
   readonly #groupLinks: GroupLinks;
   readonly #timer: NodeJS.Timeout;
 
@@ -61,7 +62,7 @@ export class Serving implements Gate {
     const contents = new LocalContents(ports);
     this.#contents = contents;
     this.#tickets = new TicketCheck(identity);
-    this.#holders = new Holders(trackers, this.#tickets.revocations, (revocation) => this.revoke(revocation));
+    this.#holders = new TicketHolders(trackers, this.#tickets.revocations, (revocation) => this.revoke(revocation));
     this.#groupLinks = new GroupLinks({ folders, contents, tickets: this.#tickets, holders: this.#holders, resources });
     this.#timer = setInterval(() => this.#watch(), WATCH_MS);
     this.#timer.unref();
@@ -81,7 +82,7 @@ export class Serving implements Gate {
       isLone: served.swarm.links('upload').next().done === true, // now
       enter: (link) => {
         served.idleWatches = 0;
-        // Thrown out, or the share ended, while the door was opening.
+        // The user was removed, or the share ended, during the handshake.
         if (!this.#isServed(served) || this.#tickets.isVoid(ticket)) {
           link.close(NO_LONGER_VALID);
           return;
@@ -114,7 +115,7 @@ export class Serving implements Gate {
   add(file: FileRef, swarm: Swarm, manifestHash: Uint8Array): void {
     const { groupId, fileName } = file;
     for (const before of this.#entries(file, manifestHash)) if (before.content) this.#close(before);
-    this.#insert({ groupId, fileName, swarm, manifestHash, content: null, idleWatches: 0, lookAtMs: 0 });
+    this.#insert({ groupId, fileName, swarm, manifestHash, content: null, idleWatches: 0, checkAtMs: 0 });
   }
 
   /** The download is a share now: from here on its swarm and file are closed by this class. */
@@ -145,7 +146,7 @@ export class Serving implements Gate {
       if (isMeant(link, groupId)) link.close(new MtError('FORBIDDEN', 'The ticket was revoked'));
   }
 
-  /** The news of the trackers begin anew: the trackers are asked about all who are connected. */
+  /** The event stream restarted: rechecks all connected peers. */
   onGap(): void {
     const connected = this.#uploadLinks().map(([{ userId, fingerprint }, groupId]) => ({
       userId,
@@ -226,7 +227,7 @@ export class Serving implements Gate {
         onTicket: (link, ticket) => this.renewTicket(file, wanted, link, ticket),
       },
     });
-    const served: Served = { groupId, fileName, swarm, manifestHash: wanted, content, idleWatches: 0, lookAtMs: 0 };
+    const served: Served = { groupId, fileName, swarm, manifestHash: wanted, content, idleWatches: 0, checkAtMs: 0 };
     this.#insert(served);
     return served;
   }
@@ -237,19 +238,19 @@ export class Serving implements Gate {
       if (!served.content) continue;
       served.idleWatches = served.swarm.linkCount > 0 ? 0 : served.idleWatches + 1;
       if (served.idleWatches > IDLE_WATCHES_MAX) this.#close(served);
-      else if (served.swarm.linkCount > 0 && performance.now() >= served.lookAtMs) {
+      else if (served.swarm.linkCount > 0 && performance.now() >= served.checkAtMs) {
         void this.#checkFile(served, served.content);
       }
     }
   }
 
-  /** Noticed within a second, in a large directory a little later: the file is not what was shared any more. */
+  /** Detects a changed file within a second, or a little later in a large directory. */
   async #checkFile(served: Served, content: LocalContent): Promise<void> {
     const beganMs = performance.now();
-    served.lookAtMs = Number.POSITIVE_INFINITY;
+    served.checkAtMs = Number.POSITIVE_INFINITY;
     const found = await compareShare(content.share);
     const tookMs = performance.now() - beganMs;
-    served.lookAtMs = beganMs + tookMs / LOOKING_SHARE;
+    served.checkAtMs = beganMs + tookMs / LOOKING_SHARE;
     if (!this.#isServed(served)) return;
     // A folder renames and releases files without telling. The descriptor follows a rename, and the next check uses the new path.
     const current = content.isInFolder ? this.#contents.current(content) : content;

@@ -1,5 +1,5 @@
-// Sends small files over one link (group-links.ts): a connection for each would cost more than the content. Each is asked for with its own
-// ticket, and a link has them one after the other. Of a file that the other side has in an older version, it gets what differs.
+// Sends small files in sequence over one link (group-links.ts), since a connection for each would cost more than its
+// content. Each request has its own ticket. A peer that has a basis receives only the delta.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MtError } from '../../codec/errors.ts';
 import { BLOCK_SIZE, PIECE_SIZE_MIN, SMALL_FILE_BYTES_MAX } from '../../codec/limits.ts';
@@ -10,14 +10,14 @@ import { WAITING_MAX } from './describer.ts';
 import type { PeerLink } from './peer-link.ts';
 import { type SendResources, sendBlock } from './send-block.ts';
 
-/** A file that looks much like itself takes long to compare: this thread rests so many times as long, for everybody else. */
+/** A repetitive file is slow to compare. The thread then pauses for this multiple of that time, to serve other work. */
 const RESTS = 4;
-/** What is soon done needs no rest. */
+/** A comparison shorter than this needs no pause. */
 const SOON_MS = 2;
 
 interface Asked {
   readonly number: number;
-  /** Of the older copy, of so many bytes (codec/outline.ts); or empty. */
+  /** The chunk signatures of the peer's basis (codec/outline.ts); empty without one. */
   readonly outline: Uint8Array;
   readonly outlinedBytes: number;
   /** Checks the ticket, and opens the file. null: not for this one, or not in this way. */

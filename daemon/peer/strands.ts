@@ -1,50 +1,50 @@
-// More connections of a far link, for content only. TCP begins slowly on each, and one may have less under way than a long line holds:
-// several fill it sooner, and a lost packet holds up only a part.
+// Parallel streams: extra TCP connections of a high-latency link, for content only. They fill the path sooner than one
+// connection in slow start, and a lost packet stalls only one of them.
 import { randomInt } from 'node:crypto';
 import type { SecureContext, TLSSocket } from 'node:tls';
 import type { Address } from '../../codec/ids.ts';
 import { encodeJoin } from '../../codec/peer-messages.ts';
-import { Inlet } from './inlet.ts';
+import { LinkReader } from './inlet.ts';
 import type { PeerLink } from './peer-link.ts';
 import { fingerprintOfPeer } from './tls.ts';
 
-/** Nearer, one connection is as fast. */
+/** Below this round trip, one connection is as fast. */
 export const FAR_MS = 80;
-/** Measured, beside the first connection: four are sooner at the line's full speed than two. */
-const STRANDS = 4;
+/** In addition to the first connection. Measured: four reach full speed sooner than two. */
+const EXTRA_STREAMS = 4;
 
-interface Strand {
+interface Stream {
   readonly socket: TLSSocket;
-  readonly inlet: Inlet;
+  readonly linkReader: LinkReader;
 }
 
-/** Dialled while the first connection still says hello, so that they are there when content comes. */
-export class Strands {
-  /** By which the other side is to know the link. */
+/** The streams are dialled during the first connection's hello, so that they are ready when content arrives. */
+export class ParallelStreams {
+  /** Identifies the link to the peer. */
   readonly number = randomInt(2 ** 48 - 1);
   readonly #fingerprint: string;
   readonly #sockets: TLSSocket[] = [];
   /** After TLS. */
-  readonly #ready: Strand[] = [];
+  readonly #ready: Stream[] = [];
   #isAnnounced = false;
   #link: PeerLink | null = null;
 
   /** @param fingerprint of the peer's key: whoever else answers is not talked to. */
   constructor(address: Address, context: SecureContext, fingerprint: string) {
     this.#fingerprint = fingerprint;
-    for (let i = 0; i < STRANDS; i++) this.#open(address, context);
+    for (let i = 0; i < EXTRA_STREAMS; i++) this.#open(address, context);
   }
 
   /** The other side is being told the number: they need not wait for its answer. */
   announce(): void {
     this.#isAnnounced = true;
-    for (const strand of this.#ready) this.#join(strand);
+    for (const stream of this.#ready) this.#join(stream);
   }
 
   /** The other side agreed, and content may come. */
   open(link: PeerLink): void {
     this.#link = link;
-    for (const strand of this.#ready) this.#read(strand, link);
+    for (const stream of this.#ready) this.#read(stream, link);
   }
 
   close(): void {
@@ -52,33 +52,33 @@ export class Strands {
   }
 
   #open(address: Address, context: SecureContext): void {
-    const inlet = new Inlet({
+    const linkReader = new LinkReader({
       payloadMax: () => undefined,
       onFrame: () => {},
-      onBroken: (error) => inlet.link?.fail(error),
+      onBroken: (error) => linkReader.link?.fail(error),
     });
-    const socket = inlet.connect(address, context);
+    const socket = linkReader.connect(address, context);
     this.#sockets.push(socket);
-    // What it may have had to bring, the other side knows: it ends the link then.
+    // The peer knows what this stream was carrying, and closes the link if needed.
     socket.on('error', () => {});
     socket.on('secureConnect', () => {
       if (fingerprintOfPeer(socket) !== this.#fingerprint) return void socket.destroy();
-      const strand = { socket, inlet };
-      this.#ready.push(strand);
-      if (this.#isAnnounced) this.#join(strand);
+      const stream = { socket, linkReader };
+      this.#ready.push(stream);
+      if (this.#isAnnounced) this.#join(stream);
     });
   }
 
-  #join(strand: Strand): void {
-    strand.socket.write(encodeJoin({ link: this.number }));
-    if (this.#link) this.#read(strand, this.#link);
-    else strand.socket.pause(); // content may overtake the welcome
+  #join(stream: Stream): void {
+    stream.socket.write(encodeJoin({ link: this.number }));
+    if (this.#link) this.#read(stream, this.#link);
+    else stream.socket.pause(); // content may overtake the welcome
   }
 
-  #read({ socket, inlet }: Strand, link: PeerLink): void {
-    inlet.isHeard = true;
-    inlet.link = link;
-    link.join(socket, inlet);
+  #read({ socket, linkReader }: Stream, link: PeerLink): void {
+    linkReader.isHeard = true;
+    linkReader.link = link;
+    link.join(socket, linkReader);
     socket.resume();
   }
 }

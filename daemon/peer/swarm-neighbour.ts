@@ -1,4 +1,4 @@
-// Another daemon that exchanges a file with this one, by up to two links.
+// A peer in a swarm, with at most one link in each direction.
 import type { NeighbourId } from '../pieces/types.ts';
 import type { PeerLink } from './peer-link.ts';
 

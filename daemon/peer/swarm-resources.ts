@@ -1,8 +1,8 @@
-// What all swarms of a daemon share: memory, the disk's threads, and limits.
+// The resources that all swarms of a daemon share: buffers, disk threads and rate limiters.
 import type { PieceDisk } from '../disk/piece-disk.ts';
 import type { UserFiles } from '../pieces/user-shares.ts';
 import type { BufferPool } from '../transfer/buffer-pool.ts';
-import type { Courtesy } from '../transfer/courtesy.ts';
+import type { BackgroundLimiter } from '../transfer/courtesy.ts';
 import type { Limiter } from '../transfer/limiter.ts';
 import type { RateMeter } from '../transfer/rate-meter.ts';
 import type { SlotPool } from '../transfer/slots.ts';
@@ -13,8 +13,8 @@ export interface SwarmResources {
   readonly buffers: BufferPool;
   readonly upLimiter: Limiter;
   readonly downLimiter: Limiter;
-  /** For what keepers fetch. */
-  readonly keepLimiter: Courtesy;
+  /** For background downloads. */
+  readonly keepLimiter: BackgroundLimiter;
   readonly upMeter: RateMeter;
   readonly downMeter: RateMeter;
   readonly userFiles: UserFiles;

@@ -1,5 +1,5 @@
-// Runs the transfer policy for one file. It numbers the neighbours, tells the policy what happens on links, disk and clock, and carries
-// out its decisions. The same swarm serves and downloads.
+// The I/O shell around the transfer policy (daemon/pieces/) for one file. It numbers the neighbours, feeds link, disk
+// and timer events to the policy, and performs its actions. One swarm both serves and downloads.
 import type { MtError } from '../../codec/errors.ts';
 import type { PieceFile } from '../disk/piece-file.ts';
 import type { WholeHash } from '../disk/whole-hash.ts';
@@ -8,22 +8,22 @@ import { Transfer } from '../pieces/transfer.ts';
 import type { BanReason, LinkRole, NeighbourId, TransferAction, TransferEvent } from '../pieces/types.ts';
 import type { Limiter } from '../transfer/limiter.ts';
 import { RateMeter } from '../transfer/rate-meter.ts';
-import { Describer } from './describer.ts';
+import { DeltaServer } from './describer.ts';
 import { DownloadBudget } from './download-budget.ts';
 import type { BlockHeader } from './frame-reader.ts';
-import type { Inlet } from './inlet.ts';
-import { Intake } from './intake.ts';
+import type { LinkReader } from './inlet.ts';
+import { PieceReceiver } from './intake.ts';
 import type { Detail } from './link-messages.ts';
 import type { LinkOwner, PeerLink } from './peer-link.ts';
 import { type SwarmNeighbour, UNLINKED } from './swarm-neighbour.ts';
 import type { SwarmResources } from './swarm-resources.ts';
 import { UploadRunner } from './upload-runner.ts';
 
-/** The policy hears of bytes that came at most so often. */
+/** The policy hears of bytes that came at most this often. */
 const ALIVE_REPORT_MS = 100;
 /** How often a busy uploader's measured rate is told to the policy. */
 const RATE_REPORT_MS = 500;
-/** How often the policy hears of links that are not read from: half of what it asks for. */
+/** How often paused links are reported to the policy: half of the interval that it requires. */
 const HELD_REPORT_MS = 500;
 /** Hashes take milliseconds: who left is not blamed long after. */
 const DEPARTED_MAX = 256;
@@ -53,9 +53,9 @@ export class Swarm implements LinkOwner {
   readonly meter = new RateMeter();
   readonly #options: SwarmOptions;
   readonly #transfer: Transfer;
-  readonly intake: Intake | null; // of a download
+  readonly pieceReceiver: PieceReceiver | null; // of a download
   readonly #uploads: UploadRunner;
-  readonly #describer: Describer;
+  readonly #deltaServer: DeltaServer;
   readonly #neighbours = new Map<NeighbourId, SwarmNeighbour>();
   readonly #byFingerprint = new Map<string, SwarmNeighbour>();
   readonly #banned = new Set<string>();
@@ -76,7 +76,7 @@ export class Swarm implements LinkOwner {
     this.#options = options;
     this.file = options.file;
     this.#budget = new DownloadBudget(options.downLimiter);
-    this.#describer = new Describer(options.file);
+    this.#deltaServer = new DeltaServer(options.file);
     const { manifest } = options.file.content;
     this.#transfer = new Transfer({
       sizeBytes: manifest.size,
@@ -97,9 +97,9 @@ export class Swarm implements LinkOwner {
         options.upMeter.add(bytes);
       },
     });
-    this.intake =
+    this.pieceReceiver =
       options.hash &&
-      new Intake({
+      new PieceReceiver({
         file: options.file,
         disk: options.disk,
         pool: options.pool,
@@ -195,15 +195,15 @@ export class Swarm implements LinkOwner {
   onDetail(link: PeerLink, detail: Detail): void {
     const neighbour = this.#of(link);
     if (!neighbour || !this.#transfer.has(detail.piece)) return;
-    this.#describer.onDetail(link, detail, (parts) => this.#uploads.startParts(neighbour.id, detail.piece, parts));
+    this.#deltaServer.onDetail(link, detail, (parts) => this.#uploads.startParts(neighbour.id, detail.piece, parts));
   }
 
-  onBlock(link: PeerLink, header: BlockHeader, inlet: Inlet): Buffer | null | 'wait' {
-    return this.intake && this.#of(link) ? this.intake.onFrame(link, header, inlet) : null;
+  onBlock(link: PeerLink, header: BlockHeader, linkReader: LinkReader): Buffer | null | 'wait' {
+    return this.pieceReceiver && this.#of(link) ? this.pieceReceiver.onFrame(link, header, linkReader) : null;
   }
 
-  onBlockEnd(link: PeerLink, header: BlockHeader, kept: boolean, inlet: Inlet): void {
-    if (this.#of(link)) this.intake?.onFrameEnd(link, header, kept, inlet);
+  onBlockEnd(link: PeerLink, header: BlockHeader, kept: boolean, linkReader: LinkReader): void {
+    if (this.#of(link)) this.pieceReceiver?.onFrameEnd(link, header, kept, linkReader);
   }
 
   get isContentLimited(): boolean {
@@ -242,7 +242,7 @@ export class Swarm implements LinkOwner {
     if (!neighbour) return;
     neighbour[link.role] = null;
     if (link.role === 'upload') this.#uploads.linkDown(neighbour.id);
-    else this.intake?.linkDown(link);
+    else this.pieceReceiver?.linkDown(link);
     this.step({ type: 'link-down', neighbour: neighbour.id, role: link.role });
     if (!neighbour.download && !neighbour.upload) {
       this.#neighbours.delete(neighbour.id);
@@ -260,7 +260,7 @@ export class Swarm implements LinkOwner {
     this.#isClosed = true;
     if (this.#timer) clearTimeout(this.#timer);
     this.#uploads.close();
-    this.intake?.close();
+    this.pieceReceiver?.close();
   }
 
   #of(link: PeerLink): SwarmNeighbour | null {
@@ -278,9 +278,9 @@ export class Swarm implements LinkOwner {
       case 'upload-stop':
         return this.#uploads.stop(action.neighbour, action.piece);
       case 'verify':
-        return this.intake?.verify(action.piece);
+        return this.pieceReceiver?.verify(action.piece);
       case 'discard':
-        return this.intake?.discard(action.piece);
+        return this.pieceReceiver?.discard(action.piece);
       case 'ban':
         return this.#ban(action.neighbour, action.reason);
       case 'complete':
@@ -308,13 +308,13 @@ export class Swarm implements LinkOwner {
     this.#events.push({ type: 'upload-rate', bytesPerS });
   }
 
-  /** A source that we ourselves do not read from (download limit, no memory) is not silent. */
+  /** A source that this side has paused (rate limit, no memory) does not count as silent. */
   #excuseHeldLinks(): void {
     const nowMs = performance.now();
     if (nowMs - this.#heldReportedAtMs < HELD_REPORT_MS) return;
     this.#heldReportedAtMs = nowMs;
     for (const { id, download } of this.#neighbours.values())
-      if (download?.isPaused || (download && this.intake?.isWaiting(download)))
+      if (download?.isPaused || (download && this.pieceReceiver?.isWaiting(download)))
         this.#events.push({ type: 'held', neighbour: id });
   }
 

@@ -1,4 +1,4 @@
-// Whether a ticket lets its holder in: the cluster signed it, it is for this file and that daemon, and nobody took its right back since.
+// Validates a ticket: the cluster's signature, the content and daemon that it names, and that it is not revoked.
 
 import type { KeyObject } from 'node:crypto';
 import { contentsDigest } from '../../codec/batch.ts';

@@ -1,4 +1,4 @@
-// TLS between daemons: version 1.3 only, and both sides show a certificate. Its fingerprint identifies them.
+// Mutual TLS 1.3 between daemons. A peer is identified by its key's fingerprint.
 import { constants } from 'node:crypto';
 import type { SecureContextOptions, TLSSocket } from 'node:tls';
 import { fingerprintOf } from '../../codec/identity.ts';

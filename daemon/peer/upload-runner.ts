@@ -1,5 +1,5 @@
-// Sends what the policy decided to send. It reads ahead from the file, asks the upload limit, and keeps at most two blocks in a socket.
-// There is one runner for each file.
+// Runs the policy's upload jobs for one file. It reads ahead, obeys the upload limit, and keeps at most two blocks in a
+// socket.
 import { MtError } from '../../codec/errors.ts';
 import { BLOCK_SIZE } from '../../codec/limits.ts';
 import { BLOCK_FRAME_HEADER_SIZE, writeBlockFrameHeader } from '../../codec/peer-messages.ts';
@@ -13,7 +13,7 @@ import { type PeerLink, UNSENT_BLOCKS_MAX } from './peer-link.ts';
 
 /** Reads under way or waiting to be sent, of one job. */
 const READ_AHEAD = 4;
-/** A socket that took nothing for so long while a block waits is full: other receivers may go first. */
+/** A socket that took nothing for this long while a block waits is full: other receivers may go first. */
 const BLOCKED_MS = 20;
 
 interface Part {
@@ -95,7 +95,7 @@ export class UploadRunner {
     this.#begin({ neighbour, piece, lane, rest, ahead: [], granted: 0, isAsking: false, isStopped: false });
   }
 
-  /** Some bytes of a piece that the receiver has an older version of. The policy has no part in it. */
+  /** Sends byte ranges of a piece for a delta transfer, bypassing the policy. */
   startParts(neighbour: NeighbourId, piece: number, parts: Parts): void {
     const lane = this.#lanes.get(neighbour);
     if (!lane) return;

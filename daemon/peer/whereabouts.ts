@@ -1,5 +1,5 @@
-// Where peers reach this daemon now: the addresses of the machine that it listens on, the one that its trackers see it come from, and the
-// one that only its owner can know. Looks once a second, since no system tells all changes; what follows from one is the owner's.
+// The addresses at which peers can reach this daemon: local interfaces, the address that the trackers observe, and a
+// configured one. It polls once a second, since no operating system reports every change, and notifies its owner.
 import { isIP } from 'node:net';
 import { type Address, formatAddress, plainHost } from '../../codec/ids.ts';
 import { OTHER_ADDRESSES_MAX } from '../../codec/limits.ts';
@@ -8,14 +8,14 @@ import { PORT_DEFAULT } from './door.ts';
 
 const LOOK_MS = 1_000;
 
-export interface WhereaboutsOptions {
+export interface LocalAddressesOptions {
   /** As the user chose; null: every address. */
   readonly listen: Address | null;
   /** Where the daemon listens; null: nowhere now. */
   readonly door: () => Address | null;
-  /** Called while it listens nowhere: perhaps it can now. */
-  readonly openDoor: () => void;
-  /** The owner's word (--announce). */
+  /** Called while the port is not bound, to retry. */
+  readonly openListenPort: () => void;
+  /** The configured address (--announce). */
   readonly announce: Address | null;
   /** Where a router passes connections on to this daemon (port-mapping.ts); null: nowhere. */
   readonly mapped: () => Address | null;
@@ -23,21 +23,21 @@ export interface WhereaboutsOptions {
   readonly ownHosts: () => readonly string[];
   /** The own address that the trackers are reached from; null: none is. */
   readonly hostTowardsTrackers: () => string | null;
-  /** The machine's addresses are others than at the last look. */
+  /** Called when the machine's addresses have changed. */
   readonly onNetwork: (hosts: readonly string[]) => void;
-  /** Peers must hear of it. */
+  /** Called when the addresses to advertise have changed. */
   readonly onMoved: () => void;
 }
 
-export class Whereabouts {
-  readonly #options: WhereaboutsOptions;
+export class LocalAddresses {
+  readonly #options: LocalAddressesOptions;
   readonly #timer: NodeJS.Timeout;
   #hosts: readonly string[];
   #seen: Address | null = null;
   #main: Address;
   #others: readonly Address[] = [];
 
-  constructor(options: WhereaboutsOptions) {
+  constructor(options: LocalAddressesOptions) {
     this.#options = options;
     this.#hosts = options.ownHosts();
     this.#main = this.#fallback();
@@ -45,7 +45,7 @@ export class Whereabouts {
     this.#timer = setInterval(() => this.look(), LOOK_MS).unref();
   }
 
-  /** The address that every program of ours knows to use, and that the log keeps. */
+  /** The primary address, which every release understands and the replicated log stores. */
   get main(): Address {
     this.#update();
     return this.#main;
@@ -89,12 +89,12 @@ export class Whereabouts {
   }
 
   look(): void {
-    const { ownHosts, door, openDoor, onNetwork, onMoved } = this.#options;
+    const { ownHosts, door, openListenPort, onNetwork, onMoved } = this.#options;
     const hosts = ownHosts();
     const hasChanged = hosts.join() !== this.#hosts.join();
     this.#hosts = hosts;
     if (hasChanged) onNetwork(hosts);
-    if (!door()) openDoor();
+    if (!door()) openListenPort();
     if (this.#update()) onMoved();
   }
 

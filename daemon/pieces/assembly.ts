@@ -1,6 +1,6 @@
 /**
- * One piece that is being received: which blocks are here, who is sending, who has written into it (a bad hash is somebody's
- * fault). The bytes themselves lie in the shell's slots.
+ * The state of one piece being received: which blocks have arrived, who is sending, and who contributed (to assign
+ * blame for a bad hash). The bytes are in the shell's slots.
  */
 import type { BlockRun } from './messages.ts';
 import type { NeighbourId } from './types.ts';

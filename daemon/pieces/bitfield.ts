@@ -1,6 +1,6 @@
 /**
- * A set of pieces, one bit each, in words of 32: the policy asks "what have I that he lacks" of 8,000 pieces at a time.
- * On the wire the order is that of BEP 3 (highest bit of byte 0 = piece 0); in memory bit p & 31 of word p >> 5 is piece p.
+ * A set of pieces, one bit each, in 32-bit words for fast set operations. The wire order is that of BEP 3 (highest bit
+ * of byte 0 = piece 0); in memory, piece p is bit p & 31 of word p >> 5.
  */
 export class Bitfield {
   /** How many pieces there could be. */

@@ -1,11 +1,11 @@
 /**
- * What the two halves of the policy (uploader.ts, downloader.ts) share: the file's geometry, the neighbour table, the news, the
- * time of the current step, and the list of actions that the step answers. Decides nothing.
+ * The state that uploader.ts and downloader.ts share: the file's geometry, the neighbour table, the notifier, and the
+ * current step's time and actions. It makes no decisions.
  */
 import type { Geometry } from './geometry.ts';
 import type { PieceMessage } from './messages.ts';
 import type { Neighbour, NeighbourTable } from './neighbour-table.ts';
-import { News } from './news.ts';
+import { Notifier } from './news.ts';
 import { Resting } from './resting.ts';
 import type { BanReason, LinkRole, NeighbourId, TransferAction } from './types.ts';
 
@@ -14,7 +14,7 @@ export class Core {
   readonly table: NeighbourTable;
   /** Uniform in [0, 1). */
   readonly random: () => number;
-  readonly news: News;
+  readonly notifier: Notifier;
   readonly resting: Resting;
   /** The clock of the current step. */
   nowMs = 0;
@@ -27,7 +27,7 @@ export class Core {
     this.table = table;
     this.random = random;
     this.resting = new Resting(table);
-    this.news = new News(this);
+    this.notifier = new Notifier(this);
   }
 
   act(action: TransferAction): void {
@@ -38,7 +38,7 @@ export class Core {
     this.actions.push({ type: 'send', neighbour, role, message });
   }
 
-  /** Takes effect at the end of the event, so that nobody's entry vanishes while it is being looked at. */
+  /** Takes effect at the end of the event, so that nobody's entry vanishes during an iteration. */
   ban(neighbour: Neighbour, reason: BanReason): void {
     this.condemned.set(neighbour, reason);
   }

@@ -1,6 +1,6 @@
 /**
- * The taking half of policy R: answers offers, follows the blocks as they come, takes pieces back from sources that die or
- * stall, and finds the culprit of a bad hash.
+ * The receiving half of the transfer policy. It answers offers, tracks arriving blocks, reassigns the pieces of dead or
+ * stalled sources, and assigns blame for bad hashes.
  *
  *     needed ──accept──▶ in progress ──last block──▶ verifying ──▶ verified
  *        ▲                 │  ▲                          │
@@ -15,13 +15,13 @@ import type { Core } from './core.ts';
 import { blockAround, blockAt, blockCount, pieceIndex } from './geometry.ts';
 import type { Neighbour } from './neighbour-table.ts';
 import { rarest } from './offer-picker.ts';
-import { Paces } from './paces.ts';
+import { SourceTimings } from './paces.ts';
 import { Source } from './source.ts';
 import type { BlockClaim, NeighbourId } from './types.ts';
 
 /** More sources for one piece only waste bytes. */
 const ENDGAME_SOURCES_MAX = 3;
-/** Candidates looked at for another piece to accept, before the exhaustive way. */
+/** Candidates sampled for an alternative piece, before an exhaustive search. */
 const PROBES_MAX = 64;
 /** Pieces with a bad hash to which a neighbour contributed among others, before it is banned. */
 const SUSPICIONS_MAX = 3;
@@ -33,7 +33,7 @@ export class Downloader {
   private readonly orphansMax: number;
   private readonly firstPieces: number;
   private readonly sources = new Map<NeighbourId, Source>();
-  private readonly paces: Paces;
+  private readonly timings: SourceTimings;
   /** Invariant: pieces in progress and orphans; none of them verified or verifying. */
   private readonly assemblies = new Map<number, Assembly>();
   /** Invariant: full, waiting for the hash. */
@@ -45,7 +45,7 @@ export class Downloader {
 
   constructor(core: Core, orphansMax: number, firstPieces: number) {
     this.core = core;
-    this.paces = new Paces(core.geometry, this.sources);
+    this.timings = new SourceTimings(core.geometry, this.sources);
     this.orphansMax = orphansMax;
     this.firstPieces = firstPieces;
   }
@@ -97,7 +97,7 @@ export class Downloader {
 
   isSlow(id: NeighbourId): boolean {
     const source = this.sources.get(id);
-    return source !== undefined && this.paces.isSlow(source);
+    return source !== undefined && this.timings.isSlow(source);
   }
 
   onAlive(id: NeighbourId): void {
@@ -110,7 +110,7 @@ export class Downloader {
 
   /**
    * Whether a block is still missing. One that comes before its offer was answered, or after its piece was taken back, is welcome
-   * all the same: it has crossed the line already, and its source counts as accepted from now on. So is one that overtook its offer.
+   * all the same: it has been transferred already, and its source counts as accepted from now on. So is one that overtook its offer.
    */
   wantsBlock(id: NeighbourId, { piece, offset, size }: BlockClaim, mayBeAhead = false): boolean {
     const index = pieceIndex(this.core.geometry, piece);
@@ -133,7 +133,7 @@ export class Downloader {
     const block = index === null ? null : blockAt(this.core.geometry, index, claim.offset, claim.size);
     if (block === null) return this.core.ban(source.neighbour, 'protocol');
     source.onData(claim.size, this.core.nowMs);
-    this.paces.hasContent = true;
+    this.timings.hasContent = true;
     if (!claim.kept || !this.wantsBlock(id, claim)) {
       this.bytesUseless += claim.size;
       return;
@@ -147,7 +147,7 @@ export class Downloader {
     this.verifying.delete(piece);
     this.soleSource.delete(piece);
     this.core.table.addMine(piece);
-    this.core.news.tell('have', piece);
+    this.core.notifier.tell('have', piece);
   }
 
   /** The hash was bad (`isBlamed`), or the disk did not take the piece. */
@@ -156,7 +156,7 @@ export class Downloader {
     if (!assembly) return;
     this.verifying.delete(piece);
     this.core.table.setNeeded(piece, true);
-    this.core.news.tell('want', piece);
+    this.core.notifier.tell('want', piece);
     if (isBlamed) this.blame(assembly);
   }
 
@@ -178,10 +178,10 @@ export class Downloader {
     const { nowMs } = this.core;
     for (const source of this.sources.values()) {
       if (source.accepted.size === 0 && source.deferred.size === 0) continue;
-      const pieceMs = source.accepted.size > 0 ? this.paces.expectedMs(source) : 0;
+      const pieceMs = source.accepted.size > 0 ? this.timings.expectedMs(source) : 0;
       if (source.hasFailed(nowMs)) this.takeBack(source, [...source.accepted.keys()]);
       else if (source.isSilent(nowMs, pieceMs) || source.isIdling(nowMs, pieceMs)) {
-        // What nobody else has stays with it: on a thin line it is on its way, and a dead link ends by itself.
+        // A piece that no other source has stays assigned: on a slow link it is in transit, and a dead link times out.
         this.takeBack(
           source,
           [...source.accepted.keys()].filter((piece) => this.hasOtherSource(piece, source)),
@@ -208,10 +208,11 @@ export class Downloader {
     const assembly = this.assemblies.get(piece);
     if (!endgame || !assembly || assembly.sources.has(source.neighbour.id) || this.soleSource.has(piece)) return false;
     const isStalled =
-      assembly.sources.size === 0 || this.core.nowMs - assembly.progressAtMs >= this.paces.patienceMs(assembly.sources);
+      assembly.sources.size === 0 ||
+      this.core.nowMs - assembly.progressAtMs >= this.timings.patienceMs(assembly.sources);
     if (isStalled) return assembly.sources.size < ENDGAME_SOURCES_MAX;
     return (
-      assembly.sources.size <= 1 && this.core.table.needed.count === 0 && this.paces.isWorthSecond(source, assembly)
+      assembly.sources.size <= 1 && this.core.table.needed.count === 0 && this.timings.isWorthSecond(source, assembly)
     );
   }
 
@@ -245,7 +246,7 @@ export class Downloader {
     const reverse = assembly.sources.size > 0;
     if (!reverse) {
       assembly.progressAtMs = core.nowMs;
-      core.news.tell('getting', piece);
+      core.notifier.tell('getting', piece);
     }
     if (this.soleSource.has(piece) && !assembly.isEmpty) assembly = this.restart(assembly);
     assembly.sources.add(id);
@@ -305,7 +306,7 @@ export class Downloader {
     if (isTold) this.core.send(source.neighbour.id, 'download', { type: 'cancel', piece });
     if (assembly.sources.size > 0) return;
     this.core.table.setNeeded(piece, true);
-    this.core.news.tell('want', piece);
+    this.core.notifier.tell('want', piece);
     if (assembly.isEmpty) {
       this.assemblies.delete(piece);
       return;

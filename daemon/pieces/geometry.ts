@@ -1,6 +1,6 @@
 /**
- * How a file is cut: pieces (the unit of hashing, offering and having) and blocks (the unit of one frame on the wire).
- * Owns every size computation of the transfer; nothing else divides byte counts.
+ * The division of a file into pieces (the unit of hashing and offering) and blocks (the unit of one frame). All size
+ * computations of a transfer are here.
  *
  *     file   |------ piece 0 ------|------ piece 1 ------|-- piece 2 --|      the last piece may be short
  *     piece  |-block 0-|-block 1-|…                                           the last block may be short
@@ -82,7 +82,7 @@ export function blockAt(geometry: Geometry, piece: PieceIndex, offset: number, s
   return block !== null && offset % BLOCK_SIZE === 0 && blockLength(geometry, piece, block) === size ? block : null;
 }
 
-/** The block in which `size` bytes at `offset` of the piece lie; null if they lie in no single block. */
+/** The block in which `size` bytes at `offset` of the piece are; null if they span several. */
 export function blockAround(geometry: Geometry, piece: PieceIndex, offset: number, size: number): number | null {
   const block = Math.floor(offset / BLOCK_SIZE);
   if (!(offset >= 0 && size > 0 && block < blockCount(geometry, piece))) return null;

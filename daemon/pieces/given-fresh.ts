@@ -1,6 +1,7 @@
 /**
- * Who was given the pieces that nobody had. Each of these adds to its holder's deficit how many receivers lack it still. So a hoarder's
- * deficit grows, and fresh pieces go to those who spread them.
+ * Tracks who received each fresh piece, one that no neighbour had. A receiver's deficit is the number of neighbours
+ * that still lack its fresh pieces. A peer that does not upload thus builds a deficit, and fresh pieces go to those
+ * that do.
  */
 import type { Neighbour } from './neighbour-table.ts';
 import type { NeighbourId } from './types.ts';

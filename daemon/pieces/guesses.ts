@@ -1,9 +1,9 @@
 /**
- * Where pieces of a new content may lie in an older copy of it. Guesses only: a piece counts when its SHA-256 is right, so a wrong one
- * costs a look at the disk and no more.
+ * Guesses where the pieces of a new content are in its basis. A piece counts only if its SHA-256 matches, so a wrong
+ * guess costs one disk read.
  *
  *     old   |--0--|--1--|--2--|--3--|            piece 1 changed, and all behind it moved: the end of the new piece 1, once it is
- *     new   |--0--|--1*---|--2--|--3--|          here, is found in the old copy and says where the next pieces are
+ *     new   |--0--|--1*---|--2--|--3--|          here, is found in the basis and says where the next pieces are
  */
 
 /** What a manifest says of its pieces. */
@@ -15,14 +15,14 @@ export interface PieceList {
   readonly hashOf: (piece: number) => string;
 }
 
-/** Bytes of the new content from `at` on, which may lie in the old copy from `from` on. */
+/** A range of the new content, starting at `at`, that may be in the basis at `from`. */
 export interface Run {
   readonly at: number;
   readonly from: number;
   readonly size: number;
 }
 
-/** Where all bytes of a piece may lie. */
+/** The candidate position of a piece's bytes. */
 export interface Guess {
   readonly piece: number;
   /** Ascending, without gaps. */
@@ -42,7 +42,10 @@ export interface Stretch {
   readonly last: number;
 }
 
-/** Pieces that the old copy has at the same place, or at that of another piece; cut into other pieces, all that its size allows. */
+/**
+ * Pieces whose hash the basis has at any index. If the piece sizes differ, every piece that fits is guessed at its own
+ * offset.
+ */
 export function guessByHash(next: PieceList, old: PieceList): Guess[] {
   const guesses: Guess[] = [];
   const add = (piece: number, from: number) => {
@@ -65,8 +68,8 @@ export function guessByHash(next: PieceList, old: PieceList): Guess[] {
 }
 
 /**
- * Where files of a directory may lie in an older copy of it: under their own names, or under another one when a file of just that size has
- * lost its name. Of one that grew, as much as there was.
+ * Locates a directory's files in its basis: by name, or by size for a renamed file. For a file that grew, only the old
+ * length is guessed.
  */
 export function guessByList(next: readonly ListedFile[], old: readonly ListedFile[]): Run[] {
   const byPath = new Map(old.map((file) => [file.path, file]));
@@ -123,7 +126,7 @@ export function stretchesOf(missing: readonly number[], least: number): Stretch[
   return found;
 }
 
-/** So many pieces of each stretch, the first one among them: they are fetched, and tell where the others are. */
+/** Chooses this many probe pieces in each range, including its first. They are fetched to locate the others. */
 export function probesIn(stretches: readonly Stretch[], each: number): number[] {
   return stretches.flatMap(({ first, last }) => {
     const length = last - first + 1;

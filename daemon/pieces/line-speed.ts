@@ -1,15 +1,15 @@
 /**
- * How fast this node's own line is, as far as the pieces that arrived tell. TCP's buffers swallow many seconds of a slow line, so only what
- * the other side has says anything.
+ * Estimates this node's uplink speed from acknowledged pieces. Socket writes do not measure it, since TCP buffers hold
+ * many seconds of a slow link.
  */
 import type { Core } from './core.ts';
 
-/** A piece that takes so long on the line makes it a slow one: there each choice is made as late as can be. */
+/** A link on which a piece takes this long counts as slow. Choices are then made as late as possible. */
 const SLOW_PIECE_MS = 250;
-/** Arrivals are averaged over so long. */
+/** The averaging window. */
 const SPAN_MS = 2_000;
 
-export class LineSpeed {
+export class LinkSpeed {
   /** Bytes a ms, while some of those that arrived were under way; 0: not known. */
   private arrivedPerMs = 0;
   private span = { bytes: 0, ms: 0, lastAtMs: 0 };

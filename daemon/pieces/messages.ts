@@ -1,6 +1,6 @@
 /**
- * The sentences that two nodes exchange about one file, as plain values. This file owns their meaning; how they look on
- * the wire belongs to codec/, and blocks of content never pass through here (only their headers do, as events).
+ * The messages that two nodes exchange about one file, as plain values. codec/ owns their wire format. Block payloads
+ * never pass through the policy, only their headers.
  *
  * Data flows one way on a link: from the node that was dialled (the uploader) to the one that dialled (the receiver).
  *
@@ -11,7 +11,7 @@
  *        ◀──────────────────────────────── got 7 ──      last block is here: frees the uploader's window slot
  *                                                        hash good: `have 7` to all its neighbours
  *
- * bitfield, have, getting and want are news; they travel in both directions on any link.
+ * bitfield, have, getting and want are notifications; they travel in both directions on any link.
  */
 
 /** `count` blocks, from block `first` on. Block b of a piece covers the bytes from b · BLOCK_SIZE. */

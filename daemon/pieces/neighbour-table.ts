@@ -1,6 +1,6 @@
 /**
- * What this node knows of its neighbours: who has what, who is getting what, who is linked in which direction; and the counts
- * per piece that follow from it, kept up to date by each piece of news, never by a scan over pieces × links.
+ * What this node knows about its neighbours: their pieces, the pieces that they are getting, and their links. The
+ * per-piece counts are updated incrementally with each notification.
  *
  * Owns knowledge only: what to offer and what to accept is decided in uploader.ts and downloader.ts.
  */
@@ -8,18 +8,21 @@ import { Bitfield } from './bitfield.ts';
 import { RarityIndex } from './rarity-index.ts';
 import type { LinkRole, NeighbourId } from './types.ts';
 
-/** `getting` is believed so long: a liar's claim starves nobody, and an honest one costs a declined offer now and then. */
+/**
+ * How long a `getting` claim is trusted. A false one cannot starve anybody, and expiry costs only an occasional
+ * declined offer.
+ */
 export const GETTING_LIFETIME_MS = 5000;
 
-/** Two busy processes next door take so long to answer. To offer more ahead for it, or to tell sooner, costs CPU and gains nothing. */
+/** Two busy processes on a LAN take this long to answer. Tuning for shorter round trips costs CPU and gains nothing. */
 const RTT_MS_MIN = 40;
-/** A longer round trip is that of a liar, who would have everybody offer it too much ahead. */
+/** A cap, so that a peer cannot claim a larger window by faking a long round trip. */
 const RTT_MS_MAX = 500;
 
 export interface Neighbour {
   readonly id: NeighbourId;
   readonly userId: string;
-  /** The shortest round trip that its links saw; 0: none is known, or it is next door. */
+  /** The shortest round trip of its links; 0 if unknown or negligible. */
   rttMs: number;
   isRttKnown: boolean;
   /** I dialled it: it may send to me. */
@@ -103,7 +106,7 @@ export class NeighbourTable {
     neighbour.isRttKnown = true;
   }
 
-  /** Answers whether it is news. */
+  /** Returns whether this is new. */
   markHave(neighbour: Neighbour, piece: number): boolean {
     if (!neighbour.have.set(piece)) return false;
     neighbour.getting.delete(piece);

@@ -1,20 +1,19 @@
 /**
- * Which piece to offer to whom: rule 1 of policy R. Decides only; uploader.ts keeps the window.
+ * Chooses which piece to offer to whom: rule 1 in README.md. uploader.ts keeps the window.
  *
- * A piece comes first (my rarest that somebody eligible lacks), then its receiver: a complete node picks the smallest
- * deficit (it steers fresh pieces away from hoarders), a leecher picks who has fewest pieces. Ties at random, but for the pieces
- * that nobody has yet: a lone seeder gives them out in the order of the file. Each goes out once all the same, and so the receivers
- * verify the beginning first, write in order, and have hashed the whole file when the last piece comes.
+ * The piece is chosen first (the rarest that an eligible receiver lacks), then the receiver: a seeder picks the
+ * smallest deficit, a leecher the fewest pieces. Ties are random, except that a lone seeder sends fresh pieces in file
+ * order. Receivers then write sequentially, and have hashed the whole file when the last piece arrives.
  */
 import { first } from './bitfield.ts';
 import type { Core } from './core.ts';
 import type { Neighbour } from './neighbour-table.ts';
 
-/** Candidates looked at before the exhaustive way; the first one fits nearly always. */
+/** Candidates sampled before an exhaustive search. The first nearly always fits. */
 const PROBES_MAX = 64;
 /** Receivers tried in the exhaustive way, at 250 words of bitfield each. */
 const EXHAUSTIVE_RECEIVERS_MAX = 8;
-/** Pieces of somebody's `getting` looked at for an endgame offer. */
+/** Pieces of somebody's `getting` sampled for an endgame offer. */
 const ENDGAME_PROBES_MAX = 64;
 
 /** What the picker must know of a receiver beside its neighbour entry. */

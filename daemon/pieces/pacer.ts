@@ -1,10 +1,10 @@
 /**
- * When the next piece may leave over a far line. Each TCP connection looks for the speed of the line by itself, so several of them overfill
- * the router's queue: at 200 ms a quarter of all packets were lost, and each loss held up the pieces behind it. So pieces go to the sockets
- * as fast as they arrive, a little faster while the queue is short, and a little slower while it is long (as in LEDBAT, RFC 6817 §2.4).
+ * Delay-based pacing of pieces over high-latency links. Several TCP connections probing independently overfill the
+ * router's queue: at 200 ms, a quarter of all packets were lost. So pieces are sent at their arrival rate, slightly
+ * faster while the queue is short and slower while it is long (as in LEDBAT, RFC 6817 §2.4).
  *
- * Nothing is held back before a queue was seen. A line that stays empty is soon as free as it was before. And where packets are
- * lost however gently they are sent, the pacer rests: there a full socket keeps the line busiest.
+ * Pacing starts only once a queue is seen, and relaxes while the link stays empty. If losses continue at any rate it is
+ * suspended, since a full socket then uses the link best.
  */
 import type { Neighbour } from './neighbour-table.ts';
 import { QUEUE_MS_WANTED, QueueDelay } from './queue-delay.ts';
@@ -12,22 +12,22 @@ import { QUEUE_MS_WANTED, QueueDelay } from './queue-delay.ts';
 // Times are counted in round trips, since it takes one to see what a change has done.
 /** A queue of another length is brought to the wanted one in this time. Any quicker, it would swing. */
 const STEERING_ROUNDS = 2.5;
-/** Lost packets look like a very long queue, and the line must not run dry for them. */
+/** Packet loss looks like a very long queue, and must not leave the link idle. */
 const GAIN_MIN = 0.8;
 /** Arrivals are counted over this time. Less than the minimum says nothing. */
 const ARRIVAL_ROUNDS = 5;
 const ARRIVAL_ROUNDS_MIN = 2;
 const ARRIVALS_MIN = 8;
-/** The last round brought so much more than the average, beside a bunch that a lost packet may have held up. */
+/** The last round brought this much more than the average, beside a bunch that a lost packet may have held up. */
 const SPEEDING_UP = 1.25;
 /** In each round, the pace moves this part of the way to that of the arrivals. */
 const FOLLOWING = 0.3;
 /** In the nth round with an empty line, the pace grows by n times this. */
 const GROWTH = 0.025;
-/** After more rounds of growth, the pace is far ahead of the line when the queue shows. It falls back to just above the arrivals. */
+/** After more rounds of growth, the pace is far ahead of the link when the queue shows. It falls back to just above the arrivals. */
 const OVERSHOOT_ROUNDS = 2;
 const FALL_BACK_GAIN = 1.05;
-/** A timer may be so late without costing any of the line. */
+/** A timer may be this late without losing throughput. */
 const LATE_MS = 20;
 /** What was sent before the pacing began is out of the way after the first; each trial takes the second; a failed one is repeated after the third. */
 const SETTLING_ROUNDS = 5;
@@ -38,7 +38,7 @@ export class Pacer {
   private readonly queue = new QueueDelay();
   /** When pieces arrived lately, the earliest first. */
   private readonly arrivalsMs: number[] = [];
-  /** What the line is believed to carry; 0: no queue was seen. */
+  /** The estimated link capacity; 0 until a queue is seen. */
   private piecesPerMs = 0;
   private rttMs = 0;
   private emptyRounds = 0;
@@ -98,7 +98,7 @@ export class Pacer {
 
   private beginIfQueued(arriving: number, nowMs: number): void {
     if (this.queue.ms <= QUEUE_MS_WANTED || nowMs < this.restsUntilMs) return;
-    // While TCP still speeds up, pieces wait in the sockets, and the line may be empty.
+    // While TCP still speeds up, pieces wait in the sockets, and the link may be empty.
     const lastRound = this.arrivalsMs.filter((atMs) => atMs > nowMs - this.rttMs).length;
     if (lastRound > SPEEDING_UP * arriving * this.rttMs + ARRIVALS_MIN) return;
     this.piecesPerMs = arriving;
@@ -106,7 +106,7 @@ export class Pacer {
     this.trial = { fromMs: nowMs + SETTLING_ROUNDS * this.rttMs, moreLate: 0 };
   }
 
-  /** The line is busy, so what arrives is what it carries. */
+  /** The link is saturated, so the arrival rate is its capacity. */
   private follow(arriving: number, rounds: number): void {
     if (this.emptyRounds > OVERSHOOT_ROUNDS) this.piecesPerMs = Math.min(this.piecesPerMs, FALL_BACK_GAIN * arriving);
     this.emptyRounds = 0;
@@ -114,14 +114,14 @@ export class Pacer {
       this.piecesPerMs += (arriving - this.piecesPerMs) * FOLLOWING * rounds;
   }
 
-  /** The line is empty, and yet pieces wait here. */
+  /** The link has no queue, yet pieces are waiting here. */
   private grow(arriving: number, rounds: number): void {
     this.emptyRounds += rounds;
     const probing = this.piecesPerMs * Math.min(1, GROWTH * this.emptyRounds);
     this.piecesPerMs += Math.max(probing, (arriving - this.piecesPerMs) * FOLLOWING) * rounds;
   }
 
-  /** null: too few pieces arrive to tell, as on a thin line. */
+  /** null if too few pieces arrive to tell, as on a slow link. */
   private get arrivingPerMs(): number | null {
     const { arrivalsMs } = this;
     if (arrivalsMs.length < ARRIVALS_MIN) return null;

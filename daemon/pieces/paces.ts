@@ -1,18 +1,18 @@
-/** How long sources take for their pieces, as far as that is known: on a thin line, patience is counted in pieces. */
+/** Estimates how long each source takes for a piece, so that timeouts scale with the link's speed. */
 import { BLOCK_SIZE } from '../../codec/limits.ts';
 import type { Assembly } from './assembly.ts';
 import type { Geometry } from './geometry.ts';
 import type { Source } from './source.ts';
 import type { NeighbourId } from './types.ts';
 
-/** No block of a piece for so long: a second source may join in. */
+/** After this long without a block of a piece, a second source may join. */
 const ENDGAME_PATIENCE_MS = 250;
-/** A piece that takes so long is one of a thin line. */
+/** A link on which a piece takes this long counts as slow. */
 const SLOW_PIECE_MS = 1000;
-/** While nobody has sent anything, the line may be one. */
+/** The estimate before any content has arrived, since the link may be slow. */
 const FIRST_PIECE_MS = 5000;
 
-export class Paces {
+export class SourceTimings {
   /** Some block came, from whomever. */
   hasContent = false;
   private readonly geometry: Geometry;
@@ -23,7 +23,7 @@ export class Paces {
     this.sources = sources;
   }
 
-  /** Ms for so many bytes, default: a piece: as from this source before, or from the slowest of the others. */
+  /** Ms for this many bytes, default: a piece: as from this source before, or from the slowest of the others. */
   expectedMs(source: Source, bytes = this.geometry.pieceSizeBytes): number {
     const ownMs = source.sendingMs(bytes);
     if (ownMs > 0 || !this.hasContent) return ownMs || FIRST_PIECE_MS;

@@ -1,13 +1,13 @@
 /**
- * How long packets wait on their way out of here, as the answers to offers tell. That queue delays every answer; a lost packet, a slow
- * receiver or a liar delays only some. So the quickest of the last answers counts (the filters of RFC 6817 §2.4.2).
+ * Estimates the uplink's queueing delay from the response times of offers. The queue delays every answer, while loss or
+ * a slow receiver delays only some, so the minimum of recent samples counts (the filters of RFC 6817 §2.4.2).
  */
 import type { Neighbour } from './neighbour-table.ts';
 import type { NeighbourId } from './types.ts';
 
-/** Long enough that the line never runs dry, and shorter than what home routers hold. */
+/** Long enough to keep the link busy, and shorter than the buffers of home routers. */
 export const QUEUE_MS_WANTED = 45;
-/** The last answers are those of this part of a round trip, and at least so many. */
+/** The last answers are those of this part of a round trip, and at least this many. */
 const RECENT_ROUNDS = 0.75;
 const RECENT_MIN = 4;
 const RECENT_MAX = 64;

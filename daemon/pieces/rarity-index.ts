@@ -1,6 +1,6 @@
 /**
- * A set of pieces sorted into buckets by rarity, so that "a rarest one" and each change by one cost O(1), whatever the
- * number of pieces. Knows nothing of neighbours: the table of neighbours tells it the rarities.
+ * A set of pieces bucketed by rarity, so that finding a rarest piece and each update cost O(1). neighbour-table.ts
+ * supplies the rarities.
  *
  *     rarity 0: [4, 7]    rarity 1: []    rarity 2: [0, 1, 9]      position[7] = 1, level[7] = 0
  */
@@ -65,7 +65,7 @@ export class RarityIndex {
 
   /**
    * The rarest piece that `accept` takes, ties at random; null if none of the first `probesMax` candidates is taken. Within
-   * a bucket it looks at neighbours of a random start, which is random enough and needs no shuffle.
+   * a bucket it scans from a random start, which is random enough and needs no shuffle.
    */
   findRarest(accept: (piece: number) => boolean, random: () => number, probesMax: number): number | null {
     let probes = 0;

@@ -1,13 +1,13 @@
 /**
- * Pieces that are not offered yet. Whoever got a piece from a seeder offers it to all the others. If those who have it second-hand did so at
- * once, too, two offers of three would be declined, and everybody would need fresh news all the time. So these wait until the news can have
- * told who lacks it still. A receiver may ask for such a piece all the same.
+ * Pieces that rest: they are held back from offers for a moment. A peer that got a piece from a seeder offers it to
+ * everyone. If second-hand holders did so at once too, two offers in three would be declined. So they wait until
+ * notifications show who still lacks it. A receiver may still request such a piece.
  *
- * That holds only in the middle of a download in a crowd. At the end nothing waits.
+ * This applies only in a large swarm, and not near the end of a download.
  */
 import type { Neighbour, NeighbourTable } from './neighbour-table.ts';
 
-/** Time for the first one to pass it on, and for the news of that (news.ts). */
+/** Time for the first holder to pass it on, and for the notifications of that (news.ts). */
 const REST_MS = 400;
 /** Fewer have little to tell each other. */
 const CROWD = 3;

@@ -1,22 +1,22 @@
 /**
- * A neighbour that I can receive from, as the receiver sees it: what it accepted to send, how fast it is, and whether it is
- * slow (fine), silent or idling (its pieces are taken back), or flooding (banned).
+ * The receiver's state for one source: the pieces that it owes, its speed, and whether it is slow (tolerated), silent
+ * or idling (its pieces are reassigned), or flooding (banned).
  */
 import type { Core } from './core.ts';
 import type { Neighbour } from './neighbour-table.ts';
 
-/** No byte for so long, keepalives included: the source is dead for all we know. */
+/** After this long without a byte, keepalives included, the source counts as dead. */
 const SILENT_MS = 3000;
-/** Alive but without a byte of content for so long: others may have its pieces, if there are others. */
+/** After this long with keepalives but no content, its pieces may be reassigned. */
 const IDLING_MS = 10_000;
-/** Without a byte of content for so long, it disappointed even if nobody else has its pieces: it may be stalling on purpose. */
+/** After this long without content it gets a strike, even as the only source. It may be stalling on purpose. */
 const FAILED_MS = 30_000;
 /** Pieces a source may owe before its speed is known. */
 const OWED_START = 32;
 const OWED_MIN = 3;
 /** No honest window is larger (uploader.ts, WINDOW_MAX). */
 const OWED_MAX = 512;
-/** A source owes what it can send in so long: more would be missed too much if it dies. */
+/** A source owes what it can send in this long: more would be missed too much if it dies. */
 const OWED_MS = 4000;
 /** The speed is the average over the last one or two of these. */
 const RATE_SPAN_MS = 1000;
@@ -38,7 +38,7 @@ export class Source {
   /** Pieces whose content came before their offer, over another connection. */
   readonly ahead = new Set<number>();
   private byteAtMs: number;
-  /** The longest silence that ended, while it owed something: thin lines and lost packets make some. */
+  /** The longest silence so far while it owed pieces. Slow links and packet loss cause some. */
   private gapMsMax = 0;
   /** Times in a row that its pieces had to be taken back. */
   strikes = 0;
@@ -103,12 +103,12 @@ export class Source {
     return firstAtMs !== undefined && this.byteAtMs > firstAtMs;
   }
 
-  /** How long it takes for so many bytes, at the speed seen so far; 0: not known. */
+  /** How long it takes for this many bytes, at the speed seen so far; 0: not known. */
   sendingMs(bytes: number): number {
     return this.bytesPerMs ? bytes / this.bytesPerMs : 0;
   }
 
-  /** @param pieceMs what a piece takes: on a thin line, signs of life wait behind one. */
+  /** @param pieceMs the time for one piece. On a slow link, keepalives wait behind one. */
   isSilent(nowMs: number, pieceMs: number): boolean {
     return this.accepted.size > 0 && nowMs - this.byteAtMs >= Math.max(SILENT_MS, 2 * this.gapMsMax, 2 * pieceMs);
   }

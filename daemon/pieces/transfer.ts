@@ -1,6 +1,6 @@
 /**
- * Policy R for one file on one node: every node offers, receivers accept. This file takes the events, checks what came from
- * outside, and hands it to the uploader (the giving half) and the downloader (the taking half); what it does not do is decide.
+ * The entry point of the transfer policy (README.md) for one file on one node. It validates events and dispatches them
+ * to uploader.ts and downloader.ts, which make the decisions.
  *
  * Pure: no clock, no socket, no disk, no randomness of its own. The same events with the same random numbers give the same
  * actions, so a simulated swarm replays by its seed.
@@ -26,7 +26,7 @@ import { Uploader } from './uploader.ts';
 import { UserFiles, UserShares } from './user-shares.ts';
 
 const ORPHANS_MAX_DEFAULT = 8;
-/** The patience of the policy is counted in hundreds of milliseconds while something moves, in seconds otherwise. */
+/** The policy's timeouts are hundreds of milliseconds during a transfer, and seconds otherwise. */
 const TICK_BUSY_MS = 50;
 const TICK_IDLE_MS = 500;
 
@@ -63,7 +63,7 @@ export class Transfer implements TransferPolicy {
     if (isTickDue) this.tick();
     if (this.core.condemned.size > 0) this.dropCondemned();
     if (isTickDue || this.mayGiveMore(event)) this.uploader.work();
-    this.core.news.flushIfDue();
+    this.core.notifier.flushIfDue();
     if (event.type === 'verified') this.sayIfComplete();
     return this.core.takeActions();
   }
@@ -80,7 +80,7 @@ export class Transfer implements TransferPolicy {
   wakeAtMs(): number {
     const isBusy = this.downloader.isReceiving || this.core.resting.isAny || this.uploader.isSending;
     const tickAtMs = this.tickedAtMs + (isBusy ? TICK_BUSY_MS : TICK_IDLE_MS);
-    return Math.min(tickAtMs, this.uploader.dueAtMs, this.core.news.dueAtMs());
+    return Math.min(tickAtMs, this.uploader.dueAtMs, this.core.notifier.dueAtMs());
   }
 
   bitfieldBytes(): Uint8Array {
@@ -149,7 +149,7 @@ export class Transfer implements TransferPolicy {
     }
   }
 
-  /** What others have or get matters only to an uploader that has run out of work. A busy one looks again with the next tick. */
+  /** Neighbours' notifications matter at once only to an idle uploader. A busy one sees them at the next tick. */
   private mayGiveMore(event: TransferEvent): boolean {
     if (event.type !== 'message') return event.type !== 'block' && event.type !== 'alive';
     const { type } = event.message;

@@ -1,5 +1,5 @@
 /**
- * The public face of the transfer policy: what the shell tells it (events) and what it answers (actions).
+ * The transfer policy's interface: events from the shell in, actions out.
  *
  *     const transfer = new Transfer(options);
  *     for (const action of transfer.step(event, nowMs)) perform(action);
@@ -31,7 +31,7 @@ export interface TransferOptions {
   readonly userFiles?: UserFiles;
   /** Partly received pieces that may wait in memory for another source; beyond that the oldest is discarded. Default 8. */
   readonly orphansMax?: number;
-  /** So many pieces at the beginning are taken before all others: the list of what is in a directory. Default 0. */
+  /** This many leading pieces, a directory's tree document, are fetched before all others. Default 0. */
   readonly firstPieces?: number;
 }
 
@@ -61,7 +61,7 @@ export type TransferEvent =
       readonly message: PieceMessage;
     }
   /**
-   * A whole block arrived on the download link. The shell asked `wantsBlock` when its header came; `kept`: all its bytes lie in
+   * A whole block arrived on the download link. The shell asked `wantsBlock` when its header came; `kept`: all its bytes are in
    * the piece's slot (not so if the answer was no, or the slot was given up while they came).
    */
   | {
@@ -152,10 +152,9 @@ export interface TransferPolicy {
   /** Takes one event and answers what to do, in order. Never throws on anything that a neighbour sent. */
   step(event: TransferEvent, nowMs: number): TransferAction[];
   /**
-   * Whether a block, or a part of one, whose header just came is wanted; false: read it into nowhere (but report the whole block as a
-   * `block` event all the same).
-   * A `verify` or `discard` of that piece may come while the payload is still arriving (endgame: another source was
-   * faster): from then on the rest goes into nowhere too, because the slot may already belong to another piece.
+   * Whether a block, or part of one, whose header just arrived is wanted. If not, discard its payload but still report
+   * a `block` event. A `verify` or `discard` of the piece may come while the payload is arriving (in the endgame,
+   * another source was faster); the rest must then be discarded, since the slot may be reused.
    * @param mayBeAhead it came over another connection than what is said, and may have overtaken its offer.
    */
   wantsBlock(neighbour: NeighbourId, claim: BlockClaim, mayBeAhead?: boolean): boolean;

@@ -1,6 +1,6 @@
 /**
- * Which piece leaves next: rule 3 of policy R. One upload at a time, whole pieces, first accepted first. What does not hold up the line: a
- * full socket, and a user that takes other files at the same time, so that the upload limit gives it a part of its share here.
+ * Chooses which piece is sent next: rule 3 in README.md. One upload runs at a time, in order of acceptance. A full
+ * socket does not block the queue, nor does a user whose other transfers leave it only part of its rate here.
  */
 import type { Core } from './core.ts';
 import { blockCount, pieceIndex } from './geometry.ts';
@@ -40,7 +40,10 @@ export class UploadQueue {
     if (this.running.delete(slot)) this.enter(slot, 'sent');
   }
 
-  /** Starts uploads while the line is free. @param mayGoBlind what nobody else can be sending may follow its offer at once. */
+  /**
+   * Starts uploads while the uplink is free.
+   * @param mayGoBlind what nobody else can be sending may follow its offer at once.
+   */
   pump(mayGoBlind: boolean): void {
     this.dueAtMs = Number.POSITIVE_INFINITY;
     while (this.isLineFree) {

@@ -1,12 +1,12 @@
 /**
- * The window of outstanding pieces of an uploader: how many there may be, whose slots count, and who may be offered more.
- * It measures; uploader.ts moves the slots through their states.
+ * The uploader's window of outstanding pieces: its size, whose slots count, and who may get another offer. uploader.ts
+ * moves the slots through their states.
  *
  * A slot is held from the offer until the receiver's `got`, and not until the last written byte, because a socket swallows
  * megabytes: the window must measure what reached the other side (measured: 1.02 × the bound against 1.24–1.89).
  */
 import type { Core } from './core.ts';
-import { LineSpeed } from './line-speed.ts';
+import { LinkSpeed } from './line-speed.ts';
 import type { BlockRun } from './messages.ts';
 import type { Neighbour } from './neighbour-table.ts';
 import type { Candidate } from './offer-picker.ts';
@@ -14,29 +14,32 @@ import { Pacer } from './pacer.ts';
 import type { NeighbourId } from './types.ts';
 import type { UserShares } from './user-shares.ts';
 
-/** Outstanding pieces on a line without latency: enough to choose well ahead, few enough to choose late. */
+/** Outstanding pieces on a link without latency: enough to stay busy, few enough to choose late. */
 const WINDOW_BASE = 3;
-/** A lone receiver gets more ahead: nothing is to be chosen, and event loops pause for so long (garbage, TLS). */
+/** A lone receiver gets more ahead: nothing is to be chosen, and event loops pause for this long (garbage, TLS). */
 const WINDOW_LONE = 5;
 const LONE_PAUSE_MS = 10;
 /**
- * Round trips' worth of pieces under way. The line of a lone receiver never waits for our choice: TCP alone says how much it takes. Who
+ * Round trips' worth of pieces under way. The link of a lone receiver never waits for our choice: TCP alone says how much it takes. Who
  * passes pieces on has them only after an answer to each offer. A seeder's fresh ones go at once, and each goes to somebody for good.
  */
 const ROUNDS = 4;
 const ROUNDS_SEEDER = 2.5;
 const WINDOW_MAX = 512;
 /**
- * A far line is taken for one of this speed at least, until pieces show that it is slow: TCP begins slowly, and with no more under way than
- * that takes, it would stay slow. On this belief, only a small part of the file is under way.
+ * A high-latency link is assumed to be at least this fast until pieces show otherwise, since a window that followed
+ * TCP's slow start would stay small. Only a small part of the file is sent on this assumption.
  */
 const BYTES_PER_S_EXPECTED = 10_000_000;
 const EXPECTED_PART = 1 / 8;
 /** Nearer, TCP is fast before this matters. */
 const FAR_RTT_MS = 80;
-/** On a slow line each choice is made as late as can be. */
+/** On a slow link, each choice is made as late as possible. */
 const WINDOW_SLOW = 2;
-/** Of so small a file little is given out before anything has arrived. On a thin line, it would be under way for a good part of the time. */
+/**
+ * Of a file this small, little is sent before the first piece has arrived. On a slow link, early choices would take up
+ * much of the transfer.
+ */
 const SMALL_BYTES = 2 * 1024 * 1024;
 /** Then others get something, too. */
 const CAUTIOUS_MS = 1_000;
@@ -44,11 +47,11 @@ const CAUTIOUS_MS = 1_000;
 const LAST_PIECES = 6;
 /** What is under way for longer, and for four times as long as pieces take there, goes to somebody who takes nothing. */
 const DEAF_MS = 10_000;
-/** A receiver that let a piece wait so long beyond two round trips is slow; its slots no longer hold up the others. */
+/** A receiver that let a piece wait this long beyond two round trips is slow; its slots no longer hold up the others. */
 const CLOGGED_MS = 500;
-/** Who joins later has so long to show how much it can take. */
+/** Who joins later has this long to show how much it can take. */
 const NEWCOMER_MS = 6_000;
-/** Nothing has arrived yet over a far line: nobody knows how fast it is. */
+/** The wait for the first arrival over a high-latency link, whose speed is unknown until then. */
 const FIRST_ARRIVAL_MS = 3_000;
 
 export type SlotState = 'offered' | 'queued' | 'running' | 'sent';
@@ -95,10 +98,10 @@ export class UploadWindow {
   readonly busy = new Set<Receiver>();
   /** Bytes a second that this node sends in total, limited or measured; 0: unknown. */
   bytesPerS = 0;
-  readonly line: LineSpeed;
+  readonly line: LinkSpeed;
   /** A small file, of which nothing has arrived yet. */
   isCautious: boolean;
-  /** Only for several far receivers. With one, nobody can tell its line from ours; a near one may be on another line. */
+  /** Only for several far receivers. With one, nobody can tell its link from ours; a near one may be on another link. */
   pacer: Pacer | null = null;
   /** When a receiver had a piece that somebody else had sent it. */
   private passedOnAtMs = Number.NEGATIVE_INFINITY;
@@ -113,12 +116,12 @@ export class UploadWindow {
   constructor(core: Core, shares: UserShares) {
     this.core = core;
     this.shares = shares;
-    this.line = new LineSpeed(core);
+    this.line = new LinkSpeed(core);
     this.isCautious = core.geometry.sizeBytes <= SMALL_BYTES;
   }
 
   join(neighbour: Neighbour): void {
-    // The pace may be that of slow receivers, and not of the line.
+    // The pace may be that of slow receivers, and not of the link.
     this.pacer = null;
     if (this.line.arrivedAtMs > 0) this.pacedFromMs = this.core.nowMs + NEWCOMER_MS;
     this.shares.join(neighbour.userId);
@@ -199,8 +202,8 @@ export class UploadWindow {
   }
 
   /**
-   * On a slow line, a piece that others have as well waits while they pass pieces on, and until nothing is under way, here or elsewhere, to
-   * who is to have it. But not for ever: what they say may be wrong.
+   * On a slow link, a piece that others already have is delayed while they pass pieces on, and until nothing is in
+   * flight to its receiver. The delay is bounded, since their claims may be false.
    */
   isRepeatEarly({ neighbour }: Receiver): boolean {
     const { nowMs } = this.core;
@@ -208,7 +211,7 @@ export class UploadWindow {
     return this.line.isSlow && !isHopeless && (neighbour.getting.size > 0 || this.isPassedOn || this.isUnderWay);
   }
 
-  /** The receivers of a slow line pass on the last pieces. Before the end, the line of a seeder that waits for them would be missed. */
+  /** The receivers of a slow link pass on the last pieces. Before the end, the link of a seeder that waits for them would be missed. */
   get isPassedOn(): boolean {
     return this.line.isSlow && this.core.nowMs - this.passedOnAtMs < 2 * this.line.pieceMs && this.isNearEnd;
   }
@@ -232,7 +235,7 @@ export class UploadWindow {
 
   /**
    * Whoever else gets the piece gets it from this seeder, just now. That is worth knowing where an answer takes longer than the piece: far
-   * away, on a line that is known to be fast.
+   * away, on a link that is known to be fast.
    */
   isOnlySource({ neighbour }: Receiver, piece: number): boolean {
     const { table } = this.core;
@@ -270,8 +273,8 @@ export class UploadWindow {
   }
 
   /**
-   * W = 3 (alone: 5, on a slow line: 2) + ceil(4 (a seeder of several: 2.5) · RTT · rate ÷ piece size): what is under way between an offer
-   * and its `got`, and some to choose from. The rate is the measured one, or the one that is expected of a line.
+   * W = 3 (alone: 5, on a slow link: 2) + ceil(4 (a seeder of several: 2.5) · RTT · rate ÷ piece size): what is under way between an offer
+   * and its `got`, and some to choose from. The rate is the measured one, or the one that is expected of a link.
    */
   private size(): number {
     let rttSumMs = 0;
@@ -305,7 +308,7 @@ export class UploadWindow {
   private isClogged({ slots, neighbour, blockedAtMs }: Receiver): boolean {
     if (slots.size === 0 || (blockedAtMs === null && !this.isLate(slots, CLOGGED_MS))) return false;
     const mayBeSlow = this.line.isSlow || this.isCautious;
-    // On a slow line every socket is full, and a far one takes nothing between two answers.
+    // On a slow link every socket is full, and a far one takes nothing between two answers.
     const fullMs = blockedAtMs === null || mayBeSlow ? -1 : this.core.nowMs - blockedAtMs;
     if (fullMs >= (isFar(neighbour) ? 2 * neighbour.rttMs : 0)) return true;
     const waitsForOthers = (isFar(neighbour) || this.line.isSlow) && !this.isCautious;
@@ -323,7 +326,7 @@ export class UploadWindow {
     return false;
   }
 
-  /** There each piece waits for those before it: for so long, with some to spare. */
+  /** There each piece waits for those before it: for this long, with some to spare. */
   private get lineMs(): number {
     return this.line.pieceMs === 0 ? FIRST_ARRIVAL_MS : 2 * this.pieces * this.line.pieceMs;
   }

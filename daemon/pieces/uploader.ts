@@ -1,6 +1,6 @@
 /**
- * The giving half of policy R: moves pieces from offer to `got`. Which piece is offered to whom is decided
- * in offer-picker.ts, how many at once in upload-window.ts, which one leaves next in upload-queue.ts.
+ * The sending half of the transfer policy: moves pieces from offer to `got`. offer-picker.ts chooses what to offer to
+ * whom, upload-window.ts how many at once, and upload-queue.ts what is sent next.
  *
  *     offered ──accept──▶ queued ──▶ running ──sent──▶ sent ──got──▶ (free)
  *        └───────────────blind──────────▲                              any state: decline, cancel, link down ──▶ (free)
@@ -16,12 +16,12 @@ import { UploadQueue } from './upload-queue.ts';
 import { type Receiver, type Slot, UploadWindow } from './upload-window.ts';
 import type { UserShares } from './user-shares.ts';
 
-/** An offer nobody answered for so long is withdrawn. */
+/** An offer nobody answered for this long is withdrawn. */
 const OFFER_LIFETIME_MS = 10_000;
 const ALIVE_INTERVAL_MS = 500;
 /** After an endgame offer, the same receiver is not asked again for the same piece so soon … */
 const ENDGAME_PIECE_PAUSE_MS = 100;
-/** … and not for another: an idle node must not chatter at the pace of the line. */
+/** … and not for another: an idle node must not chatter at the pace of the link. */
 const ENDGAME_PAUSE_MS = 5;
 /** Somebody whom we do not see gave out fresh pieces in this time: ours wait for the answer to their offer. */
 const RIVAL_MS = 2_000;
@@ -72,7 +72,7 @@ export class Uploader {
     this.givenFresh.leave(receiver);
   }
 
-  /** It was news. @param isNew it came to have the piece just now. */
+  /** Called for a `have` that was not known yet. @param isNew the neighbour has just completed the piece. */
   onHave(id: NeighbourId, piece: number, isNew: boolean): void {
     const receiver = this.window.receivers.get(id);
     if (!receiver) return;
@@ -227,7 +227,7 @@ export class Uploader {
     this.core.send(receiver.neighbour.id, 'upload', { type: 'offer', piece, endgame });
   }
 
-  /** What it gets from here it is getting, however long that takes: a limited line needs longer than `getting` is believed. */
+  /** What it gets from here it is getting, however long that takes: a limited link needs longer than `getting` is believed. */
   private keepGetting({ neighbour, slots }: Receiver): void {
     const { table, nowMs } = this.core;
     for (const piece of slots.keys()) {

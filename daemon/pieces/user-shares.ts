@@ -1,10 +1,10 @@
 /**
- * Fair shares of one file's uploads between users: a user with many connections counts once, and one that takes other files from
- * this node too gets a part of its share here. (Between files the upload limit shares the line, by users as well.) While every user
- * has one connection and one file there is nothing to balance, and the order of policy R stands untouched.
+ * Fair sharing of one file's uploads between users. A user with many connections counts once, and one who also fetches
+ * other files from this node gets a smaller share here. (Across files, the upload limiter shares by user too.) With one
+ * connection and one file per user, the policy's order is unchanged.
  */
 
-/** Pieces that one user may be served ahead of another; some slack keeps the line full. */
+/** Pieces that one user may be served ahead of another; some slack keeps the link full. */
 const LEAD_MAX = 4;
 /** What a user that asked for nothing for a while can catch up on at most. */
 const DEBT_MAX = 16;

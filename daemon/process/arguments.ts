@@ -1,4 +1,4 @@
-// Reads the command line of mt-peerd, its environment and its configuration file. It checks everything and changes nothing.
+// Parses and validates the command line, environment and configuration file of mt-peerd. It has no side effects.
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -71,9 +71,9 @@ const OPTIONS = {
   'max-connections': { kind: 'text' },
   'max-connections-per-address': { kind: 'text' },
 } as const;
-/** A disk is hardly busier for it, and a terabyte is read in a day and a half. */
+/** A light load on a disk, yet a terabyte is read in a day and a half. */
 const SCRUB_RATE_DEFAULT = '8M';
-/** Disks forget slowly: once a month is what file systems and arrays do. */
+/** Monthly, as is usual for file systems and RAID arrays. */
 const SCRUB_INTERVAL_DEFAULT = '30d';
 const UNIT_MS = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
 
@@ -140,7 +140,10 @@ export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv):
   return { ...args, start, config: wantsConfig ? shownConfig(settings, args) : null };
 }
 
-/** The address in one word or two, then the file; one word alone is whichever it looks like. */
+/**
+ * Parses the positional arguments: an address in one or two words, then the tracker info file. A single word is
+ * classified by its form.
+ */
 function placesOf(positionals: readonly string[]): FlagValues {
   const [only] = positionals;
   if (only === undefined) return {};
@@ -149,8 +152,8 @@ function placesOf(positionals: readonly string[]): FlagValues {
 }
 
 /**
- * Where nothing says where the trackers are, the daemon's last start does, with all that was said then; else the invitation that it is
- * started for (cli/joining.ts), or a tracker of this user.
+ * If no tracker is configured, falls back to the last start's arguments, then to the invitation being joined
+ * (cli/joining.ts), then to a tracker of this user.
  */
 function loadWithLastStart(flags: FlagValues, env: NodeJS.ProcessEnv): Settings<keyof typeof OPTIONS> {
   const request = { program: 'mt-peerd', table: OPTIONS, flags, env };

@@ -1,5 +1,4 @@
-// Opens the data directory, with the key and certificate of this daemon. If another daemon already uses it, the error says how to start
-// a second one.
+// Opens and locks the data directory, and loads or creates the daemon's key and certificate.
 import { execFile } from 'node:child_process';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';

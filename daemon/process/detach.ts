@@ -1,5 +1,5 @@
-// mt-peerd --detach: starts the same command in the background, waits until it is ready or has failed, and says which. The daemon itself
-// does not notice: it has a log file for stderr and no terminal.
+// `mt-peerd --detach`: starts the same command in the background, waits until it is ready or has failed, and reports
+// the result. The child runs unchanged, with a log file as stderr and no terminal.
 import { spawn } from 'node:child_process';
 import { openSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -45,7 +45,7 @@ export async function detach(dataDir: string): Promise<void> {
   process.exit(0);
 }
 
-/** A daemon says why it ends, but where there is no room it cannot. */
+/** The error for a daemon that exited without a message, as on a full disk. */
 function silentEnd(log: string): MtError {
   return new MtError(
     'DISK_FULL',

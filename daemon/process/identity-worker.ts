@@ -1,5 +1,5 @@
-// A separate process that makes the key and certificate of a daemon, writes them to stdout and ends. The library for this needs 11 MiB.
-// The daemon would keep that memory for ever, although it needs the library only once.
+// A subprocess that generates the daemon's key and certificate and writes them to stdout. The X.509 library takes 11
+// MiB, which the daemon would otherwise keep for a single use.
 import { makeDaemonIdentity } from '../../codec/identity.ts';
 
 makeDaemonIdentity(Date.now()).then(({ keyPem, certPem }) => {

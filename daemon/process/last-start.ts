@@ -1,5 +1,5 @@
-// Remembers how a daemon was started, so that `mt-peerd` and `mt daemon start` without arguments start the same one again. There is one
-// small file for each data directory. If it cannot be written, the daemon runs all the same.
+// Records a daemon's start arguments, so that `mt-peerd` and `mt daemon start` can repeat them. There is one small file
+// per data directory. A failure to write it does not stop the daemon.
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

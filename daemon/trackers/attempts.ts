@@ -1,4 +1,4 @@
-// The attempts at one call to the trackers, and which error they amount to at the deadline.
+// The retry state of one tracker call, and the error to report at its deadline.
 import { isMtError, type MtError } from '../../codec/errors.ts';
 import { noQuorum, noTracker, outcomeUnknown } from './errors.ts';
 

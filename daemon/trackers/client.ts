@@ -1,6 +1,5 @@
-// The daemon's connection to the trackers: commands that take effect exactly once even when the leader changes, reads, listings, and
-// streams that restart by themselves. It owns the request ids and decides what a missing answer means. The connector chooses the
-// tracker.
+// The tracker client: commands that apply exactly once across leader changes, reads, listings, and streams that
+// reconnect. It owns the request ids and classifies missing answers. connector.ts chooses the tracker.
 //
 //   no tracker could be reached            → TRACKER_UNREACHABLE
 //   reached, but nobody could take it      → NO_QUORUM
@@ -50,7 +49,7 @@ export interface CallSettings {
 export interface CommandSettings extends CallSettings {
   /** The outbox brings its own id, which outlives this process. */
   readonly request?: RequestId;
-  /** Called before the command leaves for the first time: from now on its fate can be unknown. */
+  /** Called before the command is first sent. From then on its outcome can be unknown. */
   readonly onSend?: () => void;
 }
 
@@ -210,7 +209,7 @@ export class TrackerClient {
   }
 
   /**
-   * Streams news until `signal` aborts, over failovers; after each reconnect the first event has `reset`.
+   * Streams events until `signal` aborts, across failovers. The first event after each reconnect has `reset`.
    * @returns when aborted. @throws MtError when the trackers refuse it (NOT_LOGGED_IN, NO_SUCH_FILE, NOT_MEMBER …).
    */
   async watch<M extends WatchMethod>(
@@ -236,7 +235,7 @@ export class TrackerClient {
 
   /** The cluster's members, as a tracker told: remembered over restarts, tried first. */
   setMembers(members: readonly { number: number; address: Address }[]): void {
-    // Told again with each new stream: written when it is news, so that a full disk does not matter.
+    // Repeated with each new stream. It is written only when it changed, so that a full disk does not matter.
     const isNews = JSON.stringify(members) !== JSON.stringify(this.#options.settings.get('members'));
     if (members.length > 0 && isNews) this.#options.settings.set('members', [...members]);
   }
@@ -285,7 +284,7 @@ export class TrackerClient {
       return { ids, seq: ids.take() };
     } catch (error) {
       if (this.#requests === asked) this.#requests = null;
-      // The patience that ended was another caller's.
+      // The timeout was another caller's.
       if (others && !attempts.signal.aborted && performance.now() < attempts.deadlineMs) return this.#takeId(attempts);
       throw error;
     }

@@ -1,15 +1,18 @@
-// Keeps a link to one tracker that works. It chooses one at random, so that daemons spread over all of them, and takes another one as
-// soon as the link breaks. If none answers, it waits longer and longer between attempts.
+// Maintains a connection to one working tracker. It chooses at random to spread the load, fails over as soon as the
+// connection breaks, and backs off while none answers.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
 import type { TlsIdentity } from '../../codec/identity.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { LARGE_LOST } from '../../codec/service/large-packets.ts';
 import { dialTracker, type TrackerLink } from './dial-tracker.ts';
-import { whileHeard } from './silence.ts';
+import { whileAlive } from './silence.ts';
 import type { ClusterTrust } from './trust.ts';
 
-/** A candidate that has not answered by then gets company: a frozen machine must not hold up a failover. */
+/**
+ * After this long without an answer, the next candidate is dialled in parallel, so that a frozen machine cannot delay a
+ * failover.
+ */
 const HEDGE_MS = 250;
 const BACKOFF_MS_MIN = 40;
 /** A link that lasted no longer was of no use. */
@@ -124,7 +127,8 @@ export class TrackerConnector {
     this.#link = null;
     this.#letGo(why);
     this.#left.add(link);
-    // One that still answers says of every other command, too, what became of it. Cut off now, nobody would know.
+    // A tracker that still answers will report the outcome of the other pending commands. Closing the link now would
+    // lose those.
     if (isMtError(why, 'NO_QUORUM', 'OUTCOME_UNKNOWN')) this.#closeUnused(link);
     else this.#closeLeft(link);
   }
@@ -133,7 +137,7 @@ export class TrackerConnector {
   async answered<T>(link: TrackerLink, answer: Promise<T>): Promise<T> {
     this.#awaited.set(link, (this.#awaited.get(link) ?? 0) + 1);
     try {
-      return await whileHeard(link, answer, (why) => this.leave(link, why));
+      return await whileAlive(link, answer, (why) => this.leave(link, why));
     } finally {
       const others = this.#awaited.get(link)! - 1;
       if (others > 0) this.#awaited.set(link, others);

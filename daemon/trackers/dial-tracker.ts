@@ -1,5 +1,5 @@
-// Connects to one tracker with TLS 1.3. It shows the certificate of this daemon, and checks that of the cluster before it sends
-// anything. The caller owns the connection afterwards.
+// Connects to one tracker with mutual TLS 1.3, and verifies the cluster's certificate before sending anything. The
+// caller owns the connection.
 import { randomInt } from 'node:crypto';
 import { isIP } from 'node:net';
 import { connect as connectTls, type TLSSocket } from 'node:tls';

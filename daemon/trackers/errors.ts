@@ -1,4 +1,4 @@
-// What the way to the trackers tells people when it fails.
+// The errors for failed tracker calls.
 import { isMtError, MtError } from '../../codec/errors.ts';
 
 export function notLoggedIn(): MtError {

@@ -1,9 +1,9 @@
-// A group is known by its name, and the name comes free when the group ends. What goes on by itself for years was meant for the people of
-// one group: it remembers when that one was made, and never goes on for another.
+// Detects that a group was deleted and its name reused. Long-running work stores its group's creation time, and never
+// continues for another group of the same name.
 import { MtError } from '../../codec/errors.ts';
 import type { CallSettings, TrackerClient } from './client.ts';
 
-/** An id sorts before it: the answer names no members, however many there are. */
+/** Sorts after every id, so that the answer lists no members. */
 const BEHIND_ALL = '~';
 
 /**

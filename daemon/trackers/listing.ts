@@ -1,4 +1,4 @@
-// How a listing of the trackers is asked for and read, page by page. Long ones come in columns from trackers that can do so.
+// Requests and decodes paged tracker listings. Trackers that support it send long ones in columns.
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type * as v from 'valibot';
 import { type Columns, PACKED_SINCE, type Row, toColumns, toRows } from '../../codec/columns.ts';

@@ -1,6 +1,7 @@
-// Delivers commands that must survive a crash. Each one waits in SQLite, with its own request id, until the trackers have accepted it.
-// They go out oldest first, so that "share it, stop it, share it again" arrives in this order; new shares and finished downloads of
-// different files go together. The owner of a command hears the answer inside the transaction that deletes it.
+// A transactional outbox for commands that must survive a crash. Each waits in SQLite, with its own request id, until
+// the trackers accept it. Delivery is oldest first, so share, stop and share again arrive in order; new shares and
+// finished downloads of different files are sent concurrently. A command's owner receives the answer inside the
+// transaction that deletes it.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
@@ -14,7 +15,7 @@ import { anotherGroup, isForAnother } from './group-life.ts';
 
 const ATTEMPT_MS_MAX = 2_500;
 const RETRY_MS_MAX = 2_000;
-/** Shares that are told at once: many small files come faster than a far tracker answers. */
+/** Shares announced concurrently, since small files arrive faster than a distant tracker answers. */
 const TOGETHER_MAX = 32;
 /** Beyond it a thin uplink would not take them all within one attempt. */
 const TOGETHER_BYTES_MAX = 64 * 1024;
@@ -154,7 +155,7 @@ export class Outbox {
     if (this.#running || !this.#owner || this.#closing.signal.aborted) return;
     this.#running = this.#run().finally(() => {
       this.#running = null;
-      // One may have come after the last look.
+      // A row may have been added since the last query.
       if (!this.#closing.signal.aborted && this.#parts.store.oldest(1).length > 0) this.kick();
     });
   }

@@ -1,18 +1,18 @@
-// Whether others can dial this daemon: a tracker tries, now and then and after each change. Peers that know that they cannot have it
-// called at once.
+// Checks whether the peer port is reachable: a tracker dials it periodically and after each address change. Peers skip
+// straight to connection reversal when it is closed.
 import type { Address } from '../../codec/ids.ts';
 import type { Result } from '../../codec/rpc.ts';
 import type { TrackerApi } from '../../codec/tracker-rpc.ts';
 import type { CallSettings, TrackerClient } from './client.ts';
 
-/** What a tracker found stays true for a while; what none could try is asked again sooner. */
+/** A probe's result stays valid for a while. A probe that could not run is repeated sooner. */
 const AGAIN_MS = 10 * 60_000;
 const RETRY_MS = 30_000;
 const ASK_MS_MAX = 6_000;
 /** Trackers of release 0.1.0 dial the address in the log only. */
 const ADDRESS_VERSION_MIN = 2;
 
-export class OwnPort {
+export class PortCheck {
   readonly #client: TrackerClient;
   /** Where others would dial it. */
   readonly #address: () => Address;
@@ -38,7 +38,7 @@ export class OwnPort {
     return this.#client.read('dial_back', canTell ? { address: { host, port } } : {}, settings);
   }
 
-  /** The daemon is somewhere else now, or has just logged in. */
+  /** Probes again, after an address change or a login. */
   look(): void {
     clearTimeout(this.#timer);
     this.ask({ timeoutMs: ASK_MS_MAX })

@@ -1,5 +1,5 @@
-// Numbers the commands of one client session, so that each takes effect exactly once. It also tells the trackers which replies have
-// arrived, so that they can forget them.
+// Numbers the commands of one client session for exactly-once delivery. It also acknowledges replies, so that the
+// trackers can discard them.
 import assert from 'node:assert';
 import type { RequestId } from '../../codec/tracker-rpc.ts';
 

@@ -1,5 +1,5 @@
-// Notices soon that a tracker has vanished while somebody waits for its answer. Without a caller nobody is in a hurry: then the
-// connection's own signs of life will do, which cost the trackers less.
+// Detects a dead tracker quickly, by pinging it while a call is pending. An idle connection relies on its ordinary
+// keepalives, which cost the trackers less.
 import { MtError } from '../../codec/errors.ts';
 import type { TrackerLink } from './dial-tracker.ts';
 
@@ -9,7 +9,7 @@ const ASK_AFTER_MS = 500;
 const ANSWER_MS_MAX = 800;
 
 /** @param onSilent called when nothing comes from the tracker any more, while its answer is waited for. */
-export async function whileHeard<T>(
+export async function whileAlive<T>(
   { rpc }: TrackerLink,
   answer: Promise<T>,
   onSilent: (why: MtError) => void,

@@ -1,5 +1,6 @@
-// Adapts the suggestion in a tracker's error for the user of this computer. Trackers quote file names for a POSIX shell, for they do not
-// know the reader's system. Their replies are also replicated state, whose text must be the same in every release, so advice is added here.
+// Adapts the suggestion in a tracker's error to this computer. Trackers quote file names for a POSIX shell, since they
+// do not know the client's system. Their replies are replicated state, whose text must be the same in every release, so
+// advice is added here.
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { SYSTEM } from '../../codec/system/kind.ts';
 import { fileArgument } from '../../codec/system/shell-word.ts';

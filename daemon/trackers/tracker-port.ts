@@ -1,4 +1,4 @@
-// Gives the data plane access to the trackers (transfer/ports.ts), through the tracker client and the present session.
+// Implements the data plane's `TrackerPort` (transfer/ports.ts) with the tracker client and the current session.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { isMtError, toMtError } from '../../codec/errors.ts';
@@ -60,7 +60,7 @@ export function makeTrackerPort(client: TrackerClient, log: Logger, isOpen = () 
           return await client.watch('watch_file', ofVersion(file), onEvent, signal);
         } catch (error) {
           const { code } = toMtError(error);
-          log.debug({ code, group: file.groupId, file: file.fileName }, 'the news of a file have ended');
+          log.debug({ code, group: file.groupId, file: file.fileName }, 'the event stream of a file ended');
           if (signal.aborted || code === 'NOT_MEMBER') return;
           if (isMtError(error, 'NO_SUCH_FILE', 'NO_SUCH_GROUP')) {
             return onEvent({ index: 0, reset: false, up: [], down: [], removed: true });

@@ -1,6 +1,6 @@
-// Decides which cluster this daemon trusts: the one with the key in the tracker info file, or else the key that it saw at the first
-// connection. Beyond loopback, the user must allow such a first use. When the cluster gets a new key, the old one vouches for it.
-// It owns the known keys and opens no connection.
+// Pins the cluster's key: the one in the tracker info file, or else the first one seen (trust on first use, which needs
+// the user's consent beyond loopback). In a key rotation, the old key vouches for the new one. This file opens no
+// connection.
 import { createPublicKey, type KeyObject, type X509Certificate } from 'node:crypto';
 import { MtError } from '../../codec/errors.ts';
 import { fingerprintOf, verifyTrackerChain } from '../../codec/identity.ts';

@@ -1,4 +1,4 @@
-// The methods of the trackers that a daemon may call while nobody is logged in.
+// The tracker methods that need no login.
 
 export const WITHOUT_SESSION: ReadonlySet<string> = new Set([
   'login',

@@ -1,5 +1,5 @@
-// A fixed number of buffers for blocks on their way from the disk to a socket. They are used again and again. No user holds more than a part
-// of them, over all files and connections: who takes nothing keeps others from nothing.
+// A bounded pool of buffers for outgoing blocks. Each user has a quota across all files and connections, so a peer that
+// stops reading cannot starve the others.
 import { BLOCK_SIZE } from '../../codec/limits.ts';
 import { BLOCK_FRAME_HEADER_SIZE } from '../../codec/peer-messages.ts';
 

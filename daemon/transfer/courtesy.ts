@@ -1,17 +1,19 @@
-// The download limit as keepers feel it: the daemon's own, and while people fetch something here, a small part of what they get. Nobody
-// waits for what a keeper fetches.
+// The rate limiter for background downloads. It applies the daemon's download limit, and while a user's download runs,
+// a small fraction of that download's rate.
 import { Limiter } from './limiter.ts';
 
-/** Of the rate at which people's downloads run. */
+/** The fraction of the foreground downloads' rate. */
 const PART = 1 / 10;
-/** So that their first bytes find a free line, and the keeper's connections live on. */
+/**
+ * A floor that keeps background connections alive, and leaves the link free for a foreground download's first bytes.
+ */
 const BYTES_PER_S_MIN = 64 * 1024;
 
-export class Courtesy implements Pick<Limiter, 'rate' | 'take'> {
+export class BackgroundLimiter implements Pick<Limiter, 'rate' | 'take'> {
   readonly #line: Limiter;
   readonly #own = new Limiter();
 
-  /** @param line limits all downloads of this daemon. */
+  /** @param line the limiter for all downloads of this daemon. */
   constructor(line: Limiter) {
     this.#line = line;
   }
@@ -22,7 +24,7 @@ export class Courtesy implements Pick<Limiter, 'rate' | 'take'> {
       : Math.min(this.#own.rate, this.#line.rate);
   }
 
-  /** @param bytesPerS of all downloads that people wait for; null: there is none. */
+  /** @param bytesPerS the rate of all foreground downloads; null if there is none. */
   yieldTo(bytesPerS: number | null): void {
     const rate = bytesPerS === null ? 0 : Math.max(BYTES_PER_S_MIN, Math.round(bytesPerS * PART));
     if (rate !== this.#own.rate) this.#own.setRate(rate);

@@ -1,10 +1,10 @@
-// Limits the bytes per second (a token bucket). Content must ask it, control messages never do. Tokens of a late tick are carried over,
-// so that the average is right. Callers take turns, so that none takes the whole line.
+// A token bucket rate limiter for content; control messages bypass it. Tokens of a late tick carry over, so the average
+// is exact. Callers are served round-robin.
 import assert from 'node:assert';
 
 /** What may be sent at once after a pause; also how late a timer may be without losing tokens. */
 const BURST_MS = 100;
-/** A limited sender releases this much at a time, so that news find a gap. */
+/** A limited sender releases this much time's worth at once, which leaves gaps for control frames. */
 const RELEASE_MS = 50;
 const RELEASE_BYTES_MIN = 4 * 1024;
 
@@ -35,7 +35,7 @@ export class Limiter {
   setRate(bytesPerS: number): void {
     assert(bytesPerS >= 0);
     this.#refill();
-    // A debt is time on the line: what was sent at the old rate is not paid for at the new one.
+    // A debt is time: bytes sent at the old rate are not charged at the new one.
     if (this.#tokens < 0) this.#tokens *= this.#bytesPerS > 0 ? bytesPerS / this.#bytesPerS : 0;
     this.#bytesPerS = bytesPerS;
     this.#tokens = Math.min(this.#tokens, this.#burst());
@@ -67,7 +67,7 @@ export class Limiter {
     return false;
   }
 
-  /** Of what was granted, so much is not used. */
+  /** Of what was granted, this much is not used. */
   refund(bytes: number): void {
     this.#tokens += bytes;
   }
@@ -93,7 +93,7 @@ export class Limiter {
     while (this.#queues.size > 0 && (this.#bytesPerS === 0 || this.#tokens > 0)) {
       const [key, queue] = this.#queues.entries().next().value!;
       const request = queue.shift()!;
-      // To the end of the line, if it wants more.
+      // Round-robin: to the end of the queue, if it wants more.
       this.#queues.delete(key);
       if (queue.length > 0) this.#queues.set(key, queue);
       this.#tokens -= request.bytes;

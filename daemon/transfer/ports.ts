@@ -60,7 +60,7 @@ export interface Downloads {
   partials(): Params<TrackerApi, 'heartbeat'>['downloads'];
 }
 
-/** News of the session, as the control plane hears them; they act at once. */
+/** Session events from the control plane. They take effect at once. */
 export interface DataPlaneEvents {
   /** Logged in (or resumed): interrupted downloads of this user go on. null: logged out, everything stops and is kept. */
   onSession(userId: string | null): void;
@@ -71,13 +71,13 @@ export interface DataPlaneEvents {
    * @param isGap it comes with a fresh picture: who left meanwhile was not told.
    */
   onEpoch(groupId: string, epoch: number, isGap: boolean): void;
-  /** The news begin anew: what happened before may not have been told, and is asked for. */
+  /** The event stream restarted, so earlier events may have been missed. */
   onGap(): void;
   /** This share (`but` for the content with that manifest hash) or file is no longer to be served: its uploads end now. A download of a removed file pauses, and goes on if the file comes back. */
   onShareStopped(file: FileRef, but?: Uint8Array): void;
   onFileRemoved(file: FileRef): void;
   onGroupLeft(groupId: string): void;
-  /** Somebody wants a file from here and cannot reach us. */
+  /** A peer that cannot reach this daemon requests connection reversal. */
   onCalled(call: PeerCall): void;
 }
 
@@ -87,18 +87,18 @@ export interface FetchRequest {
   readonly manifest: Manifest;
   readonly manifestHash: Uint8Array;
   readonly pieces: readonly number[];
-  /** Where they go: at their places in a sparse file; its map lies beside it. */
+  /** The sparse file that receives them. Its map is stored beside it. */
   readonly partPath: string;
   readonly mapPath: string;
   readonly signal: AbortSignal;
   /** Only from this user's daemons; null or absent: from all. */
   readonly peer?: string | null;
-  /** Why nothing moves; null: it does. */
+  /** Reports why the fetch is stalled; null when it is not. */
   readonly onNews: (why: string | null) => void;
 }
 
 export interface DataPlane extends Downloads, DataPlaneEvents, FolderTransfers {
-  /** Fetches pieces to mend a shared file with (piece-fetch.ts). */
+  /** Fetches pieces to repair a share (piece-fetch.ts). */
   fetchPieces(request: FetchRequest): Promise<PieceFile>;
   /** Stops listening, ends all transfers and writes what is to be remembered. */
   close(): Promise<void>;
@@ -181,7 +181,7 @@ export interface SharePort {
   copyOf(file: FileRef): ServableShare | null;
   /** Names in this group under which that content is here already, or was. */
   namesOf(groupId: string, manifestHash: Uint8Array): readonly string[];
-  /** Versions that were noted at this path: one of them may lie there, or another file. */
+  /** Versions that were recorded at this path. The file there may be one of them, or none. */
   copiesAt(file: FileRef, path: string): readonly ServableShare[];
   /** The group's newest version, when what is shared from here is an earlier one; else null. */
   newerVersion(file: FileRef): number | null;

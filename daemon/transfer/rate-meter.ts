@@ -1,4 +1,4 @@
-// A moving average of bytes a second over the last seconds.
+// A moving average of bytes per second over the last few seconds.
 
 const BUCKET_MS = 250;
 const BUCKETS = 12;

@@ -1,5 +1,5 @@
-// The memory for arriving content: one SharedArrayBuffer, divided into slots that the network thread and the disk workers both see. If
-// no slot is free, the sockets wait, and so do the senders. Pages that were never used cost nothing.
+// The receive buffers: one SharedArrayBuffer, divided into slots that the main thread and the disk workers share. When
+// no slot is free, sockets pause, which applies backpressure to senders. Untouched pages cost no memory.
 //
 //   slab (1 MiB) ── cut for one size at a time:  1 × 1 MiB, 2 × 512 KiB, … 16 × 64 KiB; whole again when all parts are free
 import assert from 'node:assert';

@@ -1,11 +1,12 @@
-// What was added to a shared directory since: a share goes on without it, but a newer version must not take its place away.
+// Finds entries that were added to a shared directory after it was hashed. The share ignores them, but replacing the
+// directory must not delete them.
 import { readdir } from 'node:fs/promises';
 import { join, relative, sep } from 'node:path';
 import { decodeTree } from '../../codec/tree.ts';
 import { LEFT_BY_SYSTEMS } from './left-by-systems.ts';
 import type { TreeIndex } from './tree-index.ts';
 
-/** The first entry below `root` that is not in the index; null: there is none. */
+/** The first entry below `root` that is not in the index; null if there is none. */
 export async function findAdded(root: string, { document }: TreeIndex): Promise<string | null> {
   const known = new Set(decodeTree(document).entries.map(({ path }) => path));
   let [parent, within] = [root, ''];

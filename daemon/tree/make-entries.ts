@@ -1,12 +1,12 @@
-// Makes everything that a tree document lists, in an empty directory: from a content, and from an older copy of the directory as far as
-// files are the same there. Such a file is linked when the older copy is about to go away, else cloned where the disk can do that.
+// Creates the entries of a tree document in an empty directory, from the downloaded content and from identical files in
+// the basis. Those are hard-linked if the basis is about to be removed, and otherwise cloned where the file system can.
 import { constants, copyFile, read } from 'node:fs';
 import { chmod } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { MtError } from '../../codec/errors.ts';
 import { CAN_HOLD, rootOf } from '../../codec/system/open-files.ts';
 import type { Tree } from '../../codec/tree.ts';
-import { LentChanged } from '../disk/lender.ts';
+import { BasisChanged } from '../disk/lender.ts';
 import { fileError } from '../system/disk-error.ts';
 import type { HeldDirectory } from '../system/held-directory.ts';
 import {
@@ -32,22 +32,22 @@ export interface Placed {
   readonly mode: number;
 }
 
-/** A file of the older copy: its path there, and what it was before it was hashed (a row as tree-thread.ts has them). */
+/** An identical file in the basis: its path, and its stat row (tree-thread.ts) from before it was hashed. */
 export interface Twin {
   readonly path: string;
   readonly stats: BigInt64Array;
 }
 
-/** An older copy of the directory, which has some of the content. */
+/** The basis of a directory, as a source of identical files. */
 export interface Twins {
   readonly root: HeldDirectory;
-  /** It goes away when the new directory has its name: only then may they share files. */
+  /** The basis is removed when the new directory gets its name. Only then may they share inodes. */
   readonly stepsAside: boolean;
   /** The file there that has the same bytes; null: none. */
   twinOf(file: Placed): Promise<Twin | null>;
   /** Whether these bytes are in the content's own file. */
   isAllInFile(position: number, size: number): boolean;
-  /** Reads the content, wherever it lies. */
+  /** Reads the content from the part file or the basis. */
   readAny(into: Uint8Array, position: number): Promise<void>;
 }
 
@@ -63,14 +63,14 @@ export interface Origin {
 export interface MakeCall {
   /** Asked between two writes. */
   readonly isCancelled: () => boolean;
-  /** Before so many bytes are written. @throws MtError DISK_FULL */
+  /** Called before this many bytes are written. @throws MtError DISK_FULL */
   readonly requireRoom: (bytes: number) => Promise<void>;
 }
 
 /**
  * @param list `position`: where the bytes of the files begin. `mode`: of a new directory, which tells what new files get.
- * @returns the files that are linked with the older copy now.
- * @throws LentChanged when somebody changed the older copy meanwhile.
+ * @returns the files that are linked with the basis now.
+ * @throws BasisChanged when somebody changed the basis meanwhile.
  */
 export async function makeEntries(
   origin: Origin,
@@ -159,11 +159,11 @@ async function cloneTwin(
     await promisify(copyFile)(rootOf(old.fd, ''), path, COPYFILE_EXCL | COPYFILE_FICLONE_FORCE);
     const { ino, mtimeNs, size } = await old.stat({ bigint: true });
     const isSame = [ino, mtimeNs, size].every((value, i) => BigInt.asIntN(64, value) === twin.stats[i + 1]);
-    if (!isSame) throw new LentChanged(`${twin.path} was changed`);
+    if (!isSame) throw new BasisChanged(`${twin.path} was changed`);
     await chmod(path, file.mode & directoryMode);
     return true;
   } catch (error) {
-    if (error instanceof LentChanged) throw error;
+    if (error instanceof BasisChanged) throw error;
     return false;
   } finally {
     await old.close();
@@ -221,7 +221,7 @@ async function makeBatch(from: number | Uint8Array, staging: HeldDirectory, file
 
 function failure(error: unknown): never {
   if (!(error instanceof TreeJobError)) throw error;
-  throw error.code === 'CHANGED' ? new LentChanged(error.message) : fileError(error, error.path);
+  throw error.code === 'CHANGED' ? new BasisChanged(error.message) : fileError(error, error.path);
 }
 
 async function copyOut(

@@ -15,7 +15,7 @@ export interface LikelyTree {
 }
 
 /**
- * Looks at names and sizes. What lies beside them is no concern of the share.
+ * Compares names and sizes. Additional files are ignored.
  * @returns null when a file is missing or of another size.
  */
 export async function likelyTree(root: string, { document, files }: TreeIndex): Promise<LikelyTree | null> {

@@ -1,5 +1,5 @@
-// Reads a directory that a user wants to share. It checks every name, and refuses everything that is neither a file nor a directory. The
-// result is a document that lists everything, and an index. The bytes of the files are read later, when they are hashed.
+// Scans a directory for sharing. It validates every name and rejects anything but files and directories. The result is
+// the tree document and its index; file contents are read later, for hashing.
 import { constants } from 'node:fs';
 import { join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
@@ -25,7 +25,7 @@ interface Found {
 }
 
 /**
- * Looks at everything in a directory, and at nothing outside.
+ * Scans everything below `root`, and nothing outside it.
  * @returns the index of the tree (tree-index.ts), encoded.
  * @throws MtError INVALID_ARGUMENT (a link, a pipe, a socket, a device), INVALID_NAME, PERMISSION, PATH_NOT_FOUND, TOO_LARGE, CANCELLED
  */

@@ -1,5 +1,5 @@
-// Everything that this daemon remembers of a shared directory: the document that lists its files, and for each file its name on this
-// disk and its state when it was hashed. It is stored with the share (store/share-store.ts).
+// The index of a shared directory: its tree document, and each file's name on disk and stat data at hashing time. It is
+// stored with the share (store/share-store.ts).
 //
 //   ┌─────────────┬────────┬──────────────────────────────────────────────────────────────────────────────────────┐
 //   │document u32 │document│files × (inode i64, mtime ns i64, path bytes u16, path on this disk; 0 bytes: as listed)│
@@ -11,12 +11,12 @@ import { join } from 'node:path';
 import { decodeTree } from '../../codec/tree.ts';
 import { compareFile, type FileIdentity, identityOf, sameFile } from '../system/file-identity.ts';
 import { HeldDirectory } from '../system/held-directory.ts';
-import { lookAt, STATS_LENGTH } from './tree-thread.ts';
+import { STATS_LENGTH, statAll } from './tree-thread.ts';
 
 /** Inode, mtime, and the bytes of a path of its own. */
 const ROW_SIZE = 18;
 
-/** Names looked at together: enough to keep the disk busy, not enough to keep others from it. */
+/** Concurrent stat calls: enough to keep the disk busy without starving other work. */
 const LOOKS_AT_ONCE = 64;
 
 /** A file of a shared directory. */
@@ -105,7 +105,7 @@ export function fileAt(files: readonly { readonly position: number }[], position
   return Math.max(0, low - 1);
 }
 
-/** Looks at what is behind a share, file or directory, by names and times. */
+/** Compares a share's file or directory with its recorded stat data. */
 export function compareShare(
   share: FileIdentity & { readonly path: string; readonly tree?: Uint8Array | null },
 ): Promise<'intact' | 'missing' | 'changed'> {
@@ -113,7 +113,7 @@ export function compareShare(
 }
 
 /**
- * Looks at every file of a shared directory. What was added beside them since is no concern of the share.
+ * Stats every file of a shared directory. Files that were added since are ignored.
  * @param root absolute path of the directory.
  */
 async function compareTree(root: string, index: TreeIndex): Promise<'intact' | 'missing' | 'changed'> {
@@ -135,12 +135,12 @@ export async function findChangedFile(root: string, { files }: TreeIndex): Promi
   return null;
 }
 
-/** In the thread for small files: an await for each of thousands costs more than all the looks. */
+/** Runs in the worker thread, since thousands of asynchronous calls would cost more than the stats themselves. */
 async function areIntact(root: string, files: readonly IndexedFile[]): Promise<boolean> {
   const directory = await HeldDirectory.open(root).catch(() => null);
   if (!directory) return false;
   const paths = files.map(({ path }) => path);
-  const stats = await lookAt(directory, paths)
+  const stats = await statAll(directory, paths)
     .catch(() => null)
     .finally(() => directory.close());
   return (

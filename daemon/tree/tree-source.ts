@@ -1,6 +1,5 @@
-// Reads the content of a shared directory as one sequence of bytes: the tree document, then one file after the other. It opens files
-// when they are needed and keeps a few open. Each file is checked when it is opened, so a changed one is never read. A separate thread
-// reads small files (tree-thread.ts).
+// Reads a shared directory as one byte stream: the tree document, then each file in order. Files are opened on demand
+// and checked against the index, so a changed one is never read. A worker thread reads the small ones (tree-thread.ts).
 import { constants } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -15,7 +14,7 @@ const OPEN_MAX = 32;
 /** Fewer are not worth a thread. */
 const BATCH_FILES_MIN = 8;
 
-/** What is said of a name behind which something else is now: another file, a link, nothing. */
+/** Error codes that mean the name now refers to another file, a link or nothing. */
 const IS_ANOTHER: ReadonlySet<string> = new Set(['CHANGED', 'ELOOP', 'ENOTDIR', 'ENOENT']);
 
 interface Part {

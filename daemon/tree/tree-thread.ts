@@ -1,6 +1,5 @@
-// The main thread's side of the thread for small files. For a small file, the calls of the system cost more than its bytes, and an await
-// for each call costs ten times the call itself. So a separate thread makes these calls, in batches. It starts when there is work and
-// ends after a while without any.
+// The client of the worker thread for small-file operations (tree-worker.ts). An asynchronous system call costs ten
+// times a synchronous one, so the worker runs them synchronously, in batches. It starts on demand and exits when idle.
 import { join } from 'node:path';
 import type { HeldDirectory } from '../system/held-directory.ts';
 import { startThread } from '../system/thread.ts';
@@ -37,7 +36,7 @@ export type TreeJob =
    */
   | { op: 'survey'; directories: string[] }
   /**
-   * Makes directories (size −1) and files, with bytes that lie one after the other: at `position` of `from`, an open file, or they are
+   * Makes directories (size −1) and files, with consecutive bytes: at `position` of `from`, an open file, or they are
    * `from` themselves. Nothing may be there.
    */
   | {
@@ -149,8 +148,11 @@ export async function runTreeJob(directory: HeldDirectory, job: TreeJob): Promis
   return answer;
 }
 
-/** What these names below the directory are: rows of STATS_LENGTH numbers. @throws TreeJobError when one of them is not there. */
-export async function lookAt(directory: HeldDirectory, paths: readonly string[]): Promise<BigInt64Array> {
+/**
+ * Stats these paths below the directory, in rows of STATS_LENGTH numbers.
+ * @throws TreeJobError when one of them is not there.
+ */
+export async function statAll(directory: HeldDirectory, paths: readonly string[]): Promise<BigInt64Array> {
   const all = new BigInt64Array(paths.length * STATS_LENGTH);
   for (let from = 0; from < paths.length; from += BATCH_FILES_MAX) {
     const { stats } = await runTreeJob(directory, { op: 'look', paths: paths.slice(from, from + BATCH_FILES_MAX) });

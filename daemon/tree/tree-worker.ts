@@ -1,5 +1,5 @@
-// The thread for small files. It makes calls of the system one after the other, without an await in between. Like tree-source.ts,
-// scan.ts and unpack.ts, it works only below a held directory, follows no links and replaces nothing.
+// The worker thread that runs batches of synchronous system calls on small files. Like tree-source.ts, scan.ts and
+// unpack.ts, it works only below a directory handle, follows no links and overwrites nothing.
 import {
   type BigIntStats,
   chmodSync,

@@ -1,19 +1,19 @@
-// Turns the complete content of a download into a directory. It unpacks into a hidden directory beside the destination, which gets its
-// final name in one step. The content stays until the directory is safely on the disk, so a crash costs only the unpacking. This needs
-// twice the space for a while, but pieces, resuming and repair then only deal with one file. Of a newer version only what changed is written.
+// Unpacks a complete download into a hidden directory beside the destination, which is then renamed into place. The
+// packed content is kept until the directory is durable, so a crash costs only the unpacking. This briefly needs twice
+// the space, but pieces, resuming and repair deal with a single file. An update writes only what changed.
 import { randomBytes } from 'node:crypto';
 import { chmod, lstat, mkdir, readdir, rename, rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { FOR_SYNC, HAS_DIRECTORY_SYNC, syncWholeDisk } from '../../codec/system/durable.ts';
 import { decodeTree, type Tree } from '../../codec/tree.ts';
-import { LentChanged } from '../disk/lender.ts';
+import { BasisChanged } from '../disk/lender.ts';
 import { fileError } from '../system/disk-error.ts';
 import type { FileIdentity } from '../system/file-identity.ts';
 import type { HeldDirectory } from '../system/held-directory.ts';
 import { allSettled, type Linked, type MakeCall, makeEntries, readFully, type Twins } from './make-entries.ts';
 import { encodeTreeIndex } from './tree-index.ts';
-import { lookAt, runTreeJob, STATS_LENGTH } from './tree-thread.ts';
+import { runTreeJob, STATS_LENGTH, statAll } from './tree-thread.ts';
 
 /** A content on the disk, open, and what its manifest says. */
 export interface PackedTree {
@@ -38,11 +38,11 @@ export async function readDocument({ fd, size, treeSize }: PackedTree): Promise<
 export interface Unpacked {
   /** What its files are, as tree-index.ts has it. */
   readonly index: Uint8Array;
-  /** Files that it shares with an older copy, and what they were when it was whole: rows as tree-thread.ts has them. */
+  /** Files that it shares with the basis, and what they were when it was whole: rows as tree-thread.ts has them. */
   readonly linked: { readonly paths: readonly string[]; readonly stats: BigInt64Array };
 }
 
-/** What is said of a name that leads to something else than what an attempt made. */
+/** Error codes that mean the name no longer refers to the directory that an attempt created. */
 const IS_ANOTHER: ReadonlySet<string> = new Set(['CHANGED', 'ENOTEMPTY', 'ENOTDIR', 'ELOOP']);
 
 /** A hidden directory that is being made, and where. */
@@ -55,10 +55,10 @@ export interface Staging {
 
 /**
  * Makes everything in a new directory; what a crashed attempt left goes first.
- * @param twins an older copy, which has what is not in `packed`.
+ * @param twins the basis, which has what is not in `packed`.
  * @param call `onMade` hears its inode while it is empty.
  * @returns null: cancelled.
- * @throws MtError PROTOCOL as `readDocument`; DISK_FULL, PERMISSION …; LentChanged when somebody changed the older copy meanwhile.
+ * @throws MtError PROTOCOL as `readDocument`; DISK_FULL, PERMISSION …; BasisChanged when somebody changed the basis meanwhile.
  */
 export async function unpackTree(
   packed: PackedTree,
@@ -85,7 +85,7 @@ export async function unpackTree(
     return unpacked;
   } catch (error) {
     if (made) await removeStaging({ parent, name, inode: made.inode }).catch(() => {});
-    throw isMtError(error) || error instanceof LentChanged ? error : fileError(error, join(parent.path, name));
+    throw isMtError(error) || error instanceof BasisChanged ? error : fileError(error, join(parent.path, name));
   } finally {
     await made?.close();
   }
@@ -155,7 +155,7 @@ function treeDestinationExists(destination: string): MtError {
  */
 export async function indexUnpacked(root: HeldDirectory, document: Uint8Array): Promise<Uint8Array> {
   const paths = filesIn(document);
-  return indexOf(document, paths, await lookAt(root, paths));
+  return indexOf(document, paths, await statAll(root, paths));
 }
 
 function filesIn(document: Uint8Array): string[] {
@@ -171,10 +171,10 @@ function indexOf(document: Uint8Array, paths: readonly string[], stats: BigInt64
   return encodeTreeIndex(document, found);
 }
 
-/** @throws LentChanged when somebody wrote to a file after it was linked. */
+/** @throws BasisChanged when somebody wrote to a file after it was linked. */
 async function look(root: HeldDirectory, document: Uint8Array, linked: Linked): Promise<Unpacked> {
   const paths = filesIn(document);
-  const stats = await lookAt(root, paths);
+  const stats = await statAll(root, paths);
   const shared = { paths: [] as string[], stats: new BigInt64Array(linked.size * STATS_LENGTH) };
   for (const [i, path] of paths.entries()) {
     const before = linked.get(path);
@@ -182,7 +182,7 @@ async function look(root: HeldDirectory, document: Uint8Array, linked: Linked): 
     const now = stats.subarray(i * STATS_LENGTH, (i + 1) * STATS_LENGTH);
     // Linking itself changed the last one, the ctime.
     const isSame = before.every((value, k) => k === STATS_LENGTH - 1 || value === now[k]);
-    if (!isSame) throw new LentChanged(`${path} was changed`);
+    if (!isSame) throw new BasisChanged(`${path} was changed`);
     shared.stats.set(now, shared.paths.length * STATS_LENGTH);
     shared.paths.push(path);
   }
@@ -190,16 +190,16 @@ async function look(root: HeldDirectory, document: Uint8Array, linked: Linked): 
 }
 
 /**
- * Looks once more, right before an unpacked directory takes its name, at the files that it shares with the older copy.
- * @throws LentChanged when somebody wrote to one of them.
+ * Rechecks the files that are hard-linked with the basis, right before the directory is renamed.
+ * @throws BasisChanged when somebody wrote to one of them.
  */
 export async function requireSameLinks({ parent, name }: Staging, { linked }: Unpacked): Promise<void> {
   if (linked.paths.length === 0) return;
   const root = await parent.enter(name);
-  const stats = await lookAt(root, linked.paths)
+  const stats = await statAll(root, linked.paths)
     .catch(() => null)
     .finally(() => root.close());
-  if (!stats?.every((value, i) => value === linked.stats[i])) throw new LentChanged('An older copy was changed');
+  if (!stats?.every((value, i) => value === linked.stats[i])) throw new BasisChanged('An older copy was changed');
 }
 
 /**

@@ -68,7 +68,7 @@ async function enter(world: World, seeder: TestDaemon, number: number): Promise<
   } = seeder; // prettier-ignore
   const options = {
     peer: { user_id: seederName, fingerprint, address, complete: true },
-    dialler: { context: createSecureContext(peerTlsOptions(identity)), calling: null },
+    dialler: { context: createSecureContext(peerTlsOptions(identity)), reversalRequester: null },
     groupId: GROUP,
     fileName: 'file',
     manifestHash: world.files.get('file')!.hash,

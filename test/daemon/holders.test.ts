@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { CLOCK_SKEW_MS } from '../../codec/ticket.ts';
-import { type HolderStanding, Holders } from '../../daemon/peer/holders.ts';
+import { type HolderStanding, TicketHolders } from '../../daemon/peer/holders.ts';
 import { type Revocation, Revocations } from '../../daemon/peer/revocations.ts';
 import type { TrackerPort } from '../../daemon/transfer/ports.ts';
 
@@ -16,7 +16,7 @@ function atTheDoor(madeAtMs: number) {
   const cuts: Revocation[] = [];
   const revocations = new Revocations();
   const trackers = { linkError: () => null, checkHolders: () => answer.promise } as Partial<TrackerPort> as TrackerPort;
-  const holders = new Holders(trackers, revocations, (revocation) => {
+  const holders = new TicketHolders(trackers, revocations, (revocation) => {
     cuts.push(revocation);
     revocations.revoke(revocation, null, GAP_ENDED + 1_000);
   });

@@ -19,12 +19,12 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { encodeManifest, manifestHash } from '../../codec/manifest.ts';
-import { LentChanged } from '../../daemon/disk/lender.ts';
+import { BasisChanged } from '../../daemon/disk/lender.ts';
 import { PieceDisk } from '../../daemon/disk/piece-disk.ts';
 import type { PieceFile } from '../../daemon/disk/piece-file.ts';
-import { Lending } from '../../daemon/download/earlier/lending.ts';
-import { OldCopy } from '../../daemon/download/earlier/old-copy.ts';
-import { reuseOldCopy } from '../../daemon/download/earlier/reuse.ts';
+import { BasisReferences } from '../../daemon/download/earlier/lending.ts';
+import { Basis } from '../../daemon/download/earlier/old-copy.ts';
+import { reuseBasis } from '../../daemon/download/earlier/reuse.ts';
 import { requireUnwritten, unpackDownload } from '../../daemon/download/finish-tree.ts';
 import { checkPieces, openPartFile } from '../../daemon/download/part-file.ts';
 import type { DownloadRecord } from '../../daemon/store/download-store.ts';
@@ -59,7 +59,7 @@ interface Scene {
   old: string;
   next: string;
   file: PieceFile;
-  lending: Lending;
+  references: BasisReferences;
   fetched: number[];
   /** Pieces, as they came. */
   gained: readonly number[];
@@ -108,9 +108,9 @@ async function update(context: Context, edit: (next: string) => void): Promise<S
   const content = { manifest, manifestHash: manifestHash(encoded) };
   const { file } = await openPartFile(disk, { partPath, mapPath }, content);
   context.files.push(file);
-  const copy = await OldCopy.open({ path: old, inode: before.inode, tree: before.tree } as never);
-  const lending = (await Lending.of(copy!, { file, disk, stepsAside: true }))!;
-  await file.borrow(lending);
+  const copy = await Basis.open({ path: old, inode: before.inode, tree: before.tree } as never);
+  const references = (await BasisReferences.of(copy!, { file, disk, stepsAside: true }))!;
+  await file.borrow(references);
   const fetched: number[] = [];
   const fetch = async (pieces: readonly number[]) => {
     fetched.push(...pieces);
@@ -123,20 +123,20 @@ async function update(context: Context, edit: (next: string) => void): Promise<S
   };
   const here = new Set<number>();
   const oldManifest = manifestOf(before.bytes);
-  const patching = { isReady: async () => false } as never; // of an older release
+  const patcher = { isReady: async () => false } as never; // of an older release
   const parts = {
     old: copy!,
-    lending,
+    references,
     oldManifest,
     file,
     disk,
     verified: [],
     fetch,
-    patching,
+    patcher,
     pool,
     signal,
   };
-  await reuseOldCopy({
+  await reuseBasis({
     ...parts,
     onGained: (piece, _slot, done) => {
       here.add(piece);
@@ -164,17 +164,17 @@ async function update(context: Context, edit: (next: string) => void): Promise<S
     ...names,
     ...what,
   };
-  return { dir, old, next, file, lending, fetched, gained: [...here], record };
+  return { dir, old, next, file, references, fetched, gained: [...here], record };
 }
 
 async function unpack(scene: Scene, stepsAside = true): Promise<{ made: string; check: () => Promise<void> }> {
-  const { record, file, lending, dir } = scene;
+  const { record, file, references, dir } = scene;
   let inode: bigint | null = null;
   const onMade = (found: bigint) => {
     inode = found;
   };
   const call = { onMade, isCancelled: () => false };
-  const unpacked = await unpackDownload(record, { fd: file.fd, twins: lending.asTwins(stepsAside) }, call);
+  const unpacked = await unpackDownload(record, { fd: file.fd, twins: references.asTwins(stepsAside) }, call);
   const made = join(dir, `.mt-7-${Buffer.from(record.manifestHash).toString('hex', 0, 8)}.part`);
   return { made, check: () => requireUnwritten({ ...record, inode }, unpacked!) };
 }
@@ -182,7 +182,7 @@ async function unpack(scene: Scene, stepsAside = true): Promise<{ made: string; 
 const changed = async (work: Promise<unknown>, what: string) =>
   await work.then(
     () => assert.unreachable(what),
-    (error: unknown) => assert.ok(error instanceof LentChanged, `${what}: ${error}`),
+    (error: unknown) => assert.ok(error instanceof BasisChanged, `${what}: ${error}`),
   );
 const inodeOf = (...path: string[]) => statSync(join(...path)).ino;
 
@@ -222,7 +222,7 @@ test('a file that is edited before, while or after it is shared with the new dir
   const record = { ...scene.record, inode: BigInt(inodeOf(made)) };
   await changed(unpack({ ...scene, record }), 'edited before it was linked');
   assert.match(readFileSync(path, 'latin1'), /^mine/);
-  assert.ok((await scene.lending.recheck()).length > 0);
+  assert.ok((await scene.references.recheck()).length > 0);
 });
 
 test.run();

@@ -2,8 +2,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { BLOCK_SIZE } from '../../codec/limits.ts';
-import type { Outlet } from '../../daemon/peer/outlet.ts';
-import { Outlets } from '../../daemon/peer/outlets.ts';
+import type { LinkWriter } from '../../daemon/peer/outlet.ts';
+import { StripedWriter } from '../../daemon/peer/outlets.ts';
 
 const test = suite('outlets');
 
@@ -16,13 +16,13 @@ function scene() {
       pieces.push(bytes[0]!);
       taken.push(done);
     };
-    return { unsentBlocks: 0, flush() {}, sendContent } as unknown as Outlet;
+    return { unsentBlocks: 0, flush() {}, sendContent } as unknown as LinkWriter;
   });
-  const outlets = new Outlets(main!);
-  for (const other of others) outlets.add(other);
+  const stripedWriter = new StripedWriter(main!);
+  for (const other of others) stripedWriter.add(other);
   const send = (piece: number, { isTold = true, isRest = false } = {}) =>
-    outlets.send(Buffer.alloc(BLOCK_SIZE, piece), () => {}, { piece: isTold ? piece : null, isRest });
-  return { outlets, given, taken, send };
+    stripedWriter.send(Buffer.alloc(BLOCK_SIZE, piece), () => {}, { piece: isTold ? piece : null, isRest });
+  return { stripedWriter, given, taken, send };
 }
 
 test('in turn while nothing has arrived; the rest of a block follows its beginning', () => {
@@ -33,7 +33,7 @@ test('in turn while nothing has arrived; the rest of a block follows its beginni
 });
 
 test('the faster a connection, the more it is given: all end at the same time', () => {
-  const { outlets, given, send } = scene();
+  const { stripedWriter, given, send } = scene();
   const [FAST, SLOW] = [4, 1]; // blocks that arrive in a step
   const speeds = [SLOW, FAST, FAST];
   const arrived = [0, 0, 0];
@@ -43,7 +43,7 @@ test('the faster a connection, the more it is given: all end at the same time', 
     speeds.forEach((speed, at) => {
       for (const one of given[at]!.slice(arrived[at]!, arrived[at]! + speed)) {
         arrived[at]!++;
-        outlets.onArrived(one, true, nowMs);
+        stripedWriter.onArrived(one, true, nowMs);
       }
     });
   };
@@ -59,11 +59,11 @@ test('the faster a connection, the more it is given: all end at the same time', 
 
 test('with other receivers only the first is used, unless several are in use', () => {
   const [early, late] = [scene(), scene()];
-  early.outlets.narrow();
-  for (const { outlets, send } of [early, late]) {
+  early.stripedWriter.narrow();
+  for (const { stripedWriter, send } of [early, late]) {
     for (const piece of [1, 2, 3]) send(piece);
-    outlets.onArrived(1, true, 0);
-    outlets.narrow();
+    stripedWriter.onArrived(1, true, 0);
+    stripedWriter.narrow();
     for (const piece of [4, 5, 6]) send(piece);
   }
   assert.equal(early.given, [[1, 2, 3, 4, 5, 6], [], []]);
@@ -71,14 +71,14 @@ test('with other receivers only the first is used, unless several are in use', (
 });
 
 test('what nobody will confirm counts until it was taken, and what is cancelled no more', () => {
-  const { outlets, given, taken, send } = scene();
+  const { stripedWriter, given, taken, send } = scene();
   send(1, { isTold: false });
   send(2);
   send(3);
   taken[0]!();
   send(4);
   assert.equal(given, [[1, 4], [2], [3]]);
-  outlets.onArrived(3, false, 0);
+  stripedWriter.onArrived(3, false, 0);
   send(5);
   assert.equal(given, [[1, 4], [2], [3, 5]]);
 });

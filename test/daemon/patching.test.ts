@@ -7,7 +7,7 @@ import * as assert from 'uvu/assert';
 import { encodeOutline } from '../../codec/outline.ts';
 import { PieceDisk } from '../../daemon/disk/piece-disk.ts';
 import type { OnGained } from '../../daemon/download/earlier/passing.ts';
-import { Patching } from '../../daemon/download/earlier/patching.ts';
+import { Patcher } from '../../daemon/download/earlier/patching.ts';
 import type { Parts } from '../../daemon/peer/link-messages.ts';
 import { SLOT_SIZE_MAX, SlotPool } from '../../daemon/transfer/slots.ts';
 import { makeFile } from '../harness/files.ts';
@@ -60,16 +60,16 @@ for (const pieceSize of [64 * KIB, 2 * SLOT_SIZE_MAX]) {
       const gained: number[] = [];
       try {
         const { signal } = new AbortController();
-        const patching = new Patching({ links, old, file, disk, pool, signal });
+        const patcher = new Patcher({ links, old, file, disk, pool, signal });
         const onGained: OnGained = (piece, _slot, done) => {
           gained.push(piece);
           done();
         };
-        const made = await patching.patch([0, 1, 2], [], onGained);
+        const made = await patcher.patch([0, 1, 2], [], onGained);
         assert.equal([made.sort(), gained.sort()], [right, right]);
         assert.ok(received <= NEW_BYTES_MAX, `${received} bytes were asked for`);
         // A lie costs no more than that piece as a whole.
-        if (!made.includes(0)) await patching.fetch([0], onGained);
+        if (!made.includes(0)) await patcher.fetch([0], onGained);
         assert.ok(readFileSync(partPath).equals(after));
         assert.is(pool.usedBytes, 0);
       } finally {

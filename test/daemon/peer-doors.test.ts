@@ -49,7 +49,7 @@ function attempt({ world, alice }: { world: World; alice: TestDaemon }, how: Att
     dial(
       {
         peer: { user_id: 'alice', fingerprint, address: alice.address, complete: true },
-        dialler: { context: createSecureContext(peerTlsOptions(identity)), calling: null },
+        dialler: { context: createSecureContext(peerTlsOptions(identity)), reversalRequester: null },
         groupId: group,
         fileName: name,
         manifestHash: hash,

@@ -8,7 +8,7 @@ import { encodeManifest, manifestHash } from '../../codec/manifest.ts';
 import { PieceDisk } from '../../daemon/disk/piece-disk.ts';
 import { UPDATE_SLOTS_HELD_MAX } from '../../daemon/disk/whole-hash.ts';
 import { type OnGained, passPieces } from '../../daemon/download/earlier/passing.ts';
-import { reuseOldCopy } from '../../daemon/download/earlier/reuse.ts';
+import { reuseBasis } from '../../daemon/download/earlier/reuse.ts';
 import { chooseVersion } from '../../daemon/download/locating.ts';
 import { checkPieces } from '../../daemon/download/part-file.ts';
 import { SLOT_SIZE_MAX, SlotPool } from '../../daemon/transfer/slots.ts';
@@ -40,12 +40,12 @@ test('what changed is asked for while the rest is copied', async () => {
   // No memory is free to copy through.
   const taken = pool.take(SLOT_SIZE_MAX)!;
   try {
-    const reusing = reuseOldCopy({
-      ...{ old, file, disk, pool, lending: null, oldManifest: manifestOf(before, PIECE), verified: [] },
+    const reusing = reuseBasis({
+      ...{ old, file, disk, pool, references: null, oldManifest: manifestOf(before, PIECE), verified: [] },
       fetch: async () => {
         throw new Error('a whole piece was fetched');
       },
-      patching: { isReady: async () => true, patch, fetch } as never,
+      patcher: { isReady: async () => true, patch, fetch } as never,
       onGained: (piece, _slot, done) => {
         gained.push(piece);
         done();

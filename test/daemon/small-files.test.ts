@@ -19,7 +19,7 @@ import {
 import type { FetchContext } from '../../daemon/download/context.ts';
 import { SmallFileFetcher } from '../../daemon/download/small-files.ts';
 import { peerTlsOptions } from '../../daemon/peer/tls.ts';
-import { Courtesy } from '../../daemon/transfer/courtesy.ts';
+import { BackgroundLimiter } from '../../daemon/transfer/courtesy.ts';
 import { Limiter } from '../../daemon/transfer/limiter.ts';
 import { RateMeter } from '../../daemon/transfer/rate-meter.ts';
 import { freePorts } from '../harness/free-ports.ts';
@@ -37,8 +37,8 @@ test.before.each(async (context) => {
   const relay = await Relay.open(address, alice.address);
   alice.address = address;
   const ports = world.portsOf(bob);
-  const resources = { keepLimiter: new Courtesy(new Limiter()), downMeter: new RateMeter() };
-  const dialler = { context: createSecureContext(peerTlsOptions(ports.identity)), calling: null };
+  const resources = { keepLimiter: new BackgroundLimiter(new Limiter()), downMeter: new RateMeter() };
+  const dialler = { context: createSecureContext(peerTlsOptions(ports.identity)), reversalRequester: null };
   fetcher = new SmallFileFetcher({ ports, resources, dialler } as FetchContext);
   Object.assign(context, { world, relay, alice });
 });

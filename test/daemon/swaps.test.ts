@@ -28,7 +28,7 @@ import { type ErrorCode, isMtError } from '../../codec/errors.ts';
 import { encodeManifest, manifestHash } from '../../codec/manifest.ts';
 import { FileHasher } from '../../daemon/disk/hash.ts';
 import { HashPool } from '../../daemon/disk/hash-pool.ts';
-import { LentChanged } from '../../daemon/disk/lender.ts';
+import { BasisChanged } from '../../daemon/disk/lender.ts';
 import { resolveDestination } from '../../daemon/download/destination.ts';
 import { giveFinalName, shareOf } from '../../daemon/download/finish.ts';
 import { discardStaging, giveTreeFinalName, unpackDownload } from '../../daemon/download/finish-tree.ts';
@@ -384,7 +384,7 @@ test('an old directory that its user has moved away is to share no files with th
   const record = await packed(scene);
   for (const earlier of [null, 'edited'] as const) {
     const error = await giveFinalName(record, earlier, true).catch((caught: unknown) => caught);
-    assert.instance(error, LentChanged);
+    assert.instance(error, BasisChanged);
   }
   assert.not(existsSync(record.destination));
 });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { encodeManifest, manifestHash } from '../../codec/manifest.ts';
 import type { PieceDisk } from '../../daemon/disk/piece-disk.ts';
 import type { PieceFile } from '../../daemon/disk/piece-file.ts';
-import { OldCopy } from '../../daemon/download/earlier/old-copy.ts';
+import { Basis } from '../../daemon/download/earlier/old-copy.ts';
 import { openPartFile } from '../../daemon/download/part-file.ts';
 import { manifestOf } from '../harness/files.ts';
 
@@ -22,11 +22,11 @@ interface Update {
 export async function openUpdate(
   disk: PieceDisk,
   { dir, path, after, pieceSize }: Update,
-): Promise<{ file: PieceFile; old: OldCopy; partPath: string }> {
+): Promise<{ file: PieceFile; old: Basis; partPath: string }> {
   const manifest = manifestOf(after, pieceSize);
   const [partPath, mapPath] = [join(dir, 'part'), join(dir, 'map')];
   writeFileSync(partPath, '');
   const content = { manifest, manifestHash: manifestHash(encodeManifest(manifest)) };
   const { file } = await openPartFile(disk, { partPath, mapPath }, content);
-  return { file, old: (await OldCopy.open({ path } as never))!, partPath };
+  return { file, old: (await Basis.open({ path } as never))!, partPath };
 }

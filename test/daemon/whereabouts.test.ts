@@ -3,8 +3,8 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MtError } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
-import { Door, PORT_DEFAULT } from '../../daemon/peer/door.ts';
-import { Whereabouts } from '../../daemon/peer/whereabouts.ts';
+import { ListenPort, PORT_DEFAULT } from '../../daemon/peer/door.ts';
+import { LocalAddresses } from '../../daemon/peer/whereabouts.ts';
 
 const test = suite('whereabouts');
 const at = (host: string, port = 7): Address => ({ host, port });
@@ -31,12 +31,12 @@ function whereabouts(listen: Address | null, machine: Partial<Machine> = {}, ann
     opened: 0,
     ...machine,
   };
-  const where = new Whereabouts({
+  const where = new LocalAddresses({
     listen,
     announce,
     mapped: () => now.mapped,
     door: () => now.door,
-    openDoor: () => now.opened++,
+    openListenPort: () => now.opened++,
     ownHosts: () => now.hosts,
     hostTowardsTrackers: () => now.facing,
     onNetwork: () => now.networks++,
@@ -123,7 +123,7 @@ test('the usual port, or a free one that is kept', async () => {
     },
   };
   const open = async (listen: Address | null) => {
-    const door = new Door(listener, listen, keptPort);
+    const door = new ListenPort(listener, listen, keptPort);
     await door.open();
     return door.address;
   };

@@ -1,4 +1,4 @@
-/** The swarms that are measured, by name, each with the most that policy R may take (time ÷ fluid bound), or null: reported only. */
+/** The swarms that are measured, by name, each with the most that the transfer policy may take (time ÷ fluid bound), or null: reported only. */
 import { seededRandom } from './clock.ts';
 import type { NodeSpec } from './sim-node.ts';
 import type { SwarmSpec } from './swarm.ts';

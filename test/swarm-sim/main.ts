@@ -1,7 +1,7 @@
 /**
  * The swarm simulator from the command line.
  *
- *     node test/swarm-sim/main.ts --cases [--seeds 10]         the table: time ÷ fluid bound, policy R and rarest-first pull
+ *     node test/swarm-sim/main.ts --cases [--seeds 10]         the table: time ÷ fluid bound, our policy and rarest-first pull
  *     node test/swarm-sim/main.ts --seed 7 [--case base]       one run, told line by line
  */
 import { parseArgs } from 'node:util';

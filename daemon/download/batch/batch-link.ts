@@ -1,5 +1,5 @@
-// A connection to one peer over which batches of one group come (peer/batch-sender.ts). It opens like any other link, with the ticket of one
-// file, and stays open between batches.
+// A connection to one peer that carries batches of one group (peer/batch-sender.ts). It opens like any other link, with
+// the ticket of one file, and stays open between batches.
 import { LINK_BATCHES_MAX } from '../../../codec/batch.ts';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { BLOCK_SIZE, PIECE_COUNT_MAX } from '../../../codec/limits.ts';
@@ -15,7 +15,7 @@ import type { RecordParser } from './record-parser.ts';
 export const CHECK_MS = 250;
 /** How long a source may owe content, its connection attempt included. A connection through a relay takes about 2 s. */
 const PATIENCE_MS = 10_000;
-/** Content earns patience at this rate, so a source cannot hold a batch with an occasional byte. */
+/** Content extends the timeout at this rate, so a source cannot hold a batch with an occasional byte. */
 const BYTES_PER_MS_MIN = 0.4;
 /** Somebody who works on a file saves it every minute or so. */
 const IDLE_MS = 90_000;

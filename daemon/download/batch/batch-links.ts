@@ -1,4 +1,4 @@
-// The batch links of a daemon, one for each group and peer, and which peers are not worth dialling for a while.
+// The pool of batch links, one per group and peer, with a backoff for peers that failed.
 import { isDeepStrictEqual } from 'node:util';
 import type { MtError } from '../../../codec/errors.ts';
 import { addressesOf, type PeerInfo } from '../../../codec/reach.ts';

@@ -61,7 +61,7 @@ interface Running {
   readonly request: SourceRequest;
   readonly wanted: readonly Wanted[];
   answeredCount: number;
-  /** Since the last look for slow sources. */
+  /** Since the last check for slow sources. */
   recentBytes: number;
 }
 

@@ -1,5 +1,5 @@
-// Links to peers that tell what a piece is made of, and send parts of it (codec/outline.ts). Nothing is offered on them: they think that
-// all is here. Who does not answer in time is asked no more, and the download goes on without.
+// Links for delta transfer: they request a piece's chunk signatures and then byte ranges of it (codec/outline.ts). They
+// claim to have every piece, so peers offer nothing on them. After a timeout the download continues with whole pieces.
 import { MtError } from '../../../codec/errors.ts';
 import type { Manifest } from '../../../codec/manifest.ts';
 import { DownloadBudget } from '../../peer/download-budget.ts';
@@ -12,13 +12,13 @@ import type { LocatedFile, VersionRef } from '../../transfer/ports.ts';
 import type { FetchContext } from '../context.ts';
 import { Sources } from '../sources.ts';
 
-/** Without an answer for so long, the pieces are fetched as a whole. */
+/** After this long without an answer, pieces are fetched whole. */
 const PATIENCE_MS = 5_000;
-/** Answers that come more slowly end our patience, too: somebody may send a byte now and then to keep the download from going on. */
+/** Slower answers time out too, so that a peer cannot stall the download with an occasional byte. */
 const BYTES_PER_MS_MIN = 8;
 const LOOK_MS = 250;
 
-/** One piece that somebody is asked about. */
+/** A pending request for one piece. */
 interface Question {
   readonly link: PeerLink;
   readonly onOutline: ((outline: Uint8Array | null) => void) | null;
@@ -33,18 +33,18 @@ export interface Described {
   readonly peer: string | null;
 }
 
-export class DetailLinks implements LinkOwner {
+export class DeltaLinks implements LinkOwner {
   bytesFetched = 0;
   readonly #context: FetchContext;
   readonly #pieceCount: number;
   readonly #budget: DownloadBudget;
   readonly #sources: Sources;
   readonly #timer: NodeJS.Timeout;
-  /** Those who can tell, and the pieces that they have. */
+  /** Peers that support delta transfer, and the pieces that they have. */
   readonly #links = new Map<PeerLink, Bitfield>();
   readonly #questions = new Map<number, Question>();
   readonly #waiting = new Set<(isThere: boolean) => void>();
-  /** When our patience ends, while somebody is asked. */
+  /** The deadline while a request is pending. */
   #dueMs = 0;
   #isOver = false;
 
@@ -72,14 +72,17 @@ export class DetailLinks implements LinkOwner {
     );
   }
 
-  /** Waits for the first who can tell. @returns false: there is none, or only daemons of an older release. */
+  /**
+   * Waits for the first peer that supports delta transfer.
+   * @returns false: there is none, or only daemons of an older release.
+   */
   async isReady(): Promise<boolean> {
     if (this.#isOver || this.#links.size > 0) return !this.#isOver;
     this.#expect();
     return await new Promise((resolve) => this.#waiting.add(resolve));
   }
 
-  /** What a piece is made of; null: nobody says. One question for a piece at a time. */
+  /** Requests a piece's chunk signatures; null if no peer answers. One request per piece at a time. */
   async describe(piece: number): Promise<Uint8Array | null> {
     const link = this.#linkFor(piece);
     if (!link) return null;
@@ -115,7 +118,7 @@ export class DetailLinks implements LinkOwner {
     if (!this.#isAsking) this.#dueMs = performance.now() + PATIENCE_MS;
   }
 
-  /** So many bytes of an answer came. */
+  /** Extends the deadline for received bytes. */
   #noteAnswer(bytes: number): void {
     const { rate } = this.#context.resources.downLimiter;
     const bytesPerMs = rate > 0 ? Math.min(BYTES_PER_MS_MIN, rate / 2_000) : BYTES_PER_MS_MIN;
@@ -188,11 +191,11 @@ export class DetailLinks implements LinkOwner {
     link.owner = this;
     link.send({ type: 'bitfield', bytes: Bitfield.full(this.#pieceCount).toBytes() });
     if (link.skills.describes || this.#links.size > 0) return;
-    // Of an older release. Others who are dialled at the same moment may be newer, but nobody waits for them.
+    // A peer of an older release. Others that are being dialled may be newer, but are not waited for.
     this.giveUp();
   }
 
-  /** Whoever waits for an answer goes on without. */
+  /** Fails all pending requests. */
   giveUp(): void {
     this.#isOver = true;
     this.#tellReady(false);

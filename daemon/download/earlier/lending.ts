@@ -1,38 +1,39 @@
-// Pieces of a newer directory that stay where they lie: in the files of the older copy. Each is hashed there. Until the end they are read
-// from there, for others too. At the end a file that did not change is linked or cloned into the new directory, and not written.
-import { type Lender, LentChanged, ReadHasher } from '../../disk/lender.ts';
+// Reuse by reference for directories. Pieces that verify inside the files of the basis are read and served from there
+// until the download ends. Unchanged files are then hard-linked or cloned into the new directory instead of being
+// written.
+import { BasisChanged, ReadHasher, type ReferencedContent } from '../../disk/lender.ts';
 import type { Follower, PieceDisk } from '../../disk/piece-disk.ts';
 import type { PieceFile } from '../../disk/piece-file.ts';
 import { cutRuns, type Guess, type Run } from '../../pieces/guesses.ts';
 import type { HeldDirectory } from '../../system/held-directory.ts';
 import type { Placed, Twin, Twins } from '../../tree/make-entries.ts';
 import { fileAt, type IndexedFile } from '../../tree/tree-index.ts';
-import { lookAt, STATS_LENGTH } from '../../tree/tree-thread.ts';
-import type { OldCopy } from './old-copy.ts';
+import { STATS_LENGTH, statAll } from '../../tree/tree-thread.ts';
+import type { Basis } from './old-copy.ts';
 import { canPass, type Passage, passPieces } from './passing.ts';
 
-/** Pieces read at once: the disk and the thread that hashes both have something to do. */
+/** Pieces read at once, to keep both the disk and the hashing thread busy. */
 const LANES = 3;
 const COMPARED_BYTES = 256 * 1024;
-/** Noted together: a kill -9 costs no more than the look at so many. */
+/** Pieces recorded in the map together. A kill -9 costs at most this many hashes. */
 const NOTED_TOGETHER = 64;
 
-export class Lending implements Lender {
+export class BasisReferences implements ReferencedContent {
   readonly #root: HeldDirectory;
-  /** The old copy goes away when the new one has its name. */
+  /** The basis is removed when the new directory gets its name. */
   readonly stepsAside: boolean;
-  readonly #old: OldCopy;
+  readonly #old: Basis;
   readonly #files: readonly IndexedFile[];
   readonly #byPath: ReadonlyMap<string, IndexedFile>;
-  /** What each old file was before any of it was hashed, as the thread tells it (tree/tree-thread.ts). */
+  /** Stat data of each basis file before it was hashed, in the rows of tree/tree-thread.ts. */
   readonly #stats: BigInt64Array;
   readonly #file: PieceFile;
   readonly #disk: PieceDisk;
-  readonly #lent = new Map<number, readonly Run[]>();
+  readonly #referenced = new Map<number, readonly Run[]>();
   #unnoted: number[] = [];
 
   private constructor(
-    old: OldCopy,
+    old: Basis,
     parts: { file: PieceFile; disk: PieceDisk; stepsAside: boolean },
     stats: BigInt64Array,
   ) {
@@ -49,27 +50,27 @@ export class Lending implements Lender {
 
   /** null: one of its files is gone. */
   static async of(
-    old: OldCopy,
+    old: Basis,
     parts: { file: PieceFile; disk: PieceDisk; stepsAside: boolean },
-  ): Promise<Lending | null> {
+  ): Promise<BasisReferences | null> {
     const { directory, index } = old.tree!;
     const paths = index.files.map(({ path }) => path);
-    const stats = await lookAt(directory, paths).catch(() => null);
-    return stats && new Lending(old, parts, stats);
+    const stats = await statAll(directory, paths).catch(() => null);
+    return stats && new BasisReferences(old, parts, stats);
   }
 
   has(piece: number): boolean {
-    return this.#lent.has(piece);
+    return this.#referenced.has(piece);
   }
 
-  /** Of all pieces that are lent. */
+  /** The size of all referenced pieces. */
   get sizeBytes(): number {
     let sum = 0;
-    for (const piece of this.#lent.keys()) sum += this.#file.place(piece).size;
+    for (const piece of this.#referenced.keys()) sum += this.#file.place(piece).size;
     return sum;
   }
 
-  /** Hashes pieces where they may lie. Those that are there are lent from now on. */
+  /** Hashes pieces at their guessed positions, and references those that match. */
   async take(guesses: readonly Guess[], parts: Pick<Passage, 'pool' | 'onGained' | 'signal'>): Promise<void> {
     await (canPass(this.#file) ? this.#takeSmall(guesses, parts) : this.#takeLarge(guesses, parts));
     await this.#note();
@@ -84,7 +85,7 @@ export class Lending implements Lender {
         const verifier = this.#disk.verifier(this.#file.content.manifest.size);
         void this.#disk.add(verifier, slot.bytes.subarray(0, this.#file.place(piece).size));
         if (!(await this.#isDigest(verifier, piece))) return false;
-        await this.#lend(piece, runs);
+        await this.#addReference(piece, runs);
         return true;
       },
     });
@@ -100,28 +101,28 @@ export class Lending implements Lender {
       for (const { piece, runs } of rest) {
         if (signal.aborted) return;
         if (!(await this.#isRight(piece, runs, hasher))) continue;
-        await this.#lend(piece, runs);
+        await this.#addReference(piece, runs);
         onGained(piece, null, () => {});
       }
     });
     await Promise.all(lanes);
   }
 
-  /** Hashes all that is lent once more. @returns pieces that are not what they were: they are lent no longer. */
+  /** Hashes all referenced pieces again. @returns those that changed, which are no longer referenced. */
   async recheck(): Promise<number[]> {
     const hasher = new ReadHasher(this.#disk);
     const damaged: number[] = [];
-    for (const [piece, runs] of this.#lent) if (!(await this.#isRight(piece, runs, hasher))) damaged.push(piece);
-    for (const piece of damaged) this.#lent.delete(piece);
+    for (const [piece, runs] of this.#referenced) if (!(await this.#isRight(piece, runs, hasher))) damaged.push(piece);
+    for (const piece of damaged) this.#referenced.delete(piece);
     return damaged;
   }
 
   async read(into: Uint8Array, position: number): Promise<void> {
     const piece = Math.floor(position / this.#file.content.manifest.pieceSize);
-    await this.#readRuns(this.#lent.get(piece)!, into, position);
+    await this.#readRuns(this.#referenced.get(piece)!, into, position);
   }
 
-  /** @param stepsAside it does, as far as is known at the end. */
+  /** @param stepsAside the final decision on whether the basis is removed. */
   asTwins(stepsAside: boolean): Twins {
     return {
       root: this.#root,
@@ -135,7 +136,7 @@ export class Lending implements Lender {
   #isAllInFile(position: number, size: number): boolean {
     const { pieceSize } = this.#file.content.manifest;
     for (let piece = Math.floor(position / pieceSize); piece * pieceSize < position + size; piece++) {
-      if (this.#lent.has(piece)) return false;
+      if (this.#referenced.has(piece)) return false;
     }
     return true;
   }
@@ -158,7 +159,7 @@ export class Lending implements Lender {
       .then(
         () => true,
         (error: unknown) => {
-          if (error instanceof LentChanged) return false;
+          if (error instanceof BasisChanged) return false;
           throw error;
         },
       );
@@ -172,8 +173,8 @@ export class Lending implements Lender {
     return Buffer.compare(digest, this.#file.sha256(piece)) === 0;
   }
 
-  async #lend(piece: number, runs: readonly Run[]): Promise<void> {
-    this.#lent.set(piece, runs);
+  async #addReference(piece: number, runs: readonly Run[]): Promise<void> {
+    this.#referenced.set(piece, runs);
     this.#unnoted.push(piece);
     if (this.#unnoted.length >= NOTED_TOGETHER) await this.#note();
   }
@@ -181,21 +182,21 @@ export class Lending implements Lender {
   async #note(): Promise<void> {
     const pieces = this.#unnoted;
     this.#unnoted = [];
-    await this.#file.noteLent(pieces);
+    await this.#file.noteReferenced(pieces);
   }
 
   async #readRuns(runs: readonly Run[], into: Uint8Array, position: number): Promise<void> {
     const isRead = await this.#old.readRuns(cutRuns(runs, position, into.length)!, into, position);
-    if (!isRead) throw new LentChanged('An older copy was changed while it was read');
+    if (!isRead) throw new BasisChanged('An older copy was changed while it was read');
   }
 
-  /** Under its own name, or where the first bytes that are lent for it lie. */
+  /** The basis file of the same name, or the one that holds its first referenced bytes. */
   #likelyTwin(path: string, position: number, size: number): IndexedFile | null {
     const same = this.#byPath.get(path);
     if (same?.sizeBytes === size) return same;
     const { pieceSize } = this.#file.content.manifest;
     for (let piece = Math.floor(position / pieceSize); piece * pieceSize < position + size; piece++) {
-      const runs = this.#lent.get(piece);
+      const runs = this.#referenced.get(piece);
       const at = Math.max(position, piece * pieceSize);
       const [run] = (runs && cutRuns(runs, at, 1)) ?? [];
       if (!run) continue;
@@ -205,7 +206,7 @@ export class Lending implements Lender {
     return null;
   }
 
-  /** Whether the old file has the bytes of the new one: what is lent from there is known to be the same, the rest is compared. */
+  /** Whether the basis file equals the new one. Referenced ranges are known to match; the rest is compared. */
   async #isTwin(file: IndexedFile, position: number): Promise<boolean> {
     const shift = file.position - position;
     const { pieceSize } = this.#file.content.manifest;
@@ -213,7 +214,7 @@ export class Lending implements Lender {
     for (let at = position; at < end; ) {
       const piece = Math.floor(at / pieceSize);
       const size = Math.min(end, (piece + 1) * pieceSize) - at;
-      const runs = this.#lent.get(piece);
+      const runs = this.#referenced.get(piece);
       const isFromThere = runs && cutRuns(runs, at, size)?.every((run) => run.from - run.at === shift);
       if (!isFromThere && !(await this.#isSame(at, at + shift, size))) return false;
       at += size;

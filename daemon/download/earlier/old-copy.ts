@@ -1,5 +1,5 @@
-// An older copy of what is being downloaded, open for reading: the file or directory that this daemon shares under the same name. It
-// is only read. Whether it was edited since does not matter, for what is taken from it is hashed.
+// The basis of a delta transfer, as in rsync: a local file or directory that resembles the wanted content, opened
+// read-only. It may have been edited, since every piece taken from it is verified.
 import { constants } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import type { HashSource } from '../../disk/hash.ts';
@@ -10,36 +10,36 @@ import { readTreeIndex, type TreeIndex } from '../../tree/tree-index.ts';
 import { TreeSource } from '../../tree/tree-source.ts';
 
 const SEARCH_BYTES = 1024 * 1024;
-/** What moved is mostly near where it was. */
+/** Shifted data is usually near its old position. */
 const NEAR_BYTES = 8 * SEARCH_BYTES;
-/** Beyond it, looking through all of the copy takes longer than fetching a piece. */
+/** Above this size, searching the whole basis takes longer than fetching a piece. */
 const SEARCHED_BYTES_MAX = 2 * 1024 * SEARCH_BYTES;
 
-export class OldCopy {
+export class Basis {
   readonly sizeBytes: number;
   readonly #source: HashSource;
   readonly #handle: FileHandle;
   /** Of a directory. */
   readonly tree: { readonly directory: HeldDirectory; readonly index: TreeIndex; readonly source: TreeSource } | null;
 
-  private constructor(handle: FileHandle, sizeBytes: number, tree: OldCopy['tree']) {
+  private constructor(handle: FileHandle, sizeBytes: number, tree: Basis['tree']) {
     this.#handle = handle;
     this.tree = tree;
     this.#source = tree?.source ?? handle;
     this.sizeBytes = sizeBytes;
   }
 
-  /** null: there is nothing to read, or something else took its place where others may write. */
-  static async open({ path, inode, tree }: ServableShare): Promise<OldCopy | null> {
+  /** null if there is nothing to read, or another file replaced it in a directory that other users can write. */
+  static async open({ path, inode, tree }: ServableShare): Promise<Basis | null> {
     if (tree) {
       const directory = await HeldDirectory.again({ path, inode }).catch(() => null);
       const index = readTreeIndex(tree);
       const source = directory && new TreeSource(directory, index);
-      return source && new OldCopy(directory.handle, index.sizeBytes, { directory, index, source });
+      return source && new Basis(directory.handle, index.sizeBytes, { directory, index, source });
     }
     const handle = await openInPlace(path, constants.O_RDONLY).catch(() => null);
     const stats = await handle?.stat();
-    if (handle && stats?.isFile()) return new OldCopy(handle, stats.size, null);
+    if (handle && stats?.isFile()) return new Basis(handle, stats.size, null);
     await handle?.close();
     return null;
   }
@@ -67,7 +67,7 @@ export class OldCopy {
     return true;
   }
 
-  /** Where these bytes are, looked for around `near` first; null: nowhere. */
+  /** The position of these bytes, searched around `near` first; null if they are not found. */
   async find(bytes: Buffer, near: number, signal: AbortSignal): Promise<number | null> {
     const from = Math.max(0, near - NEAR_BYTES);
     const to = Math.min(this.sizeBytes, near + NEAR_BYTES);

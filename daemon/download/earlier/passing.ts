@@ -1,31 +1,31 @@
-// Takes pieces from an older copy through the memory for arriving content. So each is read once: it is hashed there by itself, and then
-// for the whole, if those before it are here.
+// Streams pieces from the basis through receive slots, so that one read serves both the piece hash and the whole-file
+// hash.
 import type { PieceFile } from '../../disk/piece-file.ts';
 import { UPDATE_SLOTS_HELD_MAX } from '../../disk/whole-hash.ts';
 import type { Guess } from '../../pieces/guesses.ts';
 import { SLOT_SIZE_MAX, type Slot, type SlotPool } from '../../transfer/slots.ts';
 import { allSettled } from '../../tree/make-entries.ts';
 
-/** Pieces under way at once: the disk and whoever hashes both have something to do. */
+/** Pieces in flight, to keep both the disk and the hashing thread busy. */
 const LANES = 3;
-/** Whoever hashes the whole may be so far behind. Then it is waited for: what it does not take from memory is read twice. */
+/** The whole-file hash may lag by this many pieces. Then it is waited for, since it would otherwise read them twice. */
 const BEHIND_MAX = UPDATE_SLOTS_HELD_MAX - LANES;
 
-/** A piece is here now, and was not before. Its bytes may still be in memory, until `done` is called. */
+/** Called for each newly verified piece. Its slot, if any, stays valid until `done` is called. */
 export type OnGained = (piece: number, slot: Slot | null, done: () => void) => void;
 
 export interface Passage {
   readonly pool: SlotPool;
   readonly file: PieceFile;
-  /** Fills the memory with what may be the piece. @returns false: it cannot be read. */
+  /** Fills the slot with a candidate for the piece. @returns false: it cannot be read. */
   readonly read: (guess: Guess, into: Uint8Array) => Promise<boolean>;
-  /** Whether that is the piece: it is kept then. */
+  /** Verifies the candidate, and keeps it if it matches. */
   readonly check: (guess: Guess, slot: Slot) => Promise<boolean>;
   readonly onGained: OnGained;
   readonly signal: AbortSignal;
 }
 
-/** Larger ones do not fit the memory. */
+/** Whether the pieces fit into a slot. */
 export function canPass({ content }: PieceFile): boolean {
   return content.manifest.pieceSize <= SLOT_SIZE_MAX;
 }
@@ -53,7 +53,7 @@ export async function passPieces(guesses: readonly Guess[], passage: Passage): P
       const slot = await takeSlot(pool, size);
       try {
         const isRight = (await read(guess, slot.bytes.subarray(0, size))) && (await check(guess, slot));
-        // They are told in their order, which is that of the whole hash.
+        // Report in file order, which the whole-file hash needs.
         await before;
         if (isRight) tell(guess.piece, slot);
         else pool.give(slot);

@@ -1,5 +1,5 @@
-// Makes pieces of a new version from an older copy and what differs, a few kilobytes each. Somebody who has a piece says what it is made of;
-// what of that lies in the older copy, near where it was, is taken from there, and only the rest is asked for.
+// Rebuilds changed pieces from the basis. A peer sends a piece's chunk signatures, matching chunks are copied from near
+// their old position, and only the remaining byte ranges are fetched.
 import {
   type Chunk,
   decodeOutline,
@@ -15,25 +15,25 @@ import type { Run } from '../../pieces/guesses.ts';
 import type { SlotPool } from '../../transfer/slots.ts';
 import { allSettled } from '../../tree/make-entries.ts';
 import { checkPieces, writePiece } from '../part-file.ts';
-import type { DetailLinks } from './detail-links.ts';
-import type { OldCopy } from './old-copy.ts';
+import type { DeltaLinks } from './detail-links.ts';
+import type { Basis } from './old-copy.ts';
 import { canPass, type OnGained, takeSlot } from './passing.ts';
 
-/** Pieces that are asked about at once, and their bytes in memory. */
+/** Limits on the pieces in flight and their bytes. */
 const LANES_MAX = 16;
 const BYTES_AT_ONCE = 16 * 1024 * 1024;
-/** Bytes before and behind where a piece was in which its chunks are looked for. */
+/** Bytes before and after a piece's old position in which its chunks are searched. */
 const NEAR_BYTES = 128 * 1024;
-/** Of one piece: chunks that are new are not looked for one by one. */
+/** Searches per piece, so that new chunks are not searched for one by one. */
 const SEARCHES_MAX = 32;
-/** Of each round: through all of the copy. */
+/** Searches of the whole basis per round. */
 const FAR_SEARCHES_MAX = 4;
 /** Of a directory, files of one piece may have moved differently. */
 const SHIFTS_MAX = 32;
 
-export interface PatchingParts {
-  readonly links: DetailLinks;
-  readonly old: OldCopy;
+export interface PatcherParts {
+  readonly links: DeltaLinks;
+  readonly old: Basis;
   readonly file: PieceFile;
   readonly disk: PieceDisk;
   readonly pool: SlotPool;
@@ -43,32 +43,32 @@ export interface PatchingParts {
 /** Fills `into` with what may be the piece. @returns false: it cannot be made here. */
 type Make = (piece: number, into: Buffer) => Promise<boolean>;
 
-/** Bytes of the older copy, in memory. */
+/** A range of the basis, in memory. */
 interface Window {
   readonly from: number;
   readonly bytes: Buffer;
 }
 
-export class Patching {
-  readonly #parts: PatchingParts;
+export class Patcher {
+  readonly #parts: PatcherParts;
   #farSearches = 0;
   /** For received parts, of a piece each. */
   readonly #spare: Buffer[] = [];
 
-  constructor(parts: PatchingParts) {
+  constructor(parts: PatcherParts) {
     this.#parts = parts;
   }
 
-  /** Whether there is somebody to ask. */
+  /** Whether a peer supports delta transfer. */
   async isReady(): Promise<boolean> {
     const { links, file } = this.#parts;
     return file.content.manifest.pieceSize <= OUTLINED_PIECE_SIZE_MAX && (await links.isReady());
   }
 
   /**
-   * @param runs where content may lie in the older copy; else it is looked for where it is now.
-   * @param onGained hears of each piece that is in the file now. Of the others the older copy has hardly anything.
-   * @returns those pieces.
+   * @param runs where content may be in the basis; otherwise its new position is tried.
+   * @param onGained called for each rebuilt piece. The basis has almost nothing of the others.
+   * @returns the rebuilt pieces.
    */
   async patch(pieces: readonly number[], runs: readonly Run[], onGained: OnGained): Promise<number[]> {
     this.#farSearches = FAR_SEARCHES_MAX;
@@ -93,7 +93,7 @@ export class Patching {
     return made;
   }
 
-  /** In the memory where the hash of the whole finds it, too. @returns whether it is right. */
+  /** Builds the piece in a slot, which the whole-file hash reads too. @returns whether it is right. */
   readonly #keepSmall = async (piece: number, make: Make, onGained: OnGained): Promise<boolean> => {
     const { file, disk, pool } = this.#parts;
     const { size } = file.place(piece);
@@ -135,7 +135,7 @@ export class Patching {
     return bytesOf(missing) <= size / 2 && (await this.#receive(piece, into, missing));
   }
 
-  /** Into memory of its own: what still comes after somebody was given up must not land where another piece lies by then. */
+  /** Uses a private buffer: late data from a peer that timed out must not overwrite another piece. */
   async #receive(piece: number, into: Buffer, parts: Parts): Promise<boolean> {
     const { links, file } = this.#parts;
     const received = this.#spare.pop() ?? Buffer.allocUnsafe(file.content.manifest.pieceSize);
@@ -145,7 +145,7 @@ export class Patching {
     return true;
   }
 
-  /** Somewhere in the whole copy, as a shift. */
+  /** Searches the whole basis, and returns the shift. */
   async #searchFar(chunk: Chunk, position: number): Promise<number | null> {
     const { old, signal } = this.#parts;
     if (this.#farSearches-- <= 0 || isPlain(chunk.mark)) return null;
@@ -155,14 +155,14 @@ export class Patching {
     return found !== null && (await old.read(bytes, found)) && isChunk(bytes, chunk) ? found - at : null;
   }
 
-  /** Fills in what the older copy has. @returns the rest. */
+  /** Copies the chunks that the basis has. @returns the rest. */
   async #takeKnown(
     chunks: readonly Chunk[],
     into: Buffer,
     { position, shifts }: { position: number; shifts: readonly number[] },
   ): Promise<Parts> {
     const { old } = this.#parts;
-    // Mostly all but a few chunks lie there: they are in their place at once.
+    // Usually all but a few chunks have this shift, so one read puts them in place.
     const likely = shifts[0]!;
     const window = await this.#read(position + likely, into);
     const found: (number | null)[] = [];
@@ -217,7 +217,7 @@ export class Patching {
     return null;
   }
 
-  /** null: the older copy does not go that far. */
+  /** null if the basis is too short. */
   async #bytesAt(position: number, size: number, { from, bytes }: Window): Promise<Buffer | null> {
     if (position >= from && position + size <= from + bytes.length) {
       return bytes.subarray(position - from, position - from + size);
@@ -226,7 +226,7 @@ export class Patching {
     return (await this.#parts.old.read(other, position)) ? other : null;
   }
 
-  /** Reads what the older copy has there, to where it would lie in `into`. */
+  /** Reads this range of the basis to its offset in `into`. */
   async #read(position: number, into: Buffer): Promise<Window> {
     const { old } = this.#parts;
     const from = Math.min(old.sizeBytes, Math.max(0, position));
@@ -236,7 +236,7 @@ export class Patching {
   }
 }
 
-/** Where else in the window the chunk lies, as a shift. */
+/** The shift at which the window contains the chunk. */
 function search(chunk: Chunk, at: number, { from, bytes }: Window): number | null {
   const found = findChunk(chunk, bytes);
   return found === null ? null : from + found - at;

@@ -1,5 +1,5 @@
-// Before a download asks anybody: what this daemon shares under the same name already, an earlier version mostly, is looked through for
-// its pieces; or the same content under another name, when the file was renamed. It is only read.
+// The entry point of delta transfer. Before a download joins the swarm, it reuses pieces of a local basis: usually an
+// earlier version, or the same content under another name. The basis is only read.
 import { isMtError } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
 import { decodeManifest } from '../../../codec/manifest.ts';
@@ -10,28 +10,28 @@ import { fileError } from '../../system/disk-error.ts';
 import type { LocatedFile, SharePort } from '../../transfer/ports.ts';
 import { type OpenContext, versionRef } from '../context.ts';
 import { fetchInto } from '../piece-fetch.ts';
-import { DetailLinks } from './detail-links.ts';
-import { Lending } from './lending.ts';
-import { OldCopy } from './old-copy.ts';
+import { DeltaLinks } from './detail-links.ts';
+import { BasisReferences } from './lending.ts';
+import { Basis } from './old-copy.ts';
 import type { OnGained } from './passing.ts';
-import { Patching } from './patching.ts';
-import { reuseOldCopy } from './reuse.ts';
+import { Patcher } from './patching.ts';
+import { reuseBasis } from './reuse.ts';
 
-/** Without a piece for so long, the download goes on like others. */
+/** After this long without a piece, the download continues as an ordinary one. */
 const PATIENCE_MS = 5_000;
 
 interface ReuseCall {
-  /** The copy to look through, if any. */
+  /** The local copy to search, if any. */
   readonly basis: ServableShare | null;
-  /** Hears of each piece that is there as well now. */
+  /** Called for each newly verified piece. */
   readonly onGained: OnGained;
   readonly signal: AbortSignal;
   readonly located: LocatedFile | null;
 }
 
 /**
- * @param opened the download's file, and the pieces that are in it.
- * @returns bytes that some of them took from peers; of a directory, what its older copy lends until the end.
+ * @param opened the download's file and its verified pieces.
+ * @returns the bytes fetched from peers and, for a directory, the references into its basis.
  * @throws MtError DISK_FULL, PERMISSION
  */
 export async function reuseEarlier(
@@ -39,20 +39,20 @@ export async function reuseEarlier(
   record: DownloadRecord,
   { file, verified }: { file: PieceFile; verified: readonly number[] },
   { basis, onGained, signal, located }: ReuseCall,
-): Promise<{ bytesFetched: number; lending: Lending | null }> {
+): Promise<{ bytesFetched: number; references: BasisReferences | null }> {
   const { manifest, manifestHash } = file.content;
   const isWhole = verified.length === manifest.pieceCount;
   const share = isWhole ? null : basis;
-  const old = share && (await OldCopy.open(share));
-  if (!share || !old) return { bytesFetched: 0, lending: null };
+  const old = share && (await Basis.open(share));
+  if (!share || !old) return { bytesFetched: 0, references: null };
   const { disk, pool } = context.resources;
   const stepsAside = share.path === record.destination;
   const wanted = { file: versionRef(record), manifest, manifestHash, peer: record.peer };
-  // They are dialled while the old copy is looked at.
-  const links = new DetailLinks(context, wanted, located);
+  // Peers are dialled while the basis is searched.
+  const links = new DeltaLinks(context, wanted, located);
   const giveUp = () => links.giveUp();
   signal.addEventListener('abort', giveUp, { once: true });
-  const patching = new Patching({ links, old, file, disk, pool, signal });
+  const patcher = new Patcher({ links, old, file, disk, pool, signal });
   let bytesFetched = 0;
   const fetch = async (pieces: readonly number[]): Promise<boolean> => {
     const request = { ...wanted, pieces, partPath: record.partPath, signal, onNews: () => {} };
@@ -61,27 +61,27 @@ export async function reuseEarlier(
       return true;
     } catch (error) {
       if (isMtError(error, 'DISK_FULL', 'PERMISSION') || !isMtError(error)) throw error;
-      return false; // who can be asked, and why not, is told by the download itself
+      return false; // the download itself reports unreachable peers
     }
   };
-  let lending: Lending | null = null;
+  let references: BasisReferences | null = null;
   try {
-    if (old.tree && manifest.treeSize) lending = await Lending.of(old, { file, disk, stepsAside });
-    // It closes the old copy with itself.
-    if (lending) await file.borrow(lending);
+    if (old.tree && manifest.treeSize) references = await BasisReferences.of(old, { file, disk, stepsAside });
+    // The file closes the basis.
+    if (references) await file.borrow(references);
     const oldManifest = decodeManifest(share.manifest);
-    await reuseOldCopy({ old, lending, oldManifest, file, disk, verified, fetch, patching, onGained, pool, signal });
-    return { bytesFetched: bytesFetched + links.bytesFetched, lending };
+    await reuseBasis({ old, references, oldManifest, file, disk, verified, fetch, patcher, onGained, pool, signal });
+    return { bytesFetched: bytesFetched + links.bytesFetched, references };
   } catch (error) {
     throw isMtError(error) ? error : fileError(error, record.partPath);
   } finally {
     signal.removeEventListener('abort', giveUp);
     links.close();
-    if (!lending) await old.close();
+    if (!references) await old.close();
   }
 }
 
-/** What is most like it of all that is here. */
+/** The local copy that is most likely to resemble the content. */
 export function findCopy(shares: SharePort, file: FileRef, manifestHash: Uint8Array): ServableShare | null {
   const { groupId } = file;
   for (const fileName of [file.fileName, ...shares.namesOf(groupId, manifestHash)]) {

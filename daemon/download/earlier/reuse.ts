@@ -1,6 +1,6 @@
-// What an older copy on this disk saves of a download. First the pieces that it has by their hashes, and in a directory by the list of its
-// files. Then those that moved because something was put in or taken out: a few missing pieces are fetched, and where their ends lie in the
-// old copy tells where their neighbours are. Nothing that is fetched is fetched in vain, and no peer needs to know of any of this.
+// Finds a download's pieces in its basis: first by piece hash and, in a directory, by file list. To find data that an
+// insertion or deletion shifted, it fetches a few missing pieces and searches the basis for their ends, which locates
+// their neighbours. The probes are needed pieces, and any peer can serve them.
 import { isMtError } from '../../../codec/errors.ts';
 import { type Manifest, pieceSha256 } from '../../../codec/manifest.ts';
 import { decodeTree } from '../../../codec/tree.ts';
@@ -20,17 +20,17 @@ import {
 import type { SlotPool } from '../../transfer/slots.ts';
 import { allSettled } from '../../tree/make-entries.ts';
 import { checkPieces, writePiece } from '../part-file.ts';
-import type { Lending } from './lending.ts';
-import type { OldCopy } from './old-copy.ts';
+import type { BasisReferences } from './lending.ts';
+import type { Basis } from './old-copy.ts';
 import { canPass, type OnGained, passPieces } from './passing.ts';
-import type { Patching } from './patching.ts';
+import type { Patcher } from './patching.ts';
 
 const MIB = 1024 * 1024;
 /** Copied, then hashed together. */
 const BATCH_BYTES_MAX = 16 * MIB;
 /** Fewer missing pieces in a row are simply fetched. */
 const STRETCH_MIN = 4;
-/** Of each stretch, fetched at once to find out where the rest is: twice as many in each round. */
+/** Probes per range of missing pieces. Their number doubles in each round. */
 const PROBES_MAX = 16;
 /** Of each stretch, asked about at once in the first round. */
 const PATCHED_FIRST = 4;
@@ -38,14 +38,14 @@ const PATCHED_FIRST = 4;
 const REST_BYTES_MAX = 2 * MIB;
 /** Rounds without a find after which the rest counts as new. */
 const DRY_ROUNDS_MAX = 2;
-/** Bytes by which a place is recognised, and how far from a piece's end they are taken when those at the end are new. */
+/** The length of a search pattern, and its distance from the piece's end when the bytes at the end are new. */
 const MARK_BYTES = 256;
 const MARK_DISTANCES = [0, 4 * 1024, 32 * 1024] as const;
 
 export interface ReuseParts {
-  readonly old: OldCopy;
-  /** Of directories: what it has is lent, and not copied. */
-  readonly lending: Lending | null;
+  readonly old: Basis;
+  /** For directories, whose pieces are referenced instead of copied. */
+  readonly references: BasisReferences | null;
   readonly oldManifest: Manifest;
   readonly file: PieceFile;
   readonly disk: PieceDisk;
@@ -53,15 +53,15 @@ export interface ReuseParts {
   readonly verified: readonly number[];
   /** Gets these from peers into `file`. @returns whether all came. */
   readonly fetch: (pieces: readonly number[]) => Promise<boolean>;
-  /** Makes pieces of the old copy and what differs. */
-  readonly patching: Patching;
-  /** This piece is here now, and was not before: copied, lent or fetched. */
+  /** Rebuilds pieces from the basis and a delta. */
+  readonly patcher: Patcher;
+  /** Called for each newly verified piece, whether copied, referenced or fetched. */
   readonly onGained: OnGained;
   readonly pool: SlotPool;
   readonly signal: AbortSignal;
 }
 
-export async function reuseOldCopy(parts: ReuseParts): Promise<void> {
+export async function reuseBasis(parts: ReuseParts): Promise<void> {
   await new Reuse(parts).run();
 }
 
@@ -70,11 +70,11 @@ class Reuse {
   readonly #missing: Set<number>;
   /** Of those, what is being taken by its hashes. */
   readonly #coming = new Set<number>();
-  /** These have the list of a directory, which is read from the file itself. */
+  /** The pieces that hold a directory's tree document, which is read from the part file. */
   readonly #listPieces: number;
-  /** Where files of a directory may lie in the old one. */
+  /** Where a directory's files may be in the basis. */
   #runs: readonly Run[] = [];
-  /** Somebody was asked what these are made of. */
+  /** Pieces whose chunk signatures were requested. */
   readonly #asked = new Set<number>();
 
   constructor(parts: ReuseParts) {
@@ -86,33 +86,33 @@ class Reuse {
   }
 
   async run(): Promise<void> {
-    const { old, oldManifest, file, patching } = this.#parts;
+    const { old, oldManifest, file, patcher } = this.#parts;
     const same = guessByHash(listOf(file.content.manifest), listOf(oldManifest));
     if (old.tree && this.#listPieces > 0) await this.#takeListed(same);
-    // At once: what changed is there when the hash of the whole comes to it, which then reads nothing again.
+    // Concurrently, so that changed pieces are there when the whole-file hash reaches them and nothing is read twice.
     await allSettled([this.#takeSame(same), this.#patchMeanwhile()]);
     if (this.#missing.size === 0) return;
-    if (await patching.isReady()) await this.#patchRest();
+    if (await patcher.isReady()) await this.#patchRest();
     else await this.#followMoves();
   }
 
   /**
-   * Once the list of the new directory is here, it says where most of its files were. So it comes first, and the others in their order:
-   * what is taken behind a gap is read again for the hash of the whole.
+   * The tree document locates most files in the basis, so it is fetched first. The rest is taken in order, since pieces
+   * after a gap are read again for the whole-file hash.
    */
   async #takeListed(same: readonly Guess[]): Promise<void> {
-    const { old, file, fetch, patching } = this.#parts;
+    const { old, file, fetch, patcher } = this.#parts;
     const missing = () => this.#sorted().filter((piece) => piece < this.#listPieces);
     await this.#take(same.filter(({ piece }) => piece < this.#listPieces));
-    const isPatching = missing().length > 0 && (await patching.isReady());
-    if (isPatching) await patching.patch(missing(), [], this.#onGained);
+    const isPatching = missing().length > 0 && (await patcher.isReady());
+    if (isPatching) await patcher.patch(missing(), [], this.#onGained);
     const first = missing();
     if (first.length > 0 && !(await fetch(first))) return;
     this.#gain(first);
     const document = new Uint8Array(file.content.manifest.treeSize!);
     await file.readAll(document, 0);
     const files = listedFiles(document);
-    if (!files) return; // said when it is unpacked
+    if (!files) return; // reported when it is unpacked
     this.#runs = guessByList(files, listedFiles(old.tree!.index.document)!);
     const byHash = new Map(same.map(({ piece, runs }) => [piece, runs]));
     const [guesses, gaps]: [Guess[], number[]] = [[], []];
@@ -132,7 +132,7 @@ class Reuse {
   }
 
   async #patchMeanwhile(): Promise<void> {
-    if (this.#sorted().length > 0 && (await this.#parts.patching.isReady())) await this.#patchRest();
+    if (this.#sorted().length > 0 && (await this.#parts.patcher.isReady())) await this.#patchRest();
   }
 
   #isLeft(piece: number): boolean {
@@ -143,9 +143,9 @@ class Reuse {
     return [...this.#missing].filter((piece) => !this.#coming.has(piece)).sort((a, b) => a - b);
   }
 
-  /** What differs within pieces; and where the ends of those lie in the old copy tells where moved ones are. */
+  /** Patches changed pieces. The position of their ends in the basis also locates shifted ones. */
   async #patchRest(): Promise<void> {
-    const { patching, file, old, signal } = this.#parts;
+    const { patcher, file, old, signal } = this.#parts;
     const isDue = (piece: number) => !this.#asked.has(piece) && file.place(piece).position < old.sizeBytes;
     for (let [each, dry] = [PATCHED_FIRST, 0]; dry < DRY_ROUNDS_MAX && !signal.aborted; each *= 2) {
       const probes = probesIn(stretchesOf(this.#sorted().filter(isDue), 1), each);
@@ -156,19 +156,19 @@ class Reuse {
     }
     const rest = this.#sorted();
     const bytes = rest.reduce((sum, piece) => sum + file.place(piece).size, 0);
-    if (bytes <= REST_BYTES_MAX) await patching.fetch(rest, this.#onGained);
+    if (bytes <= REST_BYTES_MAX) await patcher.fetch(rest, this.#onGained);
   }
 
   async #patch(pieces: readonly number[]): Promise<number[]> {
     for (const piece of pieces) this.#asked.add(piece);
-    return await this.#parts.patching.patch(pieces, this.#runs, this.#onGained);
+    return await this.#parts.patcher.patch(pieces, this.#runs, this.#onGained);
   }
 
   async #followBoth(probe: number): Promise<number> {
     return (await this.#follow(probe, 1)) + (await this.#follow(probe, -1));
   }
 
-  /** From daemons that cannot tell what a piece is made of. */
+  /** The fallback for peers without delta transfer. */
   async #followMoves(): Promise<void> {
     const { fetch, signal } = this.#parts;
     for (let [each, dry] = [1, 0]; dry < DRY_ROUNDS_MAX && !signal.aborted; each = Math.min(2 * each, PROBES_MAX)) {
@@ -183,12 +183,15 @@ class Reuse {
     }
   }
 
-  /** Takes the neighbours of a piece, one after the other, from where its end (or beginning) lies in the old copy. @returns how many. */
+  /**
+   * Takes a piece's neighbours one by one, starting from where its end (or start) is in the basis.
+   * @returns how many.
+   */
   async #follow(probe: number, direction: 1 | -1): Promise<number> {
     if (!this.#isLeft(probe + direction)) return 0;
     const { file } = this.#parts;
     const shift = await this.#shiftOf(probe, direction);
-    // Its hash has said already whether it lies just there.
+    // That position was already tried by hash.
     if (shift === null || this.#isToldByHash(shift)) return 0;
     let [taken, batch] = [0, 1];
     for (let next = probe + direction; this.#isLeft(next); batch *= 2) {
@@ -226,13 +229,13 @@ class Reuse {
     return null;
   }
 
-  /** Keeps pieces that are right where they may be. @returns how many. */
+  /** Verifies the guesses and keeps the pieces that match. @returns how many. */
   async #take(guesses: readonly Guess[]): Promise<number> {
-    const { lending, pool, signal } = this.#parts;
+    const { references, pool, signal } = this.#parts;
     const due = guesses.filter(({ piece }) => this.#missing.has(piece));
-    const isLent = ({ piece }: Guess) => lending !== null && piece >= this.#listPieces;
-    await this.#copyAll(due.filter((guess) => !isLent(guess)));
-    await lending?.take(due.filter(isLent), { pool, signal, onGained: this.#onGained });
+    const isReferenced = ({ piece }: Guess) => references !== null && piece >= this.#listPieces;
+    await this.#copyAll(due.filter((guess) => !isReferenced(guess)));
+    await references?.take(due.filter(isReferenced), { pool, signal, onGained: this.#onGained });
     return due.filter(({ piece }) => !this.#missing.has(piece)).length;
   }
 

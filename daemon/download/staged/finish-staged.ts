@@ -1,4 +1,4 @@
-// Gives a complete staged download its destination. The content is durable before it has that name.
+// Moves a complete staged download to its destination. The content is durable before the rename.
 import { lstat, rename, unlink } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { syncDirectory } from '../../../codec/system/durable.ts';
@@ -27,7 +27,7 @@ export async function finishFile({ destination, partPath }: DownloadRecord, open
 
 /**
  * Closes the download. The new directory shares no file with its basis, which stays the folder's.
- * @returns its tree index. @throws the signal's reason; LentChanged if the basis changed meanwhile.
+ * @returns its tree index. @throws the signal's reason; BasisChanged if the basis changed meanwhile.
  */
 export async function finishDirectory(
   record: DownloadRecord,
@@ -43,7 +43,7 @@ export async function finishDirectory(
     const staging = { parent, name: name + UNPACK_SUFFIX, inode: null };
     const call = { onMade: () => {}, isCancelled: () => signal.aborted, requireRoom };
     const unpacked = await blamingPublisher(record, () =>
-      unpackTree(packedOf(record, open.file.fd), open.lending?.asTwins(false) ?? null, staging, call),
+      unpackTree(packedOf(record, open.file.fd), open.references?.asTwins(false) ?? null, staging, call),
     );
     if (!unpacked) throw signal.reason;
     const root = await parent.enter(staging.name);

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { DownloadRow } from '../../../codec/control-api.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { decodeManifest } from '../../../codec/manifest.ts';
-import { LentChanged } from '../../disk/lender.ts';
+import { BasisChanged } from '../../disk/lender.ts';
 import { LocalContents } from '../../peer/local-contents.ts';
 import type { DownloadRecord } from '../../store/download-store.ts';
 import type { ServableShare } from '../../store/share-store.ts';
@@ -168,7 +168,7 @@ export class StagedDownload {
       await rm(this.#context.mapPath(record), { force: true });
       return { manifest: record.manifest, attributes: open.attributes, tree };
     } catch (error) {
-      if (error instanceof LentChanged) return null;
+      if (error instanceof BasisChanged) return null;
       throw error;
     } finally {
       this.#open = null;
