@@ -47,7 +47,29 @@ function textsOf(folder: Folder): (string | null)[] {
   return Object.values(folder.content());
 }
 
+// The longest cases come first, so that the others run beside them.
 runSideBySide('folder edits', [
+  {
+    name: 'the archive keeps no version that the trackers have forgotten',
+    async run(scene) {
+      const [a, b] = await scene.join();
+      await b.sync();
+      // upload_file has no debounce to wait for.
+      for (let save = 0; save <= 260; save++) {
+        a.write({ f: `save ${save}` });
+        await a.member.ok('upload_file', a.path('f'), a.group, '--replace');
+        await b.untilHas('f', `save ${save}`);
+      }
+      const restorable = (await a.versionsOf('f')).length - 1;
+      assert.ok(restorable < 260, 'the trackers keep fewer versions than were saved');
+      const archived = () =>
+        readdirSync(b.path(ARCHIVE), { recursive: true, encoding: 'utf8' }).filter((path) =>
+          b.read(join(ARCHIVE, path))?.startsWith('save '),
+        ).length;
+      await until(`at most ${restorable} are archived`, () => archived() <= restorable, { everyMs: 500 });
+      assert.ok(archived() > 0);
+    },
+  },
   {
     name: 'a member who saves every 1.5 s for 36 s and then restarts the daemon keeps the last save',
     async run(scene) {
@@ -407,27 +429,6 @@ m[:] = b'2222'`;
       a.write({ 'DIR/a.txt': 'two' });
       await expectEverywhere([a, b], { 'DIR/a.txt': 'two' });
       assert.equal(await a.listed(), ['DIR/a.txt']);
-    },
-  },
-  {
-    name: 'the archive keeps no version that the trackers have forgotten',
-    async run(scene) {
-      const [a, b] = await scene.join();
-      await b.sync();
-      // upload_file has no debounce to wait for.
-      for (let save = 0; save <= 260; save++) {
-        a.write({ f: `save ${save}` });
-        await a.member.ok('upload_file', a.path('f'), a.group, '--replace');
-        await b.untilHas('f', `save ${save}`);
-      }
-      const restorable = (await a.versionsOf('f')).length - 1;
-      assert.ok(restorable < 260, 'the trackers keep fewer versions than were saved');
-      const archived = () =>
-        readdirSync(b.path(ARCHIVE), { recursive: true, encoding: 'utf8' }).filter((path) =>
-          b.read(join(ARCHIVE, path))?.startsWith('save '),
-        ).length;
-      await until(`at most ${restorable} are archived`, () => archived() <= restorable, { everyMs: 500 });
-      assert.ok(archived() > 0);
     },
   },
 ]);

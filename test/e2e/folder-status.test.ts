@@ -113,10 +113,10 @@ testInScene('at the metadata limit, intermediate versions are forgotten before a
   const [a, b] = await scene.pair({ deleted: 'the only copy' });
   a.remove('deleted');
   await expectEverywhere([a, b], {});
-  // The manifest of each version takes 6.5 KB.
-  const saves = 14;
+  // The manifest of each version takes 16 KB.
+  const saves = 6;
   for (let save = 0; save < saves; save++) {
-    makeFile(a.path('large'), 8 * MIB + save, 'large');
+    makeFile(a.path('large'), 20 * MIB + save, 'large');
     await a.ok('wait', '--everyone');
   }
   assert.ok((await a.versionsOf('large')).length < saves, 'the limit was reached');
