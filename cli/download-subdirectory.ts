@@ -20,7 +20,7 @@ const NEVER_FETCHED = /(^|\/)(\.git|\.mt-kept)(\/|$)/i;
 export interface SubdirectoryRequest {
   readonly group_id: string;
   readonly path: string;
-  /** Absolute. An existing directory, or one with a closing slash, receives the subdirectory under its own name. */
+  /** Absolute. An existing directory, or one with a closing slash, receives the subdirectory under its own name, unless it is an earlier copy of it. */
   readonly destination: string;
   readonly force: boolean;
   readonly detach: boolean;
@@ -61,12 +61,17 @@ export async function downloadSubdirectory(
   const isSafe = (entry: Entry) =>
     !NEVER_FETCHED.test(inner(entry)) && (entry.kind !== 'link' || isInsideLink(inner(entry), entry.target));
   const entries = below.filter(isSafe);
-  const root = makeRoot(request);
+  const listed = (await ask('list_files', { group_id })).files;
+  const held = new Map(listed.filter(({ outdated }) => !outdated).map(({ file_name, path }) => [file_name, path]));
+  const places = new Map(listed.map(({ file_name, path }) => [file_name, path]));
+  const isEarlierCopy = (directory: string) =>
+    entries.some((entry) => places.get(fileNameOfPath(entry.path)) === join(directory, inner(entry)));
+  const root = makeRoot(request, isEarlierCopy);
   const placeOf = (entry: Entry) => join(root, inner(entry));
   // Sorted by path, so a parent comes first. Links come last: nothing is written through one.
   for (const entry of entries) if (entry.kind === 'directory') makeDirectory(placeOf(entry));
   const files = entries.filter(({ kind }) => kind === 'file' || kind === 'bundle');
-  const totals = await downloadFiles(ask, request, { files, placeOf, onProgress });
+  const totals = await downloadFiles(ask, request, { files, held, placeOf, onProgress });
   for (const entry of entries) if (entry.kind === 'link') makeLink(placeOf(entry), entry.target);
   const skipped = below.filter((entry) => !isSafe(entry));
   const warning = skipped[0]
@@ -90,6 +95,8 @@ export function subdirectoryText({ state, destination, files, size }: FetchedSub
 
 interface FilePlan {
   readonly files: readonly Entry[];
+  /** Where the daemon has the current version, by file name. */
+  readonly held: ReadonlyMap<string, string | undefined>;
   readonly placeOf: (entry: Entry) => string;
   readonly onProgress: (progress: TransferProgress) => void;
 }
@@ -97,7 +104,7 @@ interface FilePlan {
 async function downloadFiles(
   ask: Ask,
   { group_id, force, detach, peer }: SubdirectoryRequest,
-  { files, placeOf, onProgress }: FilePlan,
+  { files, held, placeOf, onProgress }: FilePlan,
 ): Promise<Pick<FetchedSubdirectory, 'size' | 'bytes_fetched' | 'state' | 'warning'>> {
   const size = files.reduce((sum, file) => sum + file.size, 0);
   const totals = {
@@ -106,8 +113,6 @@ async function downloadFiles(
     state: 'complete' as FetchedSubdirectory['state'],
     warning: null as string | null,
   };
-  const listed = (await ask('list_files', { group_id })).files;
-  const held = new Map(listed.filter(({ outdated }) => !outdated).map(({ file_name, path }) => [file_name, path]));
   let bytesDone = 0;
   const download = async (file: Entry) => {
     const [file_name, destination] = [fileNameOfPath(file.path), placeOf(file)];
@@ -150,10 +155,11 @@ async function downloadFiles(
   throw new MtError(first.code, message, first.suggestion);
 }
 
-function makeRoot({ destination, path }: SubdirectoryRequest): string {
+function makeRoot({ destination, path }: SubdirectoryRequest, isEarlierCopy: (directory: string) => boolean): string {
   return onDisk(destination, () => {
     if (destination.endsWith('/') && !statSync(destination, { throwIfNoEntry: false })) mkdirSync(destination);
-    const isParent = statSync(destination, { throwIfNoEntry: false })?.isDirectory();
+    const isDirectory = statSync(destination, { throwIfNoEntry: false })?.isDirectory();
+    const isParent = isDirectory && !isEarlierCopy(realpathSync(destination));
     const named = isParent ? join(destination, basename(path)) : destination;
     const root = join(realpathSync(dirname(named)), basename(named));
     makeDirectory(root);

@@ -238,6 +238,8 @@ runSideBySide('folder projects', [
       await a.ok('wait');
       await fetch();
       assert.equal([b.read('docs/a'), b.read('docs/new')], ['A2', 'N']);
+      const again = await b.ok('download_file', 'top/docs/', b.path('docs'));
+      assert.equal([again.destination, again.bytes_fetched], [b.path('docs'), 0]);
       b.write({ 'docs/a': 'my edit' });
       a.write({ 'top/docs/a': 'A3' });
       await a.ok('wait');
