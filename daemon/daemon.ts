@@ -17,10 +17,12 @@ import { FileHasher } from './disk/hash.ts';
 import { HashPool } from './disk/hash-pool.ts';
 import { Folders } from './folder/folders.ts';
 import { Modes } from './folder/modes.ts';
+import { FolderScrubber } from './folder/scrubber.ts';
 import type { DaemonArguments } from './process/arguments.ts';
 import { loadIdentity, openDataDir } from './process/data-dir.ts';
 import { findPlace } from './reachability.ts';
 import { Session } from './session.ts';
+import { PieceChecker } from './shares/care/check-pieces.ts';
 import { ShareKeeper } from './shares/care/keeper.ts';
 import { LostVersions } from './shares/lost-versions.ts';
 import { Shares } from './shares/registry.ts';
@@ -124,7 +126,7 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
     closers.push(() => session.close());
 
     const about = { ...place, version: VERSION, ...placesOf(args), startedAtMs, canMove: () => canMove(args, db) };
-    const sharing = startSharing({ args, pool, client, shares, dataPlane, log }, closers);
+    const sharing = startSharing({ args, pool, client, shares, folders, dataPlane, log }, closers);
     const modes = new Modes(folders, client);
     const context = { client, trust, session, ...sharing, folders, modes, outbox, dataPlane, settings, about };
     const stopAsked = Promise.withResolvers<void>();
@@ -167,6 +169,7 @@ function identityPort(
 interface SharingParts {
   readonly args: DaemonArguments;
   readonly pool: HashPool;
+  readonly folders: Folders;
   readonly client: TrackerClient;
   readonly shares: Shares;
   readonly dataPlane: DataPlane;
@@ -175,13 +178,20 @@ interface SharingParts {
 
 /** What makes single shares and looks after them. */
 function startSharing(parts: SharingParts, closers: (() => unknown)[]) {
-  const { args, pool, client, shares, dataPlane, log } = parts;
+  const { args, pool, client, shares, folders, dataPlane, log } = parts;
   const uploads = new Uploads({ shares, hasher: new FileHasher(pool), client });
   const directory = join(args.dataDir, 'repairs');
   const nowMs = () => client.clock.surelyMs();
   const keeper = new ShareKeeper({ shares, pool, dataPlane, directory, settings: args.scrub, nowMs, log });
   closers.push(() => keeper.close());
-  return { shares, uploads, keeper };
+  const { scrubbing } = keeper;
+  const folderScrubber = new FolderScrubber({
+    ...{ folders, log, checker: new PieceChecker(pool) },
+    settings: () => scrubbing.settings,
+    pace: (bytes) => scrubbing.pace(bytes),
+  });
+  closers.push(() => folderScrubber.close());
+  return { shares, uploads, keeper, folderScrubber };
 }
 
 function readTrackerInfo(path: string): TrackerInfo {

@@ -2,6 +2,7 @@
 import type { FileRef } from '../../codec/ids.ts';
 import type { Folders } from '../folder/folders.ts';
 import type { Modes } from '../folder/modes.ts';
+import type { FolderScrubber } from '../folder/scrubber.ts';
 import type { Place } from '../reachability.ts';
 import type { Session } from '../session.ts';
 import type { ShareKeeper } from '../shares/care/keeper.ts';
@@ -22,6 +23,7 @@ export interface ControlContext {
   readonly uploads: Uploads;
   readonly folders: Folders;
   readonly modes: Modes;
+  readonly folderScrubber: FolderScrubber;
   readonly outbox: Outbox;
   readonly dataPlane: DataPlane;
   readonly settings: SettingsStore;

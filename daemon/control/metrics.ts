@@ -20,7 +20,7 @@ export async function monitorDaemon(port: number, context: ControlContext): Prom
 }
 
 function describeDaemon({ gauge }: Metrics, context: ControlContext): void {
-  const { client, session, shares, outbox, uploads, keeper, folders, dataPlane } = context;
+  const { client, session, shares, outbox, uploads, keeper, folders, folderScrubber, dataPlane } = context;
   gauge({
     name: 'mt_peer_tracker_connected',
     help: '1 while the daemon has a link to a tracker',
@@ -84,7 +84,7 @@ function describeDaemon({ gauge }: Metrics, context: ControlContext): void {
       ];
     },
   });
-  describeShares(gauge, keeper, shares);
+  describeShares(gauge, keeper, folderScrubber, shares);
   describeKeeps(gauge, folders);
   gauge({
     name: 'mt_peer_queue_depth',
@@ -128,6 +128,7 @@ function describeKeeps(gauge: Metrics['gauge'], folders: ControlContext['folders
 function describeShares(
   gauge: Metrics['gauge'],
   keeper: ControlContext['keeper'],
+  folderScrubber: ControlContext['folderScrubber'],
   shares: ControlContext['shares'],
 ): void {
   gauge({
@@ -139,7 +140,7 @@ function describeShares(
     name: 'mt_peer_scrub_bytes_total',
     help: 'Content read again and compared',
     isCounter: true,
-    rows: single(() => keeper.status().bytes_checked),
+    rows: single(() => keeper.status().bytes_checked + folderScrubber.counters().bytes_checked),
   });
   gauge({
     name: 'mt_peer_scrub_pieces_total',
@@ -148,9 +149,10 @@ function describeShares(
     isCounter: true,
     rows: () => {
       const { pieces_damaged, pieces_repaired } = keeper.status();
+      const inFolders = folderScrubber.counters();
       return [
-        [{ what: 'damaged' }, pieces_damaged],
-        [{ what: 'repaired' }, pieces_repaired],
+        [{ what: 'damaged' }, pieces_damaged + inFolders.pieces_damaged],
+        [{ what: 'repaired' }, pieces_repaired + inFolders.pieces_repaired],
       ];
     },
   });

@@ -16,7 +16,7 @@ const COUNT_MS_MIN = 1_000;
 type Methods = 'show_shares' | 'wait_for_copies' | 'relocate' | 'scrub' | 'scrub_status';
 
 export function shareHandlers(context: ControlContext): Pick<Handlers<ControlApi>, Methods> {
-  const { client, shares, keeper, folders } = context;
+  const { client, shares, keeper, folders, folderScrubber } = context;
   return {
     show_shares: async ({ only_here, ...params }, { signal }) => {
       const singles = await listShares(shares);
@@ -49,12 +49,20 @@ export function shareHandlers(context: ControlContext): Pick<Handlers<ControlApi
     },
     scrub: async (params, { signal, emit }) => {
       const onProgress = (bytes_done: number, size: number) => emit({ bytes_done, size });
-      const { pieces, rotten } = await keeper.scrub(fileOf(params), { signal, onProgress });
+      const file = fileOf(params);
+      const inFolder = await folderScrubber.scrubNow(file, signal, onProgress).catch((error: unknown) => {
+        if (!shares.record(file)) throw error;
+        return null;
+      });
+      const single = !inFolder || shares.record(file) ? await keeper.scrub(file, { signal, onProgress }) : null;
+      const { pieces } = single ?? inFolder!;
+      const rotten = Math.max(single?.rotten ?? 0, inFolder?.damaged ?? 0);
       return { group_id: params.group_id, file_name: params.file_name, pieces, damaged_pieces: rotten };
     },
     scrub_status: ({ start }) => {
       if (start) keeper.scrubAll();
-      return keeper.status();
+      if (start) folderScrubber.askForAll();
+      return folderScrubber.addTo(keeper.status());
     },
   };
 }

@@ -72,6 +72,16 @@ export interface Intent {
   readonly effects: readonly Effect[];
 }
 
+/** Where the background scrub is. Times are Unix ms. */
+export interface ScrubCursor {
+  /** Of the current pass, or else of the latest one. The interval counts from here. */
+  beganAtMs: number;
+  /** When the latest finished pass began; 0 if there was none. */
+  previousAtMs: number;
+  /** The last path that the current pass has read; null if none is under way. */
+  after: string | null;
+}
+
 export interface Progress {
   /** Rises with every transaction that changes the base, in the marker first. 0: no marker was written yet. */
   generation: number;
@@ -90,6 +100,7 @@ export interface Progress {
   firstScan: 'new' | 'restored' | null;
   /** The folder has ended and its directory is missing, so the trackers do not count its contents. */
   isWithdrawn?: true;
+  scrub?: ScrubCursor;
 }
 
 export class FolderDb {

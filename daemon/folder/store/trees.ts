@@ -128,6 +128,11 @@ export class Trees implements TreeView {
     }
   }
 
+  /** The rows that follow a path ('' for the first ones). They are not cached, so the engine may run while the caller uses them. */
+  after(path: string, limit: number): Row[] {
+    return this.#select('(parent, name) > (?, ?) ORDER BY parent, name LIMIT ?', ...keyOf(path), limit);
+  }
+
   /** Changes some fields of a row. A row without any of the three entries is deleted. */
   update(path: string, change: Partial<Omit<Row, 'path'>>): Row {
     const before = this.get(path);

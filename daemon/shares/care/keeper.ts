@@ -64,6 +64,11 @@ export class ShareKeeper {
     return found;
   }
 
+  /** The settings and the rate limit of the background scrub, which folders share. */
+  get scrubbing(): Pick<Scrubber, 'settings' | 'pace'> {
+    return this.#scrubber;
+  }
+
   scrubAll(): void {
     this.#scrubber.askForAll();
     this.#repairer.retry();

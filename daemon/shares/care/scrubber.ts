@@ -126,6 +126,19 @@ export class Scrubber {
     return { pieces: shares.files.pieceCount(now), rotten: shares.files.rottenOf(now)?.count ?? 0 };
   }
 
+  /** Waits until the background rate allows reading this many bytes. */
+  async pace(bytes: number): Promise<void> {
+    const { signal } = this.#closing;
+    for (;;) {
+      const rate = rateNow(this.#settings, this.#parts.movingBytesPerS());
+      const waitMs = this.#pacer.waitMs(rate, performance.now());
+      if (waitMs === 0) break;
+      await sleep(waitMs, null, { signal, ref: false });
+    }
+    this.#pacer.spend(bytes);
+    signal.throwIfAborted();
+  }
+
   async close(): Promise<void> {
     this.#closing.abort();
     await this.#loop;
@@ -189,19 +202,9 @@ export class Scrubber {
   }
 
   async #inBackground(record: ShareRecord): Promise<void> {
-    const { signal } = this.#closing;
     const { groupId: group_id, fileName: file_name, sizeBytes: size } = record;
     this.#running = { group_id, file_name, bytes_done: 0, size };
-    const pace: Pace = async (bytes) => {
-      for (;;) {
-        const rate = rateNow(this.#settings, this.#parts.movingBytesPerS());
-        const waitMs = this.#pacer.waitMs(rate, performance.now());
-        if (waitMs === 0) break;
-        await sleep(waitMs, null, { signal, ref: false });
-      }
-      this.#pacer.spend(bytes);
-      signal.throwIfAborted();
-    };
+    const pace: Pace = (bytes) => this.pace(bytes);
     const onProgress = (bytesDone: number) => {
       this.#running = { group_id, file_name, bytes_done: bytesDone, size };
     };
