@@ -52,7 +52,7 @@ test(
           files.map(({ file_name }) => file_name),
           ['first'],
         );
-        return /something else has taken its place/.test((await watchOf(alice))?.problem ?? '');
+        return /Something else has taken the place of/.test((await watchOf(alice))?.problem ?? '');
       };
       await colleague.does('swap(args[0], args[1])', out, home);
       await until('the link is noticed', noticed, { everyMs: 100 });
