@@ -67,6 +67,7 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
   Folders: [
     ['synced, kept and watched directories of one daemon', count(FOLDERS_MAX), ''],
     ['folders of one member in one group', count(state.FOLDERS_PER_MEMBER_MAX), 'over all computers'],
+    ['computers of one member that sync or keep one group', count(state.KEEPERS_PER_MEMBER_MAX), ''],
     ['time that a file must stay unchanged before it syncs', time(DEBOUNCE_MS), ''],
     [
       'ignore rules',
