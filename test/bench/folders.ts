@@ -1,143 +1,203 @@
-// npm run bench:folders -- [--files 2000] [--file-kib 64] [--mib 64] [--rounds 3] [--only appended]: a folder that is the same on two
-// computers, with mini-torrent (`mt sync` on both) and with Syncthing, in turn, each as it comes: many small files at once, and edits that
-// are saved in it. Seconds until the other side has it, CPU seconds of all processes, and bytes over the line; medians. Needs the program
-// `syncthing` in the PATH.
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+// npm run bench:folders -- [--files 20000] [--mib 64] [--rounds 5] [--idle 60] [--alone]: a synced folder with mini-torrent and then with
+// Syncthing (`syncthing` in the PATH; --alone leaves it out). The tree is copies of this project's node_modules without files over 4 MiB.
+// Each cell has the seconds until the other side has the change, and the CPU seconds of all processes, the tracker included, until they
+// are idle again. Rows that repeat show medians.
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { DEBOUNCE_MS } from '../../daemon/folder/scan/debounce.ts';
 import { makeFile, sha1Of } from '../harness/files.ts';
 import type { Relay } from '../harness/relay.ts';
 import { until } from '../harness/until.ts';
 import { type Edit, editSmallFile, editsOfLargeFile, writeBeside } from './edits.ts';
 import { besideSyncthing, median, ourPair, syncthingPair } from './side-by-side.ts';
-import { cpuSeconds } from './transfer-scenarios.ts';
+import { cpuSeconds, peakMiB } from './transfer-scenarios.ts';
 
 const MIB = 1024 * 1024;
 const { values } = parseArgs({
   options: {
-    files: { type: 'string', default: '2000' },
-    'file-kib': { type: 'string', default: '64' },
+    files: { type: 'string', default: '20000' },
     mib: { type: 'string', default: '64' },
-    rounds: { type: 'string', default: '3' },
-    only: { type: 'string', default: '' },
+    rounds: { type: 'string', default: '5' },
+    idle: { type: 'string', default: '60' },
+    alone: { type: 'boolean', default: false },
   },
 });
 const FILES = Number(values.files);
-const FILE_SIZE = Number(values['file-kib']) * 1024;
 const LARGE_SIZE = Number(values.mib) * MIB;
 const ROUNDS = Number(values.rounds);
-/** What a folder that changes waits for before it is looked at, unless its user says otherwise. */
-const SYNCTHING_DELAY_S = 10;
-/** Both have something to tidy up, and are to find a quiet folder. */
-const BETWEEN_MS = 5_000;
-const WAIT = { timeoutMs: 600_000, everyMs: 10 };
+const IDLE_S = Number(values.idle);
+/** The directory that is renamed and deleted. */
+const PART_FILES = Math.min(2_800, FILES >> 1);
+const WAIT = { timeoutMs: 3_600_000, everyMs: 10 };
+/** Less CPU than this in `QUIET_MS` counts as idle. */
+const QUIET_CPU_S = 0.04;
+const QUIET_MS = 3_000;
 
 interface Side {
-  readonly from: string;
-  readonly to: string;
-  readonly pids: readonly number[];
+  readonly folders: string[];
+  /** The members' processes. */
+  readonly daemons: number[];
+  readonly trackers: readonly number[];
   readonly relay: Relay;
+  /** Starts another member, and adds its folder and process to the lists. */
+  join(): Promise<void>;
+  logEntries(): Promise<number | null>;
   close(): Promise<void>;
 }
 
 async function ourSide(): Promise<Side> {
-  const { alice, bob, tracker, relay, close } = await ourPair();
-  const [from, to] = [alice, bob].map((person) => person.path('Team')) as [string, string];
-  await alice.ok('sync', 'lab', from);
-  await bob.ok('sync', 'lab', to);
-  return { from, to, pids: [tracker.pid, alice.program.pid, bob.program.pid], relay, close };
+  const { world, alice, bob, tracker, relay, close } = await ourPair();
+  const carol = await (await world.daemon('carol').start()).enter();
+  await alice.ok('create_group', 'team', '--team');
+  for (const one of [bob, carol]) {
+    await one.ok('join_group', 'team');
+    await alice.ok('accept_request', 'team', one.name);
+  }
+  const [folders, daemons]: [string[], number[]] = [[], []];
+  const waiting = [alice, bob, carol];
+  const join = async () => {
+    const one = waiting.shift()!;
+    await one.ok('sync', 'team', one.path('Team'));
+    folders.push(one.path('Team'));
+    daemons.push(one.program.pid);
+  };
+  await join();
+  await join();
+  const logEntries = async () => (await world.status(alice)).trackers[0]!.last_index;
+  return { folders, daemons, trackers: [tracker.pid], relay, join, logEntries, close };
 }
 
 async function syncthingSide(): Promise<Side> {
-  const { a, b, relay, close } = await syncthingPair(SYNCTHING_DELAY_S);
-  return { from: a.folder, to: b.folder, pids: [a.pid, b.pid], relay, close };
+  const { a, b, startThird, relay, close } = await syncthingPair(DEBOUNCE_MS / 1000);
+  const [folders, daemons] = [[a.folder, b.folder], [a.pid, b.pid]];
+  const join = async () => {
+    const third = startThird();
+    await until('its worker runs', () => existsSync(`${dirname(third.folder)}/c-home/index-v0.14.0.db`), WAIT);
+    folders.push(third.folder);
+    daemons.push(third.pid);
+  };
+  return { folders, daemons, trackers: [], relay, join, logEntries: async () => null, close };
+}
+
+/** @returns the paths of the files below `directory`. The first of them are in `part/`. */
+function makeTree(directory: string): string[] {
+  const source = join(import.meta.dirname, '../../node_modules');
+  const files = readdirSync(source, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => relative(source, join(entry.parentPath, entry.name)))
+    .filter((path) => statSync(join(source, path)).size <= 4 * MIB && !/(~|\.te?mp|-wal|-shm|-journal)$/.test(path))
+    .sort();
+  return Array.from({ length: FILES }, (_, index) => {
+    const [file, copy] = [files[index % files.length]!, Math.floor(index / files.length)];
+    const path = `${index < PART_FILES ? 'part' : `copy-${copy}`}/${file}`;
+    mkdirSync(dirname(join(directory, path)), { recursive: true });
+    // A line of its own keeps a product from fetching each content once for all copies.
+    writeFileSync(join(directory, path), Buffer.concat([readFileSync(join(source, file)), Buffer.from(`\n${copy}\n`)]));
+    return path;
+  });
 }
 
 interface Figures {
   readonly seconds: number;
   readonly cpu: number;
   readonly mib: number;
+  readonly entries: number | null;
 }
 
-async function timed(side: Side, change: () => void, isThere: () => boolean): Promise<Figures> {
-  await sleep(BETWEEN_MS);
-  const used = () => side.pids.reduce((sum, pid) => sum + cpuSeconds(pid), 0);
-  const [beganMs, cpu, bytes] = [performance.now(), used(), side.relay.bytes];
-  change();
+function cpuOf({ daemons, trackers }: Side): number {
+  return [...daemons, ...trackers].reduce((sum, pid) => sum + cpuSeconds(pid), 0);
+}
+
+async function untilIdle(side: Side): Promise<void> {
+  for (let before = Number.NEGATIVE_INFINITY; cpuOf(side) - before > QUIET_CPU_S; await sleep(QUIET_MS)) before = cpuOf(side);
+}
+
+async function timed(side: Side, change: () => unknown, isThere: () => boolean): Promise<Figures> {
+  const entries = await side.logEntries();
+  const [beganMs, cpu, bytes] = [performance.now(), cpuOf(side), side.relay.bytes];
+  await change();
   await until('the other side has it', isThere, WAIT);
   const seconds = (performance.now() - beganMs) / 1000;
-  return { seconds, cpu: used() - cpu, mib: (side.relay.bytes - bytes) / MIB };
+  await untilIdle(side);
+  const figures = { seconds, cpu: cpuOf(side) - cpu, mib: (side.relay.bytes - bytes) / MIB };
+  return { ...figures, entries: entries === null ? null : (await side.logEntries())! - entries };
 }
 
-/** Many files that come at once. */
-async function add(side: Side, name: string): Promise<Figures> {
-  const made = mkdtempSync(join(side.from, '..', 'made-'));
-  for (let i = 0; i < FILES; i++) makeFile(join(made, `${name}-${i}`), FILE_SIZE, `${name}-${i}`);
-  const move = () => {
-    for (const file of readdirSync(made)) renameSync(join(made, file), join(side.from, file));
+/** Whether all paths exist, at little cost for each poll. */
+function hasAll(folder: () => string, paths: readonly string[]): () => boolean {
+  const left = [...paths];
+  return () => {
+    while (left.length > 0 && existsSync(join(folder(), left.at(-1)!))) left.pop();
+    return left.length === 0;
   };
-  return await timed(side, move, () => {
-    const found = readdirSync(side.to).filter((file) => file.startsWith(`${name}-`));
-    return found.length === FILES;
-  });
 }
 
-/** One file is saved: both products give its name to another one on the other side when all of that is there. */
-async function edit(side: Side, file: string, change: Edit['change'], round: number): Promise<Figures> {
-  const [from, to] = [join(side.from, file), join(side.to, file)];
-  const beside = join(side.from, '..', file);
-  const inodeOf = () => statSync(to, { throwIfNoEntry: false })?.ino;
-  const before = inodeOf();
-  const written = writeBeside(beside, change(readFileSync(from), round));
-  const figures = await timed(
-    side,
-    () => renameSync(written, from),
-    () => (inodeOf() ?? before) !== before,
-  );
-  if (sha1Of(to) !== sha1Of(from)) throw new Error(`${file}: another content in ${side.to}`);
-  return figures;
+/** Both products rename a new version over the old one when it is complete. */
+async function edit(side: Side, file: string, change: Edit['change']): Promise<Figures> {
+  const [from, to] = side.folders.map((folder) => join(folder, file)) as [string, string];
+  const rounds: Figures[] = [];
+  for (let round = 0; round < ROUNDS; round++) {
+    const before = statSync(to).ino;
+    const written = writeBeside(join(side.folders[0]!, '../edited'), change(readFileSync(from), round));
+    const isThere = () => (statSync(to, { throwIfNoEntry: false })?.ino ?? before) !== before;
+    rounds.push(await timed(side, () => renameSync(written, from), isThere));
+    if (sha1Of(to) !== sha1Of(from)) throw new Error(`${file}: another content in ${to}`);
+  }
+  const middle = (key: 'seconds' | 'cpu' | 'mib') => median(rounds.map((figures) => figures[key]));
+  return { seconds: middle('seconds'), cpu: middle('cpu'), mib: middle('mib'), entries: null };
 }
 
-/** It is deleted, until it is gone on the other side. */
-async function remove(side: Side, file: string): Promise<Figures> {
-  return await timed(
-    side,
-    () => rmSync(join(side.from, file)),
-    () => !existsSync(join(side.to, file)),
-  );
+function cell({ seconds, cpu, mib, entries }: Figures): string {
+  const log = entries === null ? '' : `, ${entries} log entries`;
+  return `${seconds.toFixed(seconds < 10 ? 2 : 1)} s, ${cpu.toFixed(cpu < 10 ? 2 : 1)} CPU s, ${mib.toFixed(2)} MiB${log}`;
 }
 
-const ROWS: readonly { what: string; run: (side: Side, round: number) => Promise<Figures> }[] = [
-  { what: `${FILES} new files of ${FILE_SIZE / 1024} KiB`, run: (side, round) => add(side, `new${round}`) },
-  ...editsOfLargeFile(LARGE_SIZE).map(({ what, change }) => ({
-    what,
-    run: (side: Side, round: number) => edit(side, 'large', change, round),
-  })),
-  { what: `one small file of ${FILES}`, run: (side, round) => edit(side, `old-${FILES >> 1}`, editSmallFile, round) },
-  { what: 'one small file deleted', run: (side, round) => remove(side, `old-${round}`) },
+const LARGE_EDITS = editsOfLargeFile(LARGE_SIZE);
+const ROWS = [
+  `first sync of ${FILES} files, two members`,
+  `one small edit (with the ${DEBOUNCE_MS / 1000} s debounce)`,
+  `idle for ${IDLE_S} s, for each daemon`,
+  `rename a directory of ${PART_FILES} files`,
+  'delete it',
+  'a third member joins',
+  'peak memory of a daemon',
+  ...LARGE_EDITS.map(({ what }) => what),
 ];
-const rows = ROWS.filter(({ what }) => what.includes(values.only));
 
 async function measure(side: Side): Promise<string[]> {
-  mkdirSync(side.from, { recursive: true });
-  await add(side, 'old');
-  makeFile(join(side.from, 'large'), LARGE_SIZE, 'folders');
-  await until('the large file is there', () => readdirSync(side.to).includes('large'), WAIT);
+  const [from, to] = side.folders as [string, string];
+  const made = join(from, '../made');
+  const paths = makeTree(made);
+  await sleep(DEBOUNCE_MS);
   const cells: string[] = [];
-  for (const { run } of rows) {
-    const rounds: Figures[] = [];
-    for (let round = 0; round < ROUNDS; round++) rounds.push(await run(side, round));
-    const middle = (of: (figures: Figures) => number, digits: number) => median(rounds.map(of)).toFixed(digits);
-    cells.push(
-      `${middle((one) => one.seconds, 1)} s, ${middle((one) => one.cpu, 1)} CPU s, ${middle((one) => one.mib, 2)} MiB`,
-    );
-  }
+  const moveIn = () => {
+    for (const name of readdirSync(made)) renameSync(join(made, name), join(from, name));
+  };
+  cells.push(cell(await timed(side, moveIn, hasAll(() => to, paths))));
+  const small = paths.findLast((path) => statSync(join(from, path)).size > 2_000 && statSync(join(from, path)).size < 20_000)!;
+  cells.push(cell(await edit(side, small, editSmallFile)));
+
+  const idleSince = side.daemons.map(cpuSeconds);
+  await sleep(IDLE_S * 1000);
+  cells.push(`${Math.max(...side.daemons.map((pid, index) => cpuSeconds(pid) - idleSince[index]!)).toFixed(2)} CPU s`);
+
+  const hasRenamed = hasAll(() => to, paths.slice(0, PART_FILES).map((path) => path.replace('part', 'renamed')));
+  const rename = () => renameSync(join(from, 'part'), join(from, 'renamed'));
+  cells.push(cell(await timed(side, rename, () => hasRenamed() && !existsSync(join(to, 'part')))));
+  const remove = () => rmSync(join(from, 'renamed'), { recursive: true });
+  cells.push(cell(await timed(side, remove, () => !existsSync(join(to, 'renamed')))));
+  cells.push(cell(await timed(side, side.join, hasAll(() => side.folders[2]!, paths.slice(PART_FILES)))));
+  cells.push(`${Math.max(...side.daemons.map(peakMiB))} MiB`);
+
+  if (LARGE_SIZE === 0) return cells;
+  makeFile(join(from, 'large'), LARGE_SIZE, 'folders');
+  await until('the large file is there', () => side.folders.every((folder) => existsSync(join(folder, 'large'))), WAIT);
+  await untilIdle(side);
+  for (const { change } of LARGE_EDITS) cells.push(cell(await edit(side, 'large', change)));
   return cells;
 }
 
-await besideSyncthing(
-  rows.map(({ what }) => what),
-  { ours: ourSide, syncthing: syncthingSide },
-  measure,
-);
+const rows = LARGE_SIZE === 0 ? ROWS.slice(0, -LARGE_EDITS.length) : ROWS;
+await besideSyncthing(rows, { ours: ourSide, syncthing: values.alone ? undefined : syncthingSide }, measure);

@@ -19,7 +19,7 @@ interface Pair extends Closable {
 }
 
 /** Two members of the group `lab`, and their tracker. */
-export async function ourPair(): Promise<Pair & { alice: Daemon; bob: Daemon; tracker: Program }> {
+export async function ourPair(): Promise<Pair & { world: World; alice: Daemon; bob: Daemon; tracker: Program }> {
   const world = new World({ trackerCount: 1, startsMt: true });
   const tracker = await world.startTracker(1);
   const [alice, bob] = [world.daemon('alice'), world.daemon('bob')];
@@ -28,28 +28,31 @@ export async function ourPair(): Promise<Pair & { alice: Daemon; bob: Daemon; tr
   await (await alice.start('--announce', `127.0.0.1:${port}`)).enter();
   await (await bob.start()).enter();
   await world.group('lab', alice, bob);
-  return { alice, bob, tracker, relay, close: () => world.close() };
+  return { world, alice, bob, tracker, relay, close: () => world.close() };
 }
 
 /** @param watchDelayS how long a folder must be quiet after a change. */
-export async function syncthingPair(watchDelayS?: number): Promise<Pair & { a: Syncthing; b: Syncthing }> {
+export async function syncthingPair(watchDelayS?: number): Promise<Pair & { a: Syncthing; b: Syncthing; startThird: () => Syncthing }> {
   const dir = mkdtempSync(join(tmpdir(), 'syncthing-'));
-  const ports = (await freePorts(5)).map((port) => `127.0.0.1:${port}`);
-  const [listenA, listenB, guiA, guiB, dialled] = ports as [string, string, string, string, string];
+  const ports = (await freePorts(6)).map((port) => `127.0.0.1:${port}`);
+  const [listenA, listenB, guiA, guiB, guiC, dialled] = ports as [string, string, string, string, string, string];
   const at = (address: string) => ({ host: '127.0.0.1', port: Number(address.split(':')[1]) });
   const relay = await Relay.open(at(dialled), at(listenA));
   // The second one cannot be dialled: all of it goes through the relay.
   const places = [
     { listen: listenA, dialled, gui: guiA },
     { listen: listenB, dialled: '127.0.0.1:1', gui: guiB },
+    { listen: '127.0.0.1:0', dialled: '127.0.0.1:1', gui: guiC },
   ] as const;
-  const [a, b] = await Syncthing.pair(dir, places, watchDelayS);
+  const [a, b, third] = await Syncthing.pair(dir, places, watchDelayS);
+  const all = [a, b];
+  const startThird = () => all[all.push(third()) - 1]!;
   const close = async () => {
-    await Promise.all([a.close(), b.close()]);
+    await Promise.all(all.map((one) => one.close()));
     relay.close();
     rmSync(dir, { recursive: true, force: true });
   };
-  return { a, b, relay, close };
+  return { a, b, startThird, relay, close };
 }
 
 /**
@@ -58,11 +61,11 @@ export async function syncthingPair(watchDelayS?: number): Promise<Pair & { a: S
  */
 export async function besideSyncthing<S extends Closable>(
   rows: readonly string[],
-  starts: { readonly ours: () => Promise<S>; readonly syncthing: () => Promise<S> },
+  starts: { readonly ours: () => Promise<S>; readonly syncthing?: (() => Promise<S>) | undefined },
   measure: (side: S) => Promise<string[]>,
 ): Promise<never> {
   const columns: string[][] = [];
-  for (const start of [starts.ours, starts.syncthing]) {
+  for (const start of starts.syncthing ? [starts.ours, starts.syncthing] : [starts.ours]) {
     const side = await start();
     columns.push(await measure(side).finally(() => side.close()));
   }

@@ -1,4 +1,4 @@
-// Two Syncthing instances on loopback that know only each other: no discovery, no relays, no reports.
+// Syncthing instances on loopback that know only each other: no discovery, no relays, no reports.
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -27,11 +27,11 @@ export class Syncthing {
   }
 
   /**
-   * Both, connected and idle, sharing one folder each.
+   * The first two, connected and idle, sharing one folder, and a function that starts the third.
    * @param watchDelayS how long a folder must be quiet after a change.
    */
-  static async pair(dir: string, places: readonly [Place, Place], watchDelayS = 1): Promise<[Syncthing, Syncthing]> {
-    const homes = ['a', 'b'].map((name) => {
+  static async pair(dir: string, places: readonly Place[], watchDelayS = 1): Promise<[Syncthing, Syncthing, () => Syncthing]> {
+    const homes = ['a', 'b', 'c'].map((name) => {
       const home = join(dir, `${name}-home`);
       execFileSync('syncthing', ['generate', `--home=${home}`], { stdio: 'ignore' });
       return home;
@@ -39,18 +39,19 @@ export class Syncthing {
     const ids = homes.map(
       (home) => /<device id="([A-Z0-9-]+)"/.exec(readFileSync(join(home, 'config.xml'), 'utf8'))![1]!,
     );
-    const sides = homes.map((home, i) => {
-      const folder = join(dir, `${'ab'[i]}-folder`);
+    const start = (i: number) => {
+      const home = homes[i]!;
+      const folder = join(dir, `${'abc'[i]}-folder`);
       mkdirSync(join(folder, '.stfolder'), { recursive: true });
       writeFileSync(join(home, 'config.xml'), configOf(places, ids, { own: i, folder, watchDelayS }));
       return new Syncthing(home, folder, places[i]!);
-    });
-    const [a, b] = sides as [Syncthing, Syncthing];
+    };
+    const [a, b] = [start(0), start(1)];
     await until('both are connected', async () => (await a.#isConnected(ids[1]!)) && (await b.#isConnected(ids[0]!)), {
       timeoutMs: 60_000,
       everyMs: 200,
     });
-    return [a, b];
+    return [a, b, () => start(2)];
   }
 
   /** Of the process that works; the one that was started only watches it. */
