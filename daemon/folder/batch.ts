@@ -21,6 +21,12 @@ const LAST_COPY: Problem = {
   retry: 'tracker',
 };
 
+const KEEPS_CHANGING: Problem = {
+  code: 'TIMEOUT',
+  message: 'It changed on the disk while it was being synced. The daemon tries again',
+  retry: 'disk',
+};
+
 export interface BatchParts extends ExecutorParts {
   readonly executor: Executor;
   readonly publisher: Publisher;
@@ -180,7 +186,10 @@ class Batch {
     } catch (error) {
       if (error instanceof StaleScan) {
         scanner.request(error.path, true);
-        space.trees.update(path, { state: 'waiting' });
+        // The scan may find nothing new if the change has been undone, so the row is tried again in any case: once at once, then with a pause.
+        if (space.stale.has(path)) space.trees.update(path, { state: 'problem', problem: KEEPS_CHANGING });
+        else space.trees.setState(path, 'dirty');
+        space.stale.add(path);
         return;
       }
       if (!isErrno(error) && !isMtError(error)) throw error;

@@ -15,7 +15,7 @@ import { Preconditions } from './apply/preconditions.ts';
 import { Publisher } from './apply/publisher.ts';
 import { type BatchParts, runBatch } from './batch.ts';
 import { isMissingMount } from './core/ancestors.ts';
-import type { Problem, RowState } from './core/entries.ts';
+import type { Problem, Row, RowState } from './core/entries.ts';
 import { MESSAGES } from './core/messages.ts';
 import { unconfirmed } from './core/reconcile.ts';
 import { readFeed } from './feed.ts';
@@ -62,6 +62,7 @@ export class Engine {
   #rulesKey = '';
   #needsRestart = true;
   #wokenAt = -1;
+  #probeCount = 0;
 
   constructor(parts: EngineParts) {
     const space = new Workspace(parts);
@@ -191,7 +192,12 @@ export class Engine {
 
   /** Tries again the steps that failed for a reason of this kind. Call it within `transact`. */
   retry(kind: NonNullable<Problem['retry']>): void {
-    for (const row of this.space.trees.withProblem()) {
+    const all = this.space.trees.withProblem();
+    // Every attempt at a refused step is a log entry, so one row tries for all. Its success wakes the others.
+    const isRefused = ({ problem }: Row): boolean => problem!.retry === 'tracker' && problem!.code === 'FORBIDDEN';
+    const refused = all.filter(isRefused);
+    const probe = kind === 'tracker' ? refused[this.#probeCount++ % refused.length] : undefined;
+    for (const row of all.filter((other) => !isRefused(other) || other === probe)) {
       const isOfScan = row.local?.kind === 'problem' || isMissingMount(row);
       if (kind === 'disk' && isOfScan) this.parts.scanner.request(row.path, true);
       else if (row.problem!.retry === kind && row.state === 'problem') this.space.trees.setState(row.path, 'dirty');
@@ -351,6 +357,7 @@ export class Engine {
     if (isDrained) {
       for (const hash of contents.abandoned) if (!this.holdings.has(hash)) contents.delete(hash);
       contents.abandoned.clear();
+      space.stale.clear();
     }
     if (isDrained && this.#committer.hasNews) await this.#committer.send(NO_STEPS);
   }

@@ -67,6 +67,8 @@ export class Workspace {
   isActive = true;
   /** False for a sending folder, which writes nothing into its directory. */
   hasMarker = true;
+  /** Paths whose step has failed its precondition since the engine was last at rest. */
+  readonly stale = new Set<string>();
   readonly #unflushedFiles = new Set<string>();
   readonly #unflushedDirectories = new Set<string>();
 

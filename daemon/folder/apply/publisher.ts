@@ -68,6 +68,8 @@ export class Publisher {
   async flush(): Promise<void> {
     const queue = this.clear();
     if (queue.length === 0) return;
+    const { trees } = this.#space;
+    const isRetry = queue.some(({ paths }) => trees.get(paths[0]!).problem?.retry === 'tracker');
     const steps = queue.map(({ step }) => step);
     const result = await this.#committer.send({
       steps,
@@ -75,7 +77,7 @@ export class Publisher {
       effects: queue.flatMap(({ effect }) => effect ?? []),
     });
     if (result.outcome === 'refused') for (const refusal of result.refusals) this.#onRefused(queue, refusal);
-    this.#space.trees.wake(['publishing']);
+    trees.wake(isRetry && result.outcome === 'applied' ? ['publishing', 'problem'] : ['publishing']);
   }
 
   #describe(row: Row, step: TreeStep): Queued {

@@ -1,7 +1,7 @@
 // The name of a conflict copy: `plan (bob 2026-12-25).txt`, then `plan (bob 2026-12-25 2).txt`.
 import { pathProblem } from '../../../codec/group-path.ts';
 
-const CONFLICT = /^(.*[^/]) \([A-Za-z0-9][A-Za-z0-9._-]* \d{4}-\d\d-\d\d(?: \d+)?\)(\.[^./]*)?$/s;
+const CONFLICT = /^(.*[^/]) \(([A-Za-z0-9][A-Za-z0-9._-]*) \d{4}-\d\d-\d\d(?: \d+)?\)(\.[^./]*)?$/s;
 /** A longer ending is part of the name, and may be shortened with it. */
 const EXTENSION_LENGTH_MAX = 16;
 
@@ -29,8 +29,11 @@ export function conflictName(
   }
 }
 
-/** The path of which this one is a conflict copy; null if its name is not that of one. */
-export function originalOf(path: string): string | null {
+/**
+ * The path of which this one is a conflict copy; null if it is none.
+ * @param publisher of the file, if known. It tells a conflict copy from a name such as `plan (draft 2026-12-25).txt`.
+ */
+export function originalOf(path: string, publisher?: string): string | null {
   const match = path.includes(' (') ? CONFLICT.exec(path) : null;
-  return match && `${match[1]}${match[2] ?? ''}`;
+  return match && (!publisher || publisher === match[2]) ? `${match[1]}${match[3] ?? ''}` : null;
 }

@@ -94,7 +94,7 @@ export function encodeRow(row: Row): (string | number | null)[] {
     held === null ? null : contentKey(held),
     hasContent(remote) ? remote!.size : null,
     Number(isBehind(row)),
-    local && row.state !== 'ignored' && originalOf(row.path) !== null ? 1 : null,
+    local && row.state !== 'ignored' && originalOf(row.path, remote?.publisher) !== null ? 1 : null,
   ];
 }
 
