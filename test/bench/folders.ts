@@ -71,7 +71,10 @@ async function ourSide(): Promise<Side> {
 
 async function syncthingSide(): Promise<Side> {
   const { a, b, startThird, relay, close } = await syncthingPair(DEBOUNCE_MS / 1000);
-  const [folders, daemons] = [[a.folder, b.folder], [a.pid, b.pid]];
+  const [folders, daemons] = [
+    [a.folder, b.folder],
+    [a.pid, b.pid],
+  ];
   const join = async () => {
     const third = startThird();
     await until('its worker runs', () => existsSync(`${dirname(third.folder)}/c-home/index-v0.14.0.db`), WAIT);
@@ -111,7 +114,8 @@ function cpuOf({ daemons, trackers }: Side): number {
 }
 
 async function untilIdle(side: Side): Promise<void> {
-  for (let before = Number.NEGATIVE_INFINITY; cpuOf(side) - before > QUIET_CPU_S; await sleep(QUIET_MS)) before = cpuOf(side);
+  for (let before = Number.NEGATIVE_INFINITY; cpuOf(side) - before > QUIET_CPU_S; await sleep(QUIET_MS))
+    before = cpuOf(side);
 }
 
 async function timed(side: Side, change: () => unknown, isThere: () => boolean): Promise<Figures> {
@@ -175,20 +179,41 @@ async function measure(side: Side): Promise<string[]> {
   const moveIn = () => {
     for (const name of readdirSync(made)) renameSync(join(made, name), join(from, name));
   };
-  cells.push(cell(await timed(side, moveIn, hasAll(() => to, paths))));
-  const small = paths.findLast((path) => statSync(join(from, path)).size > 2_000 && statSync(join(from, path)).size < 20_000)!;
+  cells.push(
+    cell(
+      await timed(
+        side,
+        moveIn,
+        hasAll(() => to, paths),
+      ),
+    ),
+  );
+  const small = paths.findLast(
+    (path) => statSync(join(from, path)).size > 2_000 && statSync(join(from, path)).size < 20_000,
+  )!;
   cells.push(cell(await edit(side, small, editSmallFile)));
 
   const idleSince = side.daemons.map(cpuSeconds);
   await sleep(IDLE_S * 1000);
   cells.push(`${Math.max(...side.daemons.map((pid, index) => cpuSeconds(pid) - idleSince[index]!)).toFixed(2)} CPU s`);
 
-  const hasRenamed = hasAll(() => to, paths.slice(0, PART_FILES).map((path) => path.replace('part', 'renamed')));
+  const hasRenamed = hasAll(
+    () => to,
+    paths.slice(0, PART_FILES).map((path) => path.replace('part', 'renamed')),
+  );
   const rename = () => renameSync(join(from, 'part'), join(from, 'renamed'));
   cells.push(cell(await timed(side, rename, () => hasRenamed() && !existsSync(join(to, 'part')))));
   const remove = () => rmSync(join(from, 'renamed'), { recursive: true });
   cells.push(cell(await timed(side, remove, () => !existsSync(join(to, 'renamed')))));
-  cells.push(cell(await timed(side, side.join, hasAll(() => side.folders[2]!, paths.slice(PART_FILES)))));
+  cells.push(
+    cell(
+      await timed(
+        side,
+        side.join,
+        hasAll(() => side.folders[2]!, paths.slice(PART_FILES)),
+      ),
+    ),
+  );
   cells.push(`${Math.max(...side.daemons.map(peakMiB))} MiB`);
 
   if (LARGE_SIZE === 0) return cells;

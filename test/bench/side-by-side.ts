@@ -32,7 +32,9 @@ export async function ourPair(): Promise<Pair & { world: World; alice: Daemon; b
 }
 
 /** @param watchDelayS how long a folder must be quiet after a change. */
-export async function syncthingPair(watchDelayS?: number): Promise<Pair & { a: Syncthing; b: Syncthing; startThird: () => Syncthing }> {
+export async function syncthingPair(
+  watchDelayS?: number,
+): Promise<Pair & { a: Syncthing; b: Syncthing; startThird: () => Syncthing }> {
   const dir = mkdtempSync(join(tmpdir(), 'syncthing-'));
   const ports = (await freePorts(6)).map((port) => `127.0.0.1:${port}`);
   const [listenA, listenB, guiA, guiB, guiC, dialled] = ports as [string, string, string, string, string, string];

@@ -30,7 +30,11 @@ export class Syncthing {
    * The first two, connected and idle, sharing one folder, and a function that starts the third.
    * @param watchDelayS how long a folder must be quiet after a change.
    */
-  static async pair(dir: string, places: readonly Place[], watchDelayS = 1): Promise<[Syncthing, Syncthing, () => Syncthing]> {
+  static async pair(
+    dir: string,
+    places: readonly Place[],
+    watchDelayS = 1,
+  ): Promise<[Syncthing, Syncthing, () => Syncthing]> {
     const homes = ['a', 'b', 'c'].map((name) => {
       const home = join(dir, `${name}-home`);
       execFileSync('syncthing', ['generate', `--home=${home}`], { stdio: 'ignore' });

@@ -96,7 +96,10 @@ test('a conflict copy names its author, takes the next free number, and stays a 
     assert.is(pathProblem(conflictName(path, bob, free)), null);
   for (const path of ['a.b/plan.txt', '.env', 'a (1).tar.gz'])
     assert.is(originalOf(conflictName(path, bob, free)), path);
-  assert.equal(['bob', 'draft'].map((word) => originalOf(`plan (${word} 2026-12-25)`, 'bob')), ['plan', null]);
+  assert.equal(
+    ['bob', 'draft'].map((word) => originalOf(`plan (${word} 2026-12-25)`, 'bob')),
+    ['plan', null],
+  );
   for (const path of ['plan (1).txt', 'd (bob 2026-12-25)/plan.txt']) assert.is(originalOf(path), null);
 });
 
