@@ -20,7 +20,7 @@ export const MESSAGES = {
   replaced: 'Somebody else published a newer version. To replace it with yours: mt upload_file --replace --force',
   removed:
     'It was removed from the group, or its sharing was stopped. It is shared again when it changes, or with mt upload_file',
-  otherFolderRule: 'a directory that contains .mt-kept',
+  otherFolderRule: 'another synced folder (if it no longer is one, delete its .mt-kept)',
   stoppedRule: 'mt stop_share',
   editedAtKeeper:
     "Your copy differs from the group's version, and a keeper overwrites nothing. Move it away to get the group's version",

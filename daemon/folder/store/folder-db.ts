@@ -174,5 +174,7 @@ function open(path: string): Sqlite {
   // The first write of a new WAL file lowers `synchronous`, so it is set after one.
   sql.pragma('application_id = 0x4d544644');
   sql.pragma('synchronous = FULL');
+  // Statement journals are small, and in files they cost several system calls for each row.
+  sql.pragma('temp_store = MEMORY');
   return sql;
 }

@@ -32,6 +32,9 @@ const CACHED_ROWS_MAX = 4_096;
 const MATCHES_MAX = 16;
 const SHARED = `base IS NOT NULL AND (size IS NOT NULL OR (state = 'dirty' AND held IS NOT NULL))
   AND (marks IS NULL OR marks ->> 'stopped' IS NULL)`;
+const COLUMNS = `${READ_COLUMNS}, ${DERIVED_COLUMNS}`.split(/,\s*/);
+const UPSERT = `INSERT INTO entries (${COLUMNS}) VALUES (${COLUMNS.map(() => '?')})
+  ON CONFLICT (parent, name) DO UPDATE SET ${COLUMNS.slice(2).map((column) => `${column} = excluded.${column}`)}`;
 const DECIDED: ReadonlySet<RowState> = new Set(['problem', 'ignored', 'unselected', 'deferred']);
 
 export class Trees implements TreeView {
@@ -120,8 +123,9 @@ export class Trees implements TreeView {
           to === null
             ? this.#select(`(parent, name) > (?, ?) ${page}`, ...after)
             : this.#select(`(parent, name) > (?, ?) AND parent < ? ${page}`, ...after, to);
-        for (const row of rows)
-          yield this.#cache.get(row.path) ?? this.#olderCache.get(row.path) ?? this.#remember(row);
+        // The page is cached before the first row is handed out: a row cached later could be out of date.
+        for (const row of rows) this.#remember(this.#cache.get(row.path) ?? this.#olderCache.get(row.path) ?? row);
+        for (const { path: member } of rows) yield this.get(member);
         if (rows.length < PAGE_ROWS) break;
         after = keyOf(rows.at(-1)!.path);
       }
@@ -141,8 +145,7 @@ export class Trees implements TreeView {
     const exists = Boolean(row.base || row.local || row.remote || row.marks.incoming);
     if (exists) {
       const values = encodeRow(row);
-      const columns = `${READ_COLUMNS}, ${DERIVED_COLUMNS}`;
-      this.#prepare(`INSERT OR REPLACE INTO entries (${columns}) VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?)`).run(values);
+      this.#prepare(UPSERT).run(values);
     } else {
       this.#prepare('DELETE FROM entries WHERE parent = ? AND name = ?').run(keyOf(path));
     }
