@@ -19,8 +19,6 @@ interface Listed {
 }
 const filesOf = async (who: Daemon) => (await who.ok<{ files: Listed[] }>('list_files', 'lab')).files;
 interface Watching {
-  shared: number;
-  failed: unknown[];
   problem: string | null;
 }
 const watchOf = async (who: Daemon) => (await who.ok<{ watches: Watching[] }>('watch')).watches[0];
@@ -74,13 +72,12 @@ test(
         ...names.map((name) => join(out, name)),
       );
       for (const name of names) writeFileSync(join(out, name), 'for all');
-      const tried = async () => {
-        const { shared, failed } = (await watchOf(alice))!;
-        return shared - 1 + failed.length >= names.length / 2;
-      };
-      await until('half of them were tried', tried, { everyMs: 100 });
+      // Files that keep changing are not read, so a quiet one shows that the folder has scanned them.
+      writeFileSync(join(out, 'quiet'), 'for all');
+      const isScanned = async () => (await filesOf(alice)).some(({ file_name }) => file_name === 'quiet');
+      await until('the quiet file is shared', isScanned, { everyMs: 100 });
       await stop();
-      const all = async () => (await filesOf(alice)).length === names.length + 1;
+      const all = async () => (await filesOf(alice)).length === names.length + 2;
       await until('all are shared', all, { everyMs: 200, timeoutMs: 60_000 });
       assert.equal([...new Set((await filesOf(alice)).map(({ size }) => size))], [7]);
     } finally {
