@@ -107,6 +107,6 @@ export function huntMutants(): Promise<boolean> {
       'test/state',
     ],
     script: 'test/folder-sim/main.ts',
-    args: ['--seeds', '1000', '--stop-at-first'],
+    args: ['--seeds', '3000', '--stop-at-first'],
   });
 }
