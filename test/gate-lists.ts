@@ -36,7 +36,6 @@ export const LONG = files(
   'daemon/data-plane',
   'daemon/data-plane-crowd',
   'daemon/lost-parts',
-  'daemon/renames',
   'fuzz/fuzz',
   'gate',
   'keep-sim/keepers',

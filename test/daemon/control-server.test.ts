@@ -137,7 +137,9 @@ test('what the daemon makes is private; what a dead one left is replaced', async
   const data = join(here.dir, 'data');
   assert.is(mode(data), '700');
   assert.is(mode(here.socket), '600');
-  for (const name of readdirSync(data)) if (name !== 'downloads') assert.is(mode(join(data, name)), '600', name);
+  for (const entry of readdirSync(data, { withFileTypes: true })) {
+    assert.is(mode(join(data, entry.name)), entry.isDirectory() ? '700' : '600', entry.name);
+  }
   await first.close();
   assert.not(existsSync(here.socket));
 

@@ -4,7 +4,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MtError } from '../../codec/errors.ts';
 import { LostVersions } from '../../daemon/shares/lost-versions.ts';
-import { log, withShares } from './kept-files.ts';
+import { log, withShares } from './test-shares.ts';
 
 const test = suite('lost versions');
 

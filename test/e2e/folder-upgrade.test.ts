@@ -1,6 +1,7 @@
 // Folders of release 0.2.0 are upgraded in place, and its programs work beside today's.
-import { globSync, lstatSync, mkdirSync, readdirSync, renameSync, rmdirSync } from 'node:fs';
+import { copyFileSync, globSync, lstatSync, mkdirSync, readdirSync, renameSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
+import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { FolderRow } from '../../codec/folder-api.ts';
@@ -111,6 +112,42 @@ test(
       );
     }
     assert.equal([bobs.read('scans/scan.txt'), bobs.read('.env')], ['scanned again', null]);
+  }, SAVED),
+);
+
+test(
+  'an import that a crash kept from finishing is repeated, and leaves no single share',
+  inWorld(async (world) => {
+    const { bobs } = restore(world);
+    const { member } = bobs;
+    const [store, saved] = [member.path('data/peerd.sqlite'), member.path('saved.sqlite')];
+    const inStore = <T>(work: (db: Database.Database) => T): T => {
+      const db = new Database(store);
+      try {
+        return work(db);
+      } finally {
+        db.close();
+      }
+    };
+    const countSingles = () =>
+      inStore((db) =>
+        db.prepare('SELECT count(*) FROM (SELECT 1 FROM shares UNION ALL SELECT 1 FROM earlier_copies)').pluck().get(),
+      );
+    assert.is(countSingles(), 6);
+    copyFileSync(store, saved);
+    const before = filesOf(bobs);
+    await world.startTrackers();
+    for (const isRepeated of [false, true]) {
+      // The folder's database has the files, and the registry still has their shares.
+      const copy = (table: string) => `INSERT INTO ${table} SELECT * FROM saved.${table};`;
+      if (isRepeated)
+        inStore((db) => db.exec(`ATTACH '${saved}' AS saved; ${copy('shares')} ${copy('earlier_copies')}`));
+      await member.start();
+      await settle(bobs);
+      assert.is((await member.ok('status')).shares, 5);
+      await member.program.kill();
+      assert.equal([countSingles(), filesOf(bobs)], [0, before]);
+    }
   }, SAVED),
 );
 

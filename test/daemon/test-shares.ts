@@ -1,4 +1,4 @@
-// A registry of shares on real files and a real store, for a keeper. Its trackers take everything.
+// A registry of shares on real files and a real store. Its trackers take everything.
 import { lstatSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -13,17 +13,15 @@ import { manifestOf } from '../harness/files.ts';
 export const GROUP = 'lab';
 export const log = pino({ level: 'silent' });
 
-interface KeptFiles {
+interface TestShares {
   readonly home: string;
   readonly db: Sqlite;
   readonly shares: Shares;
   put(path: string, fileName: string, text: string): ServableShare;
-  /** A file that a keeper has fetched. */
-  add(path: string, fileName: string, text: string): Promise<ServableShare>;
   record(fileName: string): ShareRecord;
 }
 
-export function withShares(body: (parts: KeptFiles) => Promise<void>): () => Promise<void> {
+export function withShares(body: (parts: TestShares) => Promise<void>): () => Promise<void> {
   return async () => {
     const home = mkdtempSync(join(tmpdir(), 'mt-moves-'));
     const parts = open(home);
@@ -36,7 +34,7 @@ export function withShares(body: (parts: KeptFiles) => Promise<void>): () => Pro
   };
 }
 
-function open(home: string): KeptFiles {
+function open(home: string): TestShares {
   const db = openStore(join(home, 'store.sqlite'));
   const outbox = { add: () => ({}), kick: () => {}, wait: async () => ({}) } as never;
   const shares = new Shares({ db, store: new ShareStore(db), outbox, log, onStopped: () => {} });
@@ -48,11 +46,6 @@ function open(home: string): KeptFiles {
     const identity = identityOf(lstatSync(path, { bigint: true }));
     return { groupId: GROUP, fileName, path, ...identity, manifest, manifestHash: manifestHash(manifest) };
   };
-  const add = async (path: string, fileName: string, text: string) => {
-    const share = put(path, fileName, text);
-    await shares.addDownloaded(share);
-    return share;
-  };
   const record = (fileName: string) => shares.record({ groupId: GROUP, fileName })!;
-  return { home, db, shares, put, add, record };
+  return { home, db, shares, put, record };
 }
