@@ -4,6 +4,7 @@ import { chmodSync, existsSync, mkdirSync, readdirSync, renameSync, statSync, wr
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { DEBOUNCE_MS } from '../../daemon/folder/scan/debounce.ts';
 import { Colleague } from '../harness/colleague.ts';
 import { inLab } from '../harness/lab.ts';
 import { makeTree, pictureOf } from '../harness/trees.ts';
@@ -66,8 +67,13 @@ test(
       await colleague.does('fs.renameSync(aside(args[0]), args[0])', out);
 
       const names = Array.from({ length: 12 }, (_, i) => `f${i}`);
+      // A swap changes the ctime, which restarts the debounce. So the swaps come in bursts, about when the files are read.
       const stop = await colleague.keepsDoing(
-        'for (const path of args.slice(1)) { if (tryTo(() => swap(path, args[0]))) putBack(path); }',
+        `Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5);
+        if (Date.now() < globalThis.burstAtMs) continue;
+        for (let count = 0; count < 20; count++)
+          for (const path of args.slice(1)) { if (tryTo(() => swap(path, args[0]))) putBack(path); }
+        globalThis.burstAtMs = Date.now() + ${DEBOUNCE_MS - 200} + Math.random() * 400;`,
         join(home, 'secret'),
         ...names.map((name) => join(out, name)),
       );
