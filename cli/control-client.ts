@@ -150,6 +150,10 @@ export class ControlClient {
         `mt has version ${VERSION} and the daemon has ${this.#daemonVersion}, and they do not understand each other`,
       );
     }
+    // Builds between two releases have the same version number. Every release refuses an unknown method in these words.
+    if (isMtError(error, 'PROTOCOL') && error.message === 'There is no method of that name here') {
+      return versionError('The running daemon is older than mt and lacks this command');
+    }
     return error;
   }
 }

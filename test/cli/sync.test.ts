@@ -168,6 +168,13 @@ test('status works with a daemon that cannot list its folders', async () => {
   assert.equal([exit, JSON.parse(stdout)], [0, STATUS]);
 });
 
+test('a daemon of the same version number that lacks the command is to be restarted', async () => {
+  const handlers = { list_folders: refuses('PROTOCOL', 'There is no method of that name here') };
+  const { exit, stderr } = await run(['sync'], { handlers });
+  assert.is(exit, 3);
+  assert.match(stderr, /mt daemon stop/);
+});
+
 test('a selected path that the group does not have gets a warning', async () => {
   const { stdout, stderr } = await run(['sync', 'lab', '--only', 'docs', 'dosc']);
   assert.is(stdout, `Selected in ${TEAM}: only docs, dosc.\n`);
