@@ -1,5 +1,5 @@
-// Puts one daemon together, from the bottom to the top: data directory, identity, trust, tracker client, outbox, shares, data plane,
-// session, control socket. A lower part never needs a higher one, except through a callback.
+// The composition root. It builds one daemon bottom-up: data directory, identity, trust, tracker client, outbox,
+// shares, data plane, session, control socket. A lower part reaches a higher one only through a callback.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
@@ -20,10 +20,10 @@ import { Modes } from './folder/modes.ts';
 import { FolderScrubber } from './folder/scrubber.ts';
 import type { DaemonArguments } from './process/arguments.ts';
 import { loadIdentity, openDataDir } from './process/data-dir.ts';
-import { findPlace } from './reachability.ts';
-import { Session } from './session.ts';
-import { PieceChecker } from './shares/care/check-pieces.ts';
-import { ShareKeeper } from './shares/care/keeper.ts';
+import { findPlace } from './session/reachability.ts';
+import { Session } from './session/session.ts';
+import { PieceChecker } from './shares/integrity/check-pieces.ts';
+import { ShareMaintenance } from './shares/integrity/share-maintenance.ts';
 import { LostVersions } from './shares/lost-versions.ts';
 import { Shares } from './shares/registry.ts';
 import { Uploads } from './shares/upload.ts';
@@ -43,7 +43,7 @@ export const VERSION: string = packageJson.version;
 export interface RunningDaemon {
   readonly address: Address;
   readonly socket: string;
-  /** What its control socket works with; monitoring and SIGHUP use it too. */
+  /** The control API's context, which monitoring and SIGHUP use too. */
   readonly context: ControlContext;
   /** Resolves when `mt daemon stop` asks for the end. */
   readonly stopAsked: Promise<void>;
@@ -99,9 +99,9 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
     });
     shares.folders = folders;
 
-    const { dataPlane, door } = await startDataPlane({
+    const { dataPlane, listenPort } = await startDataPlane({
       ports: {
-        trackers: makeTrackerPort(client, log, (): boolean => place.ownPort.isOpen === true),
+        trackers: makeTrackerPort(client, log, (): boolean => place.portCheck.isOpen === true),
         shares,
         folders: folders.contents,
         identity: identityPort(identity, trust, client, () => session),
@@ -118,7 +118,7 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
     });
     closers.push(() => dataPlane.close());
     closers.push(() => folders.close());
-    const place = findPlace({ args, door, client, log, onNews: () => session.beatSoon() }, closers);
+    const place = findPlace({ args, listenPort, client, log, onNews: () => session.beatSoon() }, closers);
     const session: Session = new Session({
       ...{ ...place, db, settings, client, shares, outbox, dataPlane, lostVersions, log },
       folders,
@@ -134,7 +134,7 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
     await control.listen();
     closers.push(() => control.close());
 
-    const address = args.announce ?? door.address ?? place.whereabouts.main;
+    const address = args.announce ?? listenPort.address ?? place.localAddresses.main;
     dataDir.announce(address, args.socket);
     outbox.start(shares);
     session.start();
@@ -176,22 +176,22 @@ interface SharingParts {
   readonly log: Logger;
 }
 
-/** What makes single shares and looks after them. */
+/** Builds the parts that create and maintain single shares. */
 function startSharing(parts: SharingParts, closers: (() => unknown)[]) {
   const { args, pool, client, shares, folders, dataPlane, log } = parts;
   const uploads = new Uploads({ shares, hasher: new FileHasher(pool), client });
   const directory = join(args.dataDir, 'repairs');
   const nowMs = () => client.clock.surelyMs();
-  const keeper = new ShareKeeper({ shares, pool, dataPlane, directory, settings: args.scrub, nowMs, log });
-  closers.push(() => keeper.close());
-  const { scrubbing } = keeper;
+  const maintenance = new ShareMaintenance({ shares, pool, dataPlane, directory, settings: args.scrub, nowMs, log });
+  closers.push(() => maintenance.close());
+  const { scrubbing } = maintenance;
   const folderScrubber = new FolderScrubber({
     ...{ folders, log, checker: new PieceChecker(pool) },
     settings: () => scrubbing.settings,
     pace: (bytes) => scrubbing.pace(bytes),
   });
   closers.push(() => folderScrubber.close());
-  return { shares, uploads, keeper, folderScrubber };
+  return { shares, uploads, maintenance, folderScrubber };
 }
 
 function readTrackerInfo(path: string): TrackerInfo {
@@ -210,7 +210,7 @@ function readTrackerInfo(path: string): TrackerInfo {
   return parseTrackerInfo(text, path);
 }
 
-/** Nobody uses the daemon, and neither a configuration file nor a service says at each start where its trackers are. */
+/** True if the daemon is unused, and neither a configuration file nor a service names its trackers. */
 function canMove({ start }: DaemonArguments, db: Sqlite): boolean {
   const isToldEachTime = start.options['tracker-info'] === undefined || process.env.INVOCATION_ID !== undefined;
   return !isToldEachTime && isUnused(db);

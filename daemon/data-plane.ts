@@ -20,18 +20,18 @@ import { SmallFileFetcher } from './download/small-files.ts';
 import type { StagedDownload } from './download/staged/staged-download.ts';
 import { StagedDownloads } from './download/staged/staged-downloads.ts';
 import { withFolders } from './download/with-folders.ts';
-import { ReversalResponder } from './peer/answering.ts';
-import { ReversalRequester } from './peer/calling.ts';
-import { type KeptPort, ListenPort } from './peer/door.ts';
+import { peerTlsOptions } from './peer/auth/tls.ts';
+import { type KeptPort, ListenPort } from './peer/listen-port.ts';
 import { PeerListener } from './peer/listener.ts';
+import { ReversalRequester } from './peer/nat/reversal-requester.ts';
+import { ReversalResponder } from './peer/nat/reversal-responder.ts';
 import { Serving } from './peer/serving.ts';
-import { peerTlsOptions } from './peer/tls.ts';
 import { UserFiles } from './pieces/user-shares.ts';
 import { DownloadStore } from './store/download-store.ts';
 import type { Sqlite } from './store/store.ts';
 import { notLoggedIn } from './trackers/errors.ts';
+import { BackgroundLimiter } from './transfer/background-limiter.ts';
 import { BufferPool } from './transfer/buffer-pool.ts';
-import { BackgroundLimiter } from './transfer/courtesy.ts';
 import type { BatchRequest, StagedContent, StagingRequest } from './transfer/folder-ports.ts';
 import { Limiter } from './transfer/limiter.ts';
 import type {
@@ -64,12 +64,14 @@ export interface DataPlaneOptions {
  * Starts listening, and resumes the downloads of earlier runs once `onSession` names their user.
  * @throws MtError ADDRESS_IN_USE, PERMISSION, INVALID_ARGUMENT
  */
-export async function startDataPlane(options: DataPlaneOptions): Promise<{ dataPlane: DataPlane; door: ListenPort }> {
+export async function startDataPlane(
+  options: DataPlaneOptions,
+): Promise<{ dataPlane: DataPlane; listenPort: ListenPort }> {
   const plane = new PeerDataPlane(options);
   try {
-    await plane.door.open();
+    await plane.listenPort.open();
     await plane.removeKeeperLeftovers();
-    return { dataPlane: plane, door: plane.door };
+    return { dataPlane: plane, listenPort: plane.listenPort };
   } catch (error) {
     await plane.close();
     throw error;
@@ -82,7 +84,7 @@ class PeerDataPlane implements DataPlane {
   readonly #resources;
   readonly #fetching: FetchContext;
   readonly #downloading: DownloadContext;
-  readonly door: ListenPort;
+  readonly listenPort: ListenPort;
   readonly #listener: PeerListener;
   readonly #serving: Serving;
   readonly #reversalResponder: ReversalResponder;
@@ -125,7 +127,7 @@ class PeerDataPlane implements DataPlane {
       accept: (socket, fingerprint) => this.#listener.serve(socket, fingerprint),
       log,
     });
-    this.door = new ListenPort(this.#listener, listen, keptPort);
+    this.listenPort = new ListenPort(this.#listener, listen, keptPort);
     const maps = join(dirname(db.name), 'downloads');
     mkdirSync(maps, { recursive: true, mode: 0o700 });
     this.#downloading = {

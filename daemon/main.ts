@@ -64,7 +64,9 @@ function rememberStart({ start }: DaemonArguments, log: Logger): void {
   }
 }
 
-/** Null without --metrics-port. A port that cannot be had ends the daemon as it ends itself: the trackers hear of it. */
+/**
+ * null without --metrics-port. If the port cannot be bound, the daemon shuts down cleanly and notifies the trackers.
+ */
 async function monitorIfAsked({ metricsPort }: DaemonArguments, daemon: RunningDaemon) {
   if (metricsPort === null) return null;
   try {
@@ -82,7 +84,7 @@ function reload({ context }: RunningDaemon, log: Logger): void {
     log.level = logLevel;
     const limits = limitsAtStart(context.settings, { up: uploadLimit, down: downloadLimit });
     context.dataPlane.limits(limits);
-    context.keeper.configure(scrub);
+    context.maintenance.configure(scrub);
     log.info({ logLevel, ...limits }, 'limits and log level were read again');
   } catch (error) {
     const { code, message } = toMtError(error);

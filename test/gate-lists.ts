@@ -35,7 +35,7 @@ export const LONG = files(
   'cluster/state-check',
   'daemon/data-plane',
   'daemon/data-plane-crowd',
-  'daemon/lost-parts',
+  'daemon/download/lost-parts',
   'fuzz/fuzz',
   'gate',
   'keep-sim/keepers',

@@ -15,7 +15,7 @@ const IMPURE =
 const OF_ONE_SYSTEM =
   /\bprocess\.(platform|gete?[ug]id)\b|\bos\.platform\b|['"`]\/(proc|sys)\b|\b(win32|darwin|LOCALAPPDATA)\b/;
 
-/** The commands of the public contract, as typed. */
+/** The core commands, as typed. They are released, so none may be renamed. */
 const COMMANDS = [
   'create_user login logout whoami status create_group join_group leave_group list_groups list_members list_requests',
   'accept_request reject_request remove_member transfer_ownership list_files list_seeders upload_file download_file',
@@ -132,7 +132,7 @@ test('no path of a machine, and no place that only its author has', () => {
   assert.equal(found, []);
 });
 
-test('each command of the contract has a file, named as typed', () => {
+test('each core command has a file, named as typed', () => {
   const missing = COMMANDS.filter((command) => !existsSync(join(ROOT, 'cli', 'commands', `${command}.ts`)));
   assert.equal(missing, []);
 });

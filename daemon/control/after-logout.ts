@@ -1,5 +1,5 @@
-// Keeps the daemon reachable after its user has logged out, when the system removes XDG_RUNTIME_DIR with the control socket in it. The
-// socket is made again once that directory is back. The default daemon also has a second socket, in its data directory, for the time between.
+// Keeps the control socket available after the operating system's logout removes XDG_RUNTIME_DIR. The socket is
+// recreated when that directory returns. Meanwhile, the default daemon has a second socket in its data directory.
 import { existsSync } from 'node:fs';
 import type { Server } from 'node:net';
 import { sep } from 'node:path';

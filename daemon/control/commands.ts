@@ -1,4 +1,4 @@
-// Commands that this daemon passes on to the trackers as they are.
+// Control methods that forward a command to the trackers unchanged.
 import type { ControlApi } from '../../codec/control-api.ts';
 import { userCommands } from '../../codec/logged-commands.ts';
 import type { Handlers } from '../../codec/rpc.ts';

@@ -1,11 +1,11 @@
-// Everything that the handlers of the control API work with.
+// The dependencies of the control API's handlers.
 import type { FileRef } from '../../codec/ids.ts';
 import type { Folders } from '../folder/folders.ts';
 import type { Modes } from '../folder/modes.ts';
 import type { FolderScrubber } from '../folder/scrubber.ts';
-import type { Place } from '../reachability.ts';
-import type { Session } from '../session.ts';
-import type { ShareKeeper } from '../shares/care/keeper.ts';
+import type { Place } from '../session/reachability.ts';
+import type { Session } from '../session/session.ts';
+import type { ShareMaintenance } from '../shares/integrity/share-maintenance.ts';
 import type { Shares } from '../shares/registry.ts';
 import type { Uploads } from '../shares/upload.ts';
 import type { SettingsStore } from '../store/settings-store.ts';
@@ -19,7 +19,7 @@ export interface ControlContext {
   readonly trust: ClusterTrust;
   readonly session: Session;
   readonly shares: Shares;
-  readonly keeper: ShareKeeper;
+  readonly maintenance: ShareMaintenance;
   readonly uploads: Uploads;
   readonly folders: Folders;
   readonly modes: Modes;
@@ -32,12 +32,12 @@ export interface ControlContext {
     readonly dataDir: string;
     readonly socket: string;
     readonly startedAtMs: number;
-    /** Nobody uses this daemon, and neither a configuration file nor a service says where its trackers are. */
+    /** True if the daemon is unused, and neither a configuration file nor a service names its trackers. */
     readonly canMove: () => boolean;
   };
 }
 
-/** The caller's own patience with the trackers, when it named one; it stops with the caller. */
+/** The caller's timeout for tracker calls, if it gave one, and its abort signal. */
 export function waitOf(params: { timeout_ms?: number | undefined }, signal?: AbortSignal) {
   return {
     ...(params.timeout_ms === undefined ? {} : { timeoutMs: params.timeout_ms }),

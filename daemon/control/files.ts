@@ -40,7 +40,7 @@ export function fileHandlers({
         const told = columnsIn(listedFile, page);
         const table = tableOf(told, isOutdated);
         const listed = brief ? table : { ...table, ...beyondTable(told, pathOf) };
-        // Who says `brief` or not is new enough for it.
+        // A client that sends `brief` at all supports it.
         if (in_pages) emit(brief === undefined ? listed : pack(listed));
         else files.push(...filesIn(listed));
         count += listed.file_name.length;
@@ -93,7 +93,7 @@ export function fileHandlers({
 
 type Told = Columns<Row<typeof listedFile>>;
 
-/** What the trackers list, as `mt` shows it. Those of an earlier version say nothing of versions, copies and publishers. */
+/** Converts the trackers' listing for `mt`. Older trackers report no versions, copies or publishers. */
 function tableOf(
   { file_name, size, tree_size, sha1, piece_count, seeders, version }: Told,
   isOutdated: (name: string) => boolean,
@@ -119,7 +119,7 @@ function beyondTable(told: Told, pathOf: (name: string) => string | undefined): 
   };
 }
 
-/** A row of a plain file says nothing about it. */
+/** The rows of plain files omit the kind. */
 function kindOf(size: number, treeSize: number | undefined): { kind?: 'directory'; content_size?: number } {
   return treeSize === undefined ? {} : { kind: 'directory', content_size: size - treeSize };
 }

@@ -1,4 +1,4 @@
-// Control methods that list what the trackers know of groups.
+// Control methods that list groups, their members and their requests.
 import type { ControlApi } from '../../codec/control-api.ts';
 import type { Handlers } from '../../codec/rpc.ts';
 import { type ControlContext, waitOf } from './context.ts';

@@ -1,5 +1,5 @@
-// Control methods about invitations. The daemon draws the secret and puts it into the code. The trackers get only its hash until
-// somebody uses the invitation.
+// Control methods about invitations. The daemon generates the secret and puts it into the code. The trackers get only
+// its hash until the invitation is used.
 import { join } from 'node:path';
 import type { ControlApi } from '../../codec/control-api.ts';
 import { MtError } from '../../codec/errors.ts';

@@ -1,5 +1,5 @@
-// Opens the control socket so that only this user can reach it, and nobody else can take its place. One that a dead daemon left behind is
-// replaced, after it refused a connection.
+// Binds the control socket so that only this user can connect to it or replace it. A stale socket is replaced after it
+// has refused a connection.
 import { chmodSync, lstatSync, unlinkSync } from 'node:fs';
 import { connect, type Server } from 'node:net';
 import type { Logger } from 'pino';
@@ -16,7 +16,7 @@ import {
 import { stateError } from '../system/disk-error.ts';
 import { prepareSocketDirectory } from './socket-dir.ts';
 
-/** A daemon that does not accept within this is not asked again: the socket counts as its own. */
+/** A daemon that does not accept within this time is still assumed to own the socket. */
 const PROBE_MS_MAX = 2_000;
 
 /**
@@ -28,7 +28,7 @@ export async function listenPrivately(server: Server, socket: string, log: Logge
   const warning = await prepareSocketDirectory(socket);
   if (warning) log.warn(warning);
   await removeStale(socket);
-  // Binding happens within this call: nobody meets the socket with a wider mode.
+  // The bind happens within this call, so the socket never has a wider mode.
   const before = process.umask(0o177);
   const listening = listenAt(server, socket, socket);
   process.umask(before);

@@ -1,4 +1,4 @@
-// The numbers that a daemon gives to Prometheus: transfers, rates, peers, waiting work. They never name a user, group or file.
+// The daemon's Prometheus metrics: transfers, rates, peers and queues. They never name a user, group or file.
 import { createMetrics, type Metrics, single } from '../../codec/service/gauges.ts';
 import { type Monitor, startMonitor } from '../../codec/service/monitor.ts';
 import type { Folder } from '../folder/folder.ts';
@@ -20,7 +20,7 @@ export async function monitorDaemon(port: number, context: ControlContext): Prom
 }
 
 function describeDaemon({ gauge }: Metrics, context: ControlContext): void {
-  const { client, session, shares, outbox, uploads, keeper, folders, folderScrubber, dataPlane } = context;
+  const { client, session, shares, outbox, uploads, maintenance, folders, folderScrubber, dataPlane } = context;
   gauge({
     name: 'mt_peer_tracker_connected',
     help: '1 while the daemon has a link to a tracker',
@@ -84,7 +84,7 @@ function describeDaemon({ gauge }: Metrics, context: ControlContext): void {
       ];
     },
   });
-  describeShares(gauge, keeper, folderScrubber, shares);
+  describeShares(gauge, maintenance, folderScrubber, shares);
   describeKeeps(gauge, folders);
   gauge({
     name: 'mt_peer_queue_depth',
@@ -127,7 +127,7 @@ function describeKeeps(gauge: Metrics['gauge'], folders: ControlContext['folders
 
 function describeShares(
   gauge: Metrics['gauge'],
-  keeper: ControlContext['keeper'],
+  maintenance: ControlContext['maintenance'],
   folderScrubber: ControlContext['folderScrubber'],
   shares: ControlContext['shares'],
 ): void {
@@ -140,7 +140,7 @@ function describeShares(
     name: 'mt_peer_scrub_bytes_total',
     help: 'Content read again and compared',
     isCounter: true,
-    rows: single(() => keeper.status().bytes_checked + folderScrubber.counters().bytes_checked),
+    rows: single(() => maintenance.status().bytes_checked + folderScrubber.counters().bytes_checked),
   });
   gauge({
     name: 'mt_peer_scrub_pieces_total',
@@ -148,7 +148,7 @@ function describeShares(
     labels: ['what'],
     isCounter: true,
     rows: () => {
-      const { pieces_damaged, pieces_repaired } = keeper.status();
+      const { pieces_damaged, pieces_repaired } = maintenance.status();
       const inFolders = folderScrubber.counters();
       return [
         [{ what: 'damaged' }, pieces_damaged + inFolders.pieces_damaged],

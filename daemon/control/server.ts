@@ -1,5 +1,5 @@
-// Serves `mt` on a socket that only its user can open (listen.ts). It serves codec/control-api.ts, with the handlers in this folder, and
-// never listens on TCP.
+// The control server: serves codec/control-api.ts to `mt` on a private socket (listen.ts), with the handlers in this
+// directory. It never listens on TCP.
 import { createServer, type Server, type Socket } from 'node:net';
 import type { Logger } from 'pino';
 import { type ControlApi, controlApi, controlHelloSchema } from '../../codec/control-api.ts';
@@ -74,7 +74,7 @@ export class ControlServer {
     this.#stopChecks = await outliveLogout(sockets, process.env, this.#log);
   }
 
-  /** Whoever asked for the end of the daemon stays connected until the process has ended, and knows by that. */
+  /** The client that requested the shutdown stays connected, and sees the process end when its socket closes. */
   async close(): Promise<void> {
     this.#stopChecks();
     this.#secondServer.close();
@@ -90,7 +90,7 @@ export class ControlServer {
     return server;
   }
 
-  /** Of the process that a connection leads to, whatever it is about. */
+  /** Handlers that concern the process itself. */
   #processHandlers(end: () => void): Pick<Handlers<ControlApi>, 'stop_daemon' | 'prove_socket'> {
     return {
       stop_daemon: () => {
@@ -124,7 +124,7 @@ export class ControlServer {
   }
 }
 
-/** A full disk under the daemon's own state is no INTERNAL error: its user can mend it. */
+/** Reports a full disk under the daemon's own state as such, not as INTERNAL, since the user can fix it. */
 function sayingFull<H extends object>(handlers: H): H {
   const each = Object.entries(handlers) as [string, (params: never, call: never) => unknown][];
   const saying = each.map(([name, handler]) => [

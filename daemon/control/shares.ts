@@ -1,4 +1,4 @@
-// Control methods about what this daemon shares: keeping it whole for a long time, and who else has it.
+// Control methods about this daemon's shares: their integrity, and their copies elsewhere.
 import type { ControlApi, Copies } from '../../codec/control-api.ts';
 import { fileNameOfPath, pathOfFileName } from '../../codec/group-path.ts';
 import type { FileRef } from '../../codec/ids.ts';
@@ -16,7 +16,7 @@ const COUNT_MS_MIN = 1_000;
 type Methods = 'show_shares' | 'wait_for_copies' | 'relocate' | 'scrub' | 'scrub_status';
 
 export function shareHandlers(context: ControlContext): Pick<Handlers<ControlApi>, Methods> {
-  const { client, shares, keeper, folders, folderScrubber } = context;
+  const { client, shares, maintenance, folders, folderScrubber } = context;
   return {
     show_shares: async ({ only_here, ...params }, { signal }) => {
       const singles = await listShares(shares);
@@ -45,7 +45,7 @@ export function shareHandlers(context: ControlContext): Pick<Handlers<ControlApi
       const { group_id, file_name } = params;
       const file = fileOf(params);
       const [inFolder] = folders.files.named(file).map(versionOf);
-      return { group_id, file_name, path: await keeper.relocate({ file, path, inFolder, signal, onProgress }) };
+      return { group_id, file_name, path: await maintenance.relocate({ file, path, inFolder, signal, onProgress }) };
     },
     scrub: async (params, { signal, emit }) => {
       const onProgress = (bytes_done: number, size: number) => emit({ bytes_done, size });
@@ -54,15 +54,15 @@ export function shareHandlers(context: ControlContext): Pick<Handlers<ControlApi
         if (!shares.record(file)) throw error;
         return null;
       });
-      const single = !inFolder || shares.record(file) ? await keeper.scrub(file, { signal, onProgress }) : null;
+      const single = !inFolder || shares.record(file) ? await maintenance.scrub(file, { signal, onProgress }) : null;
       const { pieces } = single ?? inFolder!;
-      const rotten = Math.max(single?.rotten ?? 0, inFolder?.damaged ?? 0);
-      return { group_id: params.group_id, file_name: params.file_name, pieces, damaged_pieces: rotten };
+      const corrupt = Math.max(single?.corrupt ?? 0, inFolder?.damaged ?? 0);
+      return { group_id: params.group_id, file_name: params.file_name, pieces, damaged_pieces: corrupt };
     },
     scrub_status: ({ start }) => {
-      if (start) keeper.scrubAll();
+      if (start) maintenance.scrubAll();
       if (start) folderScrubber.askForAll();
-      return folderScrubber.addTo(keeper.status());
+      return folderScrubber.addTo(maintenance.status());
     },
   };
 }

@@ -7,28 +7,28 @@ import { dirname, relative } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
 import { makePrivateDirectory } from '../../codec/system/private.ts';
 import { HAS_MODES, ownUid } from '../../codec/system/users.ts';
+import { DirectoryHandle } from '../system/directory-handle.ts';
 import { stateError } from '../system/disk-error.ts';
-import { HeldDirectory } from '../system/held-directory.ts';
 
 const STICKY = 0o1000;
 const OTHERS_ENTER = 0o011;
 const OTHERS = 0o077;
 
 /**
- * Makes the directory of this socket, 0700; one of the user's own that others may enter becomes 0700. Accepted too: one below a
- * directory that others cannot enter; and the system's own for temporary files, where nobody can replace what is another's.
+ * Creates the socket's directory with mode 0700, or tightens one that the user owns. Also accepted: a directory below a
+ * private one, and the system's temporary directory, where users cannot replace each other's files.
  * @returns a warning for the log, or null. @throws MtError PERMISSION when others can come in.
  */
 export async function prepareSocketDirectory(socket: string): Promise<string | null> {
   const asked = dirname(socket);
-  let held: HeldDirectory | null = null;
+  let held: DirectoryHandle | null = null;
   try {
     if (!HAS_MODES) {
       makePrivateDirectory(asked);
       return null;
     }
     await mkdir(asked, { recursive: true, mode: 0o700 });
-    held = await HeldDirectory.open(asked);
+    held = await DirectoryHandle.open(asked);
     const directory = held.path;
     const { mode, uid } = await held.handle.stat();
     const own = uid === ownUid();

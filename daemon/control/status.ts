@@ -4,12 +4,12 @@ import { isMtError } from '../../codec/errors.ts';
 import { formatAddress } from '../../codec/ids.ts';
 import type { Handlers } from '../../codec/rpc.ts';
 import type { TrackerStatus } from '../../codec/tracker-rpc.ts';
-import type { PortMapping } from '../peer/port-mapping.ts';
+import type { PortMapping } from '../peer/nat/port-mapping.ts';
 import { OnlyHere } from '../shares/copies.ts';
 import { COMMAND_MS_DEFAULT } from '../trackers/client.ts';
 import { type ControlContext, waitOf } from './context.ts';
 
-/** `status` is about this daemon: it does not wait for trackers that are slow to say who leads and who asks to join. */
+/** `status` is about this daemon, so it waits only briefly for the leader and the join requests. */
 const LEADER_MS_MAX = 500;
 /** A living tracker answers in milliseconds, also without a quorum. */
 const TRACKERS_MS_MAX = 3_000;
@@ -35,9 +35,9 @@ export function statusHandlers(context: ControlContext): Pick<Handlers<ControlAp
         uptime_ms: Math.round(performance.now() - about.startedAtMs),
         data_dir: about.dataDir,
         socket: about.socket,
-        address: formatAddress(about.whereabouts.main),
-        other_addresses: about.whereabouts.others.map(formatAddress),
-        listening: about.door.address && formatAddress(about.door.address),
+        address: formatAddress(about.localAddresses.main),
+        other_addresses: about.localAddresses.others.map(formatAddress),
+        listening: about.listenPort.address && formatAddress(about.listenPort.address),
         ...(about.mapping && { router: sayMapping(about.mapping) }),
         fingerprint: client.identity.fingerprint,
         cluster_keys: [...context.trust.pins],
@@ -84,7 +84,7 @@ export function statusHandlers(context: ControlContext): Pick<Handlers<ControlAp
       };
     },
     check_port: async (params, { signal }) => {
-      const { address, ...found } = await about.ownPort.ask(waitOf(params, signal));
+      const { address, ...found } = await about.portCheck.ask(waitOf(params, signal));
       const tracker = client.tracker;
       return { address: formatAddress(address), tracker: tracker ? formatAddress(tracker.address) : '', ...found };
     },
@@ -105,7 +105,7 @@ function sayMapping({ address, problem }: PortMapping) {
   return { address: address && formatAddress(address), problem };
 }
 
-/** Nobody is there to ask, and that is the answer. */
+/** The result when no tracker can be reached. */
 function allUnreachable(client: ControlContext['client']): TrackerStatus {
   const nothing = { term: null, last_index: null, commit_index: null, applied_index: null, lag: null };
   const trackers = client.members().map(({ number, address }) => ({

@@ -21,7 +21,7 @@ interface LimitChange {
   readonly down: number | null;
 }
 
-/** What holds at a start (or when the configuration is read again): what is said there, else what was set last, else none. */
+/** The limits at a start or reload: the configured ones, else the last ones set, else none. */
 export function limitsAtStart(settings: SettingsStore, said: LimitChange): TransferLimits {
   const set = settings.get('limits');
   return { up: said.up ?? set?.up ?? 0, down: said.down ?? set?.down ?? 0 };

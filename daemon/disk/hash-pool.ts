@@ -6,7 +6,7 @@ import { JobThread, type Unnumbered } from './job-thread.ts';
 /** The whole-file SHA-1 is sequential, so more threads would only wait for it. */
 const THREADS_MAX = 4;
 
-/** `at` and `size` in bytes of `memory`; `task` names one file being hashed. */
+/** `at` and `size` are bytes in `memory`; `task` identifies the file being hashed. */
 export type HashJob =
   | { id: number; op: 'whole'; task: number; memory: SharedArrayBuffer; at: number; size: number }
   | { id: number; op: 'digest'; task: number }
@@ -33,7 +33,7 @@ export interface HashAnswer {
 /** One hashing thread. */
 export class HashThread {
   readonly #thread: JobThread<HashJob, HashAnswer>;
-  /** Of the jobs under way. */
+  /** Reject functions of the pending jobs. */
   readonly #rejections = new Set<(error: Error) => void>();
   /** Queued work, in bytes × hashes. */
   #load = 0;

@@ -40,7 +40,9 @@ function run(job: HashJob): Uint8Array | null {
   }
 }
 
-/** A chunk that holds whole pieces: one row of SHA-1 and SHA-256 for each. Where the SHA-256 is that of before, the SHA-1 is, too. */
+/**
+ * Hashes a chunk of whole pieces into one row of SHA-1 and SHA-256 each. A piece with a known SHA-256 reuses its SHA-1.
+ */
 function hashPieces({ memory, at, size, pieceSize, known }: Extract<HashJob, { op: 'pieces' }>): Uint8Array {
   const rows: Uint8Array[] = [];
   for (let offset = 0, row = 0; offset < size; offset += pieceSize, row += ROW_SIZE) {

@@ -77,7 +77,7 @@ export class FileHasher {
 class FileTask {
   readonly #request: HashRequest;
   readonly #task: number;
-  /** The first one has the whole SHA-1. */
+  /** The first thread computes the whole-file SHA-1. */
   readonly #threads: readonly HashThread[];
   readonly #pieceSize: number;
   readonly #memory: SharedArrayBuffer;
@@ -87,7 +87,7 @@ class FileTask {
   #failed: unknown = null;
   #bytesDone = 0;
   #reportedAt = 0;
-  /** Has the parts of a piece that is larger than a chunk: they must meet in one thread. */
+  /** All parts of a piece that is larger than a chunk go to this thread. */
   #partThread: HashThread;
 
   constructor(
@@ -100,7 +100,7 @@ class FileTask {
     this.#memory = means.memory;
     this.#partThread = means.threads.at(-1)!;
     this.#pieceSize = pieceSizeFor(request.sizeBytes);
-    // The first ones first: pages that a small file never touches cost nothing.
+    // Low slots are used first, so that a small file leaves the other pages untouched.
     for (let slot = SLOT_COUNT - 1; slot >= 0; slot--) this.#free.push(slot * CHUNK_SIZE);
   }
 

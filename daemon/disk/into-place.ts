@@ -2,8 +2,8 @@
 import { link, open, rename, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CAN_UNLINK_OPEN } from '../../codec/system/open-files.ts';
+import type { DirectoryHandle } from '../system/directory-handle.ts';
 import { fileError } from '../system/disk-error.ts';
-import type { HeldDirectory } from '../system/held-directory.ts';
 
 /**
  * Hard-links a file under a new name. Unlike rename, this fails if the name is taken.
@@ -26,7 +26,7 @@ async function isLinked(path: string, name: string): Promise<boolean> {
  * @throws MtError DESTINATION_EXISTS, PERMISSION, DISK_FULL, PATH_NOT_FOUND
  */
 export async function moveIntoPlace(
-  directory: HeldDirectory,
+  directory: DirectoryHandle,
   { partName, finalName, force }: { partName: string; finalName: string; force: boolean },
 ): Promise<void> {
   const [partPath, destination] = [directory.at(partName), directory.at(finalName)];

@@ -29,11 +29,14 @@ interface Lane {
   close(): Promise<void>;
 }
 
-/** The main thread itself. */
+/** A lane on the main thread. */
 class OwnLane implements Lane {
   readonly #jobs: PieceJobs;
   #last: Promise<void> = Promise.resolve();
-  /** Pieces that are complete need no order. Two at a time: one is hashed while another is written, and other work has threads left. */
+  /**
+   * Complete pieces need no order. Two run at a time: one is hashed while another is written, which leaves pool threads
+   * for other work.
+   */
   #verifying: [Promise<void>, Promise<void>] = [Promise.resolve(), Promise.resolve()];
 
   constructor(memory: SharedArrayBuffer) {
@@ -58,7 +61,7 @@ class OwnLane implements Lane {
   }
 }
 
-/** A thread, started when a download begins and kept as long as the daemon lives: one that only serves needs none. */
+/** A lane in a worker thread. It starts with the first download and lives as long as the daemon. */
 class ThreadLane implements Lane {
   readonly #begin: () => JobThread<PieceJob, PieceAnswer>;
   #thread: JobThread<PieceJob, PieceAnswer> | null = null;
@@ -85,7 +88,7 @@ class ThreadLane implements Lane {
 export interface PieceTarget {
   readonly fd: number;
   readonly map: number;
-  /** Of the whole file. */
+  /** The size of the whole file. */
   readonly fileBytes: number;
   /** How the main thread writes a verified piece. */
   readonly io?: PieceIo;
@@ -172,7 +175,7 @@ export class PieceDisk {
     return new Promise((resolve) => lane.post({ op: 'add', follower: id, algorithm, bytes }, () => resolve()));
   }
 
-  /** Adds the next bytes of the file: from a slot, or (null) read back from the file. */
+  /** Adds the file's next bytes to its hash: from a slot, or read back from the file if that is null. */
   follow(
     { id, lane }: Follower,
     { io, ...part }: { fd: number; position: number; size: number; io?: PieceIo },
@@ -182,7 +185,7 @@ export class PieceDisk {
     lane.post({ op: 'follow', follower: id, at: slot === null ? null : slot.offset, ...part }, onAnswer, io);
   }
 
-  /** The hash of all that was followed or added; forgets the follower. */
+  /** Returns the final hash and releases the follower. */
   digest({ id, lane }: Follower, onAnswer: OnAnswer): void {
     lane.post({ op: 'digest', follower: id }, onAnswer);
   }

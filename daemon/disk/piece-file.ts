@@ -6,15 +6,15 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { type Manifest, pieceSha256 } from '../../codec/manifest.ts';
 import { attributesOf, type FileAttributes } from '../system/attributes.ts';
+import { DirectoryHandle, openInPlace } from '../system/directory-handle.ts';
 import { fileError } from '../system/disk-error.ts';
 import { identityOf, sameFile } from '../system/file-identity.ts';
-import { HeldDirectory, openInPlace } from '../system/held-directory.ts';
-import { readTreeIndex } from '../tree/tree-index.ts';
-import { TreeSource } from '../tree/tree-source.ts';
-import type { ReferencedContent } from './lender.ts';
 import type { PiecePlace, PieceTarget } from './piece-disk.ts';
 import { NOT_BLOCKING } from './piece-io.ts';
+import type { ReferencedContent } from './referenced-content.ts';
 import { type Owner, ResumeMap, type ResumeState } from './resume.ts';
+import { readTreeIndex } from './tree/tree-index.ts';
+import { TreeSource } from './tree/tree-source.ts';
 
 /** Power loss costs at most what was verified in this time (ARCHITECTURE.md, "A crash is the normal stop"). */
 const SYNC_INTERVAL_MS = 2_000;
@@ -26,7 +26,7 @@ export interface PieceFileContent {
 
 export class PieceFile {
   readonly content: PieceFileContent;
-  /** For pieces that come from peers and go on to others. */
+  /** The I/O strategy for pieces that are received and served. */
   io = NOT_BLOCKING;
   readonly #file: FileHandle;
   readonly #map: ResumeMap | null;
@@ -69,8 +69,8 @@ export class PieceFile {
   }
 
   /**
-   * Opens a `.part` file with its map. Neither is changed before `begin`: it may be another file than the map is about.
-   * @returns what the map says; of the verified pieces, `doubtful` ones must be right, or it is another file. Its size as found.
+   * Opens a `.part` file and its map. Neither is changed before `begin`, since the map may describe a different file.
+   * @returns the map's state and the file's size. The `doubtful` pieces must verify, or it is a different file.
    * @throws MtError PATH_NOT_FOUND, PERMISSION …
    */
   static async openPart(
@@ -122,7 +122,7 @@ export class PieceFile {
   ): Promise<PieceFile | null> {
     if (expected.tree) {
       const inode = followsLinks ? expected.inode : null;
-      const directory = await HeldDirectory.again({ path, inode }).catch((error: unknown) => {
+      const directory = await DirectoryHandle.again({ path, inode }).catch((error: unknown) => {
         if (isMtError(error)) return null;
         throw error;
       });
@@ -130,7 +130,7 @@ export class PieceFile {
       if (!followsLinks && directory.inode !== expected.inode) return await directory.close().then(() => null);
       return new PieceFile(content, directory.handle, null, new TreeSource(directory, readTreeIndex(expected.tree)));
     }
-    // Not following a link and not waiting for a pipe that took the file's place.
+    // Does not follow a link, and does not block on a pipe that replaced the file.
     const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
     const handle = await (followsLinks ? open : openInPlace)(path, flags);
     const stat = await handle.stat({ bigint: true });
@@ -262,7 +262,7 @@ export class PieceFile {
     return await this.#file.stat({ bigint: true });
   }
 
-  /** null: its disk does not tell, or it was closed just now. */
+  /** null if the file system does not report them, or the file was just closed. */
   async attributes(): Promise<FileAttributes | null> {
     return await this.stat().then(attributesOf, () => null);
   }
@@ -298,7 +298,7 @@ export class PieceFile {
     this.sync().catch(() => {});
   }
 
-  /** Ends the use of this file once reads and worker jobs under way are over. Safe to call again. */
+  /** Closes the file once pending reads and worker jobs have ended. Idempotent. */
   close(): Promise<void> {
     this.#closed ??= this.#close();
     return this.#closed;
@@ -312,7 +312,7 @@ export class PieceFile {
         this.#onUnused = resolve;
       });
     }
-    // Without it, pieces are hashed again at the next start; and a disk that fails must not keep descriptors open.
+    // If this fails, pieces are rehashed at the next start. A failing disk must not keep descriptors open.
     if (hasBegun) await this.#note().catch(() => {});
     await this.#map?.close();
     await this.#tree?.close();

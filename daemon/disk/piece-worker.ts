@@ -8,5 +8,5 @@ const port = parentPort!;
 const jobs = new PieceJobs(workerData as SharedArrayBuffer);
 
 yieldToMain();
-// Nothing in a job waits for an event here, so that it is over before the next message comes.
+// A job never waits for an event, so it ends before the next message arrives.
 port.on('message', async (job: PieceJob) => port.postMessage(await jobs.answer(job, BLOCKING)));

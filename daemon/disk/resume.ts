@@ -10,7 +10,7 @@
 //
 //   0 missing ──verified──▶ 1 written in this boot ──background sync──▶ 2 on the disk for certain
 //   After another boot, a 1 is only a candidate: hashed again before it counts.
-//   3: referenced in the basis (disk/lender.ts). After a restart it counts only as progress until it is found there again.
+//   3: referenced in the basis (disk/referenced-content.ts). After a restart it counts only as progress until it is found there again.
 //
 // The marks are about one file, the one whose inode and time stand at the end. In any other (its disk is not mounted, or an older copy was
 // put back) they are in doubt: all of them must be right there, or it is not that file. Inodes change without that, too: FAT has none.
@@ -137,7 +137,7 @@ export function encodeMap(
 export class ResumeMap {
   readonly #file: FileHandle;
   readonly #content: { manifestHash: Uint8Array; pieceCount: number };
-  /** As it was found. */
+  /** The map's bytes when it was opened. */
   readonly #found: Buffer;
   /** Pieces written since the last sync of the data file. */
   #unsynced: number[] = [];
@@ -214,7 +214,7 @@ export class ResumeMap {
     this.#unsynced.push(piece);
   }
 
-  /** Takes marks back: these pieces are not what they were. */
+  /** Marks these pieces as missing again. */
   async clear(pieces: readonly number[]): Promise<void> {
     const gone = new Set(pieces);
     this.#unsynced = this.#unsynced.filter((piece) => !gone.has(piece));
@@ -238,7 +238,7 @@ export class ResumeMap {
     await this.#mark(pieces, SYNCED);
   }
 
-  /** Only the runs of these very pieces: the worker marks others at the same time. */
+  /** Writes only the ranges of these pieces, since the worker marks others concurrently. */
   async #mark(some: readonly number[], mark: number): Promise<void> {
     const pieces = some.toSorted((a, b) => a - b);
     for (let from = 0; from < pieces.length; ) {

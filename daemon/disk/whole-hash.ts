@@ -4,9 +4,9 @@
 //   pieces   # # # # . # # .        next = 4: pieces 5 and 6 wait on the disk until 4 is verified
 import assert from 'node:assert';
 import type { Slot } from '../transfer/slots.ts';
-import { ReadHasher } from './lender.ts';
 import type { Follower, PieceDisk } from './piece-disk.ts';
 import type { PieceFile } from './piece-file.ts';
+import { ReadHasher } from './referenced-content.ts';
 
 /** Read back at a time. */
 const READ_BACK_SIZE_MAX = 8 * 1024 * 1024;
@@ -14,7 +14,7 @@ const READ_BACK_SIZE_MAX = 8 * 1024 * 1024;
 const SLOTS_HELD_MAX = 6;
 /**
  * Higher for an update: a basis delivers in order and can wait, but referenced pieces are slow to read again
- * (download/earlier/passing.ts).
+ * (download/delta/piece-pipeline.ts).
  */
 export const UPDATE_SLOTS_HELD_MAX = 24;
 

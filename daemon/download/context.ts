@@ -2,11 +2,11 @@
 import type { Logger } from 'pino';
 import type { Dialler } from '../peer/dial.ts';
 import type { Serving } from '../peer/serving.ts';
-import type { SwarmResources } from '../peer/swarm-resources.ts';
+import type { SwarmResources } from '../peer/swarm/resources.ts';
 import type { DownloadRecord, DownloadStore } from '../store/download-store.ts';
 import type { DataPlanePorts, VersionRef } from '../transfer/ports.ts';
 
-/** What everything that fetches content needs. */
+/** The dependencies of everything that fetches content. */
 export interface FetchContext {
   readonly ports: DataPlanePorts;
   readonly resources: SwarmResources;

@@ -8,8 +8,8 @@ import { MtError } from '../../codec/errors.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
 import { FILE_NAME_BYTES_MAX } from '../../codec/limits.ts';
 import { freeBytes } from '../../codec/system/disks.ts';
+import { DirectoryHandle } from '../system/directory-handle.ts';
 import { fileError } from '../system/disk-error.ts';
-import { HeldDirectory } from '../system/held-directory.ts';
 
 /** Space left free on a nearly full disk, for databases and logs. */
 const SPARE_BYTES = 4 * 1024 * 1024;
@@ -17,7 +17,7 @@ const SPARE_BYTES = 4 * 1024 * 1024;
 /** Where the finished file goes. */
 export interface Destination {
   /** Open, so that it stays the directory that the user named. */
-  readonly directory: HeldDirectory;
+  readonly directory: DirectoryHandle;
   readonly name: string;
   readonly path: string;
 }
@@ -47,7 +47,7 @@ export async function resolveDestination(
   // The earlier version may be a directory, and be named itself.
   const isNamed = earlier !== null && found !== null && (await realpath(asked)) === earlier.path;
   const path = found?.isDirectory() && !isNamed ? join(asked, lastNameOf(fileName)) : asked;
-  const directory = await HeldDirectory.named(dirname(path)).catch((error: unknown) => {
+  const directory = await DirectoryHandle.named(dirname(path)).catch((error: unknown) => {
     throw fileError(error, path);
   });
   const destination = { directory, name: basename(path), path: join(directory.path, basename(path)) };
@@ -75,7 +75,7 @@ export async function leadsTo(
 }
 
 async function makeDirectory(path: string): Promise<void> {
-  const parent = await HeldDirectory.named(dirname(path)).catch(() => null);
+  const parent = await DirectoryHandle.named(dirname(path)).catch(() => null);
   // A failure is reported when the file is created.
   await mkdir(parent?.at(basename(path)) ?? path).catch(() => {});
   await parent?.close();
@@ -86,7 +86,7 @@ async function requireUsable(
   force: boolean,
   earlier: EarlierCopy | null,
 ): Promise<void> {
-  // Of the name itself: a dangling or other symbolic link is in the way too.
+  // Uses lstat: a symbolic link blocks the name too, even a dangling one.
   const taken = await statOrNull(directory.at(name), lstat);
   const isEarlier = taken !== null && path === earlier?.path;
   if (isEarlier && earlier.isEdited && !force) {
@@ -111,7 +111,7 @@ async function requireUsable(
 }
 
 /**
- * Makes the unfinished file beside the destination, under a free name that is recognisable and never longer than a name may be.
+ * Creates the part file beside the destination, under a free, recognisable name within the length limit.
  * @returns its path. @throws MtError PERMISSION, DISK_FULL …
  */
 export async function makePart({ directory, name }: Destination): Promise<string> {
@@ -137,7 +137,7 @@ export async function makePart({ directory, name }: Destination): Promise<string
 export async function findSpaceProblem(path: string, bytes: number): Promise<MtError | null> {
   try {
     const free = freeBytes(await statfs(dirname(path)));
-    // Where the size is not known, writing will tell.
+    // If the free space is unknown, a write will fail instead.
     if (free === null || free >= bytes + (bytes > 0 ? SPARE_BYTES : 0)) return null;
     return new MtError(
       'DISK_FULL',

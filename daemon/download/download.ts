@@ -13,20 +13,20 @@ import type { DownloadRecord } from '../store/download-store.ts';
 import { fileError, isErrno } from '../system/disk-error.ts';
 import type { LocatedFile } from '../transfer/ports.ts';
 import type { DownloadContext } from './context.ts';
+import { findCopy } from './delta/delta-transfer.ts';
 import { findSpaceProblem } from './destination.ts';
-import { findCopy } from './earlier/reuse-earlier.ts';
+import { removePart } from './directory.ts';
+import { settleLate, settleNow } from './durability.ts';
 import { finishWhole, giveFinalName, hadFinalName, shareOf } from './finish.ts';
 import { discardStaging, referencedContentOf, roomToFinish } from './finish-tree.ts';
 import { beginNewer, newerVersion } from './newer-version.ts';
 import { OpenDownload } from './open-download.ts';
 import { Waiters } from './outcome.ts';
-import { removePart } from './place.ts';
 import { askAgain, type Reason, reasonOf } from './reasons.ts';
+import { putBack } from './replace.ts';
 import { LONG_PAUSE_MS_MAX, Retry } from './retry.ts';
 import { downloadRow } from './row.ts';
-import { settleLate, settleNow } from './settling.ts';
 import { DownloadState } from './state.ts';
-import { putBack } from './take-place.ts';
 
 export class Download {
   readonly #context: DownloadContext;
@@ -37,7 +37,7 @@ export class Download {
   /** Bytes of verified pieces while it is not open. */
   #bytesKnown: number;
   readonly #retry = new Retry(() => this.#then(() => (this.isActive ? this.#run() : this.#settleLate())));
-  /** Opening, finishing and closing happen one after the other. */
+  /** Serialises opening, finishing and closing. */
   #work: Promise<void> = Promise.resolve();
   #settling: Promise<void> | null = null;
   #isStopped = true;
@@ -50,7 +50,7 @@ export class Download {
 
   /**
    * @param bytesKnown bytes of verified pieces, from the map.
-   * @param located what the trackers said already, if they did.
+   * @param located the trackers' answer, if there is one already.
    */
   constructor(context: DownloadContext, record: DownloadRecord, bytesKnown: number, located: LocatedFile | null) {
     this.#context = context;
@@ -67,7 +67,7 @@ export class Download {
     return this.#state.record;
   }
 
-  /** Whether it still has something to do: not complete, not failed. */
+  /** Whether it is neither complete nor failed. */
   get isActive(): boolean {
     return this.#state.isActive;
   }
@@ -105,7 +105,7 @@ export class Download {
     if (phase === 'downloading' || phase === 'paused') this.#halt({ reasonCode: null, reason: null });
   }
 
-  /** Goes on at once, after a pause or whatever else halted it. */
+  /** Resumes at once, whatever paused it. */
   resume(force = this.record.force): void {
     if (this.record.phase !== 'paused') return;
     this.#state.change({ force, phase: this.#state.isHalted ? 'paused' : 'downloading' });
@@ -133,7 +133,7 @@ export class Download {
     await this.#settling;
   }
 
-  /** The trackers no longer give the file to this user. What was fetched is kept. */
+  /** Pauses because the trackers no longer offer the file to this user. Fetched pieces are kept. */
   withdraw(error: MtError): void {
     this.#onError(error);
     this.#then(() => this.#close());
@@ -149,7 +149,7 @@ export class Download {
     this.#then(() => this.#discard().finally(() => this.waiters.end({ error })));
   }
 
-  /** Tickets of this group are of an older epoch now. */
+  /** Called when the group's epoch has risen. */
   renewTicket(): void {
     this.#open?.renewTicket();
   }
@@ -165,7 +165,7 @@ export class Download {
     });
   }
 
-  /** Keeps `sourcelessSinceMs`. */
+  /** Updates `sourcelessSinceMs`. */
   noteSources(): void {
     // Searching a large basis takes minutes, and needs no source.
     const hasSource = this.record.phase !== 'downloading' || !this.#open || this.#open.swarm.stats.sources > 0;
@@ -293,7 +293,7 @@ export class Download {
     if (open?.references) await open.file.borrow(await referencedContentOf(share));
     this.#state.noteFetched(open?.bytesFetched ?? 0);
     this.#open = null;
-    // The registry remembers it at once; the trackers may take a while.
+    // The share is recorded locally at once. The trackers may take longer.
     const recorded = ports.shares.addDownloaded(share, this.#state.standing);
     recorded.catch(() => {});
     if (open) serving.becomeShare(this.record, open.swarm, share);
@@ -330,7 +330,7 @@ export class Download {
     const { ports, mapPath } = this.#context;
     await this.#close();
     ports.shares.giveUp(this.record, this.record.manifestHash);
-    // What is at its place is another file.
+    // A different file is at its path.
     if (this.record.reasonCode !== 'PATH_NOT_FOUND') await removePart(this.record);
     await discardStaging(this.record);
     await rm(mapPath(this.record), { force: true });

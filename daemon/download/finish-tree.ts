@@ -8,13 +8,10 @@ import type { Logger } from 'pino';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { decodeManifest } from '../../codec/manifest.ts';
 import { syncDirectory } from '../../codec/system/durable.ts';
-import type { ReferencedContent } from '../disk/lender.ts';
-import type { DownloadRecord } from '../store/download-store.ts';
-import type { ServableShare } from '../store/share-store.ts';
-import { HeldDirectory } from '../system/held-directory.ts';
-import type { Twins } from '../tree/make-entries.ts';
-import { readTreeIndex } from '../tree/tree-index.ts';
-import { TreeSource } from '../tree/tree-source.ts';
+import type { ReferencedContent } from '../disk/referenced-content.ts';
+import type { Twins } from '../disk/tree/make-entries.ts';
+import { readTreeIndex } from '../disk/tree/tree-index.ts';
+import { TreeSource } from '../disk/tree/tree-source.ts';
 import {
   asideName,
   indexUnpacked,
@@ -27,13 +24,16 @@ import {
   syncTree,
   type Unpacked,
   unpackTree,
-} from '../tree/unpack.ts';
+} from '../disk/tree/unpack.ts';
+import type { DownloadRecord } from '../store/download-store.ts';
+import type { ServableShare } from '../store/share-store.ts';
+import { DirectoryHandle } from '../system/directory-handle.ts';
+import type { BasisReferences } from './delta/basis-references.ts';
 import { findSpaceProblem } from './destination.ts';
-import type { BasisReferences } from './earlier/lending.ts';
+import { inPlaceOf, removePart, wasReplaced } from './directory.ts';
 import { requireNames } from './names.ts';
 import { isContent } from './old-content.ts';
-import { inPlaceOf, removePart, wasReplaced } from './place.ts';
-import { tidyUp } from './take-place.ts';
+import { tidyUp } from './replace.ts';
 
 export function isDirectory(record: DownloadRecord): boolean {
   return record.manifest.length > 0 && decodeManifest(record.manifest).treeSize !== undefined;
@@ -115,8 +115,8 @@ export async function discardStaging(record: DownloadRecord): Promise<void> {
 }
 
 /**
- * What the finished directory is, for the registry of shares.
- * @param index of its files when they were made: what was edited since is no part of the share. null: not known any more.
+ * Describes the finished directory for the share registry.
+ * @param index its files as they were unpacked, so that later edits are not shared; null if that is no longer known.
  */
 export async function shareOfTree(record: DownloadRecord, index: Uint8Array | null = null): Promise<ServableShare> {
   const { groupId, fileName, destination: path, manifest, manifestHash, sizeBytes } = record;
@@ -129,7 +129,7 @@ export async function shareOfTree(record: DownloadRecord, index: Uint8Array | nu
 
 /** Reads referenced pieces from the finished directory, since the basis is about to be removed. */
 export async function referencedContentOf({ path, inode, tree }: ServableShare): Promise<ReferencedContent> {
-  const root = await HeldDirectory.again({ path, inode });
+  const root = await DirectoryHandle.again({ path, inode });
   const source = new TreeSource(root, readTreeIndex(tree!));
   return {
     has: () => true,
@@ -158,7 +158,7 @@ export async function settleTree(record: DownloadRecord, mapPath: string, log: L
  * @returns whether it is whole; false: it was set aside under a hidden name, and its content is what there is of the download.
  */
 export async function recheckTree(record: DownloadRecord, mapPath: string, log: Logger): Promise<boolean> {
-  // The content goes only when the directory is safe.
+  // The packed content is deleted only once the directory is durable.
   if (!(await lstat(record.partPath).catch(() => null))) return true;
   if (await isRight(record)) {
     await settleTree(record, mapPath, log);
@@ -182,8 +182,8 @@ async function isRight(record: DownloadRecord): Promise<boolean> {
 }
 
 /** Runs `work` in the directory that was unpacked, identified by its inode. */
-async function inFinished<T>(record: DownloadRecord, work: (root: HeldDirectory) => Promise<T>): Promise<T> {
-  const root = await HeldDirectory.open(record.destination);
+async function inFinished<T>(record: DownloadRecord, work: (root: DirectoryHandle) => Promise<T>): Promise<T> {
+  const root = await DirectoryHandle.open(record.destination);
   try {
     if (root.inode !== record.inode) throw wasReplaced(record.destination);
     return await work(root);
@@ -203,7 +203,7 @@ export function packedOf(record: DownloadRecord, fd: number): PackedTree {
   return { fd, size: record.sizeBytes, treeSize: decodeManifest(record.manifest).treeSize! };
 }
 
-function stagingOf(record: DownloadRecord, parent: HeldDirectory): Staging {
+function stagingOf(record: DownloadRecord, parent: DirectoryHandle): Staging {
   return { parent, name: hiddenName(record), inode: record.inode };
 }
 

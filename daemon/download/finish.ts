@@ -7,15 +7,16 @@ import { MtError } from '../../codec/errors.ts';
 import { bootId } from '../../codec/system/boot.ts';
 import { syncDirectory } from '../../codec/system/durable.ts';
 import { moveIntoPlace } from '../disk/into-place.ts';
-import { BasisChanged } from '../disk/lender.ts';
 import type { PieceDisk } from '../disk/piece-disk.ts';
 import type { PieceFile, PieceFileContent } from '../disk/piece-file.ts';
+import { BasisChanged } from '../disk/referenced-content.ts';
+import { requireFree, type Unpacked } from '../disk/tree/unpack.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
 import type { ServableShare } from '../store/share-store.ts';
 import { fileError } from '../system/disk-error.ts';
 import type { SharePort } from '../transfer/ports.ts';
-import { requireFree, type Unpacked } from '../tree/unpack.ts';
 import type { DownloadContext } from './context.ts';
+import { inPlaceOf, removePart, wasReplaced } from './directory.ts';
 import {
   giveTreeFinalName,
   hiddenName,
@@ -30,15 +31,14 @@ import { earlierAt } from './newer-version.ts';
 import { ctimeOf, hasOwnContent } from './old-content.ts';
 import type { OpenDownload } from './open-download.ts';
 import { checkPieces, openPartFile } from './part-file.ts';
-import { inPlaceOf, removePart, wasReplaced } from './place.ts';
+import { type Earlier, mayReplace, takePlace, tidyUp } from './replace.ts';
 import type { DownloadState } from './state.ts';
-import { type Earlier, mayReplace, takePlace, tidyUp } from './take-place.ts';
 
 type Whole = Pick<OpenDownload, 'file' | 'hash' | 'references'>;
 
 /**
- * From the last verified piece to the final name.
- * @returns of a directory, what its files are (null: of a file); `damaged`: pieces changed on the disk since they were verified.
+ * Takes a fully verified download to its final name.
+ * @returns a directory's index (null for a file), or `damaged` if pieces changed on disk after verification.
  * @throws MtError INTEGRITY, DESTINATION_EXISTS, DISK_FULL, PERMISSION …
  */
 export async function finishWhole(
@@ -67,7 +67,7 @@ export async function finishWhole(
     await state.surelyNoted();
     if (unpacked) await requireUnwritten(state.record, unpacked);
     const last = await earlier();
-    // Of a directory, take-place.ts keeps the files that were written since.
+    // Of a directory, replace.ts keeps the files that were written since.
     const differs = found === 'differing' || (!unpacked && ctimeNs !== (await ctimeOf(state.record.destination)));
     const old = last === 'untouched' && differs ? 'differing' : last;
     const keptAs = await giveFinalName(state.record, old, Boolean(unpacked?.linked.paths.length));
@@ -87,9 +87,9 @@ async function isOldContent(record: DownloadRecord, shares: SharePort, isCancell
 }
 
 /**
- * Checks the SHA-1 of the whole file, which no source can be blamed for: every piece was right by itself.
- * @returns whether it is right; false: some pieces changed on the disk since they were verified, and are marked missing now.
- * @throws MtError INTEGRITY when all pieces are right and the whole is not: its publisher announced a SHA-1 of something else.
+ * Checks the whole-file SHA-1. No source can be blamed for a mismatch, since every piece verified.
+ * @returns false if pieces changed on disk after verification. They are marked missing.
+ * @throws MtError INTEGRITY if all pieces match and the whole does not: the publisher announced a wrong SHA-1.
  */
 export async function checkWhole(
   record: DownloadRecord,
@@ -119,7 +119,7 @@ export async function isInPlace(record: DownloadRecord): Promise<boolean> {
   if (record.inode === null) return false;
   try {
     const stat = await lstat(record.destination, { bigint: true });
-    // Of another size it is somebody else's by now: inode numbers are used again.
+    // Inode numbers are reused, so the size must match too.
     const isOurs = isDirectory(record) ? stat.isDirectory() : stat.isFile() && stat.size === BigInt(record.sizeBytes);
     return isOurs && stat.ino === record.inode;
   } catch {
@@ -127,7 +127,7 @@ export async function isInPlace(record: DownloadRecord): Promise<boolean> {
   }
 }
 
-/** An earlier run or attempt gave it its final name, and noted so unless the power failed first. */
+/** Whether an earlier attempt renamed it. A power loss may have come before that was recorded. */
 export async function hadFinalName(record: DownloadRecord): Promise<boolean> {
   const mayBeUntold = record.bootId !== null && record.bootId !== bootId().toString('hex');
   // The content of a directory stays beside it for a while, and has another inode.
@@ -190,7 +190,7 @@ async function nameFile(record: DownloadRecord, force: boolean): Promise<void> {
   });
 }
 
-/** What the finished file is, for the registry of shares. @param index as `finishWhole` says. */
+/** Describes the finished file for the share registry. @param index as returned by `finishWhole`. */
 export async function shareOf(record: DownloadRecord, index: Uint8Array | null = null): Promise<ServableShare> {
   if (isDirectory(record)) return await shareOfTree(record, index);
   const { groupId, fileName, destination, manifest, manifestHash } = record;
@@ -208,7 +208,7 @@ export async function shareOf(record: DownloadRecord, index: Uint8Array | null =
   };
 }
 
-/** Makes a finished file survive a power loss; its map is no longer needed then. */
+/** Makes a finished file durable. Its map is then no longer needed. */
 export async function settle(
   record: DownloadRecord,
   file: Pick<PieceFile, 'sync'>,
@@ -223,7 +223,7 @@ export async function settle(
 }
 
 /**
- * A file that was finished in an earlier boot, and perhaps not on the disk when that ended: hashes what is not certain.
+ * Rehashes the uncertain pieces of a file that was finished in an earlier boot and may not have been flushed.
  * @returns whether it is whole; false: it is a `.part` file again, without the damaged pieces.
  */
 export async function recheck(

@@ -6,10 +6,10 @@ import { dirname } from 'node:path';
 import { RETIRED_MS } from '../../codec/limits.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
 import type { DownloadContext } from './context.ts';
+import { removePart } from './directory.ts';
 import { exists, isInPlace } from './finish.ts';
 import { discardStaging, isDirectory } from './finish-tree.ts';
-import { removePart } from './place.ts';
-import { putBack, tidyUp } from './take-place.ts';
+import { putBack, tidyUp } from './replace.ts';
 
 type Context = Pick<DownloadContext, 'store' | 'mapPath' | 'log'>;
 

@@ -20,12 +20,12 @@ export interface Found {
 }
 
 export interface Choice {
-  /** Null: nobody had to be asked yet. */
+  /** null if the trackers did not have to be asked. */
   readonly wanted: Found | null;
   readonly standing: VersionStanding;
   /** This daemon may have it already. */
   readonly isHere: boolean;
-  /** What this daemon has of an earlier version, which the wanted one may replace. */
+  /** A local earlier version, which the wanted one may replace. */
   readonly earlier: EarlierCopy | null;
 }
 
@@ -41,7 +41,7 @@ export async function chooseVersion(
   // Requested in parallel even if it turns out unneeded, to save a round trip.
   const wasVersion = copy && trackers.hasVersion(copy, decodeManifest(copy.manifest), waitOf(timeout_ms));
   wasVersion?.catch(() => {});
-  // What is here already may be an earlier version: the trackers know.
+  // The local copy may be an earlier version. Only the trackers know.
   const newest =
     copy || asked !== null ? await locateNewest(trackers, file, { timeout_ms, orNone: asked !== null }) : null;
   const isRemoved = newest === null && asked !== null;
@@ -55,7 +55,7 @@ export async function chooseVersion(
   return { wanted, standing: { isEarlier, isRemoved }, isHere, earlier };
 }
 
-/** Or it is another file, of which the group has the name only: after a removal, say, that this daemon has not heard of yet. */
+/** It may also be an unrelated file of the same name, as after a removal that this daemon has missed. */
 async function isVersionOf(copy: ServableShare, { file }: LocatedFile, wasVersion: Promise<boolean>): Promise<boolean> {
   if (Buffer.compare(copy.manifestHash, file.manifest_hash) === 0) return true;
   if ((file.version ?? 1) === 1) return false;
@@ -76,7 +76,7 @@ async function locateNewest(
   }
 }
 
-/** @throws MtError as the trackers decide; PROTOCOL when their manifest is not the one that they named. */
+/** @throws MtError the trackers' refusal; PROTOCOL if their manifest does not match its hash. */
 export async function locate(
   trackers: TrackerPort,
   file: VersionRef,
@@ -84,7 +84,7 @@ export async function locate(
   signal?: AbortSignal,
 ): Promise<Found> {
   const options = { ...waitOf(timeoutMs), ...(signal && { signal }) };
-  // Both at once: a short file is fetched in less time than a round trip to a far tracker takes.
+  // In parallel, since a small file transfers faster than a round trip to a distant tracker.
   const [located, manifest] = await Promise.all([
     trackers.locateFile(file, options),
     trackers.getManifest(file, options),

@@ -6,6 +6,8 @@ import { MtError } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import { decodeManifest } from '../../codec/manifest.ts';
 import { verifiedBytes } from '../disk/resume.ts';
+import { compareShare } from '../disk/tree/tree-index.ts';
+import { requireFree } from '../disk/tree/unpack.ts';
 import { notLoggedIn } from '../trackers/errors.ts';
 import type {
   DownloadAnswer,
@@ -15,8 +17,6 @@ import type {
   LocatedFile,
   VersionStanding,
 } from '../transfer/ports.ts';
-import { compareShare } from '../tree/tree-index.ts';
-import { requireFree } from '../tree/unpack.ts';
 import { answerOf, beingDownloaded, storedError } from './answers.ts';
 import type { DownloadContext } from './context.ts';
 import { type Destination, type EarlierCopy, leadsTo, makePart, resolveDestination } from './destination.ts';
@@ -44,7 +44,7 @@ interface Beginning {
 
 export class DownloadManager implements Managed {
   readonly #context: DownloadContext;
-  /** Of all users of this daemon, oldest first. */
+  /** The downloads of all users, oldest first. */
   readonly #downloads = new Map<string, Download>();
   /** Downloads being started: a second call for the same file waits for the first one's checks. */
   readonly #starting = new Map<string, Promise<unknown>>();
@@ -126,7 +126,7 @@ export class DownloadManager implements Managed {
     for (const download of this.#ofUser()) if (download.record.groupId === groupId) download.renewTicket();
   }
 
-  /** Downloads of this file, or (null) of the whole group, wait until it comes back. */
+  /** Pauses the downloads of this file, or of the whole group (null), until it is available again. */
   withdraw(which: { groupId: string; fileName: string | null }, error: MtError): void {
     for (const download of this.#ofUser()) {
       const { groupId, fileName } = download.record;
@@ -245,7 +245,7 @@ export class DownloadManager implements Managed {
     return download;
   }
 
-  /** Another download is to have this very name in the end: of another group, or of another user of this daemon. */
+  /** Whether another download, of any group or user, has the same destination. */
   #isTaken(destination: string, except?: Download): boolean {
     return this.#active().some((download) => download !== except && download.record.destination === destination);
   }
@@ -262,7 +262,7 @@ export class DownloadManager implements Managed {
     return [...this.#downloads.values()].filter(({ isActive }) => isActive);
   }
 
-  /** The same file is being downloaded already: to the same place, the caller waits for it too. */
+  /** Joins a running download of the same file to the same destination. */
   async #join(existing: Download, request: DownloadRequest): Promise<Download> {
     const { record } = existing;
     if (request.version !== undefined && request.version !== null && request.version !== record.version) {
@@ -297,7 +297,7 @@ export class DownloadManager implements Managed {
     );
   }
 
-  /** Waits for the end, with progress; a caller that goes away changes nothing. */
+  /** Waits for the outcome and reports progress. The download continues if the caller leaves. */
   #follow(download: Download, { signal, onProgress }: DownloadCallOptions): Promise<DownloadAnswer> {
     return new Promise((resolve, reject) => {
       const beganMs = performance.now();

@@ -6,9 +6,9 @@ import { hash } from 'node:crypto';
 import { lstat, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { MtError } from '../../codec/errors.ts';
 import { isRefusedName } from '../../codec/system/names.ts';
+import { removeStaging } from '../disk/tree/unpack.ts';
+import type { DirectoryHandle } from '../system/directory-handle.ts';
 import { fileError } from '../system/disk-error.ts';
-import type { HeldDirectory } from '../system/held-directory.ts';
-import { removeStaging } from '../tree/unpack.ts';
 
 const PLAIN = /^[A-Za-z0-9_](?:[A-Za-z0-9_.-]*[A-Za-z0-9_-])?$/;
 /** Windows reserves these names, with any extension, and some drivers do the same. */
@@ -19,12 +19,12 @@ const PLAIN_BYTES_MAX = 64;
 type Siblings = readonly string[];
 
 /**
- * Tries names in the directory.
- * @param owner the download: what an attempt that was killed left there, its next one takes away.
- * @param paths of files and directories below it, parts joined by `/`.
- * @throws MtError INVALID_NAME with the first name that cannot be; PERMISSION, DISK_FULL … when nothing can be tried.
+ * Tests names in the directory.
+ * @param owner identifies the download, so that its next attempt removes what a killed one left.
+ * @param paths of files and directories below it, joined by `/`.
+ * @throws MtError INVALID_NAME with the first rejected name; PERMISSION, DISK_FULL … if nothing can be tested.
  */
-export async function requireNames(directory: HeldDirectory, owner: string, paths: readonly string[]): Promise<void> {
+export async function requireNames(directory: DirectoryHandle, owner: string, paths: readonly string[]): Promise<void> {
   const refused = paths.flatMap((path) => path.split('/')).find((name) => isRefusedName(name));
   if (refused !== undefined) {
     const what = `This system cannot have a file of the name "${refused}"`;
@@ -37,7 +37,7 @@ export async function requireNames(directory: HeldDirectory, owner: string, path
   const trials = trialsFor(paths);
   if (trials.length === 0) return;
   const name = `.mt-names-${hash('sha256', owner).slice(0, 16)}.part`;
-  let place: HeldDirectory | null = null;
+  let place: DirectoryHandle | null = null;
   try {
     place = await makeEmpty(directory, name);
     for (const siblings of trials) await tryOut(place, directory.path, siblings);
@@ -49,7 +49,7 @@ export async function requireNames(directory: HeldDirectory, owner: string, path
   }
 }
 
-async function makeEmpty(directory: HeldDirectory, name: string): Promise<HeldDirectory> {
+async function makeEmpty(directory: DirectoryHandle, name: string): Promise<DirectoryHandle> {
   const isLeft = await mkdir(directory.at(name), 0o700).then(
     () => false,
     (error: NodeJS.ErrnoException) => {
@@ -84,26 +84,29 @@ export function trialsFor(paths: readonly string[]): Siblings[] {
   return [...kinds.values()];
 }
 
-/** Names of one kind pass or fail together: the same odd characters, the same ending. null: it passes everywhere. */
+/**
+ * Classifies a name by its unusual characters and its ending, so that one test covers the class. null: valid
+ * everywhere.
+ */
 function kindOf(name: string): string | null {
   const bytes = Buffer.byteLength(name);
   if (PLAIN.test(name) && !DEVICE.test(name) && bytes <= PLAIN_BYTES_MAX) return null;
   const odd = new Set<string>();
   for (const character of name.replaceAll(/[A-Za-z0-9_.-]/g, '')) {
     const code = character.codePointAt(0)!;
-    // Beyond ASCII a disk knows whole alphabets, or does not.
+    // Beyond ASCII, a file system supports a whole script or none of it.
     odd.add(code < 0x80 ? character : `alphabet ${code >> 8}`);
   }
   const device = DEVICE.exec(name)?.[0].toLowerCase();
   return JSON.stringify([[...odd].sort(), name[0] === ' ', /[. ]?$/.exec(name)![0], device, bytes >> 6]);
 }
 
-async function tryOut(place: HeldDirectory, directory: string, siblings: Siblings): Promise<void> {
+async function tryOut(place: DirectoryHandle, directory: string, siblings: Siblings): Promise<void> {
   for (const name of siblings) {
     try {
       await writeFile(place.at(name), '', { flag: 'wx' });
     } catch (error) {
-      // Its own fault, when another name can be made there.
+      // The name is at fault if another one can be created there.
       await writeFile(place.at('other'), '');
       throw refusal(directory, siblings, name, error as NodeJS.ErrnoException);
     }
@@ -129,7 +132,7 @@ function refusal(directory: string, siblings: Siblings, name: string, cause?: No
   );
 }
 
-async function requireLength(directory: HeldDirectory, path: string): Promise<void> {
+async function requireLength(directory: DirectoryHandle, path: string): Promise<void> {
   const code = await lstat(`${directory.path}/${path}`).then(
     () => null,
     (error: NodeJS.ErrnoException) => error.code,
@@ -142,7 +145,7 @@ async function requireLength(directory: HeldDirectory, path: string): Promise<vo
   );
 }
 
-/** As disks do that do not tell cases apart, or keep letters in another form of Unicode. */
+/** Folds case and Unicode normalisation, as some file systems do. */
 function fold(name: string): string {
   return name.normalize('NFC').toLowerCase();
 }

@@ -4,15 +4,15 @@ import { constants } from 'node:fs';
 import { lstat, rm } from 'node:fs/promises';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { decodeManifest, manifestHash as hashOf } from '../../codec/manifest.ts';
+import { findAdded } from '../disk/tree/added.ts';
+import { compareShare, readTreeIndex } from '../disk/tree/tree-index.ts';
 import type { DownloadRecord, NewContent } from '../store/download-store.ts';
 import type { ServableShare } from '../store/share-store.ts';
-import { openInPlace } from '../system/held-directory.ts';
+import { openInPlace } from '../system/directory-handle.ts';
 import type { DataPlanePorts, LocatedFile, SharePort } from '../transfer/ports.ts';
-import { findAdded } from '../tree/added.ts';
-import { compareShare, readTreeIndex } from '../tree/tree-index.ts';
 import type { DownloadContext } from './context.ts';
 import type { Download } from './download.ts';
-import type { Earlier } from './take-place.ts';
+import type { Earlier } from './replace.ts';
 
 type VersionPorts = Pick<DataPlanePorts, 'shares' | 'trackers'>;
 /** The timeout for asking whether there is a newer version. */
@@ -58,7 +58,10 @@ export async function beginNewer(
   return { publisher, manifestHash, manifest, sizeBytes, version };
 }
 
-/** What has the final name now: an earlier version, or this one, which is fetched again. One that is older itself replaces nothing. */
+/**
+ * Classifies what is at the destination: an earlier version, or this one, fetched again. A download of an earlier
+ * version replaces nothing.
+ */
 export async function earlierAt(record: DownloadRecord, ports: DataPlanePorts): Promise<Earlier> {
   if (!record.isEarlier && (await isAnyUntouched(ports, ports.shares.copiesAt(record, record.destination))))
     return 'untouched';

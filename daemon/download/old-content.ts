@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { lstat } from 'node:fs/promises';
 import { decodeManifest, type Manifest, pieceSha256 } from '../../codec/manifest.ts';
 import type { ServableShare } from '../store/share-store.ts';
-import { Basis } from './earlier/old-copy.ts';
+import { Basis } from './delta/basis.ts';
 
 const READ_SIZE = 1024 * 1024;
 /** One piece is read while another is hashed. */

@@ -6,7 +6,7 @@ import type { Manifest } from '../../codec/manifest.ts';
 import { type PieceFile, partIsGone } from '../disk/piece-file.ts';
 import { WholeHash } from '../disk/whole-hash.ts';
 import type { PeerLink } from '../peer/peer-link.ts';
-import { Swarm } from '../peer/swarm.ts';
+import { Swarm } from '../peer/swarm/swarm.ts';
 import { Bitfield } from '../pieces/bitfield.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
 import type { ServableShare } from '../store/share-store.ts';
@@ -14,19 +14,19 @@ import type { FileAttributes } from '../system/attributes.ts';
 import { fileError } from '../system/disk-error.ts';
 import type { LocatedFile } from '../transfer/ports.ts';
 import { type OpenContext, versionRef } from './context.ts';
-import type { BasisReferences } from './earlier/lending.ts';
-import type { OnGained } from './earlier/passing.ts';
-import { reuseEarlier } from './earlier/reuse-earlier.ts';
+import type { BasisReferences } from './delta/basis-references.ts';
+import { reuseEarlier } from './delta/delta-transfer.ts';
+import type { OnGained } from './delta/piece-pipeline.ts';
 import { requireListedNames } from './finish-tree.ts';
 import { isAt, openPartFile, restorePart } from './part-file.ts';
 import { makePieceMap, type PieceMap } from './piece-map.ts';
 import { explainStandstill, type Reason } from './reasons.ts';
 import { joining, Sources } from './sources.ts';
 
-/** Content that came so recently counts as moving. */
+/** A download counts as active for this long after content arrived. */
 const MOVING_MS = 3_000;
 /** How often to check that the part file is still at its path. */
-const LOOK_MS = 5_000;
+const CHECK_INTERVAL_MS = 5_000;
 /** A tracker that could not take `begin_download` is asked again after this. */
 const BEGIN_RETRY_MS = 2_000;
 
@@ -45,7 +45,7 @@ export interface OpenDownloadEvents {
   onDiskError(error: MtError): void;
   /** The file has a newer version now. */
   onReplaced(located: LocatedFile): void;
-  /** The trackers refuse for good. */
+  /** The trackers refused permanently. */
   onRefused(error: MtError): void;
 }
 
@@ -57,7 +57,7 @@ export class OpenDownload {
   readonly swarm: Swarm;
   /** For a directory: the pieces that are referenced in its basis. */
   readonly references: BasisReferences | null;
-  /** As a source told them; null: none has. */
+  /** As reported by a source; null if none did. */
   attributes: FileAttributes | null = null;
   /** The trackers may know this daemon as a partial source. */
   isAnnounced = false;
@@ -93,7 +93,8 @@ export class OpenDownload {
   }
 
   /**
-   * Opens the `.part` file and hashes what its map is not certain of; serves what is there at once, and dials nobody yet.
+   * Opens the `.part` file and hashes the pieces that its map is unsure of. It serves them at once, and dials no peer
+   * yet.
    * @throws MtError DISK_FULL, PERMISSION, PATH_NOT_FOUND
    */
   static async open(
@@ -174,14 +175,14 @@ export class OpenDownload {
     return this.#sources !== null && (!this.#sources.isAsked || this.#sources.isConnecting);
   }
 
-  /** Peers that content came from lately, and how sources are reached; null: none is. */
+  /** The peers that sent content recently, and how sources are reached; null if there is none. */
   get sourcesNow(): { readonly peers: number; readonly via: 'direct' | 'relay' | null } {
     const links = [...this.swarm.links('download')];
     const via = links.every(({ isRelayed }) => isRelayed) ? 'relay' : 'direct';
     return { peers: this.swarm.sourcesWithin(MOVING_MS), via: links.length === 0 ? null : via };
   }
 
-  /** Of what is missing, what has no blocks on the disk yet; in bytes. */
+  /** The missing bytes for which no disk blocks are allocated yet. */
   async bytesToCome(): Promise<number> {
     const { size } = this.file.content.manifest;
     const { blocks } = await this.file.stat();
@@ -206,7 +207,7 @@ export class OpenDownload {
       },
       located,
     );
-    this.#looking = setInterval(() => void this.#checkPartFile(), LOOK_MS);
+    this.#looking = setInterval(() => void this.#checkPartFile(), CHECK_INTERVAL_MS);
     this.#looking.unref();
     this.#announcing = new AbortController();
     void this.#announce(this.#announcing.signal, announceAfterMs);

@@ -5,13 +5,13 @@ import { isMtError, MtError } from '../../codec/errors.ts';
 import { type PieceDisk, WITHOUT_THREAD_BYTES_MAX } from '../disk/piece-disk.ts';
 import { PieceFile, type PieceFileContent } from '../disk/piece-file.ts';
 import { BlockingWhileQuick } from '../disk/piece-io.ts';
+import { openInPlace } from '../system/directory-handle.ts';
 import { fileError } from '../system/disk-error.ts';
-import { openInPlace } from '../system/held-directory.ts';
-import { isLocal } from '../system/own-disks.ts';
+import { isLocal } from '../system/local-disks.ts';
 import type { Slot } from '../transfer/slots.ts';
 
 /** Pieces hashed at once: enough to keep a disk busy. */
-const LOOKS_AT_ONCE = 16;
+const CHECKS_AT_ONCE = 16;
 const COPY_SIZE = 1024 * 1024;
 
 export interface PartPaths {
@@ -20,9 +20,9 @@ export interface PartPaths {
 }
 
 /**
- * Opens it, and hashes what its map is not certain of.
- * @param takesAnything its user said to go on with what is there, be it nothing.
- * @throws MtError PATH_NOT_FOUND when it is not there, or is another file; DISK_FULL, PERMISSION …
+ * Opens the part file and hashes the pieces that its map is unsure of.
+ * @param takesAnything the user asked to continue even if the file is missing or was replaced.
+ * @throws MtError PATH_NOT_FOUND if it is missing or a different file; DISK_FULL, PERMISSION …
  */
 export async function openPartFile(
   disk: PieceDisk,
@@ -102,8 +102,9 @@ async function copyPieces(file: PieceFile, to: FileHandle): Promise<void> {
 }
 
 /**
- * Hashes pieces that are on the disk already.
- * @returns those that are right; the map says so from now on. @throws what the disk says when it is away
+ * Hashes pieces that are already on disk, and updates the map.
+ * @returns those that match.
+ * @throws the I/O error if the disk is unavailable
  */
 export async function checkPieces(file: PieceFile, disk: PieceDisk, pieces: readonly number[]): Promise<number[]> {
   const errors: { code: string }[] = [];
@@ -126,7 +127,7 @@ export async function checkPieces(file: PieceFile, disk: PieceDisk, pieces: read
   return right;
 }
 
-/** Hashes a piece in memory, and writes it when it is right. @returns whether it is. @throws what the disk says */
+/** Hashes a piece in memory, and writes it if it matches. @returns whether it matched. @throws I/O errors */
 export async function writePiece(file: PieceFile, disk: PieceDisk, piece: number, slot: Slot): Promise<boolean> {
   file.hold();
   return await new Promise((resolve, reject) => {
@@ -139,10 +140,10 @@ export async function writePiece(file: PieceFile, disk: PieceDisk, piece: number
   });
 }
 
-/** Whether all of these pieces are; marks nothing. */
+/** Whether all of these pieces match. Marks nothing. */
 async function areRight(file: PieceFile, disk: PieceDisk, pieces: readonly number[]): Promise<boolean> {
-  for (let from = 0; from < pieces.length; from += LOOKS_AT_ONCE) {
-    const some = pieces.slice(from, from + LOOKS_AT_ONCE);
+  for (let from = 0; from < pieces.length; from += CHECKS_AT_ONCE) {
+    const some = pieces.slice(from, from + CHECKS_AT_ONCE);
     const looks = some.map(
       (piece) =>
         new Promise<boolean>((resolve, reject) => {

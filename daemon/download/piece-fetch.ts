@@ -2,7 +2,7 @@
 // told, because this daemon already shares the content.
 import { MtError } from '../../codec/errors.ts';
 import { PieceFile } from '../disk/piece-file.ts';
-import { Swarm } from '../peer/swarm.ts';
+import { Swarm } from '../peer/swarm/swarm.ts';
 import { Bitfield } from '../pieces/bitfield.ts';
 import { fileError } from '../system/disk-error.ts';
 import type { FetchRequest } from '../transfer/ports.ts';
@@ -11,10 +11,10 @@ import { findSpaceProblem } from './destination.ts';
 import { explainStandstill } from './reasons.ts';
 import { joining, Sources } from './sources.ts';
 
-const LOOK_MS = 250;
+const CHECK_INTERVAL_MS = 250;
 /** After this long without a piece, other repairs get their turn. */
 const PATIENCE_MS = 60_000;
-/** Content that came so recently counts as moving. */
+/** A fetch counts as active for this long after content arrived. */
 const MOVING_MS = 3_000;
 
 /**
@@ -88,7 +88,7 @@ export async function fetchInto(
       const why = explainStandstill(context, { sources: known, swarm }, peer);
       onNews(swarm.sourcesWithin(MOVING_MS) > 0 ? null : why.text);
       if (performance.now() - progressAtMs > patienceMs) end(new MtError('NO_SEEDERS', why.text));
-    }, LOOK_MS);
+    }, CHECK_INTERVAL_MS);
     signal.addEventListener('abort', onAbort, { once: true });
     if (signal.aborted) onAbort();
   });

@@ -6,7 +6,7 @@ const PIECE_CELLS_MAX = 1_000;
 
 export interface PieceMap {
   readonly users: string[];
-  /** -1 missing, 0 here since before, n sent by `users[n - 1]`. */
+  /** -1: missing; 0: present from the start; n: sent by `users[n - 1]`. */
   readonly cells: number[];
 }
 

@@ -1,8 +1,8 @@
 // Explains why a download is stalled, with a message for people and a code for programs.
 import { type ErrorCode, MtError } from '../../codec/errors.ts';
 import { LARGE_LOST, LARGE_LOST_ADVICE } from '../../codec/service/large-packets.ts';
-import { NO_RELAY } from '../peer/calling.ts';
-import type { Swarm } from '../peer/swarm.ts';
+import { NO_RELAY } from '../peer/nat/reversal-requester.ts';
+import type { Swarm } from '../peer/swarm/swarm.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
 import type { LocatedFile, TrackerPort } from '../transfer/ports.ts';
 import { type FetchContext, versionRef } from './context.ts';
@@ -117,7 +117,7 @@ function count(number: number, noun: string): string {
   return number === 1 ? `1 ${noun}` : `${number} ${noun}s`;
 }
 
-/** After a while without a source. */
+/** The error after a while without a source. */
 export function noSourceError(fileName: string, reason: Reason | null): MtError {
   return new MtError(
     'NO_SEEDERS',

@@ -3,7 +3,7 @@
 const PAUSE_MS_MIN = 1_000;
 /** About as long as a person waits after fixing the cause. */
 const PAUSE_MS_MAX = 10_000;
-/** For what may take days, and where trackers are asked. */
+/** For conditions that may last days, and for retries that query the trackers. */
 export const LONG_PAUSE_MS_MAX = 60_000;
 
 export class Retry {
@@ -15,7 +15,7 @@ export class Retry {
     this.#attempt = attempt;
   }
 
-  /** Another attempt after a pause; one is planned at a time. */
+  /** Schedules another attempt, unless one is pending. */
   later(pauseMsMax = PAUSE_MS_MAX): void {
     if (this.#timer) return;
     this.#timer = setTimeout(() => {
@@ -32,7 +32,7 @@ export class Retry {
     this.#timer = null;
   }
 
-  /** It worked: the next failure is a new one. */
+  /** Resets the delay after a success. */
   reset(): void {
     this.cancel();
     this.#pauseMs = PAUSE_MS_MIN;

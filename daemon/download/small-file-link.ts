@@ -1,27 +1,27 @@
-// A connection to one peer that carries single small files of a group (peer/small-files.ts). It opens with the ticket
+// A connection to one peer that carries single small files of a group (peer/small-file-sender.ts). It opens with the ticket
 // of the first one.
 import { isMtError, MtError } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import { PIECE_COUNT_MAX, PIECE_SIZE_MIN } from '../../codec/limits.ts';
 import { encodeOutline, partsBetween, type Reused } from '../../codec/outline.ts';
 import type { PeerInfo } from '../../codec/reach.ts';
-import { WAITING_MAX } from '../peer/describer.ts';
 import { dial } from '../peer/dial.ts';
 import { DownloadBudget } from '../peer/download-budget.ts';
 import type { BlockHeader } from '../peer/frame-reader.ts';
 import type { Detail } from '../peer/link-messages.ts';
 import type { LinkOwner, PeerLink } from '../peer/peer-link.ts';
+import { WAITING_MAX } from '../peer/swarm/delta-server.ts';
 import type { FileAttributes } from '../system/attributes.ts';
 import type { FetchContext } from './context.ts';
 
 /** After this long without a byte, or with only a trickle, the files are fetched another way. */
 const PATIENCE_MS = 15_000;
 const BYTES_PER_MS_MIN = 4;
-/** Files that are asked for at once: more of a peer that answers soon, so that few wait for a slow one. */
+/** The request window. It grows for a fast peer, so that few files wait behind a slow one. */
 const WINDOW_FIRST = 4;
 const SOON_MS = 1_000;
 const LATE_MS = 3_000;
-/** Nobody asks for anything: who works on a file saves it every minute or so. */
+/** The idle timeout. A file that is being edited is saved about once a minute. */
 const IDLE_MS = 90_000;
 
 /** Unverified data from a peer. */
@@ -36,7 +36,7 @@ interface Question {
   readonly earlier: Buffer | null;
   attributes: FileAttributes | null;
   readonly dueMs: number;
-  /** What has not come, ascending. */
+  /** The missing ranges, ascending. */
   missing: { offset: number; readonly end: number }[];
   readonly onEnd: (isThere: boolean) => void;
 }
@@ -51,14 +51,14 @@ export class SmallFileLink implements LinkOwner {
   readonly #budget: DownloadBudget;
   readonly #link: Promise<PeerLink | null>;
   readonly #questions = new Map<number, Question>();
-  /** Questions, and those that wait for the connection. */
+  /** Pending requests, including those that wait for the connection. */
   #askedCount = 0;
   #window = WINDOW_FIRST;
   #isDialling = true;
   #lastNumber = 0;
   #heardAtMs = performance.now();
   #over: MtError | null = null;
-  /** It cannot be reached, or is of a release that does not know this, or it broke off. */
+  /** The peer is unreachable, lacks support, or closed the link. */
   isUnable = false;
 
   constructor(context: FetchContext, peer: PeerInfo, first: FirstFile) {
@@ -160,7 +160,7 @@ export class SmallFileLink implements LinkOwner {
     if (next.offset === next.end) this.#onPart(piece);
   }
 
-  /** The first of what was missing is here. */
+  /** Called when the first missing range has arrived. */
   #onPart(piece: number): void {
     const { missing } = this.#questions.get(piece)!;
     missing.shift();

@@ -12,12 +12,12 @@ import type { FetchContext } from './context.ts';
 import { locate } from './locating.ts';
 import { type FirstFile, SmallFileLink } from './small-file-link.ts';
 
-/** A peer that did not answer in this way is asked again after this. */
+/** How long a peer that failed is skipped. */
 const UNABLE_MS = 60_000;
-/** A link that ends takes along what it was asked for: its ticket ran out, say. */
+/** Requests fail with their link, for example when its ticket expires. */
 const ATTEMPTS_MAX = 2;
-const LOOK_MS = 1_000;
-/** Of one group: more sources than that bring no speed. */
+const CHECK_INTERVAL_MS = 1_000;
+/** Per group. More sources add no speed. */
 const LINKS_MAX = 8;
 
 /** One content of a file. */
@@ -28,7 +28,7 @@ interface SmallFileRequest extends FileRef {
   readonly signal: AbortSignal;
 }
 
-/** All of a file, checked. */
+/** A complete, verified file. */
 export interface SmallFile {
   readonly content: Uint8Array;
   readonly attributes: FileAttributes | null;
@@ -42,7 +42,7 @@ export class SmallFileFetcher {
   readonly #links = new Map<string, SmallFileLink>();
   /** On the clock of performance.now(): until when a peer is not asked. */
   readonly #unableUntilMs = new Map<string, number>();
-  /** For room at some link. */
+  /** Callers that wait for a free place in a link's window. */
   readonly #waiting: (() => void)[] = [];
   readonly #timer: NodeJS.Timeout;
   #isClosed = false;
@@ -52,7 +52,7 @@ export class SmallFileFetcher {
     this.#timer = setInterval(() => {
       this.#tidy();
       this.#wake();
-    }, LOOK_MS);
+    }, CHECK_INTERVAL_MS);
     this.#timer.unref();
   }
 
@@ -92,7 +92,9 @@ export class SmallFileFetcher {
     return null;
   }
 
-  /** Who has most room for another question; a new one is dialled while those that are known have none. null: nobody can be asked. */
+  /**
+   * Chooses the link with the most room in its window, and dials a new peer if all are full. null if there is no peer.
+   */
   #choose(peers: readonly PeerInfo[], wanted: FirstFile): SmallFileLink | null {
     if (this.#isClosed) return null;
     this.#tidy();
@@ -100,7 +102,7 @@ export class SmallFileFetcher {
     const able = peers.filter(
       (peer) =>
         peer.complete &&
-        // Else it is not told that small files are wanted, and answers like an older release.
+        // Without `reach`, the hello cannot ask for small files, and the peer answers like an older release.
         peer.reach !== undefined &&
         peer.fingerprint !== this.#context.ports.identity.fingerprint &&
         !this.#unableUntilMs.has(keyOf(peer)),

@@ -7,13 +7,13 @@ import { addressesOf, type PeerInfo } from '../../codec/reach.ts';
 import { lifeOfTicket } from '../../codec/ticket.ts';
 import { dial } from '../peer/dial.ts';
 import type { PeerLink } from '../peer/peer-link.ts';
-import type { Swarm } from '../peer/swarm.ts';
+import type { Swarm } from '../peer/swarm/swarm.ts';
 import type { LocatedFile, VersionRef } from '../transfer/ports.ts';
 import type { FetchContext } from './context.ts';
 
-/** Links that one download keeps: more sources than that bring no speed. */
+/** Links per download. More sources add no speed. */
 const LINKS_MAX = 100;
-/** A smaller file is there before more connections would help. */
+/** A smaller file arrives before parallel streams would help. */
 const BULK_BYTES_MIN = 4 * 1024 * 1024;
 /** Attempts under way at once. */
 const DIALS_MAX = 24;
@@ -25,12 +25,12 @@ const SOON_ATTEMPTS = 40;
 const RETRY_MS_MAX = 15_000;
 /** How often a direct connection is retried for a source that is reached through a relay. */
 const BETTER_MS = 20_000;
-/** Before a ticket ends, and at most this often. */
+/** How long before its expiry a ticket is renewed, and the minimum interval. */
 const RENEW_AHEAD_MS = 60_000;
 const RENEW_PAUSE_MS = 1_000;
 /** With no peer to dial, the trackers are polled: an event may have been lost, and an outage should be reported. */
 const ASK_AGAIN_MS = 3_000;
-/** Less and less often: many downloads may wait for days. */
+/** The polling backs off, since many downloads may wait for days. */
 const ASK_AGAIN_MS_MAX = 30_000;
 /** A tracker with a quorum answers in milliseconds; without one, it would wait for its own timeout. */
 const ASK_MS_MAX = 3_000;
@@ -49,19 +49,19 @@ interface Source {
   error: MtError | null;
   cancel: (() => void) | null;
   link: PeerLink | null;
-  /** It has lost an address since `link` was made, so the link may be dead without knowing it yet. */
+  /** The peer lost an address since `link` was opened, so the link may be silently dead. */
   isLinkInDoubt: boolean;
 }
 
-/** Who takes the links. */
+/** The receiver of new links. */
 interface LinkTaker {
   readonly isBanned: (fingerprint: string) => boolean;
-  /** Much content is to come: from a lone source by several connections. */
+  /** A large transfer: use parallel streams for a lone source. */
   readonly isBulk?: boolean;
   /** The pieces that are here, as in a bitfield message. */
   readonly have?: () => Uint8Array;
   readonly onLink: (link: PeerLink) => void;
-  /** A fresh ticket: open links are to show it. */
+  /** Passes a renewed ticket to the open links. */
   readonly onTicket: (ticket: Uint8Array) => void;
 }
 
@@ -85,7 +85,7 @@ export interface SourcesOptions extends LinkTaker {
   readonly onlyUser: string | null;
   /** The file has a newer version. Absent: then it is refused. */
   readonly onReplaced?: (located: LocatedFile) => void;
-  /** The trackers refuse for good: the file or the membership is gone. */
+  /** The trackers refused permanently: the file or the membership is gone. */
   readonly onRefused: (error: MtError) => void;
 }
 
@@ -103,7 +103,7 @@ export class Sources {
   #askAgainMs = ASK_AGAIN_MS;
   readonly #timer: NodeJS.Timeout;
 
-  /** @param located what the trackers said already, if they did. */
+  /** @param located the trackers' answer, if there is one already. */
   constructor(context: FetchContext, options: SourcesOptions, located: LocatedFile | null) {
     this.#context = context;
     this.#options = options;
@@ -215,13 +215,13 @@ export class Sources {
     source.info = info;
     source.isNamed = true;
     if (!isNews && !hasMoved) return;
-    // It came (back) online: now, not when the pause of its last failure is over.
+    // The peer came online: dial at once, without its backoff.
     source.attempts = 0;
     source.retryAtMs = 0;
     if (hasMoved && source.state === 'dialling') source.cancel?.();
   }
 
-  /** No longer named by the trackers. A link that is open goes on: its other side decides, and with it the source is forgotten. */
+  /** Forgets a source that the trackers no longer list. An open link continues until the peer closes it. */
   #forget(fingerprint: string): void {
     const source = this.#sources.get(fingerprint);
     if (!source) return;

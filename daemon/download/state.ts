@@ -9,7 +9,7 @@ import { isDiskFull } from '../system/disk-error.ts';
 import type { VersionStanding } from '../transfer/ports.ts';
 import { isDirectory } from './finish-tree.ts';
 
-/** What trackers say of a file that cannot be had any more. */
+/** The error codes for a file that is no longer available. */
 export const WITHDRAWN = ['NO_SUCH_FILE', 'NO_SUCH_GROUP', 'NOT_MEMBER'] as const;
 
 export class DownloadState {
@@ -32,7 +32,7 @@ export class DownloadState {
     return this.#record;
   }
 
-  /** Not of one that was settled in an earlier run. */
+  /** Not available for a download that became durable in an earlier run. */
   get manifest(): Manifest {
     this.#manifest ??= decodeManifest(this.#record.manifest);
     return this.#manifest;
@@ -68,7 +68,7 @@ export class DownloadState {
     try {
       this.#record = this.#store.change(this.#record, change);
     } catch (error) {
-      // The next change writes all of it; killed before that, this step is done again.
+      // The next change writes the whole row. After a crash before that, this step is repeated.
       if (!isDiskFull(error)) throw error;
       this.#log.warn({ err: error }, 'the state of a download could not be stored');
       this.#record = { ...this.#record, ...change };
@@ -91,12 +91,12 @@ export class DownloadState {
     this.#log.warn({ group: groupId, file: fileName, kept: path }, 'the replaced copy differed from its version');
   }
 
-  /** What halted it is over. */
+  /** Clears the reason for a pause. */
   goOn(): void {
     if (this.#record.phase !== 'downloading') this.change({ phase: 'downloading', reasonCode: null, reason: null });
   }
 
-  /** A newer version takes the place of what it was about. */
+  /** Retargets the record to a newer version. */
   changeContent(content: NewContent): void {
     this.#record = this.#store.changeContent(this.#record, content);
     this.#manifest = null;
@@ -119,7 +119,7 @@ export class DownloadState {
     this.#sync();
   }
 
-  /** The same of a directory that was just made, while it is filled. */
+  /** Like `noteFile`, for a directory that is being unpacked. */
   noteDirectory(inode: bigint): void {
     this.change({ inode, bootId: bootId().toString('hex') });
     this.#sync();

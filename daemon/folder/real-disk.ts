@@ -16,9 +16,9 @@ import { hideDirectory, isOpenElsewhere, mountPoints } from '../../codec/system/
 import { AS_PLACE, rootOf } from '../../codec/system/open-files.ts';
 import { HAS_MODES } from '../../codec/system/users.ts';
 import type { FileHasher } from '../disk/hash.ts';
-import { Descent, type DirectoryIdentity, HeldDirectory } from '../system/held-directory.ts';
-import { mayBePlanted, planted } from '../system/others.ts';
-import { isLocal } from '../system/own-disks.ts';
+import { Descent, DirectoryHandle, type DirectoryIdentity } from '../system/directory-handle.ts';
+import { isLocal } from '../system/local-disks.ts';
+import { mayBePlanted, planted } from '../system/other-users.ts';
 import { type Attributes, type Disk, errnoOf, RootChanged, type Stat } from './disk.ts';
 import { PRIVATE_DIRECTORY, TEMPORARY_PREFIX } from './ignore.ts';
 import type { Watcher } from './scan/watcher.ts';
@@ -85,7 +85,7 @@ export class RealDisk implements Disk {
     this.release();
     const identity = this.#identity();
     if (this.#root?.path === identity.path && this.#isRootThere()) return;
-    const held = await HeldDirectory.again(identity);
+    const held = await DirectoryHandle.again(identity);
     try {
       const { dev } = await held.handle.stat({ bigint: true });
       this.isLocal = await isLocal(held.root);

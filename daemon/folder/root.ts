@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import { access, constants, mkdir, readdir } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { isMtError, MtError } from '../../codec/errors.ts';
+import { DirectoryHandle, type DirectoryIdentity } from '../system/directory-handle.ts';
 import { fileError } from '../system/disk-error.ts';
-import { type DirectoryIdentity, HeldDirectory } from '../system/held-directory.ts';
 import { errnoOf } from './disk.ts';
 import { type IgnoreRules, PRIVATE_DIRECTORY } from './ignore.ts';
 import { join } from './workspace.ts';
@@ -12,7 +12,7 @@ import { join } from './workspace.ts';
 /** Where `typed` leads, through the user's own links only. @param typed absolute. @throws MtError */
 export async function requireDirectory(typed: string): Promise<DirectoryIdentity> {
   try {
-    const directory = await HeldDirectory.named(typed);
+    const directory = await DirectoryHandle.named(typed);
     await directory.close();
     return directory;
   } catch (error) {
@@ -30,7 +30,7 @@ export async function requireDirectory(typed: string): Promise<DirectoryIdentity
 /** The same for a directory that receives files. It is created if only its last name is missing. */
 export async function requireWritableDirectory(typed: string): Promise<DirectoryIdentity> {
   try {
-    const parent = await HeldDirectory.named(dirname(typed));
+    const parent = await DirectoryHandle.named(dirname(typed));
     await mkdir(parent.at(basename(typed))).finally(() => parent.close());
   } catch (error) {
     if (errnoOf(error) !== 'EEXIST') throw fileError(error, typed);

@@ -5,7 +5,7 @@ import { hash as digest } from 'node:crypto';
 import { MtError } from '../../codec/errors.ts';
 import { decodeManifest } from '../../codec/manifest.ts';
 import { PieceFile } from '../disk/piece-file.ts';
-import { type Pace, type PieceChecker, sourceOf } from '../shares/care/check-pieces.ts';
+import { type Pace, type PieceChecker, sourceOf } from '../shares/integrity/check-pieces.ts';
 import { isIdentical, type Local, type Row } from './core/entries.ts';
 import { unconfirmed } from './core/reconcile.ts';
 import { errnoOf, hasStamp } from './disk.ts';

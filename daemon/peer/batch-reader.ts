@@ -6,9 +6,9 @@ import { isMtError } from '../../codec/errors.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../codec/limits.ts';
 import { AS_PLACE, CAN_HOLD, rootOf } from '../../codec/system/open-files.ts';
 import { attributesOf } from '../system/attributes.ts';
-import { isErrno, passingError } from '../system/disk-error.ts';
+import { Descent } from '../system/directory-handle.ts';
+import { isErrno, transientError } from '../system/disk-error.ts';
 import { type FileIdentity, identityOf, sameFile } from '../system/file-identity.ts';
-import { Descent } from '../system/held-directory.ts';
 import type { ContentFile, FolderContents } from '../transfer/folder-ports.ts';
 import { hexOf, type LocalContents } from './local-contents.ts';
 
@@ -99,7 +99,7 @@ export class BatchReader {
       if (opened !== 'skipped') folders.reportChanged(this.#groupId, hex);
     }
     for (const share of contents.registryCopies(this.#groupId, hash)) {
-      const opened = share.tree || share.rotten ? 'skipped' : openSmall(() => share.path, share);
+      const opened = share.tree || share.corrupt ? 'skipped' : openSmall(() => share.path, share);
       if (typeof opened === 'object') return opened;
       if (opened !== 'skipped') contents.report({ share, isInFolder: false }, opened);
     }
@@ -151,7 +151,7 @@ function openSmall(pathOf: () => string | null, expected: FileIdentity): OpenFil
     return opened;
   } catch (error) {
     if (!isErrno(error) && !isMtError(error)) throw error;
-    return isMtError(error) || passingError(error, '') ? 'skipped' : 'missing';
+    return isMtError(error) || transientError(error, '') ? 'skipped' : 'missing';
   } finally {
     if (fd !== null) closeSync(fd);
   }

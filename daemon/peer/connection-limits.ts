@@ -2,8 +2,8 @@
 import type { AdmissionLimits } from '../../codec/service/admission.ts';
 
 /**
- * Links of all files together: room for 2,000 peers, and memory that stays bounded (about 60 KB each). One address may be a whole
- * team behind a router. Strangers have not shown a good ticket yet.
+ * Limits across all files: 2,000 peers at about 60 KB each. One address may be a whole team behind a router. Strangers
+ * are connections that have not yet shown a valid ticket.
  */
 export const PEER_CONNECTIONS_DEFAULT: AdmissionLimits = {
   total: 2_500,

@@ -13,11 +13,11 @@ import {
 } from '../../codec/peer-messages.ts';
 import { addressesOf, type PeerInfo } from '../../codec/reach.ts';
 import { explainSilence } from '../../codec/service/large-packets.ts';
-import { NO_RELAY, type ReversalRequester } from './calling.ts';
-import { LinkReader } from './inlet.ts';
+import { fingerprintOfPeer } from './auth/tls.ts';
+import { LinkReader } from './link-reader.ts';
+import { NO_RELAY, type ReversalRequester } from './nat/reversal-requester.ts';
+import { FAR_MS, ParallelStreams } from './parallel-streams.ts';
 import { PeerLink } from './peer-link.ts';
-import { FAR_MS, ParallelStreams } from './strands.ts';
-import { fingerprintOfPeer } from './tls.ts';
 
 /**
  * The timeout for TCP and TLS, and again for the welcome. A call has its own, which starts when it leaves the queue.
@@ -25,19 +25,19 @@ import { fingerprintOfPeer } from './tls.ts';
 const DIAL_MS_MAX = 5_000;
 /** Seven addresses are all under way within a second. RFC 8305 §5 wants 100 ms at least. */
 const NEXT_ADDRESS_MS = 150;
-/** A peer that can be dialled has answered by then, unless it is on the other side of the world. */
+/** A reachable peer has answered by then, unless it is very distant. */
 const CALL_AFTER_MS = 700;
 /** The dependencies of dialling, shared by all files. */
 export interface Dialler {
   readonly context: SecureContext;
-  /** null: peers are dialled only. */
+  /** null disables connection reversal. */
   readonly reversalRequester: Pick<ReversalRequester, 'call'> | null;
 }
 
 export interface DialOptions {
   readonly peer: PeerInfo;
   readonly dialler: Dialler;
-  /** Default: true. Without it only a way that needs no relay will do. */
+  /** Whether a relay may be used. Default: true. */
   readonly mayRelay?: boolean;
   /** A large transfer from this peer alone: use parallel streams if the latency is high. */
   readonly isBulk?: boolean;
@@ -69,7 +69,7 @@ export function dial(
   return () => attempt.fail(new MtError('CANCELLED', 'The dial was given up'));
 }
 
-/** One of the peer's addresses, tried. */
+/** A connection attempt to one of the peer's addresses. */
 interface Attempt {
   readonly address: Address;
   readonly socket: TLSSocket;
@@ -94,7 +94,7 @@ class Dial {
   readonly #errors: MtError[] = [];
   /** The first attempt that authenticated as the peer. */
   #chosen: Attempt | null = null;
-  /** Where a connection opened, and ended before anything came. */
+  /** An address that accepted the connection and closed it without a byte. */
   #silent: Address | undefined;
   #link: PeerLink | null = null;
   #isOver = false;
@@ -146,7 +146,10 @@ class Dial {
     return formatAddress(this.#chosen?.address ?? this.#options.peer.address);
   }
 
-  /** RFC 8305 §5: the next address does not wait for the failure of the one before, and the first that is the peer wins. */
+  /**
+   * Happy Eyeballs (RFC 8305 §5): the next address does not wait for the previous one to fail, and the first to
+   * authenticate wins.
+   */
   #tryNext(): void {
     clearTimeout(this.#nextTimer);
     const address = this.#left.shift();

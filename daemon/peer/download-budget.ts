@@ -8,14 +8,14 @@ let budgetCount = 0;
 export class DownloadBudget {
   readonly #limiter: Pick<Limiter, 'take'>;
   readonly #key = `download ${budgetCount++}`;
-  /** Chunks that came and are not paid for; one read of a socket may bring several. */
+  /** Received chunks that are not charged yet. One socket read may bring several. */
   readonly #unpaid = new WeakMap<PeerLink, number>();
 
   constructor(limiter: Pick<Limiter, 'take'>) {
     this.#limiter = limiter;
   }
 
-  /** Pauses the link until all of its content is paid for. */
+  /** Pauses the link until the limiter has granted all of its bytes. */
   pay(link: PeerLink, bytes: number): void {
     const onPaid = (): void => {
       const unpaid = this.#unpaid.get(link)! - 1;

@@ -9,7 +9,7 @@ import { MtError } from '../../codec/errors.ts';
 import { readFrameHeader } from '../../codec/frames.ts';
 import { BLOCK_FRAME_HEADER_SIZE, BLOCK_HEADER_SIZE, readBlockHeader } from '../../codec/peer-messages.ts';
 
-/** Of a block frame, what comes along with its header is copied: so this is small, but holds most control frames. */
+/** Payload bytes that arrive with a header are copied, so this is small. It still holds most control frames. */
 const HEAD_SIZE = 1024;
 const NOWHERE_SIZE = 64 * 1024;
 /** One TLS read is decrypted to its end even after the socket was paused. */
@@ -47,7 +47,10 @@ export class FrameReader {
   #overflow: Buffer[] = [];
   /** What `buffer()` gave out last. */
   #given: Buffer = this.#head;
-  /** It was given while a place was awaited: what comes in it is copied on, also when the place was found meanwhile. */
+  /**
+   * The buffer was handed out while waiting for a destination, so its bytes must be copied, even if the destination is
+   * known by now.
+   */
   #isGivenAside = false;
   #nowhere: Buffer | null = null;
   #onReleased: (() => void) | null = null;
@@ -57,7 +60,7 @@ export class FrameReader {
     this.#handlers = handlers;
   }
 
-  /** A place is awaited: the socket should pause. */
+  /** The reader waits for a destination, and the socket should pause. */
   get isWaiting(): boolean {
     return this.#isWaiting;
   }
@@ -67,7 +70,7 @@ export class FrameReader {
     return this.#block;
   }
 
-  /** Where the socket's next bytes shall go. */
+  /** The buffer for the socket's next read. */
   buffer(): Buffer {
     this.#given = this.#next();
     this.#isGivenAside = this.#isWaiting;
@@ -157,7 +160,7 @@ export class FrameReader {
     released?.();
   }
 
-  /** Takes bytes that are somewhere else already, copying them to their place. */
+  /** Parses bytes from another buffer, copying payloads to their destination. */
   feed(bytes: Buffer): void {
     let at = 0;
     while (at < bytes.length) {
@@ -213,7 +216,7 @@ export class FrameReader {
     return this.#keep(bytes.subarray(at), 0);
   }
 
-  /** What is left of the head stays, in a buffer that the whole frame fits in. */
+  /** Keeps the unparsed rest, in a buffer that fits the whole frame. */
   #keep(rest: Buffer, need: number): 0 {
     const size = Math.max(HEAD_SIZE, need);
     if (size !== this.#head.length) {
@@ -247,8 +250,8 @@ export class FrameReader {
 }
 
 /**
- * Reads a connection that somebody else opened: Node gives its bytes in memory of its own (`onread` is for sockets that we connect), so
- * they are copied to where the reader wants them.
+ * Reads an incoming connection. Node offers `onread` only for outgoing ones, so the bytes are copied into the reader's
+ * buffers.
  * @param onRead answers whether to read on.
  */
 export function readByCopying(socket: Socket, reader: FrameReader, onRead: (count: number) => boolean): void {

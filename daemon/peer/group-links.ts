@@ -1,4 +1,4 @@
-// Links over which a peer fetches small files of a group, in batches (batch-sender.ts) or one by one (small-files.ts). They belong to no
+// Links over which a peer fetches small files of a group, in batches (batch-sender.ts) or one by one (small-file-sender.ts). They belong to no
 // particular file, so they stay open while the group's files change.
 import { HASH_SIZE } from '../../codec/batch.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
@@ -7,14 +7,14 @@ import type { Grant } from '../../codec/ticket.ts';
 import type { PieceFile } from '../disk/piece-file.ts';
 import { Bitfield } from '../pieces/bitfield.ts';
 import type { PieceMessage } from '../pieces/messages.ts';
+import type { TicketCheck } from './auth/ticket-check.ts';
+import type { TicketHolders } from './auth/ticket-holders.ts';
 import { BatchReader, type BatchSources } from './batch-reader.ts';
 import { BatchSender } from './batch-sender.ts';
-import type { TicketHolders } from './holders.ts';
 import type { Detail } from './link-messages.ts';
 import type { LinkOwner, PeerLink } from './peer-link.ts';
-import { SmallFileSender } from './small-files.ts';
-import type { SwarmResources } from './swarm-resources.ts';
-import type { TicketCheck } from './ticket-check.ts';
+import { SmallFileSender } from './small-file-sender.ts';
+import type { SwarmResources } from './swarm/resources.ts';
 
 export interface GroupLinksParts extends BatchSources {
   readonly tickets: TicketCheck;
@@ -82,8 +82,8 @@ export class GroupLinks implements LinkOwner {
       await this.#accept(link, ticket);
       const opened = await contents.open({ groupId, fileName: ticket.file_name }, ticket.manifest_hash);
       if (!opened) return null;
-      const { tree, rotten, sizeBytes } = opened.content.share;
-      if (!tree && !rotten && sizeBytes <= SMALL_FILE_BYTES_MAX) return opened.pieceFile;
+      const { tree, corrupt, sizeBytes } = opened.content.share;
+      if (!tree && !corrupt && sizeBytes <= SMALL_FILE_BYTES_MAX) return opened.pieceFile;
       await opened.pieceFile.close();
       return null;
     } catch (error) {

@@ -10,7 +10,7 @@ export type Detail =
   | { readonly type: 'describe'; readonly piece: number }
   | { readonly type: 'outline'; readonly piece: number; readonly bytes: Uint8Array }
   | { readonly type: 'parts'; readonly piece: number; readonly parts: Parts }
-  // A request for a small file: see small-files.ts. `number` takes the place of the piece index. `outline` holds the
+  // A request for a small file: see small-file-sender.ts. `number` takes the place of the piece index. `outline` holds the
   // chunk signatures of the requester's basis, if it has one.
   | {
       readonly type: 'fetch';

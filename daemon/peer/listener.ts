@@ -21,15 +21,15 @@ import {
 import { Admission, type AdmissionLimits } from '../../codec/service/admission.ts';
 import type { Ticket } from '../../codec/ticket.ts';
 import type { FileAttributes } from '../system/attributes.ts';
-import type { ReversalRequester } from './calling.ts';
+import { fingerprintOfPeer } from './auth/tls.ts';
 import { PEER_CONNECTIONS_DEFAULT } from './connection-limits.ts';
+import type { ReversalRequester } from './nat/reversal-requester.ts';
 import { PeerLink } from './peer-link.ts';
-import { fingerprintOfPeer } from './tls.ts';
 
-/** A refusal may take this long to leave. */
+/** How long a socket stays open to deliver a refusal. */
 const REFUSAL_LINGER_MS = 1_000;
 
-/** Of one link: the first, and more for content only. */
+/** Per link: the first connection and its parallel streams. */
 const CONNECTIONS_MAX = 5;
 
 export interface Admitted {
@@ -43,9 +43,9 @@ export interface Admitted {
 /** Admission control for incoming links. */
 export interface Gate {
   /**
-   * Checks the hello of the holder of `fingerprint`.
-   * @returns the ticket, whether nobody else fetches the file from here, and what to do with the link once it is open.
-   * @throws MtError FORBIDDEN or NO_SUCH_SHARE: told to the other side, and not a byte of content.
+   * Checks the hello of the peer with this fingerprint.
+   * @returns the ticket, whether this is the file's only receiver, and a handler for the open link.
+   * @throws MtError FORBIDDEN or NO_SUCH_SHARE, which is sent to the peer.
    */
   admit(hello: WantHello, fingerprint: string): Promise<Admitted>;
 }
@@ -100,13 +100,13 @@ export class PeerListener {
     return { host: address, port: bound };
   }
 
-  /** A connection that came in another way than through the port. */
+  /** Accepts a connection from hole punching or a relay. */
   take(socket: Socket): void {
     this.#server.emit('connection', socket);
   }
 
   /**
-   * A connection that we made ourselves, after TLS: the other side is to say what it wants.
+   * Serves a reversed connection after its TLS handshake: the peer sends the hello.
    * @param fingerprint of its key. Node tells a client the certificate of the other side once only.
    */
   serve(socket: TLSSocket, fingerprint: string): void {
@@ -137,7 +137,7 @@ export class PeerListener {
     });
   }
 
-  /** More connections may come before it is open. @returns tells them what became of it. */
+  /** Lets parallel streams arrive before the link is open. @returns a function that gives them the result. */
   #expect(name: string, socket: TLSSocket): (link: PeerLink | null) => void {
     const { promise, resolve } = Promise.withResolvers<PeerLink | null>();
     this.#links.set(name, promise);
@@ -181,7 +181,7 @@ export class PeerListener {
       const { ticket, isLone, attributes, enter } = await this.#gate.admit(hello, fingerprint);
       clearTimeout(timer);
       if (socket.destroyed || !this.#admission.welcome(nameOf(socket))) return;
-      // Several receivers have a connection each, which is enough.
+      // With several receivers, one connection each is enough.
       const mayJoin = isLone && onOpen !== null;
       const skills = {
         describes: true,

@@ -5,7 +5,7 @@ import type { FileRef } from '../../codec/ids.ts';
 import { decodeManifest } from '../../codec/manifest.ts';
 import { PieceFile } from '../disk/piece-file.ts';
 import type { ServableShare } from '../store/share-store.ts';
-import { isErrno, passingError } from '../system/disk-error.ts';
+import { isErrno, transientError } from '../system/disk-error.ts';
 import { sameFile } from '../system/file-identity.ts';
 import type { DataPlanePorts } from '../transfer/ports.ts';
 
@@ -87,7 +87,7 @@ async function openContent({ share, isInFolder }: LocalContent): Promise<PieceFi
   } catch (error) {
     if (!isErrno(error) && !isMtError(error)) throw error;
     // The message goes to a peer, so it names no path.
-    if (passingError(error, '')) throw new MtError('OVERLOADED', 'The file cannot be opened there at the moment');
+    if (transientError(error, '')) throw new MtError('OVERLOADED', 'The file cannot be opened there at the moment');
     return 'missing';
   }
 }

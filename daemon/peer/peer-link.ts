@@ -14,10 +14,10 @@ import {
 import type { PieceMessage } from '../pieces/messages.ts';
 import type { LinkRole } from '../pieces/types.ts';
 import type { BlockHeader } from './frame-reader.ts';
-import type { LinkReader, PauseReason } from './inlet.ts';
 import { type Detail, notificationFrame, toDetail, toMessage } from './link-messages.ts';
-import { LinkWriter } from './outlet.ts';
-import { StripedWriter } from './outlets.ts';
+import type { LinkReader, PauseReason } from './link-reader.ts';
+import { LinkWriter } from './link-writer.ts';
+import { StripedWriter } from './striped-writer.ts';
 
 /** A keepalive is sent after this much idle time, to tell a dead host from an idle peer. */
 const ALIVE_INTERVAL_MS = 1_000;
@@ -45,7 +45,7 @@ const FIRST_ECHOES = 3;
  * to overtake the rest.
  */
 export const UNSENT_BLOCKS_MAX = 2;
-/** A link that ends with a reason waits this long for the reason to leave. */
+/** How long a closing link stays open to deliver its error. */
 const LINGER_MS = 1_000;
 
 /** The link's callbacks. Content events occur on download links only. */
@@ -71,12 +71,12 @@ type Skills = Omit<Welcome, 'versions'>;
 export interface LinkOptions {
   readonly role: LinkRole;
   readonly socket: TLSSocket;
-  /** Of the other side's key, proven. */
+  /** The peer's authenticated key fingerprint. */
   readonly fingerprint: string;
   readonly userId: string;
   /** null: not measured yet. */
   readonly rttMs: number | null;
-  /** Of a download link. */
+  /** The reader of a download link. */
   readonly input: LinkReader | null;
   /** Its bytes go through a relay. */
   readonly isRelayed?: boolean;
@@ -93,7 +93,7 @@ export class PeerLink {
   /** The smallest round trip seen, which excludes queueing delay. */
   rttMs: number | null;
   owner: LinkOwner | null = null;
-  /** Called when it has another connection: content that waits may leave there. */
+  /** Called when a parallel stream joins, so that queued content can use it. */
   onJoined: (() => void) | null = null;
   /** When the ticket of the dialler ends, Unix ms, and the group epoch it was made in; of an upload link. */
   ticket: { expiresAtMs: number; epoch: number } | null = null;
@@ -135,7 +135,7 @@ export class PeerLink {
     return peerPayloadMax(type, this.role === 'upload' ? 'dialler' : 'acceptor', true);
   }
 
-  /** Bytes came. */
+  /** Records that bytes arrived. */
   heard(nowMs = performance.now()): void {
     this.#waitMsMax = Math.max(this.#waitMsMax, nowMs - this.#heardAtMs);
     this.#heardAtMs = nowMs;
@@ -214,7 +214,7 @@ export class PeerLink {
     else this.#say(type, [piece, detail.parts.map(([offset, size]): [number, number] => [offset, size])]);
   }
 
-  /** Shows a fresh ticket before the old one runs out. */
+  /** Presents a renewed ticket before the old one expires. */
   sendTicket(ticket: Uint8Array): void {
     this.#say('ticket', [ticket]);
   }
@@ -272,7 +272,7 @@ export class PeerLink {
     this.#heardAtMs = performance.now();
   }
 
-  /** Ends the link; tells the other side why when it is refused something. Safe to call again. */
+  /** Closes the link, and sends the reason if it is a refusal. Idempotent. */
   close(error: MtError = new MtError('CLOSED', 'The link was closed')): void {
     if (this.#over) return;
     if (isMtError(error, 'FORBIDDEN', 'NO_SUCH_SHARE', 'OVERLOADED'))
@@ -287,7 +287,7 @@ export class PeerLink {
     this.owner?.onClose(this, error);
   }
 
-  /** A broken frame, a socket error: whatever ends a link from below. */
+  /** Closes the link after a framing or socket error. */
   fail(error: unknown): void {
     this.close(
       isMtError(error) ? error : new MtError('CLOSED', 'The link ended', undefined, { cause: toMtError(error) }),

@@ -2,7 +2,7 @@
 import { BLOCK_FRAME_HEADER_SIZE, writeBlockFrameHeader } from '../../codec/peer-messages.ts';
 import type { BlockHeader } from './frame-reader.ts';
 import { type PeerLink, UNSENT_BLOCKS_MAX } from './peer-link.ts';
-import type { SwarmResources } from './swarm-resources.ts';
+import type { SwarmResources } from './swarm/resources.ts';
 
 export type SendResources = Pick<SwarmResources, 'buffers' | 'upLimiter' | 'upMeter'>;
 

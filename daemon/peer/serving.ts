@@ -8,26 +8,26 @@ import type { WantHello } from '../../codec/peer-messages.ts';
 import type { PeerCall } from '../../codec/reach.ts';
 import type { Ticket } from '../../codec/ticket.ts';
 import { NOT_BLOCKING } from '../disk/piece-io.ts';
+import { compareShare } from '../disk/tree/tree-index.ts';
 import { Bitfield } from '../pieces/bitfield.ts';
 import type { ServableShare } from '../store/share-store.ts';
 import { sameBytes } from '../system/same-bytes.ts';
 import type { DataPlanePorts } from '../transfer/ports.ts';
-import { compareShare } from '../tree/tree-index.ts';
+import { isMatch, type Revocation } from './auth/revocations.ts';
+import { TicketCheck } from './auth/ticket-check.ts';
+import { TicketHolders } from './auth/ticket-holders.ts';
 import { GroupLinks } from './group-links.ts';
-import { TicketHolders } from './holders.ts';
 import type { Admitted, Gate } from './listener.ts';
 import { hexOf, type LocalContent, LocalContents } from './local-contents.ts';
 import type { PeerLink } from './peer-link.ts';
-import { isMatch, type Revocation } from './revocations.ts';
-import { Swarm } from './swarm.ts';
-import type { SwarmResources } from './swarm-resources.ts';
-import { TicketCheck } from './ticket-check.ts';
+import type { SwarmResources } from './swarm/resources.ts';
+import { Swarm } from './swarm/swarm.ts';
 
 const WATCH_MS = 1_000;
 /** An unused share is closed after this many consecutive checks. */
 const IDLE_WATCHES_MAX = 5;
 /** The fraction of time that checking the files of a large directory may take. */
-const LOOKING_SHARE = 1 / 20;
+const CHECK_TIME_FRACTION = 1 / 20;
 const NO_LONGER_VALID = new MtError('FORBIDDEN', 'The ticket is no longer valid');
 
 interface Served extends FileRef {
@@ -47,7 +47,7 @@ export class Serving implements Gate {
   readonly #contents: LocalContents;
   /** By `keyOf`. A person and a folder may download the same version at once: a finished copy answers, else the first one. */
   readonly #served = new Map<string, Served[]>();
-  /** Shares being opened: the second comer waits for the first. */
+  /** Shares being opened, so that concurrent requests open one only once. */
   readonly #opening = new Map<string, Promise<Served>>();
   readonly #tickets: TicketCheck;
   readonly #holders: TicketHolders;
@@ -98,7 +98,7 @@ export class Serving implements Gate {
     return { ticket, attributes: null, isLone: false, enter };
   }
 
-  /** Before somebody who wants a file is dialled. @throws MtError FORBIDDEN or NO_SUCH_SHARE */
+  /** Authorises a connection reversal before the caller is dialled. @throws MtError FORBIDDEN or NO_SUCH_SHARE */
   checkCall({ group_id: groupId, file_name: fileName, fingerprint, ticket: bytes }: PeerCall): void {
     const file = { groupId, fileName };
     const ticket = this.#tickets.read(bytes, { ...file, fingerprint });
@@ -131,7 +131,7 @@ export class Serving implements Gate {
     if (served) this.#delete(served);
   }
 
-  /** What a fresh ticket on an open link must be; else the link ends. */
+  /** Validates a renewed ticket, and closes the link if it is invalid. */
   renewTicket(file: FileRef, manifestHash: Uint8Array, link: PeerLink, bytes: Uint8Array): void {
     this.#tickets.renew(link, bytes, { ...file, manifestHash });
   }
@@ -156,7 +156,7 @@ export class Serving implements Gate {
     this.#holders.onGap(connected, this.#ports.identity.nowMs());
   }
 
-  /** Of all who may fetch here, with the group of each. */
+  /** All upload links, with the group of each. */
   #uploadLinks(): [PeerLink, string][] {
     const served = this.#all().flatMap(({ swarm, groupId }) =>
       [...swarm.links('upload')].map((link): [PeerLink, string] => [link, groupId]),
@@ -168,7 +168,10 @@ export class Serving implements Gate {
     this.#tickets.revocations.noteEpoch(groupId, epoch, this.#ports.identity.nowMs(), isGap);
   }
 
-  /** Ends what is served of finished shares: one file, a group, or (null) all of them. Downloads are their manager's. `but`: this content stays. */
+  /**
+   * Stops serving finished shares: one file, a group, or all (null), except the content `but`. Downloads are stopped by
+   * their manager.
+   */
   stop(which: { groupId: string; fileName: string | null } | null, but?: Uint8Array): void {
     for (const served of this.#all()) {
       if (!served.content || (but && sameBytes(but, served.manifestHash))) continue;
@@ -216,7 +219,7 @@ export class Serving implements Gate {
     const swarm = new Swarm({
       ...this.#resources,
       file: pieceFile,
-      have: servablePieces(pieceFile.content.manifest.pieceCount, content.share.rotten),
+      have: servablePieces(pieceFile.content.manifest.pieceCount, content.share.corrupt),
       hash: null,
       events: {
         onComplete: () => {},
@@ -250,7 +253,7 @@ export class Serving implements Gate {
     served.checkAtMs = Number.POSITIVE_INFINITY;
     const found = await compareShare(content.share);
     const tookMs = performance.now() - beganMs;
-    served.checkAtMs = beganMs + tookMs / LOOKING_SHARE;
+    served.checkAtMs = beganMs + tookMs / CHECK_TIME_FRACTION;
     if (!this.#isServed(served)) return;
     // A folder renames and releases files without telling. The descriptor follows a rename, and the next check uses the new path.
     const current = content.isInFolder ? this.#contents.current(content) : content;
@@ -298,8 +301,8 @@ export class Serving implements Gate {
 }
 
 /** All but the damaged ones. */
-function servablePieces(pieceCount: number, rotten: Uint8Array | null | undefined): Uint8Array {
-  const damaged = rotten && Bitfield.fromBytes(rotten, pieceCount);
+function servablePieces(pieceCount: number, corrupt: Uint8Array | null | undefined): Uint8Array {
+  const damaged = corrupt && Bitfield.fromBytes(corrupt, pieceCount);
   const have = Bitfield.full(pieceCount);
   if (damaged) for (const piece of damaged.pieces()) have.clear(piece);
   return have.toBytes();
@@ -313,7 +316,7 @@ function notShared(): MtError {
   return new MtError('NO_SUCH_SHARE', 'The file is not shared from here');
 }
 
-/** Each version by itself. */
+/** Each version has its own key. */
 function keyOf({ groupId, fileName }: FileRef, manifestHash: Uint8Array): string {
   return `${groupId}/${fileName}/${hexOf(manifestHash)}`;
 }

@@ -5,7 +5,7 @@
 import type { Geometry } from './geometry.ts';
 import type { PieceMessage } from './messages.ts';
 import type { Neighbour, NeighbourTable } from './neighbour-table.ts';
-import { Notifier } from './news.ts';
+import { Notifier } from './notifier.ts';
 import { Resting } from './resting.ts';
 import type { BanReason, LinkRole, NeighbourId, TransferAction } from './types.ts';
 

@@ -15,8 +15,8 @@ import type { Core } from './core.ts';
 import { blockAround, blockAt, blockCount, pieceIndex } from './geometry.ts';
 import type { Neighbour } from './neighbour-table.ts';
 import { rarest } from './offer-picker.ts';
-import { SourceTimings } from './paces.ts';
 import { Source } from './source.ts';
+import { SourceTimings } from './source-timings.ts';
 import type { BlockClaim, NeighbourId } from './types.ts';
 
 /** More sources for one piece only waste bytes. */
@@ -109,8 +109,8 @@ export class Downloader {
   }
 
   /**
-   * Whether a block is still missing. One that comes before its offer was answered, or after its piece was taken back, is welcome
-   * all the same: it has been transferred already, and its source counts as accepted from now on. So is one that overtook its offer.
+   * Whether a block is still missing. One that arrives before its offer or the answer, or after its piece was
+   * reassigned, is kept anyway, and its source counts as accepted from then on.
    */
   wantsBlock(id: NeighbourId, { piece, offset, size }: BlockClaim, mayBeAhead = false): boolean {
     const index = pieceIndex(this.core.geometry, piece);

@@ -10,7 +10,7 @@ import type { Neighbour } from './neighbour-table.ts';
 import { QUEUE_MS_WANTED, QueueDelay } from './queue-delay.ts';
 
 // Times are counted in round trips, since it takes one to see what a change has done.
-/** A queue of another length is brought to the wanted one in this time. Any quicker, it would swing. */
+/** The time to steer the queue to its target length. A shorter one would oscillate. */
 const STEERING_ROUNDS = 2.5;
 /** Packet loss looks like a very long queue, and must not leave the link idle. */
 const GAIN_MIN = 0.8;

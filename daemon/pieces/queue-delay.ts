@@ -7,13 +7,13 @@ import type { NeighbourId } from './types.ts';
 
 /** Long enough to keep the link busy, and shorter than the buffers of home routers. */
 export const QUEUE_MS_WANTED = 45;
-/** The last answers are those of this part of a round trip, and at least this many. */
+/** Recent samples are those within this fraction of a round trip, and at least this many. */
 const RECENT_ROUNDS = 0.75;
 const RECENT_MIN = 4;
 const RECENT_MAX = 64;
 /** The last one of each receiver counts for longer, so that a bunch of late ones from another says nothing. */
 const LAST_ROUNDS = 3;
-/** A queue that was never shorter in this time, though we held back, is somebody else's. To yield to it would starve us. */
+/** A queue that never shrank in this time despite our pacing is cross traffic. Yielding to it would starve us. */
 const BASE_ROUNDS = 12;
 
 interface Answer {
@@ -23,7 +23,7 @@ interface Answer {
 }
 
 export class QueueDelay {
-  /** Of our own making. */
+  /** The queueing delay that this node causes. */
   ms = 0;
   private readonly recent: Answer[] = [];
   private readonly lastOf = new Map<NeighbourId, Answer>();

@@ -7,9 +7,9 @@
  */
 import type { Neighbour, NeighbourTable } from './neighbour-table.ts';
 
-/** Time for the first holder to pass it on, and for the notifications of that (news.ts). */
+/** Time for the first holder to pass it on, and for the notifications of that (notifier.ts). */
 const REST_MS = 400;
-/** Fewer have little to tell each other. */
+/** The smallest swarm in which pieces rest. */
 const CROWD = 3;
 /** Who lacks no more, beside those that come during a rest, is near the end. */
 const LAST_PIECES = 8;

@@ -16,7 +16,7 @@ const OWED_START = 32;
 const OWED_MIN = 3;
 /** No honest window is larger (uploader.ts, WINDOW_MAX). */
 const OWED_MAX = 512;
-/** A source owes what it can send in this long: more would be missed too much if it dies. */
+/** A source may owe what it can send in this time, which bounds the loss if it dies. */
 const OWED_MS = 4000;
 /** The speed is the average over the last one or two of these. */
 const RATE_SPAN_MS = 1000;
@@ -67,7 +67,7 @@ export class Source {
     this.takenBack.delete(piece);
   }
 
-  /** It offered the piece and has no answer, or was told too late not to send it. */
+  /** Whether its offer is unanswered, or a cancellation came too late. */
   isExpected(piece: number): boolean {
     return this.deferred.has(piece) || this.takenBack.has(piece);
   }
@@ -91,7 +91,7 @@ export class Source {
     this.spanStartMs = nowMs;
   }
 
-  /** We did not read what it may have sent. */
+  /** Resets its timeouts, because this side was not reading. */
   excuse(nowMs: number): void {
     this.byteAtMs = nowMs;
     this.contentAtMs = nowMs;
@@ -122,7 +122,7 @@ export class Source {
     return this.accepted.size > 0 && nowMs - this.contentAtMs >= FAILED_MS;
   }
 
-  /** Whether an offer has to wait for its answer: it owes enough, or it disappointed just now. */
+  /** Whether the answer to an offer is deferred: the source owes enough, or is backing off after a strike. */
   mustDefer(core: Core): boolean {
     if (core.nowMs < this.acceptFromMs) return true;
     if (this.strikes > 0) return this.accepted.size >= OWED_AFTER_STRIKE;

@@ -6,7 +6,7 @@
  * megabytes: the window must measure what reached the other side (measured: 1.02 × the bound against 1.24–1.89).
  */
 import type { Core } from './core.ts';
-import { LinkSpeed } from './line-speed.ts';
+import { LinkSpeed } from './link-speed.ts';
 import type { BlockRun } from './messages.ts';
 import type { Neighbour } from './neighbour-table.ts';
 import type { Candidate } from './offer-picker.ts';
@@ -20,8 +20,8 @@ const WINDOW_BASE = 3;
 const WINDOW_LONE = 5;
 const LONE_PAUSE_MS = 10;
 /**
- * Round trips' worth of pieces under way. The link of a lone receiver never waits for our choice: TCP alone says how much it takes. Who
- * passes pieces on has them only after an answer to each offer. A seeder's fresh ones go at once, and each goes to somebody for good.
+ * The window in round trips. For a lone receiver, TCP alone should limit the rate. A leecher needs an answer to each
+ * offer before it sends. A seeder sends fresh pieces at once, and each such choice is final.
  */
 const ROUNDS = 4;
 const ROUNDS_SEEDER = 2.5;
@@ -32,7 +32,7 @@ const WINDOW_MAX = 512;
  */
 const BYTES_PER_S_EXPECTED = 10_000_000;
 const EXPECTED_PART = 1 / 8;
-/** Nearer, TCP is fast before this matters. */
+/** Below this round trip, TCP's slow start ends before it matters. */
 const FAR_RTT_MS = 80;
 /** On a slow link, each choice is made as late as possible. */
 const WINDOW_SLOW = 2;
@@ -43,9 +43,9 @@ const WINDOW_SLOW = 2;
 const SMALL_BYTES = 2 * 1024 * 1024;
 /** Then others get something, too. */
 const CAUTIOUS_MS = 1_000;
-/** Who lacks no more is near the end. */
+/** A receiver that lacks at most this many pieces is near the end. */
 const LAST_PIECES = 6;
-/** What is under way for longer, and for four times as long as pieces take there, goes to somebody who takes nothing. */
+/** A receiver is unresponsive if a piece is in flight for longer than this, and for four times the usual time. */
 const DEAF_MS = 10_000;
 /** A receiver that let a piece wait this long beyond two round trips is slow; its slots no longer hold up the others. */
 const CLOGGED_MS = 500;
@@ -295,7 +295,7 @@ export class UploadWindow {
     return this.pieces;
   }
 
-  /** All that is under way goes to others, and moves slowly: perhaps it is they who are slow, and not this line. */
+  /** Whether slow receivers fill the window while another has nothing in flight. The bottleneck may then be theirs. */
   private get isSomebodyLeftOut(): boolean {
     for (const { slots, blockedAtMs, neighbour } of this.busy)
       if ((blockedAtMs === null || this.isCautious) && !this.isLate(slots, this.answerMs(neighbour))) return false;

@@ -23,7 +23,7 @@ const ALIVE_INTERVAL_MS = 500;
 const ENDGAME_PIECE_PAUSE_MS = 100;
 /** … and not for another: an idle node must not chatter at the pace of the link. */
 const ENDGAME_PAUSE_MS = 5;
-/** Somebody whom we do not see gave out fresh pieces in this time: ours wait for the answer to their offer. */
+/** If an unseen seeder sent fresh pieces within this time, ours wait for the answer to their offer. */
 const RIVAL_MS = 2_000;
 
 export class Uploader {

@@ -12,8 +12,8 @@ import { defaultPeerDir, defaultSocket, knownTrackers, requireSocketPath } from 
 import { parseAddress } from '../../codec/tracker-info.ts';
 import { joinUnits, parseRate } from '../../codec/typed-size.ts';
 import { PEER_CONNECTIONS_DEFAULT } from '../peer/connection-limits.ts';
-import { PORT_DEFAULT } from '../peer/door.ts';
-import type { ScrubSettings } from '../shares/care/scrub-plan.ts';
+import { PORT_DEFAULT } from '../peer/listen-port.ts';
+import type { ScrubSettings } from '../shares/integrity/scrub-plan.ts';
 import { type LastStart, readLastStart } from './last-start.ts';
 
 export const USAGE = `Usage: mt peerd [<ip>:<port>] <tracker_info_file> [options]
@@ -53,7 +53,7 @@ SIGHUP reads limits, scrub settings and log level again.
 
 Example: mt peerd 127.0.0.1:18000 tracker_info.txt`;
 
-/** What environment and configuration file may set too. */
+/** Options that the environment and the configuration file may set too. */
 const OPTIONS = {
   address: { kind: 'text', positional: true },
   'tracker-info': { kind: 'path', positional: true },
@@ -82,7 +82,7 @@ export interface DaemonArguments {
   readonly version: boolean;
   /** Port 0: any free one. null: every address of this computer. */
   readonly listen: Address | null;
-  /** What the daemon cannot know by itself; null: nothing. */
+  /** An external address that the daemon cannot discover; null if none. */
   readonly announce: Address | null;
   /** The router is asked to pass the port on. */
   readonly mapPort: boolean;
@@ -169,7 +169,7 @@ function loadWithLastStart(flags: FlagValues, env: NodeJS.ProcessEnv): Settings<
   return loadSettings({ ...request, flags: { ...flags, config }, last: { ...last.options, ...places } });
 }
 
-/** What the configuration file does not say by itself, but for the places, which are noted beside it. */
+/** The options that the configuration file does not supply, except the addresses, which are stored separately. */
 function toldOptions(settings: Settings<keyof typeof OPTIONS>): Record<string, string> {
   const names = Object.keys(OPTIONS) as (keyof typeof OPTIONS)[];
   const isTold = (name: (typeof names)[number]) => !['file', 'default'].includes(settings.from(name));

@@ -19,7 +19,7 @@ import { dataFiles } from './paths.ts';
 
 export interface DataDir {
   readonly files: ReturnType<typeof dataFiles>;
-  /** Says who runs here, for the message of a second daemon that is refused. */
+  /** Records this process, for the error that a second daemon shows. */
   announce(address: Address, socket: string): void;
   release(): void;
 }
@@ -125,7 +125,7 @@ function readIfThere(path: string): string | null {
   }
 }
 
-/** All of it or nothing, also after a power cut. */
+/** Writes atomically and durably. */
 function writeDurably(path: string, text: string): void {
   const temporary = `${path}.new`;
   try {

@@ -1,5 +1,5 @@
-// Tells the trackers about the shares of this daemon after a login or a time without contact. It announces those that they do not know,
-// and forgets those that left their group meanwhile. It runs in the background, after the outbox.
+// Reconciles this daemon's shares with the trackers after a login or an outage. It announces those that they lack, and
+// drops those that were removed from their group. It runs in the background, after the outbox.
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as fastq from 'fastq';
 import type { Logger } from 'pino';
@@ -10,7 +10,7 @@ import type { StoredSession } from '../store/settings-store.ts';
 import type { ShareRecord } from '../store/share-store.ts';
 import { sameBytes } from '../system/same-bytes.ts';
 import type { TrackerClient } from '../trackers/client.ts';
-import { isForAnother } from '../trackers/group-life.ts';
+import { isForAnother } from '../trackers/group-identity.ts';
 import { rowsIn } from '../trackers/listing.ts';
 import { hasVersion } from '../trackers/tracker-port.ts';
 import type { LostVersions } from './lost-versions.ts';
@@ -26,7 +26,7 @@ export interface AnnouncerParts {
   readonly client: TrackerClient;
   readonly shares: Shares;
   readonly log: Logger;
-  /** Absent: the trackers are never founded again. */
+  /** Absent where the cluster is never restored from a backup. */
   readonly lostVersions?: Pick<LostVersions, 'publish'>;
 }
 
@@ -38,7 +38,7 @@ export async function announceShares(
 ): Promise<void> {
   const { shares } = parts;
   await parts.lostVersions?.publish(signal);
-  // The patrol looks at them from then on.
+  // The periodic check covers them from then on.
   for (const record of unannounced(shares)) await shares.look(record);
   while (!signal.aborted) {
     const left = unannounced(shares);
@@ -61,11 +61,11 @@ function announcedOf(shares: Shares): ShareRecord[] {
   return shares.records().filter((record) => record.announced === shares.session?.token);
 }
 
-/** Forgets shares whose file left its group while nobody could tell us, and notes which versions are the newest. */
+/** Forgets shares that were removed from their group while events were missed, and records the newest versions. */
 export async function forgetRemoved(parts: AnnouncerParts, signal: AbortSignal): Promise<void> {
   const { client, shares, log } = parts;
   await parts.lostVersions?.publish(signal);
-  // Those of this moment only: what is shared while a listing is on its way need not be in it.
+  // A snapshot: a file shared while the listing is in flight may be missing from it.
   const announced = announcedOf(shares);
   let isComplete = true;
   for (const groupId of new Set([...announced.map((record) => record.groupId), ...shares.versions.groups()])) {
@@ -77,7 +77,7 @@ export async function forgetRemoved(parts: AnnouncerParts, signal: AbortSignal):
           // There may be 100,000, each with a manifest to be read.
           if (i % COMPARED_AT_ONCE === 0) await new Promise((resolve) => setImmediate(resolve));
           const record = shares.record({ groupId, fileName: file.file_name });
-          // What came while the listing was on its way is newer than that.
+          // A share added while the listing was in flight is newer than the listing.
           if (record && !unlisted.has(record)) continue;
           const here = { share: record, copies: copies.get(file.file_name) ?? [] };
           if ((await compareVersions(parts, here, file, signal)) && record) unlisted.delete(record);
@@ -140,7 +140,7 @@ function isContent({ size, sha1 }: Manifest, listed: Listed): boolean {
   return size === listed.size && Buffer.compare(sha1, listed.sha1) === 0;
 }
 
-/** @returns whether there is nothing left to say about it. */
+/** @returns whether the share needs no further announcement. */
 async function announce(
   { client, shares, log }: AnnouncerParts,
   session: StoredSession,

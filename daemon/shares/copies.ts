@@ -1,4 +1,5 @@
-// Who else has what this daemon shares: waits until enough others have all of a file, and remembers what exists here only.
+// Counts other peers' copies of this daemon's shares. It waits until there are enough, and caches which files exist
+// only here.
 import { isMtError, MtError } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import type { Result } from '../../codec/rpc.ts';
@@ -20,7 +21,7 @@ interface Wait {
 }
 
 /**
- * Looks again whenever the trackers tell of another source.
+ * Counts again whenever the trackers report a new source.
  * @returns who has it; with `copies` null also when the time is over.
  * @throws MtError TIMEOUT when too few have it by then: the share stands. Or why no tracker answers.
  */
@@ -43,7 +44,7 @@ export async function waitForCopies(
     for (;;) {
       wait.onCount(found);
       if (isEnough(found)) return found;
-      // Its first news is who is there already; and when the trackers refuse, the count says why.
+      // The first event lists the current sources. If the trackers refuse the stream, the count reports why.
       if (!isWatching) client.watch('watch_file', content, () => bell.ring(), over).catch(() => {});
       isWatching = true;
       await bell.wait();
@@ -61,7 +62,7 @@ export async function waitForCopies(
   }
 }
 
-/** Remembers that it was rung while nobody waited. */
+/** A wake-up signal that is remembered while nobody waits. */
 class Bell {
   #isRung = false;
   #answer: (() => void) | null = null;
@@ -86,7 +87,7 @@ function tooFew({ groupId, fileName }: FileRef, have: number, wanted: number): M
   );
 }
 
-/** What the trackers said last about files that exist on this computer only. */
+/** Caches the trackers' last answer about files that exist only on this computer. */
 export class OnlyHere {
   readonly #client: Pick<TrackerClient, 'read'>;
   #last: { readonly userId: string; readonly count: number } | null = null;

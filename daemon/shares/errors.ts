@@ -13,7 +13,7 @@ export function notSharedHere({ groupId, fileName }: FileRef): MtError {
   );
 }
 
-/** It ended here, and the trackers could not be told. */
+/** The error for a share that ended locally while the trackers could not be told. */
 export function endedUntold(caught: unknown): MtError {
   const error = toMtError(caught);
   return new MtError(

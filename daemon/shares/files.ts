@@ -1,18 +1,18 @@
-// Knows the state of the files behind the shares: fine, gone, changed or partly damaged. It also explains this to the user. It looks
-// only at names and times; the scrub reads the content (care/scrubber.ts).
+// Tracks the state of each share's file (intact, missing, changed or corrupt) and describes it to the user. It reads
+// only metadata; integrity/scrubber.ts reads the content.
 import type { ShareRow } from '../../codec/control-api.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import { SHORTFALLS_MAX } from '../../codec/limits.ts';
 import { decodeManifest } from '../../codec/manifest.ts';
 import { fileArgument, shellWord } from '../../codec/system/shell-word.ts';
+import { compareShare } from '../disk/tree/tree-index.ts';
 import { Bitfield } from '../pieces/bitfield.ts';
 import type { ShareRecord } from '../store/share-store.ts';
-import { compareShare } from '../tree/tree-index.ts';
 import { damagedAmong } from './records.ts';
 
 export type Problem = 'missing' | 'changed';
 
-/** A missing file is mostly found again sooner. The trackers need not hear of that: they would send nobody here, and bring nothing back, for a while. */
+/** A missing file is usually found again within this time, and is not reported to the trackers before that. */
 const TOLD_MS = 2_000;
 
 /** Names a share of a user, in maps. */
@@ -24,11 +24,11 @@ export class ShareFiles {
   readonly #problems = new Map<string, Problem>();
   /** When files were first missed, on the clock of performance.now(). */
   readonly #goneAtMs = new Map<string, number>();
-  /** What is being done about a share that is not whole. */
+  /** A note on what is being done about each damaged share. */
   readonly #notes = new Map<string, string>();
   /** What the last repair of a share left behind. */
   readonly #repairs = new Map<string, string>();
-  /** Being written by ourselves: their times say nothing until that is done. */
+  /** Shares that a repair is writing. Their timestamps are ignored meanwhile. */
   readonly #held = new Set<string>();
   /** By manifest hash in hex: decoding one takes a while. */
   readonly #pieceCounts = new Map<string, number>();
@@ -38,7 +38,7 @@ export class ShareFiles {
     this.#manifest = manifest;
   }
 
-  /** The file as it is now; `isCurrent` says afterwards whether the record still holds. */
+  /** Stats the file. `isCurrent` is called afterwards to confirm that the record is still valid. */
   async look(record: ShareRecord, isCurrent: () => boolean): Promise<Problem | null> {
     const key = keyOf(record.userId, record);
     const found = await compareShare(record);
@@ -47,7 +47,7 @@ export class ShareFiles {
     return found === 'intact' ? null : found;
   }
 
-  /** As it was when it was last looked at. */
+  /** The result of the last check. */
   problemOf(record: ShareRecord): Problem | null {
     // Asked of 100,000 shares at once, nearly always while all are well.
     if (this.#problems.size === 0) return null;
@@ -72,7 +72,7 @@ export class ShareFiles {
     return !this.#problems.has(key) && !this.#held.has(key);
   }
 
-  /** From now on, and until `release`, it is written by us and not served. */
+  /** Stops serving the share until `release`, while a repair writes to it. */
   hold(record: ShareRecord): void {
     this.#held.add(keyOf(record.userId, record));
   }
@@ -111,24 +111,24 @@ export class ShareFiles {
   }
 
   /** Damaged pieces; null: none. */
-  rottenOf(record: ShareRecord): Bitfield | null {
-    return record.rotten && Bitfield.fromBytes(record.rotten, this.pieceCount(record));
+  corruptPiecesOf(record: ShareRecord): Bitfield | null {
+    return record.corrupt && Bitfield.fromBytes(record.corrupt, this.pieceCount(record));
   }
 
   /** How many pieces can be had from here; null: all. */
   shortfallOf(record: ShareRecord): number | null {
     if (this.#problems.has(keyOf(record.userId, record))) return 0;
-    const rotten = this.rottenOf(record);
-    return rotten && rotten.count > 0 ? rotten.size - rotten.count : null;
+    const corrupt = this.corruptPiecesOf(record);
+    return corrupt && corrupt.count > 0 ? corrupt.size - corrupt.count : null;
   }
 
-  /** Of these, those that cannot be had whole from here; as many as one heartbeat may tell of. */
+  /** The shares that cannot be served whole, up to the limit of one heartbeat. */
   shortfalls(records: readonly ShareRecord[]): { group_id: string; file_name: string; pieces: number }[] {
     const rows = [];
     // Nearly all are whole, and there may be 100,000: the names of the others tell them apart. A name has no slash.
     const suspects = new Set([...this.#problems.keys()].map((key) => key.slice(key.lastIndexOf('/') + 1)));
     for (const record of suspects.size === 0 ? damagedAmong(records) : records) {
-      if (!record.rotten && !suspects.has(record.fileName)) continue;
+      if (!record.corrupt && !suspects.has(record.fileName)) continue;
       const goneAtMs = this.#goneAtMs.get(keyOf(record.userId, record)) ?? 0;
       if (goneAtMs > 0 && performance.now() - goneAtMs < TOLD_MS) continue;
       const pieces = this.shortfallOf(record);
@@ -142,13 +142,13 @@ export class ShareFiles {
   row(record: ShareRecord, usual: ShareRow['state']): ShareRow {
     const { groupId: group_id, fileName: file_name, path } = record;
     const problem = this.problemOf(record);
-    const rotten = this.rottenOf(record);
+    const corrupt = this.corruptPiecesOf(record);
     const row = { group_id, file_name, path };
     const doing = this.#notes.get(keyOf(record.userId, record));
     if (problem) return { ...row, state: problem, note: doing ?? adviceFor(problem, record) };
     const repair = this.#repairs.get(keyOf(record.userId, record));
-    if (!rotten || rotten.count === 0) return { ...row, state: usual, ...(repair && { note: repair }) };
-    const count = `${rotten.count} of ${rotten.size} pieces ${rotten.count === 1 ? 'is' : 'are'} damaged on the disk and not shared`;
+    if (!corrupt || corrupt.count === 0) return { ...row, state: usual, ...(repair && { note: repair }) };
+    const count = `${corrupt.count} of ${corrupt.size} pieces ${corrupt.count === 1 ? 'is' : 'are'} damaged on the disk and not shared`;
     return { ...row, state: 'damaged', note: doing === undefined ? count : `${count}. ${doing}` };
   }
 }

@@ -1,19 +1,19 @@
-// What `mt show_shares` tells: every share with the state of its file now.
+// Builds the rows of `mt show_shares`: each share with the current state of its file.
 import type { ShareRow } from '../../codec/control-api.ts';
 import type { ShareRecord } from '../store/share-store.ts';
-import { glance } from './care/glance.ts';
+import { statUnchanged } from './integrity/bulk-stat.ts';
 import type { Shares } from './registry.ts';
 
-/** As the patrol does: others wait for the same thread. */
-const LOOKS_AT_ONCE = 500;
+/** As in the periodic check, since other work waits for the same thread. */
+const CHECKS_AT_ONCE = 500;
 
 /** Shares of the logged-in user, or of all who used this daemon. */
 export async function listShares(shares: Shares): Promise<ShareRow[]> {
   const rows: ShareRow[] = [];
   const records = shares.session ? shares.records() : shares.everyRecord();
-  for (let from = 0; from < records.length; from += LOOKS_AT_ONCE) {
-    const some = records.slice(from, from + LOOKS_AT_ONCE);
-    const intact = await glance(some.filter((record) => shares.files.problemOf(record) === null));
+  for (let from = 0; from < records.length; from += CHECKS_AT_ONCE) {
+    const some = records.slice(from, from + CHECKS_AT_ONCE);
+    const intact = await statUnchanged(some.filter((record) => shares.files.problemOf(record) === null));
     for (const record of some) {
       if (!intact.has(record)) await shares.look(record);
       rows.push(shares.files.row(record, usualState(shares, record)));

@@ -1,6 +1,6 @@
-// Trackers that were founded again from an older backup lack files, and list older versions of others: what lies here would make room for
-// old texts. So a daemon that meets another cluster behind the same key publishes first what that one has lost, before anything else here
-// follows its lists.
+// Republishes versions that a cluster lost when it was restored from an older backup. It runs when the cluster id
+// changes under the same key, before anything else follows the listings, so that stale versions do not replace newer
+// local files.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { isMtError } from '../../codec/errors.ts';
@@ -10,12 +10,12 @@ import type { SettingsStore } from '../store/settings-store.ts';
 import { sameBytes } from '../system/same-bytes.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import { isRetryable } from '../trackers/errors.ts';
-import { isForAnother } from '../trackers/group-life.ts';
+import { isForAnother } from '../trackers/group-identity.ts';
 import { rowsIn } from '../trackers/listing.ts';
 import { hasVersion } from '../trackers/tracker-port.ts';
 import type { Shares } from './registry.ts';
 
-/** Others publish theirs at the same moment, and each of these may be newer than the last. */
+/** Other members republish concurrently, and each of their versions may be newer than the last. */
 const TRIES = 5;
 
 const AGAIN_MS = 1_000;
@@ -36,7 +36,7 @@ export interface LostVersionsParts {
 
 export class LostVersions {
   readonly #parts: LostVersionsParts;
-  /** With which the shares here agree; null: none yet. */
+  /** The cluster that the shares were last reconciled with; null if none. */
   #clusterId: string | null;
   #publishing: Promise<void> | null = null;
 
@@ -52,7 +52,7 @@ export class LostVersions {
     for (let isAgain = false; !signal.aborted; isAgain = true) {
       const clusterId = this.#parts.client.tracker?.clusterId ?? null;
       if (clusterId === null || clusterId === this.#clusterId) return;
-      // Their lists are not to be followed before, and right after a recovery trackers may have no time.
+      // The listings must not be followed before this succeeds, and trackers may be overloaded right after a recovery.
       if (isAgain) await sleep(AGAIN_MS, null, { signal }).catch(() => {});
       this.#publishing ??= this.#publishAll(clusterId).finally(() => {
         this.#publishing = null;
@@ -107,7 +107,7 @@ export class LostVersions {
     }
   }
 
-  /** Whether what the trackers have as the newest version is an earlier one than that which is here. */
+  /** Whether the trackers' newest version is older than the local one. */
   #isOlder(file: FileRef, { manifest_hash, published_at = Date.now() }: Listed): boolean {
     const { shares } = this.#parts;
     const record = shares.record(file);

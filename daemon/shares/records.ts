@@ -1,5 +1,5 @@
-// The shares of all users of this daemon, in memory. There may be 100,000, and several parts of the daemon ask for all of them every
-// second: so nothing is stored twice, and the list is made anew only after a change.
+// The in-memory index of all users' shares. There may be 100,000, listed several times a second, so nothing is stored
+// twice and the list is cached until a change.
 import type { FileRef } from '../../codec/ids.ts';
 import type { ServableShare, ShareChange, ShareRecord } from '../store/share-store.ts';
 import { sameBytes } from '../system/same-bytes.ts';
@@ -51,11 +51,11 @@ export class ShareRecords {
 
 const damagedIn = new WeakMap<readonly ShareRecord[], readonly ShareRecord[]>();
 
-/** Those with damaged pieces. Nearly always there are none, and of the same 100,000 records this is asked every few seconds. */
+/** The shares with corrupt pieces. Cached, since the same 100,000 records are queried every few seconds. */
 export function damagedAmong(records: readonly ShareRecord[]): readonly ShareRecord[] {
   const known = damagedIn.get(records);
   if (known) return known;
-  const damaged = records.filter(({ rotten }) => rotten);
+  const damaged = records.filter(({ corrupt }) => corrupt);
   damagedIn.set(records, damaged);
   return damaged;
 }
@@ -68,9 +68,9 @@ export function newRecord(
   return { tree: null, ...rest, ...known, ...freshlyRead() };
 }
 
-/** All of it was read and compared just now. */
+/** The scrub state of a share that was just verified completely. */
 export function freshlyRead() {
-  return { rotten: null, scrubbedAtMs: Date.now(), scrubNext: 0 };
+  return { corrupt: null, scrubbedAtMs: Date.now(), scrubNext: 0 };
 }
 
 /** What changes of a share when the same content was put elsewhere. */
@@ -78,7 +78,7 @@ export function movedTo({ path, inode, sizeBytes, mtimeNs, tree = null }: Servab
   return { path, inode, sizeBytes, mtimeNs, tree, ...freshlyRead() };
 }
 
-/** Whether something that was fetched stays beside `known`, which is shared under its name. */
+/** Whether a downloaded version is kept as an earlier copy beside the share `known`. */
 export function isOfThePast(share: ServableShare, known: ShareRecord | null, standing?: VersionStanding): boolean {
   const isOther = known !== null && !sameBytes(known.manifestHash, share.manifestHash);
   return standing?.isRemoved === true || (standing?.isEarlier === true && isOther);

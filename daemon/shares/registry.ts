@@ -1,5 +1,5 @@
-// The registry of the files that this daemon shares. SQLite remembers them for each user, and the trackers learn about them in each
-// session. A file is served only while its user is logged in and the file is unchanged.
+// The registry of single shares. They are stored in SQLite per user, and announced to the trackers in each session. A
+// file is served only while its user is logged in and the file is unchanged.
 import type { Logger } from 'pino';
 import { isMtError } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
@@ -8,7 +8,7 @@ import { type EarlierCopy, EarlierStore } from '../store/earlier-store.ts';
 import type { OutboxRow } from '../store/outbox-store.ts';
 import type { StoredSession } from '../store/settings-store.ts';
 import type { ServableShare, ShareChange, ShareRecord, ShareStore } from '../store/share-store.ts';
-import { quickly, type Sqlite } from '../store/store.ts';
+import { type Sqlite, withoutFsync } from '../store/store.ts';
 import type { FileIdentity } from '../system/file-identity.ts';
 import { sameBytes } from '../system/same-bytes.ts';
 import { notLoggedIn } from '../trackers/errors.ts';
@@ -37,7 +37,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   readonly #records: ShareRecords;
   /** What is known of the files behind shares. */
   readonly files: ShareFiles;
-  /** What there is beside: earlier versions, and copies of removed files. */
+  /** Earlier versions, and copies of removed files. */
   readonly versions: ShareVersions;
   /** Who is logged in; null: nothing is served. */
   session: StoredSession | null = null;
@@ -88,8 +88,8 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   reportChanged(file: FileRef, state: Problem, manifestHash?: Uint8Array): void {
     const record = this.record(file);
     const isCopy = manifestHash && !(record && sameBytes(record.manifestHash, manifestHash));
-    // Whether a copy is gone for good, or its disk is away, a closer look tells. The next patrol looks again.
-    if (isCopy) this.versions.patrol(0).catch(() => {});
+    // The periodic check tells a deleted copy from an unmounted disk.
+    if (isCopy) this.versions.check(0).catch(() => {});
     if (isCopy || !record) return;
     this.files.setProblem(record, state);
     this.#parts.log.warn({ group: file.groupId, file: file.fileName, state }, 'a shared file is no longer served');
@@ -100,12 +100,12 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     return this.session ? this.#records.of(this.session.userId) : [];
   }
 
-  /** Looks at the file behind a share; one that is gone or changed is no longer served from here on. */
+  /** Stats a share's file. A missing or changed one is no longer served. */
   async look({ userId, ...file }: ShareRecord): Promise<Problem | null> {
     const current = () => this.#records.get(userId, file);
     let record = current();
     let [problem, before]: [Problem | null, Problem | null] = [null, null];
-    // Moved or mended while we looked: what we saw was the old file.
+    // If it was moved or repaired during the check, the result is about the old file.
     for (let seen: ShareRecord | null = null; record && record !== seen; record = current()) {
       const looked: ShareRecord = record;
       seen = looked;
@@ -119,20 +119,20 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     return problem;
   }
 
-  /** Until the returned function is called, we write to the file ourselves: it is not served, and its times mean nothing. */
+  /** Stops serving the file and ignores its timestamps until the returned function is called. */
   hold(record: ShareRecord): () => void {
     this.files.hold(record);
     this.#parts.onStopped(record);
     return () => this.files.release(record);
   }
 
-  /** What a scrub, a repair or a search found. Uploads begin anew when other pieces can be had than before. */
+  /** Records the result of a scrub, repair or search. Uploads restart if the servable pieces changed. */
   change(record: ShareRecord, change: ShareChange): ShareRecord | null {
     const known = this.#records.get(record.userId, record);
     if (!known) return null;
     const next = this.#parts.store.change(known, change);
     this.#records.set(next);
-    const isOther = change.path !== undefined || change.rotten !== undefined;
+    const isOther = change.path !== undefined || change.corrupt !== undefined;
     if (isOther && this.record(next)) this.#parts.onStopped(next);
     return next;
   }
@@ -150,7 +150,8 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   }
 
   /**
-   * Makes an uploaded file a share: remembered first, so that a crash at any instant ends with trackers and daemon agreeing.
+   * Registers an uploaded file as a share. It is stored first, so that trackers and daemon agree after a crash at any
+   * point.
    * @returns whether the group had no such file. @throws MtError as the trackers decided; then it is no share.
    */
   async publish(share: ServableShare, timeoutMs?: number): Promise<{ newFile: boolean }> {
@@ -164,13 +165,13 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     }
   }
 
-  /** The trackers have taken this version from this daemon: from now on it is what is shared under that name. */
+  /** Makes this version the share under its name, after the trackers accepted it. */
   becomeVersion(share: ServableShare, session: string): void {
     const record = newRecord(share, { userId: this.#requireSession().userId, published: true, announced: session });
     const before = this.versions.setAside(share, share);
     if (before) this.tell('record_share', before, before.manifestHash);
-    // What was noted before it was published brings it back after a power loss.
-    quickly(this.#parts.db, () => {
+    // No fsync: after a power loss, the record from before publishing restores it.
+    withoutFsync(this.#parts.db, () => {
       this.#parts.store.put(record, share.manifest, Date.now());
       this.#records.set(record);
       this.versions.release(share, share.manifestHash);
@@ -188,7 +189,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   async addDownloaded(share: ServableShare, standing?: VersionStanding): Promise<string | null> {
     const known = this.record(share);
     const isSame = known !== null && sameBytes(known.manifestHash, share.manifestHash);
-    // The same at another place. Told again, the trackers would forget the earlier versions that are here.
+    // The same content at another path. Announcing it again would make the trackers forget the local earlier versions.
     if (isSame && known.path !== share.path && known.announced === this.session?.token) {
       this.files.forget(known);
       this.change(known, movedTo(share));
@@ -223,7 +224,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   }
 
   /**
-   * stop_share: ends here at once and stays ended; the trackers are told as soon as they listen.
+   * `mt stop_share`: ends the share at once and durably. The trackers are told as soon as they are reachable.
    * @param wasInFolder a folder has just stopped sharing it.
    * @throws MtError NO_SUCH_SHARE; or what keeps the trackers from hearing it within `timeoutMs`.
    */
@@ -264,12 +265,12 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     return isShared || isCopy || this.folders.holds(file.groupId, manifestHash);
   }
 
-  /** The trackers say that it ended: the file left the group. It can be brought back while the copy is here. */
+  /** Ends a share whose file was removed from the group. The file can be restored while the copy exists. */
   drop(file: FileRef): void {
     const record = this.record(file);
     if (!record) return;
-    // There may be 10,000 at once, and after a power loss the trackers say it again.
-    quickly(this.#parts.db, () => {
+    // No fsync: there may be 10,000 at once, and the trackers repeat the event after a power loss.
+    withoutFsync(this.#parts.db, () => {
       if (record.published) this.versions.setAside(record, null);
       this.#parts.store.delete(record.userId, record);
     });
@@ -299,7 +300,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
 
   /** The user is no longer a member there. */
   dropGroup(groupId: string): void {
-    quickly(this.#parts.db, () => {
+    withoutFsync(this.#parts.db, () => {
       for (const record of this.records()) if (record.groupId === groupId) this.release(record);
       this.versions.dropGroup(groupId);
     });
@@ -347,8 +348,8 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
       this.#parts.store.put(record, share.manifest, Date.now());
       return this.#enqueue(method, share, null);
     });
-    // The outbox waits for the disk before it tells anybody.
-    const row = quickly(this.#parts.db, remember);
+    // The outbox flushes before it sends anything.
+    const row = withoutFsync(this.#parts.db, remember);
     this.#records.set(record);
     this.versions.forget(record.userId, record);
     this.files.forget(record);
@@ -366,7 +367,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     return row;
   }
 
-  /** It is shared no more, and the trackers know. */
+  /** Forgets a share whose end the trackers already know. */
   release(record: ShareRecord): void {
     this.#parts.store.delete(record.userId, record);
     this.#forget(record);

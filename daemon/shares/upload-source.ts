@@ -1,5 +1,5 @@
-// Opens the file or directory that a user shares. It is opened once, and must be the same after hashing as before, so nobody can swap it
-// unnoticed.
+// Opens the file or directory to be shared. It is opened once and checked again after hashing, so that a swap or an
+// edit is detected.
 import { constants } from 'node:fs';
 import { type FileHandle, lstat, open, realpath } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
@@ -7,14 +7,14 @@ import { MtError } from '../../codec/errors.ts';
 import { isRefusedName } from '../../codec/system/names.ts';
 import { CAN_HOLD, pathOf } from '../../codec/system/open-files.ts';
 import type { HashSource } from '../disk/hash.ts';
+import { scanTree } from '../disk/tree/scan.ts';
+import { findChangedFile, readTreeIndex } from '../disk/tree/tree-index.ts';
+import { TreeSource } from '../disk/tree/tree-source.ts';
 import { FILE_SIZE_MAX } from '../pieces/geometry.ts';
-import { passingError } from '../system/disk-error.ts';
+import { DirectoryHandle } from '../system/directory-handle.ts';
+import { transientError } from '../system/disk-error.ts';
 import { type FileIdentity, identityOf, sameFile } from '../system/file-identity.ts';
-import { HeldDirectory } from '../system/held-directory.ts';
-import { findOpenDirectory, followOwnLinks, mayBePlanted, othersMayWrite, planted } from '../system/others.ts';
-import { scanTree } from '../tree/scan.ts';
-import { findChangedFile, readTreeIndex } from '../tree/tree-index.ts';
-import { TreeSource } from '../tree/tree-source.ts';
+import { findOpenDirectory, followOwnLinks, mayBePlanted, othersMayWrite, planted } from '../system/other-users.ts';
 
 export interface UploadSource {
   /** Absolute, without symbolic links. */
@@ -54,7 +54,7 @@ export async function openUpload(typed: string, signal: AbortSignal): Promise<Up
       if (mayBePlanted(stats, await lstat(dirname(path), { bigint: true }))) throw planted(path);
       return openedFile(path, handle, identityOf(stats));
     }
-    const directory = await HeldDirectory.again({ path, inode: stats.ino });
+    const directory = await DirectoryHandle.again({ path, inode: stats.ino });
     await handle.close();
     return await openedDirectory(typed, directory, signal);
   } catch (error) {
@@ -87,7 +87,7 @@ function openedFile(path: string, handle: FileHandle, identity: FileIdentity): U
   };
 }
 
-async function openedDirectory(typed: string, directory: HeldDirectory, signal: AbortSignal): Promise<UploadSource> {
+async function openedDirectory(typed: string, directory: DirectoryHandle, signal: AbortSignal): Promise<UploadSource> {
   const { path, inode } = directory;
   let tree: Uint8Array;
   try {
@@ -131,7 +131,7 @@ function pathError(path: string, cause: NodeJS.ErrnoException): MtError {
       return neitherFileNorDirectory(path);
     default:
       return (
-        passingError(cause, path) ??
+        transientError(cause, path) ??
         new MtError('INVALID_ARGUMENT', `${path} cannot be opened as a file (${cause.code ?? 'unknown error'})`)
       );
   }

@@ -1,4 +1,5 @@
-// upload_file: checks the path, hashes the file or directory once, and makes it a share. The content stays on this computer.
+// `mt upload_file`: validates the path, hashes the file or directory, and registers the share. The content stays on
+// this computer.
 import { basename } from 'node:path';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { type FileRef, requireFileName } from '../../codec/ids.ts';
@@ -7,14 +8,14 @@ import { decodeManifest, encodeManifest, type Manifest, manifestHash } from '../
 import { shellWord } from '../../codec/system/shell-word.ts';
 import type { FileInfo } from '../../codec/tracker-rpc.ts';
 import type { FileHasher } from '../disk/hash.ts';
+import { compareShare } from '../disk/tree/tree-index.ts';
 import type { LocalVersion, ServableShare, ShareRecord } from '../store/share-store.ts';
 import { sameFile } from '../system/file-identity.ts';
 import { sameBytes } from '../system/same-bytes.ts';
 import { COMMAND_MS_DEFAULT, type TrackerClient } from '../trackers/client.ts';
 import { notLoggedIn } from '../trackers/errors.ts';
-import { groupMadeAt } from '../trackers/group-life.ts';
-import { compareShare } from '../tree/tree-index.ts';
-import { findHiddenEdit } from './care/hidden-edits.ts';
+import { groupMadeAt } from '../trackers/group-identity.ts';
+import { findHiddenEdit } from './integrity/hidden-edits.ts';
 import type { Shares } from './registry.ts';
 import { openUpload, type UploadSource } from './upload-source.ts';
 
@@ -28,7 +29,7 @@ export interface UploadRequest {
   readonly mode: 'add' | 'replace' | 'force';
   /** The version that a folder has under that name. */
   readonly inFolder?: LocalVersion | undefined;
-  /** That it is shared from here already is as good. */
+  /** Succeed if the file is already shared from here. */
   readonly orKnown?: boolean;
   /** For the trackers; hashing takes as long as it takes. */
   readonly timeoutMs: number | undefined;
@@ -44,7 +45,7 @@ export interface Uploaded {
   readonly version: number;
 }
 
-/** Manifests in memory, 400 KB each at most: files that are worked on get one version after the other. */
+/** Cached manifests, up to 400 KB each, for files that get one version after another. */
 const HASHED_MAX = 8;
 
 export class Uploads {
@@ -53,7 +54,9 @@ export class Uploads {
   readonly #client: TrackerClient;
   /** One upload of a name at a time: the second sees what the first did. */
   readonly #underWay = new Map<string, Promise<unknown>>();
-  /** What was hashed here last, by name. Of what came from others, nobody has checked the SHA-1 of each piece. */
+  /**
+   * The last manifest hashed here, by name. Downloaded ones are not used, since their piece SHA-1s were never verified.
+   */
   readonly #hashed = new Map<string, Manifest>();
 
   constructor(parts: { shares: Shares; hasher: FileHasher; client: TrackerClient }) {
@@ -83,7 +86,7 @@ export class Uploads {
     return await this.#hash(source, request, source.path).finally(() => source.close());
   }
 
-  /** Works while nothing of that name is uploaded. */
+  /** Serialises work on one file name. */
   async #inTurn<T>({ groupId, fileName }: FileRef, work: () => Promise<T>): Promise<T> {
     const key = `${groupId}/${fileName}`;
     const before = this.#underWay.get(key);
@@ -186,7 +189,7 @@ export class Uploads {
     return { newFile: answer.new_file, version: answer.version };
   }
 
-  /** This daemon shares something under that name already. */
+  /** Handles an upload under a name that is already shared from here. */
   async #again(
     known: ShareRecord,
     found: { source: UploadSource; hash: Uint8Array; manifest: Manifest },

@@ -1,6 +1,6 @@
-// What this daemon has beside its newest copy of each name: which of its shares are earlier versions, and copies of versions that are
-// not the newest or of files that were removed from their group. Those copies are served to whoever has a ticket for them, so that an
-// earlier version can be fetched and a removed file brought back; `mt show_shares` does not list them.
+// Tracks which shares are outdated, and the local copies of earlier versions and removed files. Those copies are served
+// to ticket holders, so that an earlier version can be fetched and a removed file restored. `mt show_shares` does not
+// list them.
 import { isMtError } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import { RETIRED_MS } from '../../codec/limits.ts';
@@ -9,10 +9,10 @@ import type { StoredSession } from '../store/settings-store.ts';
 import type { ServableShare, ShareRecord } from '../store/share-store.ts';
 import type { FileIdentity } from '../system/file-identity.ts';
 import { sameBytes } from '../system/same-bytes.ts';
-import { type Fate, fateOf } from './fate.ts';
+import { type CopyState, copyStateOf } from './copy-state.ts';
 import { keyOf } from './files.ts';
 
-/** The registry of shares, as seen from here. */
+/** The part of the share registry that this file uses. */
 export interface VersionsOwner {
   readonly session: StoredSession | null;
   record(file: FileRef): ShareRecord | null;
@@ -22,7 +22,7 @@ export interface VersionsOwner {
   tellLost(file: FileRef, manifestHash: Uint8Array): void;
 }
 
-/** Of versions that were replaced longer ago, no fetch is under way that does not know it. */
+/** No running fetch can be unaware of a replacement that is older than this. */
 const FETCH_MS_MAX = 60 * 60_000;
 
 export class ShareVersions {
@@ -34,17 +34,17 @@ export class ShareVersions {
   readonly #newer = new Map<string, number>();
   /** Copies that cannot be read now. */
   #unreadable: ReadonlySet<EarlierCopy> = new Set();
-  #patrolling: Promise<EarlierCopy[]> | null = null;
+  #checking: Promise<EarlierCopy[]> | null = null;
   /** Keys of contents that may have become the newest version: the trackers were asked for it, and their answer is not known. */
   readonly #publishing = new Set<string>();
   /** When versions were replaced from here, on the clock of performance.now(). */
   readonly #replacedAtMs = new Map<string, number>();
   /**
-   * Since the news of the session began, the trackers were asked what they list. Until then, a copy may be of a listed file, which would
-   * leave its group with it.
+   * Whether the shares were compared with the trackers' listing in this session. Until then a copy may belong to a
+   * listed file, which dropping it would remove from the group.
    */
   isCompared = false;
-  /** Copies of what the trackers have just replaced or removed: they are of no listed file. */
+  /** Copies of versions that the trackers just replaced or removed, which belong to no listed file. */
   readonly #fresh = new WeakSet<EarlierCopy>();
 
   constructor(owner: VersionsOwner, store: EarlierStore) {
@@ -98,8 +98,9 @@ export class ShareVersions {
   }
 
   /**
-   * Before another content is shared under this name: what was shared stays as an earlier copy, unless its place or content is the same.
-   * @returns what stays; the trackers are to be told of it.
+   * Keeps the current share as an earlier copy before another content takes its name, unless the path or the content is
+   * the same.
+   * @returns the kept copy, which must be announced.
    */
   setAside(file: FileRef, next: Pick<ServableShare, 'path' | 'manifestHash'> | null): ServableShare | null {
     const before = this.#owner.copyOf(file);
@@ -110,8 +111,8 @@ export class ShareVersions {
   }
 
   /**
-   * What this daemon had under that name left the group, and its new file is in its place. The trackers would send those here who want the
-   * removed one.
+   * Drops the copy of a removed file whose path now holds a new one. The trackers would otherwise send peers here for
+   * it.
    */
   dropReplaced(known: ShareRecord | null, { path, manifestHash }: ServableShare): void {
     if (known?.path !== path || sameBytes(known.manifestHash, manifestHash)) return;
@@ -131,8 +132,8 @@ export class ShareVersions {
   }
 
   /**
-   * Publishes a new version. It is noted first: should this daemon not hear the answer, or end before it, it learns later from the
-   * trackers' listing whether its content is the newest version, and serves it (`note`).
+   * Publishes a new version, recording the intent first. If the answer is lost or the daemon exits, a later listing
+   * shows whether it became the newest version (`note`).
    */
   async whilePublishing<T>(share: ServableShare, publish: () => Promise<T>): Promise<T> {
     const isNoted = this.#record(share, share.manifestHash) !== null;
@@ -151,24 +152,24 @@ export class ShareVersions {
   }
 
   /**
-   * Looks at every copy: those that changed, are gone for good or are too old are forgotten, and the trackers are told.
+   * Checks every copy. Those that are changed, deleted or expired are forgotten, and the trackers are told.
    * @param nowMs Unix ms, by a clock that is surely not ahead.
    * @returns those that have other inode numbers: only their content tells whether they are what they were.
    */
-  patrol(nowMs: number): Promise<EarlierCopy[]> {
-    // Each peer that asks in vain wants one, and a large patrol takes a while.
-    this.#patrolling ??= this.#patrol(nowMs).finally(() => {
-      this.#patrolling = null;
+  check(nowMs: number): Promise<EarlierCopy[]> {
+    // Concurrent callers share one run, since every failed peer request triggers one.
+    this.#checking ??= this.#check(nowMs).finally(() => {
+      this.#checking = null;
     });
-    return this.#patrolling;
+    return this.#checking;
   }
 
-  async #patrol(nowMs: number): Promise<EarlierCopy[]> {
+  async #check(nowMs: number): Promise<EarlierCopy[]> {
     const renumbered: EarlierCopy[] = [];
     const unreadable = new Set<EarlierCopy>();
     for (const copy of this.#own()) {
-      const fate = await fateOf(copy);
-      // Moved while we looked.
+      const fate = await copyStateOf(copy);
+      // Moved during the check.
       if (this.#record(copy, copy.manifestHash) !== copy) continue;
       if (fate === 'renumbered') renumbered.push(copy);
       if (fate !== 'intact') unreadable.add(copy);
@@ -181,7 +182,7 @@ export class ShareVersions {
     return renumbered;
   }
 
-  #isOver(copy: EarlierCopy, fate: Fate, nowMs: number): boolean {
+  #isOver(copy: EarlierCopy, fate: CopyState, nowMs: number): boolean {
     const isUnderWay = this.#publishing.has(copyKey(copy.userId, copy, copy.manifestHash));
     if (!(this.isCompared || this.#fresh.has(copy)) || isUnderWay) return false;
     return fate === 'changed' || fate === 'absent' || nowMs - copy.addedAtMs > RETIRED_MS;
@@ -208,7 +209,7 @@ export class ShareVersions {
     return this.#own().filter((copy) => copy.groupId === groupId);
   }
 
-  /** What this daemon noted of a name at this path: one of them may lie there. */
+  /** The versions of this file that were recorded at this path. */
   at(file: FileRef, path: string): ServableShare[] {
     const copies = this.#own().filter((copy) => copy.path === path && keyOf('', copy) === keyOf('', file));
     return copies.flatMap((copy) => this.find(copy, copy.manifestHash) ?? []);
@@ -228,7 +229,7 @@ export class ShareVersions {
     this.#copies.set(copyKey(copy.userId, copy, copy.manifestHash), next);
   }
 
-  /** It is no copy any more, and the trackers know. */
+  /** Forgets a copy whose loss the trackers already know. */
   release(file: FileRef, manifestHash: Uint8Array): void {
     this.#delete(this.#record(file, manifestHash));
   }

@@ -1,9 +1,9 @@
-// The table `downloads`: the downloads of every user of this daemon. The verified pieces are in the map of each download
-// (disk/resume.ts). Writes survive a kill -9 at once, and a power loss after `sync`. An fsync for each write would hold up the thread
-// that moves the content by hundreds of milliseconds when the disk is busy.
+// The table `downloads`, for all users of this daemon. Verified pieces are in each download's resume map
+// (disk/resume.ts). Writes survive kill -9 at once, and a power loss after `sync`. An fsync per write would block the
+// main thread for hundreds of milliseconds on a busy disk.
 import type { Statement } from 'better-sqlite3';
 import type { FileRef } from '../../codec/ids.ts';
-import { quickly, type Sqlite, syncStore } from './store.ts';
+import { type Sqlite, syncStore, withoutFsync } from './store.ts';
 
 /**
  *     downloading ◀──▶ paused          finishing: all pieces are verified, the file is on its way to its final name
@@ -29,7 +29,7 @@ export interface DownloadRecord extends FileRef {
   readonly reasonCode: string | null;
   readonly reason: string | null;
   readonly inode: bigint | null;
-  /** The finished file is surely on the disk. */
+  /** The finished file is durable. */
   readonly settled: boolean;
   readonly bootId: string | null;
   /** Of the file, as the trackers count. */
@@ -79,7 +79,7 @@ interface Row {
   created_at: number;
 }
 
-/** `is_earlier` of what had left its group. */
+/** The value of `is_earlier` for a file that was removed from its group. */
 const REMOVED = 2;
 
 export class DownloadStore {
@@ -153,8 +153,8 @@ export class DownloadStore {
 
   add(download: NewDownload): DownloadRecord {
     // One whose disk is away still has its row (download/keeper-leftovers.ts).
-    this.#quickly(this.#deleteKeepers, download.userId, download.groupId, download.fileName);
-    const { lastInsertRowid } = this.#quickly(
+    this.#withoutFsync(this.#deleteKeepers, download.userId, download.groupId, download.fileName);
+    const { lastInsertRowid } = this.#withoutFsync(
       this.#insert,
       download.userId,
       download.groupId,
@@ -179,7 +179,7 @@ export class DownloadStore {
   /** Returns the record as it is now. */
   change(record: DownloadRecord, change: DownloadChange): DownloadRecord {
     const next = { ...record, ...change };
-    this.#quickly(
+    this.#withoutFsync(
       this.#update,
       next.phase,
       next.reasonCode,
@@ -198,20 +198,20 @@ export class DownloadStore {
   /** It goes on with the content of a newer version. Returns the record as it is now. */
   changeContent(record: DownloadRecord, content: NewContent): DownloadRecord {
     const { publisher, manifestHash, manifest, sizeBytes, version } = content;
-    this.#quickly(this.#replace, publisher, manifestHash, manifest, sizeBytes, version, record.id);
+    this.#withoutFsync(this.#replace, publisher, manifestHash, manifest, sizeBytes, version, record.id);
     return { ...record, ...content };
   }
 
   delete(record: DownloadRecord): void {
-    this.#quickly(this.#delete, record.id);
+    this.#withoutFsync(this.#delete, record.id);
   }
 
-  /** Everything written so far survives a power loss when this returns. Other threads do the waiting. */
+  /** Makes all earlier writes durable. The fsync runs in the thread pool. */
   async sync(): Promise<void> {
     await syncStore(this.#db);
   }
 
-  #quickly<P extends unknown[]>(statement: Statement<P>, ...values: P) {
-    return quickly(this.#db, () => statement.run(...values));
+  #withoutFsync<P extends unknown[]>(statement: Statement<P>, ...values: P) {
+    return withoutFsync(this.#db, () => statement.run(...values));
   }
 }

@@ -1,9 +1,8 @@
-// Rows of `earlier_copies`: what this daemon still has of versions that are not the newest, and of files that were removed from their
-// group. Knows SQL and nothing else.
+// The table `earlier_copies`: local copies of earlier versions and of removed files.
 import type { Statement } from 'better-sqlite3';
 import type { FileRef } from '../../codec/ids.ts';
 import type { ServableShare } from './share-store.ts';
-import { quickly, type Sqlite, syncStore } from './store.ts';
+import { type Sqlite, syncStore, withoutFsync } from './store.ts';
 
 /** A copy without its manifest, which is large. */
 export interface EarlierCopy extends Omit<ServableShare, 'manifest'> {
@@ -73,9 +72,9 @@ export class EarlierStore {
     this.#insert.run(...keyOf(copy), ...what, manifest);
   }
 
-  /** Everything written by `work` survives a power loss when this returns. Another thread waits for the disk. */
+  /** Makes the writes of `work` durable. The fsync runs in the thread pool. */
   async surely(work: () => void): Promise<void> {
-    quickly(this.#db, work);
+    withoutFsync(this.#db, work);
     await syncStore(this.#db);
   }
 

@@ -1,11 +1,11 @@
-// The table `outbox`: commands that must reach the trackers even if this daemon is killed first. Knows only SQL.
+// The table `outbox`: commands that must reach the trackers even if this daemon is killed first.
 import type { Statement } from 'better-sqlite3';
 import type { Sqlite } from './store.ts';
 
 export type OutboxMethod = 'share_file' | 'record_share' | 'stop_share' | 'drop_copy' | 'logout';
 
 export interface NewOutboxRow {
-  /** Under which it is told; '': under the next one of its user. */
+  /** The session to send it under; '' means its user's next one. */
   readonly session: string;
   readonly method: OutboxMethod;
   readonly userId: string;
@@ -62,7 +62,7 @@ export class OutboxStore {
     return { ...row, seq: Number(lastInsertRowid) };
   }
 
-  /** The next to deliver, so many at most. */
+  /** The oldest rows, at most `count`. */
   oldest(count: number): OutboxRow[] {
     return this.#oldest.all(count).map(toRow);
   }

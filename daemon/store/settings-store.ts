@@ -1,4 +1,4 @@
-// Small facts that the daemon remembers, each with its own key and schema.
+// The daemon's persistent key-value settings, each with its own schema.
 import type { Statement } from 'better-sqlite3';
 import * as v from 'valibot';
 import { addressSchema, countSchema, fingerprintSchema, idSchema, portSchema, tokenSchema } from '../../codec/ids.ts';
@@ -14,15 +14,15 @@ const SETTINGS = {
   session: sessionSchema,
   /** Cluster keys met and accepted, as SPKI PEM under their fingerprints. */
   cluster_keys: v.array(v.strictObject({ fingerprint: fingerprintSchema, pem: v.string() })),
-  /** Keys that the tracker info file named then: whatever took their place since, a cluster that had them has shown it. */
+  /** The keys that the tracker info file named when `cluster_keys` was stored. */
   cluster_named: v.array(fingerprintSchema),
-  /** Of the cluster with which the shares here agree: one that is founded again from a backup has another id. */
+  /** The cluster that the shares were last reconciled with. A restore from a backup changes the id. */
   cluster_id: tokenSchema,
   /** The cluster's members, as a tracker told them last. */
   members: v.array(v.strictObject({ number: countSchema, address: addressSchema })),
   /** What `mt limits` set last, each way; null: never. */
   limits: v.strictObject({ up: limitSchema, down: limitSchema }),
-  /** Where this daemon listens when nobody says where. */
+  /** The peer port to use when none is configured. */
   port: portSchema,
   /** The exactly-once client that the outbox's rows are sent under. */
   outbox_client: tokenSchema,
@@ -41,7 +41,7 @@ export class SettingsStore {
     this.#delete = db.prepare('DELETE FROM settings WHERE key = ?');
   }
 
-  /** null when it was never set, or when what is there cannot be it any more. */
+  /** null if it was never set, or if the stored value fails its schema. */
   get<K extends SettingKey>(key: K): Setting<K> | null {
     const row = this.#get.get(key);
     if (!row) return null;

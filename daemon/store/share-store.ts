@@ -1,7 +1,7 @@
-// The table `shares`: the files on this disk that users share. Knows only SQL.
+// The table `shares`: the local files that users share.
 import type { Statement } from 'better-sqlite3';
 import type { FileRef } from '../../codec/ids.ts';
-import { quickly, type Sqlite } from './store.ts';
+import { type Sqlite, withoutFsync } from './store.ts';
 
 /** A file on this daemon's disk that it may serve, as the share registry knows it. */
 export interface ServableShare {
@@ -12,15 +12,15 @@ export interface ServableShare {
   /** Encoded manifest (codec/manifest.ts) and its SHA-256. */
   readonly manifest: Uint8Array;
   readonly manifestHash: Uint8Array;
-  /** What the file was when it was hashed; when the file differs it is no longer served. */
+  /** The file's identity at hashing time. It is no longer served once that differs. */
   readonly inode: bigint;
   readonly sizeBytes: number;
   readonly mtimeNs: bigint;
   /** Pieces found damaged on the disk, as in a bitfield message: they are not served. Absent or null: none. */
-  readonly rotten?: Uint8Array | null;
+  readonly corrupt?: Uint8Array | null;
   /** Of a directory: what is in it, and what each file was when it was hashed (tree/tree-index.ts). Absent or null: it is a file. */
   readonly tree?: Uint8Array | null;
-  /** When the group was made that it was published for (trackers/group-life.ts). Absent or null: not known, or it came from others. */
+  /** When the group was made that it was published for (trackers/group-identity.ts). Absent or null: not known, or it came from others. */
   readonly groupMadeAt?: number | null;
 }
 
@@ -32,20 +32,20 @@ export interface ShareRecord extends LocalVersion {
   readonly userId: string;
   /** The trackers acknowledged it once, so that the group knows the file. */
   readonly published: boolean;
-  /** The session under which the trackers know this daemon as a seeder; null: none. */
+  /** The session in which it was announced to the trackers; null if none. */
   readonly announced: string | null;
   /** Pieces found damaged, as in a bitfield message; null: none. */
-  readonly rotten: Uint8Array | null;
+  readonly corrupt: Uint8Array | null;
   /** When all of it was last read and compared; Unix ms, 0: never. */
   readonly scrubbedAtMs: number;
-  /** The piece at which an unfinished round of the scrub goes on. */
+  /** The piece at which an interrupted scrub continues. */
   readonly scrubNext: number;
   readonly tree: Uint8Array | null;
 }
 
 /** What a scrub, a repair or a move changes. */
 export type ShareChange = Partial<
-  Pick<ShareRecord, 'path' | 'inode' | 'sizeBytes' | 'mtimeNs' | 'rotten' | 'scrubbedAtMs' | 'scrubNext' | 'tree'>
+  Pick<ShareRecord, 'path' | 'inode' | 'sizeBytes' | 'mtimeNs' | 'corrupt' | 'scrubbedAtMs' | 'scrubNext' | 'tree'>
 >;
 
 interface Row {
@@ -59,6 +59,7 @@ interface Row {
   manifest_hash: Buffer;
   published: number;
   announced: string | null;
+  /** The stored name of `corrupt`. */
   rotten: Buffer | null;
   scrubbed_at: number;
   scrub_next: number;
@@ -72,7 +73,7 @@ const BY_KEY = 'user_id = ? AND group_id = ? AND file_name = ?';
 
 /** Of one content: each is as good as the others. */
 const NAMES_MAX = 4;
-/** How far the scrub is. */
+/** The fields that record the scrub's progress. */
 const SCRUB_FIELDS: readonly string[] = ['scrubbedAtMs', 'scrubNext'] satisfies (keyof ShareChange)[];
 
 export class ShareStore {
@@ -90,7 +91,7 @@ export class ShareStore {
     this.#insert = db.prepare(
       `INSERT OR REPLACE INTO shares (${COLUMNS}, manifest, added_at) VALUES (${'?, '.repeat(16)}?)`,
     );
-    // The order in which they came. To sort 100,000 rows by time would take a second, and memory that is never given back.
+    // Insertion order. Sorting 100,000 rows by time would take a second, and memory that is never returned.
     this.#all = db.prepare(`SELECT ${COLUMNS} FROM shares ORDER BY rowid`);
     this.#manifest = db.prepare(`SELECT manifest FROM shares WHERE ${BY_KEY}`);
     this.#delete = db.prepare(`DELETE FROM shares WHERE ${BY_KEY}`);
@@ -104,7 +105,7 @@ export class ShareStore {
     this.#namesOf = db.prepare(`${named('shares')} UNION ALL ${named('earlier_copies')} LIMIT ${NAMES_MAX}`);
   }
 
-  /** One after the other, and small: there may be 100,000. */
+  /** A generator of compact records, since there may be 100,000. */
   *all(): Generator<ShareRecord> {
     const words = new Map<string, string>();
     const once = (word: string): string => {
@@ -124,7 +125,7 @@ export class ShareStore {
         manifestHash: Buffer.from(row.manifest_hash),
         published: row.published === 1,
         announced: row.announced && once(row.announced),
-        rotten: row.rotten,
+        corrupt: row.rotten,
         scrubbedAtMs: row.scrubbed_at,
         scrubNext: row.scrub_next,
         tree: row.tree,
@@ -146,7 +147,7 @@ export class ShareStore {
       record.manifestHash,
       Number(record.published),
       record.announced,
-      record.rotten,
+      record.corrupt,
       record.scrubbedAtMs,
       record.scrubNext,
       record.tree,
@@ -159,12 +160,12 @@ export class ShareStore {
   /** Returns the record as it is now. */
   change(record: ShareRecord, change: ShareChange): ShareRecord {
     const next = { ...record, ...change };
-    const { path, inode, sizeBytes, mtimeNs, rotten, scrubbedAtMs, scrubNext, tree } = next;
+    const { path, inode, sizeBytes, mtimeNs, corrupt, scrubbedAtMs, scrubNext, tree } = next;
     const identity = [path, String(inode), sizeBytes, String(mtimeNs)];
-    const values = [...identity, rotten, scrubbedAtMs, scrubNext, tree];
+    const values = [...identity, corrupt, scrubbedAtMs, scrubNext, tree];
     const write = () => this.#change.run(...values, next.userId, next.groupId, next.fileName);
-    // What a power loss takes of that is read again. There may be 100,000 files, and each wait for the disk stops the daemon.
-    if (Object.keys(change).every((field) => SCRUB_FIELDS.includes(field))) quickly(this.#db, write);
+    // No fsync: lost progress is only read again, and each fsync blocks the daemon.
+    if (Object.keys(change).every((field) => SCRUB_FIELDS.includes(field))) withoutFsync(this.#db, write);
     else write();
     return next;
   }
@@ -180,8 +181,8 @@ export class ShareStore {
   }
 
   markAnnounced(userId: string, file: FileRef, session: string): void {
-    // Forgotten with the power, it is told again.
-    quickly(this.#db, () => this.#announce.run(session, userId, file.groupId, file.fileName));
+    // No fsync: after a power loss it is announced again.
+    withoutFsync(this.#db, () => this.#announce.run(session, userId, file.groupId, file.fileName));
   }
 
   delete(userId: string, file: FileRef): void {

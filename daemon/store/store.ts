@@ -1,4 +1,5 @@
-// Opens the SQLite file of the daemon, and takes care of durability and migrations. The other files of this folder know the tables.
+// Opens the daemon's SQLite database, and handles durability and migrations. The other files in this directory each own
+// a table.
 import assert from 'node:assert';
 import { open } from 'node:fs/promises';
 import Database from 'better-sqlite3';
@@ -181,8 +182,11 @@ export function openStore(path: string): Sqlite {
   }
 }
 
-/** Writes without waiting for the disk: what `work` did survives a kill -9 at once, a power loss with the next durable write or `sync`. */
-export function quickly<T>(db: Sqlite, work: () => T): T {
+/**
+ * Runs `work` without an fsync. Its writes survive kill -9 at once, and a power loss after the next durable write or
+ * `syncStore`.
+ */
+export function withoutFsync<T>(db: Sqlite, work: () => T): T {
   if (db.inTransaction) return work(); // which waits or not
   db.pragma('synchronous = NORMAL');
   try {
@@ -192,7 +196,7 @@ export function quickly<T>(db: Sqlite, work: () => T): T {
   }
 }
 
-/** Everything written so far survives a power loss when this returns. Other threads do the waiting. */
+/** Makes all earlier writes durable. The fsync runs in the thread pool. */
 export async function syncStore(db: Sqlite): Promise<void> {
   const wal = await open(`${db.name}-wal`, 'r+');
   try {

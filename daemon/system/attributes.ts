@@ -1,4 +1,4 @@
-// What people see of a file in a folder beside its name and content. Where the files of a group lie as in everybody's folder, it comes along.
+// The file attributes that are transferred along with a file's content.
 import type { BigIntStats } from 'node:fs';
 import { HAS_MODES } from '../../codec/system/users.ts';
 

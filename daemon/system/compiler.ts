@@ -1,9 +1,9 @@
-// When V8 optimises a function. Node offers no other way to say so than V8's flags.
+// Tunes when V8 optimises a function. Node exposes this only through V8 flags.
 import { setFlagsFromString } from 'node:v8';
 
 /**
- * From now on. A download calls hundreds of functions some hundred times each. V8 would compile each of them again after 400 calls, which
- * took an eighth of a swarm's CPU, and was done when the file was. What runs for every packet or row is still optimised within moments.
+ * Raises V8's optimisation threshold. By default it recompiles a function after 400 calls, which cost an eighth of a
+ * swarm's CPU time and finished only when the download did. Hot code is still optimised quickly.
  */
 export function optimiseLater(): void {
   setFlagsFromString('--invocation-count-for-maglev=5000');

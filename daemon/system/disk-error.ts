@@ -1,4 +1,4 @@
-// Explains errors of the disk, both to the owner of a file and for the daemon's own data.
+// Converts file system errors into messages, for users' files and for the daemon's own data.
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { CAN_UNLINK_OPEN } from '../../codec/system/open-files.ts';
 
@@ -8,7 +8,7 @@ const HOW_TO_FREE = CAN_UNLINK_OPEN ? undefined : 'If another program has it ope
 /** What a failed operation on a user's file means to that user. */
 export function fileError(cause: unknown, path: string): MtError {
   if (isMtError(cause)) return cause;
-  const passing = passingError(cause, path);
+  const passing = transientError(cause, path);
   if (passing) return passing;
   const { code } = cause as { code?: string };
   switch (code) {
@@ -44,8 +44,8 @@ export function fileError(cause: unknown, path: string): MtError {
   }
 }
 
-/** Of reading as of writing: what says nothing about the file, and may be over in a moment. null: it is none of these. */
-export function passingError(cause: unknown, path: string): MtError | null {
+/** The error for a transient read or write failure, which says nothing about the file; null for any other. */
+export function transientError(cause: unknown, path: string): MtError | null {
   const { code = '' } = cause as { code?: string };
   if (code === 'EMFILE' || code === 'ENFILE') {
     return new MtError(
@@ -68,18 +68,18 @@ const DISK_IS_AWAY: ReadonlySet<string> = new Set(
   'EIO ENXIO ENODEV ESTALE ENOTCONN ESHUTDOWN EHOSTDOWN ETIMEDOUT EREMOTEIO UNKNOWN'.split(' '),
 );
 
-/** What the operating system said of something that the daemon keeps for itself; `what` is a sentence without its end. */
+/** The error for a failure on the daemon's own data. `what` is the start of the message. */
 export function stateError(what: string, cause: unknown): MtError {
   const code = (cause as NodeJS.ErrnoException).code ?? 'unknown error';
   return new MtError(isDiskFull(cause) ? 'DISK_FULL' : 'PERMISSION', `${what} (${code})`, undefined, { cause });
 }
 
-/** Whether the operating system said it: ENOENT, EIO … */
+/** Whether it is a system error, such as ENOENT or EIO. */
 export function isErrno(cause: unknown): boolean {
   return /^(E[A-Z0-9]+|UNKNOWN)$/.test((cause as NodeJS.ErrnoException | null)?.code ?? '');
 }
 
-/** There may be room later: no reason to end the daemon. */
+/** A full disk may recover, so it must not end the daemon. */
 export function isDiskFull(cause: unknown): boolean {
   return ['ENOSPC', 'EDQUOT', 'SQLITE_FULL'].includes((cause as NodeJS.ErrnoException).code ?? '');
 }

@@ -1,5 +1,5 @@
-// Which file this is: inode, size and modification time of what was hashed. Tells an unchanged file from one that was
-// replaced, truncated, edited or swapped for a symlink, without reading it.
+// A file's identity: its inode, size and mtime at hashing time. Comparing it detects a replaced, truncated or edited
+// file, or a symbolic link in its place, without reading the content.
 import type { BigIntStats } from 'node:fs';
 import { lstat } from 'node:fs/promises';
 
@@ -17,12 +17,12 @@ export function sameFile(a: FileIdentity, b: FileIdentity): boolean {
   return isSameNumber(a.inode, b.inode) && a.sizeBytes === b.sizeBytes && isSameNumber(a.mtimeNs, b.mtimeNs);
 }
 
-/** In 64 bits, as some of them are kept: times after 2262 and the inode numbers of some file systems need more with a sign. */
+/** Compares modulo 2^64, as they are stored: times after 2262 and some inode numbers overflow a signed integer. */
 function isSameNumber(a: bigint, b: bigint): boolean {
   return BigInt.asIntN(64, a) === BigInt.asIntN(64, b);
 }
 
-/** Looks at a path as it is now; a symlink or anything else that is no regular file counts as changed. */
+/** Compares the file at a path with its identity. Anything but a regular file counts as changed. */
 export async function compareFile(path: string, expected: FileIdentity): Promise<'intact' | 'missing' | 'changed'> {
   try {
     const stats = await lstat(path, { bigint: true });

@@ -1,16 +1,16 @@
-// Keeps the memory of a daemon small, also with 100,000 files. Node offers no other way to say so than V8's flags.
+// Tunes garbage collection to keep the heap small, even with 100,000 files. Node exposes this only through V8 flags.
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
-/** Bursts come together: at a start, say. */
+/** A delay that merges bursts of work, as at start-up. */
 const PAUSE_MS = 15_000;
 
-/** So many rows leave memory behind that is worth asking for. */
+/** Work on this many rows leaves enough garbage to be worth a collection. */
 const MANY = 10_000;
 
 /**
- * From now on. Whenever much comes that stays, V8 would double its space for new objects, and keep 100 MB in the end. And it would let its
- * heap grow to twice of what is alive before it collects. Transfers and crowds of peers are as fast with less.
+ * Limits heap growth. By default V8 doubles its young generation up to 100 MB, and lets the heap reach twice the live
+ * size. Transfers are as fast with less.
  */
 export function keepHeapSmall(): void {
   setFlagsFromString('--semi-space-growth-factor=1');
@@ -22,9 +22,9 @@ let collect: Collect | null = null;
 let timer: NodeJS.Timeout | null = null;
 
 /**
- * Gives memory back after work on so many files. V8 collects when new objects need room: a daemon that then has nothing to do would hold
- * half as much again as it needs, for days. With 100,000 files it stops everything for a few tenths of a second: so it waits until no
- * content moves, and comes once for all who asked by then.
+ * Schedules a full collection after work on `count` files. V8 collects only under allocation pressure, so an idle
+ * daemon would keep 50 % more memory for days. With 100,000 files the pause is a few tenths of a second, so it waits
+ * until no transfer runs, and requests are merged.
  */
 export function collectAfter(count: number, rates: () => { readonly upload: number; readonly download: number }): void {
   if (count < MANY) return;

@@ -1,4 +1,4 @@
-// The addresses that this machine has now, as the operating system tells.
+// Lists this machine's current IP addresses.
 import { networkInterfaces } from 'node:os';
 import { isLoopback } from '../../codec/tracker-info.ts';
 

@@ -1,5 +1,5 @@
-// Starts a thread of this program. Its code is the .ts file when run from source, its bundle beside main.js, or a part of the single
-// executable.
+// Starts a worker thread. Its code is the .ts file when run from source, a bundle beside main.js, or a part of the
+// single executable.
 import { Worker, type WorkerOptions } from 'node:worker_threads';
 import { IS_SINGLE, readOwnFile } from '../../codec/system/own-files.ts';
 

@@ -6,7 +6,7 @@ export interface Attempts {
   readonly method: string;
   readonly signal: AbortSignal;
   readonly deadlineMs: number;
-  /** A tracker may have taken it. */
+  /** A tracker may have accepted the command. */
   uncertain: boolean;
   /** Why the last attempt failed. */
   lastError: MtError | null;

@@ -6,7 +6,7 @@ import type { TlsIdentity } from '../../codec/identity.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { LARGE_LOST } from '../../codec/service/large-packets.ts';
 import { dialTracker, type TrackerLink } from './dial-tracker.ts';
-import { whileAlive } from './silence.ts';
+import { whileAlive } from './liveness.ts';
 import type { ClusterTrust } from './trust.ts';
 
 /**
@@ -15,9 +15,9 @@ import type { ClusterTrust } from './trust.ts';
  */
 const HEDGE_MS = 250;
 const BACKOFF_MS_MIN = 40;
-/** A link that lasted no longer was of no use. */
+/** A link that lasted less than this counts as a failure. */
 const SHORT_MS = 1_000;
-/** While a command waits, and while nobody does. */
+/** The maximum backoff while a command waits, and while none does. */
 const BACKOFF_WANTED_MS_MAX = 400;
 const BACKOFF_IDLE_MS_MAX = 5_000;
 
@@ -47,7 +47,7 @@ export class TrackerConnector {
   #letGo: (why: MtError) => void = () => {};
   /** Answers that are waited for, by link; streams do not count. */
   readonly #awaited = new Map<TrackerLink, number>();
-  /** Links that nothing new is asked on. */
+  /** Links that are draining: they get no new calls. */
   readonly #left = new Set<TrackerLink>();
   /** Ends the pause between two rounds. */
   #wake: AbortController | null = null;
@@ -121,7 +121,7 @@ export class TrackerConnector {
     return link;
   }
 
-  /** This tracker does not serve us well (no quorum there, say): try another one first. */
+  /** Leaves a tracker that cannot serve us (for example without a quorum), and tries another one first. */
   leave(link: TrackerLink, why: MtError): void {
     if (link !== this.#link || this.#options.candidates().length < 2) return;
     this.#link = null;
@@ -164,7 +164,7 @@ export class TrackerConnector {
     await this.#running;
   }
 
-  /** Dials the candidates one after the other, overlapping by HEDGE_MS; the first that is up wins, whichever is waited for just then. */
+  /** Dials the candidates at intervals of HEDGE_MS. The first to connect wins. */
   async #round(): Promise<TrackerLink | null> {
     const { identity, trust } = this.#options;
     const losers = new AbortController();
@@ -220,8 +220,8 @@ export class TrackerConnector {
   }
 
   /**
-   * @param isUseless there was a link, and it ended right away: a tracker that can decide nothing while the others are down, say. Whoever waits
-   *   asked for it just before, and would ask again at once.
+   * @param isUseless the link ended right away, as with a tracker that has no quorum. Waiting callers would otherwise
+   * redial at once.
    */
   async #pause(failedRounds: number, isUseless: boolean): Promise<void> {
     const max = isUseless || this.#waiters.size > 0 ? BACKOFF_WANTED_MS_MAX : BACKOFF_IDLE_MS_MAX;

@@ -85,7 +85,7 @@ export async function dialTracker(address: Address, options: DialOptions): Promi
 }
 
 /**
- * Binds this end before it connects, which lets others be dialled from the same port (daemon/peer/connecting.ts, punch). The system picks a
+ * Binds this end before it connects, which lets others be dialled from the same port (daemon/peer/nat/traversal.ts, punch). The system picks a
  * free one, but where a name may mean IPv4 or IPv6 the port must be named: one of the range for such (RFC 6335 §6).
  */
 function sharedPort(host: string): { localAddress: string } | { localPort: number } {
@@ -121,7 +121,7 @@ function unreachable(address: Address, cause: Error): MtError {
   return new MtError('TRACKER_UNREACHABLE', `The tracker at ${formatAddress(address)} cannot be reached: ${why}`);
 }
 
-/** A tracker of an earlier release does not know what this daemon asks for. */
+/** Explains that a tracker of an earlier release does not support the call. */
 export function explained(error: unknown, { rpc }: TrackerLink, method: string): unknown {
   if (!isMtError(error, 'PROTOCOL') || rpc.version >= PROTOCOL_VERSION_MAX) return error;
   return unknownThere(method);

@@ -22,7 +22,7 @@ export function outcomeUnknown(method: string): MtError {
   );
 }
 
-/** The same of a command that waits in the outbox. */
+/** Like `outcomeUnknown`, for a command that stays in the outbox. */
 export function unknownYet(method: string): MtError {
   return new MtError(
     'OUTCOME_UNKNOWN',

@@ -7,17 +7,17 @@ import type { Logger } from 'pino';
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
 import type { NewOutboxRow, OutboxRow, OutboxStore } from '../store/outbox-store.ts';
 import type { SettingsStore, StoredSession } from '../store/settings-store.ts';
-import { quickly, type Sqlite, syncStore } from '../store/store.ts';
+import { type Sqlite, syncStore, withoutFsync } from '../store/store.ts';
 import { isDiskFull, stateError } from '../system/disk-error.ts';
 import { COMMAND_MS_DEFAULT, type CommandSettings, type TrackerClient } from './client.ts';
 import { notTaken, unknownYet } from './errors.ts';
-import { anotherGroup, isForAnother } from './group-life.ts';
+import { anotherGroup, isForAnother } from './group-identity.ts';
 
 const ATTEMPT_MS_MAX = 2_500;
 const RETRY_MS_MAX = 2_000;
 /** Shares announced concurrently, since small files arrive faster than a distant tracker answers. */
 const TOGETHER_MAX = 32;
-/** Beyond it a thin uplink would not take them all within one attempt. */
+/** More would not fit through a slow uplink within one attempt. */
 const TOGETHER_BYTES_MAX = 64 * 1024;
 const TOGETHER: ReadonlySet<OutboxRow['method']> = new Set(['share_file', 'record_share']);
 
@@ -37,13 +37,13 @@ export interface OutboxOwner {
   payload(row: OutboxRow): OutboxPayload | null;
   /** Called within the transaction that takes the row away. @param isAwaited its caller is still there, and hears the answer. */
   delivered(row: OutboxRow, delivery: Delivery, isAwaited: boolean): void;
-  /** What this command ended is here again: nobody is to hear of it any more. */
+  /** Whether the share that this command ended exists again, so that the command is obsolete. */
   isBack(row: OutboxRow): boolean;
 }
 
 interface Waiter {
   readonly deadlineMs: number;
-  /** Before it was sent, the caller's deadline takes the command back. */
+  /** Whether the caller's deadline withdraws the command if it is still unsent. */
   readonly withdrawable: boolean;
   settle(delivery: Delivery): void;
 }
@@ -74,7 +74,7 @@ export class Outbox {
   #inFlight: ReadonlySet<number> = new Set();
   #running: Promise<void> | null = null;
   #lastError: MtError | null = null;
-  /** Of commands that the trackers may have taken, and that this daemon's disk has no room to note as delivered. */
+  /** Errors of commands that the trackers may have accepted, but whose delivery a full disk could not record. */
   readonly #unnoted = new Map<number, MtError>();
   #registering: Promise<string> | null = null;
 
@@ -92,7 +92,7 @@ export class Outbox {
     this.kick();
   }
 
-  /** A command will come: what its delivery needs first is done now. */
+  /** Prepares the delivery of a command that is about to be added. */
   prepare(): void {
     this.#clientId({ timeoutMs: COMMAND_MS_DEFAULT, signal: this.#closing.signal }).catch(() => {});
   }
@@ -136,7 +136,7 @@ export class Outbox {
     for (const waiter of [...this.#waiters.values()]) waiter.settle({ error });
   }
 
-  /** Somebody is logged in. What an earlier session of this user ended, and no tracker heard, is told now. */
+  /** Called at login. Delivers the user's commands that an earlier session left unsent. */
   onSession({ token, userId }: StoredSession): void {
     const { db, store } = this.#parts;
     const parked = store.parked(userId);
@@ -182,7 +182,7 @@ export class Outbox {
     }
   }
 
-  /** The oldest, and with a share those of other files that follow it. */
+  /** The oldest row and, if it is a share, the following shares of other files. */
   #next(): OutboxRow[] {
     const rows = this.#parts.store.oldest(TOGETHER_MAX);
     const files = new Set<string>();
@@ -199,8 +199,8 @@ export class Outbox {
 
   /** In their order; null: no final answer yet. */
   async #attempt(rows: readonly OutboxRow[]): Promise<(Delivery | null)[]> {
-    // Before their numbers leave: after a power loss no other command may get one, and no row before them may come back, whose answer
-    // the trackers forget with it. What was written in between waited for no disk.
+    // Flush before the sequence numbers are sent. After a power loss no other command may reuse one, and no earlier row
+    // may reappear, since the trackers discard acknowledged replies. Writes since the last flush were not durable.
     const wereSent = rows.every(({ seq }) => this.#sent.has(seq));
     const trouble = wereSent ? null : await syncStore(this.#parts.db).catch((cause: unknown) => cause);
     if (trouble) return rows.map(({ seq }) => this.#unwritable(seq, trouble));
@@ -287,9 +287,10 @@ export class Outbox {
         if (isUnheard(row, delivery)) this.#park(row);
         store.delete(seq);
       });
-      // What was taken back must not be told after a power loss; what was taken is answered the same when it is told again.
+      // A refusal must be durable, so that it is not resent after a power loss. An accepted command gets the same reply
+      // if it is resent.
       if ('error' in delivery) forget();
-      else quickly(db, forget);
+      else withoutFsync(db, forget);
     } catch (error) {
       if (!isDiskFull(error)) throw error;
       this.#unwritable(seq, error);
@@ -301,7 +302,7 @@ export class Outbox {
     return true;
   }
 
-  /** Its session ended first. Left untold, others would count on a copy that is not here. */
+  /** Keeps a command for the user's next session. Otherwise the trackers would count a copy that no longer exists. */
   #park(row: OutboxRow): void {
     const now = this.#parts.settings.get('session');
     const isNext = now?.userId === row.userId && now.token !== row.session;
@@ -315,7 +316,7 @@ export class Outbox {
     return null;
   }
 
-  /** The caller waits no longer. */
+  /** Handles the caller's deadline. */
   #expire(seq: number): void {
     const waiter = this.#waiters.get(seq);
     const row = this.#parts.store.get(seq);
@@ -334,7 +335,7 @@ function isUnheard({ method }: OutboxRow, delivery: Delivery): boolean {
   return isEnd && 'error' in delivery && isMtError(delivery.error, 'NOT_LOGGED_IN');
 }
 
-/** The row stays: trackers that cannot be reached, cannot decide, or are not to be trusted yet may be better later. */
+/** Whether the row stays for a retry: the trackers are unreachable, lack a quorum, or are not trusted yet. */
 function isUndelivered(error: MtError): boolean {
   return isMtError(
     error,

@@ -10,7 +10,7 @@ import type { SettingsStore } from '../store/settings-store.ts';
 
 export class ClusterTrust {
   readonly #settings: SettingsStore;
-  /** From the tracker info file: when it names keys, only these count, and what took their place. */
+  /** Keys from the tracker info file. If there are any, only they and their successors are trusted. */
   readonly #named: readonly string[];
   readonly #trustFirstUse: boolean;
   #keys: readonly KeyObject[];
@@ -35,7 +35,7 @@ export class ClusterTrust {
     return pins.length > 0 && !pins.includes(fingerprint);
   }
 
-  /** Fingerprints of the keys that count; none: any may be the first. */
+  /** Fingerprints of the trusted keys; empty before first use. */
   get pins(): readonly string[] {
     return [...new Set([...this.#named, ...this.#keys.map(fingerprintOf)])];
   }
@@ -55,10 +55,7 @@ export class ClusterTrust {
     return verifyTrackerChain(chain, isPinned, nowMs);
   }
 
-  /**
-   * The tracker proved itself in full: the keys that it showed are the cluster's from now on, and remembered. One that it no longer
-   * shows has been retired.
-   */
+  /** Stores the keys of a fully authenticated tracker as the cluster's. A key that it no longer presents is retired. */
   accept(clusterKeys: readonly KeyObject[]): void {
     if (String(this.#settings.get('cluster_named') ?? []) !== String(this.#named)) {
       this.#settings.set('cluster_named', [...this.#named]);

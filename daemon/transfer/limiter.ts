@@ -67,7 +67,7 @@ export class Limiter {
     return false;
   }
 
-  /** Of what was granted, this much is not used. */
+  /** Returns granted bytes that were not used. */
   refund(bytes: number): void {
     this.#tokens += bytes;
   }

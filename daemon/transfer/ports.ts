@@ -31,7 +31,7 @@ export interface TransferLimits {
   readonly down: number;
 }
 
-/** What the control-server calls. Everything is about the user who is logged in, but for the limits. */
+/** The interface for the control server. Everything except the limits concerns the logged-in user. */
 export interface Downloads {
   /**
    * download_file: checks, starts, and answers when the file has its final name (at once with `detach`).
@@ -67,8 +67,8 @@ export interface DataPlaneEvents {
   /** Cut this user (only that daemon, when a fingerprint is given) in this group (everywhere, when null). */
   onRevoked(revoked: { userId: string; fingerprint: string | null; groupId: string | null }): void;
   /**
-   * Tickets of an older epoch of this group are renewed (ours) and soon refused (others').
-   * @param isGap it comes with a fresh picture: who left meanwhile was not told.
+   * Our tickets of an older epoch are renewed, and those of peers are soon refused.
+   * @param isGap the epoch comes from a snapshot, so it is unknown who left meanwhile.
    */
   onEpoch(groupId: string, epoch: number, isGap: boolean): void;
   /** The event stream restarted, so earlier events may have been missed. */
@@ -111,7 +111,7 @@ export interface VersionRef extends FileRef {
   readonly manifestHash?: Uint8Array;
 }
 
-/** How a downloaded version stands to the others of its name. */
+/** How a downloaded version relates to the file's other versions. */
 export interface VersionStanding {
   /** It was asked for by its number, and there was a newer one. */
   readonly isEarlier: boolean;
@@ -151,7 +151,7 @@ export interface TrackerPort {
     options: { signal: AbortSignal; timeoutMs: number },
   ): Promise<readonly ('valid' | 'logged_out' | 'left')[]>;
   /**
-   * Asks a sharer to dial this daemon, which cannot reach it. `call` is said by who comes.
+   * Asks an unreachable peer to dial this daemon. It will identify itself with `call`.
    * @returns where the sharer's tracker sees it, and `from`, the local end to punch from until `signal` aborts (absent: `localEnd`).
    */
   callPeer(
@@ -177,7 +177,7 @@ export type WatchFileEvent = EventOf<TrackerApi, 'watch_file'>;
 export interface SharePort {
   /** @param manifestHash of the version that is meant; absent: the one that is shared under that name. */
   find(file: FileRef, manifestHash?: Uint8Array): ServableShare | null;
-  /** What was shared from here under that name last, whatever became of the file: most of it may be there still. */
+  /** The last share under this name, even if its file has changed. It may still serve as a basis. */
   copyOf(file: FileRef): ServableShare | null;
   /** Names in this group under which that content is here already, or was. */
   namesOf(groupId: string, manifestHash: Uint8Array): readonly string[];
@@ -187,7 +187,7 @@ export interface SharePort {
   newerVersion(file: FileRef): number | null;
   /** The file behind a share is gone or another one now: it is no longer served, and shown so. */
   reportChanged(file: FileRef, state: 'missing' | 'changed', manifestHash?: Uint8Array): void;
-  /** A download begins: what its end will need of the trackers, and need not wait for its end, is done now. */
+  /** Prepares the tracker state that finishing a download will need. */
   prepare(): void;
   /**
    * A finished download becomes a share: remembered first, then recorded with the trackers (by the outbox when they have no quorum).

@@ -9,7 +9,7 @@ export const SLOT_SIZE_MAX = 1024 * 1024;
 const SLOT_SIZE_MIN = 64 * 1024;
 /**
  * 64 slots of the largest size, so that many slow sources with a part of a piece each leave room for fast ones. What one fast
- * source uses is bounded by the disk's backlog (intake.ts), and pages that nobody uses cost nothing.
+ * source uses is bounded by the disk's backlog (piece-receiver.ts), and pages that nobody uses cost nothing.
  */
 export const SLOTS_BYTES_MAX = 64 * SLOT_SIZE_MAX;
 

@@ -152,7 +152,7 @@ async function runOnce(bundle: string, dir: string, content: Content): Promise<[
 
 async function serve({ role, dir, clusterKey, content, seeder }: Orders): Promise<void> {
   const identity = await makeDaemonIdentity(Date.now());
-  const { dataPlane, door } = await startDataPlane({
+  const { dataPlane, listenPort } = await startDataPlane({
     ports: portsOf(role, identity, clusterKey, content, seeder),
     listen: { host: '127.0.0.1', port: 0 },
     keptPort: { get: () => null, set: () => {} },
@@ -165,7 +165,7 @@ async function serve({ role, dir, clusterKey, content, seeder }: Orders): Promis
   });
   dataPlane.onSession(role);
   if (role === 'seed') {
-    process.send!({ address: door.address!, fingerprint: identity.fingerprint });
+    process.send!({ address: listenPort.address!, fingerprint: identity.fingerprint });
     const measure = meter();
     process.once('message', () => process.send!(measure()));
     return;

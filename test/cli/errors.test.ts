@@ -232,7 +232,7 @@ test('no daemon: the socket and how to start one', async () => {
   assert.equal([long.code, long.exit], ['USAGE', 2]);
 });
 
-test('the socket is looked up in the order of the contract', async () => {
+test('the socket is looked up in the documented order', async () => {
   const messageWith = async (words: string[], env: NodeJS.ProcessEnv) =>
     (await mt(['whoami', ...words], { env: { MT_SOCKET: '', XDG_RUNTIME_DIR: '', ...env } })).stderr;
   const all = { MT_SOCKET: '/n/env', XDG_RUNTIME_DIR: '/n/run', XDG_STATE_HOME: '/n/state' };

@@ -4,7 +4,7 @@ import * as v from 'valibot';
 import { type ErrorCode, EXIT_OF, errorWireSchema, isMtError, MtError, toMtError } from '../../codec/errors.ts';
 
 /** The public table, written out: programs rely on these numbers. */
-const CONTRACT: Record<number, ErrorCode[]> = {
+const RELEASED_EXIT_NUMBERS: Record<number, ErrorCode[]> = {
   1: ['INTERNAL'],
   2: ['USAGE', 'INVALID_NAME', 'INVALID_ARGUMENT', 'INVALID_TRACKER_INFO'],
   3: ['DAEMON_UNREACHABLE', 'DAEMON_VERSION'],
@@ -37,14 +37,14 @@ const CONTRACT: Record<number, ErrorCode[]> = {
 
 const test = suite('errors');
 
-test('every code of the contract has its exit number', () => {
-  for (const [exit, codes] of Object.entries(CONTRACT)) {
+test('every released code has its exit number', () => {
+  for (const [exit, codes] of Object.entries(RELEASED_EXIT_NUMBERS)) {
     for (const code of codes) assert.is(EXIT_OF[code], Number(exit), code);
   }
 });
 
-test('codes beyond the contract use its numbers, and none is 0', () => {
-  const known = new Set(Object.keys(CONTRACT).map(Number));
+test('newer codes use the released exit numbers, and none is 0', () => {
+  const known = new Set(Object.keys(RELEASED_EXIT_NUMBERS).map(Number));
   for (const [code, exit] of Object.entries(EXIT_OF)) assert.ok(known.has(exit), `${code} = ${exit}`);
 });
 

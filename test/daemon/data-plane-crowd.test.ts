@@ -5,10 +5,10 @@ import { createSecureContext } from 'node:tls';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { makeDaemonIdentity } from '../../codec/identity.ts';
+import { peerTlsOptions } from '../../daemon/peer/auth/tls.ts';
 import { dial } from '../../daemon/peer/dial.ts';
 import type { BlockHeader } from '../../daemon/peer/frame-reader.ts';
 import type { LinkOwner, PeerLink } from '../../daemon/peer/peer-link.ts';
-import { peerTlsOptions } from '../../daemon/peer/tls.ts';
 import { until } from '../harness/until.ts';
 import { GROUP, type TestDaemon, World } from './data-plane-world.ts';
 

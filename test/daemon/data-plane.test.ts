@@ -245,7 +245,7 @@ test('a file that changed on the seeder’s disk is not served', async ({ world 
   assert.not(existsSync(bob.path('file')));
 });
 
-test('replaced between the trackers’ answer and their news: the newest version comes', async ({ world }) => {
+test('replaced between the trackers’ answer and their event: the newest version comes', async ({ world }) => {
   const [alice, bob] = [await world.daemon('alice'), await world.daemon('bob')];
   const [first, next] = [randomBytes(200_000), randomBytes(200_000)];
   alice.share('f', first);

@@ -45,7 +45,7 @@ export class TestDaemon {
 
   async start({ limits = { up: 0, down: 0 } }: DaemonOptions = {}): Promise<void> {
     this.#db = openStore(join(this.dir, 'peer.sqlite'));
-    const { dataPlane, door } = await startDataPlane({
+    const { dataPlane, listenPort } = await startDataPlane({
       ports: this.#world.portsOf(this),
       listen: { host: '127.0.0.1', port: 0 },
       keptPort: { get: () => null, set: () => {} },
@@ -57,7 +57,7 @@ export class TestDaemon {
       },
     });
     this.plane = dataPlane;
-    this.address = door.address!;
+    this.address = listenPort.address!;
     dataPlane.onSession(this.session);
     this.#world.online(this);
   }

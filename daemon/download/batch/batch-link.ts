@@ -17,7 +17,7 @@ export const CHECK_MS = 250;
 const PATIENCE_MS = 10_000;
 /** Content extends the timeout at this rate, so a source cannot hold a batch with an occasional byte. */
 const BYTES_PER_MS_MIN = 0.4;
-/** Somebody who works on a file saves it every minute or so. */
+/** A file that is being edited is saved about once a minute. */
 const IDLE_MS = 90_000;
 /** Files tried for a ticket that opens the link: the first may have been renamed just now. */
 const OPENERS_MAX = 3;
@@ -47,7 +47,7 @@ type Opener = VersionRef & { readonly manifestHash: Uint8Array };
 export class BatchLink implements LinkOwner {
   /** null while it is usable. */
   failure: LinkFailure | null = null;
-  /** How long it has owed content, counted in checks: a process that was frozen blames no source. */
+  /** Time spent waiting for content, counted in checks, so that a suspended process blames no source. */
   owedMs = 0;
   readonly #context: FetchContext;
   readonly #budget: DownloadBudget;

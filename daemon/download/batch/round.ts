@@ -116,7 +116,7 @@ export class Round {
     }
   }
 
-  /** Cancels requests that are of no more use, asks for what nobody is asked for, and ends the round when nothing runs. */
+  /** Cancels redundant requests, requests unassigned items, and ends the round when nothing is pending. */
   #advance(): void {
     if (this.#isOver) return;
     for (const running of this.#running) if (openItems(running).length === 0) this.#cancel(running);
@@ -133,8 +133,8 @@ export class Round {
   }
 
   /**
-   * Asks idle sources for all that a silent source owes, and for the second half of what a slow one owes. The slow part may be our own line,
-   * on which a second copy of everything would only double the wait.
+   * Hedged requests: asks idle sources for everything that a silent source owes, and for the second half of what a slow
+   * one owes. Only half, because the bottleneck may be our own link.
    */
   #hedge(): void {
     this.#advance();

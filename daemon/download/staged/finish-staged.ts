@@ -3,13 +3,13 @@ import { lstat, rename, unlink } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { syncDirectory } from '../../../codec/system/durable.ts';
 import { decodeTree } from '../../../codec/tree.ts';
+import { readTreeIndex } from '../../disk/tree/tree-index.ts';
+import { syncTree, unpackTree } from '../../disk/tree/unpack.ts';
 import type { DownloadRecord } from '../../store/download-store.ts';
-import { readTreeIndex } from '../../tree/tree-index.ts';
-import { syncTree, unpackTree } from '../../tree/unpack.ts';
 import { findSpaceProblem } from '../destination.ts';
+import { wasReplaced } from '../directory.ts';
 import { blamingPublisher, packedOf } from '../finish-tree.ts';
 import type { OpenDownload } from '../open-download.ts';
-import { wasReplaced } from '../place.ts';
 import { inStaging, PART_SUFFIX, UNPACK_SUFFIX } from './staging-files.ts';
 
 /** Closes the download. */

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { DownloadRow } from '../../../codec/control-api.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { decodeManifest } from '../../../codec/manifest.ts';
-import { BasisChanged } from '../../disk/lender.ts';
+import { BasisChanged } from '../../disk/referenced-content.ts';
 import { LocalContents } from '../../peer/local-contents.ts';
 import type { DownloadRecord } from '../../store/download-store.ts';
 import type { ServableShare } from '../../store/share-store.ts';

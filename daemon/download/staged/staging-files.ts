@@ -10,8 +10,8 @@ import { constants, lstat, readdir, rename, rm, unlink } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path';
 import { isMtError } from '../../../codec/errors.ts';
 import type { Manifest } from '../../../codec/manifest.ts';
-import { HeldDirectory } from '../../system/held-directory.ts';
-import { removeStaging } from '../../tree/unpack.ts';
+import { removeStaging } from '../../disk/tree/unpack.ts';
+import { DirectoryHandle } from '../../system/directory-handle.ts';
 
 export const PART_SUFFIX = '.mt-part';
 export const UNPACK_SUFFIX = '.mt-unpack';
@@ -99,12 +99,12 @@ function ignoreMissing(error: unknown): void {
 }
 
 /** Holds the staging area, to which no link may lead. */
-export async function inStaging<T>(directory: string, work: (place: HeldDirectory) => Promise<T>): Promise<T> {
-  const place = await HeldDirectory.again({ path: directory, inode: null });
+export async function inStaging<T>(directory: string, work: (place: DirectoryHandle) => Promise<T>): Promise<T> {
+  const place = await DirectoryHandle.again({ path: directory, inode: null });
   return await work(place).finally(() => place.close());
 }
 
-async function removeEntry(place: HeldDirectory, name: string): Promise<void> {
+async function removeEntry(place: DirectoryHandle, name: string): Promise<void> {
   const stats = await statOf(place.at(name));
   if (stats?.isDirectory()) await removeStaging({ parent: place, name, inode: stats.ino });
   else if (stats) await unlink(place.at(name));

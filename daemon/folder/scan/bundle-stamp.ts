@@ -1,7 +1,7 @@
 // A bundle is a directory that the group has as one content. The folder treats it as one entry until something in it changes; then its
 // files become entries of their own.
 import { createHash } from 'node:crypto';
-import { LEFT_BY_SYSTEMS } from '../../tree/left-by-systems.ts';
+import { SYSTEM_FILES } from '../../disk/tree/system-files.ts';
 import type { Disk } from '../disk.ts';
 
 /**
@@ -16,7 +16,7 @@ export function bundleStamp(disk: Disk, root: string, onDirectory?: (path: strin
     digest.update(`${path.slice(root.length)}\0${stamp}\0`);
     if (stat?.kind !== 'directory') return;
     onDirectory?.(path);
-    for (const name of disk.list(path).sort()) if (!LEFT_BY_SYSTEMS.has(name)) visit(`${path}/${name}`);
+    for (const name of disk.list(path).sort()) if (!SYSTEM_FILES.has(name)) visit(`${path}/${name}`);
   };
   visit(root);
   return digest.digest('base64url');

@@ -1,7 +1,7 @@
 // Entries that import.ts took over from single shares. Those recorded no ctime, so the first scan compares inode, size and mtime, once.
 import { decodeTree } from '../../../codec/tree.ts';
-import { LEFT_BY_SYSTEMS } from '../../tree/left-by-systems.ts';
-import { readTreeIndex } from '../../tree/tree-index.ts';
+import { SYSTEM_FILES } from '../../disk/tree/system-files.ts';
+import { readTreeIndex } from '../../disk/tree/tree-index.ts';
 import { IMPORTED, type Local } from '../core/entries.ts';
 import { fileEntry, type Stat } from '../disk.ts';
 import type { Workspace } from '../workspace.ts';
@@ -28,7 +28,7 @@ function isBundleUnchanged({ disk }: Workspace, root: string, tree: Uint8Array):
   const hasOnlyListed = (directory: string): boolean =>
     disk.list(directory).every((name) => {
       const path = `${directory}/${name}`;
-      if (!listed.has(path.normalize())) return LEFT_BY_SYSTEMS.has(name);
+      if (!listed.has(path.normalize())) return SYSTEM_FILES.has(name);
       return disk.stat(path)?.kind !== 'directory' || hasOnlyListed(path);
     });
   const areIntact = files.every(({ path, inode, sizeBytes: size, mtimeNs }) => {

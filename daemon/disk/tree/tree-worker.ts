@@ -1,0 +1,249 @@
+// The worker thread that runs batches of synchronous system calls on small files. Like tree-source.ts, scan.ts and
+// unpack.ts, it works only below a directory handle, follows no links and overwrites nothing.
+import {
+  type BigIntStats,
+  chmodSync,
+  closeSync,
+  constants,
+  fstatSync,
+  linkSync,
+  lstatSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readSync,
+  rmdirSync,
+  statSync,
+  unlinkSync,
+  writeSync,
+} from 'node:fs';
+import { basename } from 'node:path';
+import { parentPort } from 'node:worker_threads';
+import { ownUid } from '../../../codec/system/users.ts';
+import { Descent } from '../../system/directory-handle.ts';
+import { mayBePlanted } from '../../system/other-users.ts';
+import { SYSTEM_FILES } from './system-files.ts';
+import { STATS_LENGTH, type TreeAnswer, type TreeJob } from './tree-thread.ts';
+
+type Job<O extends TreeJob['op']> = Extract<TreeJob, { op: O }>;
+
+/** Names that one survey has, unless a single directory has more. */
+const SURVEYED_MAX = 2_000;
+
+/** For its owner. */
+const WRITABLE = 0o700;
+
+class Failed extends Error {
+  readonly code: string;
+
+  constructor(code: string) {
+    super(code);
+    this.code = code;
+  }
+}
+
+parentPort!.on('message', (job: TreeJob & { id: number; root: string }) => {
+  const descent = new Descent(job.root);
+  const answer: TreeAnswer = { id: job.id, ...run(job, descent) };
+  descent.close();
+  parentPort!.postMessage(answer);
+});
+
+function run(job: TreeJob, descent: Descent): Omit<TreeAnswer, 'id'> {
+  let path = '';
+  /** Runs a function for each path, and records the path at which it fails. */
+  const each = (paths: readonly string[], act: (path: string, i: number) => void) => {
+    for (const [i, next] of paths.entries()) {
+      path = next;
+      act(descent.at(next), i);
+    }
+  };
+  try {
+    switch (job.op) {
+      case 'read':
+        return read(job, each);
+      case 'look':
+        return look(job.paths, each, null);
+      case 'make':
+        return make(job, each);
+      case 'link':
+        return link(job, each);
+      case 'list': {
+        path = job.directory;
+        const directory = descent.directory(job.directory);
+        const names = readdirSync(directory, { encoding: 'buffer' }).map((raw) => {
+          const name = raw.toString('utf8');
+          path = below(job.directory, name);
+          if (!Buffer.from(name).equals(raw)) throw new Failed('NOT_UTF8');
+          return name;
+        });
+        const paths = names.map((name) => below(job.directory, name));
+        return { names, ...look(paths, each, statSync(directory, { bigint: true })) };
+      }
+      case 'survey':
+        return survey(job.directories, descent);
+      case 'remove':
+        path = job.directory;
+        if (statSync(descent.directory(path), { bigint: true }).ino !== job.inode) throw new Failed('CHANGED');
+        return { isLeft: remove(path, descent, job.since) };
+    }
+  } catch (error) {
+    return { failed: { code: (error as NodeJS.ErrnoException).code ?? 'unknown error', path } };
+  }
+}
+
+type Each = (paths: readonly string[], act: (path: string, i: number) => void) => void;
+
+function read({ paths, expected, ranges, memory, at }: Job<'read'>, each: Each): Omit<TreeAnswer, 'id'> {
+  let end = at;
+  each(paths, (path, i) => {
+    const fd = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+    try {
+      const stats = fstatSync(fd, { bigint: true });
+      const is = [stats.ino, stats.mtimeNs, stats.size];
+      if (!stats.isFile() || is.some((value, k) => BigInt.asIntN(64, value) !== expected[i * 3 + k])) {
+        throw new Failed('CHANGED');
+      }
+      const count = ranges[i * 2 + 1]!;
+      readFully(fd, new Uint8Array(memory, end, count), ranges[i * 2]!);
+      end += count;
+    } finally {
+      closeSync(fd);
+    }
+  });
+  return {};
+}
+
+/** @param directory of all of them, when they are to be shared. */
+function look(paths: readonly string[], each: Each, directory: BigIntStats | null): Omit<TreeAnswer, 'id'> {
+  const stats = new BigInt64Array(paths.length * STATS_LENGTH);
+  each(paths, (path, i) => {
+    const found = lstatSync(path, { bigint: true });
+    if (directory && found.isFile() && mayBePlanted(found, directory)) throw new Failed('PLANTED');
+    stats.set(rowOf(found), i * STATS_LENGTH);
+  });
+  return { stats };
+}
+
+function survey(directories: readonly string[], descent: Descent): Omit<TreeAnswer, 'id'> {
+  const names: string[] = [];
+  let stats = new BigInt64Array(SURVEYED_MAX * STATS_LENGTH);
+  let count = 0;
+  while (count < directories.length && names.length < SURVEYED_MAX) {
+    const directory = directories[count++]!;
+    try {
+      const held = descent.directory(directory);
+      const entries = readdirSync(held, { withFileTypes: true });
+      const room = (names.length + entries.length) * STATS_LENGTH;
+      if (room > stats.length) {
+        const more = new BigInt64Array(2 * room);
+        more.set(stats);
+        stats = more;
+      }
+      for (const entry of entries) {
+        const found = entry.isFile() || entry.isDirectory() ? lstatOrNull(`${held}/${entry.name}`) : null;
+        if (!found?.isFile() && !found?.isDirectory()) continue;
+        const row = rowOf(found);
+        if (found.isDirectory()) row[3] = found.dev;
+        stats.set(row, names.length * STATS_LENGTH);
+        names.push(below(directory, entry.name));
+      }
+    } catch (error) {
+      // Others are gone, links by now, or not for us.
+      if (directory === '') throw error;
+    }
+  }
+  return { names, stats: stats.slice(0, names.length * STATS_LENGTH), count };
+}
+
+function lstatOrNull(path: string): BigIntStats | null {
+  try {
+    return lstatSync(path, { bigint: true });
+  } catch {
+    return null;
+  }
+}
+
+function rowOf({ mode, ino, mtimeNs, size, ctimeNs }: BigIntStats): bigint[] {
+  return [mode, BigInt.asIntN(64, ino), mtimeNs, size, ctimeNs];
+}
+
+/** Of a disk that has no hard links, or of another one. */
+const NOT_LINKED: ReadonlySet<string | undefined> = new Set(
+  'EPERM EACCES EXDEV EMLINK ENOTSUP EOPNOTSUPP ENOSYS EINVAL'.split(' '),
+);
+
+function link({ from, twins, expected, paths, modes }: Job<'link'>, each: Each): Omit<TreeAnswer, 'id'> {
+  const done = new Uint8Array(paths.length);
+  const old = new Descent(from);
+  try {
+    each(paths, (path, i) => {
+      const twin = old.at(twins[i]!);
+      const found = lstatSync(twin, { bigint: true });
+      if (rowOf(found).some((value, k) => value !== expected[i * STATS_LENGTH + k])) throw new Failed('CHANGED');
+      if ((found.mode & 0o7777n) !== BigInt(modes[i]!) || Number(found.uid) !== ownUid()) return;
+      try {
+        linkSync(twin, path);
+        done[i] = 1;
+      } catch (error) {
+        if (!NOT_LINKED.has((error as NodeJS.ErrnoException).code)) throw error;
+      }
+    });
+  } finally {
+    old.close();
+  }
+  return { done };
+}
+
+function make({ from, position, paths, sizes, modes }: Job<'make'>, each: Each): Omit<TreeAnswer, 'id'> {
+  const isHere = typeof from !== 'number';
+  const content = isHere ? from : new Uint8Array(sizes.reduce((sum, size) => sum + Math.max(0, size), 0));
+  if (!isHere) readFully(from, content, position);
+  let at = 0;
+  each(paths, (path, i) => {
+    const size = sizes[i]!;
+    if (size < 0) return mkdirSync(path, modes[i]!);
+    const { O_WRONLY, O_CREAT, O_EXCL, O_NOFOLLOW } = constants;
+    const to = openSync(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW, modes[i]!);
+    try {
+      for (let done = 0; done < size; ) done += writeSync(to, content, at + done, size - done, done);
+    } finally {
+      closeSync(to);
+    }
+    at += size;
+  });
+  return {};
+}
+
+/** @returns whether something stays in it. */
+function remove(directory: string, descent: Descent, since: bigint | null): boolean {
+  const held = descent.directory(directory);
+  // Even its owner cannot remove entries from a read-only directory.
+  if ((statSync(held).mode & WRITABLE) !== WRITABLE) chmodSync(held, WRITABLE);
+  let isLeft = false;
+  for (const entry of readdirSync(held, { withFileTypes: true })) {
+    const path = below(directory, entry.name);
+    if (entry.isDirectory()) isLeft = remove(path, descent, since) || isLeft;
+    else if (since !== null && isNewer(descent.at(path), since)) isLeft = true;
+    else unlinkSync(descent.at(path));
+  }
+  if (!isLeft) rmdirSync(descent.at(directory));
+  return isLeft;
+}
+
+function isNewer(path: string, since: bigint): boolean {
+  const { ctimeNs, nlink } = lstatSync(path, { bigint: true });
+  return ctimeNs > since && nlink === 1n && !SYSTEM_FILES.has(basename(path));
+}
+
+function below(directory: string, name: string): string {
+  return directory === '' ? name : `${directory}/${name}`;
+}
+
+function readFully(fd: number, into: Uint8Array, position: number): void {
+  for (let done = 0; done < into.length; ) {
+    const count = readSync(fd, into, done, into.length - done, position + done);
+    if (count === 0) throw new Failed('CHANGED');
+    done += count;
+  }
+}

@@ -1,0 +1,34 @@
+// Runs file operations through a handle on the download's directory, so that a swapped path cannot redirect them.
+import { unlink } from 'node:fs/promises';
+import { basename, dirname } from 'node:path';
+import { isMtError, MtError } from '../../codec/errors.ts';
+import type { DownloadRecord } from '../store/download-store.ts';
+import { DirectoryHandle } from '../system/directory-handle.ts';
+import { fileError } from '../system/disk-error.ts';
+
+/** @throws MtError PATH_NOT_FOUND when the directory is gone, or something else took its place; what `work` throws. */
+export async function inPlaceOf<T>(
+  { partPath }: DownloadRecord,
+  work: (place: DirectoryHandle) => Promise<T>,
+): Promise<T> {
+  const place = await DirectoryHandle.again({ path: dirname(partPath), inode: null }).catch((error: unknown) => {
+    throw fileError(error, partPath);
+  });
+  return await work(place).finally(() => place.close());
+}
+
+/** Removes the unfinished file, if it is where it was. */
+export async function removePart(record: DownloadRecord): Promise<void> {
+  try {
+    await inPlaceOf(record, (place) => unlink(place.at(basename(record.partPath))));
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT' && !isMtError(error, 'PATH_NOT_FOUND', 'PERMISSION')) {
+      throw error;
+    }
+  }
+}
+
+/** Another user with write access put something else under this name. It is neither finished nor shared. */
+export function wasReplaced(path: string): MtError {
+  return new MtError('PERMISSION', `Something else has taken the place of "${path}"`);
+}

@@ -1,0 +1,95 @@
+// Makes a finished download durable. It runs after success was reported, so nobody waits for the fsync.
+import { constants } from 'node:fs';
+import { lstat, open } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Logger } from 'pino';
+import type { Manifest } from '../../codec/manifest.ts';
+import { bootId } from '../../codec/system/boot.ts';
+import { FOR_SYNC } from '../../codec/system/durable.ts';
+import type { PieceFile } from '../disk/piece-file.ts';
+import { readTreeIndex } from '../disk/tree/tree-index.ts';
+import type { DownloadRecord } from '../store/download-store.ts';
+import type { ServableShare } from '../store/share-store.ts';
+import type { SharePort } from '../transfer/ports.ts';
+import type { DownloadContext } from './context.ts';
+import { exists, isInPlace, recheck, settle } from './finish.ts';
+import { isDirectory, settleTree } from './finish-tree.ts';
+
+/** The fsync starts after this long, even if the trackers have not answered. */
+const SETTLE_MS_MAX = 1_000;
+
+/**
+ * Flushes a file that was just finished.
+ * @param first work that a user waits for. The fsync waits for it, since it would stall a tracker on the same disk. It
+ * rejects if the share could not be recorded.
+ * @returns whether the file is durable.
+ */
+export async function settleNow(
+  { mapPath, log }: DownloadContext,
+  record: DownloadRecord,
+  file: PieceFile,
+  first: Promise<unknown>,
+): Promise<boolean> {
+  const isNoted = first.then(
+    () => true,
+    () => false,
+  );
+  const isLate = new Promise<true>((resolve) => setTimeout(() => resolve(true), SETTLE_MS_MAX).unref());
+  if (!(await Promise.race([isNoted, isLate]))) return false; // finishing is repeated, and needs all its files
+  try {
+    await settle(record, file, mapPath(record), log);
+    return true;
+  } catch (error) {
+    log.warn({ err: error, file: record.destination }, 'a finished file could not be synced');
+    return false;
+  }
+}
+
+async function settleAsIs(record: DownloadRecord, { mapPath, log }: { mapPath: string; log: Logger }): Promise<void> {
+  if (isDirectory(record)) return await settleTree(record, mapPath, log);
+  const file = await open(record.destination, FOR_SYNC | constants.O_NOFOLLOW);
+  await settle(record, file, mapPath, log).finally(() => file.close());
+}
+
+/** Whether the file was written since the share registry recorded it. */
+async function isEdited(record: DownloadRecord, shares: SharePort): Promise<boolean> {
+  const isSame = ({ manifestHash }: ServableShare) => Buffer.compare(manifestHash, record.manifestHash) === 0;
+  const share = shares.copiesAt(record, record.destination).find(isSame);
+  const files = share?.tree ? readTreeIndex(share.tree).files : share ? [{ path: '', mtimeNs: share.mtimeNs }] : [];
+  for (const { path, mtimeNs } of files) {
+    const found = await lstat(join(record.destination, path), { bigint: true }).catch(() => null);
+    if (found && found.mtimeNs > mtimeNs) return true;
+  }
+  return false;
+}
+
+/**
+ * Checks a file that was finished in an earlier run and may have been damaged by a power loss.
+ * @returns `damaged`: it is a `.part` file again, without the damaged pieces; `unsure`: it could not be checked.
+ */
+export async function settleLate(
+  { resources, mapPath, ports, log }: DownloadContext,
+  record: DownloadRecord,
+  manifest: Manifest,
+): Promise<'safe' | 'damaged' | 'unsure'> {
+  const content = { manifest, manifestHash: record.manifestHash };
+  try {
+    // Its disk may not be mounted yet. It must not be served unchecked.
+    if (!(await exists(record.destination))) return 'unsure';
+    // Replaced by its user since: no longer our concern.
+    if (!(await isInPlace(record))) return 'safe';
+    const places = { mapPath: mapPath(record), log };
+    // Only a power loss drops written data, and later edits are not damage.
+    if (record.bootId === bootId().toString('hex') || (await isEdited(record, ports.shares))) {
+      await settleAsIs(record, places);
+      return 'safe';
+    }
+    if (await recheck(record, content, resources.disk, places)) return 'safe';
+  } catch (error) {
+    log.warn({ err: error, file: record.destination }, 'a finished file could not be checked');
+    return 'unsure';
+  }
+  log.warn({ file: record.destination }, 'a finished file lost pieces with the power; they are fetched again');
+  ports.shares.reportChanged(record, 'missing');
+  return 'damaged';
+}

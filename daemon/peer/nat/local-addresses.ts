@@ -1,0 +1,157 @@
+// The addresses at which peers can reach this daemon: local interfaces, the address that the trackers observe, and a
+// configured one. It polls once a second, since no operating system reports every change, and notifies its owner.
+import { isIP } from 'node:net';
+import { type Address, formatAddress, plainHost } from '../../../codec/ids.ts';
+import { OTHER_ADDRESSES_MAX } from '../../../codec/limits.ts';
+import { isLoopback } from '../../../codec/tracker-info.ts';
+import { PORT_DEFAULT } from '../listen-port.ts';
+
+const CHECK_INTERVAL_MS = 1_000;
+
+export interface LocalAddressesOptions {
+  /** As the user chose; null: every address. */
+  readonly listen: Address | null;
+  /** Where the daemon listens; null: nowhere now. */
+  readonly listenPort: () => Address | null;
+  /** Called while the port is not bound, to retry. */
+  readonly openListenPort: () => void;
+  /** The configured address (--announce). */
+  readonly announce: Address | null;
+  /** Where a router passes connections on to this daemon (port-mapping.ts); null: nowhere. */
+  readonly mapped: () => Address | null;
+  /** The machine's own addresses now. */
+  readonly ownHosts: () => readonly string[];
+  /** The own address that the trackers are reached from; null: none is. */
+  readonly hostTowardsTrackers: () => string | null;
+  /** Called when the machine's addresses have changed. */
+  readonly onNetwork: (hosts: readonly string[]) => void;
+  /** Called when the addresses to advertise have changed. */
+  readonly onMoved: () => void;
+}
+
+export class LocalAddresses {
+  readonly #options: LocalAddressesOptions;
+  readonly #timer: NodeJS.Timeout;
+  #hosts: readonly string[];
+  #seen: Address | null = null;
+  #main: Address;
+  #others: readonly Address[] = [];
+
+  constructor(options: LocalAddressesOptions) {
+    this.#options = options;
+    this.#hosts = options.ownHosts();
+    this.#main = this.#fallback();
+    this.#update();
+    this.#timer = setInterval(() => this.look(), CHECK_INTERVAL_MS).unref();
+  }
+
+  /** The primary address, which every release understands and the replicated log stores. */
+  get main(): Address {
+    this.#update();
+    return this.#main;
+  }
+
+  /** Further addresses, the likeliest first. */
+  get others(): readonly Address[] {
+    return this.#others;
+  }
+
+  /** Where the trackers see this daemon come from; null: not told yet. Behind a router, that is the router's address. */
+  get seen(): Address | null {
+    return this.#seen;
+  }
+
+  /** Where somebody far away would dial this daemon. */
+  get outer(): Address {
+    const { announce, listenPort, mapped } = this.#options;
+    if (announce) return this.main;
+    const atRouter = mapped();
+    if (atRouter) return atRouter;
+    if (!this.#seen || this.has(this.#seen.host)) return this.main;
+    return { host: this.#seen.host, port: listenPort()?.port ?? this.main.port };
+  }
+
+  /** Whether the user chose one IP address to listen on, and the machine does not have it now. */
+  get hasLostListenAddress(): boolean {
+    const host = this.#options.listen?.host;
+    return host !== undefined && !isEvery(host) && isIP(host) !== 0 && !this.has(plainHost(host));
+  }
+
+  /** Whether the machine has this address now. */
+  has(host: string): boolean {
+    return isLoopback(host) || this.#hosts.includes(host);
+  }
+
+  /** A tracker said where it sees this daemon come from. */
+  seenFrom(address: Address): void {
+    this.#seen = address;
+    if (this.#update()) this.#options.onMoved();
+  }
+
+  look(): void {
+    const { ownHosts, listenPort, openListenPort, onNetwork, onMoved } = this.#options;
+    const hosts = ownHosts();
+    const hasChanged = hosts.join() !== this.#hosts.join();
+    this.#hosts = hosts;
+    if (hasChanged) onNetwork(hosts);
+    if (!listenPort()) openListenPort();
+    if (this.#update()) onMoved();
+  }
+
+  close(): void {
+    clearInterval(this.#timer);
+  }
+
+  /** @returns whether anything is new. */
+  #update(): boolean {
+    const all = this.#addresses();
+    // Kept while no tracker is connected, since each change costs a log entry.
+    const stays = this.#options.hostTowardsTrackers() === null && all.some((address) => isSame(address, this.#main));
+    const main = this.#options.announce ?? (stays ? this.#main : (all[0] ?? this.#main));
+    const others = all.filter((address) => !isSame(address, main)).slice(0, OTHER_ADDRESSES_MAX);
+    const isNews =
+      !isSame(main, this.#main) || others.map(formatAddress).join() !== this.#others.map(formatAddress).join();
+    this.#main = main;
+    this.#others = others;
+    return isNews;
+  }
+
+  #addresses(): Address[] {
+    const { listen, listenPort, hostTowardsTrackers, mapped } = this.#options;
+    const port = listenPort()?.port;
+    if (port === undefined) return [];
+    const hosts = new Set<string>();
+    if (listen && !isEvery(listen.host)) {
+      if (this.has(plainHost(listen.host)) || isIP(listen.host) === 0) hosts.add(listen.host);
+    } else {
+      const facing = hostTowardsTrackers();
+      if (facing !== null && this.#hosts.includes(facing)) hosts.add(facing);
+      for (const host of this.#hosts) if (listen?.host !== '0.0.0.0' || !host.includes(':')) hosts.add(host);
+      // If the trackers are on this machine, the peers may be too.
+      if (facing !== null && isLoopback(facing)) hosts.add(facing);
+    }
+    // A router's address. The same port may be forwarded there.
+    if (this.#seen && !this.has(this.#seen.host) && !(listen && isLoopback(listen.host))) hosts.add(this.#seen.host);
+    const [first, ...rest] = [...hosts].map((host) => ({ host, port }));
+    const atRouter = mapped();
+    if (!first || !atRouter) return first ? [first, ...rest] : [];
+    return [first, atRouter, ...rest.filter((address) => !isSame(address, atRouter))];
+  }
+
+  /** Before anything is known. */
+  #fallback(): Address {
+    const { announce, listen, listenPort } = this.#options;
+    if (announce) return announce;
+    const host = listen && !isEvery(listen.host) ? listen.host : '127.0.0.1';
+    return { host, port: listenPort()?.port ?? (listen?.port || PORT_DEFAULT) };
+  }
+}
+
+function isSame(one: Address, other: Address): boolean {
+  return one.host === other.host && one.port === other.port;
+}
+
+/** Whether it is a wildcard address. */
+function isEvery(host: string): boolean {
+  return host === '::' || host === '0.0.0.0';
+}

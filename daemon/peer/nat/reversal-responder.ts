@@ -1,0 +1,148 @@
+// The responding side of connection reversal (reversal-requester.ts): a peer cannot reach this daemon, so this daemon dials it. It
+// dials only ticket holders, only at addresses that the trackers observed, and at a limited rate, so that it cannot be
+// used as a port scanner.
+import type { KeyObject } from 'node:crypto';
+import type { Socket } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type SecureContext, type TLSSocket, connect as tlsConnect } from 'node:tls';
+import type { Logger } from 'pino';
+import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
+import { encodeCalled } from '../../../codec/peer-messages.ts';
+import type { PeerCall } from '../../../codec/reach.ts';
+import type { TrackerPort } from '../../transfer/ports.ts';
+import { fingerprintOfPeer } from '../auth/tls.ts';
+import { connectTcp, meetAtRelay, punch, RELAY_AFTER_MS } from './traversal.ts';
+
+/** The timeout of one call, relay included. The caller's is slightly longer. */
+const ANSWER_MS_MAX = 10_000;
+const CALLS_AT_ONCE_MAX = 64;
+/** Per caller: twice what it starts at once, since it sees a call end before this side does. */
+const CALLS_OF_ONE_MAX = 16;
+/** A token bucket for failed calls, per caller: this many, and one more every PAUSE_MS. */
+const TRIES_MAX = 30;
+const TRY_PAUSE_MS = 2_000;
+
+export interface ReversalResponderOptions {
+  readonly context: SecureContext;
+  /** This daemon's own key. */
+  readonly key: KeyObject;
+  readonly trackers: TrackerPort;
+  /** @throws MtError when the caller has no right to the file. */
+  readonly check: (call: PeerCall) => void;
+  /** Hands the socket to the listener, as if the caller had dialled. */
+  readonly accept: (socket: TLSSocket, fingerprint: string) => void;
+  readonly log: Logger;
+}
+
+export class ReversalResponder {
+  readonly #options: ReversalResponderOptions;
+  readonly #underWay = new Map<string, number>();
+  readonly #tries = new Map<string, { left: number; atMs: number }>();
+  readonly #stop = new AbortController();
+  #count = 0;
+
+  constructor(options: ReversalResponderOptions) {
+    this.#options = options;
+  }
+
+  answer(call: PeerCall): void {
+    const { fingerprint, group_id: group, file_name: file } = call;
+    const { check, log } = this.#options;
+    try {
+      check(call);
+      this.#enter(fingerprint);
+    } catch (error) {
+      if (!isMtError(error)) throw error;
+      log.debug({ code: error.code, group, file }, `a call was not answered: ${error.message}`);
+      return;
+    }
+    this.#dial(call)
+      .catch((error: unknown) =>
+        log.debug({ code: toMtError(error).code, group, file }, 'a caller could not be reached'),
+      )
+      .finally(() => this.#leave(fingerprint));
+  }
+
+  close(): void {
+    this.#stop.abort();
+  }
+
+  async #dial(call: PeerCall): Promise<void> {
+    const { trackers, key, accept } = this.#options;
+    const found = new AbortController();
+    const signal = AbortSignal.any([found.signal, this.#stop.signal, AbortSignal.timeout(ANSWER_MS_MAX)]);
+    const from = trackers.localEnd();
+    const ways = call.addresses.map((address) => ({ way: connectTcp(address, signal), relayed: false }));
+    if (from) ways.push({ way: punch(from, call.seen, signal), relayed: false });
+    ways.push({ way: relayedWay(call, key, signal), relayed: true });
+    const secured = ways.map(async ({ way, relayed }) => {
+      const socket = await this.#secure(await way, call.fingerprint, signal);
+      // If two connections succeed at once, one is closed.
+      if (found.signal.aborted) socket.destroy();
+      found.abort();
+      return { socket, relayed };
+    });
+    const { socket, relayed } = await Promise.any(secured);
+    const tries = this.#tries.get(call.fingerprint);
+    if (tries) tries.left++;
+    socket.write(encodeCalled({ call: call.call, relayed }));
+    accept(socket, call.fingerprint);
+  }
+
+  /** Runs the TLS handshake and verifies the caller's key. */
+  #secure(raw: Socket, fingerprint: string, signal: AbortSignal): Promise<TLSSocket> {
+    return new Promise((resolve, reject) => {
+      const socket = tlsConnect({
+        socket: raw,
+        secureContext: this.#options.context,
+        rejectUnauthorized: false,
+        checkServerIdentity: () => undefined,
+      });
+      const fail = (error: unknown) => {
+        signal.removeEventListener('abort', onAbort);
+        socket.destroy();
+        raw.destroy();
+        reject(error);
+      };
+      const onAbort = () => fail(signal.reason);
+      signal.addEventListener('abort', onAbort, { once: true });
+      socket.on('error', fail);
+      socket.once('close', () => fail(new MtError('CLOSED', 'The caller hung up')));
+      socket.once('secureConnect', () => {
+        if (fingerprintOfPeer(socket) !== fingerprint) return fail(new MtError('FORBIDDEN', 'Somebody else answered'));
+        signal.removeEventListener('abort', onAbort);
+        resolve(socket);
+      });
+    });
+  }
+
+  /** @throws MtError OVERLOADED */
+  #enter(fingerprint: string): void {
+    const underWay = this.#underWay.get(fingerprint) ?? 0;
+    if (this.#count >= CALLS_AT_ONCE_MAX || underWay >= CALLS_OF_ONE_MAX) {
+      throw new MtError('OVERLOADED', 'too many calls are being answered');
+    }
+    const nowMs = performance.now();
+    const { left, atMs } = this.#tries.get(fingerprint) ?? { left: TRIES_MAX, atMs: nowMs };
+    const now = Math.min(TRIES_MAX, left + (nowMs - atMs) / TRY_PAUSE_MS);
+    if (now < 1) throw new MtError('OVERLOADED', 'this caller calls too often');
+    this.#tries.delete(fingerprint);
+    if (this.#tries.size >= 1_000) this.#tries.delete(this.#tries.keys().next().value!);
+    this.#tries.set(fingerprint, { left: now - 1, atMs: nowMs });
+    this.#underWay.set(fingerprint, underWay + 1);
+    this.#count++;
+  }
+
+  #leave(fingerprint: string): void {
+    this.#count--;
+    const left = this.#underWay.get(fingerprint)! - 1;
+    if (left > 0) this.#underWay.set(fingerprint, left);
+    else this.#underWay.delete(fingerprint);
+  }
+}
+
+async function relayedWay({ meeting }: PeerCall, key: KeyObject, signal: AbortSignal): Promise<Socket> {
+  if (!meeting) throw new MtError('CLOSED', 'There is no relay');
+  await sleep(RELAY_AFTER_MS, null, { signal });
+  return meetAtRelay(meeting, key, signal);
+}

@@ -1,0 +1,85 @@
+// The serving side of delta transfer: sends a piece's chunk signatures, and then the byte ranges that the peer lacks.
+import { MtError } from '../../../codec/errors.ts';
+import { encodeOutline, OUTLINED_PIECE_SIZE_MAX } from '../../../codec/outline.ts';
+import type { PieceFile } from '../../disk/piece-file.ts';
+import type { Detail, Parts } from '../link-messages.ts';
+import type { PeerLink } from '../peer-link.ts';
+
+/** Queued requests per peer. Our own client sends fewer at once. */
+export const WAITING_MAX = 64;
+/** Cached signature lists, since rehashing a large piece for every peer would delay all of them. */
+const CACHED_SIGNATURES_MAX = 256;
+
+export class DeltaServer {
+  readonly #file: PieceFile;
+  readonly #waiting = new Map<PeerLink, number[]>();
+  readonly #outlines = new Map<number, Uint8Array>();
+  #isWorking = false;
+
+  constructor(file: PieceFile) {
+    this.#file = file;
+  }
+
+  /**
+   * @param detail of a piece that is here.
+   * @param sendParts sends these bytes of it.
+   * @throws MtError PROTOCOL
+   */
+  onDetail(link: PeerLink, detail: Detail, sendParts: (parts: Parts) => void): void {
+    if (detail.type === 'describe') this.#describe(link, detail.piece);
+    if (detail.type !== 'parts') return;
+    this.#requireWithin(detail.piece, detail.parts);
+    sendParts(detail.parts);
+  }
+
+  #describe(link: PeerLink, piece: number): void {
+    const asked = this.#waiting.get(link) ?? [];
+    if (asked.length >= WAITING_MAX) return link.fail(new MtError('PROTOCOL', 'describe: too many questions at once'));
+    asked.push(piece);
+    this.#waiting.set(link, asked);
+    if (!this.#isWorking) void this.#work();
+  }
+
+  #requireWithin(piece: number, parts: Parts): void {
+    let end = 0;
+    for (const [offset, size] of parts) {
+      if (offset < end) throw new MtError('PROTOCOL', 'parts: they overlap');
+      end = offset + size;
+    }
+    const { size } = this.#file.place(piece);
+    if (size > OUTLINED_PIECE_SIZE_MAX) throw new MtError('PROTOCOL', 'parts: the piece is too large for that');
+    if (end > size) throw new MtError('PROTOCOL', 'parts: they are not in the piece');
+  }
+
+  /** Handles one piece at a time, round-robin over peers. */
+  async #work(): Promise<void> {
+    this.#isWorking = true;
+    const memory = Buffer.allocUnsafe(Math.min(this.#file.content.manifest.pieceSize, OUTLINED_PIECE_SIZE_MAX));
+    while (this.#waiting.size > 0) {
+      const [link, asked] = this.#waiting.entries().next().value!;
+      this.#waiting.delete(link);
+      const piece = asked.shift()!;
+      if (asked.length > 0) this.#waiting.set(link, asked);
+      const bytes = link.isOpen ? await this.#outlineOf(piece, memory) : null;
+      // Empty signatures tell the peer to request the whole piece.
+      if (link.isOpen) link.tell({ type: 'outline', piece, bytes: bytes ?? new Uint8Array() });
+    }
+    this.#isWorking = false;
+  }
+
+  async #outlineOf(piece: number, memory: Buffer): Promise<Uint8Array | null> {
+    const known = this.#outlines.get(piece);
+    if (known) return known;
+    const { position, size } = this.#file.place(piece);
+    if (size > OUTLINED_PIECE_SIZE_MAX) return null;
+    const into = memory.subarray(0, size);
+    const isRead = await new Promise<boolean>((resolve) =>
+      this.#file.read({ into, at: 0, size, position }, (error) => resolve(error === null)),
+    );
+    if (!isRead) return null;
+    const outline = encodeOutline(into, this.#file.content.manifest.pieceSize);
+    if (this.#outlines.size >= CACHED_SIGNATURES_MAX) this.#outlines.delete(this.#outlines.keys().next().value!);
+    this.#outlines.set(piece, outline);
+    return outline;
+  }
+}

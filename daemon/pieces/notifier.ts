@@ -1,0 +1,113 @@
+/**
+ * Batches `have`, `getting` and `want` notifications to all neighbours. With many neighbours, each piece would
+ * otherwise cost hundreds of tiny messages. With few or distant ones, the batches are short enough to delay nobody.
+ */
+import type { PieceMessage } from './messages.ts';
+import type { Neighbour, NeighbourTable } from './neighbour-table.ts';
+import type { LinkRole, NeighbourId } from './types.ts';
+
+/**
+ * A seeder must learn soon what this node is getting elsewhere, or it offers the same. Each neighbour adds this much to
+ * the batch interval.
+ */
+const BATCH_MS_PER_NEIGHBOUR = 2;
+const BATCH_MS_MAX = 20;
+/** Between leechers, a declined offer costs less than the messages that would prevent it, … */
+const BATCH_MS_PER_RECEIVER = 15;
+const BATCH_MS_MAX_NEAR = 60;
+/** While pieces rest (resting.ts), other leechers need to hear only before the rest is over. */
+const BATCH_MS_HELD_BACK = 180;
+
+const NOTIFICATION_TYPES = ['have', 'getting', 'want'] as const;
+type NotificationType = (typeof NOTIFICATION_TYPES)[number];
+
+/** The part of core.ts that the notifier needs. */
+interface Teller {
+  readonly nowMs: number;
+  readonly table: NeighbourTable;
+  readonly resting: { readonly isAny: boolean };
+  send(neighbour: NeighbourId, role: LinkRole, message: PieceMessage): void;
+}
+
+/** Notifications not yet sent to one class of neighbours. */
+class Batch {
+  toldAtMs = Number.NEGATIVE_INFINITY;
+  isEmpty = true;
+  private haves: number[] = [];
+  /** Pieces whose last word is `getting` (true) or `want` (false). */
+  private readonly intents = new Map<number, boolean>();
+
+  add(type: NotificationType, piece: number): void {
+    this.isEmpty = false;
+    if (type !== 'have') return void this.intents.set(piece, type === 'getting');
+    this.haves.push(piece);
+    this.intents.delete(piece);
+  }
+
+  take(nowMs: number): { type: NotificationType; pieces: number[] }[] {
+    const pieces: Record<NotificationType, number[]> = { have: this.haves, getting: [], want: [] };
+    for (const [piece, isGetting] of this.intents) pieces[isGetting ? 'getting' : 'want'].push(piece);
+    this.toldAtMs = nowMs;
+    this.isEmpty = true;
+    this.haves = [];
+    this.intents.clear();
+    return NOTIFICATION_TYPES.filter((type) => pieces[type].length > 0).map((type) => ({ type, pieces: pieces[type] }));
+  }
+}
+
+export class Notifier {
+  private readonly teller: Teller;
+  /** Also for those who have not said yet what they have. Should they be leechers, they hear some of it twice. */
+  private readonly forSeeders = new Batch();
+  /** Never told before the other one. */
+  private readonly forLeechers = new Batch();
+  private dueMs = Number.NEGATIVE_INFINITY;
+
+  constructor(teller: Teller) {
+    this.teller = teller;
+  }
+
+  tell(type: NotificationType, piece: number): void {
+    this.forSeeders.add(type, piece);
+    this.forLeechers.add(type, piece);
+  }
+
+  /** When `flushIfDue` has something to do; Infinity: nothing to tell. */
+  dueAtMs(): number {
+    return this.forLeechers.isEmpty ? Number.POSITIVE_INFINITY : this.dueMs;
+  }
+
+  flushIfDue(): void {
+    const { nowMs, table, resting } = this.teller;
+    if (nowMs < this.dueAtMs()) return;
+    this.dueMs = nowMs + this.batchMs();
+    const mayWait =
+      table.neighbours.size > 0 && resting.isAny && nowMs - this.forLeechers.toldAtMs < BATCH_MS_HELD_BACK;
+    const toSeeders = this.forSeeders.take(nowMs);
+    const toLeechers = mayWait ? [] : this.forLeechers.take(nowMs);
+    for (const neighbour of table.neighbours.values()) {
+      for (const message of neighbour.cameComplete === false ? toLeechers : toSeeders) {
+        // A lone neighbour is the very one whose offer was accepted.
+        if (message.type === 'getting' && table.neighbours.size === 1) continue;
+        this.teller.send(neighbour.id, notificationRole(neighbour), message);
+      }
+    }
+  }
+
+  /**
+   * … but on high-latency links it leaves the link idle for a round trip. The nearest neighbour counts, since a busy
+   * one's round trip is inflated.
+   */
+  private batchMs(): number {
+    const { neighbours, receiverCount } = this.teller.table;
+    let nearestMs = BATCH_MS_MAX_NEAR;
+    for (const { rttMs } of neighbours.values()) nearestMs = Math.min(nearestMs, rttMs);
+    const base = Math.min(BATCH_MS_MAX, BATCH_MS_PER_NEIGHBOUR * neighbours.size);
+    return Math.max(base, Math.min(BATCH_MS_MAX_NEAR - nearestMs, BATCH_MS_PER_RECEIVER * receiverCount));
+  }
+}
+
+/** On a download link this side sends no content, so notifications never wait behind a block. */
+function notificationRole(neighbour: Neighbour): LinkRole {
+  return neighbour.download ? 'download' : 'upload';
+}

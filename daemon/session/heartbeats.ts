@@ -1,0 +1,76 @@
+// Periodic heartbeats to the tracker. They renew the daemon's lease and report its addresses and the pieces that it can
+// serve.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Address, rowsThatFit } from '../../codec/ids.ts';
+import { HEARTBEAT_MS, PARTIALS_MAX, SHORTFALLS_MAX } from '../../codec/limits.ts';
+import type { Shares } from '../shares/registry.ts';
+import type { TrackerClient } from '../trackers/client.ts';
+import type { Downloads } from '../transfer/ports.ts';
+
+const BEAT_SOON_MS = 300;
+/** Trackers of release 0.1.0 refuse a heartbeat that says how the daemon can be reached. */
+const REACH_VERSION_MIN = 2;
+
+export interface HeartbeatParts {
+  readonly client: TrackerClient;
+  readonly shares: Shares;
+  readonly dataPlane: Pick<Downloads, 'partials'>;
+  /** The daemon's current addresses: the primary one for the replicated log, and others. */
+  readonly localAddresses: {
+    readonly main: Address;
+    readonly others: readonly Address[];
+    /** Reports the source address that a tracker observed. */
+    seenFrom(address: Address): void;
+  };
+  /** Whether others can dial this daemon. */
+  readonly portCheck: { readonly isOpen: boolean | null; look(): void };
+}
+
+export class Heartbeats {
+  readonly #parts: HeartbeatParts;
+  /** Aborted to send a heartbeat early. */
+  #early = new AbortController();
+
+  constructor(parts: HeartbeatParts) {
+    this.#parts = parts;
+  }
+
+  soon(): void {
+    this.#early.abort();
+  }
+
+  /** Waits until the next one is due, or `signal` aborts. */
+  async due(signal: AbortSignal): Promise<void> {
+    const either = AbortSignal.any([signal, this.#early.signal]);
+    await sleep(HEARTBEAT_MS, null, { signal: either, ref: false }).catch(() => {});
+    // Debounces changes, so that a burst of them causes one heartbeat.
+    if (this.#early.signal.aborted) await sleep(BEAT_SOON_MS, null, { signal, ref: false }).catch(() => {});
+    this.#early = new AbortController();
+  }
+
+  /**
+   * @param epoch of the presence that it keeps alive.
+   * @returns false when the trackers hold this daemon for offline. @throws MtError NOT_LOGGED_IN, or why no tracker answered.
+   */
+  async beat(epoch: number, signal: AbortSignal): Promise<boolean> {
+    const { client, localAddresses } = this.#parts;
+    const options = { timeoutMs: HEARTBEAT_MS, signal };
+    const { online, now, seen } = await client.read('heartbeat', this.#content(epoch), options);
+    client.clock.heard(now);
+    if (seen) localAddresses.seenFrom(seen);
+    return online;
+  }
+
+  #content(epoch: number) {
+    const { client, shares, dataPlane, localAddresses, portCheck } = this.#parts;
+    const shortfalls = rowsThatFit(shares.shortfalls(), SHORTFALLS_MAX);
+    const tellsReach = (client.link?.version ?? 0) >= REACH_VERSION_MIN;
+    return {
+      epoch,
+      downloads: rowsThatFit(dataPlane.partials(), PARTIALS_MAX),
+      // A tracker of an earlier version knows no shortfalls.
+      ...(shortfalls.length > 0 && { shortfalls }),
+      ...(tellsReach && { reach: { addresses: [...localAddresses.others], open: portCheck.isOpen } }),
+    };
+  }
+}

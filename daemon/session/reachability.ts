@@ -1,0 +1,66 @@
+// Tracks the daemon's addresses and whether peers can dial them. After a network change it reconnects to the trackers
+// and reports the new addresses.
+import type { Logger } from 'pino';
+import { toMtError } from '../../codec/errors.ts';
+import { defaultGateway } from '../../codec/system/gateway.ts';
+import type { ListenPort } from '../peer/listen-port.ts';
+import { LocalAddresses } from '../peer/nat/local-addresses.ts';
+import { PortMapping } from '../peer/nat/port-mapping.ts';
+import type { DaemonArguments } from '../process/arguments.ts';
+import { ownHosts } from '../system/network.ts';
+import type { TrackerClient } from '../trackers/client.ts';
+import { PortCheck } from '../trackers/port-check.ts';
+
+interface PlaceParts {
+  readonly args: DaemonArguments;
+  readonly listenPort: ListenPort;
+  readonly client: TrackerClient;
+  readonly log: Logger;
+  /** Called when there is something new to report to the trackers. */
+  readonly onNews: () => void;
+}
+
+export interface Place {
+  readonly listenPort: ListenPort;
+  readonly localAddresses: LocalAddresses;
+  readonly portCheck: PortCheck;
+  /** Null: its user did not ask for one. */
+  readonly mapping: PortMapping | null;
+}
+
+/** @param closers get what ends it. */
+export function findPlace({ args, listenPort, client, log, onNews }: PlaceParts, closers: (() => unknown)[]): Place {
+  const { listen, announce } = args;
+  if (!listenPort.address)
+    log.warn(`this computer does not have the address ${listen?.host} now: the daemon listens there once it does`);
+  const mapping = args.mapPort
+    ? new PortMapping({ listenPort: () => listenPort.address, gateway: defaultGateway })
+    : null;
+  closers.push(() => mapping?.close());
+  const localAddresses: LocalAddresses = new LocalAddresses({
+    listen,
+    announce,
+    mapped: () => mapping?.address ?? null,
+    listenPort: () => listenPort.address,
+    openListenPort: () => {
+      listenPort.open().catch((error: unknown) => log.debug({ code: toMtError(error).code }, toMtError(error).message));
+    },
+    ownHosts,
+    hostTowardsTrackers: () => client.link?.local.host ?? null,
+    onNetwork: (hosts) => {
+      log.info({ addresses: hosts }, 'this computer has other addresses now');
+      client.onNetwork((host) => localAddresses.has(host));
+      mapping?.onNetwork();
+      if (localAddresses.hasLostListenAddress) portCheck.onAddressLost();
+      else if (listen && portCheck.isOpen === false) portCheck.look();
+    },
+    onMoved: () => {
+      onNews();
+      portCheck.look();
+    },
+  });
+  const portCheck: PortCheck = new PortCheck(client, () => localAddresses.outer, onNews);
+  closers.push(() => localAddresses.close());
+  closers.push(() => portCheck.close());
+  return { listenPort, localAddresses, portCheck, mapping };
+}

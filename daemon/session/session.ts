@@ -1,0 +1,355 @@
+// The logged-in user's session: login, logout, heartbeats, and resuming after a restart or an expired lease. It owns
+// the session token, and passes the trackers' events to the shares and the data plane.
+//
+//   none ──login──▶ logged in ──logout, or ended elsewhere──▶ none
+//                    │   ▲
+//     lease ran out  └───┘ resume (also after a restart)
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Logger } from 'pino';
+import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
+import { type Address, formatAddress } from '../../codec/ids.ts';
+import type { EventOf } from '../../codec/rpc.ts';
+import type { TrackerApi } from '../../codec/tracker-rpc.ts';
+import { type AnnouncerParts, announceShares, forgetRemoved } from '../shares/announcer.ts';
+import type { Shares } from '../shares/registry.ts';
+import type { SettingsStore, StoredSession } from '../store/settings-store.ts';
+import type { Sqlite } from '../store/store.ts';
+import { isDiskFull } from '../system/disk-error.ts';
+import type { TrackerClient } from '../trackers/client.ts';
+import { notLoggedIn } from '../trackers/errors.ts';
+import type { Outbox } from '../trackers/outbox.ts';
+import type { DataPlaneEvents, Downloads } from '../transfer/ports.ts';
+import { type HeartbeatParts, Heartbeats } from './heartbeats.ts';
+
+const RESUME_RETRY_MS = 500;
+/** The delay after the event stream ends with an unexpected error. */
+const FOLLOW_RETRY_MS = 1_000;
+/**
+ * After a gap in the event stream, shares are reconciled at a random time within this, to spread the load of a
+ * failover.
+ */
+const COMPARE_MS_MAX = 30_000;
+/** How long a shutdown waits to notify the trackers. Otherwise the lease expires, as after a kill. */
+const GOODBYE_MS_MAX = 1_000;
+
+interface NewSession {
+  readonly session: string;
+  /** Presence epoch. */
+  readonly epoch: number;
+}
+type SessionEvent = EventOf<TrackerApi, 'watch_session'>;
+
+export interface SessionParts extends HeartbeatParts {
+  readonly db: Sqlite;
+  readonly settings: SettingsStore;
+  readonly client: TrackerClient;
+  readonly shares: Shares;
+  readonly outbox: Outbox;
+  readonly dataPlane: DataPlaneEvents & Pick<Downloads, 'partials'>;
+  readonly folders: {
+    setUser(userId: string | null): void;
+    /** Notifications were missed (null), or the user has left this group. */
+    onGap(groupId: string | null): void;
+  };
+  readonly log: Logger;
+  readonly lostVersions?: AnnouncerParts['lostVersions'];
+}
+
+export class Session {
+  readonly #parts: SessionParts;
+  readonly #groupEpochs = new Map<string, number>();
+  #current: StoredSession | null;
+  /** Ends everything that runs for the current session. */
+  #run = new AbortController();
+  /** Presence epoch; null: not online, as far as we know. */
+  #presenceEpoch: number | null = null;
+  /** The timer for the next comparison of shares with the trackers' listing. */
+  #comparing: NodeJS.Timeout | null = null;
+  /** This daemon's address in the replicated log. */
+  #loggedAddress = '';
+  readonly #heartbeats: Heartbeats;
+  /** A login under way may replace the very session whose end is being reported. */
+  #login: Promise<unknown> = Promise.resolve();
+
+  constructor(parts: SessionParts) {
+    this.#parts = parts;
+    this.#heartbeats = new Heartbeats(parts);
+    this.#current = parts.settings.get('session');
+  }
+
+  get userId(): string | null {
+    return this.#current?.userId ?? null;
+  }
+
+  get token(): string | null {
+    return this.#current?.token ?? null;
+  }
+
+  /** The newest epoch known of a group; null when no tracker told it yet. */
+  groupEpoch(groupId: string): number | null {
+    return this.#groupEpochs.get(groupId) ?? null;
+  }
+
+  /** Resumes the stored session, without waiting for the trackers. */
+  start(): void {
+    if (this.#current) this.#enter(this.#current, null);
+  }
+
+  /** @throws MtError ALREADY_LOGGED_IN with another user; BAD_CREDENTIALS and the like as the trackers decided. */
+  login(userId: string, password: string, timeoutMs?: number): Promise<void> {
+    const wait = timeoutMs === undefined ? {} : { timeoutMs };
+    return this.begin(userId, (address) =>
+      this.#parts.client.command('login', { user_id: userId, password, address }, wait),
+    );
+  }
+
+  /**
+   * Starts a new session.
+   * @param make requests it from the trackers; peers will reach this daemon at `address`.
+   * @throws MtError ALREADY_LOGGED_IN with another user; or as `make`.
+   */
+  async begin(userId: string, make: (address: Address) => Promise<NewSession>): Promise<void> {
+    const before = this.#login;
+    const login = before.catch(() => {}).then(() => this.#logIn(userId, make));
+    this.#login = login;
+    await login;
+  }
+
+  /**
+   * Stops sharing at once. The trackers are told now, or later through the outbox.
+   * @throws MtError NOT_LOGGED_IN; or why the trackers do not know yet.
+   */
+  async logout(timeoutMs?: number): Promise<void> {
+    const { db, settings, outbox, log } = this.#parts;
+    const session = this.#current;
+    if (!session) throw notLoggedIn();
+    const row = db.transaction(() => {
+      settings.delete('session');
+      return outbox.add({ session: session.token, method: 'logout', userId: session.userId, file: null });
+    })();
+    this.#leave();
+    log.info({ user: session.userId }, 'logged out');
+    try {
+      await outbox.wait(row, { timeoutMs, withdrawable: false });
+    } catch (caught) {
+      const error = toMtError(caught);
+      if (error.code === 'NOT_LOGGED_IN') return;
+      throw new MtError(
+        error.code,
+        `You are logged out, but the trackers do not know it yet: ${error.message}`,
+        'The daemon will tell them as soon as they answer.',
+      );
+    }
+  }
+
+  /** The session stays; the daemon is offline from now on, and the trackers hear of it. */
+  async close(): Promise<void> {
+    const { client, log } = this.#parts;
+    this.#run.abort();
+    const epoch = this.#presenceEpoch;
+    this.#presenceEpoch = null;
+    if (epoch === null || client.tracker === null) return;
+    await client.read('goodbye', { epoch }, { timeoutMs: GOODBYE_MS_MAX }).catch((error: unknown) => {
+      log.debug({ code: toMtError(error).code }, 'the trackers could not be notified of the shutdown');
+    });
+  }
+
+  async #logIn(userId: string, make: (address: Address) => Promise<NewSession>): Promise<void> {
+    const { settings, localAddresses, log } = this.#parts;
+    if (this.#current && this.#current.userId !== userId) {
+      throw new MtError(
+        'ALREADY_LOGGED_IN',
+        `${this.#current.userId} is already logged in here`,
+        'Log out first with: mt logout',
+      );
+    }
+    const address = localAddresses.main;
+    const { session, epoch } = await make(address);
+    const current = { userId, token: session };
+    settings.set('session', current);
+    this.#loggedAddress = formatAddress(address);
+    this.#enter(current, epoch);
+    log.info({ user: userId }, 'logged in');
+  }
+
+  /** With `epoch` null, the session must first be resumed at the trackers. */
+  #enter(session: StoredSession, epoch: number | null): void {
+    this.#run.abort();
+    this.#run = new AbortController();
+    // A stale timer would keep the new session from scheduling its own comparison.
+    clearTimeout(this.#comparing ?? undefined);
+    this.#comparing = null;
+    this.#current = session;
+    this.#groupEpochs.clear();
+    this.#parts.client.setSession(session.token);
+    this.#parts.shares.session = session;
+    this.#note(() => this.#parts.outbox.onSession(session));
+    this.#parts.dataPlane.onSession(session.userId);
+    this.#parts.folders.setUser(session.userId);
+    const { signal } = this.#run;
+    this.#guard(session, this.#stayOnline(session, epoch, signal), signal);
+    this.#guard(session, this.#follow(signal), signal);
+  }
+
+  #leave(): void {
+    this.#run.abort();
+    this.#current = null;
+    this.#presenceEpoch = null;
+    this.#groupEpochs.clear();
+    this.#parts.client.setSession(null);
+    this.#parts.dataPlane.onSession(null);
+    this.#parts.folders.setUser(null);
+    this.#parts.shares.session = null;
+  }
+
+  /** The trackers no longer know this session: logged out elsewhere, revoked, or replaced. */
+  async #endedElsewhere(session: StoredSession): Promise<void> {
+    await this.#login.catch(() => {});
+    if (this.#current?.token !== session.token) return;
+    this.#parts.log.warn({ user: session.userId }, 'the session was ended by the trackers; log in again');
+    this.#parts.settings.delete('session');
+    this.#leave();
+  }
+
+  #guard(session: StoredSession, work: Promise<void>, signal: AbortSignal): void {
+    work.catch((error: unknown) => {
+      if (signal.aborted) return;
+      if (isMtError(error, 'NOT_LOGGED_IN')) void this.#endedElsewhere(session);
+      else this.#parts.log.error({ err: error }, 'the session cannot be renewed');
+    });
+  }
+
+  async #stayOnline(session: StoredSession, firstEpoch: number | null, signal: AbortSignal): Promise<void> {
+    const { localAddresses, log } = this.#parts;
+    let epoch = firstEpoch;
+    while (!signal.aborted) {
+      if (epoch === null) {
+        epoch = await this.#resume(signal);
+        if (epoch === null) return;
+        this.#compareIn(0);
+      }
+      this.#presenceEpoch = epoch;
+      this.#inBackground(announceShares(this.#parts, session, signal), 'shares could not be announced');
+      // The first heartbeat is early, since it reports the daemon's addresses.
+      this.beatSoon();
+      this.#parts.portCheck.look();
+      for (;;) {
+        await this.#heartbeats.due(signal);
+        if (signal.aborted) return;
+        if (this.#loggedAddress !== formatAddress(localAddresses.main)) break;
+        try {
+          const online = await this.#heartbeats.beat(epoch, signal);
+          if (!online) break;
+        } catch (error) {
+          if (isMtError(error, 'NOT_LOGGED_IN')) throw error;
+          if (!signal.aborted) log.debug({ code: toMtError(error).code }, 'a heartbeat found no tracker');
+        }
+      }
+      epoch = null;
+    }
+  }
+
+  /** Sends the next heartbeat early, to report changed pieces or addresses. */
+  beatSoon(): void {
+    this.#heartbeats.soon();
+  }
+
+  /** Resumes the session from the current address, retrying until the trackers answer. */
+  async #resume(signal: AbortSignal): Promise<number | null> {
+    const { client, localAddresses, log } = this.#parts;
+    while (!signal.aborted) {
+      try {
+        const address = localAddresses.main;
+        const { epoch, user_id } = await client.command('resume', { address }, { signal });
+        this.#loggedAddress = formatAddress(address);
+        log.info({ user: user_id }, 'online again');
+        return epoch;
+      } catch (error) {
+        if (signal.aborted) return null;
+        if (isMtError(error, 'NOT_LOGGED_IN')) throw error;
+        log.debug({ code: toMtError(error).code }, 'the session is not resumed yet');
+      }
+      await sleep(RESUME_RETRY_MS * (0.5 + Math.random()), null, { signal, ref: false }).catch(() => {});
+    }
+    return null;
+  }
+
+  /** Follows the event stream until `signal` aborts. Revocations depend on it. @throws MtError NOT_LOGGED_IN */
+  async #follow(signal: AbortSignal): Promise<void> {
+    const session = this.#current!;
+    const { client, log } = this.#parts;
+    while (!signal.aborted) {
+      try {
+        await client.watch('watch_session', {}, (news) => this.#onNews(session, news), signal);
+      } catch (error) {
+        if (isMtError(error, 'NOT_LOGGED_IN')) throw error;
+        if (!signal.aborted) log.error({ err: error }, 'the event stream of the session failed; reconnecting');
+      }
+      await sleep(FOLLOW_RETRY_MS * (0.5 + Math.random()), null, { signal, ref: false }).catch(() => {});
+    }
+  }
+
+  /** Schedules one search for shares whose file or group was removed while events were missed. */
+  #compareIn(delayMs: number): void {
+    const { signal } = this.#run;
+    this.#parts.shares.versions.isCompared = false;
+    if (this.#comparing !== null && delayMs > 0) return;
+    clearTimeout(this.#comparing ?? undefined);
+    this.#comparing = setTimeout(() => {
+      this.#comparing = null;
+      if (signal.aborted) return;
+      this.#inBackground(forgetRemoved(this.#parts, signal), 'shares could not be compared with the trackers');
+    }, delayMs).unref();
+  }
+
+  /** Runs background work that a full disk may abort. The next login or gap in the event stream repeats it. */
+  #inBackground(work: Promise<void>, failure: string): void {
+    work.catch((error: unknown) => this.#parts.log.error({ err: error }, failure));
+  }
+
+  /** An event takes effect even if the disk is too full to record it. It is delivered again after the next gap. */
+  #note(work: () => void): void {
+    try {
+      work();
+    } catch (error) {
+      if (!isDiskFull(error)) throw error;
+      this.#parts.log.error({ err: error }, 'a session event could not be stored');
+    }
+  }
+
+  #onNews(session: StoredSession, news: SessionEvent): void {
+    if (this.#current?.token !== session.token) return;
+    const { shares, client, dataPlane } = this.#parts;
+    if (news.trackers) this.#note(() => client.setMembers(news.trackers!));
+    for (const { group_id, epoch } of news.epochs) {
+      this.#groupEpochs.set(group_id, epoch);
+      dataPlane.onEpoch(group_id, epoch, news.reset);
+    }
+    if (news.reset) dataPlane.onGap();
+    for (const { user_id, fingerprint, group_id } of news.revoked) {
+      dataPlane.onRevoked({ userId: user_id, fingerprint, groupId: group_id });
+    }
+    for (const { group_id, file_name } of news.removed_files) {
+      const file = { groupId: group_id, fileName: file_name };
+      this.#note(() => shares.drop(file));
+      dataPlane.onFileRemoved(file);
+    }
+    for (const { group_id, file_name, version, manifest_hash } of news.changed_files ?? []) {
+      this.#note(() => shares.versions.note({ groupId: group_id, fileName: file_name }, version, manifest_hash));
+    }
+    // The snapshot lists all of the user's groups, so a missing one was left during the gap. That is confirmed before
+    // anything is forgotten, since this tracker may lag. Files may have been removed too.
+    const known = new Set(news.epochs.map(({ group_id }) => group_id));
+    if (news.reset)
+      this.#compareIn(shares.records().every(({ groupId }) => known.has(groupId)) ? Math.random() * COMPARE_MS_MAX : 0);
+    for (const groupId of news.left_groups) {
+      this.#groupEpochs.delete(groupId);
+      this.#note(() => shares.dropGroup(groupId));
+      dataPlane.onGroupLeft(groupId);
+      this.#parts.folders.onGap(groupId);
+    }
+    if (news.reset) this.#parts.folders.onGap(null);
+    for (const call of news.calls ?? []) dataPlane.onCalled(call);
+    if (news.session_ended) void this.#endedElsewhere(session);
+  }
+}

@@ -1,0 +1,73 @@
+// The scrubber's schedule: which share to read next, and how fast. Pure: time, traffic and shares are inputs.
+
+/** During transfers, the scrub rate is divided by this … */
+const YIELD_DIVISOR = 16;
+/** … but has a floor, so that a busy seeder is checked too. */
+const RATE_MIN = 64 * 1024;
+/** Less traffic than this does not slow the scrub. */
+const QUIET_BYTES_PER_S = 16 * 1024;
+
+/** The rate is re-evaluated at least this often. */
+const WAIT_MS_MAX = 250;
+
+export interface ScrubSettings {
+  /** Bytes a second at most; 0: no limit. */
+  readonly bytesPerS: number;
+  /** The scrub interval of each share; 0: only on request. */
+  readonly intervalMs: number;
+}
+
+export interface Scrubbable {
+  /** Unix ms of the last whole round; 0: never. */
+  readonly scrubbedAtMs: number;
+  /** Not 0: a round is under way, and goes on there. */
+  readonly scrubNext: number;
+}
+
+/** Whether to read this share now. `isAsked`: its user wants it. */
+export function isDue(share: Scrubbable, isAsked: boolean, { intervalMs }: ScrubSettings, nowMs: number): boolean {
+  if (isAsked) return true;
+  // A future timestamp was recorded while the clock was wrong.
+  return intervalMs !== 0 && (share.scrubbedAtMs > nowMs || share.scrubbedAtMs + intervalMs <= nowMs);
+}
+
+/** The next shares to read: requested ones, then started ones, then the longest unread. */
+export function nextToScrub<T extends Scrubbable>(
+  shares: readonly T[],
+  isAsked: (share: T) => boolean,
+  settings: ScrubSettings,
+  { nowMs, countMax }: { readonly nowMs: number; readonly countMax: number },
+): T[] {
+  const rank = (share: T) => (isAsked(share) ? 0 : share.scrubNext > 0 ? 1 : 2);
+  const due = shares.filter((share) => isDue(share, isAsked(share), settings, nowMs));
+  return due.sort((a, b) => rank(a) - rank(b) || a.scrubbedAtMs - b.scrubbedAtMs).slice(0, countMax);
+}
+
+/** How fast to read now; bytes a second, Infinity: no limit. `movingBytesPerS`: content of transfers, both ways. */
+export function rateNow({ bytesPerS }: ScrubSettings, movingBytesPerS: number): number {
+  const most = bytesPerS === 0 ? Number.POSITIVE_INFINITY : bytesPerS;
+  if (movingBytesPerS <= QUIET_BYTES_PER_S) return most;
+  // Without a limit of its own, it takes a part of what the transfers take.
+  const base = bytesPerS === 0 ? movingBytesPerS : bytesPerS;
+  return Math.min(most, Math.max(RATE_MIN, base / YIELD_DIVISOR));
+}
+
+/** Throttles reads: the bytes read are charged at the current rate before the next read. */
+export class Pacer {
+  #debtBytes = 0;
+  #paidAtMs = Number.NEGATIVE_INFINITY;
+
+  /** How long to wait before asking again; 0: read now, and call `spend`. `nowMs` is monotonic. */
+  waitMs(bytesPerS: number, nowMs: number): number {
+    const isFree = this.#debtBytes === 0 || bytesPerS === Number.POSITIVE_INFINITY;
+    const paid = isFree ? this.#debtBytes : ((nowMs - this.#paidAtMs) * bytesPerS) / 1000;
+    this.#debtBytes = Math.max(0, this.#debtBytes - paid);
+    this.#paidAtMs = nowMs;
+    // Not longer: the rate may be another by then.
+    return Math.min(WAIT_MS_MAX, (this.#debtBytes / bytesPerS) * 1000);
+  }
+
+  spend(bytes: number): void {
+    this.#debtBytes += bytes;
+  }
+}

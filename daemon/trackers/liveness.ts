@@ -1,0 +1,33 @@
+// Detects a dead tracker quickly, by pinging it while a call is pending. An idle connection relies on its ordinary
+// keepalives, which cost the trackers less.
+import { MtError } from '../../codec/errors.ts';
+import type { TrackerLink } from './dial-tracker.ts';
+
+/** Most answers arrive within this time, even across continents. */
+const ASK_AFTER_MS = 500;
+/** A tracker that works on a command, or waits for a quorum, answers a ping at once. */
+const ANSWER_MS_MAX = 800;
+
+/** @param onSilent called when nothing comes from the tracker any more, while its answer is waited for. */
+export async function whileAlive<T>(
+  { rpc }: TrackerLink,
+  answer: Promise<T>,
+  onSilent: (why: MtError) => void,
+): Promise<T> {
+  let isOver = false;
+  const look = (askedAtMs: number): void => {
+    if (!isOver && rpc.isOpen && rpc.heardAtMs < askedAtMs) onSilent(new MtError('CLOSED', 'The tracker went silent'));
+  };
+  let timer = setTimeout(() => {
+    const askedAtMs = performance.now();
+    rpc.ping();
+    // Read pending input first, in case this process was suspended.
+    timer = setTimeout(() => setImmediate(() => look(askedAtMs)), ANSWER_MS_MAX);
+  }, ASK_AFTER_MS);
+  try {
+    return await answer;
+  } finally {
+    isOver = true;
+    clearTimeout(timer);
+  }
+}

@@ -1,2 +1,0 @@
-/** Metadata files that file managers create in directories. They are ignored. */
-export const LEFT_BY_SYSTEMS: ReadonlySet<string> = new Set(['.DS_Store', 'Thumbs.db', 'desktop.ini', '.directory']);

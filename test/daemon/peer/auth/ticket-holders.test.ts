@@ -1,0 +1,57 @@
+// Ticket holders are rechecked after missed events. A ticket newer than the gap is admitted meanwhile.
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { CLOCK_SKEW_MS } from '../../../../codec/ticket.ts';
+import { type Revocation, Revocations } from '../../../../daemon/peer/auth/revocations.ts';
+import { type HolderStanding, TicketHolders } from '../../../../daemon/peer/auth/ticket-holders.ts';
+import type { TrackerPort } from '../../../../daemon/transfer/ports.ts';
+
+const test = suite('ticket holders');
+const GAP_ENDED = 1_700_000_000_000;
+const holder = { user_id: 'bob', fingerprint: 'ab'.repeat(32), group_id: 'lab' };
+
+/** @param madeAtMs by the clock of the tracker that made the ticket. */
+function atTheDoor(madeAtMs: number) {
+  const answer = Promise.withResolvers<HolderStanding[]>();
+  const cuts: Revocation[] = [];
+  const revocations = new Revocations();
+  const trackers = { linkError: () => null, checkHolders: () => answer.promise } as Partial<TrackerPort> as TrackerPort;
+  const holders = new TicketHolders(trackers, revocations, (revocation) => {
+    cuts.push(revocation);
+    revocations.revoke(revocation, null, GAP_ENDED + 1_000);
+  });
+  holders.onGap([], GAP_ENDED);
+  const ticket = { ...holder, epoch: 1, file_name: 'file', manifest_hash: new Uint8Array(32) };
+  const times = { not_before: madeAtMs - CLOCK_SKEW_MS, expires_at: madeAtMs + 600_000 };
+  const enter = () =>
+    holders.confirm({ ...ticket, ...times }).then(
+      () => 'in',
+      ({ code }) => code,
+    );
+  return { enter, answer: (standing: HolderStanding) => answer.resolve([standing]), cuts };
+}
+
+test('a ticket from before the event stream began waits for the trackers', async () => {
+  for (const [standing, result] of [
+    ['valid', 'in'],
+    ['left', 'FORBIDDEN'],
+  ] as const) {
+    const door = atTheDoor(GAP_ENDED - 1);
+    const entered = door.enter();
+    assert.is(await Promise.race([entered, new Promise((resolve) => setTimeout(resolve, 5, 'waits'))]), 'waits');
+    door.answer(standing);
+    assert.is(await entered, result);
+  }
+});
+
+test('a younger one does not, and if the clocks were wrong its holder is cut off', async () => {
+  const door = atTheDoor(GAP_ENDED + 1);
+  assert.is(await door.enter(), 'in');
+  assert.equal(door.cuts, []);
+  door.answer('left');
+  await new Promise(setImmediate);
+  assert.equal(door.cuts, [{ userId: 'bob', fingerprint: null, groupId: 'lab' }]);
+  assert.is(await door.enter(), 'FORBIDDEN', 'and stays out');
+});
+
+test.run();

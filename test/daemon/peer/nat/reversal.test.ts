@@ -1,0 +1,43 @@
+// A sharer that cannot be dialled is called through the trackers, and dials. What goes on there is the same as on any other link.
+import { randomBytes } from 'node:crypto';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { World } from '../../data-plane-world.ts';
+
+const test = suite('connection reversal');
+
+test('a sharer that nobody can dial is called, and serves on what it dials, whatever its own clock says', async () => {
+  const world = new World();
+  world.aheadMs = 3_600_000;
+  try {
+    const [alice, bob] = [await world.daemon('alice'), await world.daemon('bob')];
+    const content = randomBytes(3_000_000);
+    world.closed.add('alice');
+    alice.share('file', content);
+    await bob.download('file').answer;
+    assert.ok(bob.read('file').equals(content));
+    assert.is(world.calls, 1);
+  } finally {
+    await world.close();
+  }
+});
+
+test('of many small files each is called for, without a pause', async () => {
+  const world = new World();
+  try {
+    const [alice, bob] = [await world.daemon('alice'), await world.daemon('bob')];
+    world.closed.add('alice');
+    const names = Array.from({ length: 80 }, (_, at) => `file-${at}`);
+    for (const name of names) alice.share(name, randomBytes(1_000));
+    const doneAtMs: number[] = [];
+    await Promise.all(names.map((name) => bob.download(name).answer.then(() => doneAtMs.push(performance.now()))));
+    // A call that is refused costs 12 s.
+    const pausesMs = doneAtMs.slice(1).map((atMs, i) => atMs - doneAtMs[i]!);
+    assert.ok(Math.max(...pausesMs) < 8_000, `${pausesMs.map(Math.round)}`);
+    assert.is(world.calls, names.length);
+  } finally {
+    await world.close();
+  }
+});
+
+test.run();

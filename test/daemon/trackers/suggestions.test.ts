@@ -1,0 +1,29 @@
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { shellWord as trackersWord } from '../../../cluster/state/files.ts';
+import { MtError } from '../../../codec/errors.ts';
+import type { System } from '../../../codec/system/kind.ts';
+import { withLocalSuggestion } from '../../../daemon/trackers/suggestions.ts';
+
+const test = suite("trackers' suggestions");
+
+test('names are quoted for this system, and flags come before --', () => {
+  const cases: [string, System, string, string][] = [
+    ['a.txt', 'linux', 'a.txt', 'a.txt --version 2'],
+    ["it's", 'linux', `'it'\\''s'`, `'it'\\''s' --version 2`],
+    ['-draft.txt', 'linux', '-- -draft.txt', '--version 2 -- -draft.txt'],
+    ['=ls', 'linux', "'=ls'", "'=ls' --version 2"],
+    ['a\u202egpj', 'linux', "'a\\u202egpj'", "'a\\u202egpj' --version 2"],
+    ['a b', 'windows', '"a b"', '"a b" --version 2'],
+    ['a,b.txt', 'windows', '"a,b.txt"', '"a,b.txt" --version 2'],
+    ["it's $(calc)", 'windows', "'it''s $(calc)'", "'it''s $(calc)' --version 2"],
+  ];
+  const sentence = (first: string, second: string) =>
+    `Bring it back with: mt restore_file lab ${first}. Or fetch it: mt download_file lab ${second}`;
+  for (const [name, system, first, second] of cases) {
+    const sent = new MtError('NO_SUCH_FILE', 'gone', sentence(trackersWord(name), `${trackersWord(name)} --version 2`));
+    assert.is((withLocalSuggestion(sent, system) as MtError).suggestion, sentence(first, second));
+  }
+});
+
+test.run();
