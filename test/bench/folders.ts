@@ -32,7 +32,7 @@ const IDLE_S = Number(values.idle);
 const PART_FILES = Math.min(2_800, FILES >> 1);
 const WAIT = { timeoutMs: 3_600_000, everyMs: 10 };
 /** Less CPU than this in `QUIET_MS` counts as idle. */
-const QUIET_CPU_S = 0.04;
+const QUIET_CPU_S = 0.15;
 const QUIET_MS = 3_000;
 
 interface Side {
@@ -176,10 +176,11 @@ async function measure(side: Side): Promise<string[]> {
   const paths = makeTree(made);
   await sleep(DEBOUNCE_MS);
   const cells: string[] = [];
+  const record = (text: string) => console.error(`${ROWS[cells.push(text) - 1]}: ${text}`);
   const moveIn = () => {
     for (const name of readdirSync(made)) renameSync(join(made, name), join(from, name));
   };
-  cells.push(
+  record(
     cell(
       await timed(
         side,
@@ -191,21 +192,21 @@ async function measure(side: Side): Promise<string[]> {
   const small = paths.findLast(
     (path) => statSync(join(from, path)).size > 2_000 && statSync(join(from, path)).size < 20_000,
   )!;
-  cells.push(cell(await edit(side, small, editSmallFile)));
+  record(cell(await edit(side, small, editSmallFile)));
 
   const idleSince = side.daemons.map(cpuSeconds);
   await sleep(IDLE_S * 1000);
-  cells.push(`${Math.max(...side.daemons.map((pid, index) => cpuSeconds(pid) - idleSince[index]!)).toFixed(2)} CPU s`);
+  record(`${Math.max(...side.daemons.map((pid, index) => cpuSeconds(pid) - idleSince[index]!)).toFixed(2)} CPU s`);
 
   const hasRenamed = hasAll(
     () => to,
     paths.slice(0, PART_FILES).map((path) => path.replace('part', 'renamed')),
   );
   const rename = () => renameSync(join(from, 'part'), join(from, 'renamed'));
-  cells.push(cell(await timed(side, rename, () => hasRenamed() && !existsSync(join(to, 'part')))));
+  record(cell(await timed(side, rename, () => hasRenamed() && !existsSync(join(to, 'part')))));
   const remove = () => rmSync(join(from, 'renamed'), { recursive: true });
-  cells.push(cell(await timed(side, remove, () => !existsSync(join(to, 'renamed')))));
-  cells.push(
+  record(cell(await timed(side, remove, () => !existsSync(join(to, 'renamed')))));
+  record(
     cell(
       await timed(
         side,
@@ -214,13 +215,13 @@ async function measure(side: Side): Promise<string[]> {
       ),
     ),
   );
-  cells.push(`${Math.max(...side.daemons.map(peakMiB))} MiB`);
+  record(`${Math.max(...side.daemons.map(peakMiB))} MiB`);
 
   if (LARGE_SIZE === 0) return cells;
   makeFile(join(from, 'large'), LARGE_SIZE, 'folders');
   await until('the large file is there', () => side.folders.every((folder) => existsSync(join(folder, 'large'))), WAIT);
   await untilIdle(side);
-  for (const { change } of LARGE_EDITS) cells.push(cell(await edit(side, 'large', change)));
+  for (const { change } of LARGE_EDITS) record(cell(await edit(side, 'large', change)));
   return cells;
 }
 
