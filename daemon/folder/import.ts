@@ -88,6 +88,8 @@ function take({ engine, root, rules, shares }: ImportParts, single: Single): 'ta
   if (!manifest) return 'later';
   space.contents.put(local.content, manifest, single.tree);
   space.contents.claim(local.content);
+  // Only an upload records the group that it was published for.
+  if (!isArchived && single.groupMadeAt) space.contents.markUploaded(local.content);
   if (isArchived) addArchived(space, lastName(diskPath), single, local);
   else addBase(engine, diskPath, local);
   return 'taken';

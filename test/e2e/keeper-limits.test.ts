@@ -59,6 +59,20 @@ test(
 );
 
 test(
+  'a keeper never evicts a file that its user uploaded from its directory',
+  inLab(['ann', 'kim'], async ({ ann, kim }) => {
+    await ann.ok('upload_file', ann.file('theirs', MB, 'theirs').path, 'lab');
+    await kim.ok('keep', 'lab', 'kept');
+    await kim.ok('upload_file', kim.file('kept/own', MB, 'own').path, 'lab');
+    await ann.ok('download_file', 'lab', 'own', '.');
+    await kim.ok('wait', 'lab');
+    await kim.ok('keep', 'lab', 'kept', '--room', '4K');
+    await untilKept(kim, { state: 'full', files: 1, missing: 1 });
+    assert.equal(await copiesIn(ann), { own: 2, theirs: 1 });
+  }),
+);
+
+test(
   '--versions fetches earlier versions, and --copies leaves out what other keepers have',
   inLab(['ann', 'bob', 'kim'], async ({ ann, bob, kim }) => {
     await bob.ok('keep', 'lab', 'kept');

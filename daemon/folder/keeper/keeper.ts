@@ -276,7 +276,9 @@ export class Keeper {
         const isUnderWay = state === 'fetching' || (isUnlimited && state !== 'deferred');
         return isUnderWay || resumable.has(hash) || this.#admissions.isAdmitted(path, hash);
       },
-      isUsers: ({ base }) => record.mode === 'two-way' && base!.remote.publisher === record.userId,
+      isUsers: ({ base }) =>
+        base!.remote.publisher === record.userId &&
+        (record.mode === 'two-way' || space.contents.isUploaded(base!.local.content)),
       isHeldElsewhere: this.#parts.isHeldElsewhere,
       hasFailed: (hash) => this.#failures.has(hash),
     });

@@ -15,6 +15,7 @@ export class Contents {
   readonly #put: Statement<unknown[]>;
   readonly #get: Statement<unknown[], StoredContent>;
   readonly #delete: Statement<unknown[]>;
+  readonly #isUploaded: Statement<unknown[]>;
   readonly #claim: Statement<unknown[]>;
   readonly #claims: Statement<unknown[]>;
   readonly #unclaim: Statement<unknown[]>;
@@ -23,10 +24,11 @@ export class Contents {
     const { sql } = db;
     this.#db = db;
     this.#put = sql.prepare(
-      'INSERT INTO manifests VALUES (?, ?, ?) ON CONFLICT DO UPDATE SET tree = excluded.tree WHERE excluded.tree IS NOT NULL',
+      'INSERT INTO manifests VALUES (?, ?, ?, NULL) ON CONFLICT DO UPDATE SET tree = excluded.tree WHERE excluded.tree IS NOT NULL',
     );
     this.#get = sql.prepare('SELECT manifest, tree FROM manifests WHERE hash = ?');
     this.#delete = sql.prepare('DELETE FROM manifests WHERE hash = ?');
+    this.#isUploaded = sql.prepare('SELECT uploaded FROM manifests WHERE hash = ?').pluck();
     this.#claim = sql.prepare('INSERT OR IGNORE INTO claims VALUES (?)');
     this.#claims = sql.prepare('SELECT hash FROM claims LIMIT ?').pluck();
     this.#unclaim = sql.prepare('DELETE FROM claims WHERE hash = ?');
@@ -44,6 +46,15 @@ export class Contents {
   delete(hash: string): void {
     this.#db.begin();
     this.#delete.run(Buffer.from(hash, 'hex'));
+  }
+
+  markUploaded(hash: string): void {
+    this.#db.begin();
+    this.#db.sql.prepare('UPDATE manifests SET uploaded = 1 WHERE hash = ?').run(Buffer.from(hash, 'hex'));
+  }
+
+  isUploaded(hash: string): boolean {
+    return this.#isUploaded.get(Buffer.from(hash, 'hex')) === 1;
   }
 
   abandon(hash: string): void {

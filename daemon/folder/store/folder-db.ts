@@ -40,7 +40,8 @@ const SCHEMA = `
   CREATE TABLE manifests (
     hash     BLOB PRIMARY KEY, -- SHA-256 of the manifest
     manifest BLOB NOT NULL,    -- codec/manifest.ts
-    tree     BLOB              -- of a bundle: its tree index
+    tree     BLOB,             -- of a bundle: its tree index
+    uploaded INTEGER           -- 1: the user shared it from this directory with upload_file
   ) STRICT;
 
   -- Contents that came or went. Whether the daemon has them is decided when the trackers are told.
