@@ -1,14 +1,16 @@
 // Compares the file that a download is about to replace with its manifest. Size and mtime do not prove that it is
 // unedited: `touch -r` restores the mtime, and a write through mmap may set no time at all.
+
 import { createHash } from 'node:crypto';
 import { lstat } from 'node:fs/promises';
 import { decodeManifest, type Manifest, pieceSha256 } from '../../codec/manifest.ts';
 import type { ServableShare } from '../store/share-store.ts';
+import { forEachConcurrently } from '../system/concurrently.ts';
 import { Basis } from './delta/basis.ts';
 
 const READ_SIZE = 1024 * 1024;
 /** One piece is read while another is hashed. */
-const LANES = 3;
+const PIECES_AT_ONCE = 3;
 
 /** Whether the file or directory still has the content of the share. False also if it cannot be read, or on cancellation. */
 export async function hasOwnContent(share: ServableShare, isCancelled: () => boolean): Promise<boolean> {
@@ -29,21 +31,19 @@ export async function isContent(
   manifest: Manifest,
 ): Promise<boolean> {
   const { size, pieceSize, pieceCount } = manifest;
-  let next = 0;
   let isSame = true;
-  const lanes = Array.from({ length: LANES }, async () => {
-    const buffer = Buffer.allocUnsafe(Math.min(READ_SIZE, size));
-    for (let piece = next++; piece < pieceCount && isSame; piece = next++) {
-      const end = Math.min(size, (piece + 1) * pieceSize);
-      const sha256 = createHash('sha256');
-      for (let position = piece * pieceSize; position < end && isSame; position += READ_SIZE) {
-        const part = buffer.subarray(0, Math.min(READ_SIZE, end - position));
-        if (await read(part, position)) sha256.update(part);
-        else isSame = false;
-      }
-      if (!sha256.digest().equals(pieceSha256(manifest, piece))) isSame = false;
+  const buffers: Buffer[] = [];
+  await forEachConcurrently(Array(pieceCount).keys(), PIECES_AT_ONCE, async (piece, worker) => {
+    if (!isSame) return;
+    buffers[worker] ??= Buffer.allocUnsafe(Math.min(READ_SIZE, size));
+    const end = Math.min(size, (piece + 1) * pieceSize);
+    const sha256 = createHash('sha256');
+    for (let position = piece * pieceSize; position < end && isSame; position += READ_SIZE) {
+      const part = buffers[worker].subarray(0, Math.min(READ_SIZE, end - position));
+      if (await read(part, position)) sha256.update(part);
+      else isSame = false;
     }
+    if (!sha256.digest().equals(pieceSha256(manifest, piece))) isSame = false;
   });
-  await Promise.all(lanes);
   return isSame;
 }

@@ -1,5 +1,7 @@
 // What the parts of one folder's engine share: the stores, the disk, the clock and the current policy.
+
 import { parentOf } from '../../codec/group-path.ts';
+import { localDate } from '../system/local-date.ts';
 import type { ConflictAuthor } from './core/conflict-name.ts';
 import type { Policy } from './core/steps.ts';
 import type { Disk } from './disk.ts';
@@ -95,9 +97,7 @@ export class Workspace {
   }
 
   conflictAuthor(userId = this.userId): ConflictAuthor {
-    const now = new Date(this.clock.wallMs());
-    const date = [now.getFullYear(), now.getMonth() + 1, now.getDate()].map((part) => String(part).padStart(2, '0'));
-    return { userId, date: date.join('-') };
+    return { userId, date: localDate(this.clock.wallMs()) };
   }
 
   /** The entry at this disk path, or its absence, must be durable before the next checkpoint stores a base that relies on it. */

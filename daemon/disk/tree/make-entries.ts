@@ -1,11 +1,13 @@
 // Creates the entries of a tree document in an empty directory, from the downloaded content and from identical files in
 // the basis. Those are hard-linked if the basis is about to be removed, and otherwise cloned where the file system can.
+
 import { constants, copyFile, read } from 'node:fs';
 import { chmod } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { MtError } from '../../../codec/errors.ts';
 import { CAN_HOLD, rootOf } from '../../../codec/system/open-files.ts';
 import type { Tree } from '../../../codec/tree.ts';
+import { forEachConcurrently } from '../../system/concurrently.ts';
 import type { DirectoryHandle } from '../../system/directory-handle.ts';
 import { fileError } from '../../system/disk-error.ts';
 import { BasisChanged } from '../referenced-content.ts';
@@ -94,21 +96,13 @@ export async function makeEntries(
   const isSmall = ({ size }: Placed) => size <= SMALL_SIZE_MAX;
   await writeSmall(origin, staging, rest.filter(isSmall), call);
   const large = rest.filter((file) => !isSmall(file));
-  const lanes = Array.from({ length: Math.min(large.length, FILES_AT_ONCE) }, async () => {
-    const buffer = Buffer.alloc(BUFFER_SIZE);
-    for (let file = large.pop(); file && !call.isCancelled(); file = large.pop()) {
-      if (await cloneTwin(origin.twins, staging, file, mode)) continue;
-      await copyOut(origin, staging, { file, buffer, isCancelled: call.isCancelled });
-    }
+  const buffers: Buffer[] = [];
+  await forEachConcurrently(large, FILES_AT_ONCE, async (file, worker) => {
+    if (call.isCancelled() || (await cloneTwin(origin.twins, staging, file, mode))) return;
+    buffers[worker] ??= Buffer.alloc(BUFFER_SIZE);
+    await copyOut(origin, staging, { file, buffer: buffers[worker], isCancelled: call.isCancelled });
   });
-  await allSettled(lanes);
   return linked;
-}
-
-/** Waits for every lane before throwing the first error, so that none keeps writing. */
-export async function allSettled(lanes: readonly Promise<void>[]): Promise<void> {
-  const failed = (await Promise.allSettled(lanes)).find((lane) => lane.status === 'rejected');
-  if (failed) throw failed.reason;
 }
 
 /** A file is not linked if the file system refuses, or if its mode differs from that of a new file. */

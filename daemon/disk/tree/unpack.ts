@@ -1,17 +1,19 @@
 // Unpacks a complete download into a hidden directory beside the destination, which is then renamed into place. The
 // packed content is kept until the directory is durable, so a crash costs only the unpacking. This briefly needs twice
 // the space, but pieces, resuming and repair deal with a single file. An update writes only what changed.
+
 import { randomBytes } from 'node:crypto';
 import { chmod, lstat, mkdir, readdir, rename, rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { FOR_SYNC, HAS_DIRECTORY_SYNC, syncWholeDisk } from '../../../codec/system/durable.ts';
 import { decodeTree, type Tree } from '../../../codec/tree.ts';
+import { forEachConcurrently } from '../../system/concurrently.ts';
 import type { DirectoryHandle } from '../../system/directory-handle.ts';
 import { fileError } from '../../system/disk-error.ts';
 import type { FileIdentity } from '../../system/file-identity.ts';
 import { BasisChanged } from '../referenced-content.ts';
-import { allSettled, type Linked, type MakeCall, makeEntries, readFully, type Twins } from './make-entries.ts';
+import { type Linked, type MakeCall, makeEntries, readFully, type Twins } from './make-entries.ts';
 import { encodeTreeIndex } from './tree-index.ts';
 import { runTreeJob, STATS_LENGTH, statAll } from './tree-thread.ts';
 
@@ -210,17 +212,14 @@ export async function syncTree(root: DirectoryHandle, tree: Tree): Promise<void>
   if (!(await syncWholeDisk(root.path))) await syncEach(root, tree);
 }
 
-/** Two at once leave threads to who serves and fetches. */
+/** Two at once, which leaves I/O threads for transfers. */
 async function syncEach(root: DirectoryHandle, tree: Tree): Promise<void> {
   const paths = tree.entries.filter(({ kind }) => HAS_DIRECTORY_SYNC || kind !== 'directory').map(({ path }) => path);
   if (HAS_DIRECTORY_SYNC) paths.push('.');
-  const lanes = Array.from({ length: 2 }, async () => {
-    for (let path = paths.pop(); path; path = paths.pop()) {
-      const handle = await root.openFile(path, FOR_SYNC);
-      await handle.sync().finally(() => handle.close());
-    }
+  await forEachConcurrently(paths, 2, async (path) => {
+    const handle = await root.openFile(path, FOR_SYNC);
+    await handle.sync().finally(() => handle.close());
   });
-  await allSettled(lanes);
 }
 
 /** A free name for a damaged directory, which is moved aside and never deleted. */

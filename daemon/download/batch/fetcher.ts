@@ -3,9 +3,11 @@
 //   1. a delta from its basis, if it is large enough for that to pay (small-files.ts)
 //   2. a batch stream (round.ts)
 //   3. from a peer of an older release: alone over a link for small files, else by a swarm download
+
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
 import { LocalContents } from '../../peer/local-contents.ts';
+import { forEachConcurrently } from '../../system/concurrently.ts';
 import { isErrno } from '../../system/disk-error.ts';
 import type { BatchRequest } from '../../transfer/folder-ports.ts';
 import type { FetchContext } from '../context.ts';
@@ -83,7 +85,7 @@ export class BatchFetcher {
     const whole = items.filter((item) => !isDelta(item));
     const missed = await Promise.all([this.#stream(request, whole), this.#patch(request, items.filter(isDelta))]);
     const errors = new Map<number, MtError>();
-    await inLanes(missed.flat(), async ({ item, error, next }) => {
+    await forEachConcurrently(missed.flat(), SINGLES_AT_ONCE, async ({ item, error, next }) => {
       const result = next === 'older' ? await this.#fetchFromOlder(request, item) : error;
       if (result instanceof MtError) errors.set(item.index, result);
       else deliver(request, item, result);
@@ -118,7 +120,7 @@ export class BatchFetcher {
   /** Fetches deltas, and streams the files for which that does not work. */
   async #patch(request: BatchRequest, items: readonly BatchItem[]): Promise<Missed[]> {
     const left = new Set(items);
-    await inLanes(items, async (item) => {
+    await forEachConcurrently(items, SINGLES_AT_ONCE, async (item) => {
       const basis = await this.#readBasis(request.groupId, item);
       const file = basis && (await this.#fetchAlone(request, item, basis));
       if (!file) return;
@@ -176,14 +178,6 @@ function deliver({ onContent }: BatchRequest, { index }: BatchItem, file: SmallF
 function nullIfExpected(error: unknown): null {
   if (isMtError(error) || isErrno(error)) return null;
   throw error;
-}
-
-async function inLanes<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
-  const rest = items.values();
-  const lanes = Array.from({ length: Math.min(SINGLES_AT_ONCE, items.length) }, async () => {
-    for (const item of rest) await work(item);
-  });
-  await Promise.all(lanes);
 }
 
 function splitForLocate(items: readonly BatchItem[]): BatchItem[][] {

@@ -9,12 +9,13 @@ import type { Placed, Twin, Twins } from '../../disk/tree/make-entries.ts';
 import { fileAt, type IndexedFile } from '../../disk/tree/tree-index.ts';
 import { STATS_LENGTH, statAll } from '../../disk/tree/tree-thread.ts';
 import { cutRuns, type Guess, type Run } from '../../pieces/guesses.ts';
+import { forEachConcurrently } from '../../system/concurrently.ts';
 import type { DirectoryHandle } from '../../system/directory-handle.ts';
 import type { Basis } from './basis.ts';
 import { canPass, type Passage, passPieces } from './piece-pipeline.ts';
 
 /** Pieces read at once, to keep both the disk and the hashing thread busy. */
-const LANES = 3;
+const PIECES_AT_ONCE = 3;
 const COMPARED_BYTES = 256 * 1024;
 /** Pieces recorded in the map together. A kill -9 costs at most this many hashes. */
 const NOTED_TOGETHER = 64;
@@ -96,17 +97,14 @@ export class BasisReferences implements ReferencedContent {
     guesses: readonly Guess[],
     { onGained, signal }: Pick<Passage, 'onGained' | 'signal'>,
   ): Promise<void> {
-    const rest = guesses.values();
-    const lanes = Array.from({ length: Math.min(LANES, guesses.length) }, async () => {
-      const hasher = new ReadHasher(this.#disk);
-      for (const { piece, runs } of rest) {
-        if (signal.aborted) return;
-        if (!(await this.#isRight(piece, runs, hasher))) continue;
-        await this.#addReference(piece, runs);
-        onGained(piece, null, () => {});
-      }
+    const hashers: ReadHasher[] = [];
+    await forEachConcurrently(guesses, PIECES_AT_ONCE, async ({ piece, runs }, worker) => {
+      if (signal.aborted) return;
+      hashers[worker] ??= new ReadHasher(this.#disk);
+      if (!(await this.#isRight(piece, runs, hashers[worker]))) return;
+      await this.#addReference(piece, runs);
+      onGained(piece, null, () => {});
     });
-    await Promise.all(lanes);
   }
 
   /** Hashes all referenced pieces again. @returns those that changed, which are no longer referenced. */

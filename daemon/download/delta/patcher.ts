@@ -10,9 +10,9 @@ import {
 } from '../../../codec/outline.ts';
 import type { PieceDisk } from '../../disk/piece-disk.ts';
 import type { PieceFile } from '../../disk/piece-file.ts';
-import { allSettled } from '../../disk/tree/make-entries.ts';
 import type { Parts } from '../../peer/link-messages.ts';
 import type { Run } from '../../pieces/guesses.ts';
+import { forEachConcurrently } from '../../system/concurrently.ts';
 import type { SlotPool } from '../../transfer/slots.ts';
 import { checkPieces, writePiece } from '../part-file.ts';
 import type { Basis } from './basis.ts';
@@ -20,7 +20,7 @@ import type { DeltaLinks } from './delta-links.ts';
 import { canPass, type OnGained, takeSlot } from './piece-pipeline.ts';
 
 /** Limits on the pieces in flight and their bytes. */
-const LANES_MAX = 16;
+const PIECES_AT_ONCE_MAX = 16;
 const BYTES_AT_ONCE = 16 * 1024 * 1024;
 /** Bytes before and after a piece's old position in which its chunks are searched. */
 const NEAR_BYTES = 128 * 1024;
@@ -84,12 +84,12 @@ export class Patcher {
     const { file, signal } = this.#parts;
     const keep = canPass(file) ? this.#keepSmall : this.#keepLarge;
     const made: number[] = [];
-    const rest = pieces.values();
-    const count = Math.min(LANES_MAX, pieces.length, Math.floor(BYTES_AT_ONCE / file.content.manifest.pieceSize));
-    const lanes = Array.from({ length: count }, async () => {
-      for (const piece of rest) if (!signal.aborted && (await keep(piece, make, onGained))) made.push(piece);
+    const concurrency = Math.min(PIECES_AT_ONCE_MAX, Math.floor(BYTES_AT_ONCE / file.content.manifest.pieceSize));
+    // Larger pieces are left to the ordinary transfer.
+    if (concurrency === 0) return made;
+    await forEachConcurrently(pieces, concurrency, async (piece) => {
+      if (!signal.aborted && (await keep(piece, make, onGained))) made.push(piece);
     });
-    await allSettled(lanes);
     return made;
   }
 

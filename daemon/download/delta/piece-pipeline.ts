@@ -1,15 +1,15 @@
 // Streams pieces from the basis through receive slots, so that one read serves both the piece hash and the whole-file
 // hash.
 import type { PieceFile } from '../../disk/piece-file.ts';
-import { allSettled } from '../../disk/tree/make-entries.ts';
 import { UPDATE_SLOTS_HELD_MAX } from '../../disk/whole-hash.ts';
 import type { Guess } from '../../pieces/guesses.ts';
+import { forEachConcurrently } from '../../system/concurrently.ts';
 import { SLOT_SIZE_MAX, type Slot, type SlotPool } from '../../transfer/slots.ts';
 
 /** Pieces in flight, to keep both the disk and the hashing thread busy. */
-const LANES = 3;
+const PIECES_AT_ONCE = 3;
 /** The whole-file hash may lag by this many pieces. Then it is waited for, since it would otherwise read them twice. */
-const BEHIND_MAX = UPDATE_SLOTS_HELD_MAX - LANES;
+const BEHIND_MAX = UPDATE_SLOTS_HELD_MAX - PIECES_AT_ONCE;
 
 /** Called for each newly verified piece. Its slot, if any, stays valid until `done` is called. */
 export type OnGained = (piece: number, slot: Slot | null, done: () => void) => void;
@@ -32,7 +32,6 @@ export function canPass({ content }: PieceFile): boolean {
 
 export async function passPieces(guesses: readonly Guess[], passage: Passage): Promise<void> {
   const { pool, file, read, check, onGained, signal } = passage;
-  const rest = guesses.values();
   const held = new Set<Promise<void>>();
   let last: Promise<void> = Promise.resolve();
   const tell = (piece: number, slot: Slot) => {
@@ -44,29 +43,26 @@ export async function passPieces(guesses: readonly Guess[], passage: Passage): P
       resolve();
     });
   };
-  const lanes = Array.from({ length: Math.min(LANES, guesses.length) }, async () => {
-    for (const guess of rest) {
-      if (signal.aborted) return;
-      const [before, ended] = [last, Promise.withResolvers<void>()];
-      last = ended.promise;
-      const { size } = file.place(guess.piece);
-      const slot = await takeSlot(pool, size);
-      try {
-        const isRight = (await read(guess, slot.bytes.subarray(0, size))) && (await check(guess, slot));
-        // Report in file order, which the whole-file hash needs.
-        await before;
-        if (isRight) tell(guess.piece, slot);
-        else pool.give(slot);
-      } catch (error) {
-        pool.give(slot);
-        throw error;
-      } finally {
-        ended.resolve();
-      }
-      while (held.size >= BEHIND_MAX) await Promise.race(held);
+  await forEachConcurrently(guesses, PIECES_AT_ONCE, async (guess) => {
+    if (signal.aborted) return;
+    const [before, ended] = [last, Promise.withResolvers<void>()];
+    last = ended.promise;
+    const { size } = file.place(guess.piece);
+    const slot = await takeSlot(pool, size);
+    try {
+      const isRight = (await read(guess, slot.bytes.subarray(0, size))) && (await check(guess, slot));
+      // Report in file order, which the whole-file hash needs.
+      await before;
+      if (isRight) tell(guess.piece, slot);
+      else pool.give(slot);
+    } catch (error) {
+      pool.give(slot);
+      throw error;
+    } finally {
+      ended.resolve();
     }
+    while (held.size >= BEHIND_MAX) await Promise.race(held);
   });
-  await allSettled(lanes);
 }
 
 export async function takeSlot(pool: SlotPool, size: number): Promise<Slot> {

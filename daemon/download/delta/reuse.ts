@@ -6,7 +6,6 @@ import { type Manifest, pieceSha256 } from '../../../codec/manifest.ts';
 import { decodeTree } from '../../../codec/tree.ts';
 import type { PieceDisk } from '../../disk/piece-disk.ts';
 import type { PieceFile } from '../../disk/piece-file.ts';
-import { allSettled } from '../../disk/tree/make-entries.ts';
 import {
   cutRuns,
   type Guess,
@@ -18,6 +17,7 @@ import {
   type Run,
   stretchesOf,
 } from '../../pieces/guesses.ts';
+import { allSettled } from '../../system/concurrently.ts';
 import type { SlotPool } from '../../transfer/slots.ts';
 import { checkPieces, writePiece } from '../part-file.ts';
 import type { Basis } from './basis.ts';

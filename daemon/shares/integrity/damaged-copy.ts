@@ -2,11 +2,11 @@
 // every timestamp as it was.
 import { constants, type FileHandle, unlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { FILE_NAME_BYTES_MAX } from '../../../codec/limits.ts';
 import { FOR_SYNC, syncDirectory } from '../../../codec/system/durable.ts';
-import { datedName } from '../../system/dated-name.ts';
+import { conflictName } from '../../folder/core/conflict-name.ts';
 import { DirectoryHandle } from '../../system/directory-handle.ts';
 import { fileError } from '../../system/disk-error.ts';
+import { localDate } from '../../system/local-date.ts';
 
 const COPY_SIZE = 1024 * 1024;
 /** The unit in which a disk loses data. */
@@ -37,8 +37,9 @@ export async function saveDamagedCopy(
     const { size } = await handle.stat();
     const directory = await DirectoryHandle.open(dirname(sharePath));
     try {
-      for (let number = 1; ; number++) {
-        name = datedName(wanted, { userId: 'damaged', changedAt: new Date(), number }, fits);
+      const author = { userId: 'damaged', date: localDate(Date.now()) };
+      for (const tried = new Set<string>(); ; tried.add(name)) {
+        name = conflictName(wanted, author, (candidate) => tried.has(candidate));
         const copy = await create(directory, name);
         if (copy) await fill(copy, handle, () => unlink(directory.at(name)));
         if (copy || (await holds(directory, name, size, doomed))) break;
@@ -75,10 +76,6 @@ async function holds(directory: DirectoryHandle, name: string, sizeBytes: number
   } finally {
     await copy.close();
   }
-}
-
-function fits(name: string): boolean {
-  return Buffer.byteLength(name) <= FILE_NAME_BYTES_MAX;
 }
 
 /** null if the name is taken. */

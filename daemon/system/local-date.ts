@@ -1,0 +1,7 @@
+// Dates in the names of files.
+
+/** YYYY-MM-DD in this computer's time zone. */
+export function localDate(unixMs: number): string {
+  const at = new Date(unixMs);
+  return [at.getFullYear(), at.getMonth() + 1, at.getDate()].map((part) => String(part).padStart(2, '0')).join('-');
+}
