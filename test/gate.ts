@@ -234,7 +234,7 @@ function judge(exit: Exit, limitMs: number, file: string) {
 function sourceProblems(source: string): string[] {
   const problems: string[] = [];
   const suites = [...source.matchAll(/= suite(?:<[^\n]*>)?\(/g)].length;
-  const runs = [...source.matchAll(/^\s*[\w.]+\.run\(\);?$/gm)].length;
+  const runs = [...source.matchAll(/^\s*[\w.]+\.run\(\);?$|^runSideBySide\(/gm)].length;
   if (runs < Math.max(1, suites)) problems.push(`${suites} suites, but ${runs} are run: .run() is missing`);
   if (/^\s*\w+\.only\(/m.test(source)) problems.push('a .only is left');
   return problems;

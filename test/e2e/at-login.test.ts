@@ -125,7 +125,7 @@ test(
     await user.mt('daemon', 'start');
     await user.mt('create_user', 'ann', 'pw');
     await user.mt('login', 'ann', 'pw');
-    await user.mt('create_group', 'lab');
+    await user.mt('create_group', 'lab', '--team');
     const answering = async (answer: string, ...args: string[]) => {
       const running = user.atTerminal(...args);
       await running.shows(QUESTION);
