@@ -82,6 +82,8 @@ export const commitEntries = {
   hold: batchOf(sha256Schema),
   /** Contents that this daemon no longer has. No entry ends because of that. */
   release: batchOf(sha256Schema),
+  /** The released files still exist, but are ignored: no earlier version becomes current in their place. */
+  ignored: v.optional(v.literal(true)),
   /** As `release`, but only if `others` other daemons have the content, one of them online; at least one for a current version. */
   evict: batchOf(v.strictObject({ hash: sha256Schema, others: countSchema })),
 };
@@ -168,6 +170,8 @@ export const treeReads = {
       revision: countSchema,
       /** Removals up to this revision are forgotten: a reader whose `since` is older starts again from 0. */
       horizon: countSchema,
+      /** The log index at which the caller's user joined. When it changes, the trackers have forgotten that user's folders and copies. */
+      joined: countSchema,
       /** Only on the first page. */
       settings: v.nullable(groupSettingsSchema),
       changes: v.array(changeSchema),
@@ -185,7 +189,11 @@ export const treeReads = {
   /** What the group knows of each content: 0 if nothing, null if it is a current version, else when it was last replaced or removed (Unix ms). */
   check_contents: {
     params: v.strictObject({ ...ofGroup, hashes: batchOf(sha256Schema) }),
-    result: v.strictObject({ retired_at: v.array(v.nullable(countSchema)) }),
+    result: v.strictObject({
+      retired_at: v.array(v.nullable(countSchema)),
+      /** No daemon has it as any version, online or not. */
+      lost: v.array(v.boolean()),
+    }),
   },
   /** The computers that sync or keep the group. A daemon of an older release has `applied` null. */
   list_devices: {

@@ -11,7 +11,8 @@ export type LoggedStep = Payloads['commit']['steps'][number];
 export function payloadOfCommit(commit: Omit<Commit, 'epoch'>): Payloads['commit'] {
   const { group_id, created_at, folder, steps, hold, release, evict } = commit;
   const report = { ...folder, name: printable(folder.name) };
-  return { group_id, created_at, folder: report, steps: steps.map(logged), hold, release, evict };
+  const payload = { group_id, created_at, folder: report, steps: steps.map(logged), hold, release, evict };
+  return commit.ignored ? { ...payload, ignored: true } : payload;
 }
 
 function logged(step: CommitStep): LoggedStep {

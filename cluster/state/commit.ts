@@ -136,7 +136,7 @@ function applyHoldings(tx: Transaction, group: Group, daemon: Daemon, commit: Co
   }
   // After all releases, so that no version is chosen that the same commit releases.
   const lost = [...new Set(commit.release.map(toHex))].flatMap((hash) => release(tx, group, daemon, hash));
-  if (commit.folder.mode !== 'two-way') return kept;
+  if (commit.folder.mode !== 'two-way' || commit.ignored) return kept;
   for (const file of lost) if (fallBack(tx, file, daemon.user)) publishers.add(file.publisher);
   return kept;
 }

@@ -9,7 +9,7 @@ import { fromHex, toHex } from './bytes.ts';
 import { requireFile, requireGroup, requireMember, requireMemberNamed } from './guards.ts';
 import { fallBack, inheritHolders, shareLimitOf, shareWhole } from './holding.ts';
 import { hasMetadataRoom, makeMetadataRoom, requireMetadataRoom } from './metadata-room.ts';
-import { requirePlace } from './places.ts';
+import { requireNoFileAbove, requirePlace } from './places.ts';
 import { type Attributes, type Content, type Daemon, File, type Group, Share, type User } from './records.ts';
 import { changeFile, unretireFile } from './retired.ts';
 import type { State } from './state.ts';
@@ -126,6 +126,7 @@ export const fileRules = {
     }
     const { publisher } = listed ?? target;
     requireMetadataRoom(tx.state, publisher, target.content, listed);
+    if (!listed) requireNoFileAbove(group, file_name);
     if (!listed) requirePlace(tx.state, group, file_name);
     if (target.removed) bringBack(tx.state, target);
     const file =
@@ -238,7 +239,8 @@ export function endShare(tx: Transaction, share: Share, how: 'stopped' | 'droppe
   if (file.completeCount > 0 || (!share.complete && tx.state.version >= TREE_SINCE)) return;
   if (how === 'dropped' && file.mtime !== null) return;
   if (how === 'left' && fallBack(tx, file, share.daemon.user)) return;
-  dropAndPrune(tx, file, 'last_share');
+  // Nobody deleted what leaves with a member, so that member's folder may publish it again.
+  dropAndPrune(tx, file, 'last_share', how === 'left');
 }
 
 /** The change feed names the publisher of a current version. */
@@ -263,15 +265,16 @@ function remove(tx: Transaction, file: File, daemon: Daemon): void {
 }
 
 /** A commit removes directories with steps of their own; the other commands have none. */
-function dropAndPrune(tx: Transaction, file: File, reason: 'removed' | 'last_share'): void {
-  dropFile(tx, file, reason);
+function dropAndPrune(tx: Transaction, file: File, reason: 'removed' | 'last_share', isLost = false): void {
+  dropFile(tx, file, reason, isLost);
   if (file.group.tree !== null) pruneParents(tx.state, file.group.tree, pathOfFileName(file.name));
 }
 
-export function dropFile(tx: Transaction, file: File, reason: 'removed' | 'last_share'): void {
+/** @param isLost its content does not become a past content of the path. */
+export function dropFile(tx: Transaction, file: File, reason: 'removed' | 'last_share', isLost = false): void {
   const { version } = file;
   const entry = entryOf(file);
-  if (entry !== undefined) removeEntry(tx.state, entry, file.content.manifestHash);
+  if (entry !== undefined) removeEntry(tx.state, entry, isLost ? '' : file.content.manifestHash);
   if (tx.state.version >= VERSIONS_SINCE) retire(tx.state, file);
   else tx.state.removeFile(file);
   const manifest_hash = fromHex(file.content.manifestHash);

@@ -29,6 +29,17 @@ export function requirePlace({ policy, entryCount }: State, { id, tree }: Group,
   );
 }
 
+/** No folder could hold both a restored file and a file with the name of one of its directories. @throws MtError FILE_EXISTS */
+export function requireNoFileAbove({ id, tree }: Group, name: string): void {
+  const entry = tree && nearestEntry(tree, parentOf(pathOfFileName(name)));
+  if (entry?.kind !== 'file') return;
+  throw new MtError(
+    'FILE_EXISTS',
+    `"${entry.path}" is a file in ${id}, not a directory`,
+    'Rename or remove that file first.',
+  );
+}
+
 /** The entry at the path, or else that of its nearest ancestor. */
 function nearestEntry(tree: Tree, path: string): Entry | undefined {
   return path === '' ? undefined : (tree.entries.get(path) ?? nearestEntry(tree, parentOf(path)));

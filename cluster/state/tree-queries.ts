@@ -4,7 +4,7 @@ import { PAGE_ITEMS_MAX } from '../../codec/limits.ts';
 import type { Change, GroupSettings } from '../../codec/tree-rpc.ts';
 import { fromHex, toHex } from './bytes.ts';
 import { receives } from './folders.ts';
-import { requireSession, requireTreeRules } from './guards.ts';
+import { requireMember, requireSession, requireTreeRules } from './guards.ts';
 import { hasPast, NO_CONTENT } from './past-contents.ts';
 import { membersGroup, noTree, type OfGroup, type TreeSizeOf } from './queries.ts';
 import type { Group } from './records.ts';
@@ -41,7 +41,8 @@ export function changes(
     rows.push(changeOf(entry, treeSizeOf));
   }
   const settings = after === null ? settingsOf(group) : null;
-  return { revision: tree?.revision ?? 0, horizon: tree?.horizon ?? 0, settings, changes: rows, next };
+  const { joined } = requireMember(group, requireSession(state, actor).daemon.user);
+  return { revision: tree?.revision ?? 0, horizon: tree?.horizon ?? 0, joined, settings, changes: rows, next };
 }
 
 /** A cursor names the first row of the next page. */
@@ -105,7 +106,16 @@ export function checkContents(
   };
   const hashes = params.hashes.map(toHex);
   const known = new Map([...new Set(hashes)].map((hash) => [hash, retiredAt(hash)]));
-  return { retired_at: hashes.map((hash) => known.get(hash) as number | null) };
+  const held = new Set([...known.keys()].filter((hash) => isHeld(group, hash)));
+  return {
+    retired_at: hashes.map((hash) => known.get(hash) as number | null),
+    lost: hashes.map((hash) => !held.has(hash)),
+  };
+}
+
+function isHeld(group: Group, hash: string): boolean {
+  for (const { completeCount } of filesWith(group, hash)) if (completeCount > 0) return true;
+  return false;
 }
 
 /** Every daemon with a receiving folder is a keeper, so the keepers are the devices. @param nowMs when those online were last seen. */

@@ -146,7 +146,7 @@ export function createFileEntry(state: State, file: File, author: User | null, o
 
 /**
  * Leaves a tombstone. A file that has descendants, which the older commands allow, leaves a directory.
- * @param content what the path held: a manifest hash in hex, or NO_CONTENT.
+ * @param content what the path held: a manifest hash in hex, or NO_CONTENT; '' records nothing.
  */
 export function removeEntry(state: State, entry: Entry, content: string): void {
   const { tree, path } = entry;

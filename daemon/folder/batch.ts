@@ -122,8 +122,11 @@ class Batch {
   }
 
   #rest(row: Row, { state, forget, rule }: Extract<Step, { op: 'rest' }>): void {
-    const marks = forget ? { spelling: row.marks.spelling, rule } : { ...row.marks, rule };
-    this.#parts.space.trees.update(row.path, { state, problem: null, marks, ...(forget && { base: null }) });
+    const { space } = this.#parts;
+    const isIgnored = forget && state === 'ignored' && row.remote !== null && row.local?.kind !== 'special';
+    const lastAgreed = isIgnored ? space.onIgnored(row) : undefined;
+    const marks = forget ? { spelling: row.marks.spelling, rule, lastAgreed } : { ...row.marks, rule };
+    space.trees.update(row.path, { state, problem: null, marks, ...(forget && { base: null }) });
   }
 
   #record(row: Row, base: Base | null): void {

@@ -5,12 +5,14 @@
 //   watcher ──▶ scanner ──▶ local ─┐                 ┌─▶ executor ──▶ disk, archive ◀── staging ◀── fetcher ◀── peers
 //                           base ──┼─▶ reconcile() ──┤
 //   trackers ──▶ feed ───▶ remote ─┘                 └─▶ publisher ──▶ commit ──▶ trackers
+
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { Archive } from './apply/archive.ts';
 import { type CommitPorts, Committer, FolderCloned, NO_STEPS } from './apply/committer.ts';
 import { Evictor } from './apply/evictor.ts';
 import { Executor } from './apply/executor.ts';
 import { Fetcher, type FetchPorts } from './apply/fetcher.ts';
+import { resolveLost } from './apply/lost-versions.ts';
 import { Preconditions } from './apply/preconditions.ts';
 import { Publisher } from './apply/publisher.ts';
 import { type BatchParts, runBatch } from './batch.ts';
@@ -340,7 +342,8 @@ export class Engine {
     const { fetcher } = this.parts;
     // The remote tree is durable before a step installs any of it, so that a crashed run's files can be recognised.
     if (trees.isRemoteChanged) await space.checkpoint();
-    fetcher.collect();
+    const sourceless = fetcher.collect();
+    if (this.#settings.mode === 'two-way') await resolveLost(space, this.parts.trackers, sourceless);
     if (!trees.has('dirty') && this.#wokenAt !== trees.changeCount) {
       this.#wokenAt = trees.changeCount;
       trees.wake(WAITING);

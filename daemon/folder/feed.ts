@@ -32,11 +32,12 @@ export async function readFeed(space: Workspace, trackers: FolderTrackers, group
     const page = await trackers.changes(since, after);
     const madeAt = db.progress.settings?.created_at ?? groupMadeAt;
     if (page.settings && madeAt !== null && page.settings.created_at !== madeAt) throw new GroupReplaced(space.groupId);
-    const isNewEpoch = db.progress.epoch !== null && page.epoch !== db.progress.epoch;
-    if (isNewEpoch) await distrustEpoch(space);
-    db.progress.epoch = page.epoch;
+    const { epoch, joined } = db.progress;
+    const isForgotten = epoch !== null && (page.epoch !== epoch || page.joined !== joined);
+    if (isForgotten) await distrustGroup(space);
+    Object.assign(db.progress, { epoch: page.epoch, joined: page.joined });
     const isFirstOfLoad = since === 0 && after === null;
-    if (!isFirstOfLoad && (isNewEpoch || page.horizon > needed)) {
+    if (!isFirstOfLoad && (isForgotten || page.horizon > needed)) {
       db.progress.revision = 0;
       [since, after] = [0, null];
       continue;
@@ -80,10 +81,15 @@ async function forgetRemote(space: Workspace): Promise<void> {
   }
 }
 
-/** The trackers were recovered from a backup. Nothing is deleted on either side until they have been asked about it. */
-async function distrustEpoch(space: Workspace): Promise<void> {
+/**
+ * The group may have lost files that nobody deleted: the trackers were recovered from a backup, or the user left and took the only copies
+ * along. Nothing is deleted on either side until the trackers have been asked about it.
+ */
+async function distrustGroup(space: Workspace): Promise<void> {
   const { db, trees, archived, clock } = space;
   Object.assign(db.progress, { revision: 0, intent: null, applied: 0, reported: '', token: 0 });
+  // A crashed run may have installed files that no row knows yet.
+  db.progress.firstScan ??= 'new';
   for (const row of trees.below('')) {
     const marks = { ...row.marks, incoming: undefined, ...(row.local && { unverified: true as const }) };
     trees.update(row.path, { base: row.base && unconfirmed(row.base), remote: null, marks, state: 'dirty' });

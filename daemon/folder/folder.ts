@@ -148,6 +148,8 @@ export class Folder {
         this.#record = record;
         if (isNamed && record.movingFrom) await this.#markNewRoot();
         engine.configure(settingsOf(record, nested));
+        // The other directory may be an incomplete copy, whose missing files nobody deleted.
+        if (record.path !== before.record.path || record.inode !== before.record.inode) engine.unconfirmBases();
         if (isNamed) await engine.accept();
         this.keeper.configure();
       });
@@ -309,6 +311,7 @@ function trackersOf(client: TrackerClient, group_id: string, signal: AbortSignal
     changes: (since, after) => client.read('changes', { group_id, since, after }, call),
     commit: (commit) => client.command('commit', { group_id, ...commit }, call),
     checkPast: async (items) => (await client.read('check_past', { group_id, items }, call)).past,
+    checkLost: async (hashes) => (await client.read('check_contents', { group_id, hashes }, call)).lost,
     checkContents: async (hashes) => (await client.read('check_contents', { group_id, hashes }, call)).retired_at,
   };
 }

@@ -8,6 +8,7 @@ import type { Mode } from './core/steps.ts';
 
 /** The folder's private directory. It holds a marker, a staging area and an archive for each group. */
 export const PRIVATE_DIRECTORY = '.mt-kept';
+export const GIT_EXCLUSION = `${PRIVATE_DIRECTORY}/.gitignore`;
 /** Temporary files of a move to another file system. */
 export const TEMPORARY_PREFIX = '.mt-tmp-';
 
@@ -58,8 +59,8 @@ export class IgnoreRules {
 
   /** The rule that excludes the path or one of its ancestors. */
   ignoredBy(path: string, isDirectory: boolean): string | null {
-    const fixed = FIXED_NAME.exec(path.replaceAll(INVISIBLE, ''));
-    if (fixed) return fixed[1] ? '.git' : fixed[2] ? PRIVATE_DIRECTORY : `${TEMPORARY_PREFIX}*`;
+    const fixed = fixedRuleOf(path);
+    if (fixed) return fixed;
     const { isDeep, nested } = this.#sources;
     if (!isDeep && (isDirectory || path.includes('/'))) return '--no-subdirectories';
     if (nested.some((root) => root === path || isBelow(path, root))) return 'another synced, kept or watched directory';
@@ -75,6 +76,12 @@ export class IgnoreRules {
     this.#matcher = ignore({ ignorecase: false, allowRelativePaths: true }).add(patterns);
     return this.#matcher;
   }
+}
+
+/** The fixed rule that excludes the path or one of its ancestors. */
+export function fixedRuleOf(path: string): string | null {
+  const fixed = FIXED_NAME.exec(path.replaceAll(INVISIBLE, ''));
+  return fixed && (fixed[1] ? '.git' : fixed[2] ? PRIVATE_DIRECTORY : `${TEMPORARY_PREFIX}*`);
 }
 
 /** A keeper holds whatever members shared on purpose, such as `notes.tmp`, but takes no hidden directory outside a team group. */

@@ -13,7 +13,7 @@ import type { Mode } from './core/steps.ts';
 import type { Folder } from './folder.ts';
 import { type Folders, pathWithin } from './folders.ts';
 import { rulesOf } from './policy.ts';
-import { hasMarker, requireMovable } from './relocate.ts';
+import { hasFilesApartFrom, hasMarker, requireMovable } from './relocate.ts';
 import { countSubdirectories, requireDirectory, requireWritableDirectory } from './root.ts';
 import type { FolderRecord, MoveSource } from './store/folder-records.ts';
 
@@ -30,6 +30,8 @@ export interface SyncChange {
   readonly selection: Selection | null;
   readonly isPaused: boolean | null;
 }
+
+type Sharing = Partial<FolderRecord> & Pick<FolderRecord, 'groupId' | 'path' | 'mode'>;
 
 export class Modes {
   readonly #folders: Folders;
@@ -51,16 +53,13 @@ export class Modes {
     return this.#folders.inTurn(async () => {
       if (typed === null) {
         const folder = this.requireReceiver(groupId);
+        this.#requireOwnEvictions({ ...folder.record, ...change });
         await this.#folders.update(folder, change);
         return { folder, isNew: false };
       }
       const group = await this.#enterGroup(groupId, wait);
       const known = this.#folders.receiver(groupId);
-      if (
-        known &&
-        hasMarker(known.record.path, known.record) &&
-        known.record.path !== (await realpath(typed).catch(() => typed))
-      ) {
+      if (known && hasFilesApartFrom(known.record.path, await realpath(typed).catch(() => typed), known.record)) {
         throw new MtError(
           'INVALID_ARGUMENT',
           `The files of ${groupId} are kept in ${known.record.path} already`,
@@ -201,6 +200,7 @@ export class Modes {
     moved?: Folder,
   ): Promise<Folder> {
     const there = this.#at(groupId, path);
+    this.#requireOwnEvictions({ ...(moved ?? there)?.record, groupId, path, ...change });
     const replaced = moved && there !== moved ? there : undefined;
     const inherited = replaced?.engine.space.contents.hashes() ?? [];
     if (replaced) await this.#folders.remove(replaced);
@@ -228,7 +228,8 @@ export class Modes {
   #moveSource(folder: Folder, to: string): MoveSource | null {
     const { record } = folder;
     const pending = record.movingFrom && hasMarker(record.movingFrom.path, record) ? record.movingFrom : null;
-    if (record.path === to || !hasMarker(record.path, record)) return pending?.path === to ? null : pending;
+    if (!hasFilesApartFrom(record.path, to, record))
+      return pending && hasFilesApartFrom(pending.path, to, record) ? pending : null;
     if (pending && pending.path !== to) {
       throw new MtError(
         'INVALID_ARGUMENT',
@@ -239,6 +240,22 @@ export class Modes {
     const others = this.#folders.all.flatMap((other) => (other === folder ? [] : other.record));
     if (!pending) requireMovable(folder, to, others);
     return { path: record.path, inode: String(record.inode), isWhole: pending?.isWhole ?? record.mode === 'two-way' };
+  }
+
+  /** A file that one group evicts from a directory would look deleted to another group that is synced there. @throws MtError */
+  #requireOwnEvictions(wanted: Sharing): void {
+    const evicts = ({ selection, keep }: Sharing): boolean =>
+      Boolean(selection?.only.length || selection?.skip.length) || (keep?.roomBytes ?? keep?.copies ?? null) !== null;
+    const other = this.#folders.all.find(({ record }) => {
+      if (!record.isActive || record.groupId === wanted.groupId || record.path !== wanted.path) return false;
+      return (evicts(wanted) && record.mode === 'two-way') || (evicts(record) && wanted.mode === 'two-way');
+    });
+    if (!other) return;
+    throw new MtError(
+      'INVALID_ARGUMENT',
+      `${wanted.path} is in use for ${other.record.groupId} too, so a file that one group leaves out would be deleted in the other`,
+      'Give each group a directory of its own, or do without --only, --skip, --room and --copies.',
+    );
   }
 
   #at(groupId: string, path: string): Folder | undefined {

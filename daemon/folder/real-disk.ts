@@ -20,7 +20,7 @@ import { Descent, DirectoryHandle, type DirectoryIdentity } from '../system/dire
 import { isLocal } from '../system/local-disks.ts';
 import { mayBePlanted, planted } from '../system/other-users.ts';
 import { type Attributes, type Disk, errnoOf, RootChanged, type Stat } from './disk.ts';
-import { PRIVATE_DIRECTORY, TEMPORARY_PREFIX } from './ignore.ts';
+import { GIT_EXCLUSION, PRIVATE_DIRECTORY, TEMPORARY_PREFIX } from './ignore.ts';
 import type { Watcher } from './scan/watcher.ts';
 import { join } from './workspace.ts';
 
@@ -90,6 +90,7 @@ export class RealDisk implements Disk {
       const { dev } = await held.handle.stat({ bigint: true });
       this.isLocal = await isLocal(held.root);
       this.release();
+      if (this.#root) this.#watcher.onRootReplaced();
       this.#root = { path: held.path, inode: held.inode, device: dev };
     } finally {
       await held.close();
@@ -194,7 +195,10 @@ export class RealDisk implements Disk {
 
   makeDirectory(path: string): void {
     fs.mkdirSync(this.#at(path));
-    if (path === PRIVATE_DIRECTORY) hideDirectory(`${this.root}/${path}`);
+    if (path !== PRIVATE_DIRECTORY) return;
+    hideDirectory(`${this.root}/${path}`);
+    // In a git work tree, `git add -A` would commit the archive and `git clean` would delete it.
+    ifSupported(() => this.write(GIT_EXCLUSION, Buffer.from('*\n')));
   }
 
   makeLink(path: string, target: string): void {
@@ -393,17 +397,19 @@ function ifSupported(change: () => void): void {
   }
 }
 
-/** Moves a file to another volume. The source goes only once the copy is durable, and only if nobody wrote to it meanwhile. */
+/** Moves a file to another volume. The source goes only once the copy is durable, and only if nobody wrote to either name meanwhile. */
 function copyAcross(source: string, target: string): void {
   const directory = parentOf(target);
   const temporary = `${directory}/${TEMPORARY_PREFIX}${randomBytes(8).toString('hex')}`;
   const before = fs.lstatSync(source, { bigint: true });
+  const changedAt = (): bigint | undefined => fs.lstatSync(target, { bigint: true, throwIfNoEntry: false })?.ctimeNs;
+  const targetBefore = changedAt();
   try {
     fs.copyFileSync(source, temporary, fs.constants.COPYFILE_EXCL);
     ifSupported(() => fs.utimesSync(temporary, Date.now() / 1000, (Number(before.mtimeNs / 1000n) + 0.5) / 1e6));
     syncFileSync(temporary);
     const after = fs.lstatSync(source, { bigint: true });
-    if (after.ctimeNs !== before.ctimeNs || after.ino !== before.ino) {
+    if (after.ctimeNs !== before.ctimeNs || after.ino !== before.ino || changedAt() !== targetBefore) {
       throw Object.assign(new Error('the file changed while it was copied'), { code: 'EBUSY' });
     }
     fs.renameSync(temporary, target);

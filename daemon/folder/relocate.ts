@@ -2,18 +2,20 @@
 // done, so it resumes after a crash. The base moves with the files, and no absence is published afterwards.
 //
 //   marker in the new root ──▶ move or copy each entry ──▶ store the new stamps ──▶ delete what was copied ──▶ remove the old marker
-import { existsSync, lstatSync, readdirSync, rmdirSync } from 'node:fs';
+import { randomUUID } from 'node:crypto';
+import { existsSync, lstatSync, readdirSync, rmdirSync, statSync, unlinkSync, writeFileSync } from 'node:fs';
 import { join as joinPath } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
 import { parentOf } from '../../codec/group-path.ts';
 import { shellWord } from '../../codec/system/shell-word.ts';
+import { fileError } from '../system/disk-error.ts';
 import { conflictName } from './core/conflict-name.ts';
 import { isIdentical, isSame, type Local, mtimeMsOf, type Row } from './core/entries.ts';
 import { fileEntry, hasStamp, type Stat } from './disk.ts';
 import { FolderMissing } from './engine.ts';
 import type { Folder, FolderParts } from './folder.ts';
 import { pathWithin } from './folders.ts';
-import { PRIVATE_DIRECTORY } from './ignore.ts';
+import { GIT_EXCLUSION, PRIVATE_DIRECTORY, TEMPORARY_PREFIX } from './ignore.ts';
 import { RealDisk } from './real-disk.ts';
 import { Mover } from './relocate-files.ts';
 import { bundleStamp } from './scan/bundle-stamp.ts';
@@ -24,6 +26,24 @@ import { join, type Workspace } from './workspace.ts';
 /** Whether a directory has the folder's marker. */
 export function hasMarker(path: string, { groupId, id }: FolderRecord): boolean {
   return existsSync(joinPath(path, markerPath(groupId, id)));
+}
+
+/** Whether `path` has the folder's marker and is not `other` under a second name: a link, a bind mount, or another mount of one share. */
+export function hasFilesApartFrom(path: string, other: string, record: FolderRecord): boolean {
+  if (path === other || !hasMarker(path, record)) return false;
+  if (!hasMarker(other, record)) return true;
+  const [first, second] = [statSync(path, { bigint: true }), statSync(other, { bigint: true })];
+  if (first.dev === second.dev) return first.ino !== second.ino;
+  // Two mounts of one share have different device numbers, so only a new file can tell.
+  const probe = joinPath(PRIVATE_DIRECTORY, `${TEMPORARY_PREFIX}${randomUUID()}`);
+  try {
+    writeFileSync(joinPath(other, probe), '', { flag: 'wx' });
+    return !existsSync(joinPath(path, probe));
+  } catch (error) {
+    throw fileError(error, other);
+  } finally {
+    attempt(() => unlinkSync(joinPath(other, probe)));
+  }
 }
 
 /** @param others the user's other folders. @throws MtError if the move would take their files, or mix the folder with itself. */
@@ -86,7 +106,7 @@ export class Relocation {
   async run(): Promise<void> {
     const { record } = this.#folder;
     if (!hasMarker(record.path, record)) throw new FolderMissing();
-    if (!hasMarker(this.#from.path, record)) {
+    if (!hasFilesApartFrom(this.#from.path, record.path, record)) {
       throw new MtError(
         'PATH_NOT_FOUND',
         `The directory ${this.#from.path} went missing while its files were being moved`,
@@ -120,7 +140,11 @@ export class Relocation {
     await this.#parts.transfers.discardStaging(`${source.root}/${stagingDirectory}`, new Set()).catch(() => {});
     attempt(() => source.removeTree(stagingDirectory));
     attempt(() => source.unlink(markerPath(record.groupId, record.id)));
-    for (const path of [archiveDirectory, PRIVATE_DIRECTORY]) attempt(() => source.removeDirectory(path));
+    attempt(() => source.removeDirectory(archiveDirectory));
+    attempt(() => {
+      if (source.list(PRIVATE_DIRECTORY).length === 1) source.unlink(GIT_EXCLUSION);
+    });
+    attempt(() => source.removeDirectory(PRIVATE_DIRECTORY));
     source.release();
     // Inside the folder, the empty directory would be published.
     if (pathWithin(record.path, source.root) !== null) attempt(() => rmdirSync(source.root));

@@ -40,7 +40,7 @@ export interface FolderStatus extends FolderRow {
 
 /** Only a person can solve it. The others end when another computer comes online. */
 export function needsPerson({ retry, code }: Problem): boolean {
-  return retry !== 'source' && code !== 'LAST_COPY';
+  return code === 'NO_COPY' || (retry !== 'source' && code !== 'LAST_COPY');
 }
 
 export function statusOf(folder: Folder, probe: Probe): FolderStatus {

@@ -61,6 +61,8 @@ class Wait {
     folder.change(rescan).catch(() => {});
     let target: number | MtError = await this.#revision();
     for (let isFirst = true; ; isFirst = false) {
+      const { isActive, groupId } = folder.record;
+      if (!isActive) throw new MtError('CANCELLED', `The folder of ${groupId} was ended before it was up to date`);
       // Counting rows costs as much as there are pending ones, so it waits until the folder comes to rest.
       const isResting = !folder.isBusy && scanCount !== Number.POSITIVE_INFINITY;
       if (typeof target !== 'number' && !isFirst) target = await this.#revision();

@@ -3,6 +3,7 @@
 import { parentOf } from '../../codec/group-path.ts';
 import { localDate } from '../system/local-date.ts';
 import type { ConflictAuthor } from './core/conflict-name.ts';
+import type { Row } from './core/entries.ts';
 import type { Policy } from './core/steps.ts';
 import type { Disk } from './disk.ts';
 import { PRIVATE_DIRECTORY } from './ignore.ts';
@@ -98,6 +99,13 @@ export class Workspace {
 
   conflictAuthor(userId = this.userId): ConflictAuthor {
     return { userId, date: localDate(this.clock.wallMs()) };
+  }
+
+  /** A row loses its base because it is ignored. @returns its mark `lastAgreed`. */
+  onIgnored({ base, marks }: Row): string | undefined {
+    if (base?.remote.kind !== 'file') return marks.lastAgreed;
+    this.db.progress.isIgnoring = true;
+    return base.remote.content;
   }
 
   /** The entry at this disk path, or its absence, must be durable before the next checkpoint stores a base that relies on it. */

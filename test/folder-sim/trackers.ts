@@ -94,6 +94,7 @@ export class Trackers {
       changes: (since, after) => call(() => this.#page(computer, since, after)),
       commit: (commit) => call(() => this.#commit(computer, { ...G, ...commit }), true),
       checkPast: (items) => call(() => checkPast(world.state, actor(), { ...G, items }).past),
+      checkLost: (hashes) => call(() => checkContents(world.state, actor(), { ...G, hashes }).lost),
       checkContents: (hashes) => call(() => checkContents(world.state, actor(), { ...G, hashes }).retired_at),
     };
   }

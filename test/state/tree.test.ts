@@ -60,6 +60,7 @@ test('a commit and the reads work on a state without a server', () => {
   assert.equal(changes(state, actor, { ...G, since: 0, after: null }), {
     revision,
     horizon: 0,
+    joined: state.groups.get('g')!.members.get('alice')!.joined,
     settings: { created_at: START_MS, owner: 'alice', team: true, everyone_edits: true, rules: [] },
     changes: [
       { path: 'docs', kind: 'directory', id: 1, ...common, ...directory },
@@ -70,7 +71,10 @@ test('a commit and the reads work on a state without a server', () => {
   assert.equal(checkPast(state, actor, { ...G, items: [{ path: 'docs/a.txt', hash: hashOf('a') }] }), {
     past: [false],
   });
-  assert.equal(checkContents(state, actor, { ...G, hashes: [hashOf('a'), hashOf('b')] }), { retired_at: [null, 0] });
+  assert.equal(checkContents(state, actor, { ...G, hashes: [hashOf('a'), hashOf('b')] }), {
+    retired_at: [null, 0],
+    lost: [false, true],
+  });
   assert.equal(listDevices(state, actor, G), {
     revision,
     devices: [{ user_id: 'alice', name: 'laptop', is_caller: true, online: true, applied: 0, last_seen: START_MS }],

@@ -82,6 +82,7 @@ export class Committer {
         contents.unclaim(hash);
         if (!this.#ports.usesManifest(hash)) contents.delete(hash);
       }
+      if (contents.claims(1).length === 0) delete db.progress.isIgnoring;
       this.#apply(batch.effects, result.revision);
     } else if (result.outcome === 'other_token') {
       this.#takeOver(result.token);
@@ -114,7 +115,14 @@ export class Committer {
     const { epoch, settings, token: previous, applied } = db.progress;
     disk.release();
     const folder = { id, mode: mode(), name, previous, next, applied };
-    const result = await trackers.commit({ epoch: epoch!, created_at: settings!.created_at, folder, ...body });
+    const ignored = db.progress.isIgnoring && { ignored: true as const };
+    const result = await trackers.commit({
+      epoch: epoch!,
+      created_at: settings!.created_at,
+      folder,
+      ...body,
+      ...ignored,
+    });
     if (result.outcome !== 'applied') return result;
     db.progress.token = next;
     // The membership has ended in between, and with it everything that the trackers knew of this folder.

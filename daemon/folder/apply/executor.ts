@@ -2,7 +2,7 @@
 // name that it has not archived, and records the result in the trees.
 import { MtError } from '../../../codec/errors.ts';
 import { parentOf } from '../../../codec/group-path.ts';
-import { hasContent, type Local, NO_LOCAL, type Row } from '../core/entries.ts';
+import { hasContent, isIdentical, type Local, NO_LOCAL, type Row } from '../core/entries.ts';
 import { MESSAGES } from '../core/messages.ts';
 import type { Displace, LocalStep } from '../core/steps.ts';
 import { directoryEntry, errnoOf, fileEntry, linkEntry, StaleScan, type Stat } from '../disk.ts';
@@ -48,7 +48,7 @@ export class Executor {
 
   #pull(row: Row, displace: Displace): boolean {
     const { trees, disk, contents } = this.#space;
-    const { fetcher, archive, scanner } = this.#parts;
+    const { fetcher, scanner } = this.#parts;
     const { path } = row;
     const staged = hasContent(row.remote) ? fetcher.take(row) : null;
     if (hasContent(row.remote) && !staged) return false;
@@ -61,7 +61,7 @@ export class Executor {
     }
     const expected = staged && this.#statStaged(path, staged);
     if (isUpdate && displace === 'archive') {
-      archive.replace(row, staged!.diskPath);
+      this.#replace(row, staged!);
     } else {
       if (row.local && displace === 'archive') this.#remove(row);
       else if (row.local) this.#makeConflictCopy(row, displace === 'unshared');
@@ -78,6 +78,19 @@ export class Executor {
     if (local.kind === 'bundle') scanner.request(path);
     if (local.kind === 'directory') this.#watchNew(path);
     return true;
+  }
+
+  /** A failed attempt changes the file's ctime. Unless that is recorded, the next scan takes it for an edit and hides the failure. */
+  #replace(row: Row, { diskPath }: Staged): void {
+    try {
+      this.#parts.archive.replace(row, diskPath);
+    } catch (error) {
+      if (error instanceof StaleScan || !isIdentical(row.local, row.base?.local ?? null)) throw error;
+      const local = this.#restamp(row.path, row.local!);
+      if (local.inode === row.local!.inode)
+        this.#space.trees.update(row.path, { local, base: { ...row.base!, local } });
+      throw error;
+    }
   }
 
   #watchNew(path: string): void {
@@ -200,9 +213,11 @@ export class Executor {
     const { disk, trees } = this.#space;
     const diskPath = this.#space.diskPath(row.path);
     const { kind } = row.local!;
+    // The trackers may have forgotten the file while this computer was away, and this may be its last copy.
+    const isDeletion = !row.remote && this.#space.policy.mode === 'two-way';
     if (kind === 'directory') this.#removeDirectory(row.path, diskPath);
     else if (kind === 'link') disk.unlink(diskPath);
-    else this.#parts.archive.take(row, fate);
+    else this.#parts.archive.take(row, fate ?? (isDeletion ? 'exempt' : undefined));
     if (kind === 'directory' || kind === 'bundle') {
       disk.unwatch(diskPath, kind === 'bundle');
       this.#parts.preconditions.reset();

@@ -1,11 +1,15 @@
 // Fills the staging area in the background. Its queue is the rows in the states `queued` and `queued-large`. It never touches a file of
 // the folder: the executor installs what is staged.
+
 import { MtError, toMtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
+import { decodeTree } from '../../../codec/tree.ts';
+import { readTreeIndex } from '../../disk/tree/tree-index.ts';
 import { fileError, isErrno } from '../../system/disk-error.ts';
 import type { FetchedContent, FolderTransfers, StagedContent, WantedContent } from '../../transfer/folder-ports.ts';
-import { hasContent, isSame, type Remote, type Row } from '../core/entries.ts';
+import { hasContent, isSame, type Problem, type Remote, type Row } from '../core/entries.ts';
+import { fixedRuleOf } from '../ignore.ts';
 import { hashBytes } from '../scan/hasher.ts';
 import { makeDirectoryOnce } from '../scan/marker.ts';
 import { join, type Workspace } from '../workspace.ts';
@@ -37,6 +41,16 @@ interface Fetch {
   /** Of a large file. */
   readonly abort: AbortController | null;
   outcome: Staged | MtError | null;
+}
+
+/** Git runs hooks and commands that `.git` names, so no member may put one into another's synced folder. */
+class UnsyncableBundle extends MtError {
+  constructor(rule: string) {
+    super(
+      'FORBIDDEN',
+      `This shared directory contains ${rule}, which never syncs. Fetch it with mt download_file, and exclude it here with mt ignore`,
+    );
+  }
 }
 
 export class Fetcher {
@@ -91,9 +105,10 @@ export class Fetcher {
     this.#fetches.delete(path);
   }
 
-  /** Makes the rows of finished fetches dirty, or stores their errors. */
-  collect(): void {
+  /** Makes the rows of finished fetches dirty, or stores their errors. @returns the rows that found no source. */
+  collect(): Row[] {
     const { trees } = this.#space;
+    const sourceless: Row[] = [];
     for (const fetch of this.#finished.splice(0)) {
       const { path, outcome } = fetch;
       if (this.#fetches.get(path) !== fetch) {
@@ -101,12 +116,16 @@ export class Fetcher {
       } else if (outcome instanceof MtError) {
         this.#fetches.delete(path);
         const retry = ['DISK_FULL', 'PERMISSION', 'DISK_FAILED'].includes(outcome.code) ? 'disk' : 'source';
-        const problem = { code: outcome.code, message: outcome.message, retry } as const;
-        if (trees.get(path).state === 'fetching') trees.update(path, { state: 'problem', problem });
+        const { code, message } = outcome;
+        const problem: Problem = outcome instanceof UnsyncableBundle ? { code, message } : { code, message, retry };
+        if (trees.get(path).state !== 'fetching') continue;
+        const row = trees.update(path, { state: 'problem', problem });
+        if (code === 'NO_SEEDERS' && hasContent(row.remote)) sourceless.push(row);
       } else {
         trees.setState(path, 'dirty');
       }
     }
+    return sourceless;
   }
 
   /** Starts as many fetches as the limits allow. */
@@ -221,6 +240,11 @@ export class Fetcher {
     this.#hasLeftovers = true;
     const request = { ...this.#wanted(fetch), groupId, destination: `${this.#ports.root()}/${resumable}`, signal };
     const content = await this.#ports.transfers.fetchToStaging(request);
+    const rule = content.tree && this.#space.policy.mode === 'two-way' ? fixedRuleIn(content.tree) : null;
+    if (rule) {
+      disk.removeTree(resumable);
+      throw new UnsyncableBundle(rule);
+    }
     const diskPath = this.#newStagingPath();
     disk.rename(resumable, diskPath);
     if (!content.tree) this.#setAttributes(diskPath, fetch.remote, content);
@@ -250,6 +274,11 @@ export class Fetcher {
       // `prepare` deletes it at the next start.
     }
   }
+}
+
+function fixedRuleIn(treeIndex: Uint8Array): string | null {
+  const { entries } = decodeTree(readTreeIndex(treeIndex).document);
+  return entries.map(({ path }) => fixedRuleOf(path)).find((rule) => rule !== null) ?? null;
 }
 
 function isSmall({ kind, size }: Remote): boolean {

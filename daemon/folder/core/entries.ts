@@ -96,6 +96,8 @@ export interface Marks {
   readonly corrupt?: true | undefined;
   /** The `stopStamp` of an entry whose sharing the user ended with stop_share. */
   readonly stopped?: string | undefined;
+  /** The file content of the base that it had when it became ignored. If the group still has that, another local content is an edit. */
+  readonly lastAgreed?: string | undefined;
   /** The rule that makes it ignored. */
   readonly rule?: string | undefined;
 }

@@ -20,6 +20,7 @@ export const MESSAGES = {
   replaced: 'Somebody else published a newer version. To replace it with yours: mt upload_file --replace --force',
   removed:
     'It was removed from the group, or its sharing was stopped. It is shared again when it changes, or with mt upload_file',
+  lost: 'No computer has its current version any more. Put a copy here, or remove it with mt remove_file',
   otherFolderRule: 'another synced folder (if it no longer is one, delete its .mt-kept)',
   stoppedRule: 'mt stop_share',
   editedAtKeeper:

@@ -57,13 +57,21 @@ export function reconcile(row: Row, view: TreeView, policy: Policy): Step {
 }
 
 /** The base after the trackers answered whether an unverified local entry is an old copy. */
-export function baseAfterAsking({ base, local, remote }: Row, isPast: boolean): Base | null {
+export function baseAfterAsking({ base, local, remote, marks }: Row, isPast: boolean): Base | null {
   if (isPast) return { local: local!, remote: assumedRemote(local!) };
-  if (!base || !remote) return null;
+  if (!remote) return null;
+  const edited = baseOfEdit(remote);
+  if (!base)
+    return local!.kind === 'file' && remote.kind === 'file' && marks.lastAgreed === remote.content ? edited : null;
   if (isSame(base.remote, remote)) return base;
   // Only a base from another epoch gets here. If the group went back to an earlier version of this entry, it has lost the local one.
   const isLost = base.remote.id === remote.id && base.remote.version > remote.version;
-  return isLost ? { local: { ...NO_LOCAL, kind: remote.kind, content: remote.content }, remote } : null;
+  return isLost ? edited : null;
+}
+
+/** The base against which a local entry with another content is an edit of this remote one. */
+export function baseOfEdit(remote: Remote): Base {
+  return { local: { ...NO_LOCAL, kind: remote.kind, content: remote.content }, remote };
 }
 
 /** The step for a path that cannot or must not sync. */
@@ -258,7 +266,7 @@ function pull({ row, ancestors, view, policy }: Situation, displace: Displace): 
   const refusal = policy.nameProblem(row.path);
   if (refusal) return problem('INVALID_NAME', refusal);
   if (ancestors.some((ancestor) => ancestor.remote?.kind !== 'directory'))
-    return problem('FILE_EXISTS', MESSAGES.collision);
+    return { op: 'problem', problem: { code: 'FILE_EXISTS', message: MESSAGES.collision, retry: 'tracker' } };
   const parent = ancestors.find(({ local }) => local?.kind !== 'directory');
   if (parent) {
     // The user deleted or replaced the directory, and this entry keeps it alive.

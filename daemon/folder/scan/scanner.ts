@@ -177,7 +177,13 @@ export class Scanner {
       this.debounce.forget(child.path);
       // Ignoring publishes nothing, and neither does a link or a socket in a directory's place.
       const base = local?.kind === 'ignored' || local?.kind === 'special' ? null : child.base;
-      trees.update(child.path, { base, local: null, marks: { incoming: child.marks.incoming }, state: 'dirty' });
+      const lastAgreed = local?.kind === 'ignored' ? this.#space.onIgnored(child) : undefined;
+      trees.update(child.path, {
+        base,
+        local: null,
+        marks: { incoming: child.marks.incoming, lastAgreed },
+        state: 'dirty',
+      });
     }
   }
 

@@ -60,6 +60,12 @@ export class Watcher {
     }
   }
 
+  /** Another directory has taken the root's place. A scan of everything adds the watches again. */
+  onRootReplaced(): void {
+    this.remove('', true);
+    this.#onEvent('', true);
+  }
+
   close(): void {
     this.remove('', true);
     allWatchers.delete(this);

@@ -88,6 +88,8 @@ export interface Progress {
   generation: number;
   /** The cluster to which `revision` and the bases belong. */
   epoch: string | null;
+  /** As in the change feed: it tells one membership of the user from the next. */
+  joined?: number;
   /** The remote tree is complete as of this revision. 0: it is being loaded. */
   revision: number;
   settings: GroupSettings | null;
@@ -101,6 +103,8 @@ export interface Progress {
   firstScan: 'new' | 'restored' | null;
   /** The folder has ended and its directory is missing, so the trackers do not count its contents. */
   isWithdrawn?: true;
+  /** Some of the waiting claims release files that have become ignored, and that still exist. */
+  isIgnoring?: true;
   scrub?: ScrubCursor;
 }
 
