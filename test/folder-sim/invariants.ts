@@ -71,7 +71,8 @@ function requireNothingSilent(sim: Sim, computer: Computer): number {
   const existing = new Set(sim.computers.flatMap((other) => visibleEntries(other).map(([, { text }]) => hashOf(text))));
   const odd = rows.find(({ state, problem, remote }) => {
     // One user destroyed the only copy while another renamed the entry.
-    if (problem?.code === 'NO_COPY') return sim.scenario.isAlone || existing.has(remote!.content);
+    if (problem?.code === 'NO_COPY' || problem?.code === 'NO_SEEDERS')
+      return sim.scenario.isAlone || existing.has(remote!.content);
     if (problem) return !EXPECTED.includes(problem.message);
     return (
       !['synced', 'ignored', 'lingering'].includes(state) &&
