@@ -82,6 +82,7 @@ export class Engine {
       mode: () => (this.#settings.isActive ? this.#settings.mode : 'off'),
       holds: (hash) => this.holds(hash) || parts.isHeldElsewhere(hash),
       usesManifest: (hash) => holdings.has(hash),
+      onManifestMissing: (hash) => this.#rehash(hash),
     });
     const executorParts = { space, preconditions, scanner, fetcher, archive };
     this.parts = {
@@ -244,6 +245,16 @@ export class Engine {
         trees.update(row.path, { base: null, local: null, state: 'dirty' });
       db.progress.firstScan = 'new';
     }
+  }
+
+  /** Without its stamp, the next scan hashes a file again. */
+  #rehash(hash: string): void {
+    const { trees } = this.space;
+    const row = trees.holding(hash).find(({ local }) => local?.kind === 'file' && local.content === hash);
+    if (!row) return;
+    const base = { ...row.base!, local: { ...row.base!.local, ctime: '' } };
+    trees.update(row.path, { local: { ...row.local!, ctime: '' }, base });
+    this.parts.scanner.request(row.path);
   }
 
   /** Watching a directory anew shares again what was removed from the group. */

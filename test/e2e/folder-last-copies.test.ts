@@ -3,8 +3,11 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmdirSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
+import { DEBOUNCE_MS } from '../../daemon/folder/scan/debounce.ts';
 import { expectEverywhere, Folder, runSideBySide, settle } from '../harness/folders.ts';
+import { until } from '../harness/until.ts';
 
 const CONTENT = { 'docs/plan': 'plan', top: 'top' };
 
@@ -158,6 +161,25 @@ runSideBySide('folder last copies', [
         setWritable(b.path('docs'), true);
       }
       await expectEverywhere([b, a], { ...CONTENT, 'docs/plan': 'new plan' });
+    },
+  },
+  {
+    name: 'a file that is renamed in a watch, while deletions delay its old name, is still served',
+    async run(scene) {
+      const [a, b] = await scene.join();
+      a.write({ old: 'text', first: '1', second: '2' });
+      await a.member.ok('watch', a.root, a.group);
+      await a.ok('wait');
+      a.rename('old', 'new');
+      for (const path of ['first', 'second']) {
+        await sleep(DEBOUNCE_MS / 3);
+        a.remove(path);
+      }
+      await until('the group has the new name', async () => (await a.listed()).includes('new'), { everyMs: 200 });
+      await a.ok('wait');
+      mkdirSync(b.root);
+      await b.member.ok('download_file', b.group, 'new', b.root, '--timeout', '20');
+      assert.is(b.read('new'), 'text');
     },
   },
   {

@@ -20,6 +20,8 @@ export interface CommitPorts {
   readonly holds: (hash: string) => boolean;
   /** Whether this folder needs the content's manifest. */
   readonly usesManifest: (hash: string) => boolean;
+  /** The folder has a content whose manifest was deleted while no synced row had it. Without one it cannot be served. */
+  readonly onManifestMissing: (hash: string) => void;
 }
 
 export interface Batch extends Pick<Commit, 'steps' | 'evict'> {
@@ -81,6 +83,7 @@ export class Committer {
       for (const hash of [...held, ...released]) {
         contents.unclaim(hash);
         if (!this.#ports.usesManifest(hash)) contents.delete(hash);
+        else if (!contents.get(hash)) this.#ports.onManifestMissing(hash);
       }
       if (contents.claims(1).length === 0) delete db.progress.isIgnoring;
       this.#apply(batch.effects, result.revision);
