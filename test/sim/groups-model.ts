@@ -34,6 +34,8 @@ interface Version {
   readonly publisher: string;
   /** Who has all of it, by name. */
   readonly holders: readonly string[];
+  /** Of a plan that left the group before the present one took its name. */
+  readonly isInherited?: true;
 }
 
 /** `ok`, an error code, or for `look` what the caller sees: "owner/members/standing". */
@@ -108,8 +110,10 @@ function answer(group: Group | null, input: SimInput): { readonly next: Group | 
       const publisher = newest?.publisher ?? user;
       if (publisher !== user && group.owner !== user) return same('FORBIDDEN');
       if (newest && input.seen !== null && input.seen !== newest.content) return same('VERSION_CONFLICT');
-      const plan = [...latestDropped(group.plan, user), { content: input.content, publisher, holders: [user] }];
-      return { next: { ...group, plan }, output: 'ok' };
+      const inherited = group.gone.map((one) => ({ ...one, isInherited: true as const }));
+      const earlier = newest ? latestDropped(group.plan, user) : inherited;
+      const plan = [...earlier, { content: input.content, publisher, holders: [user] }];
+      return { next: { ...group, plan, gone: [] }, output: 'ok' };
     }
     case 'recall':
       return same(isMember ? `${group.left}` : 'NOT_MEMBER');
@@ -146,13 +150,19 @@ function without(group: Group, user: string): Group | null {
   const members = group.members.filter((u) => u !== user);
   if (members.length === 0) return null;
   const drop = (versions: readonly Version[]) => versions.map((one) => dropped(one, user));
-  const [plan, gone] = [drop(group.plan), ofSomebody(drop(group.gone))];
-  // With the last who has its newest version, the plan leaves the group.
+  const [plan, gone] = [fallenBack(drop(group.plan)), ofSomebody(drop(group.gone))];
+  // The plan leaves the group when nobody has any of its own versions.
   const isGone = plan.at(-1)?.holders.length === 0;
   const plans = isGone ? { plan: [], gone: ofSomebody([...gone, ...plan]) } : { plan, gone };
   const keepers = group.keepers.filter((keeper) => keeper !== user);
   const next = { ...group, ...plans, members, keepers, left: group.left + 1 };
   return group.owner === user ? { ...next, owner: members[0]!, invitation: null } : next;
+}
+
+/** If nobody has the newest version, the latest that somebody has becomes the newest. */
+function fallenBack(plan: readonly Version[]): readonly Version[] {
+  const held = plan.findLast(({ holders, isInherited }) => holders.length > 0 && !isInherited);
+  return held ? [...plan.filter((one) => one !== held), held] : plan;
 }
 
 /** For whoever fetches the newest, it takes the place of the latest that was there; what is gone is for the owner, who published it, and keepers. */
@@ -175,7 +185,7 @@ function fetched(group: Group, { user, content }: { user: string; content: strin
 
 /** A newer version took the place of the latest that this user had. */
 function latestDropped(versions: readonly Version[], user: string): readonly Version[] {
-  const latest = versions.findLast(({ holders }) => holders.includes(user));
+  const latest = versions.findLast(({ holders, isInherited }) => holders.includes(user) && !isInherited);
   return versions.map((one) => (one === latest ? dropped(one, user) : one));
 }
 
