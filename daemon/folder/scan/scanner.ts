@@ -148,7 +148,10 @@ export class Scanner {
     const spelled = spelling === lastName(row.path) ? undefined : spelling;
     if (isIdentical(row.local, local) && (local === null || spelled === row.marks.spelling)) return;
     if (local?.kind !== 'directory') this.#leaveDirectory(row, local);
-    const isUnverified = this.#mayBeOld(row) && !row.base && policy.mode !== 'send';
+    // A crashed run may have moved an earlier version here, and inode numbers may have changed since.
+    const mayBeMoved =
+      row.remote?.kind === 'file' && (local?.kind === 'file' || local?.kind === 'unsettled') && !row.local;
+    const isUnverified = (mayBeMoved || this.#mayBeOld(row)) && !row.base && policy.mode !== 'send';
     const marks: Marks = local
       ? { ...row.marks, spelling: spelled, corrupt: undefined, ...(isUnverified && { unverified: true }) }
       : { incoming: row.marks.incoming };
