@@ -4,7 +4,7 @@ import { huntAll, type Mutant } from '../harness/mutants.ts';
 
 const RAFT = 'cluster/raft';
 const SEEDS_MAX = 1_000;
-const COPIED = ['codec', 'cluster/raft', 'cluster/state', 'test/sim'];
+const COPIED = ['codec', 'cluster/raft', 'cluster/state', 'test/harness/mutants.ts', 'test/sim'];
 
 export const MUTANTS: readonly Mutant[] = [
   {
