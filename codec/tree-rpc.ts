@@ -191,7 +191,7 @@ export const treeReads = {
     params: v.strictObject({ ...ofGroup, hashes: batchOf(sha256Schema) }),
     result: v.strictObject({
       retired_at: v.array(v.nullable(countSchema)),
-      /** No daemon has it as any version, online or not. */
+      /** No daemon holds it, online or offline. */
       lost: v.array(v.boolean()),
     }),
   },
