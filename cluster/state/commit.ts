@@ -12,7 +12,7 @@ import { setKeeping } from './keeping.ts';
 import { FETCHED_PER_COMMIT_MAX } from './limits.ts';
 import { makeMetadataRoom } from './metadata-room.ts';
 import { move } from './moves.ts';
-import { NO_CONTENT } from './past-contents.ts';
+import { NO_CONTENT, withPast } from './past-contents.ts';
 import type { Daemon, File, Group, User } from './records.ts';
 import { changeFile } from './retired.ts';
 import type { Rules, Transaction } from './transaction.ts';
@@ -84,7 +84,8 @@ function applyStep(tx: Transaction, group: Group, daemon: Daemon, step: LoggedSt
   if (step.op === 'mkdir' && entry?.kind === 'directory')
     return touchEntry(state, entry, { origin: entry.origin || tx.index });
   if (step.op === 'link' && entry?.kind === 'link') {
-    return touchEntry(state, entry, { target: step.target, origin: tx.index });
+    const past = step.target === entry.target ? entry.past : withPast(entry.past, NO_CONTENT);
+    return touchEntry(state, entry, { target: step.target, origin: tx.index, past });
   }
   if (entry?.kind === 'file') dropFile(tx, fileOf(entry), 'removed');
   else if (entry !== undefined) removeEntry(state, entry, NO_CONTENT);

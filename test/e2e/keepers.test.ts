@@ -49,7 +49,7 @@ function filesIn(directory: string): Stats[] {
     throw error;
   }
   return names.flatMap((name) => {
-    if (name.startsWith('.folder-')) return []; // the marker
+    if (name.startsWith('.folder-') || name === '.gitignore') return []; // the daemon's own files
     const stat = statSync(join(directory, name), { throwIfNoEntry: false });
     if (stat?.isDirectory()) return filesIn(join(directory, name));
     return stat?.isFile() ? [stat] : [];
