@@ -241,8 +241,10 @@ export class Trees implements TreeView {
     const isDecided = row.state !== before.state && DECIDED.has(row.state);
     if (isChanged || isDecided || before.base !== row.base) this.changeCount++;
     const [held, heldBefore] = [heldBy(row), heldBy(before)];
+    // A woken row counts as held without a claim, though its content may have been released while the file was missing.
+    const isBack = isSame(row.local, row.base?.local) && !isSame(before.local, row.local);
     // The trackers count copies by version, so a new entry with known content is claimed again.
-    if (held !== null && (held !== heldBefore || row.base!.remote.began !== before.base?.remote.began)) {
+    if (held !== null && (held !== heldBefore || isBack || row.base!.remote.began !== before.base?.remote.began)) {
       this.#contents.claim(held);
     }
     if (heldBefore !== null && held !== heldBefore) this.#contents.claim(heldBefore);
