@@ -45,14 +45,14 @@ export interface RunningDaemon {
   readonly socket: string;
   /** The control API's context, which monitoring and SIGHUP use too. */
   readonly context: ControlContext;
-  /** Resolves when `mt daemon stop` asks for the end. */
+  /** Resolves when `mt daemon stop` requests a shutdown. */
   readonly stopAsked: Promise<void>;
-  /** Stops cleanly: transfers end, what is remembered is on disk, socket and lock are free. */
+  /** Stops transfers, flushes the database, and releases the socket and the lock. */
   close(): Promise<void>;
 }
 
 /**
- * Starts a daemon; resolves when socket and port listen, whether trackers are there or not.
+ * Starts a daemon. Resolves once its socket and port listen, even if no tracker is reachable.
  * @throws MtError DATA_DIR_LOCKED, ADDRESS_IN_USE, INVALID_TRACKER_INFO, PATH_NOT_FOUND, PERMISSION …
  */
 export async function startDaemon(args: DaemonArguments, log: Logger): Promise<RunningDaemon> {
@@ -150,7 +150,7 @@ function logLink(log: Logger, link: TrackerLink | null): void {
   log.info({ tracker: link.hello.number, address: formatAddress(link.address) }, 'connected to a tracker');
 }
 
-/** @param session begins after the data plane listens: its address is part of the login. */
+/** @param session is created after the data plane listens, because a login carries the listening address. */
 function identityPort(
   identity: TlsIdentity,
   trust: ClusterTrust,

@@ -55,7 +55,7 @@ async function run(args: DaemonArguments): Promise<void> {
   await notifySystemd(log, 'READY=1');
 }
 
-/** For `mt-peerd` and `mt daemon start` without arguments. */
+/** Records the arguments, so that `mt-peerd` and `mt daemon start` can run without any. */
 function rememberStart({ start }: DaemonArguments, log: Logger): void {
   try {
     noteStart(process.env, { ...start, at: Date.now() });
@@ -97,7 +97,7 @@ main().catch((error: unknown) => {
   const { message, suggestion, exit, code, cause } = failure;
   if (code === 'INTERNAL' && cause) console.error(cause);
   const sentence = `mt-peerd: ${message}\n${suggestion ? `${suggestion}\n` : ''}`;
-  // `mt daemon start` passes on the error as it is.
+  // `mt daemon start` asks for JSON, so that it can forward the error unchanged.
   process.stderr.write(
     process.env.MT_ERRORS === 'json' ? `${JSON.stringify({ error: failure.toWire() })}\n` : sentence,
   );

@@ -5,7 +5,7 @@ import { ROW_SIZE, SHA1_SIZE } from '../../codec/manifest.ts';
 import { yieldToMain } from '../../codec/system/processes.ts';
 import type { HashAnswer, HashJob } from './hash-pool.ts';
 
-/** SHA-1 of whole files under way, by task. */
+/** The running whole-file SHA-1 of each task. */
 const wholes = new Map<number, Hash>();
 /** Both hashes of a piece that is larger than one chunk, by task. */
 const pieces = new Map<number, { sha1: Hash; sha256: Hash }>();
@@ -55,7 +55,7 @@ function hashPieces({ memory, at, size, pieceSize, known }: Extract<HashJob, { o
   return alone(rows);
 }
 
-/** The next part of a piece that is larger than a chunk; its row when it is the last. */
+/** Hashes the next chunk of a large piece. Returns the piece's manifest row after its last chunk. */
 function hashPart({ task, memory, at, size, last }: Extract<HashJob, { op: 'part' }>): Uint8Array | null {
   const piece = pieces.get(task) ?? { sha1: createHash('sha1'), sha256: createHash('sha256') };
   const view = viewOf(memory, at, size);

@@ -11,13 +11,13 @@ import { type Manifest, ROW_SIZE } from '../../codec/manifest.ts';
 import { pieceSizeFor } from '../pieces/geometry.ts';
 import type { HashPool, HashThread } from './hash-pool.ts';
 
-/** One read, one job: the largest usual piece. */
+/** The size of one read and one job. It equals the largest usual piece size. */
 const CHUNK_SIZE = 1024 * 1024;
-/** Chunks in memory for one file: enough that threads never wait for the disk's next answer. */
+/** Chunks buffered for one file: enough that the threads never wait for a read. */
 const SLOT_COUNT = 8;
 /** Files hashed at once, so that a small file does not wait behind a huge one. */
 const FILES_AT_ONCE = 2;
-/** Hash rates are within 10 %: the whole SHA-1 costs one pass, a piece's two hashes cost two. */
+/** Relative costs. SHA-1 and SHA-256 run within 10 % of each other, so each hash counts as one pass. */
 const WHOLE_COST = 1;
 const PIECES_COST = 2;
 const KNOWN_PIECES_COST = 1;
@@ -34,7 +34,7 @@ export interface HashRequest {
   /** The manifest of an earlier version. An unchanged piece then needs only its SHA-256. */
   readonly before?: Manifest | undefined;
   readonly signal: AbortSignal;
-  /** Bytes hashed so far, at most every PROGRESS_MS. */
+  /** Reports the bytes hashed so far, at most once per PROGRESS_MS. */
   readonly onProgress: (bytesDone: number) => void;
 }
 
@@ -66,7 +66,7 @@ export class FileHasher {
     const threads = [first!, ...others];
     try {
       const manifest = await new FileTask(request, { task, threads, memory }).run();
-      this.#memories.push(memory); // not after a failure: reads may still write there
+      this.#memories.push(memory); // not after a failure: pending reads may still write to it
       return manifest;
     } finally {
       for (const thread of threads) thread.run({ op: 'forget', task }, 0).catch(() => {});
@@ -107,7 +107,7 @@ class FileTask {
   async run(): Promise<Manifest> {
     const { sizeBytes } = this.#request;
     const reads: Promise<void>[] = [];
-    // Chunks go to the threads in file order though several are being read: each waits for the one before it.
+    // Reads overlap, but chunks must reach the threads in file order, so each waits for its predecessor.
     let before: Promise<void> = Promise.resolve();
     for (let position = 0; position < sizeBytes && !this.#failed; position += CHUNK_SIZE) {
       const at = await this.#takeSlot();
@@ -155,7 +155,7 @@ class FileTask {
     const { before } = this.#request;
     if (before?.pieceSize !== this.#pieceSize) return null;
     const [first, end] = [position, position + size].map((at) => Math.ceil(at / this.#pieceSize) * ROW_SIZE);
-    // A copy: a view would take the whole manifest along to the thread.
+    // Copied, because posting a view would clone the whole manifest to the thread.
     return new Uint8Array(before.rows.subarray(first, end));
   }
 

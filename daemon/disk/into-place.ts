@@ -33,7 +33,7 @@ export async function moveIntoPlace(
   try {
     if (force) return await rename(partPath, destination);
     if (CAN_UNLINK_OPEN && (await isLinked(partPath, destination))) return await unlink(partPath);
-    // Take the name first, then replace our own placeholder.
+    // Reserve the name with an exclusive create, then rename over that placeholder.
     await (await open(destination, 'wx')).close();
     await rename(partPath, destination);
   } catch (error) {

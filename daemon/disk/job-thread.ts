@@ -14,7 +14,11 @@ export class JobThread<Job extends { id: number }, Answer extends { id: number }
   #nextId = 1;
   #isClosed = false;
 
-  /** @param name of its file in this folder. @param data its `workerData`. @param onCrash it ended without being closed; may be called twice. */
+  /**
+   * @param name the worker's file in this directory.
+   * @param data its `workerData`.
+   * @param onCrash called if the thread exits without `close`; may be called twice.
+   */
   constructor(name: string, data: unknown, onCrash: (error: Error) => void) {
     this.#worker = startThread(name, import.meta.url, { workerData: data, resourceLimits: HEAP });
     this.#worker.unref();

@@ -20,11 +20,11 @@ const UPDATE_WITHOUT_THREAD_BYTES_MAX = 32 * MIB;
 type NewJob = Unnumbered<PieceJob>;
 type OnAnswer = (answer: PieceAnswer) => void;
 
-/** Does jobs one after the other. */
+/** Runs jobs in order. */
 interface Lane {
   /** Prepares for jobs. */
   start(): void;
-  /** @param io how the main thread reaches the disk; default: it never waits for it. */
+  /** @param io the I/O strategy on the main thread; asynchronous by default. */
   post(job: NewJob, onAnswer: OnAnswer, io?: PieceIo): void;
   close(): Promise<void>;
 }
@@ -84,7 +84,7 @@ class ThreadLane implements Lane {
   }
 }
 
-/** An open file that pieces go to, and its map of verified pieces (disk/resume.ts). */
+/** An open part file and its resume map (disk/resume.ts). */
 export interface PieceTarget {
   readonly fd: number;
   readonly map: number;
@@ -100,7 +100,7 @@ export interface Follower {
   readonly algorithm: HashAlgorithm;
   readonly lane: Lane;
 }
-/** A piece's place: `position` and `size` in the file in bytes, `mark` the position of its byte in the map. */
+/** `position` and `size` locate the piece in the file, in bytes. `mark` is the offset of its byte in the resume map. */
 export interface PiecePlace {
   readonly position: number;
   readonly size: number;
@@ -112,7 +112,7 @@ export class PieceDisk {
   readonly #verifier: Lane;
   readonly #follower: Lane;
   #nextFollower = 1;
-  /** Received and not yet on the disk. */
+  /** Bytes received but not yet written. */
   #backlogBytes = 0;
 
   /** @param onCrash called when a worker thread dies. That is a bug, and the daemon must exit. */
@@ -139,7 +139,7 @@ export class PieceDisk {
     this.#verifierOf(fileBytes).post(job, this.#counted(place.size, onAnswer), io);
   }
 
-  /** Writes part of a piece that is too large for a slot; `check` follows when all of it is there. */
+  /** Writes part of a piece that is too large for a slot. Call `check` once all parts are written. */
   write(target: PieceTarget, part: { position: number; size: number }, slot: Slot, onAnswer: OnAnswer): void {
     const job = { op: 'write', fd: target.fd, at: slot.offset, ...part } as const;
     this.#verifierOf(target.fileBytes).post(job, this.#counted(part.size, onAnswer));
@@ -165,7 +165,7 @@ export class PieceDisk {
     return { id: this.#nextFollower++, algorithm: 'sha1', lane };
   }
 
-  /** A new SHA-256 of a piece of a file of that size. */
+  /** Starts a SHA-256 of one piece, on the thread that verifies files of this size. */
   verifier(fileBytes: number): Follower {
     return { id: this.#nextFollower++, algorithm: 'sha256', lane: this.#verifierOf(fileBytes) };
   }

@@ -30,7 +30,7 @@ export class PieceFile {
   io = NOT_BLOCKING;
   readonly #file: FileHandle;
   readonly #map: ResumeMap | null;
-  /** The files of a shared directory; `#file` is the directory itself then. */
+  /** Set for a shared directory; `#file` is then the directory itself. */
   readonly #tree: TreeSource | null;
   /** Holds the pieces that are reused by reference. */
   #referencedContent: ReferencedContent | null = null;
@@ -98,7 +98,10 @@ export class PieceFile {
     }
   }
 
-  /** From now on the map describes this file. @param verified the pieces that the map named and that are really in the file. */
+  /**
+   * Binds the resume map to this file.
+   * @param verified the pieces that the map listed and that the file really contains.
+   */
   async begin(verified: readonly number[]): Promise<void> {
     const { size } = this.content.manifest;
     if (Number((await this.stat()).size) !== size) await this.#file.truncate(size);
@@ -108,11 +111,11 @@ export class PieceFile {
   }
 
   /**
-   * Opens a finished file or directory for serving, if it is still the one that was hashed. A directory's files are
+   * Opens a complete file or directory for serving, if it is still the one that was hashed. A directory's files are
    * checked when they are read.
-   * @param options `followsLinks` false: no link may lead to its directory either.
-   * @returns null when it is another file now.
-   * @throws NodeJS.ErrnoException or MtError when it cannot be opened.
+   * @param options with `followsLinks` false, its directory must not be reached through a link either.
+   * @returns null if the file was replaced or changed.
+   * @throws NodeJS.ErrnoException or MtError if it cannot be opened.
    */
   static async openShare(
     path: string,
@@ -139,7 +142,7 @@ export class PieceFile {
     return null;
   }
 
-  /** For the disk workers; only a `.part` file takes pieces. */
+  /** The descriptors for the disk workers. Only a `.part` file has them. */
   get target(): PieceTarget {
     assert(this.#map);
     return { fd: this.#file.fd, map: this.#map.fd, fileBytes: this.content.manifest.size };
@@ -161,7 +164,7 @@ export class PieceFile {
     return { position, size, mark: ResumeMap.position(piece) };
   }
 
-  /** What a piece must hash to. A copy: a view would take the whole manifest along to the worker. */
+  /** A piece's expected hash. Copied, because posting a view would clone the whole manifest to the worker. */
   sha256(piece: number): Uint8Array {
     return new Uint8Array(pieceSha256(this.content.manifest, piece));
   }
@@ -187,7 +190,7 @@ export class PieceFile {
     await this.#map?.noteReferenced(pieces);
   }
 
-  /** Verified pieces that are in the file itself, as the map has them now. */
+  /** The pieces that the resume map marks as verified and stored in this file. */
   async markedPieces(): Promise<number[]> {
     return (await this.#map?.marked()) ?? [];
   }

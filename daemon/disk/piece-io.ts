@@ -3,7 +3,7 @@
 import { read, readSync, write, writeSync } from 'node:fs';
 
 const MIB = 1024 * 1024;
-/** Calls that take longer than this on average wait for the disk. With the kernel's cache alone, they take less than a millisecond. */
+/** An average call time above this means that calls block on the disk. Page cache hits take under a millisecond. */
 const SLOW_MS = 10;
 /** The moving average covers about this many calls, since a single one may be late under CPU load. */
 const AVERAGED_CALLS = 16;
@@ -11,16 +11,16 @@ const AVERAGED_CALLS = 16;
 const PAUSE_MS = 30_000;
 const PAUSE_FACTOR = 20;
 
-/** One read or write; answers how many bytes it did. @throws NodeJS.ErrnoException */
+/** Each method makes one call and returns the number of bytes transferred. @throws NodeJS.ErrnoException */
 export interface PieceIo {
-  /** Bytes that are read back at a time. */
+  /** The size of one read when data is read back for hashing. */
   readonly readSize: number;
   read(fd: number, into: Uint8Array, size: number, position: number): number | Promise<number>;
   write(fd: number, bytes: Uint8Array, position: number): number | Promise<number>;
 }
 
 export const BLOCKING = {
-  // What is read stays in the processor's cache until it is hashed.
+  // Small enough to stay in the CPU cache until it is hashed.
   readSize: MIB / 4,
   read: (fd, into, size, position) => readSync(fd, into, 0, size, position),
   write: (fd, bytes, position) => writeSync(fd, bytes, 0, bytes.length, position),

@@ -6,7 +6,10 @@ import { writeSync } from 'node:fs';
 import { sameBytes } from '../system/same-bytes.ts';
 import type { PieceIo } from './piece-io.ts';
 
-/** `at`: where in the shared memory; `position`: where in the file; `map`, `mark`: the resume file and the piece's byte in it. */
+/**
+ * `at` is an offset in shared memory and `position` one in the file. `map` and `mark` are the resume map's descriptor
+ * and the piece's offset in it.
+ */
 export type PieceJob =
   | {
       id: number;
@@ -45,7 +48,7 @@ export interface PieceAnswer {
 
 export class PieceJobs {
   readonly #memory: Uint8Array;
-  /** Hashes under way, by the number that the main thread gave them. */
+  /** Running hashes, by the id that the main thread assigned. */
   readonly #followers = new Map<number, Hash>();
   readonly #mark = Uint8Array.of(1);
   #scratch: Uint8Array = new Uint8Array();
@@ -117,7 +120,7 @@ export class PieceJobs {
     }
   }
 
-  /** Answers false when the file is shorter. */
+  /** Returns false if the file ends early. */
   async #readThrough(io: PieceIo, { fd, size, position }: { fd: number; size: number; position: number }, hash: Hash) {
     for (let done = 0; done < size; ) {
       const { readSize } = io;

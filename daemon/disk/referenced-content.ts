@@ -2,7 +2,7 @@
 // being copied. Updating a large directory thus writes, and needs space for, only what changed.
 import type { Follower, PieceDisk } from './piece-disk.ts';
 
-/** Read and hashed at a time. */
+/** The size of one read and one hash job. */
 const CHUNK_SIZE = 1024 * 1024;
 
 export interface ReferencedContent {
@@ -18,7 +18,7 @@ export interface ReferencedContent {
 /** A referenced file of the basis was changed or removed. Its pieces are fetched instead. */
 export class BasisChanged extends Error {}
 
-/** Hashes content in a thread while the next bytes are read. One at a time. */
+/** Hashes content in a thread while the next chunk is read. Not for concurrent use. */
 export class ReadHasher {
   readonly #disk: PieceDisk;
   readonly #buffers = [0, 1].map(() => new Uint8Array(new SharedArrayBuffer(CHUNK_SIZE)));

@@ -8,12 +8,14 @@
 //   │"MTRM"│v1, u32 │pieces, u32 │ zero │manifest hash, 32│boot id, 16  │one byte a piece│inode u64, mtime ns i64│
 //   └──────┴────────┴────────────┴──────┴─────────────────┴─────────────┴────────────────┴───────────────────────┘
 //
-//   0 missing ──verified──▶ 1 written in this boot ──background sync──▶ 2 on the disk for certain
-//   After another boot, a 1 is only a candidate: hashed again before it counts.
-//   3: referenced in the basis (disk/referenced-content.ts). After a restart it counts only as progress until it is found there again.
+//   0 missing ──verified──▶ 1 written in this boot ──background sync──▶ 2 durable
+//   After a reboot, a piece in state 1 is hashed again before it counts.
+//   3: referenced in the basis (disk/referenced-content.ts). After a restart it counts only as progress,
+//   until it is found there again.
 //
-// The marks are about one file, the one whose inode and time stand at the end. In any other (its disk is not mounted, or an older copy was
-// put back) they are in doubt: all of them must be right there, or it is not that file. Inodes change without that, too: FAT has none.
+// The trailer identifies the data file. If the file found differs (an unmounted disk, a restored older copy), every
+// marked piece must verify in it, or it is treated as another file. A different inode alone proves nothing: FAT has no
+// stable ones.
 import { constants, readFileSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import type { Manifest } from '../../codec/manifest.ts';
@@ -28,11 +30,11 @@ const SYNCED = 2;
 const REFERENCED = 3;
 const OWNER_SIZE = 16;
 
-/** What a map says of each piece when it is opened. */
+/** The pieces that a map lists when it is opened. */
 export interface ResumeState {
-  /** Certain: verified, and surely on the disk. */
+  /** Verified and durable. */
   verified: number[];
-  /** Verified once, but perhaps lost since: to be hashed again. */
+  /** Verified, but possibly lost in a power cut. They must be hashed again. */
   candidates: number[];
 }
 
@@ -43,8 +45,9 @@ export interface Owner {
 }
 
 /**
- * Reads a map. Anything that cannot be the map of this content makes every piece a candidate: the data file is hashed anew.
- * @param boot the id of this boot.
+ * Parses a map. If it is invalid or belongs to other content, every piece becomes a candidate, so the whole data file
+ * is hashed again.
+ * @param boot the current boot id.
  */
 export function readMap(
   bytes: Buffer,
@@ -77,7 +80,7 @@ function isMapOf(
   );
 }
 
-/** A map of release 0.1.0 does not say which file it is about. */
+/** A map of release 0.1.0 has no trailer that identifies its data file. */
 function hasMapSize(size: number, pieceCount: number): boolean {
   const without = MAP_HEADER_SIZE + pieceCount;
   return size === without || size === without + OWNER_SIZE;
@@ -97,7 +100,7 @@ export function doubtful(bytes: Buffer, verified: readonly number[], found: Owne
   return latest.length > 0 ? latest : [...verified];
 }
 
-/** Bytes of the pieces that a map counts as verified, without opening the download; 0 when there is no map. */
+/** The bytes that a map counts as verified, read without opening the download. 0 if there is no map. */
 export function verifiedBytes(path: string, manifest: Manifest, manifestHash: Uint8Array): number {
   let bytes: Buffer;
   try {
@@ -117,7 +120,7 @@ export function verifiedBytes(path: string, manifest: Manifest, manifestHash: Ui
   );
 }
 
-/** A map with no piece but those of `state.verified`. */
+/** Encodes a map in which only the `verified` pieces are marked. */
 export function encodeMap(
   content: { manifestHash: Uint8Array; pieceCount: number },
   verified: readonly number[],
@@ -133,7 +136,7 @@ export function encodeMap(
   return bytes;
 }
 
-/** The map of one download, open. */
+/** The open resume map of one download. */
 export class ResumeMap {
   readonly #file: FileHandle;
   readonly #content: { manifestHash: Uint8Array; pieceCount: number };
@@ -149,9 +152,9 @@ export class ResumeMap {
   }
 
   /**
-   * Opens the map at `path`, or makes one. Nothing in it changes before `begin`.
-   * @param owner the data file as it was found.
-   * @returns `doubtful`: those of the verified pieces that must be hashed again, or the file may be another one.
+   * Opens or creates the map at `path`. It is not modified before `begin`.
+   * @param owner the identity of the data file as it was found.
+   * @returns in `doubtful`, the verified pieces that must be hashed again to show that it is the same file.
    */
   static async open(
     path: string,
@@ -175,7 +178,7 @@ export class ResumeMap {
   /** Binds the map to this file, and keeps only these of its verified pieces. */
   async begin(verified: readonly number[], owner: Owner): Promise<void> {
     const fresh = encodeMap(this.#content, [], bootId());
-    // Marks of this boot stay what they are: written, not yet synced.
+    // Pieces written in this boot keep their state, since they may still be unsynced.
     for (const piece of verified) fresh[MAP_HEADER_SIZE + piece] = this.#found[MAP_HEADER_SIZE + piece]!;
     this.#unsynced = verified.filter((piece) => fresh[MAP_HEADER_SIZE + piece] === WRITTEN);
     const bytes = Buffer.concat([fresh, encodeOwner(owner)]);
@@ -192,7 +195,7 @@ export class ResumeMap {
     return this.#file.fd;
   }
 
-  /** Where the byte of a piece is. */
+  /** The offset of a piece's byte in the map. */
   static position(piece: number): number {
     return MAP_HEADER_SIZE + piece;
   }

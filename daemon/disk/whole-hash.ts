@@ -8,7 +8,7 @@ import type { Follower, PieceDisk } from './piece-disk.ts';
 import type { PieceFile } from './piece-file.ts';
 import { ReadHasher } from './referenced-content.ts';
 
-/** Read back at a time. */
+/** The most bytes read back in one job. */
 const READ_BACK_SIZE_MAX = 8 * 1024 * 1024;
 /** With more unhashed slots than this, slots are released at once and the file is read back instead. */
 const SLOTS_HELD_MAX = 6;
@@ -46,7 +46,7 @@ export class WholeHash {
     this.#readOn();
   }
 
-  /** @param done the slot is no longer needed here; called at once when it is not used. */
+  /** @param done releases the slot. Called at once if the slot is not needed. */
   onVerified(piece: number, slot: Slot | null, done: () => void): void {
     this.#verified[piece] = 1;
     // Referenced pieces are added in several steps, which must not be interleaved.
@@ -88,7 +88,7 @@ export class WholeHash {
     });
   }
 
-  /** Hashes the verified pieces from `next` on from the file, one stretch at a time. */
+  /** Reads back and hashes the verified pieces from `next` on, one contiguous run at a time. */
   #readOn(): void {
     if (!this.#isReading && !this.#isBroken && this.#slotsHeld < this.#slotsMax && this.#isStretchDue()) {
       const { position } = this.#file.place(this.#next);

@@ -25,7 +25,7 @@ export function answerOf({ record, manifest }: Download, warning: string | null)
   };
 }
 
-/** Why a download failed, as its record has it. */
+/** Rebuilds the error of a failed download from its record. */
 export function storedError(code: string | null, reason: string | null): MtError {
   const error = new MtError('INTERNAL', reason ?? 'The download failed');
   return isMtError(error) && code === 'INTEGRITY' ? new MtError('INTEGRITY', error.message) : error;

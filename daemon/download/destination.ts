@@ -22,18 +22,19 @@ export interface Destination {
   readonly path: string;
 }
 
-/** An earlier version that this daemon has, and whether somebody changed it since. */
+/** A local copy of an earlier version, and whether it was edited since. */
 export interface EarlierCopy {
   readonly path: string;
   readonly isEdited: boolean;
 }
 
 /**
- * Resolves the destination. Symbolic links on the way to its directory are followed once, unless other users could have
- * planted them.
- * @param asked an existing directory (the file keeps its name, without a subdirectory) or a file's path. One that ends with a slash is a directory, made if need be.
- * @param earlier may be replaced there.
- * @returns with a directory that the caller closes.
+ * Resolves the destination. Symbolic links in the path to its directory are followed once, unless other users could
+ * have planted them.
+ * @param asked an existing directory, in which the file gets its base name, or a file's path. A trailing slash means a
+ * directory, which is created if needed.
+ * @param earlier a copy that may be replaced.
+ * @returns a destination whose directory handle the caller closes.
  * @throws MtError PATH_NOT_FOUND, DESTINATION_EXISTS, PERMISSION, INVALID_ARGUMENT
  */
 export async function resolveDestination(
@@ -44,7 +45,7 @@ export async function resolveDestination(
 ): Promise<Destination> {
   if (/[/\\]$/.test(asked)) await makeDirectory(asked);
   const found = await statOrNull(asked, stat);
-  // The earlier version may be a directory, and be named itself.
+  // If `asked` names the earlier copy of a directory, it is the destination itself, not its parent.
   const isNamed = earlier !== null && found !== null && (await realpath(asked)) === earlier.path;
   const path = found?.isDirectory() && !isNamed ? join(asked, lastNameOf(fileName)) : asked;
   const directory = await DirectoryHandle.named(dirname(path)).catch((error: unknown) => {
@@ -130,10 +131,7 @@ export async function makePart({ directory, name }: Destination): Promise<string
   }
 }
 
-/**
- * Whether `bytes` more fit where `path` will be.
- * @returns null, or what is wrong.
- */
+/** Checks that `bytes` more fit on the file system of `path`. @returns the error, or null. */
 export async function findSpaceProblem(path: string, bytes: number): Promise<MtError | null> {
   try {
     const free = freeBytes(await statfs(dirname(path)));

@@ -6,7 +6,7 @@ import type { DownloadRecord } from '../store/download-store.ts';
 import { DirectoryHandle } from '../system/directory-handle.ts';
 import { fileError } from '../system/disk-error.ts';
 
-/** @throws MtError PATH_NOT_FOUND when the directory is gone, or something else took its place; what `work` throws. */
+/** @throws MtError PATH_NOT_FOUND if the directory is gone or was replaced; whatever `work` throws. */
 export async function inPlaceOf<T>(
   { partPath }: DownloadRecord,
   work: (place: DirectoryHandle) => Promise<T>,
@@ -17,7 +17,7 @@ export async function inPlaceOf<T>(
   return await work(place).finally(() => place.close());
 }
 
-/** Removes the unfinished file, if it is where it was. */
+/** Removes the part file, if it is still at its recorded path. */
 export async function removePart(record: DownloadRecord): Promise<void> {
   try {
     await inPlaceOf(record, (place) => unlink(place.at(basename(record.partPath))));

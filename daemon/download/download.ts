@@ -3,7 +3,7 @@
 //
 //   running ⇄ halted (by the user, a disk, logout) ──▶ finishing ──▶ complete        failed: nothing is left behind
 //
-// What the disk halted, or a file that left its group, is tried again by itself. What the user halted waits for the user.
+// A halt caused by the disk, or by the file's removal from its group, is retried automatically. A user's pause is not.
 import { rm } from 'node:fs/promises';
 import type { DownloadRow } from '../../codec/control-api.ts';
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
@@ -34,7 +34,7 @@ export class Download {
   #open: OpenDownload | null = null;
   /** Set after a disk error: open descriptors may stay dead when the disk returns. */
   #mustReopen = false;
-  /** Bytes of verified pieces while it is not open. */
+  /** The verified bytes, reported while the download is not open. */
   #bytesKnown: number;
   readonly #retry = new Retry(() => this.#then(() => (this.isActive ? this.#run() : this.#settleLate())));
   /** Serialises opening, finishing and closing. */
@@ -44,13 +44,13 @@ export class Download {
   /** Aborted to stop searching the basis. */
   #opening = new AbortController();
   #located: LocatedFile | null;
-  /** Since when no linked peer has a piece we lack; on the clock of performance.now(). null: one has. */
+  /** Since when no connected peer has a missing piece, by performance.now(); null while one does. */
   sourcelessSinceMs: number | null = null;
   readonly waiters = new Waiters();
 
   /**
-   * @param bytesKnown bytes of verified pieces, from the map.
-   * @param located the trackers' answer, if there is one already.
+   * @param bytesKnown the verified bytes according to the resume map.
+   * @param located the trackers' answer, if the caller already has one.
    */
   constructor(context: DownloadContext, record: DownloadRecord, bytesKnown: number, located: LocatedFile | null) {
     this.#context = context;

@@ -76,7 +76,7 @@ export async function settleLate(
   try {
     // Its disk may not be mounted yet. It must not be served unchecked.
     if (!(await exists(record.destination))) return 'unsure';
-    // Replaced by its user since: no longer our concern.
+    // The user has replaced it since, so there is nothing to flush.
     if (!(await isInPlace(record))) return 'safe';
     const places = { mapPath: mapPath(record), log };
     // Only a power loss drops written data, and later edits are not damage.

@@ -1,7 +1,7 @@
 // Completes a directory download: unpack, rename, share, fsync. As in download/finish.ts, each step is idempotent, so
 // the next start continues after a crash between any two.
 //
-//   content whole ──▶ unpacked, hidden ──▶ final name ──▶ share ──▶ synced, the content goes
+//   content complete ──▶ unpacked, hidden ──▶ renamed ──▶ shared ──▶ flushed, part file deleted
 import { constants, lstat, rename, rm } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import type { Logger } from 'pino';
@@ -69,7 +69,7 @@ export async function unpackDownload(
 
 /**
  * Checks the names in the tree document, which is fetched before the rest.
- * @throws MtError INVALID_NAME when the destination does not take a name in it; INTEGRITY as `unpackDownload`.
+ * @throws MtError INVALID_NAME if the destination's file system rejects a name; INTEGRITY as `unpackDownload`.
  */
 export async function requireListedNames(record: DownloadRecord): Promise<void> {
   const { tree } = await blamingPublisher(record, () => documentOf(record));
@@ -155,7 +155,8 @@ export async function settleTree(record: DownloadRecord, mapPath: string, log: L
 
 /**
  * Rehashes a directory that was finished in an earlier boot and may not have been flushed.
- * @returns whether it is whole; false: it was set aside under a hidden name, and its content is what there is of the download.
+ * @returns whether it is intact. If not, it was renamed to a hidden name, and only the part file remains of the
+ * download.
  */
 export async function recheckTree(record: DownloadRecord, mapPath: string, log: Logger): Promise<boolean> {
   // The packed content is deleted only once the directory is durable.
@@ -177,7 +178,7 @@ async function isRight(record: DownloadRecord): Promise<boolean> {
       return await isContent(read, decodeManifest(record.manifest)).finally(() => source.close());
     });
   } catch {
-    return false; // a file is gone, or shorter
+    return false; // a file is missing or truncated
   }
 }
 

@@ -114,7 +114,7 @@ export async function checkWhole(
   );
 }
 
-/** Whether an earlier run has given the file its final name already. */
+/** Whether an earlier run already renamed the file to its final name. */
 export async function isInPlace(record: DownloadRecord): Promise<boolean> {
   if (record.inode === null) return false;
   try {
@@ -130,7 +130,7 @@ export async function isInPlace(record: DownloadRecord): Promise<boolean> {
 /** Whether an earlier attempt renamed it. A power loss may have come before that was recorded. */
 export async function hadFinalName(record: DownloadRecord): Promise<boolean> {
   const mayBeUntold = record.bootId !== null && record.bootId !== bootId().toString('hex');
-  // The content of a directory stays beside it for a while, and has another inode.
+  // A directory's part file outlives the rename, so its existence proves nothing.
   const isLikely = isDirectory(record) || record.phase === 'finishing' || mayBeUntold;
   return (isLikely || !(await exists(record.partPath))) && (await isInPlace(record));
 }
@@ -144,7 +144,7 @@ export async function exists(path: string): Promise<boolean> {
 
 /**
  * An early check, since finishing takes a while. The rename checks again.
- * @param earlier what has that name.
+ * @param earlier what currently has that name.
  * @throws MtError DESTINATION_EXISTS
  */
 async function requireFreeName(record: DownloadRecord, earlier: Earlier): Promise<void> {
@@ -165,7 +165,7 @@ export async function giveFinalName(
   isLinked = false,
 ): Promise<string | null> {
   const isDone = await isInPlace(record);
-  // A directory's content stays beside it until the directory is surely on the disk.
+  // A directory's part file is kept until the directory is durable.
   if (isDirectory(record)) {
     const move = () => {
       if (isLinked) throw new BasisChanged('The old copy stays: it is to share no files with the new one');
@@ -224,7 +224,7 @@ export async function settle(
 
 /**
  * Rehashes the uncertain pieces of a file that was finished in an earlier boot and may not have been flushed.
- * @returns whether it is whole; false: it is a `.part` file again, without the damaged pieces.
+ * @returns whether it is intact. If not, it is a `.part` file again, with the corrupt pieces unmarked.
  */
 export async function recheck(
   record: DownloadRecord,

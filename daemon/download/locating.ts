@@ -62,7 +62,7 @@ async function isVersionOf(copy: ServableShare, { file }: LocatedFile, wasVersio
   return await wasVersion;
 }
 
-/** @param orNone a removed file may still be had by its version. */
+/** @param orNone tolerates a removed file, which may still be fetched by version. */
 async function locateNewest(
   trackers: TrackerPort,
   file: FileRef,

@@ -250,7 +250,7 @@ export class DownloadManager implements Managed {
     return this.#active().some((download) => download !== except && download.record.destination === destination);
   }
 
-  /** Names that other downloads are to have in the same directory. */
+  /** The destination names of other active downloads in the same directory. */
   #namesBeside(destination: string): string[] {
     const others = this.#active().map(({ record }) => record.destination);
     return others

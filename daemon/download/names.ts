@@ -67,7 +67,7 @@ async function makeEmpty(directory: DirectoryHandle, name: string): Promise<Dire
   return place;
 }
 
-/** One name of each kind that some disk refuses, and siblings that differ in case only. */
+/** Selects one name of each kind that some file system rejects, and siblings that differ only in case. */
 export function trialsFor(paths: readonly string[]): Siblings[] {
   const kinds = new Map<string, Siblings>();
   const folded = new Map<string, string>();

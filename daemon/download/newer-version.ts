@@ -23,7 +23,7 @@ export function isEnding({ record: { phase }, open }: Download): boolean {
   return phase === 'finishing' || (phase === 'downloading' && open !== null && open.isWhole);
 }
 
-/** Whether the group has another file under that name now. @throws MtError as the trackers refuse */
+/** Whether the group now has other content under that name. @throws MtError the trackers' refusal. */
 export async function isReplaced(
   { groupId, fileName, manifestHash }: DownloadRecord,
   trackers: VersionPorts['trackers'],
@@ -34,8 +34,8 @@ export async function isReplaced(
 
 /**
  * Retargets a download's part file to a newer version. Its existing bytes are searched for reuse when it is reopened.
- * @returns what the record is about from now on.
- * @throws MtError PROTOCOL when the trackers' manifest is not the one that they named; or as they cannot be asked.
+ * @returns the record's new content.
+ * @throws MtError PROTOCOL if the manifest does not match its hash; or the error of the tracker call.
  */
 export async function beginNewer(
   { ports, mapPath }: DownloadContext,
@@ -75,7 +75,7 @@ export async function earlierAt(record: DownloadRecord, ports: DataPlanePorts): 
 /**
  * Whether one of these versions is unchanged at its recorded path. An edit is recorded before the trackers accept it as
  * a version; if they never did, this is its only copy.
- * @throws MtError as the trackers cannot be asked.
+ * @throws MtError if the trackers cannot be asked.
  */
 export async function isAnyUntouched(
   { shares, trackers }: VersionPorts,
@@ -99,7 +99,7 @@ async function isListed(trackers: VersionPorts['trackers'], copy: ServableShare)
   }
 }
 
-/** Nothing in it was changed, and nothing was added to a directory. */
+/** Whether nothing was modified and, in a directory, nothing was added. */
 async function isUntouched(share: Omit<ServableShare, 'manifest'>): Promise<boolean> {
   if ((await compareShare(share)) !== 'intact') return false;
   return !share.tree || (await findAdded(share.path, readTreeIndex(share.tree))) === null;

@@ -27,7 +27,7 @@ import { joining, Sources } from './sources.ts';
 const MOVING_MS = 3_000;
 /** How often to check that the part file is still at its path. */
 const CHECK_INTERVAL_MS = 5_000;
-/** A tracker that could not take `begin_download` is asked again after this. */
+/** The delay before a failed `begin_download` is retried. */
 const BEGIN_RETRY_MS = 2_000;
 
 export interface OpenDownloadEvents {
@@ -65,7 +65,7 @@ export class OpenDownload {
   readonly #record: DownloadRecord;
   readonly #events: OpenDownloadEvents;
   #sources: Sources | null = null;
-  /** Pieces of a directory's list that are missing. */
+  /** The missing pieces of a directory's tree document. */
   readonly #listPieces: Set<number>;
   #isListKnown = false;
   #announcing: AbortController | null = null;
@@ -93,8 +93,8 @@ export class OpenDownload {
   }
 
   /**
-   * Opens the `.part` file and hashes the pieces that its map is unsure of. It serves them at once, and dials no peer
-   * yet.
+   * Opens the `.part` file and rehashes the pieces that its resume map is unsure of. It serves at once, but dials no
+   * peer yet.
    * @throws MtError DISK_FULL, PERMISSION, PATH_NOT_FOUND
    */
   static async open(
@@ -140,7 +140,7 @@ export class OpenDownload {
     return piecesVerified === piecesTotal;
   }
 
-  /** Where its parts came from. */
+  /** Which pieces are present, and who sent them. */
   pieceMap(): PieceMap {
     const { bitfield, stats, pieceReceiver } = this.swarm;
     return makePieceMap(bitfield, stats.piecesTotal, pieceReceiver!.suppliers);
@@ -153,14 +153,15 @@ export class OpenDownload {
     this.#isListKnown = true;
   }
 
-  /** Whether the file that is open is the one at its path. */
+  /** Whether the open file is still the one at its path. */
   async isInPlace(): Promise<boolean> {
     return await isAt(this.#record.partPath, this.file);
   }
 
   /**
-   * Writes the verified pieces of a deleted file, which is still open, into a new one at its place.
-   * @returns false when it was not deleted. @throws MtError DISK_FULL, PATH_NOT_FOUND …
+   * If the open part file was deleted, copies its verified pieces into a new file at the same path.
+   * @returns false if it was not deleted.
+   * @throws MtError DISK_FULL, PATH_NOT_FOUND …
    */
   async restore(): Promise<boolean> {
     return await restorePart(this.#record.partPath, this.file);

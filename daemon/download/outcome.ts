@@ -7,7 +7,7 @@ export type Outcome = { readonly warning: string | null } | { readonly error: Mt
 export class Waiters {
   readonly #all = new Set<(outcome: Outcome) => void>();
 
-  /** Calls `onEnd` once. @returns stops waiting. */
+  /** Calls `onEnd` once. @returns a function that unsubscribes. */
   add(onEnd: (outcome: Outcome) => void): () => void {
     this.#all.add(onEnd);
     return () => this.#all.delete(onEnd);

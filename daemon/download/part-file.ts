@@ -34,7 +34,7 @@ export async function openPartFile(
   const { file, state, doubtful, sizeBytes } = await PieceFile.openPart(partPath, mapPath, content);
   try {
     const { verified, candidates } = state;
-    // Just made, or as a power loss left it.
+    // The file is new, or a power loss left it empty.
     if (sizeBytes === 0 && (takesAnything || verified.length === 0)) {
       await file.begin([]);
       const isSmall = content.manifest.size <= WITHOUT_THREAD_BYTES_MAX;
@@ -64,8 +64,9 @@ export async function isAt(path: string, file: PieceFile): Promise<boolean> {
 }
 
 /**
- * Writes the verified pieces of a deleted file, which is still open, into a new one at its place.
- * @returns false when it was not deleted. @throws MtError DISK_FULL, PATH_NOT_FOUND …
+ * If the open part file was deleted, copies its verified pieces into a new file at the same path.
+ * @returns false if it was not deleted.
+ * @throws MtError DISK_FULL, PATH_NOT_FOUND …
  */
 export async function restorePart(path: string, file: PieceFile): Promise<boolean> {
   const stat = await file.stat().catch(() => null);

@@ -18,8 +18,8 @@ const PATIENCE_MS = 60_000;
 const MOVING_MS = 3_000;
 
 /**
- * The pieces, verified, in an open file that the caller closes and removes.
- * @throws MtError NO_SEEDERS, DISK_FULL, CANCELLED; as the trackers refuse.
+ * Fetches and verifies the pieces into an open file, which the caller closes and removes.
+ * @throws MtError NO_SEEDERS, DISK_FULL, CANCELLED; or the trackers' refusal.
  */
 export async function fetchPieces(context: FetchContext, request: FetchRequest): Promise<PieceFile> {
   const { manifest, manifestHash, pieces, partPath, mapPath } = request;
@@ -36,7 +36,7 @@ export async function fetchPieces(context: FetchContext, request: FetchRequest):
   }
 }
 
-/** The pieces go to their places in `file`. @throws as `fetchPieces`. @returns bytes of content that came. */
+/** Fetches the pieces to their offsets in `file`. @throws as `fetchPieces`. @returns the content bytes received. */
 export async function fetchInto(
   file: PieceFile,
   context: FetchContext,

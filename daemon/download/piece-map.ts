@@ -10,10 +10,7 @@ export interface PieceMap {
   readonly cells: number[];
 }
 
-/**
- * @param have verified pieces, as in a bitfield message.
- * @param suppliers piece → user who sent the last of it.
- */
+/** @param have the bitfield of verified pieces. @param suppliers piece → the user who sent its last block. */
 export function makePieceMap(have: Uint8Array, pieceCount: number, suppliers: ReadonlyMap<number, string>): PieceMap {
   const field = Bitfield.fromBytes(have, pieceCount)!;
   const perCell = Math.ceil(pieceCount / PIECE_CELLS_MAX);

@@ -14,21 +14,21 @@ export interface Reason {
 }
 
 interface Standstill {
-  /** Peers that the trackers name, and those of them that we have a link to. */
+  /** The number of peers that the trackers list, and of those that are connected. */
   readonly known: number;
   readonly linked: number;
-  /** Linked ones that have a piece we lack. */
+  /** Connected peers that have a missing piece. */
   readonly useful: number;
-  /** Whom we could not link to, and why. */
+  /** The peers that could not be connected, with the reason. */
   readonly failures: readonly { readonly userId: string; readonly error: MtError }[];
   /** Why the trackers cannot be asked; null when they can. */
   readonly trackers: { readonly code: string; readonly message: string } | null;
   readonly onlyUser: string | null;
   /** Peers that were banned for what they sent; not among the known ones. */
   readonly banned: number;
-  /** Whether the trackers have said yet which peers there are. */
+  /** Whether the trackers have listed the peers yet. */
   readonly isAsked: boolean;
-  /** This daemon's download limit in bytes a second, when that is what keeps it from reading; else null. */
+  /** The download limit in bytes per second, if it is what stalls reading; otherwise null. */
   readonly limit: number | null;
 }
 
@@ -105,7 +105,7 @@ function explain(standstill: Standstill): Reason {
   return { code: 'CONNECTING', text: `Connecting to ${count(known, 'peer')}` };
 }
 
-/** @param userIds at least one; of each daemon, so some may be the same. */
+/** @param userIds one for each daemon, so there may be duplicates. Not empty. */
 function unreached(userIds: readonly string[]): string {
   const [first, ...others] = new Set(userIds);
   if (others.length === 0) return `${first} has this file, but their computer cannot be reached right now`;
@@ -145,8 +145,9 @@ export function reasonOf(
 }
 
 /**
- * Whether a file that left its group, or whose group this user left, can be had again.
- * @returns who has it. @throws MtError the reason for which the download waits, while that holds.
+ * Checks whether a file is available again after its removal, or after this user left the group.
+ * @returns its sources.
+ * @throws MtError the download's stored reason, while that still holds.
  */
 export async function askAgain(trackers: TrackerPort, record: DownloadRecord): Promise<LocatedFile> {
   const { manifestHash, reasonCode, reason } = record;

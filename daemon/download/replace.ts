@@ -34,9 +34,9 @@ export function mayReplace({ force }: DownloadRecord, earlier: Earlier): boolean
 
 /**
  * Renames the new version into place. An edited old version is kept beside it under another name.
- * @param madeAs the new version's name until then, in the same directory.
- * @param move gives it its name where nothing has that, or nothing that may be replaced.
- * @returns the path of what was kept; null if nothing was.
+ * @param madeAs the new version's temporary name, in the same directory.
+ * @param move renames it if the destination is free or may be replaced.
+ * @returns the path of the kept version, or null.
  */
 export async function takePlace(
   record: DownloadRecord,
@@ -60,14 +60,14 @@ export async function takePlace(
       await old?.close();
     }
   });
-  if (asidePath === null) await move(); // its user has removed it: the place is free
+  if (asidePath === null) await move(); // the user removed it, so the name is free
   return earlier === 'untouched' ? null : asidePath;
 }
 
 /**
  * The name is unused between the two renames, so they run without an await. Linux could swap atomically (renameat2 with
  * RENAME_EXCHANGE), but Node does not expose that.
- * @returns false: nothing has the name.
+ * @returns false if the destination does not exist.
  */
 function swap({ name, aside, made }: { name: string; aside: string; made: string }, record: DownloadRecord): boolean {
   try {
@@ -113,7 +113,7 @@ export async function tidyUp(record: DownloadRecord, log: Logger): Promise<void>
 /**
  * Removes the replaced version, unless another directory was renamed into its place. Files written there meanwhile are
  * kept, since a program may have had it open.
- * @returns where that is now; null: there is nothing.
+ * @returns the path of what was kept, or null.
  */
 export async function discardOld(record: DownloadRecord): Promise<string | null> {
   const name = steppedAside(record);
@@ -160,7 +160,7 @@ async function comparedAtNs(
 async function knowsModes(place: DirectoryHandle, name: string): Promise<boolean> {
   const trial = place.at(`${name}.part`);
   await rm(trial, { force: true });
-  // Asked through the open file: the name may be another one's by then.
+  // Stat the descriptor, since the name may refer to another file by then.
   const file = await open(trial, 'wx', 0o600);
   try {
     return ((await file.stat()).mode & 0o077) === 0;

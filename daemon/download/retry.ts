@@ -26,7 +26,7 @@ export class Retry {
     this.#pauseMs = Math.min(this.#pauseMs * 2, pauseMsMax);
   }
 
-  /** No attempt is planned any more. */
+  /** Cancels the scheduled attempt. */
   cancel(): void {
     if (this.#timer) clearTimeout(this.#timer);
     this.#timer = null;

@@ -40,7 +40,7 @@ export class SmallFileFetcher {
   readonly #context: FetchContext;
   /** By group and fingerprint of the peer. */
   readonly #links = new Map<string, SmallFileLink>();
-  /** On the clock of performance.now(): until when a peer is not asked. */
+  /** Until when each peer is skipped, by performance.now(). */
   readonly #unableUntilMs = new Map<string, number>();
   /** Callers that wait for a free place in a link's window. */
   readonly #waiting: (() => void)[] = [];
@@ -141,7 +141,7 @@ export class SmallFileFetcher {
   }
 }
 
-/** Whether all pieces are right. */
+/** Whether every piece matches its hash. */
 export function isContentOf(manifest: Manifest, content: Buffer): boolean {
   const { pieceCount, pieceSize } = manifest;
   for (let piece = 0; piece < pieceCount; piece++) {

@@ -15,10 +15,10 @@ import type { FetchContext } from './context.ts';
 const LINKS_MAX = 100;
 /** A smaller file arrives before parallel streams would help. */
 const BULK_BYTES_MIN = 4 * 1024 * 1024;
-/** Attempts under way at once. */
+/** The most concurrent dials. */
 const DIALS_MAX = 24;
 const RETRY_MS_MIN = 200;
-/** While a source may be restarting, it is used again within this time … */
+/** The longest retry delay while a source may only be restarting … */
 const RETRY_MS_SOON = 1_000;
 /** … until its lease has surely expired (LEASE_MS). The trackers report no return before that. */
 const SOON_ATTEMPTS = 40;
@@ -34,16 +34,16 @@ const ASK_AGAIN_MS = 3_000;
 const ASK_AGAIN_MS_MAX = 30_000;
 /** A tracker with a quorum answers in milliseconds; without one, it would wait for its own timeout. */
 const ASK_MS_MAX = 3_000;
-/** After a new epoch, holders renew spread over this time: seeders wait 10 s. */
+/** After a new epoch, ticket renewals are spread over this time. Seeders allow 10 s. */
 const RENEW_SPREAD_MS = 2_000;
 
 interface Source {
   info: PeerInfo;
-  /** The trackers name it. */
+  /** The trackers currently list it. */
   isNamed: boolean;
   state: 'idle' | 'dialling' | 'linked';
   attempts: number;
-  /** On the clock of performance.now(). */
+  /** By performance.now(). */
   retryAtMs: number;
   /** Why the last attempt or link failed. */
   error: MtError | null;
@@ -58,14 +58,14 @@ interface LinkTaker {
   readonly isBanned: (fingerprint: string) => boolean;
   /** A large transfer: use parallel streams for a lone source. */
   readonly isBulk?: boolean;
-  /** The pieces that are here, as in a bitfield message. */
+  /** The bitfield of local pieces. */
   readonly have?: () => Uint8Array;
   readonly onLink: (link: PeerLink) => void;
   /** Passes a renewed ticket to the open links. */
   readonly onTicket: (ticket: Uint8Array) => void;
 }
 
-/** The links join this swarm, as sources. */
+/** Adds new links to this swarm as sources. */
 export function joining(swarm: Swarm): LinkTaker {
   return {
     isBanned: (fingerprint) => swarm.isBanned(fingerprint),
@@ -83,7 +83,7 @@ export interface SourcesOptions extends LinkTaker {
   readonly manifestHash: Uint8Array;
   /** Only this user's daemons. */
   readonly onlyUser: string | null;
-  /** The file has a newer version. Absent: then it is refused. */
+  /** Called if the file has a newer version. Without it, that is an error. */
   readonly onReplaced?: (located: LocatedFile) => void;
   /** The trackers refused permanently: the file or the membership is gone. */
   readonly onRefused: (error: MtError) => void;
@@ -119,7 +119,7 @@ export class Sources {
     return this.#sources.size - this.banned;
   }
 
-  /** Named by the trackers, and no longer asked. */
+  /** Peers that the trackers list but that are banned. */
   get banned(): number {
     let count = 0;
     for (const fingerprint of this.#sources.keys()) if (this.#options.isBanned(fingerprint)) count++;
@@ -131,7 +131,7 @@ export class Sources {
     return [...this.#sources.values()].some(({ state, error }) => state === 'dialling' && !error);
   }
 
-  /** Whether the trackers have said which peers there are. */
+  /** Whether the trackers have listed the peers yet. */
   get isAsked(): boolean {
     return this.#ticket !== null;
   }
@@ -141,7 +141,7 @@ export class Sources {
     return this.#locateError;
   }
 
-  /** Those who are not linked, and why. */
+  /** The sources that are not connected, with the reason. */
   failures(): { userId: string; error: MtError }[] {
     return [...this.#sources.values()].flatMap(({ state, error, info }) =>
       state === 'linked' || !error || this.#options.isBanned(info.fingerprint) ? [] : [{ userId: info.user_id, error }],
@@ -151,7 +151,7 @@ export class Sources {
   /** A download link ended. */
   lost(link: PeerLink, error: MtError): void {
     const source = this.#sources.get(link.fingerprint);
-    // A better one may have taken its place.
+    // A better link may have replaced it.
     if (!source || source.link !== link) return;
     source.cancel?.(); // a direct route was being tried
     source.link = null;
@@ -160,7 +160,7 @@ export class Sources {
     else this.#sources.delete(link.fingerprint);
   }
 
-  /** Tickets of an older epoch run out in seconds. */
+  /** Schedules an early renewal, since tickets of an older epoch expire within seconds. */
   renewSoon(): void {
     this.#renewAtMs = Math.min(this.#renewAtMs, performance.now() + Math.random() * RENEW_SPREAD_MS);
   }
@@ -242,7 +242,7 @@ export class Sources {
     const mayDial = ({ state, link, cancel, isLinkInDoubt }: Source) =>
       state === 'idle' || ((isLinkInDoubt || link?.isRelayed === true) && !cancel);
     const due = all.filter((source) => source.retryAtMs <= nowMs && mayDial(source));
-    // Complete ones first: they can always help.
+    // Seeders first, since they have every missing piece.
     due.sort((a, b) => Number(b.info.complete) - Number(a.info.complete));
     for (const source of due) {
       if (dialling >= DIALS_MAX || linked + dialling >= LINKS_MAX) return;

@@ -38,7 +38,7 @@ export class DownloadState {
     return this.#manifest;
   }
 
-  /** Whether it still has something to do: not complete, not failed. */
+  /** Whether it has neither completed nor failed. */
   get isActive(): boolean {
     return this.#record.phase !== 'complete' && this.#record.phase !== 'failed';
   }
@@ -53,7 +53,7 @@ export class DownloadState {
     return this.isHalted && (WITHDRAWN as readonly (string | null)[]).includes(this.#record.reasonCode);
   }
 
-  /** As it is now: the file may have left the group while the last of it was written. */
+  /** The version's current standing. The file may have been removed while its last pieces were written. */
   get standing(): VersionStanding {
     const { isEarlier, isRemoved, reasonCode } = this.#record;
     const isGone = isRemoved || (this.isHalted && reasonCode === 'NO_SUCH_FILE');

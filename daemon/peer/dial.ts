@@ -23,7 +23,7 @@ import { PeerLink } from './peer-link.ts';
  * The timeout for TCP and TLS, and again for the welcome. A call has its own, which starts when it leaves the queue.
  */
 const DIAL_MS_MAX = 5_000;
-/** Seven addresses are all under way within a second. RFC 8305 §5 wants 100 ms at least. */
+/** The delay before the next address is dialled: seven start within a second. RFC 8305 §5 requires at least 100 ms. */
 const NEXT_ADDRESS_MS = 150;
 /** A reachable peer has answered by then, unless it is very distant. */
 const CALL_AFTER_MS = 700;
@@ -49,16 +49,18 @@ export interface DialOptions {
   /** The trackers know the file by this hash: it may be an earlier version, or a removed file. */
   readonly isByContent?: boolean;
   readonly ticket: Uint8Array;
-  /** The pieces that are here, as in a bitfield message. */
+  /** The bitfield of local pieces. */
   readonly have?: () => Uint8Array;
-  /** Small files of the group are wanted one by one, and not this one: see group-links.ts. */
+  /** The link is for the group's small files in general, not for this file (group-links.ts). */
   readonly isForGroup?: boolean;
 }
 
 /**
- * @param onLink called once, in the turn in which the other side agreed: set the link's owner there, no message is lost.
- * @param onFailed called once instead: MtError FORBIDDEN when refused, PROTOCOL…, else CLOSED or TIMEOUT (unreachable).
- * @returns a function that gives the attempt up.
+ * @param onLink called once, synchronously with the peer's welcome. Set the link's owner there, so that no message is
+ * lost.
+ * @param onFailed called once instead, with MtError FORBIDDEN if refused, PROTOCOL, or CLOSED or TIMEOUT if
+ * unreachable.
+ * @returns a function that cancels the attempt.
  */
 export function dial(
   options: DialOptions,
@@ -88,9 +90,9 @@ class Dial {
   readonly #attempts = new Set<Attempt>();
   #nextTimer: NodeJS.Timeout | undefined;
   #callTimer: NodeJS.Timeout | undefined;
-  /** Gives up the call; null: the peer was not called, or will not come. */
+  /** Cancels the connection reversal; null if none is pending. */
   #cancelReversal: (() => void) | null = null;
-  /** Why addresses did not answer. */
+  /** The errors of the failed addresses. */
   readonly #errors: MtError[] = [];
   /** The first attempt that authenticated as the peer. */
   #chosen: Attempt | null = null;
@@ -126,7 +128,7 @@ class Dial {
     const silent = [...this.#attempts].find(({ socket }) => !socket.connecting)?.address ?? this.#silent;
     if (this.#chosen || !silent) return this.fail(error);
     void explainSilence(silent, error).then((why) => {
-      if (!this.#chosen) this.fail(why); // else it answered after all
+      if (!this.#chosen) this.fail(why); // unless an address answered meanwhile
     });
   }
 
@@ -174,7 +176,7 @@ class Dial {
         // The direct attempts began before the call, and have had more than their time.
         if (error.message === NO_RELAY) return this.#giveUp(error);
         this.#errors.push(error);
-        this.#timer = this.#failIn(DIAL_MS_MAX); // for what is still dialled
+        this.#timer = this.#failIn(DIAL_MS_MAX); // for the attempts that are still running
         this.#failIfNoneIsLeft();
       },
     );

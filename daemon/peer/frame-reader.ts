@@ -1,8 +1,8 @@
 // A zero-copy frame parser. The socket writes headers and small frames into a small buffer, and block payloads directly
 // to their destination (except the bytes that arrive with a header). It does not interpret frames.
 //
-//   HEAD ──block header──▶ BODY ──last byte──▶ HEAD        BODY without a place: the bytes are discarded
-//                 └─ no room yet ─▶ WAIT ──place()──▶ BODY  WAIT keeps what the socket still had in hand
+//   HEAD ──block header──▶ BODY ──last byte──▶ HEAD          BODY without a destination discards the bytes
+//                 └─ no memory yet ─▶ WAIT ──place()──▶ BODY  WAIT buffers what the socket still delivers
 import assert from 'node:assert';
 import type { Socket } from 'node:net';
 import { MtError } from '../../codec/errors.ts';
@@ -12,7 +12,7 @@ import { BLOCK_FRAME_HEADER_SIZE, BLOCK_HEADER_SIZE, readBlockHeader } from '../
 /** Payload bytes that arrive with a header are copied, so this is small. It still holds most control frames. */
 const HEAD_SIZE = 1024;
 const NOWHERE_SIZE = 64 * 1024;
-/** One TLS read is decrypted to its end even after the socket was paused. */
+/** For data that arrives during a pause: a TLS read is decrypted to its end even after the socket was paused. */
 const OVERFLOW_CHUNK_SIZE = 64 * 1024;
 
 export interface BlockHeader {
@@ -22,7 +22,7 @@ export interface BlockHeader {
 }
 
 export interface FrameReaderHandlers {
-  /** The largest payload of this type here and now; undefined: not expected. */
+  /** The maximum payload of this frame type in the current state; undefined if the type is unexpected. */
   payloadMax(type: string): number | undefined;
   /** Any frame but a block. `payload` is only valid during the call. */
   onFrame(type: string, payload: Buffer): void;
@@ -30,13 +30,13 @@ export interface FrameReaderHandlers {
    * The payload's destination: a buffer of exactly that size, null to discard it, or 'wait' until `place` is called.
    */
   onBlock(header: BlockHeader): Buffer | null | 'wait';
-  /** The content of a block frame is all there (`kept`: in the memory that was given). */
+  /** A block frame's content is complete. `kept`: it was written to the supplied buffer. */
   onBlockEnd(header: BlockHeader, kept: boolean): void;
 }
 
 export class FrameReader {
   readonly #handlers: FrameReaderHandlers;
-  /** Unparsed bytes: a head, or a control frame that is not all there yet. */
+  /** Unparsed bytes: a header, or an incomplete control frame. */
   #head = Buffer.allocUnsafeSlow(HEAD_SIZE);
   #headSize = 0;
   #block: BlockHeader | null = null;
@@ -45,7 +45,7 @@ export class FrameReader {
   #bodyDone = 0;
   #isWaiting = false;
   #overflow: Buffer[] = [];
-  /** What `buffer()` gave out last. */
+  /** The last result of `buffer()`. */
   #given: Buffer = this.#head;
   /**
    * The buffer was handed out while waiting for a destination, so its bytes must be copied, even if the destination is
@@ -91,9 +91,9 @@ export class FrameReader {
   }
 
   /**
-   * `count` bytes are in the buffer that was given last.
+   * Consumes `count` bytes that were written to the last result of `buffer()`.
    * @returns how many of them were content.
-   * @throws MtError PROTOCOL or TOO_LARGE; the link must be closed then.
+   * @throws MtError PROTOCOL or TOO_LARGE; the link must then be closed.
    */
   taken(count: number): number {
     assert(count <= this.#given.length);
@@ -134,7 +134,7 @@ export class FrameReader {
 
   /**
    * Discards the rest of the current block. The socket may still write once to the old buffer.
-   * @param released called when it no longer can: at once, or with the next bytes, or when the link ends.
+   * @param released called once it no longer can: at once, with the next bytes, or when the link ends.
    */
   drop(released: () => void): void {
     const isGiven = this.#body !== null && this.#given.buffer === this.#body.buffer;
@@ -165,7 +165,7 @@ export class FrameReader {
     let at = 0;
     while (at < bytes.length) {
       if (this.#isWaiting) {
-        this.#overflow.push(bytes.subarray(at)); // behind what came along with the header
+        this.#overflow.push(bytes.subarray(at)); // after the bytes that arrived with the header
         return;
       }
       const target = this.#next();
@@ -191,7 +191,7 @@ export class FrameReader {
     this.#handlers.onBlockEnd(block, kept);
   }
 
-  /** Parses whole frames off the head buffer; answers how many content bytes were among them. */
+  /** Parses complete frames from the head buffer. Returns the number of content bytes among them. */
   #parseHead(): number {
     const bytes = this.#head.subarray(0, this.#headSize);
     let at = 0;
@@ -232,7 +232,7 @@ export class FrameReader {
 
   #beginBlock(rest: Buffer, headerSize: number, payloadSize: number): number {
     const block = readBlockHeader(rest, headerSize, payloadSize);
-    // The head buffer is used again for what follows the block: its bytes leave it before anything else happens.
+    // The head buffer is reused for what follows the block, so copy the block's bytes out first.
     const along = Buffer.from(rest.subarray(headerSize + BLOCK_HEADER_SIZE));
     this.#keep(rest.subarray(0, 0), 0);
     this.#block = block;
@@ -252,7 +252,7 @@ export class FrameReader {
 /**
  * Reads an incoming connection. Node offers `onread` only for outgoing ones, so the bytes are copied into the reader's
  * buffers.
- * @param onRead answers whether to read on.
+ * @param onRead returns whether to continue reading.
  */
 export function readByCopying(socket: Socket, reader: FrameReader, onRead: (count: number) => boolean): void {
   socket.on('data', (chunk: Buffer) => {

@@ -32,18 +32,18 @@ export class GroupLinks implements LinkOwner {
     this.#sender = new SmallFileSender(parts.resources);
   }
 
-  /** Takes a link whose hello is done, in the turn in which it was done. */
+  /** Adopts a link. Must be called synchronously after its handshake. */
   add(link: PeerLink, groupId: string): void {
     link.owner = this;
     this.#links.set(link, { groupId, batches: new BatchSender(link, this.#parts.resources) });
   }
 
-  /** With the group of each. */
+  /** Each link with its group. */
   entries(): [PeerLink, string][] {
     return [...this.#links].map(([link, { groupId }]) => [link, groupId]);
   }
 
-  /** @param groupId null: of all groups */
+  /** @param groupId null closes the links of all groups. */
   close(groupId: string | null, error: MtError): void {
     for (const [link, group] of this.entries()) if (groupId === null || groupId === group) link.close(error);
   }

@@ -30,7 +30,7 @@ export type Detail =
   | { readonly type: 'reuse'; readonly piece: number; readonly parts: readonly Reused[] }
   | { readonly type: 'refetch'; readonly piece: number }
   | ({ readonly type: 'attributes'; readonly piece: number } & FileAttributes);
-/** Offsets in a piece, ascending, and sizes. */
+/** Byte ranges of a piece as [offset, size], in ascending order. */
 export type Parts = readonly (readonly [number, number])[];
 
 type NotificationMessage = Extract<PieceMessage, { type: 'have' | 'getting' | 'want' }>;
@@ -88,7 +88,7 @@ export function toDetail(type: Detail['type'], payload: Buffer): Detail {
     const [piece, parts] = decodePeerFrame(type, payload);
     return { type, piece, parts: parts.map(([offset, size, from]) => ({ offset, size, from })) };
   }
-  // Copies: the payload is only ours during this call.
+  // Copied, because the payload is valid only during this call.
   if (type === 'batch') {
     const [piece, ticket, hashes, wanted] = decodePeerFrame(type, Buffer.from(payload));
     return { type, piece, ticket, hashes, wanted };

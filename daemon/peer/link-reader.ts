@@ -13,11 +13,11 @@ import type { PeerLink } from './peer-link.ts';
  */
 const CONTENT_TOLD_MS = 20;
 
-/** No memory for the content that comes, or no tokens left in the download limit. */
+/** No buffer for incoming content, or no tokens left in the download limit. */
 export type PauseReason = 'memory' | 'limit';
 
 export interface LinkReaderHandlers {
-  /** Before there is a link. */
+  /** Handles frames during the handshake, before there is a link. */
   payloadMax(type: string): number | undefined;
   onFrame(type: string, payload: Buffer): void;
   /** The other side broke the protocol. */
@@ -78,7 +78,7 @@ export class LinkReader {
     return this.#pauses.size > 0;
   }
 
-  /** `count` bytes are in the reader's buffer. Answers whether the socket should read on. */
+  /** `count` bytes are in the reader's buffer. Returns whether the socket should continue reading. */
   #onRead(count: number): boolean {
     try {
       return this.isHeard && this.#onBytes(count);

@@ -14,7 +14,7 @@ export class LinkWriter {
   saidAtMs = performance.now();
   readonly #socket: TLSSocket;
   readonly #onFull: () => void;
-  /** When a block was last taken by the kernel, or the first one began to wait. */
+  /** When the kernel last accepted a block, or the first one began to wait. */
   #takenAtMs = 0;
   /** Control frames that wait for the end of the turn, or of the block that is being written. */
   #pending: Buffer[] = [];
@@ -37,7 +37,7 @@ export class LinkWriter {
     this.#pendingBytes += frame.length;
   }
 
-  /** @param done called when the kernel has it, or the connection has ended: the memory is free again. */
+  /** @param done called when the kernel has accepted the bytes or the connection has ended. The buffer is then free. */
   sendContent(bytes: Buffer, done: () => void): void {
     if (this.#isOver) return void setImmediate(done);
     this.saidAtMs = performance.now();
@@ -46,7 +46,7 @@ export class LinkWriter {
     this.flush();
   }
 
-  /** The other side does not read the content that it asked for. */
+  /** Whether the peer has stopped reading the content that it requested. */
   isStuck(nowMs: number): boolean {
     return this.unsentBlocks > 0 && nowMs - this.#takenAtMs > STUCK_MS_MAX;
   }

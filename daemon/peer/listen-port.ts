@@ -6,7 +6,7 @@ import type { PeerListener } from './listener.ts';
 
 export const PORT_DEFAULT = 18_000;
 
-/** Remembers the port that was free when PORT_DEFAULT was not. */
+/** Persists the fallback port that was chosen because PORT_DEFAULT was in use. */
 export interface KeptPort {
   get(): number | null;
   set(port: number): void;
@@ -18,19 +18,25 @@ export class ListenPort {
   readonly #kept: KeptPort;
   #address: Address | null = null;
 
-  /** @param listen where the user wants it, port 0 for any free one; null: on every address, PORT_DEFAULT or a free port that is kept. */
+  /**
+   * @param listen the configured address; port 0 is any free one. With null, it listens on every address, at
+   * PORT_DEFAULT or a persisted fallback port.
+   */
   constructor(listener: Pick<PeerListener, 'listen'>, listen: Address | null, kept: KeptPort) {
     this.#listener = listener;
     this.#listen = listen;
     this.#kept = kept;
   }
 
-  /** Where it listens, `::` or `0.0.0.0` for every address; null: the machine does not have the address that was chosen. */
+  /** The bound address (`::` or `0.0.0.0` for all), or null if the machine lacks the configured one. */
   get address(): Address | null {
     return this.#address;
   }
 
-  /** Listens, if it can and does not yet. @throws MtError ADDRESS_IN_USE, PERMISSION, INVALID_ARGUMENT */
+  /**
+   * Binds the port unless it is bound already or the address is missing. @throws MtError ADDRESS_IN_USE, PERMISSION,
+   * INVALID_ARGUMENT
+   */
   async open(): Promise<void> {
     if (this.#address) return;
     if (this.#listen) {

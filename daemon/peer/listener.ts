@@ -35,7 +35,7 @@ const CONNECTIONS_MAX = 5;
 export interface Admitted {
   readonly ticket: Ticket;
   readonly isLone: boolean;
-  /** Of the file, once it is whole. */
+  /** The file's attributes, if it is complete. */
   readonly attributes: FileAttributes | null;
   readonly enter: (link: PeerLink) => void;
 }
@@ -56,7 +56,10 @@ export class PeerListener {
   readonly #calls: Pick<ReversalRequester, 'take'>;
   readonly #sockets = new Set<Socket>();
   readonly #admission: Admission;
-  /** By the dialler's key and the number that it gave: the link that more connections may join, once it is open. null: none may. */
+  /**
+   * The links that parallel streams may join, by the dialler's key and link number. Each promise resolves once its link
+   * is open, or to null if it accepts no streams.
+   */
   readonly #links = new Map<string, Promise<PeerLink | null>>();
 
   /** @param calls pending connection reversals. On their connections, this side sends the hello. */
@@ -83,8 +86,8 @@ export class PeerListener {
   }
 
   /**
-   * @param host null: every address.
-   * @returns null when the machine does not have this address now: call it again when it may have.
+   * @param host null for every address.
+   * @returns null if the machine does not have this address now; call again after a network change.
    * @throws MtError ADDRESS_IN_USE, PERMISSION, INVALID_ARGUMENT
    */
   async listen(host: string | null, port: number): Promise<Address | null> {
@@ -107,7 +110,7 @@ export class PeerListener {
 
   /**
    * Serves a reversed connection after its TLS handshake: the peer sends the hello.
-   * @param fingerprint of its key. Node tells a client the certificate of the other side once only.
+   * @param fingerprint of the peer's key. It is passed in because Node gives a client the peer's certificate only once.
    */
   serve(socket: TLSSocket, fingerprint: string): void {
     this.#onConnection(socket);
@@ -189,7 +192,7 @@ export class PeerListener {
         ...(mayJoin && { link: hello.link! }),
         ...(attributes && { modified_at: attributes.modifiedAtMs, executable: attributes.isExecutable }),
       };
-      // Release 0.1.0 speaks version 1 and takes no field that it does not know.
+      // Release 0.1.0 speaks version 1 and rejects unknown fields.
       socket.write(encodePeerHello({ versions: OWN_VERSIONS, ...(version > PROTOCOL_VERSION_MIN && skills) }));
       link = new PeerLink({ role: 'upload', socket, fingerprint, userId: ticket.user_id, rttMs: null, input: null });
       onOpen?.(mayJoin ? link : null);
@@ -240,7 +243,7 @@ export class PeerListener {
   }
 }
 
-/** Connections that we made ourselves all lead to the one port of the other side. */
+/** Includes the local port, because our outgoing connections to a peer all have the same remote port. */
 function nameOf({ remoteAddress, remotePort, localPort }: Socket): string {
   return `${remoteAddress} ${remotePort} ${localPort}`;
 }

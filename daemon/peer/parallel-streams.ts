@@ -24,12 +24,12 @@ export class ParallelStreams {
   readonly number = randomInt(2 ** 48 - 1);
   readonly #fingerprint: string;
   readonly #sockets: TLSSocket[] = [];
-  /** After TLS. */
+  /** The streams that have completed the TLS handshake. */
   readonly #ready: Stream[] = [];
   #isAnnounced = false;
   #link: PeerLink | null = null;
 
-  /** @param fingerprint of the peer's key: whoever else answers is not talked to. */
+  /** @param fingerprint of the peer's key. A stream that presents another key is dropped. */
   constructor(address: Address, context: SecureContext, fingerprint: string) {
     this.#fingerprint = fingerprint;
     for (let i = 0; i < EXTRA_STREAMS; i++) this.#open(address, context);

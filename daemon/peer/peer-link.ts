@@ -56,7 +56,7 @@ export interface LinkOwner {
   /** A delta, small-file or batch message. */
   onDetail(link: PeerLink, detail: Detail): void;
   onTicket(link: PeerLink, ticket: Uint8Array): void;
-  /** Content bytes arrived, perhaps only a part of a block, perhaps in several reads. */
+  /** Content bytes arrived: possibly part of a block, or the sum of several reads. */
   onContent(link: PeerLink, bytes: number): void;
   /** Under a rate limit, every read is reported. */
   readonly isContentLimited: boolean;
@@ -95,16 +95,16 @@ export class PeerLink {
   owner: LinkOwner | null = null;
   /** Called when a parallel stream joins, so that queued content can use it. */
   onJoined: (() => void) | null = null;
-  /** When the ticket of the dialler ends, Unix ms, and the group epoch it was made in; of an upload link. */
+  /** For an upload link: the expiry (Unix ms) and group epoch of the dialler's ticket. */
   ticket: { expiresAtMs: number; epoch: number } | null = null;
   readonly #sockets: TLSSocket[];
   readonly #main: LinkWriter;
   readonly #stripedWriter: StripedWriter;
-  /** Where content comes in. */
+  /** One reader for each connection that receives content. */
   readonly #linkReaders: LinkReader[];
   #over: MtError | null = null;
   #heardAtMs = performance.now();
-  /** The longest silence that ended, and the slowest answer. */
+  /** The longest observed gap between messages, or the slowest ping reply. */
   #waitMsMax = 0;
   #aliveCount = 0;
   #echoes = new Map<number, number>();
@@ -141,7 +141,7 @@ export class PeerLink {
     this.#heardAtMs = nowMs;
   }
 
-  /** @throws MtError PROTOCOL when it is not what that type carries. */
+  /** @throws MtError PROTOCOL if the payload does not match its type. */
   onFrame(type: string, payload: Buffer): void {
     if (this.#over) return;
     if (!isPeerFrameType(type)) throw new MtError('PROTOCOL', `unexpected frame type "${type}"`);
@@ -156,7 +156,7 @@ export class PeerLink {
       case 'refused':
         return this.close(MtError.fromWire(decodePeerFrame(type, payload)));
       case 'ticket':
-        // A copy: the payload is only ours during this call.
+        // Copied, because the payload is valid only during this call.
         this.owner?.onTicket(this, Uint8Array.from(decodePeerFrame(type, payload)[0]));
         return;
       case 'describe':
@@ -241,15 +241,16 @@ export class PeerLink {
     return this.#sockets.length;
   }
 
-  /** Blocks that wait where the next one would go. */
+  /** The blocks queued on the connection that the next block would use. */
   get unsentBlocks(): number {
     return this.#stripedWriter.unsentBlocks;
   }
 
   /**
-   * Sends content (a block frame, or the rest of one) after the control frames that wait.
-   * @param done called when the kernel has it, or the link has ended: the memory is free again.
-   * @param piece which the other side will say that it has; null: it will not. @param isRest it continues the block that was sent last.
+   * Sends content (a block frame, or the rest of one) after the pending control frames.
+   * @param done called when the kernel has accepted the bytes or the link has ended. The buffer is then free.
+   * @param piece the piece that the peer will acknowledge, or null if it will not.
+   * @param isRest it continues the block that was sent last.
    */
   sendContent(bytes: Buffer, done: () => void, piece: number | null = null, isRest = false): void {
     this.#stripedWriter.send(bytes, done, { piece, isRest });
@@ -280,7 +281,7 @@ export class PeerLink {
     this.#over = error;
     clearInterval(this.#timer);
     for (const linkWriter of this.#stripedWriter) linkWriter.end();
-    // Reading on would keep a paused socket from ever noticing the end.
+    // Destroyed at once, because a paused socket would never notice the end of the stream.
     if (this.role === 'download') this.#destroy();
     for (const linkReader of this.#linkReaders) linkReader.end();
     if (this.role === 'upload') setTimeout(() => this.#destroy(), LINGER_MS).unref();

@@ -33,10 +33,10 @@ const NO_LONGER_VALID = new MtError('FORBIDDEN', 'The ticket is no longer valid'
 interface Served extends FileRef {
   readonly swarm: Swarm;
   readonly manifestHash: Uint8Array;
-  /** The finished file behind it; null while it is a download. */
+  /** The complete file that is served; null while it is a download. */
   content: LocalContent | null;
   idleWatches: number;
-  /** On the clock of performance.now(). */
+  /** By performance.now(). */
   checkAtMs: number;
 }
 
@@ -111,21 +111,21 @@ export class Serving implements Gate {
     return this.#find(file, manifestHash) !== undefined || this.#contents.find(file, manifestHash) !== null;
   }
 
-  /** A download serves what it has. */
+  /** Registers a download's swarm, which serves its verified pieces. */
   add(file: FileRef, swarm: Swarm, manifestHash: Uint8Array): void {
     const { groupId, fileName } = file;
     for (const before of this.#entries(file, manifestHash)) if (before.content) this.#close(before);
     this.#insert({ groupId, fileName, swarm, manifestHash, content: null, idleWatches: 0, checkAtMs: 0 });
   }
 
-  /** The download is a share now: from here on its swarm and file are closed by this class. */
+  /** The download has become a share. From now on this class closes its swarm and file. */
   becomeShare(file: FileRef, swarm: Swarm, share: ServableShare): void {
     const served = this.#entries(file, share.manifestHash).find((entry) => entry.swarm === swarm);
     if (served) served.content = { share, isInFolder: false };
-    swarm.file.io = NOT_BLOCKING; // it will not stay in the kernel's cache
+    swarm.file.io = NOT_BLOCKING; // it will not stay in the page cache
   }
 
-  /** The download ended otherwise; its owner closes the swarm. */
+  /** The download ended without becoming a share. Its owner closes the swarm. */
   remove(file: FileRef, swarm: Swarm): void {
     const served = this.#entries(file, swarm.file.content.manifestHash).find((entry) => entry.swarm === swarm);
     if (served) this.#delete(served);
@@ -136,7 +136,7 @@ export class Serving implements Gate {
     this.#tickets.renew(link, bytes, { ...file, manifestHash });
   }
 
-  /** Cuts the links of these users or daemons, in all swarms, and refuses them from now on. */
+  /** Closes the links of these users or daemons in all swarms, and refuses them from now on. */
   revoke(revocation: Revocation): void {
     this.#tickets.revoke(revocation);
     const isMeant = ({ userId, fingerprint }: PeerLink, groupId: string) =>
@@ -207,7 +207,7 @@ export class Serving implements Gate {
     const opened = await this.#contents.open(file, wanted);
     if (!opened) throw notShared();
     const { pieceFile } = opened;
-    // Stopped, or a download of the same file began, while it was opened.
+    // While the file was being opened, the share may have stopped or a download of it may have begun.
     const other = this.#find(file, wanted);
     const content = this.#contents.current(opened.content);
     if (other || !content) {
@@ -300,7 +300,7 @@ export class Serving implements Gate {
   }
 }
 
-/** All but the damaged ones. */
+/** The bitfield of all pieces except the corrupt ones. */
 function servablePieces(pieceCount: number, corrupt: Uint8Array | null | undefined): Uint8Array {
   const damaged = corrupt && Bitfield.fromBytes(corrupt, pieceCount);
   const have = Bitfield.full(pieceCount);

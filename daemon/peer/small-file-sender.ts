@@ -20,14 +20,14 @@ interface Asked {
   /** The chunk signatures of the peer's basis (codec/outline.ts); empty without one. */
   readonly outline: Uint8Array;
   readonly outlinedBytes: number;
-  /** Checks the ticket, and opens the file. null: not for this one, or not in this way. */
+  /** Checks the ticket and opens the file. null if the peer may not have it, or not over this link. */
   readonly open: () => Promise<PieceFile | null>;
 }
 
 export class SmallFileSender {
   readonly #resources: SendResources;
   readonly #waiting = new Map<PeerLink, Asked[]>();
-  /** Files are compared one at a time, in the same memory. */
+  /** Serialises delta computations, which share one buffer. */
   #comparing: Promise<unknown> = Promise.resolve();
   #memory: Buffer | null = null;
 
@@ -54,7 +54,7 @@ export class SmallFileSender {
     }
   }
 
-  /** @returns false: it is to be fetched over a link of its own, which also tells what is wrong. */
+  /** @returns false if the peer must fetch it over a dedicated link, which also reports the error. */
   async #send(link: PeerLink, { number, outline, outlinedBytes, open }: Asked): Promise<boolean> {
     const chunks = decodeOutline(outline, outlinedBytes, PIECE_SIZE_MIN);
     if (!chunks) throw new MtError('PROTOCOL', 'fetch: no outline of so many bytes');

@@ -25,7 +25,7 @@ export class StripedWriter {
   #agedAtMs = 0;
   #isNarrow = false;
 
-  /** @param main where control frames leave: an offer goes there before its content. */
+  /** @param main the connection for control frames, which carries an offer before its content. */
   constructor(main: LinkWriter) {
     this.#main = main;
     this.#last = this.add(main);
@@ -46,12 +46,14 @@ export class StripedWriter {
     this.#isNarrow ||= this.#lanes.every(({ bytesArrived }) => bytesArrived === 0);
   }
 
-  /** Blocks that wait where the next one would go. */
+  /** The blocks queued on the connection that the next block would use. */
   get unsentBlocks(): number {
     return this.#next.linkWriter.unsentBlocks;
   }
 
-  /** @param piece null: nobody will say that it arrived. @param isRest it continues the block that was sent last. */
+  /**
+   * @param piece null if its arrival will not be acknowledged. @param isRest it continues the block that was sent last.
+   */
   send(bytes: Buffer, done: () => void, { piece, isRest }: { piece: number | null; isRest: boolean }): void {
     if (!isRest) this.#last = this.#next;
     const lane = this.#last;
@@ -65,7 +67,7 @@ export class StripedWriter {
     });
   }
 
-  /** The other side has the piece, or (`isWhole` false) wants no more of it. */
+  /** The peer has received the piece or, with `isWhole` false, has cancelled it. */
   onArrived(piece: number, isWhole: boolean, nowMs = performance.now()): void {
     const age = 2 ** ((this.#agedAtMs - nowMs) / HALF_LIFE_MS);
     this.#agedAtMs = nowMs;

@@ -84,14 +84,14 @@ export interface DaemonArguments {
   readonly listen: Address | null;
   /** An external address that the daemon cannot discover; null if none. */
   readonly announce: Address | null;
-  /** The router is asked to pass the port on. */
+  /** Whether to ask the router to forward the port (NAT-PMP). */
   readonly mapPort: boolean;
   readonly trackerInfoFile: string;
   readonly dataDir: string;
   readonly socket: string;
   readonly trustFirstUse: boolean;
   readonly logLevel: LogLevel;
-  /** Bytes a second; 0: no limit; null: not said, so that what `mt limits` set last holds. */
+  /** Bytes per second; 0 is unlimited. With null, the last value set by `mt limits` applies. */
   readonly uploadLimit: number | null;
   readonly downloadLimit: number | null;
   /** 0: any free one; null: no monitoring. */
@@ -101,11 +101,14 @@ export interface DaemonArguments {
   readonly detach: boolean;
   /** What the next start without arguments needs to know (last-start.ts). */
   readonly start: Omit<LastStart, 'at'>;
-  /** What --print-config shows; null: it was not asked for. */
+  /** The output of --print-config, or null without that flag. */
   readonly config: string | null;
 }
 
-/** @throws MtError USAGE or INVALID_ARGUMENT saying which argument and why; PATH_NOT_FOUND, PERMISSION of a configuration file. */
+/**
+ * @throws MtError USAGE or INVALID_ARGUMENT, naming the argument; PATH_NOT_FOUND or PERMISSION for a configuration
+ * file.
+ */
 export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv): DaemonArguments {
   const { values, positionals } = parse(argv);
   const help = values.help === true;
@@ -184,7 +187,7 @@ function readAddresses(settings: Settings): { listen: Address | null; announce: 
   return { listen, announce };
 }
 
-/** What SIGHUP reads again. */
+/** The settings that SIGHUP reloads. */
 function readReloadable(settings: Settings) {
   return {
     logLevel: parseLogLevel(settings.get('log-level') ?? 'info'),

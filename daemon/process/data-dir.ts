@@ -47,8 +47,8 @@ export function openDataDir(args: DaemonArguments): DataDir {
 }
 
 /**
- * The daemon's key and certificate: made at the first start, read ever after.
- * @throws MtError INTERNAL when the file is there but damaged.
+ * Loads the daemon's key and certificate, creating them at the first start.
+ * @throws MtError INTERNAL if the file exists but is damaged.
  */
 export async function loadIdentity(path: string): Promise<TlsIdentity> {
   let text = readIfThere(path);
@@ -73,11 +73,11 @@ export async function loadIdentity(path: string): Promise<TlsIdentity> {
   }
 }
 
-/** Key and certificate as the file has them, from a process that ends before this returns (identity-worker.ts says why). */
+/** Generates the key and certificate as PEM, in a short-lived subprocess (see identity-worker.ts). */
 function makeIdentity(): Promise<string> {
   const program = ownProgram('identity-worker', () => fileURLToPath(workerUrl('identity-worker', import.meta.url)));
   return new Promise((resolve, reject) => {
-    // Not promisified: that error would hold the output, and the output is a key.
+    // Not promisified, because that error would include the output, which is a private key.
     execFile(process.execPath, [program], (error, text) => (error ? reject(error) : resolve(text)));
   });
 }

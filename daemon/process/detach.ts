@@ -8,18 +8,18 @@ import { isOpenToOthers, makePrivateDirectory, makePrivateFile } from '../../cod
 import { stateError } from '../system/disk-error.ts';
 
 const LOG_FILE = 'peerd.log';
-/** What a failed start wrote, shown to the user. */
+/** How much of a failed start's log is shown to the user. */
 const TAIL_CHARS_MAX = 4_000;
 
 /**
- * Ends this process: with 0 when the daemon is ready, else with the daemon's own exit number.
- * @throws MtError DISK_FULL when the daemon could not even say why it ended.
+ * Exits this process: with 0 once the daemon is ready, otherwise with the daemon's exit code.
+ * @throws MtError DISK_FULL if the daemon could not even log why it exited.
  */
 export async function detach(dataDir: string): Promise<void> {
   const { path, fd, sizeBefore } = openLog(dataDir);
   const args = process.argv.slice(1).filter((arg) => arg !== '--detach');
   const child = spawn(process.execPath, [...process.execArgv, ...args], {
-    detached: true, // a session of its own: neither Ctrl-C here nor a closed terminal reaches it
+    detached: true, // its own session, so that neither Ctrl-C nor a closed terminal reaches it
     windowsHide: true,
     stdio: ['ignore', 'pipe', fd],
   });

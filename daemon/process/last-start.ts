@@ -31,9 +31,9 @@ export function noteStart(env: NodeJS.ProcessEnv, start: LastStart): void {
 }
 
 /**
- * The last start of the daemon that is meant: the one with this data directory or socket where they are named, else the one at the
- * default socket, else the last of all. A socket that none had is a new one for the daemon in the default data directory.
- * @returns null when there was none.
+ * The recorded start of the daemon with this data directory or socket. If neither is named, that of the daemon at the
+ * default socket, or else the most recent one. An unknown socket selects the default data directory.
+ * @returns null if there is no record.
  */
 export function readLastStart(
   env: NodeJS.ProcessEnv,
@@ -61,7 +61,7 @@ function readAll(folder: string): LastStart[] {
       const start = v.parse(lastStartSchema, JSON.parse(readFileSync(join(folder, name), 'utf8')));
       return existsSync(start.data_dir) ? [start] : [];
     } catch {
-      return []; // written by a version that says it in another way
+      return []; // written in another version's format
     }
   });
 }

@@ -5,9 +5,9 @@ export function dataFiles(dataDir: string) {
   return {
     store: join(dataDir, 'peerd.sqlite'),
     lock: join(dataDir, 'lock.sqlite'),
-    /** Private key and certificate, in one file so that they are made at one instant. */
+    /** The private key and certificate, in one file so that they are created atomically. */
     identity: join(dataDir, 'identity.pem'),
-    /** The process that holds the lock, for the message to a second one. */
+    /** Identifies the lock holder, for the error that a second daemon shows. */
     running: join(dataDir, 'running.json'),
   };
 }

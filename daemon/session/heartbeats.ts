@@ -8,7 +8,7 @@ import type { TrackerClient } from '../trackers/client.ts';
 import type { Downloads } from '../transfer/ports.ts';
 
 const BEAT_SOON_MS = 300;
-/** Trackers of release 0.1.0 refuse a heartbeat that says how the daemon can be reached. */
+/** Trackers of release 0.1.0 reject a heartbeat that has the `reach` field. */
 const REACH_VERSION_MIN = 2;
 
 export interface HeartbeatParts {
@@ -49,8 +49,9 @@ export class Heartbeats {
   }
 
   /**
-   * @param epoch of the presence that it keeps alive.
-   * @returns false when the trackers hold this daemon for offline. @throws MtError NOT_LOGGED_IN, or why no tracker answered.
+   * @param epoch the presence epoch to renew.
+   * @returns false if the trackers consider this daemon offline.
+   * @throws MtError NOT_LOGGED_IN, or the reason why no tracker answered.
    */
   async beat(epoch: number, signal: AbortSignal): Promise<boolean> {
     const { client, localAddresses } = this.#parts;
@@ -68,7 +69,7 @@ export class Heartbeats {
     return {
       epoch,
       downloads: rowsThatFit(dataPlane.partials(), PARTIALS_MAX),
-      // A tracker of an earlier version knows no shortfalls.
+      // Omitted when empty, since older trackers do not know the field.
       ...(shortfalls.length > 0 && { shortfalls }),
       ...(tellsReach && { reach: { addresses: [...localAddresses.others], open: portCheck.isOpen } }),
     };

@@ -24,11 +24,11 @@ export interface Place {
   readonly listenPort: ListenPort;
   readonly localAddresses: LocalAddresses;
   readonly portCheck: PortCheck;
-  /** Null: its user did not ask for one. */
+  /** null without --map-port. */
   readonly mapping: PortMapping | null;
 }
 
-/** @param closers get what ends it. */
+/** @param closers receives the cleanup functions. */
 export function findPlace({ args, listenPort, client, log, onNews }: PlaceParts, closers: (() => unknown)[]): Place {
   const { listen, announce } = args;
   if (!listenPort.address)

@@ -61,14 +61,14 @@ export class Session {
   #current: StoredSession | null;
   /** Ends everything that runs for the current session. */
   #run = new AbortController();
-  /** Presence epoch; null: not online, as far as we know. */
+  /** The presence epoch, or null while offline. */
   #presenceEpoch: number | null = null;
   /** The timer for the next comparison of shares with the trackers' listing. */
   #comparing: NodeJS.Timeout | null = null;
   /** This daemon's address in the replicated log. */
   #loggedAddress = '';
   readonly #heartbeats: Heartbeats;
-  /** A login under way may replace the very session whose end is being reported. */
+  /** The pending login. It may replace the very session whose end is being reported. */
   #login: Promise<unknown> = Promise.resolve();
 
   constructor(parts: SessionParts) {
@@ -85,7 +85,7 @@ export class Session {
     return this.#current?.token ?? null;
   }
 
-  /** The newest epoch known of a group; null when no tracker told it yet. */
+  /** A group's latest known epoch, or null if no tracker has reported one. */
   groupEpoch(groupId: string): number | null {
     return this.#groupEpochs.get(groupId) ?? null;
   }
@@ -95,7 +95,7 @@ export class Session {
     if (this.#current) this.#enter(this.#current, null);
   }
 
-  /** @throws MtError ALREADY_LOGGED_IN with another user; BAD_CREDENTIALS and the like as the trackers decided. */
+  /** @throws MtError ALREADY_LOGGED_IN if another user is; or the trackers' refusal, such as BAD_CREDENTIALS. */
   login(userId: string, password: string, timeoutMs?: number): Promise<void> {
     const wait = timeoutMs === undefined ? {} : { timeoutMs };
     return this.begin(userId, (address) =>
@@ -117,7 +117,7 @@ export class Session {
 
   /**
    * Stops sharing at once. The trackers are told now, or later through the outbox.
-   * @throws MtError NOT_LOGGED_IN; or why the trackers do not know yet.
+   * @throws MtError NOT_LOGGED_IN; or the reason why the trackers were not told yet.
    */
   async logout(timeoutMs?: number): Promise<void> {
     const { db, settings, outbox, log } = this.#parts;
@@ -142,7 +142,7 @@ export class Session {
     }
   }
 
-  /** The session stays; the daemon is offline from now on, and the trackers hear of it. */
+  /** Reports the daemon as offline to the trackers. The session stays valid. */
   async close(): Promise<void> {
     const { client, log } = this.#parts;
     this.#run.abort();

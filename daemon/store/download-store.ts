@@ -6,9 +6,9 @@ import type { FileRef } from '../../codec/ids.ts';
 import { type Sqlite, syncStore, withoutFsync } from './store.ts';
 
 /**
- *     downloading ◀──▶ paused          finishing: all pieces are verified, the file is on its way to its final name
- *          └──▶ finishing ──▶ complete
- *     any of these ──▶ failed
+ *   downloading ◀──▶ paused          finishing: all pieces are verified, and the rename is pending
+ *        └──▶ finishing ──▶ complete
+ *   any of these ──▶ failed
  */
 export type DownloadPhase = 'downloading' | 'paused' | 'finishing' | 'complete' | 'failed';
 
@@ -22,7 +22,7 @@ export interface DownloadRecord extends FileRef {
   readonly peer: string | null;
   readonly publisher: string;
   readonly manifestHash: Uint8Array;
-  /** Encoded; empty once the download is settled. */
+  /** Encoded. Empty once the download has completed or failed. */
   readonly manifest: Uint8Array;
   readonly sizeBytes: number;
   readonly phase: DownloadPhase;
@@ -32,11 +32,11 @@ export interface DownloadRecord extends FileRef {
   /** The finished file is durable. */
   readonly settled: boolean;
   readonly bootId: string | null;
-  /** Of the file, as the trackers count. */
+  /** The file's version number at the trackers. */
   readonly version: number;
-  /** It was asked for by its number, while there was a newer one. */
+  /** The version was requested by number while a newer one existed. */
   readonly isEarlier: boolean;
-  /** The file had left the group: of an earlier version by then. */
+  /** The file had already been removed from the group, so this is an earlier version. */
   readonly isRemoved: boolean;
   /** Content that came from peers, in bytes. */
   readonly bytesFetched: number;
@@ -176,7 +176,7 @@ export class DownloadStore {
     return { ...download, ...blank, phase: 'downloading', id: Number(lastInsertRowid) };
   }
 
-  /** Returns the record as it is now. */
+  /** Returns the updated record. */
   change(record: DownloadRecord, change: DownloadChange): DownloadRecord {
     const next = { ...record, ...change };
     this.#withoutFsync(
@@ -195,7 +195,7 @@ export class DownloadStore {
     return next;
   }
 
-  /** It goes on with the content of a newer version. Returns the record as it is now. */
+  /** Switches the download to a newer version's content. Returns the updated record. */
   changeContent(record: DownloadRecord, content: NewContent): DownloadRecord {
     const { publisher, manifestHash, manifest, sizeBytes, version } = content;
     this.#withoutFsync(this.#replace, publisher, manifestHash, manifest, sizeBytes, version, record.id);

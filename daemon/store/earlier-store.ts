@@ -10,7 +10,7 @@ export interface EarlierCopy extends Omit<ServableShare, 'manifest'> {
   readonly tree: Uint8Array | null;
   /** Unix ms. */
   readonly addedAtMs: number;
-  /** The trackers were asked to make it the newest version, and their answer is not known. */
+  /** It was published as the newest version, but the trackers' answer is unknown. */
   readonly isUnanswered: boolean;
 }
 

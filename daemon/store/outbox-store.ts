@@ -11,7 +11,7 @@ export interface NewOutboxRow {
   readonly userId: string;
   /** null for logout. */
   readonly file: { readonly groupId: string; readonly fileName: string } | null;
-  /** The version that `drop_copy` or `record_share` is about, when it is not the one that is shared under that name. */
+  /** The content that `drop_copy` or `record_share` refers to, if it differs from the one shared under that name. */
   readonly manifestHash?: Uint8Array | null;
 }
 export interface OutboxRow extends NewOutboxRow {
@@ -72,7 +72,7 @@ export class OutboxStore {
     return row ? toRow(row) : null;
   }
 
-  /** Those that wait for a session of this user. */
+  /** The commands that wait for this user to log in. */
   parked(userId: string): OutboxRow[] {
     return this.#parked.all(userId).map(toRow);
   }

@@ -12,19 +12,19 @@ export type StoredSession = v.InferOutput<typeof sessionSchema>;
 const SETTINGS = {
   /** Who is logged in here. Kept until logout. */
   session: sessionSchema,
-  /** Cluster keys met and accepted, as SPKI PEM under their fingerprints. */
+  /** The trusted cluster keys, as SPKI PEM with their fingerprints. */
   cluster_keys: v.array(v.strictObject({ fingerprint: fingerprintSchema, pem: v.string() })),
   /** The keys that the tracker info file named when `cluster_keys` was stored. */
   cluster_named: v.array(fingerprintSchema),
   /** The cluster that the shares were last reconciled with. A restore from a backup changes the id. */
   cluster_id: tokenSchema,
-  /** The cluster's members, as a tracker told them last. */
+  /** The cluster's membership, as last reported by a tracker. */
   members: v.array(v.strictObject({ number: countSchema, address: addressSchema })),
-  /** What `mt limits` set last, each way; null: never. */
+  /** The last rates set by `mt limits`; null if never set. */
   limits: v.strictObject({ up: limitSchema, down: limitSchema }),
   /** The peer port to use when none is configured. */
   port: portSchema,
-  /** The exactly-once client that the outbox's rows are sent under. */
+  /** The client id under which the trackers deduplicate the outbox's commands. */
   outbox_client: tokenSchema,
 } as const;
 export type SettingKey = keyof typeof SETTINGS;

@@ -16,9 +16,9 @@ export interface ServableShare {
   readonly inode: bigint;
   readonly sizeBytes: number;
   readonly mtimeNs: bigint;
-  /** Pieces found damaged on the disk, as in a bitfield message: they are not served. Absent or null: none. */
+  /** A bitfield of corrupt pieces, which are not served. Absent or null if there are none. */
   readonly corrupt?: Uint8Array | null;
-  /** Of a directory: what is in it, and what each file was when it was hashed (tree/tree-index.ts). Absent or null: it is a file. */
+  /** A directory's index (disk/tree/tree-index.ts). Absent or null for a file. */
   readonly tree?: Uint8Array | null;
   /** When the group was made that it was published for (trackers/group-identity.ts). Absent or null: not known, or it came from others. */
   readonly groupMadeAt?: number | null;
@@ -30,13 +30,13 @@ export type LocalVersion = Omit<ServableShare, 'manifest'>;
 /** What the registry keeps in memory. */
 export interface ShareRecord extends LocalVersion {
   readonly userId: string;
-  /** The trackers acknowledged it once, so that the group knows the file. */
+  /** The trackers have acknowledged it at least once. */
   readonly published: boolean;
   /** The session in which it was announced to the trackers; null if none. */
   readonly announced: string | null;
-  /** Pieces found damaged, as in a bitfield message; null: none. */
+  /** A bitfield of corrupt pieces, or null. */
   readonly corrupt: Uint8Array | null;
-  /** When all of it was last read and compared; Unix ms, 0: never. */
+  /** When the last complete scrub ended, in Unix ms; 0 if never. */
   readonly scrubbedAtMs: number;
   /** The piece at which an interrupted scrub continues. */
   readonly scrubNext: number;
@@ -71,7 +71,7 @@ const COLUMNS = `user_id, group_id, file_name, path, inode, size_bytes, mtime_ns
   rotten, scrubbed_at, scrub_next, tree, group_made_at`;
 const BY_KEY = 'user_id = ? AND group_id = ? AND file_name = ?';
 
-/** Of one content: each is as good as the others. */
+/** The most names returned for one content. Any of them serves equally well. */
 const NAMES_MAX = 4;
 /** The fields that record the scrub's progress. */
 const SCRUB_FIELDS: readonly string[] = ['scrubbedAtMs', 'scrubNext'] satisfies (keyof ShareChange)[];
@@ -121,7 +121,7 @@ export class ShareStore {
         inode: BigInt(row.inode),
         sizeBytes: row.size_bytes,
         mtimeNs: BigInt(row.mtime_ns),
-        // SQLite's own takes five times the memory of one in Node's pool.
+        // Copied, because a buffer from SQLite takes five times the memory of one from Node's pool.
         manifestHash: Buffer.from(row.manifest_hash),
         published: row.published === 1,
         announced: row.announced && once(row.announced),
@@ -134,7 +134,7 @@ export class ShareStore {
     }
   }
 
-  /** Adds the share, or takes the place of one under the same name. */
+  /** Inserts the share, or replaces one with the same name. */
   put(record: ShareRecord, manifest: Uint8Array, addedAtMs: number): void {
     this.#insert.run(
       record.userId,
@@ -157,7 +157,7 @@ export class ShareStore {
     );
   }
 
-  /** Returns the record as it is now. */
+  /** Returns the updated record. */
   change(record: ShareRecord, change: ShareChange): ShareRecord {
     const next = { ...record, ...change };
     const { path, inode, sizeBytes, mtimeNs, corrupt, scrubbedAtMs, scrubNext, tree } = next;
@@ -174,7 +174,7 @@ export class ShareStore {
     return this.#manifest.get(userId, file.groupId, file.fileName)?.manifest ?? null;
   }
 
-  /** Under which names a content is here: as a share, or as a copy of what was removed or replaced. */
+  /** The names under which this daemon has a content, as a share or as an earlier copy. */
   namesOf(userId: string, groupId: string, manifestHash: Uint8Array): string[] {
     const content = [userId, groupId, manifestHash];
     return this.#namesOf.all(...content, ...content).map(({ file_name }) => file_name);

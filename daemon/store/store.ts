@@ -12,21 +12,21 @@ export type Sqlite = Database.Database;
 
 /** The schema of schema.sql with all migrations. */
 const SCHEMA_VERSION = 15;
-/** PRAGMA synchronous = FULL, as SQLite answers it. */
+/** The value that SQLite reports for PRAGMA synchronous = FULL. */
 const SYNCHRONOUS_FULL = 2;
 
-/** Of each user of this daemon, logged in or not. */
+/** The tables that hold users' data, whether or not they are logged in. */
 const USERS_TABLES = ['shares', 'earlier_copies', 'downloads', 'folders'] as const;
 
 /** Migrations from version n to n + 1, at index n - 1. */
 const MIGRATIONS: readonly string[] = [
-  // Scrubbing. scrubbed_at: when all of the file was last read and compared (Unix ms; 0: not since it was shared);
-  // scrub_next: the piece at which an unfinished round goes on; rotten: bitfield of pieces found damaged, null: none.
+  // Scrubbing. scrubbed_at: when the last complete scrub ended (Unix ms; 0: never). scrub_next: the piece at which an
+  // unfinished scrub resumes. rotten: a bitfield of corrupt pieces, or null.
   `ALTER TABLE shares ADD COLUMN scrubbed_at INTEGER NOT NULL DEFAULT 0;
    ALTER TABLE shares ADD COLUMN scrub_next INTEGER NOT NULL DEFAULT 0;
    ALTER TABLE shares ADD COLUMN rotten BLOB;`,
-  // Directories. tree: of a shared directory, its document and what each file is on this disk (tree/tree-index.ts); null: a file.
-  // watches: directories of which a user shares what appears in them, until told otherwise.
+  // Directories. tree: a shared directory's index (disk/tree/tree-index.ts), null for a file. watches: directories
+  // whose new files are shared automatically.
   `ALTER TABLE shares ADD COLUMN tree BLOB;
    CREATE TABLE watches (
      user_id  TEXT NOT NULL,    -- who shares
@@ -35,10 +35,11 @@ const MIGRATIONS: readonly string[] = [
      added_at INTEGER NOT NULL, -- Unix ms
      PRIMARY KEY (user_id, path, group_id)
    ) STRICT;`,
-  // Which directory is watched, whatever others put at its path. Decimal; null: from before this was noted.
+  // The watched directory's inode in decimal, to detect another directory at its path. null in older rows.
   'ALTER TABLE watches ADD COLUMN inode TEXT;',
-  // Versions. downloads.version: which one of the file; is_earlier: 1 when there was a newer one, 2 when the file was removed; bytes_fetched: content that came from peers, the rest was here.
-  // outbox.manifest_hash: of the content that a command is about, when that is not what the share of that name has; null: it is.
+  // Versions. downloads.is_earlier: 1 if a newer version existed, 2 if the file was removed. bytes_fetched: bytes from
+  // peers, as opposed to local reuse. outbox.manifest_hash: the content that a command refers to, or null if it is that
+  // of the share with that name.
   `ALTER TABLE downloads ADD COLUMN version INTEGER NOT NULL DEFAULT 1;
    ALTER TABLE downloads ADD COLUMN is_earlier INTEGER NOT NULL DEFAULT 0;
    ALTER TABLE downloads ADD COLUMN bytes_fetched INTEGER NOT NULL DEFAULT 0;
@@ -57,7 +58,7 @@ const MIGRATIONS: readonly string[] = [
      added_at      INTEGER NOT NULL, -- Unix ms
      PRIMARY KEY (user_id, group_id, file_name, manifest_hash)
    ) STRICT;`,
-  // Keepers. kept: 1 when a keeper fetched it, and may take it away again; downloads.is_kept: 1 when a keeper wants it.
+  // Keepers. kept: 1 if a keeper fetched the file and may evict it. downloads.is_kept: 1 if a keeper requested it.
   `ALTER TABLE shares ADD COLUMN kept INTEGER NOT NULL DEFAULT 0;
    ALTER TABLE earlier_copies ADD COLUMN kept INTEGER NOT NULL DEFAULT 0;
    ALTER TABLE downloads ADD COLUMN is_kept INTEGER NOT NULL DEFAULT 0;
@@ -72,7 +73,7 @@ const MIGRATIONS: readonly string[] = [
      added_at   INTEGER NOT NULL, -- Unix ms
      PRIMARY KEY (user_id, group_id)
    ) STRICT;`,
-  // Files of watched directories that were shared until somebody stopped that or removed them: as they are, they are not shared again.
+  // Files in watched directories whose share was stopped or removed. They are not shared again until they change.
   `CREATE TABLE ended_shares (
      user_id    TEXT NOT NULL,    -- who shared it
      directory  TEXT NOT NULL,    -- which is watched
@@ -84,11 +85,11 @@ const MIGRATIONS: readonly string[] = [
      PRIMARY KEY (user_id, directory, group_id, name),
      FOREIGN KEY (user_id, directory, group_id) REFERENCES watches (user_id, path, group_id) ON DELETE CASCADE
    ) STRICT;`,
-  // For which group that is: another one may get its name. Unix ms, as the trackers tell it; null: they did not yet.
+  // The group's creation time at the trackers (Unix ms, null until known), to detect a new group with the same name.
   `ALTER TABLE watches ADD COLUMN group_made_at INTEGER;
    ALTER TABLE keeps ADD COLUMN group_made_at INTEGER;
    ALTER TABLE shares ADD COLUMN group_made_at INTEGER;`,
-  // Shares whose file is no longer under its name in a watched directory. A new share of that name takes its row away.
+  // Shares whose file has left its name in a watched directory. A new share of that name deletes the row.
   `CREATE TABLE left_names (
      user_id   TEXT NOT NULL, -- who shares it
      group_id  TEXT NOT NULL, -- in which group
@@ -99,12 +100,12 @@ const MIGRATIONS: readonly string[] = [
      FOREIGN KEY (user_id, group_id, file_name) REFERENCES shares (user_id, group_id, file_name) ON DELETE CASCADE,
      FOREIGN KEY (user_id, directory, group_id) REFERENCES watches (user_id, path, group_id) ON DELETE CASCADE
    ) STRICT;`,
-  // A download asks whether its content is here under another name.
+  // Lets a download find its content under another name.
   `CREATE INDEX shares_by_content ON shares (user_id, group_id, manifest_hash);
    CREATE INDEX earlier_copies_by_content ON earlier_copies (user_id, group_id, manifest_hash);`,
-  // 1: with its subdirectories. Who began to watch a directory before there was that did not mean to share them.
+  // 1 to include subdirectories. Existing watches get 0, since their users did not choose to share them.
   'ALTER TABLE watches ADD COLUMN is_deep INTEGER NOT NULL DEFAULT 0;',
-  // Subdirectories of a team's folder as they were last seen: after a restart they tell a deleted file from a disk that is not mounted.
+  // The last seen subdirectories of a team folder. After a restart they distinguish a deletion from an unmounted disk.
   `CREATE TABLE seen_directories (
      user_id   TEXT NOT NULL,    -- who watches
      group_id  TEXT NOT NULL,    -- for this group
@@ -115,7 +116,7 @@ const MIGRATIONS: readonly string[] = [
      PRIMARY KEY (user_id, group_id, directory, path),
      FOREIGN KEY (user_id, directory, group_id) REFERENCES watches (user_id, path, group_id) ON DELETE CASCADE
    ) STRICT, WITHOUT ROWID;`,
-  // 1: the trackers were asked to make it the newest version, and nobody heard their answer: it may be an edit that only this disk has.
+  // 1 if it was published as the newest version but no answer arrived. It may be an edit that exists only on this disk.
   'ALTER TABLE earlier_copies ADD COLUMN unanswered INTEGER NOT NULL DEFAULT 0;',
   // Folders. Each has a database of its own for its trees (folder/store/folder-db.ts).
   `CREATE TABLE folders (
@@ -157,9 +158,9 @@ const MIGRATIONS: readonly string[] = [
 ];
 
 /**
- * Opens the store, making it when it is not there. Every write is durable when it returns.
- * @param path of the SQLite file; its directory exists and is private to this user.
- * @throws MtError INTERNAL when the file is of a newer version of this program.
+ * Opens or creates the database. Every write is durable when it returns.
+ * @param path the SQLite file, in an existing directory that is private to this user.
+ * @throws MtError INTERNAL if a newer release wrote the file.
  */
 export function openStore(path: string): Sqlite {
   const db = new Database(path);
@@ -171,7 +172,7 @@ export function openStore(path: string): Sqlite {
     db.pragma(FULL_SYNC);
     setDurable(db);
     migrate(db);
-    // WAL may fall back to NORMAL with the first write of a new file: set again, and believe only what is read back.
+    // In WAL mode, a new file's first write may reset this to NORMAL. Set it again, and verify it.
     setDurable(db);
     assert.strictEqual(db.pragma('synchronous', { simple: true }), SYNCHRONOUS_FULL, 'synchronous=FULL');
     assert.strictEqual(db.pragma('journal_mode', { simple: true }), 'wal', 'journal_mode=WAL');
@@ -187,7 +188,7 @@ export function openStore(path: string): Sqlite {
  * `syncStore`.
  */
 export function withoutFsync<T>(db: Sqlite, work: () => T): T {
-  if (db.inTransaction) return work(); // which waits or not
+  if (db.inTransaction) return work(); // the outer transaction decides about the fsync
   db.pragma('synchronous = NORMAL');
   try {
     return work();
@@ -226,7 +227,7 @@ function migrate(db: Sqlite): void {
   }).immediate();
 }
 
-/** Whether nobody has shared, fetched, watched or kept anything here. */
+/** Whether this database has no shares, downloads or folders. */
 export function isUnused(db: Sqlite): boolean {
   return USERS_TABLES.every((table) => db.prepare(`SELECT 1 FROM ${table} LIMIT 1`).get() === undefined);
 }

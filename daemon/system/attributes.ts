@@ -5,7 +5,7 @@ import { HAS_MODES } from '../../codec/system/users.ts';
 const MAY_RUN = 0o100;
 
 export interface FileAttributes {
-  /** When it was last edited, Unix ms. */
+  /** The mtime, in Unix ms. */
   readonly modifiedAtMs: number;
   readonly isExecutable: boolean;
 }

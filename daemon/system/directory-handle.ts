@@ -36,7 +36,8 @@ export class DirectoryHandle implements DirectoryIdentity {
   static async named(typed: string): Promise<DirectoryHandle> {
     const held = await DirectoryHandle.open(typed);
     try {
-      // What was opened tells: a look at the path alone could be shown another way. Disks that take one spelling for another may show either.
+      // Trust the path of the open descriptor, since resolving the path again could race with a swap. A file system
+      // that ignores case or normalisation may report either spelling.
       const fold = (path: string) => path.normalize().toLowerCase();
       const isMeant = async () => fold(held.path) === fold(await followOwnLinks(typed));
       if (held.path === typed || (await isMeant())) return held;
@@ -49,12 +50,13 @@ export class DirectoryHandle implements DirectoryIdentity {
   }
 
   /**
-   * Opens the directory that `typed` leads to now. Links on the way are followed this once.
-   * @throws NodeJS.ErrnoException; MtError PERMISSION where a system cannot hold it and others may change its path.
+   * Opens the directory that `typed` resolves to now, following links this once.
+   * @throws NodeJS.ErrnoException; MtError PERMISSION if the system has no directory handles and others may change the
+   * path.
    */
   static async open(typed: string): Promise<DirectoryHandle> {
     const found = CAN_HOLD ? typed : await realpath(typed);
-    // What is in it would lead elsewhere, too.
+    // Without handles, others must not be able to replace the directory's entries either.
     const shared = CAN_HOLD ? null : await findOpenDirectory(`${found}/.`);
     if (shared !== null) throw othersMayWrite(shared);
     const handle = await open(found, AS_PLACE);
@@ -70,14 +72,14 @@ export class DirectoryHandle implements DirectoryIdentity {
   /**
    * Reopens a directory. A different inode, or a link, is accepted only where no other user could have put it there:
    * users move their directories, and inode numbers change with a restore or, on some file systems, a remount.
-   * @param inode null: not known; then no link may have led here, whoever made it.
-   * @throws as `open`; MtError PATH_NOT_FOUND when it is another one.
+   * @param inode null if unknown. The path must then contain no link at all.
+   * @throws as `open`; MtError PATH_NOT_FOUND if it is a different directory.
    */
   static async again({ path, inode }: { path: string; inode: bigint | null }): Promise<DirectoryHandle> {
     const held = await DirectoryHandle.open(path);
     try {
       const isSame = held.path === path && (inode === null || held.inode === inode);
-      // A disk that takes capitals for small letters may show either.
+      // A case-insensitive file system may report either spelling.
       const isMoved = inode !== null || held.path.toLowerCase() === path.toLowerCase();
       if (isSame || (isMoved && (await findOpenDirectory(path)) === null)) return held;
     } catch (error) {
@@ -144,7 +146,7 @@ function takenPlace(path: string): MtError {
 
 /**
  * Opens a file by its recorded path, following no link.
- * @param path absolute, and without links when it was noted.
+ * @param path absolute, and free of links when it was recorded.
  * @throws as DirectoryHandle.again and openFile
  */
 export async function openInPlace(path: string, flags: number, mode?: number): Promise<FileHandle> {
@@ -158,7 +160,7 @@ export async function openInPlace(path: string, flags: number, mode?: number): P
  */
 export class Descent {
   readonly #root: string;
-  /** The directories on the way to the last one, outermost first. */
+  /** The open ancestors of the last directory entered, outermost first. */
   readonly #way: { readonly name: string; readonly fd: number; readonly root: string }[] = [];
   #last = '';
 
@@ -197,7 +199,7 @@ export class Descent {
   }
 
   #leave(depth: number): void {
-    this.#last = '\0'; // no path, should entering fail
+    this.#last = '\0'; // matches no path, in case entering fails
     for (const { fd } of this.#way.splice(depth)) closeSync(fd);
   }
 }

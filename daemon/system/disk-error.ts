@@ -2,10 +2,10 @@
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { CAN_UNLINK_OPEN } from '../../codec/system/open-files.ts';
 
-/** Windows says the same of a file that somebody has open. */
+/** Windows reports the same error for a file that another program has open. */
 const HOW_TO_FREE = CAN_UNLINK_OPEN ? undefined : 'If another program has it open, close it there.';
 
-/** What a failed operation on a user's file means to that user. */
+/** Converts a failed operation on a user's file into an error for that user. */
 export function fileError(cause: unknown, path: string): MtError {
   if (isMtError(cause)) return cause;
   const passing = transientError(cause, path);
@@ -63,7 +63,7 @@ export function transientError(cause: unknown, path: string): MtError | null {
   });
 }
 
-/** UNKNOWN: what Node makes of Windows' errors of a drive that was pulled out. */
+/** Node reports UNKNOWN for Windows' errors about an unplugged drive. */
 const DISK_IS_AWAY: ReadonlySet<string> = new Set(
   'EIO ENXIO ENODEV ESTALE ENOTCONN ESHUTDOWN EHOSTDOWN ETIMEDOUT EREMOTEIO UNKNOWN'.split(' '),
 );

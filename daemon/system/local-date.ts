@@ -1,4 +1,4 @@
-// Dates in the names of files.
+// Formats the local date for use in file names.
 
 /** YYYY-MM-DD in this computer's time zone. */
 export function localDate(unixMs: number): string {

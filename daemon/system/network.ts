@@ -3,8 +3,8 @@ import { networkInterfaces } from 'node:os';
 import { isLoopback } from '../../codec/tracker-info.ts';
 
 /**
- * Addresses that other machines may reach: neither loopback nor link-local ones, which mean nothing elsewhere. IPv4 first.
- * Routers and load balancers have such an address on their loopback interface.
+ * The addresses that other machines may reach, IPv4 first: all but loopback and link-local ones. The loopback interface
+ * is included, because routers and load balancers assign routable addresses to it.
  */
 export function ownHosts(): string[] {
   const hosts = Object.values(networkInterfaces())

@@ -36,14 +36,14 @@ export async function followOwnLinks(typed: string): Promise<string> {
     if (!found.isSymbolicLink()) path = next;
     else if (mayOthersReplace(found, directory)) throw ledElsewhere(next, await realpath(next));
   }
-  // Only there, a disk that takes capitals for small letters says how it has them.
+  // On systems without handles, only realpath gives the spelling that a case-insensitive file system stores.
   return CAN_HOLD ? path : await realpath(path);
 }
 
 interface Step {
   readonly at: string;
   readonly directory: BigIntStats;
-  /** What a name in it leads to. */
+  /** The path of the next component. */
   readonly next: string;
   readonly found: BigIntStats;
 }
@@ -68,12 +68,12 @@ async function* stepsTo(path: string): AsyncGenerator<Step> {
 }
 
 function mayOthersReplace(found: Access, directory: Access): boolean {
-  // In a sticky directory, only its owner replaces what is another's.
+  // In a sticky directory, only its owner and the entry's owner can replace an entry.
   const isKept = has(directory, STICKY) && isTrusted(directory.uid) && isTrusted(found.uid);
   return mayOthersWrite(directory) && !isKept;
 }
 
-/** Whether somebody else may put things into this directory. */
+/** Whether another user can create entries in this directory. */
 export function mayOthersWrite(directory: Access): boolean {
   if (!HAS_MODES) return false;
   const isOpen = has(directory, constants.S_IWOTH) || (has(directory, constants.S_IWGRP) && !isTrusted(directory.gid));
@@ -119,7 +119,7 @@ function has({ mode }: Access, bits: number): boolean {
   return (Number(mode) & bits) !== 0;
 }
 
-/** Root may do everything anyway. */
+/** Root is trusted, since it can do anything anyway. */
 function isTrusted(id: bigint): boolean {
   return id === 0n || id === BigInt(ownUid());
 }

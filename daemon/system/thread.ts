@@ -4,8 +4,8 @@ import { Worker, type WorkerOptions } from 'node:worker_threads';
 import { IS_SINGLE, readOwnFile } from '../../codec/system/own-files.ts';
 
 /**
- * @param name of a `*-worker.ts` file, without its ending.
- * @param beside a module in its folder: that module's `import.meta.url`.
+ * @param name a `*-worker.ts` file, without its extension.
+ * @param beside the `import.meta.url` of a module in the same directory.
  */
 export function startThread(name: string, beside: string, options: WorkerOptions): Worker {
   const url = workerUrl(name, beside);
@@ -14,7 +14,7 @@ export function startThread(name: string, beside: string, options: WorkerOptions
     : new Worker(url, options);
 }
 
-/** The code of a worker, where it is a file. */
+/** The URL of a worker's code, unless this is the single executable. */
 export function workerUrl(name: string, beside: string): URL {
   const ending = beside.endsWith('.ts') ? '.ts' : '.js';
   return new URL(`./${name}${ending}`, beside);

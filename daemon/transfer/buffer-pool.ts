@@ -3,10 +3,10 @@
 import { BLOCK_SIZE } from '../../codec/limits.ts';
 import { BLOCK_FRAME_HEADER_SIZE } from '../../codec/peer-messages.ts';
 
-/** 48 MiB when hundreds of receivers are slow at once; one receiver needs six. */
+/** 48 MiB, reached with hundreds of slow receivers. One receiver needs six buffers. */
 const BUFFERS_MAX = 192;
 const OF_USER_MAX = BUFFERS_MAX / 4;
-/** Kept when nobody needs them. */
+/** The most idle buffers that are retained. */
 const BUFFERS_KEPT = 16;
 
 export class BufferPool {
@@ -15,7 +15,7 @@ export class BufferPool {
   readonly #held = new Map<string, number>();
   #count = 0;
 
-  /** A buffer with room for a block frame for this user, or null when too many are in use: then see `whenFree`. */
+  /** A buffer for one block frame, or null if the pool or this user's quota is exhausted (see `whenFree`). */
   take(userId: string): Buffer | null {
     if (!this.#mayHold(userId)) return null;
     const buffer = this.#free.pop() ?? this.#make();
@@ -32,7 +32,7 @@ export class BufferPool {
     }
   }
 
-  /** @param userId who had it. */
+  /** @param userId the user for whom it was taken. */
   give(buffer: Buffer, userId: string): void {
     const left = this.#held.get(userId)! - 1;
     if (left > 0) this.#held.set(userId, left);

@@ -2,7 +2,7 @@
 // is exact. Callers are served round-robin.
 import assert from 'node:assert';
 
-/** What may be sent at once after a pause; also how late a timer may be without losing tokens. */
+/** The bucket size, as time at the full rate. A timer may be this late without losing tokens. */
 const BURST_MS = 100;
 /** A limited sender releases this much time's worth at once, which leaves gaps for control frames. */
 const RELEASE_MS = 50;
@@ -15,11 +15,11 @@ interface Request {
 
 export class Limiter {
   #bytesPerS = 0;
-  /** Negative: what was taken is yet to be earned. */
+  /** Negative while the bucket is in debt. */
   #tokens = 0;
   #refilledAtMs = performance.now();
   #timer: NodeJS.Timeout | null = null;
-  /** Waiting requests of each key; the key whose turn it is stands first. */
+  /** The waiting requests of each key, in round-robin order. */
   readonly #queues = new Map<string, Request[]>();
 
   constructor(bytesPerS = 0) {
@@ -31,7 +31,7 @@ export class Limiter {
     return this.#bytesPerS;
   }
 
-  /** Holds at once, for those who wait too. */
+  /** Takes effect at once, also for waiting requests. */
   setRate(bytesPerS: number): void {
     assert(bytesPerS >= 0);
     this.#refill();
@@ -49,9 +49,10 @@ export class Limiter {
   }
 
   /**
-   * Asks for `bytes` on behalf of `key` (a user, a file): before they are sent, or after they came and before more is read.
-   * @param grant called when they are granted, if not at once.
-   * @returns true when they are granted now.
+   * Requests `bytes` for `key` (a user or a file): before sending them, or after receiving them and before reading
+   * more.
+   * @param grant called once they are granted, unless that happens at once.
+   * @returns true if they are granted at once.
    */
   take(bytes: number, key: string, grant: () => void): boolean {
     if (this.#bytesPerS === 0) return true;

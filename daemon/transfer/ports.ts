@@ -19,7 +19,7 @@ export type LocatedFile = Result<TrackerApi, 'locate_file'>;
 export type LocatedBatch = Result<TrackerApi, 'locate_batch'>;
 
 export interface DownloadCallOptions {
-  /** Aborted when the caller gave up (Ctrl-C): the call ends with CANCELLED, the download goes on. */
+  /** Aborted when the caller cancels (Ctrl-C). The call ends with CANCELLED, but the download continues. */
   readonly signal: AbortSignal;
   /** Called at once, and then a few times a second. */
   readonly onProgress: (row: DownloadRow) => void;
@@ -34,22 +34,23 @@ export interface TransferLimits {
 /** The interface for the control server. Everything except the limits concerns the logged-in user. */
 export interface Downloads {
   /**
-   * download_file: checks, starts, and answers when the file has its final name (at once with `detach`).
-   * @throws MtError of many kinds (codec/errors.ts); NO_SEEDERS and DISK_FULL leave the download running in the daemon.
+   * Implements download_file. Resolves when the file has its final name, or at once with `detach`.
+   * @throws MtError of many kinds (codec/errors.ts). After NO_SEEDERS and DISK_FULL the download continues in the
+   * daemon.
    */
   download(request: DownloadRequest, options: DownloadCallOptions): Promise<DownloadAnswer>;
   /** Every download this daemon remembers, oldest first. */
   list(): DownloadRow[];
-  /** Where the parts of a running download came from. @throws MtError NO_SUCH_DOWNLOAD */
+  /** Which pieces of a running download are present, and who sent them. @throws MtError NO_SUCH_DOWNLOAD */
   pieces(file: FileRef): Result<ControlApi, 'show_pieces'>;
   /** @throws MtError NO_SUCH_DOWNLOAD; pausing a paused download is no error. */
   pause(file: FileRef): Promise<void>;
   resume(file: FileRef): Promise<void>;
-  /** Gives the download up: the `.part` file goes, the trackers are told. A finished one is only taken off the list. */
+  /** Deletes the `.part` file and tells the trackers. A finished download is only removed from the list. */
   cancel(file: FileRef): Promise<void>;
-  /** Sets what is not null, for running transfers too; answers what holds now. */
+  /** Applies the values that are not null, also to running transfers. Returns the resulting limits. */
   limits(change: { readonly up: number | null; readonly down: number | null }): TransferLimits;
-  /** Content bytes a second now, both ways, over all transfers; and in all since the daemon started. */
+  /** The current content rates over all transfers in bytes per second, and the totals since the daemon started. */
   rates(): {
     readonly upload: number;
     readonly download: number;
@@ -62,9 +63,12 @@ export interface Downloads {
 
 /** Session events from the control plane. They take effect at once. */
 export interface DataPlaneEvents {
-  /** Logged in (or resumed): interrupted downloads of this user go on. null: logged out, everything stops and is kept. */
+  /**
+   * After a login or resume, this user's interrupted downloads continue. null (logout) stops everything and deletes
+   * nothing.
+   */
   onSession(userId: string | null): void;
-  /** Cut this user (only that daemon, when a fingerprint is given) in this group (everywhere, when null). */
+  /** Disconnects this user: only one daemon if a fingerprint is given, and in all groups if `groupId` is null. */
   onRevoked(revoked: { userId: string; fingerprint: string | null; groupId: string | null }): void;
   /**
    * Our tickets of an older epoch are renewed, and those of peers are soon refused.
@@ -73,7 +77,10 @@ export interface DataPlaneEvents {
   onEpoch(groupId: string, epoch: number, isGap: boolean): void;
   /** The event stream restarted, so earlier events may have been missed. */
   onGap(): void;
-  /** This share (`but` for the content with that manifest hash) or file is no longer to be served: its uploads end now. A download of a removed file pauses, and goes on if the file comes back. */
+  /**
+   * Ends the uploads of this share or file, except those of the content whose manifest hash is `but`. A download of a
+   * removed file pauses, and continues if the file is restored.
+   */
   onShareStopped(file: FileRef, but?: Uint8Array): void;
   onFileRemoved(file: FileRef): void;
   onGroupLeft(groupId: string): void;
@@ -81,7 +88,7 @@ export interface DataPlaneEvents {
   onCalled(call: PeerCall): void;
 }
 
-/** Pieces of a shared file that were damaged on this disk, wanted from others. */
+/** A request to fetch the corrupt pieces of a share from other peers. */
 export interface FetchRequest {
   readonly file: VersionRef;
   readonly manifest: Manifest;
@@ -100,30 +107,30 @@ export interface FetchRequest {
 export interface DataPlane extends Downloads, DataPlaneEvents, FolderTransfers {
   /** Fetches pieces to repair a share (piece-fetch.ts). */
   fetchPieces(request: FetchRequest): Promise<PieceFile>;
-  /** Stops listening, ends all transfers and writes what is to be remembered. */
+  /** Stops listening, ends all transfers and persists their state. */
   close(): Promise<void>;
 }
 
 /** Names a version of a file. */
 export interface VersionRef extends FileRef {
   readonly version?: number;
-  /** Names a content, that of a removed file too; `version` says nothing then. */
+  /** Identifies a content, even that of a removed file. It overrides `version`. */
   readonly manifestHash?: Uint8Array;
 }
 
 /** How a downloaded version relates to the file's other versions. */
 export interface VersionStanding {
-  /** It was asked for by its number, and there was a newer one. */
+  /** The version was requested by number while a newer one existed. */
   readonly isEarlier: boolean;
-  /** The file had left the group: its owner or publisher fetched what is left of it. */
+  /** The file had been removed, and its owner or publisher fetched a remaining version. */
   readonly isRemoved: boolean;
-  /** When it was found to be the newest, on the clock of performance.now(). What was published from here since is newer. */
+  /** When it was seen to be the newest, by performance.now(). Anything published from here since is newer. */
   readonly seenAtMs?: number;
 }
 
 /** What the data plane needs of the trackers. Calls use the session of the logged-in user; without one: NOT_LOGGED_IN. */
 export interface TrackerPort {
-  /** Of this and the next two: `version` of the file; absent: the newest. */
+  /** This method and the next two use `file.version`, or the newest version without it. */
   locateFile(file: VersionRef, options?: { signal?: AbortSignal; timeoutMs?: number }): Promise<LocatedFile>;
   locateBatch(
     groupId: string,
@@ -145,7 +152,7 @@ export interface TrackerPort {
   ): Promise<void>;
   /** Takes back `beginDownload`, at once and not through the outbox: delivered late, it could end a complete copy. */
   dropCopy(file: FileRef, manifestHash: Uint8Array, options: { timeoutMs: number }): Promise<void>;
-  /** Whether these holders of tickets are still logged in on their daemons and members of their groups; in their order. */
+  /** For each ticket holder, in order: whether it is still logged in on that daemon and a member of the group. */
   checkHolders(
     holders: readonly { readonly userId: string; readonly fingerprint: string; readonly groupId: string }[],
     options: { signal: AbortSignal; timeoutMs: number },
@@ -159,58 +166,59 @@ export interface TrackerPort {
     peer: { readonly fingerprint: string; readonly ticket: Uint8Array; readonly call: string },
     options: { signal: AbortSignal; timeoutMs: number },
   ): Promise<Result<TrackerApi, 'call_peer'> & { readonly from?: Address }>;
-  /** This side's end of the link to a tracker; null: there is none. */
+  /** The local address of the tracker connection, or null without one. */
   localEnd(): Address | null;
   /** Tells the trackers that a source was banned; in the background, and once. */
   reportPeer(file: FileRef, peer: { userId: string; fingerprint: string }, reason: BanReason): void;
   /**
-   * Watches until `signal` aborts, over failovers: after each reconnect an event with `reset` comes first. When the trackers say
-   * that there is no such file (any more), an event with `removed`.
+   * Watches until `signal` aborts, across failovers. The first event after each reconnect has `reset`. If the trackers
+   * do not know the file, an event has `removed`.
    */
   watchFile(file: VersionRef, onEvent: (event: WatchFileEvent) => void, signal: AbortSignal): void;
-  /** Whether a tracker answers now; what is wrong when not. */
+  /** null while a tracker is reachable, otherwise the error. */
   linkError(): { readonly code: string; readonly message: string } | null;
 }
 export type WatchFileEvent = EventOf<TrackerApi, 'watch_file'>;
 
 /** What the data plane needs of the share registry. */
 export interface SharePort {
-  /** @param manifestHash of the version that is meant; absent: the one that is shared under that name. */
+  /** @param manifestHash selects a version. Without it, the one that is shared under that name. */
   find(file: FileRef, manifestHash?: Uint8Array): ServableShare | null;
   /** The last share under this name, even if its file has changed. It may still serve as a basis. */
   copyOf(file: FileRef): ServableShare | null;
-  /** Names in this group under which that content is here already, or was. */
+  /** The names in this group under which this daemon has, or had, that content. */
   namesOf(groupId: string, manifestHash: Uint8Array): readonly string[];
   /** Versions that were recorded at this path. The file there may be one of them, or none. */
   copiesAt(file: FileRef, path: string): readonly ServableShare[];
   /** The group's newest version, when what is shared from here is an earlier one; else null. */
   newerVersion(file: FileRef): number | null;
-  /** The file behind a share is gone or another one now: it is no longer served, and shown so. */
+  /** Marks a share as missing or changed, and stops serving it. */
   reportChanged(file: FileRef, state: 'missing' | 'changed', manifestHash?: Uint8Array): void;
   /** Prepares the tracker state that finishing a download will need. */
   prepare(): void;
   /**
-   * A finished download becomes a share: remembered first, then recorded with the trackers (by the outbox when they have no quorum).
-   * What else is shared under that name stays beside an earlier version; a removed file is no share, but its copy can be brought back.
-   * @returns null, or a warning when the trackers do not know of it yet.
+   * Turns a finished download into a share: stored first, then recorded at the trackers (through the outbox if they
+   * have no quorum). An earlier version does not displace the share of that name. A removed file becomes no share, but
+   * can be restored from this copy.
+   * @returns null, or a warning if the trackers do not know of it yet.
    */
   addDownloaded(share: ServableShare, standing?: VersionStanding): Promise<string | null>;
-  /** Tells the trackers that a download of this content was given up (by the outbox). */
+  /** Tells the trackers, through the outbox, that a download of this content was cancelled. */
   giveUp(file: FileRef, manifestHash: Uint8Array): void;
 }
 
-/** Who this daemon is and whom it trusts, at this moment. */
+/** This daemon's current identity and trusted keys. */
 export interface IdentityPort {
   readonly keyPem: string;
   readonly certPem: string;
   readonly fingerprint: string;
   /** null: nobody is logged in, and every ticket is refused. */
   userId(): string | null;
-  /** Public keys of the cluster that tickets may be signed with; empty: no tracker was met yet. */
+  /** The cluster's public keys, which verify tickets. Empty before the first contact with a tracker. */
   clusterKeys(): readonly KeyObject[];
-  /** Unix ms by the trackers' clock: what tickets are checked by. */
+  /** Unix ms by the trackers' clock, against which tickets are checked. */
   nowMs(): number;
-  /** The newest epoch known of a group, or null when it is not known (offline): tickets live on until they expire. */
+  /** A group's latest known epoch. With null (offline), tickets stay valid until they expire. */
   groupEpoch(groupId: string): number | null;
 }
 

@@ -5,10 +5,10 @@ const BUCKETS = 12;
 
 export class RateMeter {
   readonly #buckets = new Float64Array(BUCKETS);
-  /** Number of the newest bucket since the clock's start, and of the first one that counts. */
+  /** The numbers of the newest bucket and of the first one that counts, from the clock's origin. */
   #at = 0;
   #from = -1;
-  /** All bytes ever. */
+  /** The total of all bytes recorded. */
   total = 0;
 
   add(bytes: number, nowMs = performance.now()): void {
@@ -17,7 +17,7 @@ export class RateMeter {
     this.total += bytes;
   }
 
-  /** Bytes a second over the last 3 s, or since the first byte when that is less long ago. */
+  /** Bytes per second over the last 3 s, or since the first byte if that is more recent. */
   rate(nowMs = performance.now()): number {
     if (this.#from < 0) return 0;
     this.#advance(nowMs);

@@ -8,13 +8,13 @@ import assert from 'node:assert';
 export const SLOT_SIZE_MAX = 1024 * 1024;
 const SLOT_SIZE_MIN = 64 * 1024;
 /**
- * 64 slots of the largest size, so that many slow sources with a part of a piece each leave room for fast ones. What one fast
- * source uses is bounded by the disk's backlog (piece-receiver.ts), and pages that nobody uses cost nothing.
+ * 64 slots of the largest size, so that many slow sources with one partial piece each leave room for fast ones. A fast
+ * source's use is bounded by the disk backlog (piece-receiver.ts), and untouched pages cost nothing.
  */
 export const SLOTS_BYTES_MAX = 64 * SLOT_SIZE_MAX;
 
 export interface Slot {
-  /** Into the pool's memory. */
+  /** The offset in the pool's memory. */
   readonly offset: number;
   readonly size: number;
   readonly bytes: Buffer;
@@ -22,9 +22,9 @@ export interface Slot {
 
 interface Slab {
   readonly offset: number;
-  /** Size its parts have now; 0 = whole and free. */
+  /** The current size of its parts; 0 if the slab is undivided and free. */
   partSize: number;
-  /** Offsets of free parts, last in first out: warm memory first. */
+  /** The offsets of free parts, as a stack, so that cached memory is reused first. */
   free: number[];
 }
 
@@ -77,7 +77,7 @@ export class SlotPool {
     for (const wake of waiting) wake();
   }
 
-  /** Calls `wake` once, when a slot was given back. Waiters are woken in the order they came, and may wait again. */
+  /** Calls `wake` once, when a slot is released. Waiters are woken in order, and may wait again. */
   whenFree(wake: () => void): void {
     this.#waiting.add(wake);
   }

@@ -11,7 +11,7 @@ export async function findAdded(root: string, { document }: TreeIndex): Promise<
   const known = new Set(decodeTree(document).entries.map(({ path }) => path));
   let [parent, within] = [root, ''];
   for (const { parentPath, name } of await readdir(root, { recursive: true, withFileTypes: true })) {
-    // Once for each directory: there may be thousands of files in it.
+    // Computed once per directory, which may hold thousands of files.
     if (parentPath !== parent) [parent, within] = [parentPath, `${relative(root, parentPath).replaceAll(sep, '/')}/`];
     if (!known.has(`${within}${name}`.normalize('NFC')) && !SYSTEM_FILES.has(name)) return join(within, name);
   }

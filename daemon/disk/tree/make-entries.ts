@@ -25,11 +25,11 @@ const BUFFER_SIZE = 1024 * 1024;
 const FILES_AT_ONCE = 4;
 
 export interface Placed {
-  /** From the directory that is made. */
+  /** Relative to the new directory. */
   readonly path: string;
-  /** −1: a directory. */
+  /** −1 for a directory. */
   readonly size: number;
-  /** In the content. */
+  /** The offset in the content. */
   readonly position: number;
   readonly mode: number;
 }
@@ -45,34 +45,35 @@ export interface Twins {
   readonly root: DirectoryHandle;
   /** The basis is removed when the new directory gets its name. Only then may they share inodes. */
   readonly stepsAside: boolean;
-  /** The file there that has the same bytes; null: none. */
+  /** The basis file with the same bytes, or null. */
   twinOf(file: Placed): Promise<Twin | null>;
-  /** Whether these bytes are in the content's own file. */
+  /** Whether this range is stored entirely in the part file, not by reference. */
   isAllInFile(position: number, size: number): boolean;
   /** Reads the content from the part file or the basis. */
   readAny(into: Uint8Array, position: number): Promise<void>;
 }
 
-/** By path, and what they were before they were linked. */
+/** The hard-linked files by path, with their stat data from before the link. */
 export type Linked = ReadonlyMap<string, BigInt64Array>;
 
-/** Where the bytes come from. */
+/** The sources of the bytes: the part file and the basis. */
 export interface Origin {
   readonly fd: number;
   readonly twins: Twins | null;
 }
 
 export interface MakeCall {
-  /** Asked between two writes. */
+  /** Polled between writes. */
   readonly isCancelled: () => boolean;
   /** Called before this many bytes are written. @throws MtError DISK_FULL */
   readonly requireRoom: (bytes: number) => Promise<void>;
 }
 
 /**
- * @param list `position`: where the bytes of the files begin. `mode`: of a new directory, which tells what new files get.
- * @returns the files that are linked with the basis now.
- * @throws BasisChanged when somebody changed the basis meanwhile.
+ * @param list `position` is the content offset of the first file's bytes. `mode` is that of a newly created directory,
+ * from which the mode of new files is derived.
+ * @returns the files that are now hard-linked to the basis.
+ * @throws BasisChanged if the basis was modified meanwhile.
  */
 export async function makeEntries(
   origin: Origin,
@@ -195,7 +196,10 @@ async function writeSmall(
   await before;
 }
 
-/** The thread reads them from the content's file by itself, if they are all there. */
+/**
+ * Returns the part file's descriptor if the range is all in it, so that the thread reads it directly. Otherwise the
+ * bytes.
+ */
 async function bytesFor({ fd, twins }: Origin, position: number, size: number): Promise<number | Uint8Array> {
   if (!twins || twins.isAllInFile(position, size)) return fd;
   const bytes = new Uint8Array(size);

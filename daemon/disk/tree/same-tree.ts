@@ -8,16 +8,13 @@ import { encodeTreeIndex, type IndexedFile, type TreeIndex } from './tree-index.
 const CHECKS_AT_ONCE = 64;
 
 export interface LikelyTree {
-  /** What the directory is now, as tree-index.ts has it. */
+  /** The directory's current index (tree-index.ts), encoded. */
   readonly tree: Uint8Array;
   /** Files whose identity differs from the one that was hashed. */
   readonly others: readonly IndexedFile[];
 }
 
-/**
- * Compares names and sizes. Additional files are ignored.
- * @returns null when a file is missing or of another size.
- */
+/** Compares names and sizes. Additional files are ignored. @returns null if a file is missing or its size differs. */
 export async function likelyTree(root: string, { document, files }: TreeIndex): Promise<LikelyTree | null> {
   const found: (FileIdentity & { path: string })[] = [];
   // Check the first file alone, since most candidates fail there.

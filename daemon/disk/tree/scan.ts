@@ -12,14 +12,14 @@ import { planted } from '../../system/other-users.ts';
 import { encodeTreeIndex } from './tree-index.ts';
 import { runTreeJob, STATS_LENGTH, TreeJobError } from './tree-thread.ts';
 
-/** Directories asked for together: the thread has the next one when it is done with one. */
+/** Directories requested at once, so that the thread never waits for its next job. */
 const DIRECTORIES_AT_ONCE = 8;
 
 interface Found {
   readonly entry: TreeEntry;
-  /** Its path as it is listed: what the order is made of. */
+  /** Its path in the tree document, which is the sort key. */
   readonly bytes: Buffer;
-  /** On this disk, from the root. */
+  /** Its spelling on this disk, relative to the root. */
   readonly path: string;
   readonly identity: FileIdentity;
 }
@@ -33,7 +33,7 @@ export async function scanTree(root: DirectoryHandle, signal: AbortSignal): Prom
   const found: Found[] = [];
   const waiting = [{ onDisk: '', listed: '' }];
   while (waiting.length > 0 && found.length <= TREE_ENTRIES_MAX) {
-    // encodeTree says so
+    // encodeTree reports the excess.
     if (signal.aborted) throw new MtError('CANCELLED', 'The upload was cancelled');
     const some = waiting.splice(-DIRECTORIES_AT_ONCE);
     for (const children of await Promise.all(some.map((next) => scanDirectory(root, next)))) {

@@ -13,7 +13,7 @@ import { DirectoryHandle } from '../../system/directory-handle.ts';
 import { compareFile, type FileIdentity, identityOf, sameFile } from '../../system/file-identity.ts';
 import { STATS_LENGTH, statAll } from './tree-thread.ts';
 
-/** Inode, mtime, and the bytes of a path of its own. */
+/** Inode, mtime and path length. */
 const ROW_SIZE = 18;
 
 /** Concurrent stat calls: enough to keep the disk busy without starving other work. */
@@ -21,7 +21,7 @@ const CHECKS_AT_ONCE = 64;
 
 /** A file of a shared directory. */
 export interface IndexedFile extends FileIdentity {
-  /** From the directory, as it is named on this disk: perhaps not in NFC. */
+  /** Relative to the directory, as spelled on this disk, so possibly not in NFC. */
   readonly path: string;
   /** Where its bytes begin in the content. */
   readonly position: number;
@@ -31,14 +31,14 @@ export interface TreeIndex {
   readonly document: Uint8Array;
   /** In the order of the document, which is the order of their bytes. */
   readonly files: readonly IndexedFile[];
-  /** Bytes of document and files. */
+  /** The total size of the document and the files. */
   readonly sizeBytes: number;
 }
 
 export function encodeTreeIndex(document: Uint8Array, found: readonly (FileIdentity & { path: string })[]): Uint8Array {
   const files = decodeTree(document).entries.filter(({ kind }) => kind !== 'directory');
   assert.strictEqual(files.length, found.length);
-  // One buffer for all: one for each of thousands of files costs more than what is in them.
+  // One buffer for all rows: thousands of small buffers would cost more than their contents.
   const own = found.map(({ path }, i) => (path === files[i]!.path ? '' : path));
   const ownBytes = own.reduce((sum, path) => sum + Buffer.byteLength(path), 0);
   const bytes = Buffer.alloc(4 + document.length + found.length * ROW_SIZE + ownBytes);
@@ -57,7 +57,7 @@ export function encodeTreeIndex(document: Uint8Array, found: readonly (FileIdent
 
 const decoded = new WeakMap<Uint8Array, TreeIndex>();
 
-/** Reads what `encodeTreeIndex` wrote; the same bytes are read once. */
+/** Decodes what `encodeTreeIndex` wrote. The result is cached per buffer. */
 export function readTreeIndex(bytes: Uint8Array): TreeIndex {
   const index = decoded.get(bytes) ?? decode(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength));
   decoded.set(bytes, index);
@@ -93,7 +93,7 @@ export function withIdentity(bytes: Uint8Array, number: number, { inode, mtimeNs
   return next;
 }
 
-/** Of files in the order of their bytes: the number of the last one that begins at or before `position`. */
+/** The index of the last file that begins at or before `position`. `files` must be sorted by position. */
 export function fileAt(files: readonly { readonly position: number }[], position: number): number {
   let low = 0;
   let high = files.length;
@@ -123,7 +123,7 @@ async function compareTree(root: string, index: TreeIndex): Promise<'intact' | '
   return (await findChangedFile(root, index)) === null ? 'intact' : 'changed';
 }
 
-/** The first file found that is not what it was. */
+/** Finds a file whose identity differs from the index. */
 export async function findChangedFile(root: string, { files }: TreeIndex): Promise<IndexedFile | null> {
   if (await areIntact(root, files)) return null;
   for (let from = 0; from < files.length; from += CHECKS_AT_ONCE) {

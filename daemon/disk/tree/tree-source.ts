@@ -9,9 +9,9 @@ import { identityOf, sameFile } from '../../system/file-identity.ts';
 import { fileAt, type IndexedFile, type TreeIndex } from './tree-index.ts';
 import { BATCH_FILES_MAX, runTreeJob, SMALL_SIZE_MAX, TreeJobError } from './tree-thread.ts';
 
-/** Files kept open: several receivers read at several places. */
+/** Files kept open, since several receivers read at different offsets. */
 const OPEN_MAX = 32;
-/** Fewer are not worth a thread. */
+/** Fewer files are read on the main thread. */
 const BATCH_FILES_MIN = 8;
 
 /** Error codes that mean the name now refers to another file, a link or nothing. */
@@ -31,19 +31,19 @@ interface OpenFile {
 export class TreeSource {
   readonly #root: DirectoryHandle;
   readonly #index: TreeIndex;
-  /** By number of the file; those used last are last. */
+  /** By file index, least recently used first. */
   readonly #open = new Map<number, OpenFile>();
   #isClosed = false;
 
-  /** @param root is closed by its opener, after this. */
+  /** @param root the caller closes it, after closing this source. */
   constructor(root: DirectoryHandle, index: TreeIndex) {
     this.#root = root;
     this.#index = index;
   }
 
   /**
-   * Reads `size` bytes of the content at `position` into `into` at `at`: all of them, as FileHandle.read may.
-   * @throws MtError INVALID_ARGUMENT when a file is not what it was; NodeJS.ErrnoException when it cannot be read.
+   * Reads `size` bytes of the content at `position` into `into` at `at`. Like FileHandle.read, but never short.
+   * @throws MtError INVALID_ARGUMENT if a file has changed; NodeJS.ErrnoException if it cannot be read.
    */
   async read(into: Uint8Array, at: number, size: number, position: number): Promise<{ bytesRead: number }> {
     const { document, files } = this.#index;
@@ -71,7 +71,7 @@ export class TreeSource {
     await Promise.all([...this.#open.keys()].map((number) => this.#shut(number)));
   }
 
-  /** What to read of this file and of those behind it, as far as they are small. */
+  /** The ranges to read from this file and the following ones, up to the first large file. */
   #partsFrom(first: number, position: number, size: number): Part[] {
     const parts: Part[] = [];
     let left = size;

@@ -4,40 +4,44 @@ import { join } from 'node:path';
 import type { DirectoryHandle } from '../../system/directory-handle.ts';
 import { startThread } from '../../system/thread.ts';
 
-/** Starting it takes 40 ms, having it 11 MiB. */
+/** The thread exits after this idle time. It takes 40 ms to start and holds 11 MiB. */
 const IDLE_MS_MAX = 10_000;
-/** Contents are in shared memory, names pass through. */
+/** A small heap suffices: contents are in shared memory, and names are short-lived. */
 const HEAP = { maxYoungGenerationSizeMb: 4, maxOldGenerationSizeMb: 128 };
 
 /** A larger file is read and written by the caller, so that it does not block the thread. */
 export const SMALL_SIZE_MAX = 256 * 1024;
-/** One job: some milliseconds, so that readers and a download that is being finished take turns. */
+/** Limits a job to a few milliseconds, so that readers and a finishing download can take turns. */
 export const BATCH_FILES_MAX = 256;
 export const BATCH_BYTES_MAX = 1024 * 1024;
 
-/** Paths are below the directory that the job is for. `stats`: rows of STATS_LENGTH numbers, in the order of the names. */
+/** Paths are relative to the job's directory. `stats` has one row of STATS_LENGTH numbers for each name, in order. */
 export type TreeJob =
-  /** Reads ranges of files one after the other into `memory` from `at`; each must be what `expected` says: rows of inode, mtime ns, size. */
+  /**
+   * Reads file ranges consecutively into `memory` from `at`. Each file must match its row in `expected`: inode, mtime
+   * ns, size.
+   */
   | {
       op: 'read';
       paths: string[];
       expected: BigInt64Array;
-      /** From where, and how many bytes, of each. */
+      /** An offset and a length for each file. */
       ranges: Float64Array;
       memory: SharedArrayBuffer;
       at: number;
     }
-  /** What is in a directory (''; the held one): names as the disk has them, all of them UTF-8, and what they are. */
+  /** Lists a directory ('' is the root): names as spelled on disk, which must be UTF-8, and their stat data. */
   | { op: 'list'; directory: string }
   | { op: 'look'; paths: string[] }
   /**
-   * Files and directories in some directories (''; the held one, which must be readable): `names` are their paths. It ends early after many
-   * of them, and `count` says how many of the directories it has read. Of a directory, the size is the number of its device.
+   * Lists the files and subdirectories of several directories ('' is the root, which must be readable). `names` are
+   * their paths. The job stops early after many names, and `count` says how many directories it has read. For a
+   * directory, the size field holds its device number.
    */
   | { op: 'survey'; directories: string[] }
   /**
-   * Makes directories (size −1) and files, with consecutive bytes: at `position` of `from`, an open file, or they are
-   * `from` themselves. Nothing may be there.
+   * Creates directories (size −1) and files; none may exist yet. The files' bytes are consecutive: at `position` if
+   * `from` is a file descriptor, otherwise in `from` itself.
    */
   | {
       op: 'make';
@@ -48,24 +52,24 @@ export type TreeJob =
       modes: Uint16Array;
     }
   /**
-   * Gives files of another held directory (`from`: its root) a second name here. Each must be what `expected` says, in rows of
-   * STATS_LENGTH; one that has another mode, or that this disk does not link, is left out (`done`).
+   * Hard-links files from another open directory, whose root is `from`. Each must match its row of STATS_LENGTH numbers
+   * in `expected`. A file with another mode, or that cannot be linked, is skipped (see `done`).
    */
   | { op: 'link'; from: string; twins: string[]; expected: BigInt64Array; paths: string[]; modes: Uint16Array }
   /**
-   * Removes a directory with all that is in it, if it is the one with this inode. With `since` (a ctime in ns), files that came or were
-   * written later stay (`isLeft`), unless they have another name as well.
+   * Removes a directory recursively, if it has this inode. With `since` (a ctime in ns), files created or written later
+   * are kept (see `isLeft`), unless they have another hard link.
    */
   | { op: 'remove'; directory: string; inode: bigint; since: bigint | null };
 
-/** Of one name: mode, inode, mtime ns, size, ctime ns. */
+/** The numbers in one row: mode, inode, mtime ns, size, ctime ns. */
 export const STATS_LENGTH = 5;
 
 export interface TreeAnswer {
   readonly id: number;
   readonly names?: string[];
   readonly stats?: BigInt64Array;
-  /** 1: linked. */
+  /** 1 for each file that was linked. */
   readonly done?: Uint8Array;
   readonly isLeft?: boolean;
   readonly count?: number;
@@ -73,7 +77,7 @@ export interface TreeAnswer {
   readonly failed?: { readonly code: string; readonly path: string };
 }
 
-/** What the thread could not do; `code` as in TreeAnswer, `path` absolute. */
+/** A failed job. `code` is as in TreeAnswer, and `path` is absolute. */
 export class TreeJobError extends Error {
   readonly code: string;
   readonly path: string;
@@ -134,7 +138,7 @@ class TreeThread {
 
 let thread: TreeThread | null = null;
 
-/** @param directory stays open until the answer is there. @throws TreeJobError */
+/** @param directory must stay open until the promise settles. @throws TreeJobError */
 export async function runTreeJob(directory: DirectoryHandle, job: TreeJob): Promise<TreeAnswer> {
   if (!thread) {
     const started: TreeThread = new TreeThread(() => {

@@ -27,10 +27,10 @@ import { STATS_LENGTH, type TreeAnswer, type TreeJob } from './tree-thread.ts';
 
 type Job<O extends TreeJob['op']> = Extract<TreeJob, { op: O }>;
 
-/** Names that one survey has, unless a single directory has more. */
+/** The most names in one answer, unless a single directory has more. */
 const SURVEYED_MAX = 2_000;
 
-/** For its owner. */
+/** The mode that lets the owner modify a directory. */
 const WRITABLE = 0o700;
 
 class Failed extends Error {
@@ -114,7 +114,7 @@ function read({ paths, expected, ranges, memory, at }: Job<'read'>, each: Each):
   return {};
 }
 
-/** @param directory of all of them, when they are to be shared. */
+/** @param directory the stat data of their parent, if they are being checked for sharing. */
 function look(paths: readonly string[], each: Each, directory: BigIntStats | null): Omit<TreeAnswer, 'id'> {
   const stats = new BigInt64Array(paths.length * STATS_LENGTH);
   each(paths, (path, i) => {
@@ -149,7 +149,7 @@ function survey(directories: readonly string[], descent: Descent): Omit<TreeAnsw
         names.push(below(directory, entry.name));
       }
     } catch (error) {
-      // Others are gone, links by now, or not for us.
+      // A subdirectory may be gone, replaced by a link, or unreadable. Only the root must be readable.
       if (directory === '') throw error;
     }
   }
@@ -168,7 +168,7 @@ function rowOf({ mode, ino, mtimeNs, size, ctimeNs }: BigIntStats): bigint[] {
   return [mode, BigInt.asIntN(64, ino), mtimeNs, size, ctimeNs];
 }
 
-/** Of a disk that has no hard links, or of another one. */
+/** Errors of link(2) that mean no hard links on this file system, or a different file system. */
 const NOT_LINKED: ReadonlySet<string | undefined> = new Set(
   'EPERM EACCES EXDEV EMLINK ENOTSUP EOPNOTSUPP ENOSYS EINVAL'.split(' '),
 );
@@ -215,7 +215,7 @@ function make({ from, position, paths, sizes, modes }: Job<'make'>, each: Each):
   return {};
 }
 
-/** @returns whether something stays in it. */
+/** @returns whether anything was kept in it. */
 function remove(directory: string, descent: Descent, since: bigint | null): boolean {
   const held = descent.directory(directory);
   // Even its owner cannot remove entries from a read-only directory.

@@ -17,7 +17,7 @@ import { type Linked, type MakeCall, makeEntries, readFully, type Twins } from '
 import { encodeTreeIndex } from './tree-index.ts';
 import { runTreeJob, STATS_LENGTH, statAll } from './tree-thread.ts';
 
-/** A content on the disk, open, and what its manifest says. */
+/** An open file with a bundle's content, and the sizes from its manifest. */
 export interface PackedTree {
   readonly fd: number;
   readonly size: number;
@@ -25,8 +25,8 @@ export interface PackedTree {
 }
 
 /**
- * The tree document of a packed content.
- * @throws MtError PROTOCOL when it is none, or does not describe this content: whoever published it lied.
+ * Reads the tree document of a packed content.
+ * @throws MtError PROTOCOL if the publisher's document is invalid or does not describe this content.
  */
 export async function readDocument({ fd, size, treeSize }: PackedTree): Promise<{ document: Uint8Array; tree: Tree }> {
   const document = Buffer.alloc(treeSize);
@@ -38,7 +38,7 @@ export async function readDocument({ fd, size, treeSize }: PackedTree): Promise<
 
 /** An unpacked directory that is not yet renamed into place. */
 export interface Unpacked {
-  /** What its files are, as tree-index.ts has it. */
+  /** The index of its files (tree-index.ts), encoded. */
   readonly index: Uint8Array;
   /** Files that it shares with the basis, and what they were when it was whole: rows as tree-thread.ts has them. */
   readonly linked: { readonly paths: readonly string[]; readonly stats: BigInt64Array };
@@ -47,20 +47,21 @@ export interface Unpacked {
 /** Error codes that mean the name no longer refers to the directory that an attempt created. */
 const IS_ANOTHER: ReadonlySet<string> = new Set(['CHANGED', 'ENOTEMPTY', 'ENOTDIR', 'ELOOP']);
 
-/** A hidden directory that is being made, and where. */
+/** The location of the hidden directory that is being unpacked. */
 export interface Staging {
   readonly parent: DirectoryHandle;
   readonly name: string;
-  /** Of the one that an earlier attempt made; null: none. */
+  /** The inode of the directory that an earlier attempt created, or null. */
   readonly inode: bigint | null;
 }
 
 /**
- * Makes everything in a new directory; what a crashed attempt left goes first.
- * @param twins the basis, which has what is not in `packed`.
- * @param call `onMade` hears its inode while it is empty.
- * @returns null: cancelled.
- * @throws MtError PROTOCOL as `readDocument`; DISK_FULL, PERMISSION …; BasisChanged when somebody changed the basis meanwhile.
+ * Unpacks into a new directory, after removing what a crashed attempt left.
+ * @param twins the basis, which supplies the bytes that are not in `packed`.
+ * @param call `onMade` receives the directory's inode while it is still empty.
+ * @returns null if cancelled.
+ * @throws MtError PROTOCOL as `readDocument`; DISK_FULL, PERMISSION …; BasisChanged if the basis was modified
+ * meanwhile.
  */
 export async function unpackTree(
   packed: PackedTree,
@@ -94,9 +95,10 @@ export async function unpackTree(
 }
 
 /**
- * Removes what an attempt has made. Never another directory, which others may have given its name.
- * @param since a ctime in ns: files that came or were written later stay. null: none does.
- * @returns whether some did. @throws MtError DESTINATION_EXISTS when there is another directory.
+ * Removes the directory that an attempt created, but never another one that has taken its name.
+ * @param since a ctime in ns; files created or written later are kept. With null, none is.
+ * @returns whether any file was kept.
+ * @throws MtError DESTINATION_EXISTS if the name belongs to another directory.
  */
 export async function removeStaging(staging: Staging, since: bigint | null = null): Promise<boolean> {
   const { parent, name, inode } = staging;
@@ -120,8 +122,8 @@ function inTheWay({ parent, name }: Staging): MtError {
 }
 
 /**
- * Gives the finished directory its final name.
- * @throws MtError DESTINATION_EXISTS: nothing is ever replaced or merged, with --force neither.
+ * Renames the finished directory to its final name.
+ * @throws MtError DESTINATION_EXISTS: it never replaces or merges, even with --force.
  */
 export async function moveTreeIntoPlace(staging: Staging, finalName: string): Promise<void> {
   const { parent, name, inode } = staging;
@@ -152,8 +154,8 @@ function treeDestinationExists(destination: string): MtError {
 }
 
 /**
- * What the directory `root`, just made of this document, is on this disk; encoded as tree-index.ts has it.
- * @throws TreeJobError when a file is no longer there.
+ * Builds the encoded index (tree-index.ts) of `root`, which was just unpacked from this document.
+ * @throws TreeJobError if a file is missing.
  */
 export async function indexUnpacked(root: DirectoryHandle, document: Uint8Array): Promise<Uint8Array> {
   const paths = filesIn(document);
@@ -182,7 +184,7 @@ async function look(root: DirectoryHandle, document: Uint8Array, linked: Linked)
     const before = linked.get(path);
     if (!before) continue;
     const now = stats.subarray(i * STATS_LENGTH, (i + 1) * STATS_LENGTH);
-    // Linking itself changed the last one, the ctime.
+    // The last field is the ctime, which linking itself changes.
     const isSame = before.every((value, k) => k === STATS_LENGTH - 1 || value === now[k]);
     if (!isSame) throw new BasisChanged(`${path} was changed`);
     shared.stats.set(now, shared.paths.length * STATS_LENGTH);

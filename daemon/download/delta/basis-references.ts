@@ -50,7 +50,7 @@ export class BasisReferences implements ReferencedContent {
     this.#disk = parts.disk;
   }
 
-  /** null: one of its files is gone. */
+  /** Returns null if a file of the basis is missing. */
   static async of(
     old: Basis,
     parts: { file: PieceFile; disk: PieceDisk; stepsAside: boolean },

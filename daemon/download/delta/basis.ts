@@ -19,7 +19,7 @@ export class Basis {
   readonly sizeBytes: number;
   readonly #source: HashSource;
   readonly #handle: FileHandle;
-  /** Of a directory. */
+  /** Set if the basis is a directory. */
   readonly tree: { readonly directory: DirectoryHandle; readonly index: TreeIndex; readonly source: TreeSource } | null;
 
   private constructor(handle: FileHandle, sizeBytes: number, tree: Basis['tree']) {
@@ -55,11 +55,11 @@ export class Basis {
       }
       return true;
     } catch {
-      return false; // changed or gone meanwhile: it is fetched
+      return false; // changed or deleted meanwhile, so the piece is fetched
     }
   }
 
-  /** Fills `into` with new content from `position` on, all of it in these runs. @returns as `read`. */
+  /** Fills `into` with the new content from `position` on. The runs must cover all of it. @returns as `read`. */
   async readRuns(runs: readonly Run[], into: Uint8Array, position: number): Promise<boolean> {
     for (const { at, from, size } of runs) {
       if (!(await this.read(into.subarray(at - position, at - position + size), from))) return false;

@@ -22,7 +22,7 @@ const CHECK_INTERVAL_MS = 250;
 interface Question {
   readonly link: PeerLink;
   readonly onOutline: ((outline: Uint8Array | null) => void) | null;
-  /** Parts of it come into this memory. */
+  /** The buffer that receives the requested byte ranges. */
   readonly parts: { readonly into: Buffer; left: number; readonly onDone: (isThere: boolean) => void } | null;
 }
 
@@ -93,7 +93,7 @@ export class DeltaLinks implements LinkOwner {
     });
   }
 
-  /** Gets parts of a piece to their places in `into`. @returns whether all came. */
+  /** Receives byte ranges of a piece at their offsets in `into`. @returns whether all arrived. */
   async receive(piece: number, into: Buffer, parts: Parts): Promise<boolean> {
     const link = this.#linkFor(piece);
     if (!link) return false;

@@ -40,7 +40,7 @@ export interface PatcherParts {
   readonly signal: AbortSignal;
 }
 
-/** Fills `into` with what may be the piece. @returns false: it cannot be made here. */
+/** Fills `into` with an unverified candidate for the piece. @returns false if it cannot be rebuilt locally. */
 type Make = (piece: number, into: Buffer) => Promise<boolean>;
 
 /** A range of the basis, in memory. */

@@ -26,7 +26,7 @@ import type { Patcher } from './patcher.ts';
 import { canPass, type OnGained, passPieces } from './piece-pipeline.ts';
 
 const MIB = 1024 * 1024;
-/** Copied, then hashed together. */
+/** The most bytes that are copied before they are hashed together. */
 const BATCH_BYTES_MAX = 16 * MIB;
 /** Shorter runs of missing pieces are simply fetched. */
 const STRETCH_MIN = 4;
@@ -51,7 +51,7 @@ export interface ReuseParts {
   readonly disk: PieceDisk;
   /** Pieces that are in `file` already. */
   readonly verified: readonly number[];
-  /** Gets these from peers into `file`. @returns whether all came. */
+  /** Fetches these pieces from peers into `file`. @returns whether all arrived. */
   readonly fetch: (pieces: readonly number[]) => Promise<boolean>;
   /** Rebuilds pieces from the basis and a delta. */
   readonly patcher: Patcher;
@@ -212,7 +212,9 @@ class Reuse {
     return pieceSize === this.#parts.oldManifest.pieceSize && shift % pieceSize === 0;
   }
 
-  /** How far the bytes at the end (or beginning) of a piece were from where they are now; null: they are new. */
+  /**
+   * How far the bytes at a piece's end (or start) have shifted relative to the basis; null if they are not found there.
+   */
   async #shiftOf(piece: number, direction: 1 | -1): Promise<number | null> {
     const { file, old, signal } = this.#parts;
     const { position, size } = file.place(piece);

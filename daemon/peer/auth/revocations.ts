@@ -10,7 +10,7 @@ const RENEWAL_MS_MAX = 10_000;
  * to cut that user off within 5 s. Valid holders renew within 2 s of the event.
  */
 const RENEWAL_AFTER_GAP_MS = 4_000;
-/** After that, any ticket from before the revocation has expired by itself. */
+/** After this time, every ticket issued before the revocation has expired. */
 const REMEMBERED_MS = TICKET_LIFE_MS + 2 * CLOCK_SKEW_MS;
 /** Above this many, the oldest is dropped. The group's epoch still rejects its tickets within RENEWAL_MS_MAX. */
 const REVOCATIONS_MAX = 100_000;
@@ -29,9 +29,9 @@ export interface Revocation {
 }
 
 interface Remembered {
-  /** Unix ms: tickets made earlier are void. */
+  /** Unix ms. Tickets issued earlier are revoked. */
   readonly atMs: number;
-  /** Group epoch at that time, if it was known: tickets of an older one are void whatever the clocks say. */
+  /** The group's epoch at that time, if known. Tickets of an older epoch are revoked regardless of clocks. */
   readonly epoch: number | null;
 }
 
@@ -61,7 +61,7 @@ export class Revocations {
     const known = this.#epochs.get(groupId);
     if (known && known.epoch >= epoch) return;
     let sinceMs = nowMs;
-    // The first one after a start is not a change: older tickets had their time.
+    // The first epoch seen after a start is not a change, so older tickets get no grace period.
     if (isGap) sinceMs = known ? nowMs - (RENEWAL_MS_MAX - RENEWAL_AFTER_GAP_MS) : 0;
     this.#epochs.set(groupId, { epoch, sinceMs });
   }
@@ -70,7 +70,7 @@ export class Revocations {
     return this.#epochs.get(groupId)?.epoch ?? null;
   }
 
-  /** Whether a ticket of this epoch, made at `madeAtMs` (Unix ms), is void for its holder. */
+  /** Whether this holder's ticket, of this epoch and issued at `madeAtMs` (Unix ms), is revoked. */
   isRevoked(holder: Holder, ticket: { epoch: number; madeAtMs: number }): boolean {
     const { userId, fingerprint, groupId } = holder;
     for (const daemon of [null, fingerprint]) {

@@ -97,7 +97,7 @@ export class TicketCheck {
     return this.revocations.isOutdated(groupId, epoch, this.#identity.nowMs());
   }
 
-  /** What the session knows may be newer than what was told here. */
+  /** The session may know a newer epoch than the last one reported here. */
   #noteSessionEpoch(groupId: string): void {
     const known = this.#identity.groupEpoch(groupId);
     if (known !== null) this.revocations.noteEpoch(groupId, known, this.#identity.nowMs(), true);

@@ -65,7 +65,7 @@ export class TicketHolders {
         if (standing === null && this.#known.get(key) === asked) this.#known.delete(key);
       });
     }
-    // Trackers date a ticket back by this much.
+    // Trackers backdate a ticket by CLOCK_SKEW_MS.
     if (!isRevoked && age.madeAtMs + CLOCK_SKEW_MS > this.#gapEndedAtMs) return;
     const standing = await this.#known.get(key);
     if (standing !== null && standing !== 'valid') throw new MtError('FORBIDDEN', 'The ticket is no longer valid');
@@ -82,7 +82,7 @@ export class TicketHolders {
     }
   }
 
-  /** @returns the standing of the first one; null: the trackers did not answer, and nothing changed. */
+  /** @returns the first holder's standing, or null if the trackers did not answer; nothing changes then. */
   async #ask(holders: readonly Holder[], signal = this.#asking.signal): Promise<HolderStanding | null> {
     let standings: readonly HolderStanding[];
     try {

@@ -7,13 +7,16 @@ import { fingerprintOf } from '../../../codec/identity.ts';
 const CIPHERS = 'TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256:TLS_AES_256_GCM_SHA384';
 
 /**
- * One key for today's exchange, instead of one for each of two: the second costs a third of a handshake, and each file has one with each peer.
- * OpenSSL before 3.5 knows only the classic ones.
+ * Send one key share, for the hybrid exchange, instead of two. The second costs a third of a handshake, and there is a
+ * handshake for each file and peer. OpenSSL before 3.5 has only the classic groups.
  */
 const [major = 0, minor = 0] = process.versions.openssl.split('.').map(Number);
 const GROUPS = major > 3 || (major === 3 && minor >= 5) ? 'X25519MLKEM768:X25519:P-256' : 'auto';
 
-/** For the one context of all links that a daemon dials, and for its listener. No tickets: each link proves both keys anew. */
+/**
+ * The TLS options for outgoing links, which share one context, and for the listener. Session tickets are disabled, so
+ * every link authenticates both keys.
+ */
 export function peerTlsOptions(identity: { readonly keyPem: string; readonly certPem: string }): SecureContextOptions {
   return {
     key: identity.keyPem,
@@ -25,7 +28,7 @@ export function peerTlsOptions(identity: { readonly keyPem: string; readonly cer
   };
 }
 
-/** The fingerprint of the key that the other side proved to hold; null when it showed none. */
+/** The fingerprint of the peer's authenticated key, or null if it presented no certificate. */
 export function fingerprintOfPeer(socket: TLSSocket): string | null {
   const certificate = socket.getPeerX509Certificate();
   return certificate ? fingerprintOf(certificate.publicKey) : null;

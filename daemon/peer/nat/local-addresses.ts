@@ -9,19 +9,19 @@ import { PORT_DEFAULT } from '../listen-port.ts';
 const CHECK_INTERVAL_MS = 1_000;
 
 export interface LocalAddressesOptions {
-  /** As the user chose; null: every address. */
+  /** The configured address, or null for every address. */
   readonly listen: Address | null;
-  /** Where the daemon listens; null: nowhere now. */
+  /** The bound address, or null while not listening. */
   readonly listenPort: () => Address | null;
   /** Called while the port is not bound, to retry. */
   readonly openListenPort: () => void;
   /** The configured address (--announce). */
   readonly announce: Address | null;
-  /** Where a router passes connections on to this daemon (port-mapping.ts); null: nowhere. */
+  /** The external address that the router forwards to this daemon (port-mapping.ts), or null. */
   readonly mapped: () => Address | null;
   /** The machine's own addresses now. */
   readonly ownHosts: () => readonly string[];
-  /** The own address that the trackers are reached from; null: none is. */
+  /** The local address of the tracker connection, or null without one. */
   readonly hostTowardsTrackers: () => string | null;
   /** Called when the machine's addresses have changed. */
   readonly onNetwork: (hosts: readonly string[]) => void;
@@ -56,12 +56,12 @@ export class LocalAddresses {
     return this.#others;
   }
 
-  /** Where the trackers see this daemon come from; null: not told yet. Behind a router, that is the router's address. */
+  /** This daemon's address as the trackers see it, or null until they report it. Behind NAT, it is the router's. */
   get seen(): Address | null {
     return this.#seen;
   }
 
-  /** Where somebody far away would dial this daemon. */
+  /** The address that a peer outside the local network would dial. */
   get outer(): Address {
     const { announce, listenPort, mapped } = this.#options;
     if (announce) return this.main;
@@ -82,7 +82,7 @@ export class LocalAddresses {
     return isLoopback(host) || this.#hosts.includes(host);
   }
 
-  /** A tracker said where it sees this daemon come from. */
+  /** Records this daemon's address as a tracker sees it. */
   seenFrom(address: Address): void {
     this.#seen = address;
     if (this.#update()) this.#options.onMoved();
@@ -102,7 +102,7 @@ export class LocalAddresses {
     clearInterval(this.#timer);
   }
 
-  /** @returns whether anything is new. */
+  /** @returns whether the addresses changed. */
   #update(): boolean {
     const all = this.#addresses();
     // Kept while no tracker is connected, since each change costs a log entry.
@@ -138,7 +138,7 @@ export class LocalAddresses {
     return [first, atRouter, ...rest.filter((address) => !isSame(address, atRouter))];
   }
 
-  /** Before anything is known. */
+  /** The address to report before any is known. */
   #fallback(): Address {
     const { announce, listen, listenPort } = this.#options;
     if (announce) return announce;

@@ -27,7 +27,7 @@ const AGAIN_MS = 60_000;
 const AGAIN_MS_MIN = 1_000;
 /** After an announcement, each client waits a random time up to this, so that the router is not asked by all at once (RFC 6886 §3.7). */
 const RENEW_SPREAD_MS = 5_000;
-/** By the number of the result. */
+/** Indexed by result code. */
 const REFUSALS = [
   '',
   'it knows only another version of NAT-PMP',
@@ -38,7 +38,7 @@ const REFUSALS = [
 ];
 
 export interface PortMappingOptions {
-  /** Where the daemon listens now; null: nowhere. */
+  /** The bound port, or null while not listening. */
   readonly listenPort: () => Address | null;
   readonly gateway: () => Promise<string | null>;
 }
@@ -64,7 +64,7 @@ export class PortMapping {
     this.#closing.signal.addEventListener('abort', stopListening);
   }
 
-  /** Where the router takes connections for this daemon; null: nowhere. */
+  /** The mapped external address, or null. */
   get address(): Address | null {
     return this.#granted && this.#granted.endsAtMs > performance.now() ? this.#granted.address : null;
   }
@@ -116,7 +116,7 @@ export class PortMapping {
     }
   }
 
-  /** @returns for how long the router passes the port on, in ms. */
+  /** @returns the mapping's lifetime in ms. */
   async #map(socket: Socket, signal: AbortSignal): Promise<number> {
     const listenPort = this.#options.listenPort();
     if (listenPort === null) throw new Error('the daemon listens nowhere now');

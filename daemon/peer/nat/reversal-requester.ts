@@ -34,10 +34,7 @@ export class ReversalRequester {
   /** Queued calls by the peer's key, the running ones first. */
   readonly #lines = new Map<string, (() => void)[]>();
 
-  /**
-   * @param key this daemon's own.
-   * @param accept takes a connection as if it had come to our listener.
-   */
+  /** @param key this daemon's private key. @param accept handles a connection as if our listener had accepted it. */
   constructor(trackers: TrackerPort, key: KeyObject, accept: (socket: Socket) => void) {
     this.#trackers = trackers;
     this.#key = key;
@@ -45,9 +42,9 @@ export class ReversalRequester {
   }
 
   /**
-   * @param ticket ours, for that file: the sharer dials nobody without one.
-   * @param onFailed it will not come.
-   * @returns gives up.
+   * @param peer its `ticket` is ours for that file; the seeder dials nobody without one.
+   * @param onFailed called if the peer will not connect.
+   * @returns a function that cancels the request.
    */
   call(
     file: VersionRef,

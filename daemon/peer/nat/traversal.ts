@@ -39,8 +39,8 @@ export function connectTcp(to: Address, signal: AbortSignal, from?: Address): Pr
 /**
  * TCP hole punching (RFC 5128 §3.4). Both sides dial each other at once, each from the port of its tracker connection,
  * so that each NAT treats the other's packets as replies. It needs NATs with endpoint-independent mapping.
- * @param from this side's end of a connection to its tracker.
- * @param to where the other side's tracker sees it.
+ * @param from the local end of a tracker connection.
+ * @param to the peer's address as its tracker sees it.
  */
 export async function punch(from: Address, to: Address, signal: AbortSignal): Promise<Socket> {
   if (from.host.includes(':') !== plainHost(to.host).includes(':')) throw new Error('one has IPv4 and the other IPv6');

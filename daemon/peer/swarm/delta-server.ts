@@ -21,8 +21,8 @@ export class DeltaServer {
   }
 
   /**
-   * @param detail of a piece that is here.
-   * @param sendParts sends these bytes of it.
+   * @param detail a request about a local piece.
+   * @param sendParts sends these byte ranges of it.
    * @throws MtError PROTOCOL
    */
   onDetail(link: PeerLink, detail: Detail, sendParts: (parts: Parts) => void): void {

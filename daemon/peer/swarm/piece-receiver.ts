@@ -15,14 +15,14 @@ import type { PeerLink } from '../peer-link.ts';
 /** Bytes received but not yet written. Above this, sockets pause, which applies backpressure to senders. */
 const BACKLOG_BYTES_MAX = 8 * 1024 * 1024;
 
-/** The block that a connection is in the middle of: its frames come one after the other. */
+/** The block that a connection is receiving. Its frames arrive consecutively. */
 interface Incoming {
   readonly link: PeerLink;
   readonly piece: number;
   readonly block: number;
-  /** Bytes of the whole block. */
+  /** The size of the whole block. */
   readonly size: number;
-  /** Within the piece: where the next frame must begin. */
+  /** The offset in the piece at which the next frame must begin. */
   next: number;
   /** Whether the block is kept. False once the piece's slot is released. */
   wanted: boolean;
@@ -37,18 +37,18 @@ export interface PieceReceiverOptions {
   readonly hash: Pick<WholeHash, 'onVerified'>;
   readonly wants: (link: PeerLink, claim: BlockClaim) => boolean;
   readonly report: (event: TransferEvent) => void;
-  /** A whole block came from this link; `kept`: it is in its place. */
+  /** A complete block arrived on this link. `kept`: it was stored. */
   readonly onBlock: (link: PeerLink, claim: BlockClaim, kept: boolean) => void;
-  /** The piece could not be written: the disk is full, or worse. */
+  /** The piece could not be written, for example because the disk is full. */
   readonly onDiskError: (error: { code: string; message: string }) => void;
 }
 
 export class PieceReceiver {
-  /** Piece → who sent the last of it. */
+  /** Piece → the user who sent its last block. */
   readonly suppliers = new Map<number, string>();
   readonly #options: PieceReceiverOptions;
   readonly #isAssembled: boolean;
-  /** Memory of pieces on their way, while they fit a slot. */
+  /** The buffers of incomplete pieces, if pieces fit a slot. */
   readonly #slots = new Map<number, Slot>();
   readonly #incoming = new Map<LinkReader, Incoming>();
   readonly #wakes = new Map<LinkReader, () => void>();
@@ -62,8 +62,8 @@ export class PieceReceiver {
   }
 
   /**
-   * Where the content of this frame goes.
-   * @throws MtError PROTOCOL when it does not continue the block under way.
+   * Returns the destination of this frame's content.
+   * @throws MtError PROTOCOL if it does not continue the current block.
    */
   onFrame(link: PeerLink, header: BlockHeader, linkReader: LinkReader): Buffer | null | 'wait' {
     const incoming = this.#begin(link, header, linkReader);
@@ -204,7 +204,7 @@ export class PieceReceiver {
     disk.write(file.target, { position, size }, slot!, (answer) => {
       file.release();
       this.#give(slot);
-      // The piece's check that follows will fail; this says why.
+      // The piece's later hash check will fail, so report the real cause.
       if (answer.error) this.#options.onDiskError(answer.error);
     });
   }
@@ -231,7 +231,7 @@ export class PieceReceiver {
     if (!slot || !this.#pins.has(slot)) return slot;
     const copy = this.#options.pool.take(slot.size);
     if (!copy) {
-      // Rare (an endgame with all memory in use): the late sources lose their link, and with it the memory.
+      // Rare (an endgame with all memory in use): closing the late sources' links releases their buffers.
       for (const { link } of [...this.#incoming.values()]) link.close();
       return slot;
     }

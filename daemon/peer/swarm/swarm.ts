@@ -21,7 +21,7 @@ import { UploadRunner } from './upload-runner.ts';
 
 /** The minimum interval between `alive` events to the policy. */
 const ALIVE_REPORT_MS = 100;
-/** How often a busy uploader's measured rate is told to the policy. */
+/** How often a busy uploader's measured rate is reported to the policy. */
 const RATE_REPORT_MS = 500;
 /** How often paused links are reported to the policy: half of the interval that it requires. */
 const HELD_REPORT_MS = 500;
@@ -29,11 +29,11 @@ const HELD_REPORT_MS = 500;
 const DEPARTED_MAX = 256;
 
 export interface SwarmEvents {
-  /** All pieces are verified. Only of a download. */
+  /** All pieces of a download are verified. */
   onComplete(): void;
   onBanned(peer: { fingerprint: string; userId: string }, reason: BanReason): void;
   onDiskError(error: { code: string; message: string }): void;
-  /** A download link ended by itself or by the other side. */
+  /** A download link failed, or the peer closed it. */
   onSourceLost(link: PeerLink, error: MtError): void;
   onTicket(link: PeerLink, ticket: Uint8Array): void;
 }
@@ -41,9 +41,9 @@ export interface SwarmEvents {
 export interface SwarmOptions extends Omit<SwarmResources, 'downLimiter' | 'keepLimiter'> {
   readonly downLimiter: Pick<Limiter, 'rate' | 'take'>;
   readonly file: PieceFile;
-  /** Verified pieces at the start, as in a bitfield message. */
+  /** The bitfield of verified pieces at the start. */
   readonly have: Uint8Array;
-  /** Of a download. */
+  /** null unless this is a download. */
   readonly hash: Pick<WholeHash, 'onVerified'> | null;
   readonly events: SwarmEvents;
 }
@@ -53,7 +53,7 @@ export class Swarm implements LinkOwner {
   readonly meter = new RateMeter();
   readonly #options: SwarmOptions;
   readonly #transfer: Transfer;
-  readonly pieceReceiver: PieceReceiver | null; // of a download
+  readonly pieceReceiver: PieceReceiver | null; // null unless this is a download
   readonly #uploads: UploadRunner;
   readonly #deltaServer: DeltaServer;
   readonly #neighbours = new Map<NeighbourId, SwarmNeighbour>();
@@ -123,7 +123,7 @@ export class Swarm implements LinkOwner {
     return this.#transfer.stats();
   }
 
-  /** Verified pieces, as in a bitfield message. */
+  /** The bitfield of verified pieces. */
   get bitfield(): Uint8Array {
     return this.#transfer.bitfieldBytes();
   }
@@ -132,7 +132,7 @@ export class Swarm implements LinkOwner {
     return [...this.links('download'), ...this.links('upload')].length;
   }
 
-  /** Peers that content came from in the last `withinMs`. */
+  /** The number of peers that sent content in the last `withinMs`. */
   sourcesWithin(withinMs: number): number {
     const sinceMs = performance.now() - withinMs;
     return [...this.#neighbours.values()].filter(({ contentAtMs }) => contentAtMs >= sinceMs).length;
@@ -149,12 +149,12 @@ export class Swarm implements LinkOwner {
     return this.#banned.has(fingerprint);
   }
 
-  /** Takes a link whose hello is done, in the turn in which it was done. @param have pieces that the other side told it has. */
+  /** Adopts a link. Must be called synchronously after its handshake. @param have the peer's bitfield. */
   addLink(link: PeerLink, have?: Uint8Array): void {
     link.owner = this;
     if (this.#isClosed || this.#banned.has(link.fingerprint)) return link.close();
     let neighbour = this.#byFingerprint.get(link.fingerprint);
-    // A second link in the same direction: the other side lost the first one before we noticed.
+    // A second link in the same direction means that the peer lost the first one before we noticed.
     neighbour?.[link.role]?.close();
     neighbour = this.#byFingerprint.get(link.fingerprint);
     if (!neighbour) {
@@ -293,7 +293,7 @@ export class Swarm implements LinkOwner {
     if (!culprit) return;
     const { fingerprint, userId } = culprit;
     this.#banned.add(fingerprint);
-    // It may be back already, as another neighbour.
+    // The peer may have reconnected already, under another neighbour id.
     const present = this.#byFingerprint.get(fingerprint);
     present?.download?.close();
     present?.upload?.close();

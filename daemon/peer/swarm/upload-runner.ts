@@ -11,18 +11,18 @@ import type { Parts } from '../link-messages.ts';
 import { type PeerLink, UNSENT_BLOCKS_MAX } from '../peer-link.ts';
 import { WAITING_MAX } from './delta-server.ts';
 
-/** Reads under way or waiting to be sent, of one job. */
+/** The most reads of one job that are in progress or waiting to be sent. */
 const READ_AHEAD = 4;
 /** A socket that accepts nothing for this long is full, and other receivers may go first. */
 const BLOCKED_MS = 20;
 
 interface Part {
-  /** Within the piece. */
+  /** The offset in the piece. */
   readonly offset: number;
   readonly size: number;
   readonly buffer: Buffer;
   isRead: boolean;
-  /** No longer wanted: its buffer goes back when the read ends. */
+  /** Cancelled. Its buffer is released when the read ends. */
   isDropped: boolean;
 }
 
@@ -37,11 +37,11 @@ interface Job {
   /** Bytes that the limiter granted and that are not sent yet. */
   granted: number;
   isAsking: boolean;
-  /** The policy has forgotten it: nothing more is reported. */
+  /** The policy has dropped the job, so no further events are reported. */
   isStopped: boolean;
 }
 
-/** One receiver: its jobs run one after the other. */
+/** The jobs for one receiver, which run in order. */
 interface Lane {
   readonly neighbour: NeighbourId;
   readonly link: PeerLink;
@@ -174,7 +174,7 @@ export class UploadRunner {
     return this.#options.limiter.releaseSize(BLOCK_SIZE);
   }
 
-  /** As much of the first block, or of what is left of it, as may be released at a time. */
+  /** Takes as much of the first remaining block as the limiter releases at a time. */
   #cutNext(rest: { offset: number; size: number }[]): { offset: number; size: number } {
     const { offset, size: left } = rest.shift()!;
     const size = Math.min(left, this.#releaseSize);
@@ -182,7 +182,7 @@ export class UploadRunner {
     return { offset, size };
   }
 
-  /** The limit was lowered: what was read ahead is too much for one release. */
+  /** After the limit was lowered, the parts read ahead exceed one release, so they are cut and read again. */
   #readAgain(job: Job): void {
     const parts = job.ahead.splice(0);
     job.rest.unshift(...parts.map(({ offset, size }) => ({ offset, size })));
