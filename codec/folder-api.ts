@@ -8,6 +8,24 @@ import { ignoreRulesSchema } from './tree-rpc.ts';
 
 export const SELECTED_PATHS_MAX = 1_000;
 
+/** The guard holds once the deletions and overwrites within its window reach both this many files and a third of the folder. */
+export const GUARD_FILES_MIN = 100;
+export const GUARD_SHARE_DIVISOR = 3;
+export const GUARD_WINDOW_MS = 10 * 60_000;
+
+/** What the guard holds back. */
+const holdSchema = v.strictObject({
+  since: countSchema,
+  deleted: countSchema,
+  overwritten: countSchema,
+  /** New and renamed entries. */
+  added: countSchema,
+  /** Deletions and overwrites that were published in the ten minutes before the hold, and the group's revision before the first. */
+  published: countSchema,
+  revision: v.nullable(countSchema),
+});
+export type Hold = v.InferOutput<typeof holdSchema>;
+
 const pathsSchema = v.pipe(v.array(groupPathSchema), v.maxLength(SELECTED_PATHS_MAX));
 /** A path is selected if it is in `only` (or `only` is empty) and not in `skip`. The most specific entry decides. */
 const selectionSchema = v.strictObject({ only: pathsSchema, skip: pathsSchema });
@@ -24,6 +42,8 @@ const folderEntries = {
   missing: countSchema,
   /** Paths that wait to be published or fetched. */
   pending: countSchema,
+  guard: v.boolean(),
+  held: v.nullable(holdSchema),
   conflicts: countSchema,
   ignored: countSchema,
   /** Every path that should sync and does not. `file` null: the whole folder. */
@@ -48,6 +68,17 @@ export const folderApi = {
       paused: v.nullable(v.boolean()),
     },
     v.strictObject({ ...ofGroup, path: v.string(), new_sync: v.boolean() }),
+  ),
+  /** `released`: the hold that the action answered. `held`: it continues, because files are still changing. */
+  guard: change(
+    { ...ofGroup, action: v.picklist(['on', 'off', 'confirm', 'undo']) },
+    v.strictObject({
+      ...ofGroup,
+      path: v.string(),
+      guard: v.boolean(),
+      released: v.nullable(holdSchema),
+      held: v.boolean(),
+    }),
   ),
   unsync: change(ofGroup, v.strictObject({ ...ofGroup, path: v.string() })),
   /** Folders of all three modes. Empty if nobody is logged in and `or_none` is set. */

@@ -10,6 +10,7 @@ import { DIRECTORY_ERRORS } from '../error-sets.ts';
 import { groupPathOf } from '../group-paths.ts';
 import { askLine } from '../passwords.ts';
 import { folderDetails, folderList, selectionText } from '../render/folders.ts';
+import { guardReport } from '../render/guard.ts';
 import { harmless } from '../render/harmless.ts';
 
 interface SelectionFlags {
@@ -27,6 +28,8 @@ In a group made with --team, every member may edit every file. Otherwise only a 
 
 --only, --skip and --all replace this computer's selection. Deselected files leave this disk, but not the group. Unpublished changes and last copies stay.
 
+The guard stops publishing when this computer deletes or overwrites at least 100 files and a third of the folder within ten minutes. --confirm publishes the held changes. --undo fetches the group's versions, and moves the changed and new files to the archive for 30 days. The guard is on by default in a team group.
+
 Syncing continues across restarts until mt unsync. If you move the folder, run the command again with the new path. For one direction only, use mt watch (send) or mt keep (receive).`;
   static override examples = [
     'mt sync lab ~/Team',
@@ -34,6 +37,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     { description: 'Show one folder in detail:', command: 'mt sync lab' },
     { description: 'Keep a large directory off this computer:', command: 'mt sync lab --skip video/raw' },
     { description: 'Stop transfers until --resume:', command: 'mt sync lab --pause' },
+    { description: 'Take back a mass deletion that the guard has held:', command: 'mt sync lab --undo' },
   ];
   static override args = {
     group_id: Args.string({ ignoreStdin: true, description: 'The group' }),
@@ -45,8 +49,11 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     all: Flags.boolean({ description: 'Sync everything again' }),
     pause: Flags.boolean({ description: 'Stop transfers in both directions' }),
     resume: Flags.boolean({ description: 'Continue after --pause' }),
+    guard: Flags.option({ description: 'Hold back mass changes', options: ['on', 'off'] as const })(),
+    confirm: Flags.boolean({ description: 'Publish the held changes' }),
+    undo: Flags.boolean({ description: 'Give up the held changes' }),
   };
-  static override errors = [...DIRECTORY_ERRORS, 'NO_SUCH_SHARE', 'TOO_LARGE', 'DISK_FULL'] as const;
+  static override errors = [...DIRECTORY_ERRORS, 'NO_SUCH_SHARE', 'TOO_LARGE', 'DISK_FULL', 'NEEDS_ATTENTION'] as const;
   static override subject = 'FOLDERS' as const;
 
   override async run(): Promise<void> {
@@ -56,17 +63,27 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     if (flags.all && hasPaths) throw new MtError('USAGE', '--all cannot be combined with --only or --skip');
     const paused = flags.pause || flags.resume ? flags.pause : null;
     const selects = hasPaths || flags.all;
-    const isQuery = args.directory === undefined && paused === null && !selects;
+    const isGuardOnly = args.directory === undefined && paused === null && !selects;
+    const answer = flags.confirm ? 'confirm' : flags.undo ? 'undo' : null;
+    if (answer && (!isGuardOnly || flags.guard || (flags.confirm && flags.undo)))
+      throw new MtError('USAGE', `--${answer} takes only the group`, `For example: mt sync lab --${answer}`);
+    const action = answer ?? flags.guard;
+    const isQuery = isGuardOnly && !action;
     if (args.group_id === undefined) {
       if (isQuery) return await this.#list();
       throw new MtError('USAGE', 'sync needs <group_id> before these flags', 'For example: mt sync lab --skip video');
     }
     const group_id = requireId('group', args.group_id);
     if (isQuery) return await this.#show(group_id);
+    if (isGuardOnly && action) {
+      const guarded = await this.ask('guard', { group_id, action }, { unbounded: true });
+      return this.done(guarded, guardReport(action, guarded));
+    }
 
     const path = args.directory === undefined ? null : await requireNotEverything(this.absolutePath(args.directory));
     const selection = selects ? await this.#selectionOf(flags, group_id, path) : null;
     const synced = await this.ask('sync', { group_id, path, selection, paused }, { unbounded: true });
+    const guarded = action && (await this.ask('guard', { group_id, action }, { unbounded: true }));
     const where = harmless(synced.path);
     const verb = synced.new_sync ? 'is now' : 'is';
     const lines = [
@@ -74,6 +91,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
       ...(selection === null ? [] : [`Selected in ${where}: ${harmless(selectionText(selection))}.`]),
       ...(paused === true ? [`${where} is paused. To continue: mt sync ${group_id} --resume`] : []),
       ...(paused === false ? [`${where} is no longer paused.`] : []),
+      ...(action && guarded ? [guardReport(action, guarded)] : []),
     ];
     this.done(synced, lines.join('\n'));
     if (selection !== null) await this.#warnOfUnknown(group_id, selection);

@@ -1,5 +1,6 @@
 // The folder check of `mt doctor`: one finding for each folder, from the status that `mt sync` shows.
 import type { FolderRow } from '../../codec/folder-api.ts';
+import { holdAdvice } from '../../codec/hold-text.ts';
 import { type Ask, foldersIfKnown } from '../folders.ts';
 import { detailsCommand, statusSummary, troubleText } from '../render/folder-status.ts';
 import { bad, type Finding, good, warn } from './checks.ts';
@@ -14,8 +15,9 @@ function checkFolder(folder: FolderRow): Finding {
   const detail = troubles[0] ? `${summary}. ${troubleText(troubles[0])}` : summary;
   const advise = (advice: string) => [...notes, advice].join(' ');
   switch (status) {
-    case 'attention':
     case 'held':
+      return bad('folder', 'NEEDS_ATTENTION', detail, advise(holdAdvice(group_id)));
+    case 'attention':
       return bad('folder', 'NEEDS_ATTENTION', detail, advise(`See the details: ${detailsCommand(folder)}`));
     case 'paused':
       return warn('folder', 'NEEDS_ATTENTION', detail, advise(`To continue: mt sync ${group_id} --resume`));

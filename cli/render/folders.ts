@@ -1,6 +1,7 @@
 // The text output of `mt sync`, and the folder lines of `mt status`.
 import type { ControlApi } from '../../codec/control-api.ts';
 import type { FolderRow, Selection } from '../../codec/folder-api.ts';
+import { holdAdvice } from '../../codec/hold-text.ts';
 import type { Result } from '../../codec/rpc.ts';
 import { detailsCommand, STATUS_NAMES, statusSummary, troubleText } from './folder-status.ts';
 import { harmless } from './harmless.ts';
@@ -40,9 +41,11 @@ export function folderDetails(folder: FolderDetails): string {
     ['mode', folder.mode === 'two-way' ? 'two-way' : 'receive only (mt keep)'],
     ['status', statusSummary(folder)],
     ['selected', selectionText(folder)],
+    ...when(folder.mode === 'two-way', ['guard', folder.guard ? 'on' : 'off']),
     ...when(folder.missing > 0, ['missing', `${folder.missing} of the group's files`]),
     ...when(folder.status === 'paused', ['', `To continue: mt sync ${group_id} --resume`]),
     ...troubles.map((trouble): Fact => ['problem', troubleText(trouble)]),
+    ...when(folder.held !== null, ['', holdAdvice(group_id)]),
     ...notes.map((note): Fact => ['note', note]),
   ]);
   const tables = [
@@ -88,6 +91,7 @@ function remarksOn(folder: FolderRow, troublesMax: number): string[] {
   return [
     ...folder.troubles.slice(0, troublesMax).map(troubleText),
     ...(more > 0 ? [`and ${more} more. See all: ${detailsCommand(folder)}`] : []),
+    ...(folder.held ? [holdAdvice(folder.group_id)] : []),
     ...folder.notes,
   ];
 }

@@ -15,6 +15,7 @@ import type { ControlContext } from './context.ts';
 import { fileHandlers } from './files.ts';
 import { folderHandlers } from './folders.ts';
 import { groupHandlers } from './groups.ts';
+import { guardHandlers } from './guard.ts';
 import { ignoreHandlers } from './ignore.ts';
 import { invitationHandlers } from './invitations.ts';
 import { keepHandlers } from './keeps.ts';
@@ -57,6 +58,7 @@ export class ControlServer {
       ...fileHandlers(context),
       ...treeHandlers(context),
       ...folderHandlers(context),
+      ...guardHandlers(context),
       ...ignoreHandlers(context),
       ...shareHandlers(context),
       ...transferHandlers(context),

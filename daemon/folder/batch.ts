@@ -8,8 +8,9 @@ import type { Publisher } from './apply/publisher.ts';
 import { rebase } from './apply/rebase.ts';
 import { type Base, hasContent, isSame, type Problem, type Row } from './core/entries.ts';
 import { baseAfterAsking, reconcile, unconfirmed } from './core/reconcile.ts';
-import { isRemoval, rest, type Step } from './core/steps.ts';
+import { isRemoval, type PublishStep, rest, type Step } from './core/steps.ts';
 import { errnoOf, StaleScan } from './disk.ts';
+import type { Guard } from './guard.ts';
 import type { Quota } from './policy.ts';
 import { type FolderTrackers, hashBytesOf } from './tracker-port.ts';
 
@@ -31,12 +32,14 @@ export interface BatchParts extends ExecutorParts {
   readonly executor: Executor;
   readonly publisher: Publisher;
   readonly evictor: Evictor;
+  readonly guard: Guard;
   readonly trackers: FolderTrackers;
   readonly quota: () => Quota | null;
 }
 
 /** @param removals whether to take the rows in the state `removing`, children first, instead of the dirty ones. */
 export async function runBatch(parts: BatchParts, removals: boolean): Promise<void> {
+  await parts.guard.review();
   await new Batch(parts, removals).run();
 }
 
@@ -83,7 +86,7 @@ class Batch {
 
   /** @returns whether the row is to be reconciled again at once. */
   #apply(row: Row, step: Step): boolean {
-    const { space, executor, publisher } = this.#parts;
+    const { space, executor } = this.#parts;
     const { trees } = space;
     const { path } = row;
     if (isRemoval(step, row) && !this.#removals) {
@@ -116,9 +119,17 @@ class Batch {
       case 'delete':
         return executor.apply(row, step);
       default:
-        publisher.add(row, step);
+        this.#publish(row, step);
         return false;
     }
+  }
+
+  #publish(row: Row, step: Exclude<PublishStep, { op: 'evict' }>): void {
+    const { space, guard, publisher } = this.#parts;
+    const state = guard.blocks(step);
+    if (state) space.trees.update(row.path, { state, problem: null });
+    else publisher.add(row, step);
+    if (space.trees.get(row.path).state === 'publishing') guard.onPublishing(row, step);
   }
 
   #rest(row: Row, { state, forget, rule }: Extract<Step, { op: 'rest' }>): void {

@@ -21,6 +21,7 @@ import type { Problem, Row, RowState } from './core/entries.ts';
 import { MESSAGES } from './core/messages.ts';
 import { unconfirmed } from './core/reconcile.ts';
 import { readFeed } from './feed.ts';
+import { Guard, type GuardLimits } from './guard.ts';
 import { Holdings } from './holdings.ts';
 import { type FolderSettings, policyOf, type Quota } from './policy.ts';
 import { Hasher } from './scan/hasher.ts';
@@ -29,10 +30,11 @@ import { Workspace, type WorkspaceParts } from './workspace.ts';
 
 const WAITING: readonly RowState[] = ['waiting', 'moving', 'lingering'];
 const UNDER_WAY: readonly RowState[] = ['dirty', 'removing', 'publishing', 'queued', 'queued-large', 'fetching'];
-const RESTING: readonly RowState[] = ['unsettled', 'ignored', 'unselected', 'deferred', 'problem'];
+const RESTING: readonly RowState[] = ['unsettled', 'ignored', 'unselected', 'deferred', 'problem', 'held'];
 
 export interface EngineParts
   extends WorkspaceParts,
+    GuardLimits,
     Pick<CommitPorts, 'trackers' | 'computerName' | 'newToken'>,
     Pick<FetchPorts, 'transfers' | 'root'> {
   readonly settings: FolderSettings;
@@ -91,6 +93,7 @@ export class Engine {
       executor: new Executor(executorParts),
       publisher: new Publisher(space, preconditions, committer),
       evictor: new Evictor(space, committer, archive, trackers),
+      guard: new Guard(space, parts),
       quota: () => this.quota,
     };
     this.space = space;
@@ -330,6 +333,7 @@ export class Engine {
     this.#policyKey = key;
     const policy = policyOf(userId, this.#settings, group, () => this.quota);
     this.space.policy = policy;
+    this.parts.guard.invalidate();
     trees.wake([...WAITING, ...RESTING]);
     const rulesKey = JSON.stringify([group.team, group.rules, mode, localRules, nested, isDeep]);
     if (rulesKey !== this.#rulesKey) this.parts.scanner.request('', true);
@@ -342,7 +346,9 @@ export class Engine {
   async #scan(): Promise<void> {
     const { scanner } = this.parts;
     const { progress } = this.space.db;
+    const { changeCount } = this.space.trees;
     if (await scanner.scan()) this.fullScanCount++;
+    if (this.space.trees.changeCount !== changeCount) this.parts.guard.invalidate();
     const isCopying = progress.firstScan === 'restored' && scanner.debounce.isWaiting;
     if (!isCopying) progress.firstScan = null;
   }
@@ -369,6 +375,7 @@ export class Engine {
     }
     const isDrained = !trees.has('dirty') && !trees.has('removing');
     if (isDrained) {
+      if (this.#wokenAt === trees.changeCount) this.parts.guard.releaseIfEmpty();
       for (const hash of contents.abandoned) if (!this.holdings.has(hash)) contents.delete(hash);
       contents.abandoned.clear();
       space.stale.clear();

@@ -3,6 +3,7 @@
 import { realpath } from 'node:fs/promises';
 import { MtError } from '../../codec/errors.ts';
 import type { Selection } from '../../codec/folder-api.ts';
+import { describeHold, holdAdvice } from '../../codec/hold-text.ts';
 import { shellWord } from '../../codec/system/shell-word.ts';
 import type { GroupSettings } from '../../codec/tree-rpc.ts';
 import type { DirectoryIdentity } from '../system/directory-handle.ts';
@@ -136,6 +137,10 @@ export class Modes {
       const folder = this.#folders.receiver(groupId);
       if (!folder)
         throw new MtError('NO_SUCH_GROUP', `You do not keep ${groupId} here`, 'See what is kept with: mt show_kept');
+      // A folder that only sends could neither confirm nor undo.
+      const { hold } = folder.engine.parts.guard;
+      if (hold && folder.record.mode === 'two-way')
+        throw new MtError('NEEDS_ATTENTION', describeHold(hold), holdAdvice(groupId));
       await this.#folders.update(folder, {
         isPaused: false,
         ...(folder.record.mode === 'two-way' ? { mode: 'send' } : { isActive: false }),

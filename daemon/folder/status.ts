@@ -2,6 +2,7 @@
 import { isMtError, type MtError } from '../../codec/errors.ts';
 import type { FolderRow } from '../../codec/folder-api.ts';
 import { parentOf } from '../../codec/group-path.ts';
+import { describeHold } from '../../codec/hold-text.ts';
 import { RETIRED_MS } from '../../codec/limits.ts';
 import { WATCH_LIMIT_ADVICE } from '../../codec/system/folders.ts';
 import { isRetryable } from '../trackers/errors.ts';
@@ -21,7 +22,7 @@ const IN_PROGRESS: readonly RowState[] = [
   'fetching',
   'unsettled',
 ];
-const WAITING: readonly RowState[] = ['waiting', 'moving'];
+const WAITING: readonly RowState[] = ['waiting', 'moving', 'held'];
 /** A listing names this many paths; the counts are complete. */
 const LISTED_MAX = 100_000;
 
@@ -49,6 +50,7 @@ export function statusOf(folder: Folder, probe: Probe): FolderStatus {
   const sum = (states: readonly RowState[], what: 'rows' | 'missing'): number =>
     states.reduce((total, state) => total + trees.count(state)[what], 0);
   const problems = trees.withProblem();
+  const { hold, isOn } = engine.parts.guard;
   const trackerError = isMtError(probe) ? probe : engine.trackerError;
   const isOffline = trackerError !== null && isTemporary(trackerError);
   const failure = folder.failure ?? (trackerError && !isOffline ? explainFailure(trackerError, record) : null);
@@ -70,6 +72,7 @@ export function statusOf(folder: Folder, probe: Probe): FolderStatus {
   const status = ((): FolderRow['status'] => {
     if (failure) return failure.code === 'PROTOCOL_VERSION' ? 'paused' : 'attention';
     if (record.isPaused) return 'paused';
+    if (hold) return 'held';
     if (isOffline) return 'offline';
     if (isBlocked) return 'attention';
     return isProgressing || isLacking || pending + problems.length > 0 ? 'syncing' : 'up_to_date';
@@ -86,10 +89,13 @@ export function statusOf(folder: Folder, probe: Probe): FolderStatus {
   return {
     ...{ group_id: record.groupId, path: record.path, mode: record.mode, status, missing, pending },
     state,
+    guard: isOn && record.mode === 'two-way',
+    held: hold,
     conflicts: trees.conflictCopies().length,
     ignored: ignoredPaths(folder).length,
     troubles: [
       ...(whole ? [{ file: null, message: sentenceOf(whole) }] : []),
+      ...(hold ? [{ file: null, message: describeHold(hold) }] : []),
       ...(shortfall && isLacking ? [{ file: null, message: shortfall }] : []),
       ...problems.slice(0, LISTED_MAX).map(({ path, problem }) => ({ file: path, message: problem!.message })),
     ],

@@ -67,6 +67,8 @@ async function publishDirectory(folder: Folder, path: string, request: UploadReq
     if (request.signal.aborted || folder.signal.aborted) throw new MtError('CANCELLED', 'The upload was cancelled');
     if (folder.failure ?? engine.trackerError) throw folder.failure ?? engine.trackerError;
     if (folder.record.isPaused) throw new MtError('NEEDS_ATTENTION', `The folder ${record.path} is paused`, status);
+    if (engine.parts.guard.isHolding)
+      throw new MtError('NEEDS_ATTENTION', `The guard has stopped publishing from ${record.path}`, status);
     if (folder.isBusy) continue;
     const open = [trees.get(path), ...trees.below(path)].filter(isUnpublished);
     if (open.length === 0) return isNew;

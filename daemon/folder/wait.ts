@@ -1,5 +1,6 @@
 // `mt wait`: returns once this computer, and optionally others, have everything that the group had.
 import { MtError, toMtError } from '../../codec/errors.ts';
+import { describeHold, holdAdvice } from '../../codec/hold-text.ts';
 import type { Result } from '../../codec/rpc.ts';
 import type { TrackerApi } from '../../codec/tracker-rpc.ts';
 import type { TrackerClient } from '../trackers/client.ts';
@@ -136,6 +137,8 @@ function requireUnblocked(status: FolderStatus, isScanned: boolean): void {
       `Continue with: mt sync ${group_id} --resume`,
     );
   }
+  if (status.held && isScanned && !status.isProgressing)
+    throw new MtError('NEEDS_ATTENTION', describeHold(status.held), holdAdvice(group_id));
   if (isScanned && status.status === 'attention' && status.state === 'full' && status.problems.length === 0)
     throw new MtError('NEEDS_ATTENTION', status.shortfall!, `See the details with: mt show_kept`);
   const blocked = status.problems.filter(({ problem }) => needsPerson(problem!));

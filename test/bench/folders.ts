@@ -59,7 +59,7 @@ async function ourSide(): Promise<Side> {
   const waiting = [alice, bob, carol];
   const join = async () => {
     const one = waiting.shift()!;
-    await one.ok('sync', 'team', one.path('Team'));
+    await one.ok('sync', 'team', one.path('Team'), '--guard', 'off');
     folders.push(one.path('Team'));
     daemons.push(one.program.pid);
   };

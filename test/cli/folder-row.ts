@@ -10,6 +10,8 @@ export function folderRow(differences: Partial<FolderRow> = {}): FolderRow {
     mode: 'two-way',
     ...status,
     ...counts,
+    guard: true,
+    held: null,
     troubles: [],
     notes: [],
     ...differences,

@@ -113,6 +113,7 @@ export class Computer {
         discardStaging: async () => {},
       },
       newToken: () => sim.newToken(),
+      guardWeight: sim.scenario.guardWeight,
       root: () => '/folder',
       isHeldElsewhere: () => false,
       readElsewhere: () => null,

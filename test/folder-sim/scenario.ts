@@ -18,6 +18,8 @@ export interface Scenario {
   readonly isAlone: boolean;
   /** The third computer only receives, and nobody works on it. */
   readonly hasKeeper: boolean;
+  /** With 50, the guard holds from two files on. */
+  readonly guardWeight: number;
   readonly disks: readonly { ignoresCase: boolean; hasHardLinks: boolean }[];
   readonly actions: readonly Action[];
 }
@@ -52,5 +54,5 @@ export function scenarioOf(seed: number): Scenario {
     seed: prng.uint32(),
     steps: prng.pick([0, 0, 3, 10, 30, 80]),
   }));
-  return { isAlone, disks, actions, hasKeeper: prng.chance(0.3) };
+  return { isAlone, disks, actions, hasKeeper: prng.chance(0.3), guardWeight: prng.pick([1, 1, 1, 50]) };
 }

@@ -1,10 +1,12 @@
 // The simulated world and its scheduler. Every await of an engine is a point at which another computer, a user or a fault may act.
 import { setImmediate as drain } from 'node:timers/promises';
+import type { Guard } from '../../daemon/folder/guard.ts';
 import { Prng } from '../sim/prng.ts';
 import { START_MS } from '../state/world.ts';
 import { Computer } from './computer.ts';
 import type { Scenario } from './scenario.ts';
 import { Trackers } from './trackers.ts';
+import { visibleEntries } from './users.ts';
 
 const SETTLE_STEPS_MAX = 20_000;
 const SETTLE_ROUNDS_MAX = 30;
@@ -62,6 +64,8 @@ export class Sim {
   }
 
   onPublished(computer: Computer, steps: readonly string[]): void {
+    if (computer.running?.engine.parts.guard.isHolding)
+      this.fail(`the guard holds, and ${computer.name} published ${steps}`);
     if (this.passive.has(computer))
       this.fail(`invariant 2: ${computer.name}'s user did nothing, and it published ${steps}`);
   }
@@ -97,18 +101,29 @@ export class Sim {
       }
       while (this.trackers.late.length > 0) this.#deliverLate();
       this.nowMs += 2_500;
-      quiet = this.activity === before ? quiet + 1 : 0;
+      const isHeld = this.computers.some(({ running }) => running?.engine.parts.guard.isHolding);
+      quiet = this.activity === before && !isHeld ? quiet + 1 : 0;
     }
   }
 
-  /** What the folder's maintenance does, and what a user does about a missing folder. */
+  /** What the folder's maintenance does, and what a user does about a missing folder and about held changes. */
   #retry(computer: Computer): void {
     if (computer.isMissing) computer.command((engine) => engine.accept());
+    computer.command(({ parts: { guard } }) => guard.isHolding && this.#answer(computer, guard));
     computer.command((engine) => {
       for (const kind of ['disk', 'source', 'tracker'] as const) engine.retry(kind);
       if (computer.isMissing) return;
       for (const page of engine.space.archived.pages(1_000)) engine.parts.archive.check(page);
     });
+  }
+
+  /** A user who works alone confirms, so that the result stays known. Undoing gives up what the folder shows. */
+  async #answer(computer: Computer, guard: Guard): Promise<void> {
+    const isUndone = !this.scenario.isAlone && this.prng.chance(0.5);
+    this.trace(`  ${computer.name} ${isUndone ? 'undoes' : 'confirms'} the held changes`);
+    if (!isUndone) return guard.confirm();
+    for (const [, { text }] of visibleEntries(computer)) this.live.delete(text);
+    await guard.undo();
   }
 
   #deliverLate(): void {

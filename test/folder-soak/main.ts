@@ -83,7 +83,7 @@ async function setUp(): Promise<Folder[]> {
   if (flags.tree !== undefined) {
     execFileSync('cp', ['-RP', '--preserve=mode,timestamps', `${resolve(flags.tree)}/.`, folders[0]!.path('shared')]);
   }
-  for (const folder of folders) await folder.sync();
+  for (const folder of folders) await folder.sync('--guard', 'off');
   return folders;
 }
 

@@ -62,6 +62,8 @@ export type RowState =
   | 'unsettled'
   | 'waiting'
   | 'moving'
+  /** The guard holds its change back. */
+  | 'held'
   /** A directory that the group removed or this computer deselected, kept alive by files that do not sync. */
   | 'lingering'
   | 'synced'
@@ -84,7 +86,7 @@ export interface Marks {
   readonly spelling?: string | undefined;
   /** Found by a safe first sync: it may be an old copy, so the trackers are asked before it is published. */
   readonly unverified?: true | undefined;
-  /** The trackers confirmed that it is an old copy. */
+  /** The trackers confirmed that it is an old copy, or the user has undone the change. */
   readonly outdated?: true | undefined;
   /** Superseded remote entries. A run that crashed may have installed one without recording it. */
   readonly incoming?: readonly Remote[] | undefined;
@@ -98,6 +100,8 @@ export interface Marks {
   readonly stopped?: string | undefined;
   /** The file content of the base that it had when it became ignored. If the group still has that, another local content is an edit. */
   readonly lastAgreed?: string | undefined;
+  /** The local content that the user confirmed to the guard; '' for a deletion. */
+  readonly confirmed?: string | undefined;
   /** The rule that makes it ignored. */
   readonly rule?: string | undefined;
 }

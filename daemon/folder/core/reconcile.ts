@@ -248,7 +248,9 @@ function hasNewEntry(row: Row, view: TreeView): boolean {
 }
 
 function isInProgress({ state }: Row): boolean {
-  return state === 'waiting' || state === 'moving' || state === 'unsettled' || state === 'publishing';
+  return (
+    state === 'waiting' || state === 'moving' || state === 'unsettled' || state === 'publishing' || state === 'held'
+  );
 }
 
 /** An entry can be created in the group unless a file has an ancestor's name there, or an ancestor is about to move. */
@@ -270,8 +272,7 @@ function pull({ row, ancestors, view, policy }: Situation, displace: Displace): 
   const parent = ancestors.find(({ local }) => local?.kind !== 'directory');
   if (parent) {
     // The user deleted or replaced the directory, and this entry keeps it alive.
-    const isDeleted =
-      parent.base?.local.kind === 'directory' && (parent.state === 'removing' || parent.state === 'waiting');
+    const isDeleted = parent.base?.local.kind === 'directory' && ['removing', 'waiting', 'held'].includes(parent.state);
     return isDeleted ? { op: 'pull', path: parent.path, displace: 'conflict' } : rest('waiting');
   }
   const moved = !row.base && !row.local ? remoteMove(row, remote, view, policy) : null;

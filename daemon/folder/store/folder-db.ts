@@ -10,6 +10,9 @@ import type { Base } from '../core/entries.ts';
 const SCHEMA_VERSION = 1;
 const CACHE_KIB = 8_192;
 
+/** Files of the group whose local entry differs from its base. */
+export const CHANGED_HERE = `size IS NOT NULL AND base IS NOT NULL AND local IS NOT '='`;
+
 const SCHEMA = `
   CREATE TABLE progress (value TEXT NOT NULL) STRICT; -- one row: Progress as JSON
 
@@ -36,6 +39,15 @@ const SCHEMA = `
   CREATE INDEX entries_by_content ON entries (held) WHERE held IS NOT NULL;
   CREATE INDEX entries_with_problem ON entries (parent, name) WHERE problem IS NOT NULL;
   CREATE INDEX entries_in_conflict ON entries (parent, name) WHERE conflict IS NOT NULL;
+  CREATE INDEX entries_changed_here ON entries (parent, name) WHERE ${CHANGED_HERE};
+
+  -- The files that this computer has deleted or overwritten within the guard's window.
+  CREATE TABLE recent_changes (
+    path     TEXT PRIMARY KEY,
+    at       INTEGER NOT NULL, -- Unix ms
+    revision INTEGER NOT NULL, -- of the group before the change
+    shrinks  INTEGER NOT NULL  -- 1: a deletion that no later new file has made up for
+  ) STRICT, WITHOUT ROWID;
 
   CREATE TABLE manifests (
     hash     BLOB PRIMARY KEY, -- SHA-256 of the manifest
@@ -105,6 +117,10 @@ export interface Progress {
   isWithdrawn?: true;
   /** Some of the waiting claims release files that have become ignored, and that still exist. */
   isIgnoring?: true;
+  /** The user's choice. Without one, the guard is on in a team group. */
+  isGuarded?: boolean;
+  /** Unix ms: since when the guard has stopped publishing. */
+  heldAtMs?: number;
   scrub?: ScrubCursor;
 }
 

@@ -11,7 +11,7 @@ import {
   type TreeView,
 } from '../core/entries.ts';
 import type { Contents } from './contents.ts';
-import type { FolderDb } from './folder-db.ts';
+import { CHANGED_HERE, type FolderDb } from './folder-db.ts';
 import {
   contentKey,
   DERIVED_COLUMNS,
@@ -32,6 +32,8 @@ const CACHED_ROWS_MAX = 4_096;
 const MATCHES_MAX = 16;
 const SHARED = `base IS NOT NULL AND (size IS NOT NULL OR (state = 'dirty' AND held IS NOT NULL))
   AND (marks IS NULL OR marks ->> 'stopped' IS NULL)`;
+const PATH = `CASE parent WHEN '' THEN name ELSE parent || '/' || name END`;
+const UNPUBLISHED = `state <> 'synced' AND state IN ('held', 'moving', 'waiting', 'unsettled', 'dirty', 'removing')`;
 const COLUMNS = `${READ_COLUMNS}, ${DERIVED_COLUMNS}`.split(/,\s*/);
 const UPSERT = `INSERT INTO entries (${COLUMNS}) VALUES (${COLUMNS.map(() => '?')})
   ON CONFLICT (parent, name) DO UPDATE SET ${COLUMNS.slice(2).map((column) => `${column} = excluded.${column}`)}`;
@@ -212,8 +214,37 @@ export class Trees implements TreeView {
   /** @param which `outdated`: at least those of which the group has a newer version. */
   sharedPaths(which: 'all' | 'outdated'): string[] {
     const where = which === 'all' ? SHARED : `${SHARED} AND remote <> '='`;
-    const path = `CASE parent WHEN '' THEN name ELSE parent || '/' || name END`;
-    return this.#prepare(`SELECT ${path} FROM entries WHERE ${where}`).pluck().all() as string[];
+    return this.#prepare(`SELECT ${PATH} FROM entries WHERE ${where}`).pluck().all() as string[];
+  }
+
+  /** The paths of the group's files whose local entry differs from its base. */
+  changedHere(): string[] {
+    return this.#prepare(`SELECT ${PATH} FROM entries WHERE ${CHANGED_HERE}`).pluck().all() as string[];
+  }
+
+  changedHereCount(): number {
+    return this.#prepare(`SELECT count(*) FROM entries WHERE ${CHANGED_HERE}`).pluck().get() as number;
+  }
+
+  /** How many of the group's files have a base here, up to `limit`. */
+  fileCount(limit: number): number {
+    const files = 'SELECT 1 FROM entries WHERE size IS NOT NULL AND base IS NOT NULL LIMIT ?';
+    return this.#prepare(`SELECT count(*) FROM (${files})`).pluck().get(limit) as number;
+  }
+
+  /** The paths that may have a change to publish, parents first. */
+  unpublished(): string[] {
+    const query = `SELECT ${PATH} FROM entries WHERE ${UNPUBLISHED} ORDER BY parent, name`;
+    return this.#prepare(query).pluck().all() as string[];
+  }
+
+  /** Files that are missing or changed here, and entries that the group lacks. The source of a rename is `waiting`, and does not count. */
+  countUnpublished(): { deleted: number; overwritten: number; added: number } {
+    const changed = `${CHANGED_HERE} AND state <> 'waiting'`;
+    const query = `SELECT count(*) FILTER (WHERE ${changed} AND local IS NULL) AS deleted,
+      count(*) FILTER (WHERE ${changed} AND local IS NOT NULL) AS overwritten,
+      count(*) FILTER (WHERE base IS NULL AND remote IS NULL AND local IS NOT NULL) AS added FROM entries WHERE ${UNPUBLISHED}`;
+    return this.#prepare(query).get() as { deleted: number; overwritten: number; added: number };
   }
 
   /** The size of the group's files that the disk lacks. */

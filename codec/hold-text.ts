@@ -1,0 +1,16 @@
+// The guard's hold in words, for the daemon's errors and for `mt`.
+import type { Hold } from './folder-api.ts';
+
+/** `254 deleted, 3 overwritten, 1 new or renamed` */
+export function heldChanges({ deleted, overwritten, added }: Hold): string {
+  const counts = Object.entries({ deleted, overwritten, 'new or renamed': added }).filter(([, count]) => count > 0);
+  return counts.map(([what, count]) => `${count} ${what}`).join(', ') || 'no files';
+}
+
+export function describeHold(hold: Hold): string {
+  return `The guard has stopped publishing a mass change (${heldChanges(hold)})`;
+}
+
+export function holdAdvice(groupId: string): string {
+  return `To publish it: mt sync ${groupId} --confirm. To get the group's files back: mt sync ${groupId} --undo`;
+}

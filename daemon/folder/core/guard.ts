@@ -1,0 +1,83 @@
+// The guard's decisions: which pending changes destroy a file of the group, when there are too many of them, and how `--undo` turns a local
+// change into something to fetch. It is pure; ../guard.ts applies it.
+import { GUARD_FILES_MIN, GUARD_SHARE_DIVISOR } from '../../../codec/folder-api.ts';
+import { assumedRemote, hasContent, isSame, type Local, type Row, type TreeView } from './entries.ts';
+import { reconcile, unconfirmed } from './reconcile.ts';
+import type { Policy, Step } from './steps.ts';
+
+const SYNCED_KINDS: ReadonlySet<Local['kind']> = new Set(['file', 'bundle', 'directory', 'link']);
+
+/** Distinct files. */
+export interface Tally {
+  /** Deleted or overwritten by commits within the window. */
+  readonly published: number;
+  /** Deleted or overwritten here, and not committed. A file that is also among `published` counts here only. */
+  readonly pending: number;
+  /** Still being debounced or hashed, so each may turn out to be a rename or no change. */
+  readonly unsettled: number;
+  /** The most that the folder has had within the window. */
+  readonly files: number;
+}
+
+/** `wait`: nothing is published until the unsettled files decide it, so that the first part of a mass change does not slip through. */
+export type Verdict = 'publish' | 'wait' | 'hold';
+
+export function verdictOf({ published, pending, unsettled, files }: Tally): Verdict {
+  if (pending > 0 && isMass(published + pending, files)) return 'hold';
+  return unsettled > 0 && isMass(published + pending + unsettled, files) ? 'wait' : 'publish';
+}
+
+export function isMass(count: number, files: number): boolean {
+  return count >= GUARD_FILES_MIN && count * GUARD_SHARE_DIVISOR >= files;
+}
+
+/** How a row counts in the tally; null if it does not. */
+export function classify(row: Row, view: TreeView, policy: Policy): 'pending' | 'unsettled' | null {
+  if (!hasContent(row.remote) || isSame(row.local, row.base?.local)) return null;
+  const step = reconcile(row, view, policy);
+  if (step.op !== 'rest') return destroys(row, step, view) ? 'pending' : null;
+  if (step.state === 'unsettled') return 'unsettled';
+  const mayBeRenamed = step.state === 'waiting' && sameInode(row, view).some(isUnsettled);
+  return mayBeRenamed ? 'unsettled' : null;
+}
+
+/** Whether the step ends or replaces a file of the group, and the user has not confirmed that. */
+export function destroys(row: Row, { op }: Step, view: TreeView): boolean {
+  const { base, local, remote, marks } = row;
+  if (!hasContent(remote) || !['put', 'link', 'mkdir', 'remove'].includes(op)) return false;
+  if (marks.confirmed === confirmationOf(row)) return false;
+  // A rename that cannot be published as a move is still a rename.
+  return local !== null || !sameInode(row, view).some((other) => isSame(other.local, base!.local));
+}
+
+/** The mark `confirmed`. It names the content, so a later change of the file is not covered. */
+export function confirmationOf({ local }: Row): string {
+  return local?.content ?? '';
+}
+
+/**
+ * The fields with which the reconciler takes the row's local change for an outdated copy: it fetches the group's entry, and archives the
+ * local one for 30 days. @returns null if the row has no change to publish.
+ */
+export function undone(row: Row, view: TreeView, policy: Policy): Pick<Row, 'base' | 'marks'> | null {
+  const { base, local, remote, marks } = row;
+  if (!local) return base && { base: unconfirmed(base), marks };
+  if (!SYNCED_KINDS.has(local.kind)) return null;
+  const step = reconcile(row, view, policy);
+  // Without a base, the group's attributes win.
+  if (step.op === 'touch') return { base: null, marks };
+  const isExcluded = step.op === 'problem' || (step.op === 'rest' && step.state === 'ignored');
+  if (isExcluded || isSame(local, base?.local) || isSame(local, remote)) return null;
+  return { base: { local, remote: assumedRemote(local) }, marks: { spelling: marks.spelling, outdated: true } };
+}
+
+/** Being debounced or hashed. A file that has kept changing for long has a note, and is a problem instead. */
+export function isUnsettled({ local }: Row): boolean {
+  return local?.kind === 'unsettled' && local.note === '';
+}
+
+/** Other rows whose local entry has the inode of this row's base. */
+function sameInode({ path, base }: Row, view: TreeView): Row[] {
+  const inode = base?.local.inode;
+  return inode ? view.withInode(inode).filter((other) => other.path !== path && other.local?.inode === inode) : [];
+}
