@@ -8,7 +8,7 @@ import type { NeighbourId } from './types.ts';
 export class Assembly {
   readonly piece: number;
   readonly blockCount: number;
-  /** Who accepted to send it and still may; empty: an orphan, waiting for an offer. */
+  /** The sources whose offers were accepted. Empty for an orphan, which waits for a new offer. */
   readonly sources = new Set<NeighbourId>();
   /** Everyone whose blocks were kept. */
   readonly contributors = new Set<NeighbourId>();

@@ -3,7 +3,7 @@
  * of byte 0 = piece 0); in memory, piece p is bit p & 31 of word p >> 5.
  */
 export class Bitfield {
-  /** How many pieces there could be. */
+  /** The capacity, in pieces. */
   readonly size: number;
   /** Invariant: bits at and beyond `size` are zero. */
   private readonly words: Uint32Array;
@@ -52,7 +52,7 @@ export class Bitfield {
     return piece >= 0 && piece < this.size && ((this.words[piece >>> 5]! >>> (piece & 31)) & 1) === 1;
   }
 
-  /** Answers whether the bit changed. */
+  /** Returns whether the bit changed. */
   set(piece: number): boolean {
     if (piece < 0 || piece >= this.size || this.has(piece)) return false;
     this.words[piece >>> 5]! |= 1 << (piece & 31);
@@ -60,7 +60,7 @@ export class Bitfield {
     return true;
   }
 
-  /** Answers whether the bit changed. */
+  /** Returns whether the bit changed. */
   clear(piece: number): boolean {
     if (!this.has(piece)) return false;
     this.words[piece >>> 5]! &= ~(1 << (piece & 31));

@@ -19,7 +19,7 @@ export class Core {
   /** The clock of the current step. */
   nowMs = 0;
   private actions: TransferAction[] = [];
-  /** Who is to be banned at the end of the event. */
+  /** The neighbours to ban at the end of the current step. */
   readonly condemned = new Map<Neighbour, BanReason>();
 
   constructor(geometry: Geometry, table: NeighbourTable, random: () => number) {

@@ -23,7 +23,7 @@ import type { BlockClaim, NeighbourId } from './types.ts';
 const ENDGAME_SOURCES_MAX = 3;
 /** Candidates sampled for an alternative piece, before an exhaustive search. */
 const PROBES_MAX = 64;
-/** Pieces with a bad hash to which a neighbour contributed among others, before it is banned. */
+/** A neighbour is banned after contributing to this many corrupt pieces that had several sources. */
 const SUSPICIONS_MAX = 3;
 
 export class Downloader {
@@ -54,7 +54,7 @@ export class Downloader {
     return this.assemblies.size > 0;
   }
 
-  /** Pieces that a new neighbour must know about. */
+  /** The pieces to announce as `getting` to a new neighbour. */
   gettingPieces(): number[] {
     const pieces = [...this.verifying.keys()];
     for (const assembly of this.assemblies.values()) if (assembly.sources.size > 0) pieces.push(assembly.piece);
@@ -75,7 +75,7 @@ export class Downloader {
   onOffer(id: NeighbourId, piece: number, endgame: boolean): void {
     const source = this.sources.get(id)!;
     const cameAhead = source.ahead.delete(piece);
-    // I chose it instead of another offer while this one was under way: it is answered already.
+    // This offer crossed an accept that already chose the same piece, so it needs no answer.
     if (source.accepted.has(piece)) return;
     if (this.paused || (cameAhead && !this.core.table.needed.has(piece))) return this.decline(source, piece);
     if (source.mustDefer(this.core)) {
@@ -150,7 +150,7 @@ export class Downloader {
     this.core.notifier.tell('have', piece);
   }
 
-  /** The hash was bad (`isBlamed`), or the disk did not take the piece. */
+  /** The hash was wrong (`isBlamed`), or the write failed. */
   onLost(piece: number, isBlamed: boolean): void {
     const assembly = this.verifying.get(piece);
     if (!assembly) return;
@@ -191,7 +191,7 @@ export class Downloader {
     }
   }
 
-  /** The piece to accept instead of (or as) the offered one; null: none. */
+  /** The piece to accept in answer to an offer: the offered one, another one, or null. */
   private choose(source: Source, offered: number, endgame: boolean): number | null {
     const { table } = this.core;
     for (let piece = 0; piece < this.firstPieces; piece++) {
@@ -222,7 +222,7 @@ export class Downloader {
     return null;
   }
 
-  /** My rarest needed piece that the neighbour has; in order if I have nobody to pass it on to. */
+  /** The rarest needed piece that the neighbour has, or the first one if there is nobody to upload to. */
   private other(neighbour: Neighbour): number | null {
     const { table, random } = this.core;
     const isGood = (piece: number) => neighbour.have.has(piece);
@@ -333,7 +333,7 @@ export class Downloader {
     if (!isAlone) this.soleSource.add(assembly.piece);
     for (const id of assembly.contributors) {
       const neighbour = this.core.table.neighbours.get(id);
-      // It left before its hash was known: the shell still knows who it was.
+      // It disconnected before the hash was known, but the shell can still identify it.
       if (!neighbour) {
         if (isAlone) this.core.act({ type: 'ban', neighbour: id, reason: 'corrupt' });
         continue;

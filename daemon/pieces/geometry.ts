@@ -7,14 +7,15 @@
  */
 import { BLOCK_SIZE, PIECE_COUNT_MAX, PIECE_SIZE_MIN } from '../../codec/limits.ts';
 
-/** Above this, a swarm's last pieces take visibly long; only files with too many pieces go beyond it. */
+/** Larger pieces visibly delay the end of a swarm. Only files with too many pieces exceed this. */
 export const PIECE_SIZE_SWARM_MAX = 1024 * 1024;
 /**
- * What a swarm's file is cut into. Each piece costs every peer a few messages, writes and jobs, whatever its size; and the time over
- * the fluid bound is a few pieces long, so that fewer ones show: with a window of 3 (upload-window.ts), 256 keep every bound of test/swarm-sim.
+ * The target number of pieces. Each costs every peer a few messages, writes and jobs, whatever its size. But a swarm
+ * exceeds its fluid bound by a few piece times, so pieces must not be too large. With a window of 3 (upload-window.ts),
+ * 256 meets every bound of test/swarm-sim.
  */
 const PIECES_WANTED = 256;
-/** What new files keep to, so that a manifest stays near 400 KB; any up to PIECE_COUNT_MAX are understood. */
+/** The limit for new manifests, which keeps them near 400 KB. Readers accept up to PIECE_COUNT_MAX. */
 export const PIECE_COUNT_WANTED_MAX = 8000;
 /** 8 TiB: its pieces of 2 GiB still have offsets of 32 bits. */
 export const FILE_SIZE_MAX = 2 ** 43;

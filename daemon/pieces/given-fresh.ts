@@ -20,29 +20,29 @@ export class GivenFresh {
   }
 
   give(piece: number, receiver: Receiver): void {
-    // It was lost on the way to somebody, and nobody had it again.
+    // The piece may have been given out before and lost in transit, which made it fresh again.
     this.release(piece);
     this.holders.set(piece, receiver);
     receiver.deficit += this.lackers(piece);
   }
 
-  /** It does not have the piece after all; nothing happens when that is another's by now. */
+  /** The receiver did not get the piece after all. Does nothing if it was reassigned meanwhile. */
   takeBack(piece: number, receiver: Receiver): void {
     if (this.holders.get(piece) === receiver) this.release(piece);
   }
 
-  /** One of the receivers has the piece, and had not before. */
+  /** A receiver has newly obtained the piece. */
   noteHave(piece: number): void {
     const holder = this.holders.get(piece);
     if (holder) holder.deficit--;
   }
 
-  /** After it was counted among the receivers. */
+  /** Call after the neighbour was added to the receivers. */
   join(neighbour: Neighbour): void {
     for (const [piece, holder] of this.holders) if (!neighbour.have.has(piece)) holder.deficit++;
   }
 
-  /** After it was counted out. */
+  /** Call after it was removed from the receivers. */
   leave(receiver: Receiver): void {
     for (const [piece, holder] of this.holders) {
       if (holder === receiver) this.holders.delete(piece);

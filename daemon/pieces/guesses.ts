@@ -2,8 +2,11 @@
  * Guesses where the pieces of a new content are in its basis. A piece counts only if its SHA-256 matches, so a wrong
  * guess costs one disk read.
  *
- *     old   |--0--|--1--|--2--|--3--|            piece 1 changed, and all behind it moved: the end of the new piece 1, once it is
- *     new   |--0--|--1*---|--2--|--3--|          here, is found in the basis and says where the next pieces are
+ *   old   |--0--|--1--|--2--|--3--|
+ *   new   |--0--|--1*---|--2--|--3--|
+ *
+ * Here piece 1 grew and shifted all later data. Once it is fetched, its end is found in the basis, which locates the
+ * rest.
  */
 
 /** What a manifest says of its pieces. */
@@ -95,7 +98,7 @@ export function guessByList(next: readonly ListedFile[], old: readonly ListedFil
   return runs;
 }
 
-/** The parts of these runs, ascending, that make up `size` bytes at `position`; null: some of those are in none. */
+/** The parts of these runs that cover `size` bytes at `position`, in order; null if there is a gap. */
 export function cutRuns(runs: readonly Run[], position: number, size: number): Run[] | null {
   let [low, high] = [0, runs.length];
   while (low < high) {
@@ -114,7 +117,7 @@ export function cutRuns(runs: readonly Run[], position: number, size: number): R
   return parts;
 }
 
-/** @param missing ascending. @param least of fewer pieces it is not worth asking where they went. */
+/** @param missing in ascending order. @param least the shortest stretch that is worth a probe. */
 export function stretchesOf(missing: readonly number[], least: number): Stretch[] {
   const found: Stretch[] = [];
   for (let from = 0; from < missing.length; ) {

@@ -10,7 +10,7 @@ const SLOW_PIECE_MS = 250;
 const SPAN_MS = 2_000;
 
 export class LinkSpeed {
-  /** Bytes a ms, while some of those that arrived were under way; 0: not known. */
+  /** Bytes per ms, measured while acknowledged pieces were in flight; 0 if unknown. */
   private arrivedPerMs = 0;
   private span = { bytes: 0, ms: 0, lastAtMs: 0 };
   private readonly core: Core;
@@ -19,7 +19,7 @@ export class LinkSpeed {
     this.core = core;
   }
 
-  /** A receiver has a whole piece, which was offered to it then. */
+  /** A receiver has acknowledged a piece that was offered at `offeredAtMs`. */
   noteArrival(offeredAtMs: number): void {
     const { nowMs, geometry } = this.core;
     const bytes = this.span.bytes + geometry.pieceSizeBytes;
@@ -34,7 +34,7 @@ export class LinkSpeed {
     return this.arrivedPerMs === 0 ? 0 : this.core.geometry.pieceSizeBytes / this.arrivedPerMs;
   }
 
-  /** When a receiver had a whole piece last; 0: never. */
+  /** When a piece was last acknowledged; 0 if never. */
   get arrivedAtMs(): number {
     return this.span.lastAtMs;
   }

@@ -35,7 +35,7 @@ interface HaveMessage {
   readonly pieces: readonly number[];
 }
 
-/** The sender accepted these pieces from somebody: others need not offer them to it. Believed for a limited time. */
+/** The sender accepted these pieces from somebody, so others need not offer them. It expires after a while. */
 interface GettingMessage {
   readonly type: 'getting';
   readonly pieces: readonly number[];

@@ -2,7 +2,7 @@
  * What this node knows about its neighbours: their pieces, the pieces that they are getting, and their links. The
  * per-piece counts are updated incrementally with each notification.
  *
- * Owns knowledge only: what to offer and what to accept is decided in uploader.ts and downloader.ts.
+ * It makes no decisions: uploader.ts and downloader.ts choose what to offer and accept.
  */
 import { Bitfield } from './bitfield.ts';
 import { RarityIndex } from './rarity-index.ts';
@@ -25,40 +25,40 @@ export interface Neighbour {
   /** The shortest round trip of its links; 0 if unknown or negligible. */
   rttMs: number;
   isRttKnown: boolean;
-  /** I dialled it: it may send to me. */
+  /** This node dialled it, and may receive from it. */
   download: boolean;
-  /** It dialled me: I may send to it. */
+  /** It dialled this node, which may send to it. */
   upload: boolean;
   readonly have: Bitfield;
-  /** Piece → until when its `getting` is believed. Insertion order = order of expiry. Disjoint from `have`. */
+  /** Piece → when its `getting` expires, in order of expiry. Disjoint from `have`. */
   readonly getting: Map<number, number>;
   /** have ∪ getting. */
   readonly known: Bitfield;
-  /** null until its first bitfield came; then whether that was full: who came complete says nothing about rarity. */
+  /** Whether its first bitfield was full; null until that arrives. Such a seeder does not count towards rarity. */
   cameComplete: boolean | null;
-  /** Pieces it has and I lack. */
+  /** The number of pieces that it has and this node lacks. */
   usefulCount: number;
 }
 
 export class NeighbourTable {
   readonly neighbours = new Map<NeighbourId, Neighbour>();
-  /** My verified pieces. */
+  /** This node's verified pieces. */
   readonly mine: Bitfield;
-  /** Those of them that I can read: all, unless the disk fails or somebody changed the file. */
+  /** The verified pieces that can be read: all, unless the disk fails or the file was modified. */
   readonly servable: Bitfield;
-  /** Not to be offered yet: see resting.ts. */
+  /** Pieces that are not offered yet (holdback.ts). */
   readonly resting: Bitfield;
-  /** Servable pieces that do not rest, and that some receiver neither has nor is getting. */
+  /** Servable pieces that are not held back, and that some receiver neither has nor is getting. */
   readonly offerable: RarityIndex;
-  /** Pieces that I lack and have asked of nobody. */
+  /** Missing pieces that no source is sending. */
   readonly needed: RarityIndex;
   /** Neighbours with an upload link. */
   receiverCount = 0;
-  /** Neighbours with a download link and at least one piece that I lack. */
+  /** Neighbours with a download link and at least one piece that this node lacks. */
   sourceCount = 0;
-  /** By piece: neighbours that know it (have or are getting), without those that came complete. */
+  /** By piece: the neighbours that have it or are getting it, except those that joined as seeders. */
   private readonly rarity: Uint16Array;
-  /** By piece: neighbours with an upload link that know it. */
+  /** By piece: the neighbours with an upload link that have it or are getting it. */
   private readonly covered: Uint16Array;
 
   constructor(mine: Bitfield) {
@@ -87,7 +87,7 @@ export class NeighbourTable {
     return neighbour;
   }
 
-  /** Forgets the neighbour with its last link. Answers whether it is forgotten. */
+  /** Removes the neighbour if this was its last link. Returns whether it was. */
   linkDown(neighbour: Neighbour, role: LinkRole): boolean {
     neighbour[role] = false;
     if (role === 'upload') this.countReceiver(neighbour, -1);
@@ -140,7 +140,7 @@ export class NeighbourTable {
     }
   }
 
-  /** My piece was verified: it may be offered and is needed no more. */
+  /** A piece was verified locally, so it may be offered and is no longer needed. */
   addMine(piece: number): void {
     this.mine.set(piece);
     this.servable.set(piece);

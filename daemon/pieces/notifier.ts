@@ -15,7 +15,7 @@ const BATCH_MS_MAX = 20;
 /** Between leechers, a declined offer costs less than the messages that would prevent it, … */
 const BATCH_MS_PER_RECEIVER = 15;
 const BATCH_MS_MAX_NEAR = 60;
-/** While pieces rest (resting.ts), other leechers need to hear only before the rest is over. */
+/** While pieces are held back (holdback.ts), other leechers only need the notification before the delay ends. */
 const BATCH_MS_HELD_BACK = 180;
 
 const NOTIFICATION_TYPES = ['have', 'getting', 'want'] as const;
@@ -34,7 +34,7 @@ class Batch {
   toldAtMs = Number.NEGATIVE_INFINITY;
   isEmpty = true;
   private haves: number[] = [];
-  /** Pieces whose last word is `getting` (true) or `want` (false). */
+  /** Pieces whose latest notification is `getting` (true) or `want` (false). */
   private readonly intents = new Map<number, boolean>();
 
   add(type: NotificationType, piece: number): void {
@@ -57,9 +57,9 @@ class Batch {
 
 export class Notifier {
   private readonly teller: Teller;
-  /** Also for those who have not said yet what they have. Should they be leechers, they hear some of it twice. */
+  /** Also for neighbours whose bitfield has not arrived. If they are leechers, they get some notifications twice. */
   private readonly forSeeders = new Batch();
-  /** Never told before the other one. */
+  /** Never sent before `forSeeders`. */
   private readonly forLeechers = new Batch();
   private dueMs = Number.NEGATIVE_INFINITY;
 
@@ -87,7 +87,7 @@ export class Notifier {
     const toLeechers = mayWait ? [] : this.forLeechers.take(nowMs);
     for (const neighbour of table.neighbours.values()) {
       for (const message of neighbour.cameComplete === false ? toLeechers : toSeeders) {
-        // A lone neighbour is the very one whose offer was accepted.
+        // A lone neighbour is the one whose offer was accepted, so it knows already.
         if (message.type === 'getting' && table.neighbours.size === 1) continue;
         this.teller.send(neighbour.id, notificationRole(neighbour), message);
       }

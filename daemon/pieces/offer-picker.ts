@@ -11,7 +11,7 @@ import type { Neighbour } from './neighbour-table.ts';
 
 /** Candidates sampled before an exhaustive search. The first nearly always fits. */
 const PROBES_MAX = 64;
-/** Receivers tried in the exhaustive way, at 250 words of bitfield each. */
+/** The most receivers that are searched exhaustively, at up to 250 bitfield words each. */
 const EXHAUSTIVE_RECEIVERS_MAX = 8;
 /** Pieces of somebody's `getting` sampled for an endgame offer. */
 const ENDGAME_PROBES_MAX = 64;
@@ -19,7 +19,7 @@ const ENDGAME_PROBES_MAX = 64;
 /** What the picker must know of a receiver beside its neighbour entry. */
 export interface Candidate {
   readonly neighbour: Neighbour;
-  /** Fresh pieces it was given and that did not spread from it yet: see DEFICIT in uploader.ts. */
+  /** How far the fresh pieces that it was given have failed to spread (given-fresh.ts). */
   readonly deficit: number;
 }
 
@@ -29,8 +29,8 @@ export interface Offer<C extends Candidate> {
 }
 
 /**
- * The next offer to one of the `eligible`, or null if they lack nothing that I have.
- * @param freshFrom pieces that nobody has go out in order from this one on; null: at random.
+ * The next offer to one of the `eligible`, or null if they lack nothing that this node has.
+ * @param freshFrom fresh pieces are offered in order from this one on, or at random if null.
  */
 export function pickOffer<C extends Candidate>(
   core: Core,
@@ -40,7 +40,7 @@ export function pickOffer<C extends Candidate>(
   const { table, random } = core;
   if (eligible.length === 0 || table.offerable.count === 0) return null;
   if (table.receiverCount === 1) {
-    // Nobody to share with: in order, which suits disks and the running whole-file hash.
+    // A lone receiver gets the pieces in order, which suits disks and the running whole-file hash.
     const receiver = eligible[0]!;
     const piece = first(table.servable.without(receiver.neighbour.known));
     return piece === null ? null : { receiver, piece };

@@ -14,29 +14,29 @@ import { QUEUE_MS_WANTED, QueueDelay } from './queue-delay.ts';
 const STEERING_ROUNDS = 2.5;
 /** Packet loss looks like a very long queue, and must not leave the link idle. */
 const GAIN_MIN = 0.8;
-/** Arrivals are counted over this time. Less than the minimum says nothing. */
+/** The window over which arrivals are counted, and the minimum sample that gives a usable rate. */
 const ARRIVAL_ROUNDS = 5;
 const ARRIVAL_ROUNDS_MIN = 2;
 const ARRIVALS_MIN = 8;
 /** The last round brought this much more than the average, beside a bunch that a lost packet may have held up. */
 const SPEEDING_UP = 1.25;
-/** In each round, the pace moves this part of the way to that of the arrivals. */
+/** In each round, the pacing rate moves this fraction of the way towards the arrival rate. */
 const FOLLOWING = 0.3;
-/** In the nth round with an empty line, the pace grows by n times this. */
+/** In the nth round with an idle link, the pacing rate grows by n times this. */
 const GROWTH = 0.025;
 /** After more rounds of growth, the pace is far ahead of the link when the queue shows. It falls back to just above the arrivals. */
 const OVERSHOOT_ROUNDS = 2;
 const FALL_BACK_GAIN = 1.05;
 /** A timer may be this late without losing throughput. */
 const LATE_MS = 20;
-/** What was sent before the pacing began is out of the way after the first; each trial takes the second; a failed one is repeated after the third. */
+/** In rounds: the time for unpaced data to drain, the length of a trial, and the pause after a failed trial. */
 const SETTLING_ROUNDS = 5;
 const TRIAL_ROUNDS = 5;
 const REST_ROUNDS = 150;
 
 export class Pacer {
   private readonly queue = new QueueDelay();
-  /** When pieces arrived lately, the earliest first. */
+  /** The recent arrival times, oldest first. */
   private readonly arrivalsMs: number[] = [];
   /** The estimated link capacity; 0 until a queue is seen. */
   private piecesPerMs = 0;
@@ -45,7 +45,7 @@ export class Pacer {
   private answeredAtMs = 0;
   private measuredAtMs = 0;
   private heldAtMs = Number.NEGATIVE_INFINITY;
-  /** Of the pieces that were sent since then: how many more came late than in time. */
+  /** The current trial: its start, and the late arrivals minus the punctual ones since then. */
   private trial = { fromMs: 0, moreLate: 0 };
   private restsUntilMs = 0;
   /** When the next piece may leave. */
@@ -68,7 +68,7 @@ export class Pacer {
     this.arrivalsMs.push(nowMs);
     while (this.arrivalsMs[0]! < nowMs - ARRIVAL_ROUNDS * this.rttMs) this.arrivalsMs.shift();
     if (this.piecesPerMs === 0 || sentAtMs < this.trial.fromMs) return;
-    // A lost packet costs a round trip more. The answer has a queue to pass, too.
+    // A lost packet costs one more round trip. The acknowledgement passes through a queue, too.
     const usualMs = this.rttMs + 2 * QUEUE_MS_WANTED + 1 / this.piecesPerMs;
     this.trial.moreLate += nowMs - sentAtMs > usualMs + this.rttMs / 2 ? 1 : -1;
     if (sentAtMs < this.trial.fromMs + TRIAL_ROUNDS * this.rttMs) return;

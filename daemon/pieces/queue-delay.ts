@@ -11,14 +11,14 @@ export const QUEUE_MS_WANTED = 45;
 const RECENT_ROUNDS = 0.75;
 const RECENT_MIN = 4;
 const RECENT_MAX = 64;
-/** The last one of each receiver counts for longer, so that a bunch of late ones from another says nothing. */
+/** Each receiver's latest sample counts for longer, so that a burst of late answers from one does not dominate. */
 const LAST_ROUNDS = 3;
 /** A queue that never shrank in this time despite our pacing is cross traffic. Yielding to it would starve us. */
 const BASE_ROUNDS = 12;
 
 interface Answer {
   readonly atMs: number;
-  /** Beyond the round trip. */
+  /** The delay in excess of the round-trip time. */
   readonly waitMs: number;
 }
 
@@ -27,7 +27,7 @@ export class QueueDelay {
   ms = 0;
   private readonly recent: Answer[] = [];
   private readonly lastOf = new Map<NeighbourId, Answer>();
-  /** The wait that is there without us. Below 0: the round trips were measured too long. */
+  /** The base delay without our traffic. Negative if the round-trip times were overestimated. */
   private baseMs = 0;
   private shortest: { sinceMs: number; waitMs: number } | null = null;
 

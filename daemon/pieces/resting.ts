@@ -1,5 +1,5 @@
 /**
- * Pieces that rest: they are held back from offers for a moment. A peer that got a piece from a seeder offers it to
+ * Holds newly received pieces back from offers for a moment. A peer that got a piece from a seeder offers it to
  * everyone. If second-hand holders did so at once too, two offers in three would be declined. So they wait until
  * notifications show who still lacks it. A receiver may still request such a piece.
  *
@@ -11,7 +11,7 @@ import type { Neighbour, NeighbourTable } from './neighbour-table.ts';
 const REST_MS = 400;
 /** The smallest swarm in which pieces rest. */
 const CROWD = 3;
-/** Who lacks no more, beside those that come during a rest, is near the end. */
+/** A download is near its end when it lacks at most this many pieces, plus as many as are held back. */
 const LAST_PIECES = 8;
 
 export class Resting {
@@ -24,7 +24,7 @@ export class Resting {
     this.table = table;
   }
 
-  /** Pieces go round by themselves: nobody is in a hurry. */
+  /** Whether any piece is held back, which means that the swarm is spreading pieces well. */
   get isAny(): boolean {
     return this.pieces.length > 0;
   }
@@ -37,7 +37,7 @@ export class Resting {
     this.table.setResting(piece, true);
   }
 
-  /** Those whose time has come may be offered from now on. */
+  /** Makes the pieces whose delay has ended offerable. */
   wake(nowMs: number): void {
     const { pieces, table } = this;
     this.isNearEnd ||= table.mine.size - table.mine.count <= LAST_PIECES + pieces.length;

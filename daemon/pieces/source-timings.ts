@@ -13,7 +13,7 @@ const SLOW_PIECE_MS = 1000;
 const FIRST_PIECE_MS = 5000;
 
 export class SourceTimings {
-  /** Some block came, from whomever. */
+  /** Whether a block has arrived from any source. */
   hasContent = false;
   private readonly geometry: Geometry;
   private readonly sources: ReadonlyMap<NeighbourId, Source>;
@@ -32,20 +32,22 @@ export class SourceTimings {
     return slowestMs;
   }
 
-  /** It owes pieces, of which each may take seconds. Of one that vanished before anything came, nobody knows that. */
+  /** Whether it owes pieces that may each take seconds. Unknown, so false, if it vanished before anything arrived. */
   isSlow(source: Source): boolean {
     const isOwing = source.accepted.size > 0 && (this.hasContent || source.isHeard);
     return isOwing && this.expectedMs(source) >= SLOW_PIECE_MS;
   }
 
-  /** Two sources share the blocks of a piece. A single block comes twice: worth it only from somebody much faster. */
+  /**
+   * Two sources split a piece's blocks. A single block would arrive twice, which pays only for a much faster source.
+   */
   isWorthSecond(second: Source, { blockCount, sources }: Assembly): boolean {
     if (blockCount > 1) return true;
     const bytes = this.geometry.pieceSizeBytes;
     return [...sources].every((id) => this.sources.get(id)!.sendingMs(bytes) >= 2 * second.sendingMs(bytes));
   }
 
-  /** How long the quickest of these may take for the next block of a piece before that stands still. */
+  /** How long the fastest of these sources may take for the next block before the piece counts as stalled. */
   patienceMs(sources: Iterable<NeighbourId>): number {
     const bytes = Math.min(BLOCK_SIZE, this.geometry.pieceSizeBytes);
     let blockMs = Number.POSITIVE_INFINITY;

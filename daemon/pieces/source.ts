@@ -33,7 +33,7 @@ export class Source {
   readonly accepted = new Map<number, number>();
   /** Offers not answered yet: piece → whether it is an endgame offer. */
   readonly deferred = new Map<number, boolean>();
-  /** Pieces that it was to send and that I gave up: some of their bytes may be on the way. */
+  /** Pieces that were cancelled at this source. Some of their bytes may still be in flight. */
   readonly takenBack = new Set<number>();
   /** Pieces whose content came before their offer, over another connection. */
   readonly ahead = new Set<number>();
@@ -58,7 +58,7 @@ export class Source {
 
   accept(piece: number, nowMs: number): void {
     if (this.accepted.size === 0) {
-      // While it owed nothing, it could not be fast.
+      // Idle time, when it owed nothing, does not count against its speed.
       this.spanStartMs += nowMs - Math.max(this.spanStartMs, this.contentAtMs);
       this.byteAtMs = nowMs;
       this.contentAtMs = nowMs;
@@ -97,7 +97,7 @@ export class Source {
     this.contentAtMs = nowMs;
   }
 
-  /** Something came since it owes what it owes. */
+  /** Whether any byte has arrived since its oldest outstanding piece was accepted. */
   get isHeard(): boolean {
     const [firstAtMs] = this.accepted.values();
     return firstAtMs !== undefined && this.byteAtMs > firstAtMs;
@@ -135,14 +135,17 @@ export class Source {
     return this.deferred.size > DEFERRED_MAX;
   }
 
-  /** Its pieces were taken back. Answers whether that was once too often for a source that never sent anything. */
+  /**
+   * Records that its pieces were reassigned. Returns true if that was once too often for a source that never sent
+   * anything.
+   */
   strike(nowMs: number): boolean {
     this.strikes++;
     this.acceptFromMs = nowMs + BACKOFF_MS * 2 ** Math.min(STRIKES_MAX, this.strikes);
     return this.strikes > STRIKES_MAX && !this.hasDelivered;
   }
 
-  /** Answers how often it was among the suspects. */
+  /** Counts a contribution to a corrupt piece, and returns the total. */
   suspect(): number {
     return ++this.suspicions;
   }

@@ -159,7 +159,7 @@ export class Transfer implements TransferPolicy {
 
   private tick(): void {
     this.tickedAtMs = this.core.nowMs;
-    // First: what is held in the window is not forgotten, whatever pause there was.
+    // The uploader goes first, so that pieces in its window do not expire after a long pause.
     this.uploader.tick();
     this.table.expireGetting(this.core.nowMs);
     this.core.resting.wake(this.core.nowMs);
@@ -188,14 +188,14 @@ export class Transfer implements TransferPolicy {
 
   private onMessage({ neighbour: id, role, message }: EventOf<'message'>): void {
     const neighbour = this.table.neighbours.get(id);
-    // Under way when the link went down or the neighbour was banned.
+    // The message was in flight when the link went down or the neighbour was banned.
     if (!neighbour?.[role]) return;
     this.downloader.onAlive(id);
     const isFine = message.type === 'bitfield' || neighbour.cameComplete !== null;
     if (!isFine || !this.onValidMessage(neighbour, role, message)) this.core.ban(neighbour, 'protocol');
   }
 
-  /** Answers false if the neighbour broke the protocol. */
+  /** Returns false if the neighbour broke the protocol. */
   private onValidMessage(neighbour: Neighbour, role: 'download' | 'upload', message: PieceMessage): boolean {
     switch (message.type) {
       case 'bitfield':

@@ -14,8 +14,8 @@ import type { UserFiles } from './user-shares.ts';
 export type NeighbourId = number;
 
 /**
- * The direction of data on a link, seen from here: `download` = I dialled, I receive; `upload` = it dialled, I send.
- * At most one link per neighbour and role; before a replacement comes up, the old one goes down.
+ * The direction of data on a link: `download` if this node dialled and receives, `upload` if it was dialled and sends.
+ * There is at most one link per neighbour and role; the old one goes down before its replacement comes up.
  */
 export type LinkRole = 'download' | 'upload';
 
@@ -27,7 +27,7 @@ export interface TransferOptions {
   readonly have: Uint8Array | null;
   /** Uniform in [0, 1), seeded by the caller. */
   readonly random: () => number;
-  /** How many files users take from this node; default: this one. */
+  /** Counts the files that each user is downloading from this node. By default only this file counts. */
   readonly userFiles?: UserFiles;
   /** Partly received pieces that may wait in memory for another source; beyond that the oldest is discarded. Default 8. */
   readonly orphansMax?: number;
@@ -127,7 +127,7 @@ export type TransferAction =
 /** `corrupt`: pieces that it alone sent did not match their hash; `protocol`: an impossible message; `stalls`: accepted and never sent. */
 export type BanReason = 'corrupt' | 'protocol' | 'stalls';
 
-/** What a header claims to bring: bytes of the piece. */
+/** The byte range of a piece that a block header announces. */
 export interface BlockClaim {
   readonly piece: number;
   readonly offset: number;
@@ -141,7 +141,7 @@ export interface TransferStats {
   readonly bytesVerified: number;
   /** Blocks that came though they were here already, or came for a cancelled piece. */
   readonly bytesUseless: number;
-  /** Neighbours that I can receive from and that have a piece I lack. */
+  /** Connected sources that have a piece that this node lacks. */
   readonly sources: number;
   readonly offersSent: number;
   readonly offersDeclined: number;
@@ -149,13 +149,13 @@ export interface TransferStats {
 
 /** What `Transfer` in transfer.ts offers. */
 export interface TransferPolicy {
-  /** Takes one event and answers what to do, in order. Never throws on anything that a neighbour sent. */
+  /** Processes one event and returns the actions, in order. Never throws on a neighbour's input. */
   step(event: TransferEvent, nowMs: number): TransferAction[];
   /**
    * Whether a block, or part of one, whose header just arrived is wanted. If not, discard its payload but still report
    * a `block` event. A `verify` or `discard` of the piece may come while the payload is arriving (in the endgame,
    * another source was faster); the rest must then be discarded, since the slot may be reused.
-   * @param mayBeAhead it came over another connection than what is said, and may have overtaken its offer.
+   * @param mayBeAhead it came over a parallel stream, and may have overtaken its offer.
    */
   wantsBlock(neighbour: NeighbourId, claim: BlockClaim, mayBeAhead?: boolean): boolean;
   /** When the next `tick` is due at the latest, on the clock of `step`. */

@@ -21,7 +21,7 @@ export class UploadQueue {
     this.window = window;
   }
 
-  /** It was accepted. If it is being sent blind, that stops. */
+  /** Queues an accepted piece. If it was being sent before its acceptance, that stops. */
   add(slot: Slot): void {
     this.remove(slot);
     this.enter(slot, 'queued');
@@ -35,7 +35,7 @@ export class UploadQueue {
       this.core.act({ type: 'upload-stop', neighbour: slot.receiver.neighbour.id, piece: slot.piece });
   }
 
-  /** The socket has its last byte. */
+  /** Its last byte was written to the socket. */
   noteSent(slot: Slot): void {
     if (this.running.delete(slot)) this.enter(slot, 'sent');
   }

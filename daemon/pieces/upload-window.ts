@@ -2,8 +2,8 @@
  * The uploader's window of outstanding pieces: its size, whose slots count, and who may get another offer. uploader.ts
  * moves the slots through their states.
  *
- * A slot is held from the offer until the receiver's `got`, and not until the last written byte, because a socket swallows
- * megabytes: the window must measure what reached the other side (measured: 1.02 × the bound against 1.24–1.89).
+ * A slot is held from the offer until the receiver's `got`, not until the last written byte. A socket buffers
+ * megabytes, and the window must measure what reached the receiver (1.02 × the fluid bound, against 1.24 to 1.89).
  */
 import type { Core } from './core.ts';
 import { LinkSpeed } from './link-speed.ts';
@@ -41,7 +41,7 @@ const WINDOW_SLOW = 2;
  * much of the transfer.
  */
 const SMALL_BYTES = 2 * 1024 * 1024;
-/** Then others get something, too. */
+/** The extra time that a small file's first receiver gets before others are served too. */
 const CAUTIOUS_MS = 1_000;
 /** A receiver that lacks at most this many pieces is near the end. */
 const LAST_PIECES = 6;
@@ -66,7 +66,7 @@ export interface Slot {
   /** Blocks to send; empty: all. */
   runs: readonly BlockRun[];
   reverse: boolean;
-  /** Nobody else can be sending the piece to its receiver: it may follow its offer at once. */
+  /** Nobody else can be sending the piece to this receiver, so it may follow its offer without waiting. */
   isSole: boolean;
   /** Nobody had it when it was offered. */
   isFresh: boolean;
@@ -74,13 +74,13 @@ export interface Slot {
 
 export interface Receiver extends Candidate {
   readonly slots: Map<number, Slot>;
-  /** As given-fresh.ts keeps it. */
+  /** See given-fresh.ts. */
   deficit: number;
   /** Since when its socket is full; null: it is not. */
   blockedAtMs: number | null;
   /** When it last heard `alive`, or an offer. */
   aliveAtMs: number;
-  /** Pieces that it got from here, and did not say yet that it has. */
+  /** Pieces that it received from this node and has not yet announced with `have`. */
   readonly fromHere: Set<number>;
   /** No endgame offer before this, … */
   endgameFromMs: number;
@@ -99,16 +99,16 @@ export class UploadWindow {
   /** Bytes a second that this node sends in total, limited or measured; 0: unknown. */
   bytesPerS = 0;
   readonly line: LinkSpeed;
-  /** A small file, of which nothing has arrived yet. */
+  /** True for a small file until its first piece is acknowledged. */
   isCautious: boolean;
   /** Only for several far receivers. With one, nobody can tell its link from ours; a near one may be on another link. */
   pacer: Pacer | null = null;
-  /** When a receiver had a piece that somebody else had sent it. */
+  /** When a receiver last announced a piece that it got from somebody else. */
   private passedOnAtMs = Number.NEGATIVE_INFINITY;
-  /** When a receiver left that had everything: it passes that on, and nobody here can see it. */
+  /** When a complete receiver last left. It goes on seeding, unseen by this node. */
   private leftWholeAtMs = Number.NEGATIVE_INFINITY;
   private pacedFromMs = 0;
-  /** As `size` said last. */
+  /** The last result of `size`. */
   private pieces = WINDOW_BASE;
   private readonly core: Core;
   private readonly shares: UserShares;
@@ -196,7 +196,7 @@ export class UploadWindow {
     return room > 0 ? room : this.isSomebodyLeftOut ? 1 : 0;
   }
 
-  /** Somebody who is here, or was a moment ago, has the piece or is getting it. */
+  /** Whether a current or recently departed neighbour has the piece or is getting it. */
   isElsewhere(piece: number): boolean {
     return this.core.table.rarityOf(piece) > 0 || this.core.nowMs - this.leftWholeAtMs < this.patienceMs;
   }
@@ -234,8 +234,8 @@ export class UploadWindow {
   }
 
   /**
-   * Whoever else gets the piece gets it from this seeder, just now. That is worth knowing where an answer takes longer than the piece: far
-   * away, on a link that is known to be fast.
+   * Whether this seeder is currently the piece's only source. That matters where an answer takes longer than the piece:
+   * on a fast link with high latency.
    */
   isOnlySource({ neighbour }: Receiver, piece: number): boolean {
     const { table } = this.core;
@@ -249,7 +249,7 @@ export class UploadWindow {
     return this.shares.takesOthers(neighbour.userId);
   }
 
-  /** Slots that count: those of receivers that take what they get. */
+  /** The slots that count against the window: those of receivers that keep up. */
   get outstandingCount(): number {
     let count = 0;
     for (const receiver of this.busy) if (!this.isClogged(receiver)) count += receiver.slots.size;
@@ -304,7 +304,7 @@ export class UploadWindow {
     return false;
   }
 
-  /** Slow to take what it was given. */
+  /** Whether the receiver is slow to read what it was sent. */
   private isClogged({ slots, neighbour, blockedAtMs }: Receiver): boolean {
     if (slots.size === 0 || (blockedAtMs === null && !this.isLate(slots, CLOGGED_MS))) return false;
     const mayBeSlow = this.line.isSlow || this.isCautious;
@@ -315,7 +315,7 @@ export class UploadWindow {
     return this.isLate(slots, this.answerMs(neighbour) + (waitsForOthers ? this.lineMs : 0));
   }
 
-  /** How long what was sent may take. */
+  /** How long a sent piece may take to be acknowledged. */
   private answerMs({ rttMs }: Neighbour): number {
     return CLOGGED_MS + 2 * rttMs + (this.isCautious ? CAUTIOUS_MS : 0);
   }

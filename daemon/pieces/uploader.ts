@@ -33,9 +33,9 @@ export class Uploader {
   private readonly window: UploadWindow;
   private readonly queue: UploadQueue;
   private readonly givenFresh: GivenFresh;
-  /** Where the fresh pieces go on. */
+  /** The next fresh piece in file order. */
   private freshNext = 0;
-  /** When a receiver had a fresh piece from elsewhere last: another seeder gives them out too, and seeders do not meet. */
+  /** When a receiver last got a fresh piece elsewhere. That reveals another seeder, since seeders do not connect. */
   private rivalAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(core: Core, userShares: UserShares) {
@@ -45,7 +45,7 @@ export class Uploader {
     this.givenFresh = new GivenFresh(this.window.receivers);
   }
 
-  /** When a piece is to leave though nothing happens; Infinity: never. */
+  /** When a paced piece is due to be sent; Infinity if there is none. */
   get dueAtMs(): number {
     return this.queue.dueAtMs;
   }
@@ -88,7 +88,7 @@ export class Uploader {
     }
   }
 
-  /** Answers false if the message is impossible. */
+  /** Returns false if the message is invalid. */
   onAccept(id: NeighbourId, accept: AcceptMessage): boolean {
     const receiver = this.window.receivers.get(id)!;
     const { runs } = accept;
@@ -176,7 +176,7 @@ export class Uploader {
   }
 
   private fillWindow(): void {
-    // While pieces rest, there is soon more to offer: it is no time for an endgame.
+    // While pieces are held back, there will soon be more to offer, so the endgame does not start.
     const isCalm = this.core.resting.isAny;
     if (isCalm && this.core.table.offerable.count === 0) return;
     let { room } = this.window;
@@ -187,7 +187,7 @@ export class Uploader {
       const { receiver, piece } = offer;
       if (isComplete && this.window.isElsewhere(piece) && this.window.isRepeatEarly(receiver)) break;
       if (receiver.slots.has(piece)) {
-        // It said `want` while our offer was under way: that one stands.
+        // Its `want` crossed our offer, which still stands.
         this.core.table.markGetting(receiver.neighbour, piece, this.core.nowMs);
         continue;
       }

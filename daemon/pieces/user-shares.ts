@@ -6,7 +6,7 @@
 
 /** Pieces that one user may be served ahead of another; some slack keeps the link full. */
 const LEAD_MAX = 4;
-/** What a user that asked for nothing for a while can catch up on at most. */
+/** The most credit, in pieces, that an idle user can accumulate. */
 const DEBT_MAX = 16;
 
 /** How many files each user takes from this node now. */
@@ -27,7 +27,10 @@ export class UserFiles {
 
 interface Share {
   links: number;
-  /** Bytes offered, each times the files that the user took then, plus a head start: who comes late does not catch up on the past. */
+  /**
+   * Bytes offered, weighted by the user's number of files, plus an initial offset so that a latecomer gets no credit
+   * for the past.
+   */
   served: number;
 }
 

@@ -16,7 +16,7 @@ import { hasVersion } from '../trackers/tracker-port.ts';
 import type { LostVersions } from './lost-versions.ts';
 import type { Shares } from './registry.ts';
 
-/** Commands under way at once: enough for thousands of shares in seconds, little for the trackers. */
+/** Concurrent commands: enough for thousands of shares in seconds, without loading the trackers. */
 const CONCURRENCY = 16;
 const RETRY_MS = 2_000;
 /** Shares compared with a listing in one turn. */
@@ -74,7 +74,7 @@ export async function forgetRemoved(parts: AnnouncerParts, signal: AbortSignal):
     try {
       for await (const page of client.pages('list_files', { group_id: groupId, manifest_hashes: true }, { signal })) {
         for (const [i, file] of rowsIn(page).entries()) {
-          // There may be 100,000, each with a manifest to be read.
+          // Yield to the event loop: there may be 100,000 shares, each with a manifest to read.
           if (i % COMPARED_AT_ONCE === 0) await new Promise((resolve) => setImmediate(resolve));
           const record = shares.record({ groupId, fileName: file.file_name });
           // A share added while the listing was in flight is newer than the listing.
@@ -115,7 +115,7 @@ async function compareVersions(
 ): Promise<boolean> {
   const { version = 1, manifest_hash } = listed;
   const isNewest = ({ manifestHash }: ShareRecord | EarlierCopy, read: () => Uint8Array | null | undefined) => {
-    // Of 100,000 shares, to read each manifest takes seconds.
+    // Prefer the hash: reading the manifests of 100,000 shares takes seconds.
     if (manifest_hash) return sameBytes(manifestHash, manifest_hash);
     const manifest = read();
     return Boolean(manifest && isContent(decodeManifest(manifest), listed));
@@ -129,7 +129,7 @@ async function compareVersions(
     shares.versions.note(copy, version, copy.manifestHash);
     return true;
   }
-  // Otherwise it is another file: the one before was removed, or its group ended and another one has its name.
+  // Otherwise it is a different file: the earlier one was removed, or the group's name was reused.
   const manifest = version > 1 && share && shares.manifestOf(share);
   if (!manifest || !(await hasVersion(client, share, decodeManifest(manifest), { signal }))) return false;
   shares.versions.note(share, version, new Uint8Array());

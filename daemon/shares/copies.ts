@@ -9,11 +9,11 @@ import type { CallSettings, TrackerClient } from '../trackers/client.ts';
 type Copies = Result<TrackerApi, 'count_copies'>;
 type Overview = Result<TrackerApi, 'overview'>;
 
-/** Every keeper is to have it, and there may be none. */
+/** Wait for every online keeper, of which there may be none. */
 const WITH_KEEPERS = null;
 
 interface Wait {
-  /** Others that must have all of it; null: every keeper that is online. */
+  /** The number of other complete copies to wait for; null for every online keeper. */
   readonly copies: number | typeof WITH_KEEPERS;
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
@@ -22,8 +22,8 @@ interface Wait {
 
 /**
  * Counts again whenever the trackers report a new source.
- * @returns who has it; with `copies` null also when the time is over.
- * @throws MtError TIMEOUT when too few have it by then: the share stands. Or why no tracker answers.
+ * @returns the holders. With `copies` null, it also returns at the deadline.
+ * @throws MtError TIMEOUT if there are too few by then, though the share stays; or the error of the tracker call.
  */
 export async function waitForCopies(
   client: Pick<TrackerClient, 'read' | 'watch'>,
@@ -97,8 +97,8 @@ export class OnlyHere {
   }
 
   /**
-   * @param shares how many there are: while nobody has said anything, nothing tells that others have them.
-   * @param settings null: no tracker is connected.
+   * @param shares the number of shares. Without an answer from the trackers, all count as only here.
+   * @param settings null if no tracker is connected.
    */
   async ask(userId: string | null, shares: number, settings: CallSettings | null): Promise<Overview> {
     if (userId === null) return { only_here: 0, files: [], requests: 0 };

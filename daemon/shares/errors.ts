@@ -2,7 +2,7 @@
 import { MtError, toMtError } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
 
-/** The group no longer has this file, or no longer this user. */
+/** The errors that mean that the file, or this user, is no longer in the group. */
 export const FILE_IS_GONE = ['NO_SUCH_FILE', 'NO_SUCH_GROUP', 'NOT_MEMBER', 'FILE_EXISTS'] as const;
 
 export function notSharedHere({ groupId, fileName }: FileRef): MtError {
@@ -23,7 +23,7 @@ export function endedUntold(caught: unknown): MtError {
   );
 }
 
-/** A finished download that the trackers did not take as a share. @param isShare they will be told again. */
+/** The warning for a finished download that the trackers did not record. @param isShare it will be retried. */
 export function lateWarning(isShare: boolean, caught: unknown): string {
   const why = caught instanceof MtError ? caught.message : 'the trackers did not answer';
   return isShare

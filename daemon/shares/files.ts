@@ -15,7 +15,7 @@ export type Problem = 'missing' | 'changed';
 /** A missing file is usually found again within this time, and is not reported to the trackers before that. */
 const TOLD_MS = 2_000;
 
-/** Names a share of a user, in maps. */
+/** The map key of a user's share. */
 export function keyOf(userId: string, { groupId, fileName }: FileRef): string {
   return `${userId}/${groupId}/${fileName}`;
 }
@@ -30,7 +30,7 @@ export class ShareFiles {
   readonly #repairs = new Map<string, string>();
   /** Shares that a repair is writing. Their timestamps are ignored meanwhile. */
   readonly #held = new Set<string>();
-  /** By manifest hash in hex: decoding one takes a while. */
+  /** Cached by manifest hash in hex, since decoding a manifest is slow. */
   readonly #pieceCounts = new Map<string, number>();
   readonly #manifest: (record: ShareRecord) => Uint8Array | null;
 
@@ -49,7 +49,7 @@ export class ShareFiles {
 
   /** The result of the last check. */
   problemOf(record: ShareRecord): Problem | null {
-    // Asked of 100,000 shares at once, nearly always while all are well.
+    // A fast path: this is called for 100,000 shares at once, and there is rarely a problem.
     if (this.#problems.size === 0) return null;
     return this.#problems.get(keyOf(record.userId, record)) ?? null;
   }
@@ -115,7 +115,7 @@ export class ShareFiles {
     return record.corrupt && Bitfield.fromBytes(record.corrupt, this.pieceCount(record));
   }
 
-  /** How many pieces can be had from here; null: all. */
+  /** How many pieces this daemon can serve; null if all. */
   shortfallOf(record: ShareRecord): number | null {
     if (this.#problems.has(keyOf(record.userId, record))) return 0;
     const corrupt = this.corruptPiecesOf(record);
@@ -125,7 +125,7 @@ export class ShareFiles {
   /** The shares that cannot be served whole, up to the limit of one heartbeat. */
   shortfalls(records: readonly ShareRecord[]): { group_id: string; file_name: string; pieces: number }[] {
     const rows = [];
-    // Nearly all are whole, and there may be 100,000: the names of the others tell them apart. A name has no slash.
+    // Nearly all of up to 100,000 shares are intact, so filter by name first. A name contains no slash.
     const suspects = new Set([...this.#problems.keys()].map((key) => key.slice(key.lastIndexOf('/') + 1)));
     for (const record of suspects.size === 0 ? damagedAmong(records) : records) {
       if (!record.corrupt && !suspects.has(record.fileName)) continue;

@@ -45,7 +45,7 @@ export class LostVersions {
     this.#clusterId = parts.settings.get('cluster_id');
   }
 
-  /** Returns when the trackers know them, when none can be reached, or as `signal` aborts. Never rejects. */
+  /** Resolves once the trackers have the versions, none is reachable, or `signal` aborts. Never rejects. */
   async publish(signal: AbortSignal): Promise<void> {
     const ended = Promise.withResolvers<void>();
     signal.addEventListener('abort', () => ended.resolve(), { once: true });
@@ -77,7 +77,7 @@ export class LostVersions {
     const { client, shares, log } = this.#parts;
     const ofGroup = { group_id: groupId };
     const own = shares.records().filter((record) => record.groupId === groupId && record.published);
-    /** Published from here, and not there any more. */
+    /** Shares published from here that the trackers no longer list. */
     const unlisted = new Map(own.filter(({ groupMadeAt }) => groupMadeAt).map((record) => [record.fileName, record]));
     try {
       const lost: FileRef[] = [];
@@ -91,7 +91,7 @@ export class LostVersions {
           else if (this.#isOtherThan(file, manifest_hash)) others.push(file);
         }
       }
-      // Somebody removed these, and the trackers know.
+      // Files that the trackers list as removed were deleted on purpose, not lost.
       const removed = unlisted.size > 0 ? client.pages('list_removed', ofGroup) : [];
       for await (const page of removed) for (const { file_name } of rowsIn(page)) unlisted.delete(file_name);
       for (const { fileName } of [...lost, ...unlisted.values()])
@@ -123,8 +123,8 @@ export class LostVersions {
   }
 
   /**
-   * A colleague was sooner with an older one, perhaps: what the trackers have never heard of is no earlier version of that. It belongs to its
-   * user again.
+   * Another member may have republished an older version first. Content that the trackers never saw is not an earlier
+   * version of that, so it is released to its user.
    */
   async #setFree(file: FileRef): Promise<void> {
     const { client, shares, log } = this.#parts;
@@ -146,7 +146,7 @@ export class LostVersions {
       try {
         if (await isForAnother(client, share, {})) return false;
         const listed = await this.#ask(file);
-        // Where the trackers know it, somebody has brought the earlier one back.
+        // If the trackers know our content, somebody restored the earlier version on purpose.
         const isKnown = listed && (await hasVersion(client, file, decodeManifest(share.manifest)));
         if (isKnown || (listed && !this.#isOlder(file, listed))) return false;
         const manifest = Uint8Array.from(share.manifest);

@@ -20,7 +20,7 @@ export class ShareRecords {
     return this.#users.get(userId)?.get(groupId)?.get(fileName);
   }
 
-  /** Adds it, or takes the place of one of the same name. */
+  /** Inserts the record, or replaces one with the same name. */
   set(record: ShareRecord): void {
     const { userId, groupId, fileName } = record;
     const groups = this.#users.get(userId) ?? new Map<string, Files>();
@@ -34,7 +34,7 @@ export class ShareRecords {
     this.#lists.delete(userId);
   }
 
-  /** As they are now: a later change makes another list. */
+  /** A snapshot: a later change creates a new list. */
   of(userId: string): readonly ShareRecord[] {
     const known = this.#lists.get(userId);
     if (known) return known;
@@ -73,7 +73,7 @@ export function freshlyRead() {
   return { corrupt: null, scrubbedAtMs: Date.now(), scrubNext: 0 };
 }
 
-/** What changes of a share when the same content was put elsewhere. */
+/** The change to a share whose content is now at another path. */
 export function movedTo({ path, inode, sizeBytes, mtimeNs, tree = null }: ServableShare): ShareChange {
   return { path, inode, sizeBytes, mtimeNs, tree, ...freshlyRead() };
 }

@@ -28,7 +28,7 @@ export interface SharesParts {
   readonly store: ShareStore;
   readonly outbox: Outbox;
   readonly log: Logger;
-  /** Its uploads end now, but not those of the content with this manifest hash. */
+  /** Ends the file's uploads, except those of the content whose manifest hash is `but`. */
   readonly onStopped: (file: FileRef, but?: Uint8Array) => void;
 }
 
@@ -137,14 +137,16 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     return next;
   }
 
-  /** For heartbeats: shares and removed files that cannot be had whole from here, with the pieces that can. */
+  /**
+   * For heartbeats: the shares and removed files that cannot be served completely, with their servable piece counts.
+   */
   shortfalls(): ReturnType<ShareFiles['shortfalls']> {
     return [...this.files.shortfalls(this.records()), ...this.versions.shortfalls()]
       .filter(({ group_id, file_name }) => !this.folders.has({ groupId: group_id, fileName: file_name }))
       .slice(0, SHORTFALLS_MAX);
   }
 
-  /** Of all who used this daemon. */
+  /** The shares of all users of this daemon. */
   everyRecord(): readonly ShareRecord[] {
     return this.#records.all();
   }
@@ -198,11 +200,11 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     }
     const isBeside = isOfThePast(share, known, standing) || this.versions.isReplaced(share, standing?.seenAtMs);
     if (isBeside) this.versions.add(share);
-    // It may have taken the place of the newest on the disk.
+    // It may have overwritten the newest version on disk.
     if (isBeside && known?.path === share.path) await this.look(known);
     const before = isBeside ? null : this.versions.setAside(share, share);
     const row = isBeside ? this.tell('record_share', share, share.manifestHash) : this.#add(share, 'record_share');
-    // After the newest: that ends what the trackers know of earlier ones here.
+    // Sent after the newest version, whose record clears this daemon's earlier ones at the trackers.
     if (before) this.tell('record_share', before, before.manifestHash);
     try {
       await this.#parts.outbox.wait(row, { timeoutMs: RECORD_MS_MAX, withdrawable: false });
@@ -256,7 +258,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     this.folders.onLost(file.groupId, manifestHash);
   }
 
-  /** Also while its disk is away. */
+  /** Whether the content is a share again, even if its disk is unmounted. */
   isBack({ file, manifestHash }: Pick<OutboxRow, 'file' | 'manifestHash'>): boolean {
     const record = file && this.record(file);
     if (!file || !manifestHash) return record !== null;
@@ -298,7 +300,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     })();
   }
 
-  /** The user is no longer a member there. */
+  /** Called when the user has left the group. */
   dropGroup(groupId: string): void {
     withoutFsync(this.#parts.db, () => {
       for (const record of this.records()) if (record.groupId === groupId) this.release(record);
@@ -327,7 +329,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   }
 
   delivered(row: OutboxRow, delivery: Delivery, isAwaited: boolean): void {
-    // Of an earlier version nothing more is to be noted: the trackers know it, or forgot it.
+    // An answer about an earlier version needs no bookkeeping, whether or not the trackers still know it.
     if (!row.file || row.manifestHash || (row.method !== 'share_file' && row.method !== 'record_share')) return;
     const record = this.#records.get(row.userId, row.file);
     const isUnheard = !isAwaited && 'error' in delivery && isMtError(delivery.error, 'NOT_LOGGED_IN');
@@ -335,7 +337,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     if (!('error' in delivery) || isMtError(delivery.error, 'ALREADY_SHARED')) {
       this.markAnnounced(record, row.session);
     } else if (!record.published || isMtError(delivery.error, ...FILE_IS_GONE)) {
-      // Removed while it was fetched, say.
+      // For example, the file was removed during its download.
       if (record.published && isMtError(delivery.error, 'NO_SUCH_FILE')) this.drop(record);
       else this.release(record);
     }

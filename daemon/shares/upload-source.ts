@@ -19,11 +19,11 @@ import { findOpenDirectory, followOwnLinks, mayBePlanted, othersMayWrite, plante
 export interface UploadSource {
   /** Absolute, without symbolic links. */
   readonly path: string;
-  /** Of a directory: its inode and the size of its content. */
+  /** For a directory: its inode and the size of its content. */
   readonly identity: FileIdentity;
-  /** Of a directory: tree/tree-index.ts. */
+  /** A directory's index (disk/tree/tree-index.ts), or null. */
   readonly tree: Uint8Array | null;
-  /** Of a directory: bytes of its tree document. */
+  /** The size of a directory's tree document. */
   readonly treeSize?: number;
   readonly content: HashSource;
   /** @throws MtError INVALID_ARGUMENT */
@@ -44,7 +44,7 @@ export async function openUpload(typed: string, signal: AbortSignal): Promise<Up
     const shared = CAN_HOLD ? null : await findOpenDirectory(path);
     if (shared !== null) throw othersMayWrite(shared);
     handle = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
-    // A directory on the way may have become a link meanwhile. Some disks take capitals for small letters, and show either.
+    // An ancestor may have become a link meanwhile. A case-insensitive file system may report either spelling.
     if (CAN_HOLD && (await pathOf(handle.fd)).toLowerCase() !== path.toLowerCase()) throw changed(typed);
     const stats = await handle.stat({ bigint: true });
     if (!stats.isFile() && !stats.isDirectory()) {
@@ -106,7 +106,7 @@ async function openedDirectory(typed: string, directory: DirectoryHandle, signal
     treeSize: index.document.length,
     content,
     requireUnchanged: async () => {
-      // Something may have come or gone meanwhile, too: what is shared is what is there.
+      // Entries may have been added or removed meanwhile, so scan again.
       if (Buffer.compare(await scanTree(directory, signal), tree) === 0) return;
       const other = await findChangedFile(path, index);
       throw changed(other ? `${path}/${other.path}` : path);

@@ -20,7 +20,7 @@ import type { Shares } from './registry.ts';
 import { openUpload, type UploadSource } from './upload-source.ts';
 
 export interface UploadRequest {
-  /** Absolute, as the user means it. */
+  /** Absolute, with links unresolved. */
   readonly path: string;
   readonly groupId: string;
   /** Its name in the group; absent: the one that it has on the disk. */
@@ -31,7 +31,7 @@ export interface UploadRequest {
   readonly inFolder?: LocalVersion | undefined;
   /** Succeed if the file is already shared from here. */
   readonly orKnown?: boolean;
-  /** For the trackers; hashing takes as long as it takes. */
+  /** Applies to the tracker calls only, not to hashing. */
   readonly timeoutMs: number | undefined;
   readonly signal: AbortSignal;
   readonly onProgress: (bytesDone: number, size: number) => void;
@@ -126,12 +126,12 @@ export class Uploads {
       const hash = manifestHash(encoded);
       if (isListed && sameBytes(hash, copy.manifestHash)) return { fileName, manifest, newFile: false, version };
       const share = { ...file, path, ...identity, tree, manifest: encoded, manifestHash: hash, groupMadeAt: madeAt };
-      // Another user may be logged in by now: it is not theirs.
+      // Another user may have logged in meanwhile, and must not get this share.
       if (this.#shares.session?.userId !== userId) throw notLoggedIn();
-      // The group's name may have ended or come to be ours while we hashed.
+      // The share of this name may have been added or removed during hashing.
       const nowKnown = this.#shares.record(file);
       if (listed && sameBytes(listed.manifest_hash, hash)) {
-        // The newest version came here by another way, over or beside an earlier one.
+        // The newest version arrived by other means, while an earlier one is still shared from here.
         const isUpdate = nowKnown !== null && !sameBytes(nowKnown.manifestHash, hash);
         if (isUpdate) return { fileName, manifest, ...(await this.#replace(share, hash, request)) };
       } else if (listed && isReplacing) {
@@ -165,7 +165,7 @@ export class Uploads {
     return groupMadeAt(this.#client, groupId, { ...(timeoutMs !== undefined && { timeoutMs }), signal });
   }
 
-  /** @param replaces manifest hash of the version that it takes the place of; null: whichever is the newest. */
+  /** @param replaces the manifest hash of the version to replace; null for whichever is the newest. */
   async #replace(
     share: ServableShare,
     replaces: Uint8Array | null,
@@ -212,7 +212,7 @@ export class Uploads {
       signal: request.signal,
       onProgress,
     });
-    // A small file gains nothing by it, and a folder has many of them.
+    // Small files are not cached: they hash quickly, and there are many of them.
     if (sizeBytes > PIECE_SIZE_MIN) this.#remember(key, manifest);
     return treeSize === undefined ? manifest : { ...manifest, treeSize };
   }

@@ -35,7 +35,7 @@ export class ShareVersions {
   /** Copies that cannot be read now. */
   #unreadable: ReadonlySet<EarlierCopy> = new Set();
   #checking: Promise<EarlierCopy[]> | null = null;
-  /** Keys of contents that may have become the newest version: the trackers were asked for it, and their answer is not known. */
+  /** The keys of contents that were published without an answer, and so may have become the newest version. */
   readonly #publishing = new Set<string>();
   /** When versions were replaced from here, on the clock of performance.now(). */
   readonly #replacedAtMs = new Map<string, number>();
@@ -57,7 +57,7 @@ export class ShareVersions {
   note(file: FileRef, version: number, manifestHash: Uint8Array): void {
     const session = this.#owner.session;
     if (!session) return;
-    // What was removed is back, or an earlier version is the newest again, and it is here.
+    // A local copy has become current: its removed file or earlier version was restored.
     const copy = this.find(file, manifestHash);
     if (copy) this.#owner.becomeVersion(copy, session.token);
     const record = this.#owner.record(file);
@@ -72,7 +72,7 @@ export class ShareVersions {
     return (user !== undefined && this.#newer.get(keyOf(user, file))) || null;
   }
 
-  /** A version that is published from here takes the place of this one. */
+  /** Records that a version published from here replaces this one. */
   noteReplaced(before: ShareRecord): void {
     const nowMs = performance.now();
     for (const [key, atMs] of this.#replacedAtMs) if (nowMs - atMs > FETCH_MS_MAX) this.#replacedAtMs.delete(key);
@@ -86,7 +86,7 @@ export class ShareVersions {
     return atMs !== undefined && seenAtMs < atMs;
   }
 
-  /** What is shared under this name is the newest version, or nothing any more. */
+  /** Clears the record of a newer version, because the share is now current or has ended. */
   forget(userId: string, file: FileRef): void {
     this.#newer.delete(keyOf(userId, file));
   }
@@ -140,7 +140,7 @@ export class ShareVersions {
     const key = copyKey(this.#owner.session!.userId, share, share.manifestHash);
     this.#publishing.add(key);
     try {
-      // The disk may be busy for a while with the very file that was saved a moment ago.
+      // The flush may take a while, since the disk may still be writing the file that was just saved.
       if (!isNoted) await this.#store.surely(() => this.add(share, true));
       return await publish();
     } catch (error) {
@@ -153,8 +153,8 @@ export class ShareVersions {
 
   /**
    * Checks every copy. Those that are changed, deleted or expired are forgotten, and the trackers are told.
-   * @param nowMs Unix ms, by a clock that is surely not ahead.
-   * @returns those that have other inode numbers: only their content tells whether they are what they were.
+   * @param nowMs a lower bound on the current time, in Unix ms.
+   * @returns the copies whose inode changed. Only their content can show whether they are the same.
    */
   check(nowMs: number): Promise<EarlierCopy[]> {
     // Concurrent callers share one run, since every failed peer request triggers one.
@@ -188,7 +188,7 @@ export class ShareVersions {
     return fate === 'changed' || fate === 'absent' || nowMs - copy.addedAtMs > RETIRED_MS;
   }
 
-  /** For heartbeats: removed files of which nothing can be had from here now. */
+  /** For heartbeats: the removed files that this daemon cannot serve now. */
   shortfalls(): { group_id: string; file_name: string; pieces: number }[] {
     if (this.#unreadable.size === 0) return [];
     const copies = this.#own().filter((copy) => !this.#owner.record(copy));
@@ -215,7 +215,7 @@ export class ShareVersions {
     return copies.flatMap((copy) => this.find(copy, copy.manifestHash) ?? []);
   }
 
-  /** It lies there from now on, or is another file with the same content. */
+  /** Records a copy's new path, or the identity of another file with the same content. */
   moved(copy: EarlierCopy, path: string, identity: FileIdentity = copy): void {
     const { inode, sizeBytes, mtimeNs } = identity;
     this.#change(copy, { path, inode, sizeBytes, mtimeNs });
@@ -234,7 +234,7 @@ export class ShareVersions {
     this.#delete(this.#record(file, manifestHash));
   }
 
-  /** The user is no longer a member there. */
+  /** Called when the user has left the group. */
   dropGroup(groupId: string): void {
     for (const copy of this.#own()) if (copy.groupId === groupId) this.#delete(copy);
   }

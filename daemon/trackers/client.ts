@@ -36,14 +36,14 @@ export type CommandMethod = MethodsWith<{ request: RequestId }>;
 export type WatchMethod = Extract<keyof TrackerApi, `watch_${string}`>;
 export type ListMethod = MethodsWith<{ after: string | null; limit: number }>;
 export type ReadMethod = Exclude<keyof TrackerApi, CommandMethod | WatchMethod | ListMethod | 'register_client'>;
-/** Without what the client adds by itself. */
+/** A command's parameters, without those that the client adds. */
 export type CommandParams<M extends CommandMethod> = Omit<Params<TrackerApi, M>, 'request' | 'session'>;
 
 export interface CallSettings {
   /** From now to the answer; default COMMAND_MS_DEFAULT. */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
-  /** Instead of the session that is logged in here: the outbox speaks for sessions that have ended. */
+  /** Overrides the current session, because the outbox also sends for sessions that have ended. */
   readonly session?: string;
 }
 export interface CommandSettings extends CallSettings {
@@ -59,13 +59,13 @@ export interface TrackerClientOptions {
   readonly settings: SettingsStore;
   /** From the tracker info file: where the cluster started. */
   readonly addresses: readonly Address[];
-  /** A tracker answers, or none does any more. */
+  /** Called when a tracker connects, and with null when the connection is lost. */
   readonly onLink?: (link: TrackerLink | null) => void;
 }
 
 export class TrackerClient {
   readonly clock = new ClusterClock();
-  /** Tried as well: an invitation may know newer addresses than this daemon. */
+  /** Further addresses to try, since an invitation may have newer ones than this daemon. */
   hints: readonly Address[] = [];
   readonly identity: TlsIdentity;
   readonly #options: TrackerClientOptions;
@@ -97,13 +97,15 @@ export class TrackerClient {
     return link && { address: link.address, number: link.hello.number, clusterId: link.hello.cluster_id };
   }
 
-  /** This side's end of the connection to it, and the protocol version that both speak. */
+  /** The connection's local address and negotiated protocol version. */
   get link(): { local: Address; version: number } | null {
     const link = this.#connector.current;
     return link && { local: link.local, version: link.rpc.version };
   }
 
-  /** The machine has these addresses now: a connection from one that is gone will never say that it is dead. */
+  /**
+   * Called after a network change. A connection from a vanished address would never report an error, so it is dropped.
+   */
   onNetwork(hasHost: (host: string) => boolean): void {
     const link = this.#connector.current;
     if (link && !hasHost(link.local.host))
@@ -187,7 +189,7 @@ export class TrackerClient {
     return rows as RowsOf<Result<TrackerApi, M>>;
   }
 
-  /** The same page after page, for whoever needs little of each row: `rowsIn` and `columnsIn` read them. */
+  /** A listing page by page, for callers that need little of each row. Read the pages with `rowsIn` or `columnsIn`. */
   async *pages<M extends ListMethod>(
     method: M,
     params: ReadParams<M>,
@@ -202,8 +204,8 @@ export class TrackerClient {
     for (let coming: Promise<Result<TrackerApi, M>> | null = read(from); coming; ) {
       const page: Result<TrackerApi, M> & Page = await coming;
       coming = page.next === null ? null : read(page.next);
-      coming?.catch(() => {}); // told when it is waited for
-      if (coming) await untilSent(); // the tracker makes the next page while this one is worked on
+      coming?.catch(() => {}); // the error surfaces when it is awaited
+      if (coming) await untilSent(); // the tracker builds the next page while this one is processed
       yield page;
     }
   }
@@ -233,14 +235,14 @@ export class TrackerClient {
     }
   }
 
-  /** The cluster's members, as a tracker told: remembered over restarts, tried first. */
+  /** Stores the membership that a tracker reported. It survives restarts, and its addresses are tried first. */
   setMembers(members: readonly { number: number; address: Address }[]): void {
     // Repeated with each new stream. It is written only when it changed, so that a full disk does not matter.
     const isNews = JSON.stringify(members) !== JSON.stringify(this.#options.settings.get('members'));
     if (members.length > 0 && isNews) this.#options.settings.set('members', [...members]);
   }
 
-  /** The cluster's members as far as this daemon knows: as a tracker told last, else as the tracker info file began. */
+  /** The membership as last reported by a tracker, or else as in the tracker info file. */
   members(): readonly { number: number; address: Address }[] {
     const { settings, addresses } = this.#options;
     return settings.get('members') ?? addresses.map((address, index) => ({ number: index + 1, address }));
@@ -290,7 +292,7 @@ export class TrackerClient {
     }
   }
 
-  /** A call that may be repeated freely: nothing is ever unknown about it. */
+  /** An idempotent call, which is retried freely and never ends in OUTCOME_UNKNOWN. */
   #read<M extends ReadMethod | ListMethod | 'register_client'>(
     method: M,
     full: Params<TrackerApi, M>,

@@ -41,11 +41,11 @@ export class TrackerConnector {
   #running: Promise<void> | null = null;
   #link: TrackerLink | null = null;
   #lastError: MtError | null = null;
-  /** Tried last: it just failed us. */
+  /** The tracker that just failed, which is tried last. */
   #avoided: string | null = null;
-  /** Ends the time of the current link, for this reason. */
+  /** Drops the current link with this error. */
   #letGo: (why: MtError) => void = () => {};
-  /** Answers that are waited for, by link; streams do not count. */
+  /** The number of pending calls on each link, not counting streams. */
   readonly #awaited = new Map<TrackerLink, number>();
   /** Links that are draining: they get no new calls. */
   readonly #left = new Set<TrackerLink>();
@@ -133,7 +133,7 @@ export class TrackerConnector {
     else this.#closeLeft(link);
   }
 
-  /** Waits for an answer on this link; it is left when the tracker goes silent. */
+  /** Waits for an answer on this link, and drops the link if the tracker goes silent. */
   async answered<T>(link: TrackerLink, answer: Promise<T>): Promise<T> {
     this.#awaited.set(link, (this.#awaited.get(link) ?? 0) + 1);
     try {

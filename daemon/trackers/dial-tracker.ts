@@ -49,7 +49,7 @@ export async function dialTracker(address: Address, options: DialOptions): Promi
     key: identity.keyPem,
     cert: identity.certPem,
     minVersion: 'TLSv1.3',
-    // The chain is checked by key below: names and authorities of the web mean nothing here.
+    // The chain is verified by key below. Host names and web certificate authorities do not apply.
     rejectUnauthorized: false,
   });
   const abort = () => socket.destroy();
@@ -85,8 +85,9 @@ export async function dialTracker(address: Address, options: DialOptions): Promi
 }
 
 /**
- * Binds this end before it connects, which lets others be dialled from the same port (daemon/peer/nat/traversal.ts, punch). The system picks a
- * free one, but where a name may mean IPv4 or IPv6 the port must be named: one of the range for such (RFC 6335 §6).
+ * Binds the local end before connecting, so that hole punching can dial from the same port (peer/nat/traversal.ts). The
+ * system picks a free port, except for a host name, which may be IPv4 or IPv6. Its port must be explicit, and comes
+ * from the dynamic range (RFC 6335 §6).
  */
 function sharedPort(host: string): { localAddress: string } | { localPort: number } {
   if (isIP(host) === 0) return { localPort: randomInt(49_152, 65_536) };

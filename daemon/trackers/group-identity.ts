@@ -7,8 +7,8 @@ import type { CallSettings, TrackerClient } from './client.ts';
 const BEHIND_ALL = '~';
 
 /**
- * When the group was made, in Unix ms; null: trackers of an earlier release do not tell.
- * @throws MtError NO_SUCH_GROUP, NOT_MEMBER; or as the trackers cannot be asked.
+ * The group's creation time in Unix ms, or null if the trackers are too old to report it.
+ * @throws MtError NO_SUCH_GROUP, NOT_MEMBER; or the error of the tracker call.
  */
 export async function groupMadeAt(
   client: Pick<TrackerClient, 'pages'>,
@@ -41,7 +41,7 @@ export async function isForAnother(
   return madeAt !== null && isAnother(madeAt, await groupMadeAt(client, groupId, wait));
 }
 
-/** @param how to let it go on for the group of today. */
+/** @param how tells the user how to continue with the new group. */
 export function anotherGroup(groupId: string, how: string): MtError {
   return new MtError('NO_SUCH_GROUP', `The group ${groupId} has ended, and another one has its name now`, how);
 }

@@ -6,7 +6,7 @@ import { TREE_PROTOCOL_MIN } from '../../codec/limits.ts';
 import type { Params } from '../../codec/rpc.ts';
 import { type TrackerApi, trackerApi } from '../../codec/tracker-rpc.ts';
 
-/** Parameters of a read without what the client adds by itself. */
+/** A read's parameters, without those that the client adds. */
 export type ReadParams<M extends keyof TrackerApi> = Omit<
   Params<TrackerApi, M>,
   'session' | 'after' | 'limit' | 'columns'
@@ -19,8 +19,8 @@ export type RowsOf<R> = { [K in keyof R]: R[K] extends readonly unknown[] ? R[K]
 >];
 
 /**
- * The parameters of a read, as a tracker takes them: a long listing is asked for in columns.
- * @param version of the protocol. Trackers of release 0.1.0 (1) know rows only, and refuse what they do not know.
+ * Adapts a read's parameters to the tracker's protocol version: long listings are requested in columns.
+ * @param version trackers of release 0.1.0 (version 1) have only rows, and reject unknown fields.
  */
 export function withShape<P extends object>(method: keyof typeof trackerApi, params: P, version: number): P {
   if (method === 'list_versions' && version < TREE_PROTOCOL_MIN) {

@@ -8,7 +8,7 @@ const ASK_AFTER_MS = 500;
 /** A tracker that works on a command, or waits for a quorum, answers a ping at once. */
 const ANSWER_MS_MAX = 800;
 
-/** @param onSilent called when nothing comes from the tracker any more, while its answer is waited for. */
+/** @param onSilent called if the tracker stops responding while its answer is pending. */
 export async function whileAlive<T>(
   { rpc }: TrackerLink,
   answer: Promise<T>,

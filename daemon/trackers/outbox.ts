@@ -27,15 +27,17 @@ export type Delivery = { readonly result: unknown } | { readonly error: MtError 
 export interface OutboxPayload {
   readonly manifest: Uint8Array<ArrayBuffer>;
   readonly manifestHash: Uint8Array<ArrayBuffer>;
-  /** Of the group that is meant; not always known. */
+  /** The creation time of the intended group, if known. */
   readonly groupMadeAt: number | null | undefined;
 }
 
 /** Declared here, implemented by the share registry. */
 export interface OutboxOwner {
-  /** The manifest or the hash that this command carries; null when the share is gone and nothing is to be said any more. */
+  /** The manifest or hash that this command carries; null if the share is gone and the command is obsolete. */
   payload(row: OutboxRow): OutboxPayload | null;
-  /** Called within the transaction that takes the row away. @param isAwaited its caller is still there, and hears the answer. */
+  /**
+   * Called inside the transaction that deletes the row. @param isAwaited its caller is still waiting for the answer.
+   */
   delivered(row: OutboxRow, delivery: Delivery, isAwaited: boolean): void;
   /** Whether the share that this command ended exists again, so that the command is obsolete. */
   isBack(row: OutboxRow): boolean;
@@ -64,8 +66,8 @@ export interface OutboxParts {
 export class Outbox {
   readonly #parts: OutboxParts;
   /**
-   * Rows that may have reached a tracker. Only a caller's deadline asks, so it need not outlive this process: what the last one
-   * left behind has no caller any more.
+   * Rows that may have reached a tracker. Only a waiting caller needs this, so it is not persisted: an earlier
+   * process's rows have no caller.
    */
   readonly #sent = new Set<number>();
   readonly #waiters = new Map<number, Waiter>();
@@ -150,7 +152,7 @@ export class Outbox {
     this.kick();
   }
 
-  /** Delivers what waits, if that is not under way. */
+  /** Starts delivering pending commands, unless that is running. */
   kick(): void {
     if (this.#running || !this.#owner || this.#closing.signal.aborted) return;
     this.#running = this.#run().finally(() => {
@@ -223,13 +225,14 @@ export class Outbox {
         this.#parts.settings.delete('outbox_client');
         return null;
       }
-      // Trackers that do not know this command list no earlier versions or removed files: there is nothing to tell them.
+      // Trackers without this command list no earlier versions or removed files, so it is unnecessary there.
       const isNeedless = row.method === 'drop_copy' && isMtError(error, 'PROTOCOL_VERSION') && this.#sent.has(row.seq);
-      // A share that the trackers have no room for is taken back. The others stand here already, and are told when there is some.
+      // If the trackers' disks are full, a new share is withdrawn. Other commands have already taken effect here, and
+      // are retried.
       const isLater = isMtError(error, 'DISK_FULL') && row.method !== 'share_file';
       if (isNeedless || !(isLater || isUndelivered(error))) return { error };
       this.#lastError = isMtError(error, 'OUTCOME_UNKNOWN', 'CLOSED', 'CANCELLED') ? null : error;
-      // These say that no tracker took it in this attempt; an earlier one may have.
+      // These errors mean that no tracker accepted this attempt, though an earlier one may have succeeded.
       if (isMtError(error, 'NO_QUORUM', 'TRACKER_UNREACHABLE', 'DISK_FULL') && !wasSent) this.#sent.delete(row.seq);
       return null;
     }
@@ -276,7 +279,7 @@ export class Outbox {
     return made;
   }
 
-  /** @returns false when the daemon's own disk has no room to note it: delivered again, the trackers answer the same. */
+  /** @returns false if the local disk is too full to record the answer. A redelivery gets the same answer. */
   #finish(seq: number, delivery: Delivery): boolean {
     const { db, store } = this.#parts;
     const row = store.get(seq);

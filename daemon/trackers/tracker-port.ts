@@ -10,7 +10,7 @@ import type { CallSettings, TrackerClient } from './client.ts';
 const AGAIN_MS = 1_000;
 
 /**
- * The trackers as the data plane calls them, through this client.
+ * Builds the data plane's view of the trackers.
  * @param isOpen whether others can dial this daemon, so that it needs no hole punching.
  */
 export function makeTrackerPort(client: TrackerClient, log: Logger, isOpen = () => false): TrackerPort {
@@ -66,7 +66,7 @@ export function makeTrackerPort(client: TrackerClient, log: Logger, isOpen = () 
             return onEvent({ index: 0, reset: false, up: [], down: [], removed: true });
           }
         }
-        // The user has logged in anew, say: then it goes on under the new session.
+        // For example, the user logged in again. The watch continues under the new session.
         await sleep(AGAIN_MS, null, { signal, ref: false }).catch(() => {});
       }
     },
@@ -88,7 +88,7 @@ export async function hasVersion(
   return versions.some((version) => version.size === size && Buffer.compare(version.sha1, sha1) === 0);
 }
 
-/** A tracker of an earlier version knows no versions: it is told of one only when that matters. */
+/** The version is sent only when it is set, because older trackers do not know the field. */
 function ofVersion({ version, manifestHash, ...file }: VersionRef) {
   if (manifestHash) return { ...ofFile(file), manifest_hash: Uint8Array.from(manifestHash) };
   return { ...ofFile(file), ...(version !== undefined && { version }) };

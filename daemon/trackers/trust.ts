@@ -20,7 +20,7 @@ export class ClusterTrust {
     this.#named = namedFingerprints;
     this.#trustFirstUse = trustFirstUse;
     this.#keys = this.#load();
-    // Another cluster than before: its trackers are where the file says.
+    // This is a different cluster, so the stored membership no longer applies.
     if (this.#keys.length === 0) settings.delete('members');
   }
 
@@ -75,7 +75,7 @@ export class ClusterTrust {
   #load(): readonly KeyObject[] {
     const known = (this.#settings.get('cluster_keys') ?? []).map(({ pem }) => createPublicKey(pem));
     const before = this.#settings.get('cluster_named') ?? [];
-    // A key that was taken out of the file may have been stolen, and what it vouched for with it.
+    // A key that was removed from the file may have been stolen, so the keys that it vouched for are dropped too.
     const isKept = before.length > 0 && before.every((named) => this.#named.includes(named));
     const isSameCluster = this.#named.length === 0 || isKept;
     return isSameCluster ? known : known.filter((key) => this.#named.includes(fingerprintOf(key)));

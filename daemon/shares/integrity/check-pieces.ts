@@ -5,7 +5,7 @@ import type { HashSource } from '../../disk/hash.ts';
 import type { HashPool } from '../../disk/hash-pool.ts';
 import type { PieceFile } from '../../disk/piece-file.ts';
 
-/** Read and hashed between two pauses. */
+/** The bytes read and hashed between two throttling pauses. */
 const PART_SIZE = 256 * 1024;
 const SHA1_SIZE = 20;
 /** The two hashes of one piece of a manifest. */
@@ -46,7 +46,7 @@ export class PieceChecker {
   }
 }
 
-/** An open share, as something to be read and hashed. */
+/** Adapts an open share to a HashSource. */
 export function sourceOf(file: PieceFile): HashSource {
   return {
     read: (view, _at, size, position) =>
@@ -57,7 +57,7 @@ export function sourceOf(file: PieceFile): HashSource {
   };
 }
 
-/** False when the file is shorter, or the disk cannot give it back. */
+/** Returns false if the file ends early or cannot be read. */
 async function readAll(
   source: HashSource,
   memory: SharedArrayBuffer,

@@ -21,7 +21,7 @@ import type { PieceChecker } from './check-pieces.ts';
 import { nearbyFiles } from './nearby-files.ts';
 import { type Candidate, isSameFileMoved, isSearchDue, likeliest, type SearchState } from './search-plan.ts';
 
-/** Directories whose files have the right names and sizes: two are rare. */
+/** The most candidate directories with matching names and sizes. Even two are rare. */
 const TREES_MAX = 4;
 /** The size of the cache of candidates that did not match. */
 const OTHERS_MAX = 10_000;
@@ -62,7 +62,7 @@ export class Finder {
   async consider(record: ShareRecord, problem: 'missing' | 'changed', nowMs: number): Promise<void> {
     const key = keyOf(record.userId, record);
     const state = this.#searches.get(key);
-    // With thousands of lost files, its turn may come after the next one would be due.
+    // With thousands of missing files, a search may still be queued when the next one is due.
     if (this.#waiting.has(key)) return;
     const isNews = state !== undefined && state.problem !== problem;
     if (!isNews && !isSearchDue(state, nowMs)) return;
@@ -76,7 +76,7 @@ export class Finder {
     await this.#work;
   }
 
-  /** An earlier version, or a removed file, has another inode number: with the same content it is served again. */
+  /** Rehashes an earlier copy whose inode changed, and serves it again if its content is the same. */
   async considerCopy(copy: EarlierCopy): Promise<void> {
     if (copy.tree || this.#considered.has(copy)) return;
     this.#considered.add(copy);
@@ -145,7 +145,7 @@ export class Finder {
     yield* nearbyFiles(path);
   }
 
-  /** Among directories, nearest first: one of the same name before others. */
+  /** Searches these directories, nearest first, but prefers those with the share's name. */
   async #searchTree(record: ShareRecord, directories: readonly string[]): Promise<void> {
     const name = basename(record.path);
     const isNamesake = (path: string) => Number(basename(path) === name);
@@ -187,7 +187,7 @@ export class Finder {
       await source.close();
       await root.close();
     }
-    if (await findChangedFile(path, index)) return false; // written to meanwhile: the next search tells
+    if (await findChangedFile(path, index)) return false; // modified meanwhile: the next search decides
     this.forget(record);
     shares.relocate(record, path, { inode: root.inode, sizeBytes: record.sizeBytes, mtimeNs: 0n }, likely.tree);
     log.info({ file: record.fileName, path }, 'the content of a shared directory was found again');
@@ -207,7 +207,7 @@ export class Finder {
       if (!sameFile(identityOf(await handle.stat({ bigint: true })), identity)) return false;
       const isRight = await this.#compare(handle, decodeManifest(encoded), record);
       const after = await candidateAt(path);
-      if (!after || !sameFile(after.identity, identity)) return false; // written to meanwhile: the next search tells
+      if (!after || !sameFile(after.identity, identity)) return false; // modified meanwhile: the next search decides
       if (this.#others.size >= OTHERS_MAX) this.#others.clear();
       if (!isRight) this.#others.set(path, identity);
       return isRight;
@@ -235,7 +235,7 @@ async function candidateAt(path: string): Promise<Candidate | null> {
   return stats?.isFile() ? { path, name: basename(path), isDirectory: false, identity: identityOf(stats) } : null;
 }
 
-/** The very file, or directory with all of its files, under another name. */
+/** Whether the candidate is the same file, or the same directory with all its files, under another name. */
 async function isMoved({ path, isDirectory, identity }: Candidate, record: ShareRecord): Promise<boolean> {
   if (isDirectory !== Boolean(record.tree) || path === record.path) return false;
   if (!isDirectory) return isSameFileMoved(identity, record);

@@ -91,7 +91,7 @@ export class InPlaceWriter {
     const found = await readOrEmpty(opened.handle, bytes.length, position);
     if (found.equals(bytes)) return;
     this.copies.add(await saveDamagedCopy(opened, this.#record.path, { position, bytes: found }));
-    await requireSame(opened); // reading took a while
+    await requireSame(opened); // it may have been edited during the read
     try {
       for (let done = 0; done < bytes.length; ) {
         const { bytesWritten } = await opened.handle.write(bytes, done, bytes.length - done, position + done);

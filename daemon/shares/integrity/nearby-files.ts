@@ -52,7 +52,7 @@ async function* below(root: string, seen: Set<string>, budget: { entries: number
   }
 }
 
-/** The directory itself, or what is left above it when it was moved too. */
+/** The directory itself or, if it is gone too, its nearest existing ancestor. */
 async function nearestDirectory(path: string): Promise<string> {
   for (let at = path; ; at = dirname(at)) {
     const stats = await lstat(at).catch(() => null);

@@ -19,7 +19,7 @@ const CHECK_TIME_FRACTION = 1 / 20;
 export interface PeriodicCheckParts {
   readonly shares: Shares;
   readonly finder: Finder;
-  /** Unix ms that have surely passed. */
+  /** A lower bound on the current time, in Unix ms. */
   readonly nowMs: () => number;
   readonly log: Logger;
 }

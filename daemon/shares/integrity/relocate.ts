@@ -11,7 +11,7 @@ import { openUpload, type UploadSource } from '../upload-source.ts';
 
 export interface RelocateRequest {
   readonly file: FileRef;
-  /** Absolute, as the user means it. */
+  /** Absolute, with links unresolved. */
   readonly path: string;
   /** The version that a folder has or had under that name. */
   readonly inFolder?: LocalVersion | undefined;

@@ -34,7 +34,7 @@ export interface RepairerParts {
 
 interface Attempts {
   failed: number;
-  /** On the clock of performance.now(). */
+  /** By performance.now(). */
   nextAtMs: number;
 }
 
@@ -58,7 +58,7 @@ export class Repairer {
     return this.#running.size;
   }
 
-  /** Starts what is due. */
+  /** Starts the repairs that are due. */
   kick(): void {
     const { shares } = this.#parts;
     for (const record of damagedAmong(shares.records())) {
@@ -124,7 +124,7 @@ export class Repairer {
     const place = join(await realpath(directory), `repair-${++this.#number}`);
     const paths = { partPath: `${place}.part`, mapPath: `${place}.map` };
     const remove = () => Promise.all(Object.values(paths).map((path) => rm(path, { force: true })));
-    await remove(); // of a run that was killed
+    await remove(); // left by a run that was killed
     try {
       const pieces = [...corrupt.pieces()];
       const fetched = await dataPlane.fetchPieces({
@@ -180,7 +180,7 @@ export class Repairer {
   /** Verifies the written pieces. */
   async #noteRepaired(record: ShareRecord, manifest: Manifest, pieces: readonly number[]): Promise<number> {
     const { shares, checker } = this.#parts;
-    // The writing has changed times.
+    // The writes changed the file's times, so use the updated record.
     const content = { manifest, manifestHash: record.manifestHash };
     const file = await PieceFile.openShare(record.path, content, shares.record(record) ?? record);
     if (!file) throw editedMeanwhile(record.path);

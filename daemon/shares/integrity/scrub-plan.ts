@@ -18,9 +18,9 @@ export interface ScrubSettings {
 }
 
 export interface Scrubbable {
-  /** Unix ms of the last whole round; 0: never. */
+  /** When the last complete scrub ended, in Unix ms; 0 if never. */
   readonly scrubbedAtMs: number;
-  /** Not 0: a round is under way, and goes on there. */
+  /** The piece at which an unfinished scrub resumes; 0 if there is none. */
   readonly scrubNext: number;
 }
 
@@ -47,7 +47,7 @@ export function nextToScrub<T extends Scrubbable>(
 export function rateNow({ bytesPerS }: ScrubSettings, movingBytesPerS: number): number {
   const most = bytesPerS === 0 ? Number.POSITIVE_INFINITY : bytesPerS;
   if (movingBytesPerS <= QUIET_BYTES_PER_S) return most;
-  // Without a limit of its own, it takes a part of what the transfers take.
+  // Without a configured limit, the scrub takes a fraction of the transfers' rate.
   const base = bytesPerS === 0 ? movingBytesPerS : bytesPerS;
   return Math.min(most, Math.max(RATE_MIN, base / YIELD_DIVISOR));
 }
@@ -63,7 +63,7 @@ export class Pacer {
     const paid = isFree ? this.#debtBytes : ((nowMs - this.#paidAtMs) * bytesPerS) / 1000;
     this.#debtBytes = Math.max(0, this.#debtBytes - paid);
     this.#paidAtMs = nowMs;
-    // Not longer: the rate may be another by then.
+    // Capped, because the rate may change meanwhile.
     return Math.min(WAIT_MS_MAX, (this.#debtBytes / bytesPerS) * 1000);
   }
 

@@ -34,7 +34,7 @@ const AHEAD_MAX = 1_000;
 export interface ScrubberParts {
   readonly shares: Shares;
   readonly checker: PieceChecker;
-  /** Content that moves now, both ways, in bytes a second. */
+  /** The current transfer rate in both directions, in bytes per second. */
   readonly movingBytesPerS: () => number;
   /** Called when a background scrub finds corrupt pieces. */
   readonly onCorrupt: () => void;
@@ -56,9 +56,9 @@ export class Scrubber {
   readonly #pacer = new Pacer();
   /** Shares that could not be read, and when they may be tried again; on the clock of performance.now(). */
   readonly #retryAtMs = new Map<string, number>();
-  /** What is to be read next, the first of them last. */
+  /** The shares to scrub next, in reverse order. */
   #ahead: ShareRecord[] = [];
-  /** Nothing is due before, on the clock of performance.now(), unless somebody asks. */
+  /** Nothing is due before this time (performance.now()), unless a user requests a scrub. */
   #idleUntilMs = 0;
   readonly #loop: Promise<void>;
   #settings: ScrubSettings;
@@ -82,7 +82,7 @@ export class Scrubber {
     return this.#running;
   }
 
-  /** Shares whose user asked for them and that are not read yet. */
+  /** The number of pending scrubs that a user requested. */
   get asked(): number {
     return this.#asked.size;
   }
@@ -109,7 +109,7 @@ export class Scrubber {
   ): Promise<{ pieces: number; corrupt: number }> {
     const { shares } = this.#parts;
     const pace = () => signal.throwIfAborted();
-    const onCorrupt = () => {}; // its repair begins when all of it is known
+    const onCorrupt = () => {}; // the repair starts once the whole file is checked
     for (let from: number | null = 0; from !== null; ) {
       const record = shares.record(file);
       if (!record) throw notSharedHere(file);
@@ -118,7 +118,7 @@ export class Scrubber {
       if (from === null || !now) continue;
       const problem = await shares.look(now);
       if (problem) throw lostError(now, problem);
-      // A repair writes to it just now.
+      // A repair is writing to it.
       await sleep(HELD_MS, null, { signal, ref: false });
     }
     const now = shares.record(file);
@@ -176,7 +176,7 @@ export class Scrubber {
   #next(nowMs: number): ShareRecord | null {
     const { shares } = this.#parts;
     for (let chosen = this.#ahead.pop(); chosen; chosen = this.#ahead.pop()) {
-      // Read on request, lost or ended meanwhile.
+      // It may have been scrubbed on request, gone missing or been unshared meanwhile.
       const record = shares.record(chosen);
       if (record && this.#mayRead(record, nowMs)) return record;
     }
@@ -211,7 +211,7 @@ export class Scrubber {
     await this.#round(record, { pace, from: record.scrubNext, onProgress, onCorrupt: this.#parts.onCorrupt });
   }
 
-  /** @returns null: all of it was read; else the piece before which the file was gone, or not the one that was shared. */
+  /** @returns null if the whole file was read, otherwise the piece at which it turned out to be missing or changed. */
   async #round(record: ShareRecord, { pace, from, onProgress, onCorrupt }: RoundOptions): Promise<number | null> {
     const { shares, checker } = this.#parts;
     const encoded = shares.manifestOf(record);
@@ -227,7 +227,7 @@ export class Scrubber {
         const isRight = await this.#check(record, () => checker.isRight(source, manifest, piece, pace));
         this.bytesRead += Math.min(manifest.pieceSize, manifest.size - piece * manifest.pieceSize);
         if (isRight === null || !(await this.#note(record, file, piece, isRight, onCorrupt))) {
-          // Written to, by its user or by a repair: if it is whole, the round goes on here.
+          // Its user or a repair wrote to it. If it proves intact, the scrub resumes here.
           shares.change(record, { scrubNext: piece });
           return piece;
         }

@@ -4,7 +4,7 @@ import type { FileIdentity } from '../../system/file-identity.ts';
 /** Searches repeat with a growing interval: a move across file systems takes time, and a disk may return. */
 const SEARCH_MS_MIN = 5_000;
 const SEARCH_MS_MAX = 15 * 60_000;
-/** Files of the right size whose content is looked at in one search. */
+/** The most files of the right size that one search reads. */
 export const CANDIDATES_MAX = 8;
 
 export interface Candidate {
@@ -17,7 +17,7 @@ export interface Candidate {
 export interface SearchState {
   readonly attempts: number;
   readonly lastAtMs: number;
-  /** What was wrong with it then. Missing, and now changed: something was put in its place. */
+  /** The problem at the last search. A change from `missing` to `changed` means that a new file took its path. */
   readonly problem?: 'missing' | 'changed';
 }
 

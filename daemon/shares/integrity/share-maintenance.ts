@@ -23,7 +23,7 @@ export interface ShareMaintenanceParts {
   /** Where pieces are stored while a file is repaired. */
   readonly directory: string;
   readonly settings: ScrubSettings;
-  /** Unix ms that have surely passed. */
+  /** A lower bound on the current time, in Unix ms. */
   readonly nowMs: () => number;
   readonly log: Logger;
 }
