@@ -17,7 +17,7 @@ export class Supervisor {
   #note: string | undefined;
   #onCommit: (elapsedMs: number) => void = () => {};
 
-  /** @param config its `onFatal` is told of what cannot be mended. */
+  /** @param config its `onFatal` is told of what cannot be repaired. */
   constructor(config: TrackerConfig) {
     this.#config = config;
   }

@@ -151,3 +151,7 @@ export function toMtError(error: unknown): MtError {
     },
   );
 }
+
+export function notLoggedIn(): MtError {
+  return new MtError('NOT_LOGGED_IN', 'You are not logged in', 'Log in with: mt login <user_id>');
+}

@@ -7,7 +7,7 @@
 //     ◀─▶ bitfield, have, getting, want, ping, pong             news, both ways
 //     ◀── offer, block, withdraw, alive
 //     accept, decline, got, cancel, ticket ──▶                  ticket: a fresh one before the old runs out
-//     describe, parts ──▶   ◀── outline, block                  of a piece whose older version the dialler has: codec/outline.ts
+//     describe, parts ──▶   ◀── outline, block                  of a piece whose older version the dialler has: codec/chunk-signatures.ts
 //     fetch {number, ticket, outline} ──▶                       on a link for small files: one of them. Its number stands for the piece's
 //                ◀── attributes, reuse and blocks, or refetch    reuse: what of it lies in the older copy that was outlined
 //     batch {number, ticket, hashes, wanted} ──▶                on a link for small files: many of them (codec/batch.ts)
@@ -24,13 +24,13 @@
 import * as v from 'valibot';
 import { HASH_SIZE } from './batch.ts';
 import { decodeCbor, encodeCbor } from './cbor.ts';
+import { REUSED_MAX, SIGNATURES_SIZE_MAX } from './chunk-signatures.ts';
 import { errorWireSchema, MtError } from './errors.ts';
 import { encodeFrame, encodeFrameHeader, FRAME_PRELUDE_SIZE } from './frames.ts';
 import { versionRangeSchema } from './hello.ts';
 import { countSchema, fileNameSchema, idSchema, tokenSchema } from './ids.ts';
 import { lenient } from './lenient.ts';
 import { BLOCK_SIZE, PEER_PAYLOAD_BYTES_MAX, PIECE_COUNT_MAX } from './limits.ts';
-import { OUTLINE_BYTES_MAX, REUSED_MAX } from './outline.ts';
 import { decodePlain, encodePlainInto, type Plain, plainSizeMax } from './plain-cbor.ts';
 import { TICKET_BYTES_MAX } from './ticket.ts';
 import { BATCH_ITEMS_MAX } from './tree-rpc.ts';
@@ -89,9 +89,9 @@ export type Welcome = v.InferOutput<typeof welcomeSchema>;
 
 const piece = v.pipe(v.number(), v.safeInteger(), v.minValue(0), v.maxValue(PIECE_COUNT_MAX - 1));
 const pieces = v.pipe(v.array(piece), v.minLength(1), v.maxLength(PIECE_COUNT_MAX));
-const outlineBytes = v.pipe(
+const signaturesSchema = v.pipe(
   byteString,
-  v.check((bytes) => bytes.length <= OUTLINE_BYTES_MAX, 'an outline'),
+  v.check((bytes) => bytes.length <= SIGNATURES_SIZE_MAX, 'an outline'),
 );
 /** Of one piece; as many as fit the largest payload. */
 const PARTS_MAX = 512;
@@ -124,9 +124,9 @@ const payloads = {
   withdraw: v.tuple([piece]),
   alive: v.tuple([]),
   describe: v.tuple([piece]),
-  outline: v.tuple([piece, outlineBytes]),
+  outline: v.tuple([piece, signaturesSchema]),
   parts: v.tuple([piece, v.pipe(v.array(part), v.minLength(1), v.maxLength(PARTS_MAX))]),
-  fetch: v.tuple([piece, ticketBytes, outlineBytes, countSchema]),
+  fetch: v.tuple([piece, ticketBytes, signaturesSchema, countSchema]),
   reuse: v.tuple([piece, v.pipe(v.array(reused), v.minLength(1), v.maxLength(REUSED_MAX))]),
   refetch: v.tuple([piece]),
   batch: v.tuple([piece, ticketBytes, batchHashes, bitfieldBytes]),
@@ -134,9 +134,9 @@ const payloads = {
 } as const;
 export type PeerFrameType = keyof typeof payloads;
 
-const NEWS = ['ping', 'pong', 'bitfield', 'have', 'getting', 'want'] as const;
+const NOTIFICATIONS = ['ping', 'pong', 'bitfield', 'have', 'getting', 'want'] as const;
 const FROM_DIALLER: ReadonlySet<string> = new Set([
-  ...NEWS,
+  ...NOTIFICATIONS,
   'ticket',
   'accept',
   'decline',
@@ -148,7 +148,7 @@ const FROM_DIALLER: ReadonlySet<string> = new Set([
   'batch',
 ]);
 const FROM_ACCEPTOR: ReadonlySet<string> = new Set([
-  ...NEWS,
+  ...NOTIFICATIONS,
   'refused',
   'offer',
   'withdraw',
@@ -185,9 +185,9 @@ export function peerPayloadMax(type: string, from: 'dialler' | 'acceptor', hello
   if (type === 'block') return BLOCK_HEADER_SIZE + BLOCK_SIZE;
   if (type === 'refused') return REFUSED_BYTES_MAX;
   if (type === 'ticket') return TICKET_BYTES_MAX + SHORT_BYTES_MAX;
-  if (type === 'fetch') return TICKET_BYTES_MAX + OUTLINE_BYTES_MAX + SHORT_BYTES_MAX;
+  if (type === 'fetch') return TICKET_BYTES_MAX + SIGNATURES_SIZE_MAX + SHORT_BYTES_MAX;
   if (type === 'batch') return TICKET_BYTES_MAX + BATCH_HASHES_BYTES_MAX + BATCH_ITEMS_MAX / 8 + SHORT_BYTES_MAX;
-  if (type === 'outline' || type === 'parts' || type === 'reuse') return OUTLINE_BYTES_MAX + SHORT_BYTES_MAX;
+  if (type === 'outline' || type === 'parts' || type === 'reuse') return SIGNATURES_SIZE_MAX + SHORT_BYTES_MAX;
   return LONG.has(type) ? PEER_PAYLOAD_BYTES_MAX : SHORT_BYTES_MAX;
 }
 

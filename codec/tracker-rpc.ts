@@ -21,7 +21,7 @@ import { MANIFEST_BYTES_MAX, PAGE_ITEMS_MAX, PARTIALS_MAX, PIECE_COUNT_MAX, SHOR
 import { loggedCommands, methodsOf, nothing, ofFile, ofGroup } from './logged-commands.ts';
 import { callSchema, meetingSchema, peerSchema, reachSchema, seederSchema } from './reach.ts';
 import type { Api } from './rpc.ts';
-import { newsMethods, ofVersion } from './tracker-news.ts';
+import { eventMethods, ofVersion } from './tracker-events.ts';
 import { commitEntries, commitResultSchema, treeReads } from './tree-rpc.ts';
 
 /** What each side says of itself. A tracker that has not joined a cluster yet has no cluster id. */
@@ -312,7 +312,7 @@ export const trackerApi = {
   /** The daemon stops as planned: offline at once, and not when its lease has run out. Of an earlier presence: nothing happens. */
   goodbye: { params: v.strictObject({ session: tokenSchema, epoch: countSchema }), result: nothing },
 
-  ...newsMethods,
+  ...eventMethods,
 
   tracker_status: { params: nothing, result: trackerStatusSchema },
 

@@ -20,7 +20,7 @@ import { Modes } from './folder/modes.ts';
 import { FolderScrubber } from './folder/scrubber.ts';
 import type { DaemonArguments } from './process/arguments.ts';
 import { loadIdentity, openDataDir } from './process/data-dir.ts';
-import { findPlace } from './session/reachability.ts';
+import { trackReachability } from './session/reachability.ts';
 import { Session } from './session/session.ts';
 import { PieceChecker } from './shares/integrity/check-pieces.ts';
 import { ShareMaintenance } from './shares/integrity/share-maintenance.ts';
@@ -118,7 +118,7 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
     });
     closers.push(() => dataPlane.close());
     closers.push(() => folders.close());
-    const place = findPlace({ args, listenPort, client, log, onNews: () => session.beatSoon() }, closers);
+    const place = trackReachability({ args, listenPort, client, log, onChange: () => session.beatSoon() }, closers);
     const session: Session = new Session({
       ...{ ...place, db, settings, client, shares, outbox, dataPlane, lostVersions, log },
       folders,

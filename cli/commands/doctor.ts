@@ -15,7 +15,7 @@ const TEXT_COLUMN = 23;
 const LEVEL_COLUMNS = 9;
 
 export default class Doctor extends BaseCommand {
-  static override description = `Checks everything that sharing needs, and says how to mend what is broken.
+  static override description = `Checks everything that sharing needs, and says how to fix what is broken.
 
 It looks at the daemon, your login, the trackers, the clocks, the port that other members use, disk space, open files, keys, shares and folders. A warning means that everything still works. If something is broken, the exit number is that of the first broken thing.`;
   static override examples = ['mt doctor', 'mt doctor --json'];

@@ -1,4 +1,4 @@
-// The checks of `mt doctor`, one function each. A check changes nothing; it says what is wrong and how to mend it. They run on the
+// The checks of `mt doctor`, one function each. A check changes nothing; it says what is wrong and how to fix it. They run on the
 // daemon's own computer. A tracker is asked about things that only another computer can see.
 import { createSocket } from 'node:dgram';
 import { statfsSync, statSync } from 'node:fs';

@@ -90,14 +90,14 @@ export const CLIENTS_PER_ADDRESS = { burst: 4_096, perSecond: 4 } as const;
 /** Streams of news: one a daemon and one a download, at some 5 KB each. Each is asked for every piece of news that concerns it. */
 export const STREAMS = { total: 65_536, perAddress: 16_384 } as const;
 /** News that wait for one stream, and so what one command makes them name; beyond it the daemon looks for itself. Four frames. */
-export const NEWS_ROWS_MAX = 4_000;
+export const EVENT_ROWS_MAX = 4_000;
 /** Of telling streams their news, in one turn of the event loop. */
 export const DELIVERY_MS_MAX = 5;
 /** Reports of banned sources that a tracker writes down: a download from a crowd of liars, then one in a minute. */
 export const REPORTS_PER_USER = { burst: 30, perSecond: 1 / 60 } as const;
 /** Sharers that one user's daemons ask to be called by: each file of somebody behind a router needs a call, and a keeper fetches thousands. */
 export const CALLS_PER_USER = { burst: 1_000, perSecond: 50 } as const;
-/** `mt doctor` asks to be dialled; somebody who mends a firewall asks a few times in a row. */
+/** `mt doctor` asks to be dialled; somebody who fixes a firewall asks a few times in a row. */
 export const DIAL_BACKS_PER_ADDRESS = { burst: 10, perSecond: 0.2 } as const;
 
 /** Re-dialling another tracker. */

@@ -3,7 +3,7 @@ import type { FileRef } from '../../codec/ids.ts';
 import type { Folders } from '../folder/folders.ts';
 import type { Modes } from '../folder/modes.ts';
 import type { FolderScrubber } from '../folder/scrubber.ts';
-import type { Place } from '../session/reachability.ts';
+import type { Reachability } from '../session/reachability.ts';
 import type { Session } from '../session/session.ts';
 import type { ShareMaintenance } from '../shares/integrity/share-maintenance.ts';
 import type { Shares } from '../shares/registry.ts';
@@ -27,7 +27,7 @@ export interface ControlContext {
   readonly outbox: Outbox;
   readonly dataPlane: DataPlane;
   readonly settings: SettingsStore;
-  readonly about: Place & {
+  readonly about: Reachability & {
     readonly version: string;
     readonly dataDir: string;
     readonly socket: string;

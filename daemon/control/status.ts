@@ -4,7 +4,6 @@ import { isMtError } from '../../codec/errors.ts';
 import { formatAddress } from '../../codec/ids.ts';
 import type { Handlers } from '../../codec/rpc.ts';
 import type { TrackerStatus } from '../../codec/tracker-rpc.ts';
-import type { PortMapping } from '../peer/nat/port-mapping.ts';
 import { OnlyHere } from '../shares/copies.ts';
 import { COMMAND_MS_DEFAULT } from '../trackers/client.ts';
 import { type ControlContext, waitOf } from './context.ts';
@@ -101,7 +100,7 @@ export function countShares({ shares, folders }: ControlContext): { shared: numb
   };
 }
 
-function sayMapping({ address, problem }: PortMapping) {
+function sayMapping({ address, problem }: NonNullable<ControlContext['about']['mapping']>) {
   return { address: address && formatAddress(address), problem };
 }
 

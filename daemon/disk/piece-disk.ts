@@ -152,7 +152,7 @@ export class PieceDisk {
   }
 
   /** Hashes a piece that is in the file already, and marks nothing. */
-  look(target: PieceTarget, place: PiecePlace, sha256: Uint8Array, onAnswer: OnAnswer): void {
+  compare(target: PieceTarget, place: PiecePlace, sha256: Uint8Array, onAnswer: OnAnswer): void {
     const { fileBytes, fd } = target;
     this.#verifierOf(fileBytes).post({ op: 'check', fd, map: null, ...place, sha256 }, onAnswer);
   }

@@ -16,7 +16,7 @@ import type { DownloadContext } from './context.ts';
 import { findCopy } from './delta/delta-transfer.ts';
 import { findSpaceProblem } from './destination.ts';
 import { removePart } from './directory.ts';
-import { settleLate, settleNow } from './durability.ts';
+import { flushLate, flushNow } from './durability.ts';
 import { finishWhole, giveFinalName, hadFinalName, shareOf } from './finish.ts';
 import { discardStaging, referencedContentOf, roomToFinish } from './finish-tree.ts';
 import { beginNewer, newerVersion } from './newer-version.ts';
@@ -36,10 +36,10 @@ export class Download {
   #mustReopen = false;
   /** The verified bytes, reported while the download is not open. */
   #bytesKnown: number;
-  readonly #retry = new Retry(() => this.#then(() => (this.isActive ? this.#run() : this.#settleLate())));
+  readonly #retry = new Retry(() => this.#then(() => (this.isActive ? this.#run() : this.#flushLate())));
   /** Serialises opening, finishing and closing. */
   #work: Promise<void> = Promise.resolve();
-  #settling: Promise<void> | null = null;
+  #flushing: Promise<void> | null = null;
   #isStopped = true;
   /** Aborted to stop searching the basis. */
   #opening = new AbortController();
@@ -86,7 +86,7 @@ export class Download {
     this.#isStopped = false;
     const { phase, settled } = this.record;
     if (this.isActive) this.#context.resources.disk.warmUp(this.record.sizeBytes);
-    this.#then(() => (phase === 'complete' && !settled ? this.#settleLate() : this.#run()));
+    this.#then(() => (phase === 'complete' && !settled ? this.#flushLate() : this.#run()));
   }
 
   /** Closes everything and keeps the record, for a logout or shutdown. */
@@ -96,7 +96,7 @@ export class Download {
     this.waiters.end({ error: new MtError('NOT_LOGGED_IN', 'It continues when its user logs in here again') });
     this.#then(() => this.#close());
     await this.#work;
-    await this.#settling;
+    await this.#flushing;
   }
 
   /** The user's pause: verified pieces are kept, and served while this daemon runs. */
@@ -130,7 +130,7 @@ export class Download {
       this.#then(() => this.#discard());
     }
     await this.#work;
-    await this.#settling;
+    await this.#flushing;
   }
 
   /** Pauses because the trackers no longer offer the file to this user. Fetched pieces are kept. */
@@ -298,18 +298,18 @@ export class Download {
     recorded.catch(() => {});
     if (open) serving.becomeShare(this.record, open.swarm, share);
     this.#state.change({ phase: 'complete' });
-    if (open) this.#settling = this.#settle(open.file, recorded);
-    else this.#then(() => this.#settleLate());
+    if (open) this.#flushing = this.#flush(open.file, recorded);
+    else this.#then(() => this.#flushLate());
     this.waiters.end({ warning: await this.#state.unlessForgotten(recorded) });
   }
 
-  async #settle(file: PieceFile, first: Promise<unknown>): Promise<void> {
-    if (await settleNow(this.#context, this.record, file, first)) this.#state.change({ settled: true });
+  async #flush(file: PieceFile, first: Promise<unknown>): Promise<void> {
+    if (await flushNow(this.#context, this.record, file, first)) this.#state.change({ settled: true });
     else if (!this.#isStopped) this.#retry.later(LONG_PAUSE_MS_MAX);
   }
 
-  async #settleLate(): Promise<void> {
-    const found = await settleLate(this.#context, this.record, this.manifest);
+  async #flushLate(): Promise<void> {
+    const found = await flushLate(this.#context, this.record, this.manifest);
     if (found === 'safe') this.#state.change({ settled: true });
     if (found === 'unsure' && !this.#isStopped) this.#retry.later(LONG_PAUSE_MS_MAX);
     if (found !== 'damaged') return;

@@ -12,8 +12,8 @@ import type { DownloadRecord } from '../store/download-store.ts';
 import type { ServableShare } from '../store/share-store.ts';
 import type { SharePort } from '../transfer/ports.ts';
 import type { DownloadContext } from './context.ts';
-import { exists, isInPlace, recheck, settle } from './finish.ts';
-import { isDirectory, settleTree } from './finish-tree.ts';
+import { exists, flushFile, isInPlace, recheck } from './finish.ts';
+import { flushTree, isDirectory } from './finish-tree.ts';
 
 /** The fsync starts after this long, even if the trackers have not answered. */
 const SETTLE_MS_MAX = 1_000;
@@ -24,7 +24,7 @@ const SETTLE_MS_MAX = 1_000;
  * rejects if the share could not be recorded.
  * @returns whether the file is durable.
  */
-export async function settleNow(
+export async function flushNow(
   { mapPath, log }: DownloadContext,
   record: DownloadRecord,
   file: PieceFile,
@@ -37,7 +37,7 @@ export async function settleNow(
   const isLate = new Promise<true>((resolve) => setTimeout(() => resolve(true), SETTLE_MS_MAX).unref());
   if (!(await Promise.race([isNoted, isLate]))) return false; // finishing is repeated, and needs all its files
   try {
-    await settle(record, file, mapPath(record), log);
+    await flushFile(record, file, mapPath(record), log);
     return true;
   } catch (error) {
     log.warn({ err: error, file: record.destination }, 'a finished file could not be synced');
@@ -45,10 +45,10 @@ export async function settleNow(
   }
 }
 
-async function settleAsIs(record: DownloadRecord, { mapPath, log }: { mapPath: string; log: Logger }): Promise<void> {
-  if (isDirectory(record)) return await settleTree(record, mapPath, log);
+async function flushAsIs(record: DownloadRecord, { mapPath, log }: { mapPath: string; log: Logger }): Promise<void> {
+  if (isDirectory(record)) return await flushTree(record, mapPath, log);
   const file = await open(record.destination, FOR_SYNC | constants.O_NOFOLLOW);
-  await settle(record, file, mapPath, log).finally(() => file.close());
+  await flushFile(record, file, mapPath, log).finally(() => file.close());
 }
 
 /** Whether the file was written since the share registry recorded it. */
@@ -67,7 +67,7 @@ async function isEdited(record: DownloadRecord, shares: SharePort): Promise<bool
  * Checks a file that was finished in an earlier run and may have been damaged by a power loss.
  * @returns `damaged`: it is a `.part` file again, without the damaged pieces; `unsure`: it could not be checked.
  */
-export async function settleLate(
+export async function flushLate(
   { resources, mapPath, ports, log }: DownloadContext,
   record: DownloadRecord,
   manifest: Manifest,
@@ -81,7 +81,7 @@ export async function settleLate(
     const places = { mapPath: mapPath(record), log };
     // Only a power loss drops written data, and later edits are not damage.
     if (record.bootId === bootId().toString('hex') || (await isEdited(record, ports.shares))) {
-      await settleAsIs(record, places);
+      await flushAsIs(record, places);
       return 'safe';
     }
     if (await recheck(record, content, resources.disk, places)) return 'safe';

@@ -9,7 +9,7 @@ import { isMtError, MtError } from '../../codec/errors.ts';
 import { decodeManifest } from '../../codec/manifest.ts';
 import { syncDirectory } from '../../codec/system/durable.ts';
 import type { ReferencedContent } from '../disk/referenced-content.ts';
-import type { Twins } from '../disk/tree/make-entries.ts';
+import type { BasisFiles } from '../disk/tree/make-entries.ts';
 import { readTreeIndex } from '../disk/tree/tree-index.ts';
 import { TreeSource } from '../disk/tree/tree-source.ts';
 import {
@@ -41,19 +41,19 @@ export function isDirectory(record: DownloadRecord): boolean {
 
 /** An upper bound on the extra disk space for unpacking. Unchanged files are shared with the basis. */
 export function roomToFinish(record: DownloadRecord, references: BasisReferences | null): number {
-  return isDirectory(record) ? record.sizeBytes - (references?.stepsAside ? references.sizeBytes : 0) : 0;
+  return isDirectory(record) ? record.sizeBytes - (references?.willBeRemoved ? references.sizeBytes : 0) : 0;
 }
 
 /**
  * Unpacks the verified content into its hidden directory.
- * @param content open, with the basis of an update. `stepsAside` as in `BasisReferences`.
+ * @param content open, with the basis of an update. `willBeRemoved` as in `BasisReferences`.
  * @param call `onMade` receives the directory's inode, which identifies it in the record.
  * @returns null if cancelled; nothing is lost.
  * @throws MtError INTEGRITY if the content is no valid directory; DISK_FULL, PERMISSION …; BasisChanged
  */
 export async function unpackDownload(
   record: DownloadRecord,
-  { fd, twins = null }: { fd: number; twins?: Twins | null },
+  { fd, basisFiles = null }: { fd: number; basisFiles?: BasisFiles | null },
   call: { onMade: (inode: bigint) => void; isCancelled: () => boolean },
 ): Promise<Unpacked | null> {
   const requireRoom = async (bytes: number) => {
@@ -62,7 +62,7 @@ export async function unpackDownload(
   };
   return await blamingPublisher(record, () =>
     inPlaceOf(record, (place) =>
-      unpackTree(packedOf(record, fd), twins, stagingOf(record, place), { ...call, requireRoom }),
+      unpackTree(packedOf(record, fd), basisFiles, stagingOf(record, place), { ...call, requireRoom }),
     ),
   );
 }
@@ -144,7 +144,7 @@ export async function referencedContentOf({ path, inode, tree }: ServableShare):
 /**
  * Makes a finished directory durable. The replaced directory, the packed content and the map are then no longer needed.
  */
-export async function settleTree(record: DownloadRecord, mapPath: string, log: Logger): Promise<void> {
+export async function flushTree(record: DownloadRecord, mapPath: string, log: Logger): Promise<void> {
   const { tree } = await documentOf(record);
   await inFinished(record, (root) => syncTree(root, tree));
   await syncDirectory(dirname(record.destination));
@@ -162,7 +162,7 @@ export async function recheckTree(record: DownloadRecord, mapPath: string, log: 
   // The packed content is deleted only once the directory is durable.
   if (!(await lstat(record.partPath).catch(() => null))) return true;
   if (await isRight(record)) {
-    await settleTree(record, mapPath, log);
+    await flushTree(record, mapPath, log);
     return true;
   }
   await inPlaceOf(record, (place) => rename(place.at(basename(record.destination)), place.at(asideName())));

@@ -18,12 +18,12 @@ import type { SharePort } from '../transfer/ports.ts';
 import type { DownloadContext } from './context.ts';
 import { inPlaceOf, removePart, wasReplaced } from './directory.ts';
 import {
+  flushTree,
   giveTreeFinalName,
   hiddenName,
   isDirectory,
   recheckTree,
   requireUnwritten,
-  settleTree,
   shareOfTree,
   unpackDownload,
 } from './finish-tree.ts';
@@ -59,9 +59,9 @@ export async function finishWhole(
     let unpacked: Unpacked | null = null;
     if (isDirectory(state.record)) {
       // An edited or moved basis is kept, so it must share no files with the new directory.
-      const twins = open.references?.asTwins(found === 'untouched') ?? null;
+      const basisFiles = open.references?.asBasisFiles(found === 'untouched') ?? null;
       const onMade = (inode: bigint) => state.noteDirectory(inode);
-      unpacked = await unpackDownload(state.record, { fd: open.file.fd, twins }, { onMade, isCancelled });
+      unpacked = await unpackDownload(state.record, { fd: open.file.fd, basisFiles }, { onMade, isCancelled });
       if (!unpacked) return 'cancelled';
     }
     await state.surelyNoted();
@@ -175,8 +175,9 @@ export async function giveFinalName(
     return isDone ? null : await takePlace(record, earlier, hiddenName(record), move);
   }
   if (isDone) return await removePart(record).then(() => null);
-  const stepsAside = earlier === 'differing' || (earlier !== null && (await lstat(record.destination)).isDirectory());
-  if (stepsAside) return await takePlace(record, earlier, basename(record.partPath), () => nameFile(record, false));
+  const mustMoveAside =
+    earlier === 'differing' || (earlier !== null && (await lstat(record.destination)).isDirectory());
+  if (mustMoveAside) return await takePlace(record, earlier, basename(record.partPath), () => nameFile(record, false));
   await nameFile(record, record.force || earlier === 'untouched');
   return null;
 }
@@ -209,13 +210,13 @@ export async function shareOf(record: DownloadRecord, index: Uint8Array | null =
 }
 
 /** Makes a finished file durable. Its map is then no longer needed. */
-export async function settle(
+export async function flushFile(
   record: DownloadRecord,
   file: Pick<PieceFile, 'sync'>,
   mapPath: string,
   log: Logger,
 ): Promise<void> {
-  if (isDirectory(record)) return await settleTree(record, mapPath, log);
+  if (isDirectory(record)) return await flushTree(record, mapPath, log);
   await tidyUp(record, log);
   await file.sync();
   await syncDirectory(dirname(record.destination));
@@ -236,7 +237,7 @@ export async function recheck(
   const { file, verified } = await openPartFile(disk, { partPath: record.destination, mapPath }, content);
   try {
     if (verified.length === content.manifest.pieceCount) {
-      await settle(record, file, mapPath, log);
+      await flushFile(record, file, mapPath, log);
       return true;
     }
     await inPlaceOf(record, (place) =>

@@ -2,13 +2,12 @@
 import { rm, unlink } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import type { DownloadRow } from '../../codec/control-api.ts';
-import { MtError } from '../../codec/errors.ts';
+import { MtError, notLoggedIn } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import { decodeManifest } from '../../codec/manifest.ts';
 import { verifiedBytes } from '../disk/resume.ts';
 import { compareShare } from '../disk/tree/tree-index.ts';
 import { requireFree } from '../disk/tree/unpack.ts';
-import { notLoggedIn } from '../trackers/errors.ts';
 import type {
   DownloadAnswer,
   DownloadCallOptions,

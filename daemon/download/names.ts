@@ -77,9 +77,9 @@ export function trialsFor(paths: readonly string[]): Siblings[] {
     const kind = kindOf(name);
     if (kind !== null) add(kind, [name]);
     const key = path.slice(0, -name.length) + fold(name);
-    const twin = folded.get(key);
-    if (twin === undefined) folded.set(key, name);
-    else add(/^[\x20-\x7e]*$/.test(name) ? 'twins' : 'twins beyond ASCII', [twin, name]);
+    const basisFile = folded.get(key);
+    if (basisFile === undefined) folded.set(key, name);
+    else add(/^[\x20-\x7e]*$/.test(name) ? 'basisFiles' : 'basisFiles beyond ASCII', [basisFile, name]);
   }
   return [...kinds.values()];
 }

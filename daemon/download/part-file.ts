@@ -145,15 +145,15 @@ export async function writePiece(file: PieceFile, disk: PieceDisk, piece: number
 async function areRight(file: PieceFile, disk: PieceDisk, pieces: readonly number[]): Promise<boolean> {
   for (let from = 0; from < pieces.length; from += CHECKS_AT_ONCE) {
     const some = pieces.slice(from, from + CHECKS_AT_ONCE);
-    const looks = some.map(
+    const comparisons = some.map(
       (piece) =>
         new Promise<boolean>((resolve, reject) => {
-          disk.look(file.target, file.place(piece), file.sha256(piece), ({ ok, error }) =>
+          disk.compare(file.target, file.place(piece), file.sha256(piece), ({ ok, error }) =>
             error ? reject(error) : resolve(ok),
           );
         }),
     );
-    if (!(await Promise.all(looks)).every(Boolean)) return false;
+    if (!(await Promise.all(comparisons)).every(Boolean)) return false;
   }
   return true;
 }

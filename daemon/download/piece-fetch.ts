@@ -44,7 +44,7 @@ export async function fetchInto(
   patienceMs = PATIENCE_MS,
 ): Promise<number> {
   const { resources, log } = context;
-  const { manifest, manifestHash, pieces, signal, partPath, onNews, peer = null } = request;
+  const { manifest, manifestHash, pieces, signal, partPath, onStall, peer = null } = request;
   const have = Bitfield.full(manifest.pieceCount);
   for (const piece of pieces) have.clear(piece);
   return await new Promise<number>((resolve, reject) => {
@@ -86,7 +86,7 @@ export async function fetchInto(
       if (piecesVerified > verified) progressAtMs = performance.now();
       verified = piecesVerified;
       const why = explainStandstill(context, { sources: known, swarm }, peer);
-      onNews(swarm.sourcesWithin(MOVING_MS) > 0 ? null : why.text);
+      onStall(swarm.sourcesWithin(MOVING_MS) > 0 ? null : why.text);
       if (performance.now() - progressAtMs > patienceMs) end(new MtError('NO_SEEDERS', why.text));
     }, CHECK_INTERVAL_MS);
     signal.addEventListener('abort', onAbort, { once: true });

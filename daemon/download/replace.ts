@@ -49,7 +49,7 @@ export async function takePlace(
     const [name, made] = [place.at(basename(record.destination)), place.at(madeAs)];
     const found = await lstat(made, { bigint: true }).catch(() => null);
     if (found?.ino !== record.inode) throw wasReplaced(join(place.path, madeAs));
-    const aside = earlier === 'untouched' ? place.at(steppedAside(record)) : await freeName(name);
+    const aside = earlier === 'untouched' ? place.at(replacedName(record)) : await freeName(name);
     const old = earlier === 'untouched' ? await place.enter(basename(record.destination)).catch(() => null) : null;
     try {
       if (!swap({ name, aside, made }, record)) return null;
@@ -89,7 +89,7 @@ function swap({ name, aside, made }: { name: string; aside: string; made: string
 export async function putBack(record: DownloadRecord): Promise<void> {
   if (await exists(record.destination)) return;
   const back = (place: DirectoryHandle) =>
-    rename(place.at(steppedAside(record)), place.at(basename(record.destination)));
+    rename(place.at(replacedName(record)), place.at(basename(record.destination)));
   await inPlaceOf(record, back).catch(() => {});
 }
 
@@ -116,7 +116,7 @@ export async function tidyUp(record: DownloadRecord, log: Logger): Promise<void>
  * @returns the path of what was kept, or null.
  */
 export async function discardOld(record: DownloadRecord): Promise<string | null> {
-  const name = steppedAside(record);
+  const name = replacedName(record);
   return await inPlaceOf(record, async (place) => {
     const old = await place.enter(name).catch(() => null);
     if (!old) {
@@ -171,7 +171,7 @@ async function knowsModes(place: DirectoryHandle, name: string): Promise<boolean
 }
 
 /** The temporary name of the replaced version: short, hidden, and stable across restarts. */
-function steppedAside({ id }: DownloadRecord): string {
+function replacedName({ id }: DownloadRecord): string {
   return `.mt-${id}.old`;
 }
 

@@ -1,9 +1,10 @@
 // A connection to one peer that carries single small files of a group (peer/small-file-sender.ts). It opens with the ticket
 // of the first one.
+
+import { encodeSignatures, partsBetween, type Reused } from '../../codec/chunk-signatures.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import { PIECE_COUNT_MAX, PIECE_SIZE_MIN } from '../../codec/limits.ts';
-import { encodeOutline, partsBetween, type Reused } from '../../codec/outline.ts';
 import type { PeerInfo } from '../../codec/reach.ts';
 import { dial } from '../peer/dial.ts';
 import { DownloadBudget } from '../peer/download-budget.ts';
@@ -114,8 +115,8 @@ export class SmallFileLink implements LinkOwner {
     const missing = [{ offset: 0, end: sizeBytes }];
     const question: Question = { into, earlier, attributes: null, dueMs, missing, onEnd: ended.resolve };
     this.#questions.set(this.#lastNumber, question);
-    const outline = encodeOutline(earlier ?? Buffer.alloc(0), PIECE_SIZE_MIN);
-    link.tell({ type: 'fetch', piece: this.#lastNumber, ticket, outline, outlinedBytes: earlier?.length ?? 0 });
+    const signatures = encodeSignatures(earlier ?? Buffer.alloc(0), PIECE_SIZE_MIN);
+    link.tell({ type: 'fetch', piece: this.#lastNumber, ticket, signatures, basisSize: earlier?.length ?? 0 });
     const isThere = await ended.promise;
     const tookMs = performance.now() - beganMs;
     if (tookMs < SOON_MS) this.#window = Math.min(WAITING_MAX, this.#window + 1);
@@ -124,7 +125,7 @@ export class SmallFileLink implements LinkOwner {
   }
 
   /** Closes the link if it is idle or stalled. */
-  look(nowMs: number): void {
+  checkTimeout(nowMs: number): void {
     if (this.#isDialling) return;
     const silentMs = nowMs - this.#heardAtMs;
     const isLate = [...this.#questions.values()].some(({ dueMs }) => nowMs > dueMs);

@@ -133,7 +133,7 @@ export class SmallFileFetcher {
     const nowMs = performance.now();
     for (const [key, untilMs] of this.#unableUntilMs) if (untilMs < nowMs) this.#unableUntilMs.delete(key);
     for (const [key, link] of this.#links) {
-      link.look(nowMs);
+      link.checkTimeout(nowMs);
       if (link.isOpen) continue;
       this.#links.delete(key);
       if (link.isUnable) this.#unableUntilMs.set(key, nowMs + UNABLE_MS);

@@ -110,7 +110,7 @@ export class Sources {
     this.#timer = setInterval(() => this.#work(), RETRY_MS_MIN);
     this.#timer.unref();
     if (located) this.#take(located);
-    context.ports.trackers.watchFile(options.file, (event) => this.#onNews(event), this.#stop.signal);
+    context.ports.trackers.watchFile(options.file, (event) => this.#onEvent(event), this.#stop.signal);
     this.#work();
   }
 
@@ -172,7 +172,7 @@ export class Sources {
     this.#sources.clear();
   }
 
-  #onNews(event: { reset: boolean; up: PeerInfo[]; down: string[]; removed: boolean }): void {
+  #onEvent(event: { reset: boolean; up: PeerInfo[]; down: string[]; removed: boolean }): void {
     if (this.#stop.signal.aborted) return;
     if (event.removed) {
       this.#renew();
@@ -187,7 +187,7 @@ export class Sources {
     this.#work();
   }
 
-  #add(info: PeerInfo, isNews: boolean): void {
+  #add(info: PeerInfo, isAnnounced: boolean): void {
     const { onlyUser } = this.#options;
     const ownFingerprint = this.#context.ports.identity.fingerprint;
     if (info.fingerprint === ownFingerprint || (onlyUser !== null && info.user_id !== onlyUser)) return;
@@ -214,7 +214,7 @@ export class Sources {
     if (source.link && before.some(isGone)) source.isLinkInDoubt = true;
     source.info = info;
     source.isNamed = true;
-    if (!isNews && !hasMoved) return;
+    if (!isAnnounced && !hasMoved) return;
     // The peer came online: dial at once, without its backoff.
     source.attempts = 0;
     source.retryAtMs = 0;
@@ -311,8 +311,8 @@ export class Sources {
     const pauseMs = Math.min(most, RETRY_MS_MIN * 2 ** Math.min(source.attempts, 10));
     source.retryAtMs = performance.now() + pauseMs * (0.5 + Math.random() / 2);
     // We may have missed a new epoch, or a newer version that this source has instead. Ask the trackers once.
-    const isNews = isMtError(error, 'NO_SUCH_SHARE') && source.attempts <= 1;
-    if (isNews || isMtError(error, 'FORBIDDEN')) this.#renewAtMs = 0;
+    const mayBeStale = isMtError(error, 'NO_SUCH_SHARE') && source.attempts <= 1;
+    if (mayBeStale || isMtError(error, 'FORBIDDEN')) this.#renewAtMs = 0;
     const { fileName } = this.#options.file;
     this.#context.log.debug({ file: fileName, user: source.info.user_id, code: error.code }, error.message);
   }

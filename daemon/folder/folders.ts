@@ -1,10 +1,12 @@
 // The folders of the user who is logged in: starts and stops them, and stores their settings. modes.ts has the commands that change them.
+
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as fastq from 'fastq';
 import type { Logger } from 'pino';
 import type { ShareRow } from '../../codec/control-api.ts';
+import { notLoggedIn } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import type { GroupSettings } from '../../codec/tree-rpc.ts';
 import type { FileHasher } from '../disk/hash.ts';
@@ -12,7 +14,6 @@ import type { FolderPort } from '../shares/folder-port.ts';
 import type { Shares } from '../shares/registry.ts';
 import type { Sqlite } from '../store/store.ts';
 import type { TrackerClient } from '../trackers/client.ts';
-import { notLoggedIn } from '../trackers/errors.ts';
 import type { FolderTransfers } from '../transfer/folder-ports.ts';
 import { RootChanged } from './disk.ts';
 import { FolderMissing } from './engine.ts';

@@ -53,8 +53,8 @@ export class GroupLinks implements LinkOwner {
     if (detail.type === 'batch') return batches.add(detail.piece, () => this.#admitBatch(link, groupId, detail));
     if (detail.type !== 'fetch')
       return link.fail(new MtError('PROTOCOL', `${detail.type}: this link is for small files`));
-    const { piece: number, ticket, outline, outlinedBytes } = detail;
-    this.#sender.give(link, { number, outline, outlinedBytes, open: () => this.#open(link, groupId, ticket) });
+    const { piece: number, ticket, signatures, basisSize } = detail;
+    this.#sender.give(link, { number, signatures, basisSize, open: () => this.#open(link, groupId, ticket) });
   }
 
   onMessage(link: PeerLink, message: PieceMessage): void {

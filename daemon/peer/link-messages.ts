@@ -1,23 +1,23 @@
 // Converts between link frames and message values.
 
-import type { Reused } from '../../codec/outline.ts';
+import type { Reused } from '../../codec/chunk-signatures.ts';
 import { decodePeerFrame, encodePeerFrame, type PeerFrameType } from '../../codec/peer-messages.ts';
 import type { PieceMessage } from '../pieces/messages.ts';
 import type { FileAttributes } from '../system/attributes.ts';
 
-/** See codec/outline.ts. */
+/** See codec/chunk-signatures.ts. */
 export type Detail =
   | { readonly type: 'describe'; readonly piece: number }
   | { readonly type: 'outline'; readonly piece: number; readonly bytes: Uint8Array }
   | { readonly type: 'parts'; readonly piece: number; readonly parts: Parts }
-  // A request for a small file: see small-file-sender.ts. `number` takes the place of the piece index. `outline` holds the
+  // A request for a small file: see small-file-sender.ts. `number` takes the place of the piece index. `signatures` holds the
   // chunk signatures of the requester's basis, if it has one.
   | {
       readonly type: 'fetch';
       readonly piece: number;
       readonly ticket: Uint8Array;
-      readonly outline: Uint8Array;
-      readonly outlinedBytes: number;
+      readonly signatures: Uint8Array;
+      readonly basisSize: number;
     }
   // See codec/batch.ts. Its number stands for the piece's.
   | {
@@ -94,8 +94,8 @@ export function toDetail(type: Detail['type'], payload: Buffer): Detail {
     return { type, piece, ticket, hashes, wanted };
   }
   if (type === 'fetch') {
-    const [piece, ticket, outline, outlinedBytes] = decodePeerFrame(type, payload);
-    return { type, piece, ticket: Uint8Array.from(ticket), outline: Uint8Array.from(outline), outlinedBytes };
+    const [piece, ticket, signatures, basisSize] = decodePeerFrame(type, payload);
+    return { type, piece, ticket: Uint8Array.from(ticket), signatures: Uint8Array.from(signatures), basisSize };
   }
   const [piece, bytes] = decodePeerFrame(type, payload);
   return { type, piece, bytes: Uint8Array.from(bytes) };

@@ -2,9 +2,8 @@
 // listener.ts accepts the connections.
 import { isMtError } from '../../codec/errors.ts';
 import type { Address } from '../../codec/ids.ts';
+import { PORT_DEFAULT } from '../system/listen-defaults.ts';
 import type { PeerListener } from './listener.ts';
-
-export const PORT_DEFAULT = 18_000;
 
 /** Persists the fallback port that was chosen because PORT_DEFAULT was in use. */
 export interface KeptPort {

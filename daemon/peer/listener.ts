@@ -21,8 +21,8 @@ import {
 import { Admission, type AdmissionLimits } from '../../codec/service/admission.ts';
 import type { Ticket } from '../../codec/ticket.ts';
 import type { FileAttributes } from '../system/attributes.ts';
+import { PEER_CONNECTIONS_DEFAULT } from '../system/listen-defaults.ts';
 import { fingerprintOfPeer } from './auth/tls.ts';
-import { PEER_CONNECTIONS_DEFAULT } from './connection-limits.ts';
 import type { ReversalRequester } from './nat/reversal-requester.ts';
 import { PeerLink } from './peer-link.ts';
 

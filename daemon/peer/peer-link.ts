@@ -203,7 +203,7 @@ export class PeerLink {
     const { type, piece } = detail;
     if (type === 'describe' || type === 'refetch') this.#say(type, [piece]);
     else if (type === 'outline') this.#say(type, [piece, detail.bytes]);
-    else if (type === 'fetch') this.#say(type, [piece, detail.ticket, detail.outline, detail.outlinedBytes]);
+    else if (type === 'fetch') this.#say(type, [piece, detail.ticket, detail.signatures, detail.basisSize]);
     else if (type === 'batch') this.#say(type, [piece, detail.ticket, detail.hashes, detail.wanted]);
     else if (type === 'reuse')
       this.#say(type, [

@@ -1,9 +1,9 @@
 // Sends small files in sequence over one link (group-links.ts), since a connection for each would cost more than its
 // content. Each request has its own ticket. A peer that has a basis receives only the delta.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { type Chunk, decodeSignatures, findReused, partsBetween, type Reused } from '../../codec/chunk-signatures.ts';
 import { MtError } from '../../codec/errors.ts';
 import { BLOCK_SIZE, PIECE_SIZE_MIN, SMALL_FILE_BYTES_MAX } from '../../codec/limits.ts';
-import { type Chunk, decodeOutline, findReused, partsBetween, type Reused } from '../../codec/outline.ts';
 import { BLOCK_FRAME_HEADER_SIZE } from '../../codec/peer-messages.ts';
 import type { PieceFile } from '../disk/piece-file.ts';
 import type { PeerLink } from './peer-link.ts';
@@ -17,9 +17,9 @@ const SOON_MS = 2;
 
 interface Asked {
   readonly number: number;
-  /** The chunk signatures of the peer's basis (codec/outline.ts); empty without one. */
-  readonly outline: Uint8Array;
-  readonly outlinedBytes: number;
+  /** The chunk signatures of the peer's basis (codec/chunk-signatures.ts); empty without one. */
+  readonly signatures: Uint8Array;
+  readonly basisSize: number;
   /** Checks the ticket and opens the file. null if the peer may not have it, or not over this link. */
   readonly open: () => Promise<PieceFile | null>;
 }
@@ -55,9 +55,9 @@ export class SmallFileSender {
   }
 
   /** @returns false if the peer must fetch it over a dedicated link, which also reports the error. */
-  async #send(link: PeerLink, { number, outline, outlinedBytes, open }: Asked): Promise<boolean> {
-    const chunks = decodeOutline(outline, outlinedBytes, PIECE_SIZE_MIN);
-    if (!chunks) throw new MtError('PROTOCOL', 'fetch: no outline of so many bytes');
+  async #send(link: PeerLink, { number, signatures, basisSize, open }: Asked): Promise<boolean> {
+    const chunks = decodeSignatures(signatures, basisSize, PIECE_SIZE_MIN);
+    if (!chunks) throw new MtError('PROTOCOL', 'fetch: the signatures do not fit the size of the basis');
     const file = await open();
     if (!file) return false;
     try {

@@ -3,10 +3,10 @@
  * current step's time and actions. It makes no decisions.
  */
 import type { Geometry } from './geometry.ts';
+import { Holdback } from './holdback.ts';
 import type { PieceMessage } from './messages.ts';
 import type { Neighbour, NeighbourTable } from './neighbour-table.ts';
 import { Notifier } from './notifier.ts';
-import { Resting } from './resting.ts';
 import type { BanReason, LinkRole, NeighbourId, TransferAction } from './types.ts';
 
 export class Core {
@@ -15,7 +15,7 @@ export class Core {
   /** Uniform in [0, 1). */
   readonly random: () => number;
   readonly notifier: Notifier;
-  readonly resting: Resting;
+  readonly holdback: Holdback;
   /** The clock of the current step. */
   nowMs = 0;
   private actions: TransferAction[] = [];
@@ -26,7 +26,7 @@ export class Core {
     this.geometry = geometry;
     this.table = table;
     this.random = random;
-    this.resting = new Resting(table);
+    this.holdback = new Holdback(table);
     this.notifier = new Notifier(this);
   }
 

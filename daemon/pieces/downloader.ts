@@ -270,7 +270,7 @@ export class Downloader {
       source.accepted.delete(piece);
       this.core.send(id, 'download', { type: source === last ? 'got' : 'cancel', piece });
     }
-    this.core.resting.noteArrival(piece, last.neighbour, this.core.nowMs);
+    this.core.holdback.noteArrival(piece, last.neighbour, this.core.nowMs);
     this.core.act({ type: 'verify', piece });
     for (const id of assembly.sources) this.answerDeferred(this.sources.get(id)!);
   }

@@ -47,7 +47,7 @@ export class NeighbourTable {
   /** The verified pieces that can be read: all, unless the disk fails or the file was modified. */
   readonly servable: Bitfield;
   /** Pieces that are not offered yet (holdback.ts). */
-  readonly resting: Bitfield;
+  readonly heldBack: Bitfield;
   /** Servable pieces that are not held back, and that some receiver neither has nor is getting. */
   readonly offerable: RarityIndex;
   /** Missing pieces that no source is sending. */
@@ -64,7 +64,7 @@ export class NeighbourTable {
   constructor(mine: Bitfield) {
     this.mine = mine;
     this.servable = Bitfield.fromBytes(mine.toBytes(), mine.size)!;
-    this.resting = new Bitfield(mine.size);
+    this.heldBack = new Bitfield(mine.size);
     this.rarity = new Uint16Array(mine.size);
     this.covered = new Uint16Array(mine.size);
     this.offerable = new RarityIndex(mine.size);
@@ -157,9 +157,9 @@ export class NeighbourTable {
     this.offerable.remove(piece);
   }
 
-  setResting(piece: number, isResting: boolean): void {
-    if (isResting) this.resting.set(piece);
-    else this.resting.clear(piece);
+  setHeldBack(piece: number, isHeldBack: boolean): void {
+    if (isHeldBack) this.heldBack.set(piece);
+    else this.heldBack.clear(piece);
     this.refresh(piece);
   }
 
@@ -184,7 +184,7 @@ export class NeighbourTable {
 
   private refresh(piece: number): void {
     const lacked = this.servable.has(piece) && this.covered[piece]! < this.receiverCount;
-    if (lacked && !this.resting.has(piece)) this.offerable.put(piece, this.rarity[piece]!);
+    if (lacked && !this.heldBack.has(piece)) this.offerable.put(piece, this.rarity[piece]!);
     else this.offerable.remove(piece);
   }
 

@@ -25,7 +25,7 @@ type NotificationType = (typeof NOTIFICATION_TYPES)[number];
 interface Teller {
   readonly nowMs: number;
   readonly table: NeighbourTable;
-  readonly resting: { readonly isAny: boolean };
+  readonly holdback: { readonly isAny: boolean };
   send(neighbour: NeighbourId, role: LinkRole, message: PieceMessage): void;
 }
 
@@ -78,11 +78,11 @@ export class Notifier {
   }
 
   flushIfDue(): void {
-    const { nowMs, table, resting } = this.teller;
+    const { nowMs, table, holdback } = this.teller;
     if (nowMs < this.dueAtMs()) return;
     this.dueMs = nowMs + this.batchMs();
     const mayWait =
-      table.neighbours.size > 0 && resting.isAny && nowMs - this.forLeechers.toldAtMs < BATCH_MS_HELD_BACK;
+      table.neighbours.size > 0 && holdback.isAny && nowMs - this.forLeechers.toldAtMs < BATCH_MS_HELD_BACK;
     const toSeeders = this.forSeeders.take(nowMs);
     const toLeechers = mayWait ? [] : this.forLeechers.take(nowMs);
     for (const neighbour of table.neighbours.values()) {

@@ -78,7 +78,7 @@ export class Transfer implements TransferPolicy {
   }
 
   wakeAtMs(): number {
-    const isBusy = this.downloader.isReceiving || this.core.resting.isAny || this.uploader.isSending;
+    const isBusy = this.downloader.isReceiving || this.core.holdback.isAny || this.uploader.isSending;
     const tickAtMs = this.tickedAtMs + (isBusy ? TICK_BUSY_MS : TICK_IDLE_MS);
     return Math.min(tickAtMs, this.uploader.dueAtMs, this.core.notifier.dueAtMs());
   }
@@ -154,7 +154,7 @@ export class Transfer implements TransferPolicy {
     if (event.type !== 'message') return event.type !== 'block' && event.type !== 'alive';
     const { type } = event.message;
     const isAboutOthers = type === 'have' || type === 'getting' || type === 'offer' || type === 'alive';
-    return !isAboutOthers || !(this.core.resting.isAny || this.uploader.isSending);
+    return !isAboutOthers || !(this.core.holdback.isAny || this.uploader.isSending);
   }
 
   private tick(): void {
@@ -162,7 +162,7 @@ export class Transfer implements TransferPolicy {
     // The uploader goes first, so that pieces in its window do not expire after a long pause.
     this.uploader.tick();
     this.table.expireGetting(this.core.nowMs);
-    this.core.resting.wake(this.core.nowMs);
+    this.core.holdback.wake(this.core.nowMs);
     this.downloader.tick();
   }
 
@@ -203,7 +203,7 @@ export class Transfer implements TransferPolicy {
       case 'have':
       case 'getting':
       case 'want':
-        return this.onNews(neighbour, message.type, message.pieces);
+        return this.onNotification(neighbour, message.type, message.pieces);
       case 'alive':
         return true;
       default:
@@ -251,13 +251,13 @@ export class Transfer implements TransferPolicy {
     return true;
   }
 
-  private onNews(neighbour: Neighbour, type: 'have' | 'getting' | 'want', pieces: readonly number[]): boolean {
+  private onNotification(neighbour: Neighbour, type: 'have' | 'getting' | 'want', pieces: readonly number[]): boolean {
     const { table, uploader } = this;
     const { geometry, nowMs } = this.core;
     const { id } = neighbour;
     for (const piece of pieces) {
       if (pieceIndex(geometry, piece) === null) return false;
-      if (type !== 'want') uploader.onNews(id, piece);
+      if (type !== 'want') uploader.onNotification(id, piece);
       if (type === 'getting') table.markGetting(neighbour, piece, nowMs);
       else if (type === 'want') table.markWant(neighbour, piece);
       else if (table.markHave(neighbour, piece)) uploader.onHave(id, piece, true);

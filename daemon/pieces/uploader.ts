@@ -81,7 +81,7 @@ export class Uploader {
   }
 
   /** A receiver has or gets this piece. Called before it is counted. */
-  onNews(id: NeighbourId, piece: number): void {
+  onNotification(id: NeighbourId, piece: number): void {
     const isFresh = this.core.table.rarityOf(piece) === 0 && !this.givenFresh.has(piece);
     if (isFresh && this.window.receivers.has(id) && this.core.table.servable.has(piece)) {
       this.rivalAtMs = this.core.nowMs;
@@ -177,7 +177,7 @@ export class Uploader {
 
   private fillWindow(): void {
     // While pieces are held back, there will soon be more to offer, so the endgame does not start.
-    const isCalm = this.core.resting.isAny;
+    const isCalm = this.core.holdback.isAny;
     if (isCalm && this.core.table.offerable.count === 0) return;
     let { room } = this.window;
     const isComplete = this.core.table.mine.complete;

@@ -11,9 +11,7 @@ import { type FlagValues, loadSettings, printConfig, type Settings } from '../..
 import { defaultPeerDir, defaultSocket, knownTrackers, requireSocketPath } from '../../codec/system/places.ts';
 import { parseAddress } from '../../codec/tracker-info.ts';
 import { joinUnits, parseRate } from '../../codec/typed-size.ts';
-import { PEER_CONNECTIONS_DEFAULT } from '../peer/connection-limits.ts';
-import { PORT_DEFAULT } from '../peer/listen-port.ts';
-import type { ScrubSettings } from '../shares/integrity/scrub-plan.ts';
+import { PEER_CONNECTIONS_DEFAULT, PORT_DEFAULT } from '../system/listen-defaults.ts';
 import { type LastStart, readLastStart } from './last-start.ts';
 
 export const USAGE = `Usage: mt peerd [<ip>:<port>] <tracker_info_file> [options]
@@ -96,7 +94,7 @@ export interface DaemonArguments {
   readonly downloadLimit: number | null;
   /** 0: any free one; null: no monitoring. */
   readonly metricsPort: number | null;
-  readonly scrub: ScrubSettings;
+  readonly scrub: { readonly bytesPerS: number; readonly intervalMs: number };
   readonly connections: AdmissionLimits;
   readonly detach: boolean;
   /** What the next start without arguments needs to know (last-start.ts). */

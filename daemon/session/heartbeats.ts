@@ -23,7 +23,7 @@ export interface HeartbeatParts {
     seenFrom(address: Address): void;
   };
   /** Whether others can dial this daemon. */
-  readonly portCheck: { readonly isOpen: boolean | null; look(): void };
+  readonly portCheck: { readonly isOpen: boolean | null; refresh(): void };
 }
 
 export class Heartbeats {

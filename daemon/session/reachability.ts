@@ -2,25 +2,25 @@
 // and reports the new addresses.
 import type { Logger } from 'pino';
 import { toMtError } from '../../codec/errors.ts';
+import type { Address } from '../../codec/ids.ts';
 import { defaultGateway } from '../../codec/system/gateway.ts';
 import type { ListenPort } from '../peer/listen-port.ts';
 import { LocalAddresses } from '../peer/nat/local-addresses.ts';
 import { PortMapping } from '../peer/nat/port-mapping.ts';
-import type { DaemonArguments } from '../process/arguments.ts';
 import { ownHosts } from '../system/network.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import { PortCheck } from '../trackers/port-check.ts';
 
-interface PlaceParts {
-  readonly args: DaemonArguments;
+interface ReachabilityParts {
+  readonly args: { readonly listen: Address | null; readonly announce: Address | null; readonly mapPort: boolean };
   readonly listenPort: ListenPort;
   readonly client: TrackerClient;
   readonly log: Logger;
   /** Called when there is something new to report to the trackers. */
-  readonly onNews: () => void;
+  readonly onChange: () => void;
 }
 
-export interface Place {
+export interface Reachability {
   readonly listenPort: ListenPort;
   readonly localAddresses: LocalAddresses;
   readonly portCheck: PortCheck;
@@ -29,7 +29,10 @@ export interface Place {
 }
 
 /** @param closers receives the cleanup functions. */
-export function findPlace({ args, listenPort, client, log, onNews }: PlaceParts, closers: (() => unknown)[]): Place {
+export function trackReachability(
+  { args, listenPort, client, log, onChange }: ReachabilityParts,
+  closers: (() => unknown)[],
+): Reachability {
   const { listen, announce } = args;
   if (!listenPort.address)
     log.warn(`this computer does not have the address ${listen?.host} now: the daemon listens there once it does`);
@@ -52,14 +55,14 @@ export function findPlace({ args, listenPort, client, log, onNews }: PlaceParts,
       client.onNetwork((host) => localAddresses.has(host));
       mapping?.onNetwork();
       if (localAddresses.hasLostListenAddress) portCheck.onAddressLost();
-      else if (listen && portCheck.isOpen === false) portCheck.look();
+      else if (listen && portCheck.isOpen === false) portCheck.refresh();
     },
     onMoved: () => {
-      onNews();
-      portCheck.look();
+      onChange();
+      portCheck.refresh();
     },
   });
-  const portCheck: PortCheck = new PortCheck(client, () => localAddresses.outer, onNews);
+  const portCheck: PortCheck = new PortCheck(client, () => localAddresses.outer, onChange);
   closers.push(() => localAddresses.close());
   closers.push(() => portCheck.close());
   return { listenPort, localAddresses, portCheck, mapping };

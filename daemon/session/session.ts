@@ -6,7 +6,7 @@
 //     lease ran out  └───┘ resume (also after a restart)
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
-import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
+import { isMtError, MtError, notLoggedIn, toMtError } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import type { EventOf } from '../../codec/rpc.ts';
 import type { TrackerApi } from '../../codec/tracker-rpc.ts';
@@ -16,7 +16,6 @@ import type { SettingsStore, StoredSession } from '../store/settings-store.ts';
 import type { Sqlite } from '../store/store.ts';
 import { isDiskFull } from '../system/disk-error.ts';
 import type { TrackerClient } from '../trackers/client.ts';
-import { notLoggedIn } from '../trackers/errors.ts';
 import type { Outbox } from '../trackers/outbox.ts';
 import type { DataPlaneEvents, Downloads } from '../transfer/ports.ts';
 import { type HeartbeatParts, Heartbeats } from './heartbeats.ts';
@@ -232,7 +231,7 @@ export class Session {
       this.#inBackground(announceShares(this.#parts, session, signal), 'shares could not be announced');
       // The first heartbeat is early, since it reports the daemon's addresses.
       this.beatSoon();
-      this.#parts.portCheck.look();
+      this.#parts.portCheck.refresh();
       for (;;) {
         await this.#heartbeats.due(signal);
         if (signal.aborted) return;
@@ -280,7 +279,7 @@ export class Session {
     const { client, log } = this.#parts;
     while (!signal.aborted) {
       try {
-        await client.watch('watch_session', {}, (news) => this.#onNews(session, news), signal);
+        await client.watch('watch_session', {}, (event) => this.#onEvent(session, event), signal);
       } catch (error) {
         if (isMtError(error, 'NOT_LOGGED_IN')) throw error;
         if (!signal.aborted) log.error({ err: error }, 'the event stream of the session failed; reconnecting');
@@ -317,39 +316,39 @@ export class Session {
     }
   }
 
-  #onNews(session: StoredSession, news: SessionEvent): void {
+  #onEvent(session: StoredSession, event: SessionEvent): void {
     if (this.#current?.token !== session.token) return;
     const { shares, client, dataPlane } = this.#parts;
-    if (news.trackers) this.#note(() => client.setMembers(news.trackers!));
-    for (const { group_id, epoch } of news.epochs) {
+    if (event.trackers) this.#note(() => client.setMembers(event.trackers!));
+    for (const { group_id, epoch } of event.epochs) {
       this.#groupEpochs.set(group_id, epoch);
-      dataPlane.onEpoch(group_id, epoch, news.reset);
+      dataPlane.onEpoch(group_id, epoch, event.reset);
     }
-    if (news.reset) dataPlane.onGap();
-    for (const { user_id, fingerprint, group_id } of news.revoked) {
+    if (event.reset) dataPlane.onGap();
+    for (const { user_id, fingerprint, group_id } of event.revoked) {
       dataPlane.onRevoked({ userId: user_id, fingerprint, groupId: group_id });
     }
-    for (const { group_id, file_name } of news.removed_files) {
+    for (const { group_id, file_name } of event.removed_files) {
       const file = { groupId: group_id, fileName: file_name };
       this.#note(() => shares.drop(file));
       dataPlane.onFileRemoved(file);
     }
-    for (const { group_id, file_name, version, manifest_hash } of news.changed_files ?? []) {
+    for (const { group_id, file_name, version, manifest_hash } of event.changed_files ?? []) {
       this.#note(() => shares.versions.note({ groupId: group_id, fileName: file_name }, version, manifest_hash));
     }
     // The snapshot lists all of the user's groups, so a missing one was left during the gap. That is confirmed before
     // anything is forgotten, since this tracker may lag. Files may have been removed too.
-    const known = new Set(news.epochs.map(({ group_id }) => group_id));
-    if (news.reset)
+    const known = new Set(event.epochs.map(({ group_id }) => group_id));
+    if (event.reset)
       this.#compareIn(shares.records().every(({ groupId }) => known.has(groupId)) ? Math.random() * COMPARE_MS_MAX : 0);
-    for (const groupId of news.left_groups) {
+    for (const groupId of event.left_groups) {
       this.#groupEpochs.delete(groupId);
       this.#note(() => shares.dropGroup(groupId));
       dataPlane.onGroupLeft(groupId);
       this.#parts.folders.onGap(groupId);
     }
-    if (news.reset) this.#parts.folders.onGap(null);
-    for (const call of news.calls ?? []) dataPlane.onCalled(call);
-    if (news.session_ended) void this.#endedElsewhere(session);
+    if (event.reset) this.#parts.folders.onGap(null);
+    for (const call of event.calls ?? []) dataPlane.onCalled(call);
+    if (event.session_ended) void this.#endedElsewhere(session);
   }
 }

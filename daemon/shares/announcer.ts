@@ -39,7 +39,7 @@ export async function announceShares(
   const { shares } = parts;
   await parts.lostVersions?.publish(signal);
   // The periodic check covers them from then on.
-  for (const record of unannounced(shares)) await shares.look(record);
+  for (const record of unannounced(shares)) await shares.checkFile(record);
   while (!signal.aborted) {
     const left = unannounced(shares);
     if (left.length === 0) return;

@@ -39,7 +39,7 @@ export class ShareFiles {
   }
 
   /** Stats the file. `isCurrent` is called afterwards to confirm that the record is still valid. */
-  async look(record: ShareRecord, isCurrent: () => boolean): Promise<Problem | null> {
+  async checkFile(record: ShareRecord, isCurrent: () => boolean): Promise<Problem | null> {
     const key = keyOf(record.userId, record);
     const found = await compareShare(record);
     if (this.#held.has(key) || !isCurrent()) return null;

@@ -15,7 +15,7 @@ export async function listShares(shares: Shares): Promise<ShareRow[]> {
     const some = records.slice(from, from + CHECKS_AT_ONCE);
     const intact = await statUnchanged(some.filter((record) => shares.files.problemOf(record) === null));
     for (const record of some) {
-      if (!intact.has(record)) await shares.look(record);
+      if (!intact.has(record)) await shares.checkFile(record);
       rows.push(shares.files.row(record, usualState(shares, record)));
     }
   }

@@ -1,7 +1,7 @@
 // The registry of single shares. They are stored in SQLite per user, and announced to the trackers in each session. A
 // file is served only while its user is logged in and the file is unchanged.
 import type { Logger } from 'pino';
-import { isMtError } from '../../codec/errors.ts';
+import { isMtError, notLoggedIn } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import { SHORTFALLS_MAX } from '../../codec/limits.ts';
 import { type EarlierCopy, EarlierStore } from '../store/earlier-store.ts';
@@ -11,7 +11,6 @@ import type { ServableShare, ShareChange, ShareRecord, ShareStore } from '../sto
 import { type Sqlite, withoutFsync } from '../store/store.ts';
 import type { FileIdentity } from '../system/file-identity.ts';
 import { sameBytes } from '../system/same-bytes.ts';
-import { notLoggedIn } from '../trackers/errors.ts';
 import type { Delivery, Outbox, OutboxOwner, OutboxPayload } from '../trackers/outbox.ts';
 import type { SharePort, VersionStanding } from '../transfer/ports.ts';
 import { endedUntold, FILE_IS_GONE, lateWarning, notSharedHere } from './errors.ts';
@@ -101,16 +100,16 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   }
 
   /** Stats a share's file. A missing or changed one is no longer served. */
-  async look({ userId, ...file }: ShareRecord): Promise<Problem | null> {
+  async checkFile({ userId, ...file }: ShareRecord): Promise<Problem | null> {
     const current = () => this.#records.get(userId, file);
     let record = current();
     let [problem, before]: [Problem | null, Problem | null] = [null, null];
     // If it was moved or repaired during the check, the result is about the old file.
     for (let seen: ShareRecord | null = null; record && record !== seen; record = current()) {
-      const looked: ShareRecord = record;
-      seen = looked;
-      before = this.files.problemOf(looked);
-      problem = await this.files.look(looked, () => current() === looked);
+      const checked: ShareRecord = record;
+      seen = checked;
+      before = this.files.problemOf(checked);
+      problem = await this.files.checkFile(checked, () => current() === checked);
     }
     if (record && problem && !before && this.record(record)) {
       this.reportChanged(record, problem);
@@ -201,7 +200,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     const isBeside = isOfThePast(share, known, standing) || this.versions.isReplaced(share, standing?.seenAtMs);
     if (isBeside) this.versions.add(share);
     // It may have overwritten the newest version on disk.
-    if (isBeside && known?.path === share.path) await this.look(known);
+    if (isBeside && known?.path === share.path) await this.checkFile(known);
     const before = isBeside ? null : this.versions.setAside(share, share);
     const row = isBeside ? this.tell('record_share', share, share.manifestHash) : this.#add(share, 'record_share');
     // Sent after the newest version, whose record clears this daemon's earlier ones at the trackers.

@@ -1,7 +1,7 @@
 // `mt upload_file`: validates the path, hashes the file or directory, and registers the share. The content stays on
 // this computer.
 import { basename } from 'node:path';
-import { isMtError, MtError } from '../../codec/errors.ts';
+import { isMtError, MtError, notLoggedIn } from '../../codec/errors.ts';
 import { type FileRef, requireFileName } from '../../codec/ids.ts';
 import { PIECE_SIZE_MIN } from '../../codec/limits.ts';
 import { decodeManifest, encodeManifest, type Manifest, manifestHash } from '../../codec/manifest.ts';
@@ -13,7 +13,6 @@ import type { LocalVersion, ServableShare, ShareRecord } from '../store/share-st
 import { sameFile } from '../system/file-identity.ts';
 import { sameBytes } from '../system/same-bytes.ts';
 import { COMMAND_MS_DEFAULT, type TrackerClient } from '../trackers/client.ts';
-import { notLoggedIn } from '../trackers/errors.ts';
 import { groupMadeAt } from '../trackers/group-identity.ts';
 import { findHiddenEdit } from './integrity/hidden-edits.ts';
 import type { Shares } from './registry.ts';

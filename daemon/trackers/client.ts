@@ -5,7 +5,7 @@
 //   reached, but nobody could take it      → NO_QUORUM
 //   it may have been taken, no answer came → OUTCOME_UNKNOWN
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isMtError, MtError } from '../../codec/errors.ts';
+import { isMtError, MtError, notLoggedIn } from '../../codec/errors.ts';
 import type { TlsIdentity } from '../../codec/identity.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { PAGE_ITEMS_MAX } from '../../codec/limits.ts';
@@ -16,7 +16,7 @@ import type { SettingsStore } from '../store/settings-store.ts';
 import { type Attempts, verdictOf } from './attempts.ts';
 import { TrackerConnector } from './connector.ts';
 import { explained, requireTeams, type TrackerLink } from './dial-tracker.ts';
-import { isRetryable, noQuorum, notLoggedIn, outcomeUnknown } from './errors.ts';
+import { isRetryable, noQuorum, outcomeUnknown } from './errors.ts';
 import { type Page, type ReadParams, type RowsOf, rowsIn, untilSent, withShape } from './listing.ts';
 import { RequestIds } from './request-ids.ts';
 import { withLocalSuggestion } from './suggestions.ts';
@@ -238,8 +238,8 @@ export class TrackerClient {
   /** Stores the membership that a tracker reported. It survives restarts, and its addresses are tried first. */
   setMembers(members: readonly { number: number; address: Address }[]): void {
     // Repeated with each new stream. It is written only when it changed, so that a full disk does not matter.
-    const isNews = JSON.stringify(members) !== JSON.stringify(this.#options.settings.get('members'));
-    if (members.length > 0 && isNews) this.#options.settings.set('members', [...members]);
+    const hasChanged = JSON.stringify(members) !== JSON.stringify(this.#options.settings.get('members'));
+    if (members.length > 0 && hasChanged) this.#options.settings.set('members', [...members]);
   }
 
   /** The membership as last reported by a tracker, or else as in the tracker info file. */

@@ -1,10 +1,6 @@
 // The errors for failed tracker calls.
 import { isMtError, MtError } from '../../codec/errors.ts';
 
-export function notLoggedIn(): MtError {
-  return new MtError('NOT_LOGGED_IN', 'You are not logged in', 'Log in with: mt login <user_id>');
-}
-
 export function noQuorum(): MtError {
   return new MtError(
     'NO_QUORUM',

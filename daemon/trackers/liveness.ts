@@ -15,14 +15,14 @@ export async function whileAlive<T>(
   onSilent: (why: MtError) => void,
 ): Promise<T> {
   let isOver = false;
-  const look = (askedAtMs: number): void => {
+  const check = (askedAtMs: number): void => {
     if (!isOver && rpc.isOpen && rpc.heardAtMs < askedAtMs) onSilent(new MtError('CLOSED', 'The tracker went silent'));
   };
   let timer = setTimeout(() => {
     const askedAtMs = performance.now();
     rpc.ping();
     // Read pending input first, in case this process was suspended.
-    timer = setTimeout(() => setImmediate(() => look(askedAtMs)), ANSWER_MS_MAX);
+    timer = setTimeout(() => setImmediate(() => check(askedAtMs)), ANSWER_MS_MAX);
   }, ASK_AFTER_MS);
   try {
     return await answer;

@@ -39,14 +39,14 @@ export class PortCheck {
   }
 
   /** Probes again, after an address change or a login. */
-  look(): void {
+  refresh(): void {
     clearTimeout(this.#timer);
     this.ask({ timeoutMs: ASK_MS_MAX })
       .then(({ verdict }) => (verdict === 'not_tried' ? null : verdict === 'reachable'))
       .catch(() => null)
       .then((open) => {
         clearTimeout(this.#timer);
-        this.#timer = setTimeout(() => this.look(), open === null ? RETRY_MS : AGAIN_MS).unref();
+        this.#timer = setTimeout(() => this.refresh(), open === null ? RETRY_MS : AGAIN_MS).unref();
         if (open === this.#open) return;
         this.#open = open;
         this.#onChange();

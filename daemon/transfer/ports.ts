@@ -101,7 +101,7 @@ export interface FetchRequest {
   /** Only from this user's daemons; null or absent: from all. */
   readonly peer?: string | null;
   /** Reports why the fetch is stalled; null when it is not. */
-  readonly onNews: (why: string | null) => void;
+  readonly onStall: (why: string | null) => void;
 }
 
 export interface DataPlane extends Downloads, DataPlaneEvents, FolderTransfers {

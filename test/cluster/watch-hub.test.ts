@@ -3,7 +3,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Engine } from '../../cluster/node/engine.ts';
 import { WatchHub } from '../../cluster/node/server/watch-hub.ts';
-import { DELIVERY_MS_MAX, NEWS_ROWS_MAX } from '../../cluster/node/settings.ts';
+import { DELIVERY_MS_MAX, EVENT_ROWS_MAX } from '../../cluster/node/settings.ts';
 import type { Applied, StateEvent } from '../../cluster/state/types.ts';
 import { until } from './harness.ts';
 
@@ -41,7 +41,7 @@ function leave(fileCount: number): StateEvent[] {
 test('files that left are named one by one, very many of one command as their group', () => {
   for (const [files, told] of [
     [10, ['member_left', ...Array.from({ length: 10 }, () => 'file_removed')]],
-    [NEWS_ROWS_MAX, ['many of lab', 'member_left']],
+    [EVENT_ROWS_MAX, ['many of lab', 'member_left']],
   ] as const) {
     const { watches, apply } = hub();
     const heard: string[] = [];

@@ -80,9 +80,9 @@ test('a daemon that pretends to be a tracker is refused', async () => {
   untrusted(() => verifyTrackerChain([], pinOurs, NOW), 'did not show');
   // Named like a tracker, signed by itself: its own key as "the cluster".
   const own = newCluster();
-  const pretender = await makeTrackerIdentity(own.privateKey, 1);
-  assert.is(roleOf(chainOf(pretender)[0]!, [ours.publicKey], NOW).role, 'daemon');
-  untrusted(() => verifyTrackerChain(chainOf(pretender), pinOurs, NOW), 'not the one trusted');
+  const impostor = await makeTrackerIdentity(own.privateKey, 1);
+  assert.is(roleOf(chainOf(impostor)[0]!, [ours.publicKey], NOW).role, 'daemon');
+  untrusted(() => verifyTrackerChain(chainOf(impostor), pinOurs, NOW), 'not the one trusted');
 });
 
 test('the certificate of the cluster itself is no tracker', () => {

@@ -6,8 +6,8 @@ import * as codec from '../../codec/limits.ts';
 import { IGNORE_RULE_LENGTH_MAX, IGNORE_RULES_MAX } from '../../codec/tree-rpc.ts';
 import { FOLDERS_MAX } from '../../daemon/folder/modes.ts';
 import { DEBOUNCE_MS } from '../../daemon/folder/scan/debounce.ts';
-import { PEER_CONNECTIONS_DEFAULT } from '../../daemon/peer/connection-limits.ts';
 import { FILE_SIZE_MAX } from '../../daemon/pieces/geometry.ts';
+import { PEER_CONNECTIONS_DEFAULT } from '../../daemon/system/listen-defaults.ts';
 
 type Row = readonly [what: string, limit: string, note: string];
 

@@ -84,7 +84,7 @@ test(
     mkdirSync(carol.path('tree'));
     await carol.fails('DESTINATION_EXISTS', 'download_file', 'lab', 'tree', '.', '--force');
 
-    // A file within is edited: noticed, and mended by putting it back.
+    // A file within is edited: noticed, and repaired by putting it back.
     assert.is(await stateOf(bob, 'tree'), 'shared');
     const one = bob.path('inbox', 'tree', 'many', 'f7');
     renameSync(one, `${one}.aside`);

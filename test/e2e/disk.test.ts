@@ -174,7 +174,7 @@ testOrSkip(
       const waiting = async () => (await carol.ok<{ tracker: { outbox: number } }>('status')).tracker.outbox;
       await until('it waits to be told', async () => (await waiting()) === 1);
       assert.throws(() => writeFileSync(carol.path('data', 'filler'), Buffer.alloc(8 * MiB)), /ENOSPC/);
-      relay.mend();
+      relay.restore();
       await until('it was told', () => carol.program.stderr.includes('the outbox cannot be written'), {
         timeoutMs: 20_000,
       });

@@ -118,7 +118,7 @@ test(
     const otherCluster = createPrivateKey(
       generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }) as string,
     );
-    const pretender = await makeTrackerIdentity(otherCluster, 2);
+    const impostor = await makeTrackerIdentity(otherCluster, 2);
     const trackerHello = encodeFrame(
       'hello',
       encodeCbor({
@@ -132,7 +132,7 @@ test(
       ['plain text', 'tcp', [Buffer.from('hello?\r\n')]],
       ['TLS 1.2', { maxVersion: 'TLSv1.2' }, []],
       ['a daemon that says it is a tracker', withKey(daemon), [trackerHello, call, raft]],
-      ['a tracker of another cluster', withKey(pretender), [trackerHello, call, raft]],
+      ['a tracker of another cluster', withKey(impostor), [trackerHello, call, raft]],
       ['noise', withKey(daemon), [Buffer.alloc(100_000, 0xee)]],
       ['a flood of wrong calls', withKey(daemon), Array(2_000).fill(encodeFrame('call', encodeCbor([1, 'x', {}, 0])))],
     ] as [string, 'tcp' | ConnectionOptions, Buffer[]][]) {

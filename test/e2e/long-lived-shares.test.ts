@@ -1,4 +1,4 @@
-// Shares that live long: files are moved, edited, and rot. What the daemon notices, whom it tells, and what it mends by itself.
+// Shares that live long: files are moved, edited, and rot. What the daemon notices, whom it tells, and what it repairs by itself.
 import { execFileSync } from 'node:child_process';
 import {
   appendFileSync,
@@ -95,7 +95,7 @@ async function people(world: World): Promise<Record<'alice' | 'bob' | 'carol', D
 const test = suite('long-lived shares');
 
 test('a moved file is found again, or shown as missing and not named as a seeder', inWorld(moves, 1));
-test('rot is found, not served, and mended from the group; an edit is not', inWorld(rotting, 1));
+test('rot is found, not served, and repaired from the group; an edit is not', inWorld(rotting, 1));
 test('an edit that keeps size and mtime survives a scrub and a newer version', inWorld(hiddenEdits, 1));
 
 async function moves(world: World): Promise<void> {
@@ -148,7 +148,7 @@ async function rotting(world: World): Promise<void> {
 
   // Nobody asks: the scrub finds it in the background. Both at once: a repair of the first writes to the file.
   rot(path, 3, 7);
-  await soon('mended from the group', async () => sha1Of(path) === sha1);
+  await soon('repaired from the group', async () => sha1Of(path) === sha1);
   await soon('shared whole again', isAt(alice, 'f', path));
   assert.is(statSync(path).ino, inode, 'in place');
   const kept = /kept as "(.*f \(damaged [\d-]+\))"/.exec((await shareOf(alice, 'f')).note!)![1]!;
@@ -160,7 +160,7 @@ async function rotting(world: World): Promise<void> {
   rot(path, 5);
   const found = await alice.ok<{ damaged_pieces: number }>('scrub', 'lab', 'f');
   assert.is(found.damaged_pieces, 1);
-  await soon('why it is not mended is shown', async () => {
+  await soon('why it is not repaired is shown', async () => {
     const { state, note } = await shareOf(alice, 'f');
     return state === 'damaged' && /1 of 33 pieces.*Nobody who has this file is online/.test(note ?? '');
   });
@@ -170,7 +170,7 @@ async function rotting(world: World): Promise<void> {
     (await carol.ok<{ downloads: { bytes_done: number }[] }>('show_downloads')).downloads[0]!.bytes_done;
   await soon('all but the rotten piece', async () => (await got()) === SIZE - PIECE);
   await bob.ok('login', 'bob', 'pw-bob');
-  await soon('mended when somebody came', async () => sha1Of(path) === sha1);
+  await soon('repaired when somebody came', async () => sha1Of(path) === sha1);
   await soon('the download too', async () => (await got()) === SIZE);
   await soon('a whole seeder again', async () => (await seedersOf(carol, 'f')).includes('alice'));
 
@@ -249,7 +249,7 @@ async function rottingDirectory(alice: Daemon, bob: Daemon, carol: Daemon): Prom
   // Two pieces, the first of which holds a hundred files that are right.
   const found = await alice.ok<{ damaged_pieces: number }>('scrub', 'lab', 'tree');
   assert.ok(found.damaged_pieces <= 2);
-  await soon('the directory is mended', async () => pictureOf(alice.path('tree')).join('\n') === picture);
+  await soon('the directory is repaired', async () => pictureOf(alice.path('tree')).join('\n') === picture);
   await soon('and shared whole again', isAt(alice, 'tree', alice.path('tree')));
   assert.is(statSync(within('many/f8'), { bigint: true }).mtimeNs, before, 'what is right is not written to');
   const { ino, mode } = statSync(within('run'));

@@ -243,7 +243,7 @@ test(
     const before = gone.leecher.contentBytes;
     await until('nobody could tell the seeder', () => gone.leecher.contentBytes > before);
     const pauses = watchPauses(carol);
-    relay.mend();
+    relay.restore();
     const mendedAtMs = performance.now();
     await until('both are cut', () => gone.leecher.isClosed && removed.leecher.isClosed);
     for (const { leecher } of [gone, removed]) {

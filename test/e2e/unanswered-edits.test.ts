@@ -41,7 +41,7 @@ for (const lost of ['request', 'answer'] as const) {
       await loses;
       if (lost === 'answer') await until('alice has his edit', hasSize(alice, BYTES + 1), WAIT);
       await bob.program.kill();
-      relay.mend();
+      relay.restore();
       writeFileSync(at(alice, 'plan.txt'), 'by alice');
       const version = async () =>
         (await alice.ok<{ files: [{ version: number }] }>('list_files', 'lab')).files[0].version;

@@ -54,7 +54,7 @@ async function killDuringUpdates(
     wire.cut();
     const allowed = part < 1 ? [old] : [old, next, null];
     assert.ok(allowed.includes(look(bob.path(name))), `${victim} was killed ${pauseMs} ms after ${part} of it`);
-    wire.mend();
+    wire.restore();
     await lab.start(lab[victim]);
     const isNew = () => {
       try {
@@ -124,7 +124,7 @@ for (const moment of ['before', 'after'] as const) {
       const last = await gaugeOf(leader, 'last_index');
       const followers = [...world.trackers.values()].filter((tracker) => tracker !== leader);
       if (moment === 'before') for (const follower of followers) follower.freeze();
-      for (const { relay } of wires) relay.mend();
+      for (const { relay } of wires) relay.restore();
       for (const passOn of held) passOn();
       const hasBoth = async () =>
         (await gaugeOf(leader, moment === 'before' ? 'last_index' : 'commit_index')) >= last + 2;

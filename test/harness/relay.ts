@@ -77,7 +77,7 @@ export class Relay {
   }
 
   /**
-   * Holds large requests back, until it is mended.
+   * Holds large requests back, until it is restored.
    * @param onHeld gets what lets one arrive after all. Its answer gets lost, with all that comes after it on that connection.
    */
   holds(onHeld: (passOn: () => void) => void): void {
@@ -88,7 +88,7 @@ export class Relay {
     };
   }
 
-  mend(): void {
+  restore(): void {
     this.#onRequest = null;
     this.stallsAt = Number.POSITIVE_INFINITY;
     this.#isCut = false;

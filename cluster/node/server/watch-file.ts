@@ -13,7 +13,7 @@ import type { FileWatcher } from './watch-hub.ts';
 import { type EndStream, runStream, tooSlow } from './watch-stream.ts';
 import { withReach } from './with-reach.ts';
 
-type News = EventOf<TrackerApi, 'watch_file'>;
+type FileEvent = EventOf<TrackerApi, 'watch_file'>;
 class FileStream implements FileWatcher {
   readonly group_id: string;
   readonly file_name: string;
@@ -22,7 +22,7 @@ class FileStream implements FileWatcher {
   readonly #context: ServerContext;
   readonly #caller: Caller;
   readonly #actor: Actor;
-  readonly #call: CallContext<News>;
+  readonly #call: CallContext<FileEvent>;
   readonly #end: EndStream;
   /** Who the watcher believes to be there, with their user. */
   readonly #known = new Map<string, string>();
@@ -36,7 +36,7 @@ class FileStream implements FileWatcher {
     context: ServerContext,
     caller: Caller,
     { session, group_id, file_name, version, manifest_hash }: OfContent & { readonly session: string },
-    call: CallContext<News>,
+    call: CallContext<FileEvent>,
     end: EndStream,
   ) {
     this.#context = context;
@@ -141,8 +141,8 @@ class FileStream implements FileWatcher {
     this.#emit({ index, reset: false, up: withReach(this.#context, this.#caller, up), down, removed: false });
   }
 
-  #emit(news: News): void {
-    if (!this.#call.emit(news)) this.#end(tooSlow());
+  #emit(update: FileEvent): void {
+    if (!this.#call.emit(update)) this.#end(tooSlow());
   }
 }
 

@@ -2,7 +2,7 @@
 // state, or a stream is too slow, it starts again from the beginning. This file owns no connection; a stream ends by its own signal.
 import type { Applied, StateEvent } from '../../state/types.ts';
 import type { Engine } from '../engine.ts';
-import { DELIVERY_MS_MAX, NEWS_ROWS_MAX } from '../settings.ts';
+import { DELIVERY_MS_MAX, EVENT_ROWS_MAX } from '../settings.ts';
 
 export interface FileWatcher {
   readonly group_id: string;
@@ -92,7 +92,7 @@ export class WatchHub {
     }
     const { events } = applied;
     if (events.length === 0 || (this.#files.size === 0 && this.#sessions.size === 0)) return;
-    const areMany = events.length > NEWS_ROWS_MAX || events.some(({ type }) => type === 'directory_removed');
+    const areMany = events.length > EVENT_ROWS_MAX || events.some(({ type }) => type === 'directory_removed');
     if (areMany) this.#onManyRemoved(events);
     for (const event of events) this.#route(event, areMany);
   }
@@ -111,7 +111,7 @@ export class WatchHub {
 
   #route(event: StateEvent, areManyRemoved: boolean): void {
     const isTold = areManyRemoved && event.type === 'file_removed';
-    if (IS_SESSION_NEWS.has(event.type) && !isTold) {
+    if (SESSION_EVENTS.has(event.type) && !isTold) {
       for (const watcher of this.#sessions) {
         watcher.onEvent(event);
         this.#touch(watcher);
@@ -201,7 +201,7 @@ export class WatchHub {
   }
 }
 
-const IS_SESSION_NEWS: ReadonlySet<StateEvent['type']> = new Set([
+const SESSION_EVENTS: ReadonlySet<StateEvent['type']> = new Set([
   'group_created',
   'member_joined',
   'member_left',

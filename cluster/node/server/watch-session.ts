@@ -9,15 +9,15 @@ import type { TrackerApi } from '../../../codec/tracker-rpc.ts';
 import { requireSession } from '../../state/guards.ts';
 import { groupsOf, isMember, sessionInfo } from '../../state/lookups.ts';
 import type { Reader, StateEvent } from '../../state/types.ts';
-import { NEWS_ROWS_MAX } from '../settings.ts';
+import { EVENT_ROWS_MAX } from '../settings.ts';
 import type { Handler, ServerContext } from './context.ts';
 import type { ChangedGroup } from './kept-groups.ts';
 import type { SessionWatcher } from './watch-hub.ts';
 import { type EndStream, runStream, tooSlow } from './watch-stream.ts';
 
-type News = EventOf<TrackerApi, 'watch_session'>;
-type OfFile = News['removed_files'][number];
-type Changed = NonNullable<News['changed_files']>[number];
+type SessionEvent = EventOf<TrackerApi, 'watch_session'>;
+type OfFile = SessionEvent['removed_files'][number];
+type Changed = NonNullable<SessionEvent['changed_files']>[number];
 
 /** With the files that they name, a frame holds so many. */
 const CHANGED_GROUPS_MAX = PAGE_ITEMS_MAX / FILES_NAMED_MAX;
@@ -26,12 +26,12 @@ class SessionStream implements SessionWatcher {
   readonly #context: ServerContext;
   readonly #actor: Reader;
   readonly #userId: string;
-  readonly #call: CallContext<News>;
+  readonly #call: CallContext<SessionEvent>;
   readonly #end: EndStream;
-  #news: News | null = null;
+  #pending: SessionEvent | null = null;
   #fresh = true;
 
-  constructor(context: ServerContext, actor: Reader, call: CallContext<News>, end: EndStream) {
+  constructor(context: ServerContext, actor: Reader, call: CallContext<SessionEvent>, end: EndStream) {
     this.#context = context;
     this.#actor = actor;
     this.#userId = requireSession(context.state(), actor).daemon.user.id;
@@ -71,7 +71,7 @@ class SessionStream implements SessionWatcher {
 
   reset(): void {
     this.#fresh = true;
-    this.#news = null;
+    this.#pending = null;
   }
 
   membersChanged(): void {
@@ -88,35 +88,35 @@ class SessionStream implements SessionWatcher {
   keptChanged(groups: readonly ChangedGroup[]): void {
     for (let at = 0; at < groups.length; at += CHANGED_GROUPS_MAX) {
       const changed_groups = groups.slice(at, at + CHANGED_GROUPS_MAX);
-      const news = { ...blank(), index: this.#context.state().index, changed_groups };
-      if (!this.#call.emit(news)) return this.#end(tooSlow());
+      const update = { ...blank(), index: this.#context.state().index, changed_groups };
+      if (!this.#call.emit(update)) return this.#end(tooSlow());
     }
   }
 
   deliver(): void {
     try {
-      this.#sendNews();
+      this.#sendPending();
     } catch (error) {
       this.#end(error as MtError);
     }
   }
 
-  #sendNews(): void {
+  #sendPending(): void {
     const state = this.#context.state();
     const isOver = sessionInfo(state, this.#actor) === null;
-    const news = this.#fresh ? blank() : (this.#news ?? (isOver ? blank() : null));
-    if (!news) return;
+    const update = this.#fresh ? blank() : (this.#pending ?? (isOver ? blank() : null));
+    if (!update) return;
     if (this.#fresh) {
-      news.reset = true;
-      news.epochs = [...groupsOf(state, this.#userId)];
-      news.trackers = this.#context.members();
+      update.reset = true;
+      update.epochs = [...groupsOf(state, this.#userId)];
+      update.trackers = this.#context.members();
     }
     this.#fresh = false;
-    this.#news = null;
-    news.index = state.index;
-    news.session_ended = isOver;
+    this.#pending = null;
+    update.index = state.index;
+    update.session_ended = isOver;
     let keptUp = true;
-    for (const part of inParts(news)) keptUp = this.#call.emit(part);
+    for (const part of inParts(update)) keptUp = this.#call.emit(part);
     if (isOver) this.#end(null);
     else if (!keptUp) this.#end(tooSlow());
   }
@@ -124,14 +124,14 @@ class SessionStream implements SessionWatcher {
   /** Every watcher of the group keeps the same row until its turn comes; beyond some thousands it is told to look for itself. */
   #fileRemoved(row: OfFile): void {
     const { removed_files } = this.#draft();
-    if (removed_files.length >= NEWS_ROWS_MAX) this.reset();
+    if (removed_files.length >= EVENT_ROWS_MAX) this.reset();
     else removed_files.push(row);
   }
 
   #fileChanged(row: Changed): void {
     const draft = this.#draft();
     draft.changed_files ??= [];
-    if (draft.changed_files.length >= NEWS_ROWS_MAX) this.reset();
+    if (draft.changed_files.length >= EVENT_ROWS_MAX) this.reset();
     else draft.changed_files.push(row);
   }
 
@@ -163,13 +163,13 @@ class SessionStream implements SessionWatcher {
     return false;
   }
 
-  #draft(): News {
-    this.#news ??= blank();
-    return this.#news;
+  #draft(): SessionEvent {
+    this.#pending ??= blank();
+    return this.#pending;
   }
 }
 
-function blank(): News {
+function blank(): SessionEvent {
   return {
     index: 0,
     reset: false,
@@ -183,8 +183,8 @@ function blank(): News {
 }
 
 /** A frame holds so many rows however long their names are: what is more follows in further events, the session's end in the last. */
-function* inParts(news: News): Generator<News> {
-  const rest = { ...news, session_ended: false };
+function* inParts(update: SessionEvent): Generator<SessionEvent> {
+  const rest = { ...update, session_ended: false };
   let isMore = true;
   while (isMore) {
     let room = PAGE_ITEMS_MAX;
@@ -214,7 +214,7 @@ function* inParts(news: News): Generator<News> {
     rest.trackers = null;
     const { epochs, revoked, removed_files, left_groups, changed_files = [] } = rest;
     isMore = [epochs, revoked, removed_files, left_groups, changed_files].some(({ length }) => length > 0);
-    yield isMore ? part : { ...part, session_ended: news.session_ended };
+    yield isMore ? part : { ...part, session_ended: update.session_ended };
   }
 }
 

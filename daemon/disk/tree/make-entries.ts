@@ -35,18 +35,18 @@ export interface Placed {
 }
 
 /** An identical file in the basis: its path, and its stat row (tree-thread.ts) from before it was hashed. */
-export interface Twin {
+export interface BasisFile {
   readonly path: string;
   readonly stats: BigInt64Array;
 }
 
 /** The basis of a directory, as a source of identical files. */
-export interface Twins {
+export interface BasisFiles {
   readonly root: DirectoryHandle;
   /** The basis is removed when the new directory gets its name. Only then may they share inodes. */
-  readonly stepsAside: boolean;
+  readonly willBeRemoved: boolean;
   /** The basis file with the same bytes, or null. */
-  twinOf(file: Placed): Promise<Twin | null>;
+  matchOf(file: Placed): Promise<BasisFile | null>;
   /** Whether this range is stored entirely in the part file, not by reference. */
   isAllInFile(position: number, size: number): boolean;
   /** Reads the content from the part file or the basis. */
@@ -59,7 +59,7 @@ export type Linked = ReadonlyMap<string, BigInt64Array>;
 /** The sources of the bytes: the part file and the basis. */
 export interface Origin {
   readonly fd: number;
-  readonly twins: Twins | null;
+  readonly basisFiles: BasisFiles | null;
 }
 
 export interface MakeCall {
@@ -91,7 +91,7 @@ export async function makeEntries(
   for (let from = 0; from < directories.length; from += BATCH_FILES_MAX) {
     await makeBatch(0, staging, directories.slice(from, from + BATCH_FILES_MAX));
   }
-  const linked = origin.twins ? await linkTwins(origin.twins, staging, files, mode) : new Map();
+  const linked = origin.basisFiles ? await linkBasisFiles(origin.basisFiles, staging, files, mode) : new Map();
   const rest = files.filter(({ path }) => !linked.has(path));
   await call.requireRoom(rest.reduce((sum, { size }) => sum + size, 0));
   const isSmall = ({ size }: Placed) => size <= SMALL_SIZE_MAX;
@@ -99,7 +99,7 @@ export async function makeEntries(
   const large = rest.filter((file) => !isSmall(file));
   const buffers: Buffer[] = [];
   await forEachConcurrently(large, FILES_AT_ONCE, async (file, worker) => {
-    if (call.isCancelled() || (await cloneTwin(origin.twins, staging, file, mode))) return;
+    if (call.isCancelled() || (await cloneBasisFile(origin.basisFiles, staging, file, mode))) return;
     buffers[worker] ??= Buffer.alloc(BUFFER_SIZE);
     await copyOut(origin, staging, { file, buffer: buffers[worker], isCancelled: call.isCancelled });
   });
@@ -107,54 +107,54 @@ export async function makeEntries(
 }
 
 /** A file is not linked if the file system refuses, or if its mode differs from that of a new file. */
-async function linkTwins(
-  twins: Twins,
+async function linkBasisFiles(
+  basisFiles: BasisFiles,
   staging: DirectoryHandle,
   files: readonly Placed[],
   directoryMode: number,
 ): Promise<Linked> {
   const linked = new Map<string, BigInt64Array>();
-  if (!twins.stepsAside) return linked;
-  const pairs: { file: Placed; twin: Twin }[] = [];
+  if (!basisFiles.willBeRemoved) return linked;
+  const pairs: { file: Placed; basisFile: BasisFile }[] = [];
   for (const file of files) {
-    const twin = file.size > 0 ? await twins.twinOf(file) : null;
-    if (twin) pairs.push({ file, twin });
+    const basisFile = file.size > 0 ? await basisFiles.matchOf(file) : null;
+    if (basisFile) pairs.push({ file, basisFile });
   }
   for (let from = 0; from < pairs.length; from += BATCH_FILES_MAX) {
     const some = pairs.slice(from, from + BATCH_FILES_MAX);
     const expected = new BigInt64Array(some.length * STATS_LENGTH);
-    for (const [i, { twin }] of some.entries()) expected.set(twin.stats, i * STATS_LENGTH);
+    for (const [i, { basisFile }] of some.entries()) expected.set(basisFile.stats, i * STATS_LENGTH);
     const { done } = await runTreeJob(staging, {
       op: 'link',
-      from: twins.root.root,
-      twins: some.map(({ twin }) => twin.path),
+      from: basisFiles.root.root,
+      basisFiles: some.map(({ basisFile }) => basisFile.path),
       expected,
       paths: some.map(({ file }) => file.path),
       modes: new Uint16Array(some.map(({ file }) => file.mode & directoryMode)),
     }).catch(failure);
-    for (const [i, { file, twin }] of some.entries()) if (done![i] === 1) linked.set(file.path, twin.stats);
+    for (const [i, { file, basisFile }] of some.entries()) if (done![i] === 1) linked.set(file.path, basisFile.stats);
   }
   return linked;
 }
 
 /** A copy-on-write clone, which few file systems support. */
-async function cloneTwin(
-  twins: Twins | null,
+async function cloneBasisFile(
+  basisFiles: BasisFiles | null,
   staging: DirectoryHandle,
   file: Placed,
   directoryMode: number,
 ): Promise<boolean> {
-  const twin = await twins?.twinOf(file);
-  if (!twins || !twin || !CAN_HOLD) return false;
-  const old = await twins.root.openFile(twin.path, constants.O_RDONLY).catch(() => null);
+  const basisFile = await basisFiles?.matchOf(file);
+  if (!basisFiles || !basisFile || !CAN_HOLD) return false;
+  const old = await basisFiles.root.openFile(basisFile.path, constants.O_RDONLY).catch(() => null);
   if (!old) return false;
   const path = `${staging.root}/${file.path}`;
   const { COPYFILE_EXCL, COPYFILE_FICLONE_FORCE } = constants;
   try {
     await promisify(copyFile)(rootOf(old.fd, ''), path, COPYFILE_EXCL | COPYFILE_FICLONE_FORCE);
     const { ino, mtimeNs, size } = await old.stat({ bigint: true });
-    const isSame = [ino, mtimeNs, size].every((value, i) => BigInt.asIntN(64, value) === twin.stats[i + 1]);
-    if (!isSame) throw new BasisChanged(`${twin.path} was changed`);
+    const isSame = [ino, mtimeNs, size].every((value, i) => BigInt.asIntN(64, value) === basisFile.stats[i + 1]);
+    if (!isSame) throw new BasisChanged(`${basisFile.path} was changed`);
     await chmod(path, file.mode & directoryMode);
     return true;
   } catch (error) {
@@ -200,10 +200,10 @@ async function writeSmall(
  * Returns the part file's descriptor if the range is all in it, so that the thread reads it directly. Otherwise the
  * bytes.
  */
-async function bytesFor({ fd, twins }: Origin, position: number, size: number): Promise<number | Uint8Array> {
-  if (!twins || twins.isAllInFile(position, size)) return fd;
+async function bytesFor({ fd, basisFiles }: Origin, position: number, size: number): Promise<number | Uint8Array> {
+  if (!basisFiles || basisFiles.isAllInFile(position, size)) return fd;
   const bytes = new Uint8Array(size);
-  await twins.readAny(bytes, position);
+  await basisFiles.readAny(bytes, position);
   return bytes;
 }
 
@@ -223,7 +223,7 @@ function failure(error: unknown): never {
 }
 
 async function copyOut(
-  { fd, twins }: Origin,
+  { fd, basisFiles }: Origin,
   staging: DirectoryHandle,
   { file, buffer, isCancelled }: { file: Placed; buffer: Buffer; isCancelled: () => boolean },
 ): Promise<void> {
@@ -232,7 +232,7 @@ async function copyOut(
   try {
     for (let done = 0; done < size && !isCancelled(); ) {
       const part = buffer.subarray(0, Math.min(buffer.length, size - done));
-      await (twins?.readAny(part, position + done) ?? readFully(fd, part, position + done));
+      await (basisFiles?.readAny(part, position + done) ?? readFully(fd, part, position + done));
       for (let sent = 0; sent < part.length; ) {
         sent += (await to.write(part, sent, part.length - sent, done + sent)).bytesWritten;
       }

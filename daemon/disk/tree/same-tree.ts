@@ -20,7 +20,7 @@ export async function likelyTree(root: string, { document, files }: TreeIndex): 
   // Check the first file alone, since most candidates fail there.
   for (let from = 0, count = 1; from < files.length; from += count, count = CHECKS_AT_ONCE) {
     const some = files.slice(from, from + count);
-    const identities = await Promise.all(some.map((file) => look(root, file)));
+    const identities = await Promise.all(some.map((file) => statFile(root, file)));
     for (const [i, identity] of identities.entries()) {
       if (identity?.sizeBytes !== some[i]!.sizeBytes) return null;
       found.push({ path: some[i]!.path, ...identity });
@@ -40,7 +40,7 @@ export function piecesOf(files: readonly IndexedFile[], pieceSize: number): numb
   return [...pieces].sort((a, b) => a - b);
 }
 
-async function look(root: string, { path }: IndexedFile): Promise<FileIdentity | null> {
+async function statFile(root: string, { path }: IndexedFile): Promise<FileIdentity | null> {
   const stats = await lstat(join(root, path), { bigint: true }).catch(() => null);
   return stats?.isFile() ? identityOf(stats) : null;
 }

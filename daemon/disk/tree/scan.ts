@@ -65,11 +65,11 @@ async function scanDirectory(root: DirectoryHandle, at: { onDisk: string; listed
   const [names, stats] = [answer.names!, answer.stats!];
   for (const [i, name] of names.entries()) {
     const listed = requireName(directory, name);
-    const twin = seen.get(listed);
-    if (twin !== undefined) {
+    const basisFile = seen.get(listed);
+    if (basisFile !== undefined) {
       throw new MtError(
         'INVALID_NAME',
-        `${join(directory, name)} and ${join(directory, twin)} have names that look the same`,
+        `${join(directory, name)} and ${join(directory, basisFile)} have names that look the same`,
         'Rename one of them.',
       );
     }

@@ -32,13 +32,13 @@ export type TreeJob =
     }
   /** Lists a directory ('' is the root): names as spelled on disk, which must be UTF-8, and their stat data. */
   | { op: 'list'; directory: string }
-  | { op: 'look'; paths: string[] }
+  | { op: 'stat'; paths: string[] }
   /**
    * Lists the files and subdirectories of several directories ('' is the root, which must be readable). `names` are
    * their paths. The job stops early after many names, and `count` says how many directories it has read. For a
    * directory, the size field holds its device number.
    */
-  | { op: 'survey'; directories: string[] }
+  | { op: 'walk'; directories: string[] }
   /**
    * Creates directories (size −1) and files; none may exist yet. The files' bytes are consecutive: at `position` if
    * `from` is a file descriptor, otherwise in `from` itself.
@@ -55,7 +55,7 @@ export type TreeJob =
    * Hard-links files from another open directory, whose root is `from`. Each must match its row of STATS_LENGTH numbers
    * in `expected`. A file with another mode, or that cannot be linked, is skipped (see `done`).
    */
-  | { op: 'link'; from: string; twins: string[]; expected: BigInt64Array; paths: string[]; modes: Uint16Array }
+  | { op: 'link'; from: string; basisFiles: string[]; expected: BigInt64Array; paths: string[]; modes: Uint16Array }
   /**
    * Removes a directory recursively, if it has this inode. With `since` (a ctime in ns), files created or written later
    * are kept (see `isLeft`), unless they have another hard link.
@@ -159,7 +159,7 @@ export async function runTreeJob(directory: DirectoryHandle, job: TreeJob): Prom
 export async function statAll(directory: DirectoryHandle, paths: readonly string[]): Promise<BigInt64Array> {
   const all = new BigInt64Array(paths.length * STATS_LENGTH);
   for (let from = 0; from < paths.length; from += BATCH_FILES_MAX) {
-    const { stats } = await runTreeJob(directory, { op: 'look', paths: paths.slice(from, from + BATCH_FILES_MAX) });
+    const { stats } = await runTreeJob(directory, { op: 'stat', paths: paths.slice(from, from + BATCH_FILES_MAX) });
     all.set(stats!, from * STATS_LENGTH);
   }
   return all;

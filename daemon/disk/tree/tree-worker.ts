@@ -28,7 +28,7 @@ import { STATS_LENGTH, type TreeAnswer, type TreeJob } from './tree-thread.ts';
 type Job<O extends TreeJob['op']> = Extract<TreeJob, { op: O }>;
 
 /** The most names in one answer, unless a single directory has more. */
-const SURVEYED_MAX = 2_000;
+const WALK_NAMES_MAX = 2_000;
 
 /** The mode that lets the owner modify a directory. */
 const WRITABLE = 0o700;
@@ -62,8 +62,8 @@ function run(job: TreeJob, descent: Descent): Omit<TreeAnswer, 'id'> {
     switch (job.op) {
       case 'read':
         return read(job, each);
-      case 'look':
-        return look(job.paths, each, null);
+      case 'stat':
+        return statPaths(job.paths, each, null);
       case 'make':
         return make(job, each);
       case 'link':
@@ -78,10 +78,10 @@ function run(job: TreeJob, descent: Descent): Omit<TreeAnswer, 'id'> {
           return name;
         });
         const paths = names.map((name) => below(job.directory, name));
-        return { names, ...look(paths, each, statSync(directory, { bigint: true })) };
+        return { names, ...statPaths(paths, each, statSync(directory, { bigint: true })) };
       }
-      case 'survey':
-        return survey(job.directories, descent);
+      case 'walk':
+        return walk(job.directories, descent);
       case 'remove':
         path = job.directory;
         if (statSync(descent.directory(path), { bigint: true }).ino !== job.inode) throw new Failed('CHANGED');
@@ -115,7 +115,7 @@ function read({ paths, expected, ranges, memory, at }: Job<'read'>, each: Each):
 }
 
 /** @param directory the stat data of their parent, if they are being checked for sharing. */
-function look(paths: readonly string[], each: Each, directory: BigIntStats | null): Omit<TreeAnswer, 'id'> {
+function statPaths(paths: readonly string[], each: Each, directory: BigIntStats | null): Omit<TreeAnswer, 'id'> {
   const stats = new BigInt64Array(paths.length * STATS_LENGTH);
   each(paths, (path, i) => {
     const found = lstatSync(path, { bigint: true });
@@ -125,11 +125,11 @@ function look(paths: readonly string[], each: Each, directory: BigIntStats | nul
   return { stats };
 }
 
-function survey(directories: readonly string[], descent: Descent): Omit<TreeAnswer, 'id'> {
+function walk(directories: readonly string[], descent: Descent): Omit<TreeAnswer, 'id'> {
   const names: string[] = [];
-  let stats = new BigInt64Array(SURVEYED_MAX * STATS_LENGTH);
+  let stats = new BigInt64Array(WALK_NAMES_MAX * STATS_LENGTH);
   let count = 0;
-  while (count < directories.length && names.length < SURVEYED_MAX) {
+  while (count < directories.length && names.length < WALK_NAMES_MAX) {
     const directory = directories[count++]!;
     try {
       const held = descent.directory(directory);
@@ -173,17 +173,17 @@ const NOT_LINKED: ReadonlySet<string | undefined> = new Set(
   'EPERM EACCES EXDEV EMLINK ENOTSUP EOPNOTSUPP ENOSYS EINVAL'.split(' '),
 );
 
-function link({ from, twins, expected, paths, modes }: Job<'link'>, each: Each): Omit<TreeAnswer, 'id'> {
+function link({ from, basisFiles, expected, paths, modes }: Job<'link'>, each: Each): Omit<TreeAnswer, 'id'> {
   const done = new Uint8Array(paths.length);
   const old = new Descent(from);
   try {
     each(paths, (path, i) => {
-      const twin = old.at(twins[i]!);
-      const found = lstatSync(twin, { bigint: true });
+      const basisFile = old.at(basisFiles[i]!);
+      const found = lstatSync(basisFile, { bigint: true });
       if (rowOf(found).some((value, k) => value !== expected[i * STATS_LENGTH + k])) throw new Failed('CHANGED');
       if ((found.mode & 0o7777n) !== BigInt(modes[i]!) || Number(found.uid) !== ownUid()) return;
       try {
-        linkSync(twin, path);
+        linkSync(basisFile, path);
         done[i] = 1;
       } catch (error) {
         if (!NOT_LINKED.has((error as NodeJS.ErrnoException).code)) throw error;

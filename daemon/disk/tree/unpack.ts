@@ -13,7 +13,7 @@ import type { DirectoryHandle } from '../../system/directory-handle.ts';
 import { fileError } from '../../system/disk-error.ts';
 import type { FileIdentity } from '../../system/file-identity.ts';
 import { BasisChanged } from '../referenced-content.ts';
-import { type Linked, type MakeCall, makeEntries, readFully, type Twins } from './make-entries.ts';
+import { type BasisFiles, type Linked, type MakeCall, makeEntries, readFully } from './make-entries.ts';
 import { encodeTreeIndex } from './tree-index.ts';
 import { runTreeJob, STATS_LENGTH, statAll } from './tree-thread.ts';
 
@@ -57,7 +57,7 @@ export interface Staging {
 
 /**
  * Unpacks into a new directory, after removing what a crashed attempt left.
- * @param twins the basis, which supplies the bytes that are not in `packed`.
+ * @param basisFiles the basis, which supplies the bytes that are not in `packed`.
  * @param call `onMade` receives the directory's inode while it is still empty.
  * @returns null if cancelled.
  * @throws MtError PROTOCOL as `readDocument`; DISK_FULL, PERMISSION …; BasisChanged if the basis was modified
@@ -65,7 +65,7 @@ export interface Staging {
  */
 export async function unpackTree(
   packed: PackedTree,
-  twins: Twins | null,
+  basisFiles: BasisFiles | null,
   staging: Staging,
   call: MakeCall & { readonly onMade: (inode: bigint) => void },
 ): Promise<Unpacked | null> {
@@ -82,8 +82,8 @@ export async function unpackTree(
     // Keep other users out until it is complete.
     await chmod(made.root, 0o700);
     const list = { tree, position: document.length, mode: mode & 0o777 };
-    const linked = await makeEntries({ fd: packed.fd, twins }, made, list, call);
-    const unpacked = call.isCancelled() ? null : await look(made, document, linked);
+    const linked = await makeEntries({ fd: packed.fd, basisFiles }, made, list, call);
+    const unpacked = call.isCancelled() ? null : await indexLinked(made, document, linked);
     await chmod(made.root, mode & 0o7777);
     return unpacked;
   } catch (error) {
@@ -176,7 +176,7 @@ function indexOf(document: Uint8Array, paths: readonly string[], stats: BigInt64
 }
 
 /** @throws BasisChanged when somebody wrote to a file after it was linked. */
-async function look(root: DirectoryHandle, document: Uint8Array, linked: Linked): Promise<Unpacked> {
+async function indexLinked(root: DirectoryHandle, document: Uint8Array, linked: Linked): Promise<Unpacked> {
   const paths = filesIn(document);
   const stats = await statAll(root, paths);
   const shared = { paths: [] as string[], stats: new BigInt64Array(linked.size * STATS_LENGTH) };

@@ -5,7 +5,7 @@
 import type { Follower, PieceDisk } from '../../disk/piece-disk.ts';
 import type { PieceFile } from '../../disk/piece-file.ts';
 import { BasisChanged, ReadHasher, type ReferencedContent } from '../../disk/referenced-content.ts';
-import type { Placed, Twin, Twins } from '../../disk/tree/make-entries.ts';
+import type { BasisFile, BasisFiles, Placed } from '../../disk/tree/make-entries.ts';
 import { fileAt, type IndexedFile } from '../../disk/tree/tree-index.ts';
 import { STATS_LENGTH, statAll } from '../../disk/tree/tree-thread.ts';
 import { cutRuns, type Guess, type Run } from '../../pieces/guesses.ts';
@@ -23,7 +23,7 @@ const NOTED_TOGETHER = 64;
 export class BasisReferences implements ReferencedContent {
   readonly #root: DirectoryHandle;
   /** The basis is removed when the new directory gets its name. */
-  readonly stepsAside: boolean;
+  readonly willBeRemoved: boolean;
   readonly #old: Basis;
   readonly #files: readonly IndexedFile[];
   readonly #byPath: ReadonlyMap<string, IndexedFile>;
@@ -36,12 +36,12 @@ export class BasisReferences implements ReferencedContent {
 
   private constructor(
     old: Basis,
-    parts: { file: PieceFile; disk: PieceDisk; stepsAside: boolean },
+    parts: { file: PieceFile; disk: PieceDisk; willBeRemoved: boolean },
     stats: BigInt64Array,
   ) {
     const { directory, index } = old.tree!;
     this.#root = directory;
-    this.stepsAside = parts.stepsAside;
+    this.willBeRemoved = parts.willBeRemoved;
     this.#old = old;
     this.#files = index.files;
     this.#byPath = new Map(index.files.map((file) => [file.path.normalize('NFC'), file]));
@@ -53,7 +53,7 @@ export class BasisReferences implements ReferencedContent {
   /** Returns null if a file of the basis is missing. */
   static async of(
     old: Basis,
-    parts: { file: PieceFile; disk: PieceDisk; stepsAside: boolean },
+    parts: { file: PieceFile; disk: PieceDisk; willBeRemoved: boolean },
   ): Promise<BasisReferences | null> {
     const { directory, index } = old.tree!;
     const paths = index.files.map(({ path }) => path);
@@ -121,12 +121,12 @@ export class BasisReferences implements ReferencedContent {
     await this.#readRuns(this.#referenced.get(piece)!, into, position);
   }
 
-  /** @param stepsAside the final decision on whether the basis is removed. */
-  asTwins(stepsAside: boolean): Twins {
+  /** @param willBeRemoved the final decision on whether the basis is removed. */
+  asBasisFiles(willBeRemoved: boolean): BasisFiles {
     return {
       root: this.#root,
-      stepsAside: stepsAside && this.stepsAside,
-      twinOf: (file) => this.#twinOf(file),
+      willBeRemoved: willBeRemoved && this.willBeRemoved,
+      matchOf: (file) => this.#matchOf(file),
       isAllInFile: (position, size) => this.#isAllInFile(position, size),
       readAny: (into, position) => this.#file.readAll(into, position),
     };
@@ -140,9 +140,9 @@ export class BasisReferences implements ReferencedContent {
     return true;
   }
 
-  async #twinOf({ path, position, size }: Placed): Promise<Twin | null> {
-    const file = this.#likelyTwin(path, position, size);
-    if (!file || !(await this.#isTwin(file, position))) return null;
+  async #matchOf({ path, position, size }: Placed): Promise<BasisFile | null> {
+    const file = this.#likelyMatch(path, position, size);
+    if (!file || !(await this.#isIdentical(file, position))) return null;
     const row = fileAt(this.#files, file.position);
     return { path: file.path, stats: this.#stats.slice(row * STATS_LENGTH, (row + 1) * STATS_LENGTH) };
   }
@@ -190,7 +190,7 @@ export class BasisReferences implements ReferencedContent {
   }
 
   /** The basis file of the same name, or the one that holds its first referenced bytes. */
-  #likelyTwin(path: string, position: number, size: number): IndexedFile | null {
+  #likelyMatch(path: string, position: number, size: number): IndexedFile | null {
     const same = this.#byPath.get(path);
     if (same?.sizeBytes === size) return same;
     const { pieceSize } = this.#file.content.manifest;
@@ -206,7 +206,7 @@ export class BasisReferences implements ReferencedContent {
   }
 
   /** Whether the basis file equals the new one. Referenced ranges are known to match; the rest is compared. */
-  async #isTwin(file: IndexedFile, position: number): Promise<boolean> {
+  async #isIdentical(file: IndexedFile, position: number): Promise<boolean> {
     const shift = file.position - position;
     const { pieceSize } = this.#file.content.manifest;
     const end = position + file.sizeBytes;

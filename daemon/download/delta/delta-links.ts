@@ -1,4 +1,4 @@
-// Links for delta transfer: they request a piece's chunk signatures and then byte ranges of it (codec/outline.ts). They
+// Links for delta transfer: they request a piece's chunk signatures and then byte ranges of it (codec/chunk-signatures.ts). They
 // claim to have every piece, so peers offer nothing on them. After a timeout the download continues with whole pieces.
 import { MtError } from '../../../codec/errors.ts';
 import type { Manifest } from '../../../codec/manifest.ts';
@@ -21,7 +21,7 @@ const CHECK_INTERVAL_MS = 250;
 /** A pending request for one piece. */
 interface Question {
   readonly link: PeerLink;
-  readonly onOutline: ((outline: Uint8Array | null) => void) | null;
+  readonly onSignatures: ((signatures: Uint8Array | null) => void) | null;
   /** The buffer that receives the requested byte ranges. */
   readonly parts: { readonly into: Buffer; left: number; readonly onDone: (isThere: boolean) => void } | null;
 }
@@ -88,7 +88,7 @@ export class DeltaLinks implements LinkOwner {
     if (!link) return null;
     this.#expect();
     return await new Promise((resolve) => {
-      this.#questions.set(piece, { link, onOutline: resolve, parts: null });
+      this.#questions.set(piece, { link, onSignatures: resolve, parts: null });
       link.tell({ type: 'describe', piece });
     });
   }
@@ -100,7 +100,7 @@ export class DeltaLinks implements LinkOwner {
     this.#expect();
     const left = parts.reduce((sum, [, size]) => sum + size, 0);
     return await new Promise((resolve) => {
-      this.#questions.set(piece, { link, onOutline: null, parts: { into, left, onDone: resolve } });
+      this.#questions.set(piece, { link, onSignatures: null, parts: { into, left, onDone: resolve } });
       link.tell({ type: 'parts', piece, parts });
     });
   }
@@ -137,7 +137,7 @@ export class DeltaLinks implements LinkOwner {
     if (detail.type !== 'outline' || question?.link !== link) return;
     this.#noteAnswer(detail.bytes.length);
     this.#questions.delete(detail.piece);
-    question.onOutline?.(detail.bytes);
+    question.onSignatures?.(detail.bytes);
   }
 
   onMessage(link: PeerLink, message: PieceMessage): void {
@@ -207,9 +207,9 @@ export class DeltaLinks implements LinkOwner {
     this.#waiting.clear();
   }
 
-  #drop(piece: number, { onOutline, parts }: Question): void {
+  #drop(piece: number, { onSignatures, parts }: Question): void {
     this.#questions.delete(piece);
-    onOutline?.(null);
+    onSignatures?.(null);
     parts?.onDone(false);
   }
 }

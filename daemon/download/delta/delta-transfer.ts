@@ -46,7 +46,7 @@ export async function reuseEarlier(
   const old = share && (await Basis.open(share));
   if (!share || !old) return { bytesFetched: 0, references: null };
   const { disk, pool } = context.resources;
-  const stepsAside = share.path === record.destination;
+  const willBeRemoved = share.path === record.destination;
   const wanted = { file: versionRef(record), manifest, manifestHash, peer: record.peer };
   // Peers are dialled while the basis is searched.
   const links = new DeltaLinks(context, wanted, located);
@@ -55,7 +55,7 @@ export async function reuseEarlier(
   const patcher = new Patcher({ links, old, file, disk, pool, signal });
   let bytesFetched = 0;
   const fetch = async (pieces: readonly number[]): Promise<boolean> => {
-    const request = { ...wanted, pieces, partPath: record.partPath, signal, onNews: () => {} };
+    const request = { ...wanted, pieces, partPath: record.partPath, signal, onStall: () => {} };
     try {
       bytesFetched += await fetchInto(file, context, request, PATIENCE_MS);
       return true;
@@ -66,7 +66,7 @@ export async function reuseEarlier(
   };
   let references: BasisReferences | null = null;
   try {
-    if (old.tree && manifest.treeSize) references = await BasisReferences.of(old, { file, disk, stepsAside });
+    if (old.tree && manifest.treeSize) references = await BasisReferences.of(old, { file, disk, willBeRemoved });
     // The file closes the basis.
     if (references) await file.borrow(references);
     const oldManifest = decodeManifest(share.manifest);

@@ -2,12 +2,12 @@
 // their old position, and only the remaining byte ranges are fetched.
 import {
   type Chunk,
-  decodeOutline,
+  DELTA_PIECE_SIZE_MAX,
+  decodeSignatures,
   findChunk,
   isChunk,
   isPlain,
-  OUTLINED_PIECE_SIZE_MAX,
-} from '../../../codec/outline.ts';
+} from '../../../codec/chunk-signatures.ts';
 import type { PieceDisk } from '../../disk/piece-disk.ts';
 import type { PieceFile } from '../../disk/piece-file.ts';
 import type { Parts } from '../../peer/link-messages.ts';
@@ -62,7 +62,7 @@ export class Patcher {
   /** Whether a peer supports delta transfer. */
   async isReady(): Promise<boolean> {
     const { links, file } = this.#parts;
-    return file.content.manifest.pieceSize <= OUTLINED_PIECE_SIZE_MAX && (await links.isReady());
+    return file.content.manifest.pieceSize <= DELTA_PIECE_SIZE_MAX && (await links.isReady());
   }
 
   /**
@@ -122,8 +122,8 @@ export class Patcher {
   async #patch(piece: number, runs: readonly Run[], into: Buffer): Promise<boolean> {
     const { links, file } = this.#parts;
     const { position, size } = file.place(piece);
-    const outline = await links.describe(piece);
-    const chunks = outline && decodeOutline(outline, size, file.content.manifest.pieceSize);
+    const signatures = await links.describe(piece);
+    const chunks = signatures && decodeSignatures(signatures, size, file.content.manifest.pieceSize);
     if (!chunks) return false;
     const bytesOf = (parts: Parts) => parts.reduce((sum, [, count]) => sum + count, 0);
     let missing = await this.#takeKnown(chunks, into, { position, shifts: shiftsIn(runs, position, size) });

@@ -43,7 +43,7 @@ export async function finishDirectory(
     const staging = { parent, name: name + UNPACK_SUFFIX, inode: null };
     const call = { onMade: () => {}, isCancelled: () => signal.aborted, requireRoom };
     const unpacked = await blamingPublisher(record, () =>
-      unpackTree(packedOf(record, open.file.fd), open.references?.asTwins(false) ?? null, staging, call),
+      unpackTree(packedOf(record, open.file.fd), open.references?.asBasisFiles(false) ?? null, staging, call),
     );
     if (!unpacked) throw signal.reason;
     const root = await parent.enter(staging.name);

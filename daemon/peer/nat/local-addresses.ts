@@ -4,7 +4,7 @@ import { isIP } from 'node:net';
 import { type Address, formatAddress, plainHost } from '../../../codec/ids.ts';
 import { OTHER_ADDRESSES_MAX } from '../../../codec/limits.ts';
 import { isLoopback } from '../../../codec/tracker-info.ts';
-import { PORT_DEFAULT } from '../listen-port.ts';
+import { PORT_DEFAULT } from '../../system/listen-defaults.ts';
 
 const CHECK_INTERVAL_MS = 1_000;
 
@@ -42,7 +42,7 @@ export class LocalAddresses {
     this.#hosts = options.ownHosts();
     this.#main = this.#fallback();
     this.#update();
-    this.#timer = setInterval(() => this.look(), CHECK_INTERVAL_MS).unref();
+    this.#timer = setInterval(() => this.refresh(), CHECK_INTERVAL_MS).unref();
   }
 
   /** The primary address, which every release understands and the replicated log stores. */
@@ -88,7 +88,7 @@ export class LocalAddresses {
     if (this.#update()) this.#options.onMoved();
   }
 
-  look(): void {
+  refresh(): void {
     const { ownHosts, listenPort, openListenPort, onNetwork, onMoved } = this.#options;
     const hosts = ownHosts();
     const hasChanged = hosts.join() !== this.#hosts.join();
@@ -109,11 +109,11 @@ export class LocalAddresses {
     const stays = this.#options.hostTowardsTrackers() === null && all.some((address) => isSame(address, this.#main));
     const main = this.#options.announce ?? (stays ? this.#main : (all[0] ?? this.#main));
     const others = all.filter((address) => !isSame(address, main)).slice(0, OTHER_ADDRESSES_MAX);
-    const isNews =
+    const hasChanged =
       !isSame(main, this.#main) || others.map(formatAddress).join() !== this.#others.map(formatAddress).join();
     this.#main = main;
     this.#others = others;
-    return isNews;
+    return hasChanged;
   }
 
   #addresses(): Address[] {

@@ -1,6 +1,7 @@
 // The serving side of delta transfer: sends a piece's chunk signatures, and then the byte ranges that the peer lacks.
+
+import { DELTA_PIECE_SIZE_MAX, encodeSignatures } from '../../../codec/chunk-signatures.ts';
 import { MtError } from '../../../codec/errors.ts';
-import { encodeOutline, OUTLINED_PIECE_SIZE_MAX } from '../../../codec/outline.ts';
 import type { PieceFile } from '../../disk/piece-file.ts';
 import type { Detail, Parts } from '../link-messages.ts';
 import type { PeerLink } from '../peer-link.ts';
@@ -13,7 +14,7 @@ const CACHED_SIGNATURES_MAX = 256;
 export class DeltaServer {
   readonly #file: PieceFile;
   readonly #waiting = new Map<PeerLink, number[]>();
-  readonly #outlines = new Map<number, Uint8Array>();
+  readonly #signatures = new Map<number, Uint8Array>();
   #isWorking = false;
 
   constructor(file: PieceFile) {
@@ -47,39 +48,39 @@ export class DeltaServer {
       end = offset + size;
     }
     const { size } = this.#file.place(piece);
-    if (size > OUTLINED_PIECE_SIZE_MAX) throw new MtError('PROTOCOL', 'parts: the piece is too large for that');
+    if (size > DELTA_PIECE_SIZE_MAX) throw new MtError('PROTOCOL', 'parts: the piece is too large for that');
     if (end > size) throw new MtError('PROTOCOL', 'parts: they are not in the piece');
   }
 
   /** Handles one piece at a time, round-robin over peers. */
   async #work(): Promise<void> {
     this.#isWorking = true;
-    const memory = Buffer.allocUnsafe(Math.min(this.#file.content.manifest.pieceSize, OUTLINED_PIECE_SIZE_MAX));
+    const memory = Buffer.allocUnsafe(Math.min(this.#file.content.manifest.pieceSize, DELTA_PIECE_SIZE_MAX));
     while (this.#waiting.size > 0) {
       const [link, asked] = this.#waiting.entries().next().value!;
       this.#waiting.delete(link);
       const piece = asked.shift()!;
       if (asked.length > 0) this.#waiting.set(link, asked);
-      const bytes = link.isOpen ? await this.#outlineOf(piece, memory) : null;
+      const bytes = link.isOpen ? await this.#signaturesOf(piece, memory) : null;
       // Empty signatures tell the peer to request the whole piece.
       if (link.isOpen) link.tell({ type: 'outline', piece, bytes: bytes ?? new Uint8Array() });
     }
     this.#isWorking = false;
   }
 
-  async #outlineOf(piece: number, memory: Buffer): Promise<Uint8Array | null> {
-    const known = this.#outlines.get(piece);
+  async #signaturesOf(piece: number, memory: Buffer): Promise<Uint8Array | null> {
+    const known = this.#signatures.get(piece);
     if (known) return known;
     const { position, size } = this.#file.place(piece);
-    if (size > OUTLINED_PIECE_SIZE_MAX) return null;
+    if (size > DELTA_PIECE_SIZE_MAX) return null;
     const into = memory.subarray(0, size);
     const isRead = await new Promise<boolean>((resolve) =>
       this.#file.read({ into, at: 0, size, position }, (error) => resolve(error === null)),
     );
     if (!isRead) return null;
-    const outline = encodeOutline(into, this.#file.content.manifest.pieceSize);
-    if (this.#outlines.size >= CACHED_SIGNATURES_MAX) this.#outlines.delete(this.#outlines.keys().next().value!);
-    this.#outlines.set(piece, outline);
-    return outline;
+    const signatures = encodeSignatures(into, this.#file.content.manifest.pieceSize);
+    if (this.#signatures.size >= CACHED_SIGNATURES_MAX) this.#signatures.delete(this.#signatures.keys().next().value!);
+    this.#signatures.set(piece, signatures);
+    return signatures;
   }
 }

@@ -19,7 +19,7 @@ export async function statUnchanged(records: readonly ShareRecord[]): Promise<Re
     if (!directory) continue;
     try {
       const paths = some.map((record) => basename(record.path));
-      const { stats } = await runTreeJob(directory, { op: 'look', paths });
+      const { stats } = await runTreeJob(directory, { op: 'stat', paths });
       for (const [i, record] of some.entries()) {
         const [, inode, mtimeNs, size] = stats!.subarray(i * STATS_LENGTH, (i + 1) * STATS_LENGTH);
         if (sameFile(record, { inode: inode!, mtimeNs: mtimeNs!, sizeBytes: Number(size) })) intact.add(record);

@@ -64,9 +64,9 @@ export class Finder {
     const state = this.#searches.get(key);
     // With thousands of missing files, a search may still be queued when the next one is due.
     if (this.#waiting.has(key)) return;
-    const isNews = state !== undefined && state.problem !== problem;
-    if (!isNews && !isSearchDue(state, nowMs)) return;
-    this.#searches.set(key, { attempts: isNews ? 1 : (state?.attempts ?? 0) + 1, lastAtMs: nowMs, problem });
+    const hasChanged = state !== undefined && state.problem !== problem;
+    if (!hasChanged && !isSearchDue(state, nowMs)) return;
+    this.#searches.set(key, { attempts: hasChanged ? 1 : (state?.attempts ?? 0) + 1, lastAtMs: nowMs, problem });
     this.#waiting.add(key);
     const search = this.#work.then(() => this.#search(record, problem)).finally(() => this.#waiting.delete(key));
     this.#work = search.catch((error: unknown) => {
@@ -97,7 +97,7 @@ export class Finder {
 
   async #search(record: ShareRecord, problem: 'missing' | 'changed'): Promise<void> {
     const { shares, log } = this.#parts;
-    if (this.#closing.signal.aborted || !(await shares.look(record))) return;
+    if (this.#closing.signal.aborted || !(await shares.checkFile(record))) return;
     if (shares.folders.owns(record.groupId, record.path)) return;
     // It was moved into a folder, or that has another copy.
     if (problem === 'missing' && shares.folders.holds(record.groupId, record.manifestHash))
@@ -118,7 +118,7 @@ export class Finder {
         // A move does not repair corrupt pieces.
         this.forget(record);
         shares.change(record, { path: candidate.path });
-        await shares.look(record);
+        await shares.checkFile(record);
         log.info({ file: record.fileName, path: candidate.path }, 'a shared file was moved: it is served from there');
         return;
       }

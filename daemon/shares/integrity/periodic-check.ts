@@ -70,7 +70,7 @@ export class PeriodicCheck {
       if (intact.has(record)) continue;
       const beganMs = performance.now();
       if (beganMs < (this.#restUntilMs.get(record) ?? 0)) continue;
-      const problem = await shares.look(record);
+      const problem = await shares.checkFile(record);
       if (record.tree) this.#restUntilMs.set(record, beganMs + (performance.now() - beganMs) / CHECK_TIME_FRACTION);
       if (problem) void finder.consider(record, problem, performance.now());
       else finder.forget(record);

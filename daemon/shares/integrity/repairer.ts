@@ -134,7 +134,7 @@ export class Repairer {
         manifestHash: record.manifestHash,
         pieces,
         signal: this.#closing.signal,
-        onNews: (why) =>
+        onStall: (why) =>
           shares.files.note(record, why === null ? 'Good copies are being fetched' : `The repair waits: ${why}`),
       });
       try {
@@ -151,7 +151,7 @@ export class Repairer {
   async #write(opened: ShareRecord, pieces: readonly number[], fetched: PieceFile, copies: string[]): Promise<number> {
     const { shares } = this.#parts;
     const record = shares.record(opened);
-    if (record?.userId !== opened.userId || (await shares.look(record))) throw editedMeanwhile(opened.path);
+    if (record?.userId !== opened.userId || (await shares.checkFile(record))) throw editedMeanwhile(opened.path);
     const release = shares.hold(record);
     try {
       const inPlace = new InPlaceWriter(record, (change) => shares.change(record, change));

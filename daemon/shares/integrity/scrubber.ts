@@ -116,7 +116,7 @@ export class Scrubber {
       from = await this.#round(record, { pace, from, onProgress, onCorrupt });
       const now = shares.record(file);
       if (from === null || !now) continue;
-      const problem = await shares.look(now);
+      const problem = await shares.checkFile(now);
       if (problem) throw lostError(now, problem);
       // A repair is writing to it.
       await sleep(HELD_MS, null, { signal, ref: false });
@@ -215,7 +215,7 @@ export class Scrubber {
   async #round(record: ShareRecord, { pace, from, onProgress, onCorrupt }: RoundOptions): Promise<number | null> {
     const { shares, checker } = this.#parts;
     const encoded = shares.manifestOf(record);
-    if (!encoded || (await shares.look(record))) return from;
+    if (!encoded || (await shares.checkFile(record))) return from;
     const manifest = decodeManifest(encoded);
     const content = { manifest, manifestHash: record.manifestHash };
     const file = await PieceFile.openShare(record.path, content, record);
@@ -251,7 +251,7 @@ export class Scrubber {
       return (await check()) || (await check());
     } catch (error) {
       const record = this.#parts.shares.record(opened);
-      if (!record || !isSameShare(record, opened) || (await this.#parts.shares.look(record))) return null;
+      if (!record || !isSameShare(record, opened) || (await this.#parts.shares.checkFile(record))) return null;
       throw error;
     }
   }
@@ -269,14 +269,14 @@ export class Scrubber {
     if (!record || !isSameShare(record, opened)) return false;
     if (isNoted(shares, record, piece, isRight)) return true;
     // A changed mtime means an edit, not corruption.
-    if (await shares.look(record)) return false;
+    if (await shares.checkFile(record)) return false;
     const edit = isRight ? null : await findHiddenEdit(record, file.place(piece));
     // Meanwhile the share may have got another content, or another scrub may have noted the piece.
     const now = shares.record(opened);
     if (!now || !isSameShare(now, opened)) return false;
     if (isNoted(shares, now, piece, isRight)) return true;
     if (edit) {
-      await shares.look(shares.change(now, edit) ?? now);
+      await shares.checkFile(shares.change(now, edit) ?? now);
       return false;
     }
     const corrupt = shares.files.corruptPiecesOf(now) ?? new Bitfield(shares.files.pieceCount(now));

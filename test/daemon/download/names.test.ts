@@ -11,7 +11,7 @@ import { DirectoryHandle } from '../../../daemon/system/directory-handle.ts';
 
 const test = suite('names at a destination');
 
-test('plain names are not tried; of others one of each kind, and twins side by side', () => {
+test('plain names are not tried; of others one of each kind, and basisFiles side by side', () => {
   assert.equal(trialsFor(['a', 'src', 'src/main.c', 'src/x_1-2.tar.gz', 'other/Main.c', 'other']), []);
   assert.equal(trialsFor(['what?', 'a/why?', 'a', 'a/b?*', 'name.', 'x y', 'con', 'Con.txt', 'contact']), [
     ['what?'],

@@ -29,8 +29,8 @@ const test = suite('session');
 const log = pino({ level: 'silent' });
 const identity = await makeDaemonIdentity(Date.now());
 const ADDRESS = { host: '127.0.0.1', port: 18_000 };
-const OWN_PORT = { isOpen: null, look: () => {} };
-const WHEREABOUTS = { main: ADDRESS, others: [], seenFrom: () => {} };
+const OWN_PORT = { isOpen: null, refresh: () => {} };
+const LOCAL_ADDRESSES = { main: ADDRESS, others: [], seenFrom: () => {} };
 const QUIET: News = {
   index: 1,
   reset: true,
@@ -146,7 +146,7 @@ function daemon(directory: string, addresses: Address[]) {
     client,
     shares,
     outbox,
-    localAddresses: WHEREABOUTS,
+    localAddresses: LOCAL_ADDRESSES,
     portCheck: OWN_PORT,
     dataPlane,
     folders: { setUser: () => {}, onGap: () => {} },

@@ -392,7 +392,7 @@ test('a download that is given up ends no share of the same content, also while 
   const shared = share(directory);
   await shares.publish(shared);
   renameSync(shared.path, `${shared.path}.away`);
-  await shares.look(shares.record(FILE)!);
+  await shares.checkFile(shares.record(FILE)!);
   assert.is(shares.find(FILE), null);
   shares.giveUp(FILE, shared.manifestHash);
   assert.is(outbox.size, 0);

@@ -30,9 +30,9 @@ import { compareShare, readTreeIndex } from '../../../../daemon/disk/tree/tree-i
 import { TreeSource } from '../../../../daemon/disk/tree/tree-source.ts';
 import { SMALL_SIZE_MAX } from '../../../../daemon/disk/tree/tree-thread.ts';
 import {
+  flushTree,
   giveTreeFinalName,
   recheckTree,
-  settleTree,
   shareOfTree,
   unpackDownload,
 } from '../../../../daemon/download/finish-tree.ts';
@@ -225,7 +225,7 @@ test('a content becomes the directory, is a share of its own, and goes when that
       .digest('hex'),
     createHash('sha1').update(content).digest('hex'),
   );
-  await settleTree(record, join(dir, 'map'), log);
+  await flushTree(record, join(dir, 'map'), log);
   assert.equal(readdirSync(dir).sort(), ['copy', 'tree']);
   assert.is(await recheckTree(record, join(dir, 'map'), log), true);
 });

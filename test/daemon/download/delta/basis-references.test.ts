@@ -109,7 +109,7 @@ async function update(context: Context, edit: (next: string) => void): Promise<S
   const { file } = await openPartFile(disk, { partPath, mapPath }, content);
   context.files.push(file);
   const copy = await Basis.open({ path: old, inode: before.inode, tree: before.tree } as never);
-  const references = (await BasisReferences.of(copy!, { file, disk, stepsAside: true }))!;
+  const references = (await BasisReferences.of(copy!, { file, disk, willBeRemoved: true }))!;
   await file.borrow(references);
   const fetched: number[] = [];
   const fetch = async (pieces: readonly number[]) => {
@@ -167,14 +167,18 @@ async function update(context: Context, edit: (next: string) => void): Promise<S
   return { dir, old, next, file, references, fetched, gained: [...here], record };
 }
 
-async function unpack(scene: Scene, stepsAside = true): Promise<{ made: string; check: () => Promise<void> }> {
+async function unpack(scene: Scene, willBeRemoved = true): Promise<{ made: string; check: () => Promise<void> }> {
   const { record, file, references, dir } = scene;
   let inode: bigint | null = null;
   const onMade = (found: bigint) => {
     inode = found;
   };
   const call = { onMade, isCancelled: () => false };
-  const unpacked = await unpackDownload(record, { fd: file.fd, twins: references.asTwins(stepsAside) }, call);
+  const unpacked = await unpackDownload(
+    record,
+    { fd: file.fd, basisFiles: references.asBasisFiles(willBeRemoved) },
+    call,
+  );
   const made = join(dir, `.mt-7-${Buffer.from(record.manifestHash).toString('hex', 0, 8)}.part`);
   return { made, check: () => requireUnwritten({ ...record, inode }, unpacked!) };
 }

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { encodeOutline } from '../../../../codec/outline.ts';
+import { encodeSignatures } from '../../../../codec/chunk-signatures.ts';
 import { PieceDisk } from '../../../../daemon/disk/piece-disk.ts';
 import { Patcher } from '../../../../daemon/download/delta/patcher.ts';
 import type { OnGained } from '../../../../daemon/download/delta/piece-pipeline.ts';
@@ -21,7 +21,7 @@ const test = suite('patcher');
 /** What is said of the first piece, from its new and its old bytes, and which pieces count then. */
 const CASES: { what: string; told: (now: Buffer, old: Buffer) => Buffer; right: number[] }[] = [
   { what: 'one edited in its middle, one moved, and the last one shorter', told: (now) => now, right: [0, 1, 2] },
-  { what: 'an outline that hides the edit makes no piece', told: (_now, old) => old, right: [1, 2] },
+  { what: 'signatures that hide the edit make no piece', told: (_now, old) => old, right: [1, 2] },
   {
     what: 'nor one with chunks in a false order',
     told: (now) => Buffer.concat([now.subarray(4 * KIB), now.subarray(0, 4 * KIB)]),
@@ -49,7 +49,7 @@ for (const pieceSize of [64 * KIB, 2 * SLOT_SIZE_MAX]) {
       let received = 0;
       const links = {
         describe: async (piece: number) =>
-          encodeOutline(piece === 0 ? told(edited, before.subarray(0, pieceSize)) : bytesOf(piece), pieceSize),
+          encodeSignatures(piece === 0 ? told(edited, before.subarray(0, pieceSize)) : bytesOf(piece), pieceSize),
         receive: async (piece: number, into: Buffer, parts: Parts) => {
           // Who is given up may still write there.
           assert.is.not(into.buffer, pool.memory);

@@ -3,8 +3,9 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MtError } from '../../../../codec/errors.ts';
 import { type Address, formatAddress } from '../../../../codec/ids.ts';
-import { ListenPort, PORT_DEFAULT } from '../../../../daemon/peer/listen-port.ts';
+import { ListenPort } from '../../../../daemon/peer/listen-port.ts';
 import { LocalAddresses } from '../../../../daemon/peer/nat/local-addresses.ts';
+import { PORT_DEFAULT } from '../../../../daemon/system/listen-defaults.ts';
 
 const test = suite('local addresses');
 const at = (host: string, port = 7): Address => ({ host, port });
@@ -49,17 +50,17 @@ function localAddresses(listen: Address | null, machine: Partial<Machine> = {}, 
 test('every address of the machine is told, the one towards the trackers first', () => {
   const { where, now, told } = localAddresses(null, { hosts: ['172.17.0.1', '192.0.2.5', '2001:db8::5'] });
   now.facing = '192.0.2.5';
-  where.look();
+  where.refresh();
   assert.equal(told(), ['192.0.2.5:7', '172.17.0.1:7', '[2001:db8::5]:7']);
   // Another network: told at once. Without a tracker for a moment, what is true stays.
   now.hosts = ['172.17.0.1', '198.51.100.9'];
   now.facing = null;
   const { moves } = now;
-  where.look();
+  where.refresh();
   assert.is(now.networks, 1);
   assert.is(now.moves, moves + 1);
   assert.equal(told(), ['172.17.0.1:7', '198.51.100.9:7']);
-  where.look();
+  where.refresh();
   assert.equal([now.networks, now.moves], [1, moves + 1], 'no news');
   where.close();
 });
@@ -78,7 +79,7 @@ test('a port that the router passes on is told instead of the one that it might'
   where.seenFrom(at('203.0.113.9', 50_000));
   const { moves } = now;
   now.mapped = at('203.0.113.9', 40_007);
-  where.look();
+  where.refresh();
   assert.is(now.moves, moves + 1);
   assert.equal(told().slice(0, 2), ['10.0.0.5:7', '203.0.113.9:40007']);
   assert.equal(where.outer, now.mapped);
@@ -90,7 +91,7 @@ test('an address that was chosen is all that is told, while the machine has it',
   assert.equal(told(), ['192.0.2.5:7']);
   now.hosts = ['10.0.0.5'];
   now.listenPort = null;
-  where.look();
+  where.refresh();
   assert.is(now.opened, 1, 'it would listen again if it could');
   where.close();
   const loopback = localAddresses(at('127.0.0.1'), { hosts: ['10.0.0.5'] });
@@ -102,7 +103,7 @@ test('an address that was chosen is all that is told, while the machine has it',
 test('what only its owner knows comes first, and nothing takes its place', () => {
   const { where, now, told } = localAddresses(null, { hosts: ['10.0.0.5'] }, at('home.example', 99));
   now.hosts = ['10.0.0.6'];
-  where.look();
+  where.refresh();
   assert.equal(told(), ['home.example:99', '10.0.0.6:7']);
   where.close();
 });

@@ -163,14 +163,14 @@ test('many shares are chosen, looked at and noted together, not each by itself',
   const count = 60;
   for (let i = 0; i < count; i++) shareFile(shares, path(i), String(i), Buffer.of(i));
   const counts = { lists: 0, looks: 0, writes: 0 };
-  const [records, look, pragma] = [shares.records.bind(shares), shares.look.bind(shares), db.pragma.bind(db)];
+  const [records, checkFile, pragma] = [shares.records.bind(shares), shares.checkFile.bind(shares), db.pragma.bind(db)];
   shares.records = () => {
     counts.lists++;
     return records();
   };
-  shares.look = (record) => {
+  shares.checkFile = (record) => {
     counts.looks++;
-    return look(record);
+    return checkFile(record);
   };
   db.pragma = (source, options) => {
     if (source === 'synchronous = NORMAL') counts.writes++;
@@ -205,7 +205,7 @@ test('corrupt pieces are repaired in place, and the file is whole after a restar
   rot(first.shares, path, 4);
   const found = readFileSync(path);
   assert.is((await first.scrub()).corrupt, 2);
-  await until('mended', async () => (await first.state()).state === 'pending');
+  await until('repaired', async () => (await first.state()).state === 'pending');
   assert.equal(readFileSync(path), CONTENT);
   assert.is(first.keeper.status().pieces_repaired, 2);
   await until('the repair is over', () => first.keeper.status().repairing === 0);
@@ -276,7 +276,7 @@ test('renamed: found by its inode, with its corrupt pieces; touched or replaced 
   mkdirSync(join(files, 'a', 'b'), { recursive: true });
   renameSync(path, join(files, 'a', 'b', 'g'));
   await until('found', () => shares.record(FILE)!.path === join(files, 'a', 'b', 'g'));
-  assert.is(shares.files.corruptPiecesOf(shares.record(FILE)!)?.count, 1, 'a move mends nothing');
+  assert.is(shares.files.corruptPiecesOf(shares.record(FILE)!)?.count, 1, 'a move repairs nothing');
   assert.is(Number(shares.record(FILE)!.inode), inode);
   rmSync(join(files, 'a'), { recursive: true });
   writeFileSync(path, CONTENT);

@@ -14,7 +14,7 @@ const CROWD = 3;
 /** A download is near its end when it lacks at most this many pieces, plus as many as are held back. */
 const LAST_PIECES = 8;
 
-export class Resting {
+export class Holdback {
   private readonly table: NeighbourTable;
   /** The earliest first. */
   private readonly pieces: { readonly piece: number; readonly untilMs: number }[] = [];
@@ -34,7 +34,7 @@ export class Resting {
     this.wake(nowMs);
     if (this.isNearEnd || from.have.complete || this.table.receiverCount < CROWD) return;
     this.pieces.push({ piece, untilMs: nowMs + REST_MS });
-    this.table.setResting(piece, true);
+    this.table.setHeldBack(piece, true);
   }
 
   /** Makes the pieces whose delay has ended offerable. */
@@ -42,6 +42,6 @@ export class Resting {
     const { pieces, table } = this;
     this.isNearEnd ||= table.mine.size - table.mine.count <= LAST_PIECES + pieces.length;
     while (pieces.length > 0 && (this.isNearEnd || pieces[0]!.untilMs <= nowMs))
-      table.setResting(pieces.shift()!.piece, false);
+      table.setHeldBack(pieces.shift()!.piece, false);
   }
 }

@@ -13,7 +13,7 @@ export const ofVersion = {
   manifest_hash: v.optional(sha256Schema),
 };
 
-export const newsMethods = {
+export const eventMethods = {
   /** News of one file for a downloader. The first event has `reset` and all peers; later ones only changes. */
   watch_file: {
     params: v.strictObject({ session: tokenSchema, ...ofVersion }),

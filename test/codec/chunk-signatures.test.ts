@@ -4,17 +4,17 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
   chunkSizeOf,
-  decodeOutline,
-  encodeOutline,
+  decodeSignatures,
+  encodeSignatures,
   findReused,
   isChunk,
-  OUTLINE_BYTES_MAX,
   partsBetween,
   REUSED_MAX,
-} from '../../codec/outline.ts';
+  SIGNATURES_SIZE_MAX,
+} from '../../codec/chunk-signatures.ts';
 
 const KIB = 1024;
-const test = suite('outline');
+const test = suite('chunk signatures');
 
 test('each chunk is known again wherever it lies, and no other bytes are taken for it', () => {
   for (const [size, pieceSize] of [
@@ -24,9 +24,9 @@ test('each chunk is known again wherever it lies, and no other bytes are taken f
     [16 * 1024 * KIB, 16 * 1024 * KIB],
   ] as const) {
     const bytes = randomBytes(size);
-    const outline = encodeOutline(bytes, pieceSize);
-    assert.ok(outline.length <= OUTLINE_BYTES_MAX);
-    const chunks = decodeOutline(outline, size, pieceSize)!;
+    const signatures = encodeSignatures(bytes, pieceSize);
+    assert.ok(signatures.length <= SIGNATURES_SIZE_MAX);
+    const chunks = decodeSignatures(signatures, size, pieceSize)!;
     assert.is(
       chunks.reduce((sum, chunk) => sum + chunk.size, 0),
       size,
@@ -41,17 +41,17 @@ test('each chunk is known again wherever it lies, and no other bytes are taken f
   }
 });
 
-test('an outline of another size is none', () => {
+test('signatures of the wrong size are rejected', () => {
   const size = 2 * chunkSizeOf(64 * KIB);
-  const outline = encodeOutline(Buffer.alloc(size), 64 * KIB);
-  for (const length of [0, 1, outline.length - 1])
-    assert.is(decodeOutline(outline.subarray(0, length), size, 64 * KIB), null);
-  assert.is(decodeOutline(outline, size + 1, 64 * KIB), null);
+  const signatures = encodeSignatures(Buffer.alloc(size), 64 * KIB);
+  for (const length of [0, 1, signatures.length - 1])
+    assert.is(decodeSignatures(signatures.subarray(0, length), size, 64 * KIB), null);
+  assert.is(decodeSignatures(signatures, size + 1, 64 * KIB), null);
 });
 
 test('of an edited file, what its older copy has is found, wherever it lies now', () => {
   const old = randomBytes(300 * KIB);
-  const chunks = decodeOutline(encodeOutline(old, 64 * KIB), old.length, 64 * KIB)!;
+  const chunks = decodeSignatures(encodeSignatures(old, 64 * KIB), old.length, 64 * KIB)!;
   const edits: [string, Buffer, number][] = [
     ['nothing', Buffer.from(old), 0],
     [
@@ -77,9 +77,9 @@ test('of an edited file, what its older copy has is found, wherever it lies now'
   }
 });
 
-test('an outline that fits everywhere keeps nobody busy, and tells no more than is asked for', () => {
+test('signatures that match everywhere cost little, and yield no more than is asked for', () => {
   const old = Buffer.from(Array.from({ length: 1024 * KIB }, (_, i) => (i % 2 ? 1 : 2)));
-  const chunks = decodeOutline(encodeOutline(old, 64 * KIB), old.length, 64 * KIB)!;
+  const chunks = decodeSignatures(encodeSignatures(old, 64 * KIB), old.length, 64 * KIB)!;
   const bytes = Buffer.from(old);
   for (let at = 0; at < bytes.length; at += 3 * KIB) bytes[at]! ^= 4;
   const beganMs = performance.now();

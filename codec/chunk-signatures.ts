@@ -11,16 +11,16 @@ const CHUNK_SIZE_MIN = 4 * 1024;
 const CHUNKS_MAX = 512;
 export const MARK_SIZE = 8;
 const ROW_SIZE = MARK_SIZE + 4;
-export const OUTLINE_BYTES_MAX = CHUNKS_MAX * ROW_SIZE;
+export const SIGNATURES_SIZE_MAX = CHUNKS_MAX * ROW_SIZE;
 /** Larger pieces are not described: whoever does it holds one in memory. */
-export const OUTLINED_PIECE_SIZE_MAX = 16 * 1024 * 1024;
+export const DELTA_PIECE_SIZE_MAX = 16 * 1024 * 1024;
 
 export function chunkSizeOf(pieceSize: number): number {
   return Math.max(CHUNK_SIZE_MIN, pieceSize / CHUNKS_MAX);
 }
 
 /** @param pieceSize of the manifest; the last piece of a file may be shorter. */
-export function encodeOutline(bytes: Uint8Array, pieceSize: number): Uint8Array {
+export function encodeSignatures(bytes: Uint8Array, pieceSize: number): Uint8Array {
   const chunkSize = chunkSizeOf(pieceSize);
   const rows = Buffer.alloc(Math.ceil(bytes.length / chunkSize) * ROW_SIZE);
   for (let at = 0, row = 0; at < bytes.length; at += chunkSize, row += ROW_SIZE) {
@@ -40,15 +40,15 @@ export interface Chunk {
 }
 
 /** @returns null when it is not the outline of a piece of that many bytes. */
-export function decodeOutline(input: Uint8Array, size: number, pieceSize: number): Chunk[] | null {
-  const outline = Buffer.from(input.buffer, input.byteOffset, input.byteLength);
+export function decodeSignatures(input: Uint8Array, size: number, pieceSize: number): Chunk[] | null {
+  const signatures = Buffer.from(input.buffer, input.byteOffset, input.byteLength);
   const chunkSize = chunkSizeOf(pieceSize);
-  if (outline.length !== Math.ceil(size / chunkSize) * ROW_SIZE) return null;
-  return Array.from({ length: outline.length / ROW_SIZE }, (_, i) => {
+  if (signatures.length !== Math.ceil(size / chunkSize) * ROW_SIZE) return null;
+  return Array.from({ length: signatures.length / ROW_SIZE }, (_, i) => {
     const [offset, row] = [i * chunkSize, i * ROW_SIZE];
     const count = Math.min(chunkSize, size - offset);
-    const mark = outline.subarray(row, row + Math.min(MARK_SIZE, count));
-    return { offset, size: count, mark, checksum: outline.readUInt32BE(row + MARK_SIZE) };
+    const mark = signatures.subarray(row, row + Math.min(MARK_SIZE, count));
+    return { offset, size: count, mark, checksum: signatures.readUInt32BE(row + MARK_SIZE) };
   });
 }
 

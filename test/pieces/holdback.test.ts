@@ -2,7 +2,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { have, offer, picture, type Scene } from './picture.ts';
 
-const test = suite('resting');
+const test = suite('holdback');
 const [SEEDER, LEECHER] = [1, 2];
 
 /** A seeder and so many leechers that have nothing, as this node has. */

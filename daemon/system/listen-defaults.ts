@@ -1,5 +1,7 @@
-// The default number of peers that may be connected at once.
+// The defaults of the peer listener: its port, and how many peers may be connected at once.
 import type { AdmissionLimits } from '../../codec/service/admission.ts';
+
+export const PORT_DEFAULT = 18_000;
 
 /**
  * Limits across all files: 2,000 peers at about 60 KB each. One address may be a whole team behind a router. Strangers
