@@ -84,7 +84,12 @@ export const versionMethods = {
   ),
   /** `after`: the `cursor` of an earlier answer; null: from the beginning. */
   history: read(
-    { ...ofGroup, file_name: v.nullable(fileNameSchema), after: v.nullable(v.string()) },
+    {
+      ...ofGroup,
+      file_name: v.nullable(fileNameSchema),
+      after: v.nullable(v.string()),
+      revisions: v.optional(v.boolean()),
+    },
     v.strictObject({
       events: v.array(
         v.strictObject({
@@ -93,6 +98,8 @@ export const versionMethods = {
           user_id: idSchema,
           file_name: v.nullable(fileNameSchema),
           version: v.nullable(countSchema),
+          /** With `revisions` (protocol 4): of the log entry that caused it. */
+          revision: v.optional(countSchema),
         }),
       ),
       cursor: v.nullable(v.string()),

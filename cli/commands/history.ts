@@ -2,22 +2,22 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import * as Flags from '@oclif/core/flags';
 import type { ControlApi } from '../../codec/control-api.ts';
 import { requireFileName, requireId } from '../../codec/ids.ts';
+import { TEAMS_SINCE } from '../../codec/limits.ts';
 import type { Result } from '../../codec/rpc.ts';
 import { groupArg, optionalFileArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { READ_ERRORS } from '../error-sets.ts';
 import { withPath } from '../group-paths.ts';
+import { type Burst, burstsOf, describeBurst } from '../render/bursts.ts';
 import { harmless } from '../render/harmless.ts';
 import { formatTime } from '../render/units.ts';
 
 const FOLLOW_MS = 1_000;
 
-type Event = Result<ControlApi, 'history'>['events'][number];
-
 export default class History extends BaseCommand {
   static override description = `Shows the history of a group, oldest first. Only members can see it.
 
-It tells who published, replaced, restored, removed or fetched a file, and who joined or left. The trackers keep the last few thousand events of each group.`;
+It tells who published, replaced, renamed, restored, removed or fetched a file, and who joined or left. A burst of changes is one line, which ends with the revision before it; --json lists every event. The trackers keep the last few thousand events of each group.`;
   static override examples = [
     'mt history lab',
     { description: 'Of one file:', command: 'mt history lab report.pdf' },
@@ -37,18 +37,22 @@ It tells who published, replaced, restored, removed or fetched a file, and who j
     const { args, flags } = await this.parseLine(History);
     const group_id = requireId('group', args.group_id);
     const file_name = args.file_name === undefined ? null : requireFileName(args.file_name);
+    const wantsRevisions = !this.globals.json && (await this.client()).protocolVersion >= TEAMS_SINCE;
     let after: string | null = null;
     do {
       const { events, cursor }: Result<ControlApi, 'history'> = await this.ask('history', {
         group_id,
         file_name,
         after,
+        ...(wantsRevisions && { revisions: true }),
       });
       if (!flags.follow) {
         if (events.length === 0) this.note('Nothing has happened yet.');
-        return this.answer({ events: events.map(withPath) }, () => events.map(lineOf).join('\n'));
+        return this.answer({ events: events.map(withPath) }, () => burstsOf(events).map(lineOf).join('\n'));
       }
-      const lines = events.map((event) => (this.globals.json ? JSON.stringify(withPath(event)) : lineOf(event)));
+      const lines = this.globals.json
+        ? events.map((event) => JSON.stringify(withPath(event)))
+        : burstsOf(events).map(lineOf);
       if (lines.length > 0) process.stdout.write(`${lines.join('\n')}\n`);
       after = cursor;
       await sleep(FOLLOW_MS);
@@ -56,14 +60,7 @@ It tells who published, replaced, restored, removed or fetched a file, and who j
   }
 }
 
-const TOLD_AS: Partial<Record<Event['type'], string>> = {
-  owner_changed: 'owns the group now',
-  publisher_changed: 'now looks after',
-};
-
-function lineOf({ at, type, user_id, file_name, version }: Event): string {
-  const what = TOLD_AS[type] ?? type;
-  const file = file_name === null ? '' : ` ${harmless(file_name)}`;
-  const which = version === null || version === 1 ? '' : ` (version ${version})`;
-  return `${formatTime(at)}  ${user_id} ${what}${file}${which}`;
+function lineOf(burst: Burst): string {
+  const before = burst.rewindTo === null ? '' : `  [before: r${burst.rewindTo}]`;
+  return `${formatTime(burst.at)}  ${burst.user_id} ${harmless(describeBurst(burst))}${burst.count > 1 ? before : ''}`;
 }

@@ -7,7 +7,7 @@ import { BaseCommand } from '../base-command.ts';
 import { READ_ERRORS } from '../error-sets.ts';
 import { withGroupPath } from '../group-paths.ts';
 import { Listing } from '../render/table.ts';
-import { formatSize, shortHash } from '../render/units.ts';
+import { formatSize, formatTime, shortHash } from '../render/units.ts';
 
 const SHA1_DIGITS = 40;
 const COLUMNS = [
@@ -17,6 +17,9 @@ const COLUMNS = [
   { left: 'version', spare: 1 },
   { left: 'sha1', whole: true, spare: 2 },
 ];
+const REMOVAL_COLUMNS = ['removed by', { left: 'removed', whole: true }];
+
+type Removals = ReadonlyMap<string | null, { readonly user_id: string; readonly at: number }>;
 
 export default class ListFiles extends BaseCommand {
   static override description = `Lists the files of a group. Only members can see them.
@@ -26,7 +29,9 @@ A name that ends with a slash is a directory; its size is that of all files in i
   static override aliases = ['list_file'];
   static override args = { group_id: groupArg };
   static override flags = {
-    removed: Flags.boolean({ description: 'Removed files that mt restore_file can bring back' }),
+    removed: Flags.boolean({
+      description: 'Removed files that mt restore_file can bring back, with who removed them and when',
+    }),
   };
   static override errors = [...READ_ERRORS, 'INVALID_NAME', 'NO_SUCH_GROUP', 'NOT_MEMBER'] as const;
   static override subject = 'FILES' as const;
@@ -34,20 +39,31 @@ A name that ends with a slash is a directory; its size is that of all files in i
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(ListFiles);
     const group_id = requireId('group', args.group_id);
+    const removals = flags.removed ? await this.#removals(group_id) : null;
     const files: ReturnType<typeof filesIn> = [];
-    const listing = new Listing(COLUMNS);
+    const listing = new Listing(removals ? [...COLUMNS, ...REMOVAL_COLUMNS] : COLUMNS);
     let count = 0;
     const take = (page: FilesPage) => {
       count += page.file_name.length;
       if (flags.json) files.push(...filesIn(page));
-      else listing.add(cellsOf(page));
+      else listing.add([...cellsOf(page), ...(removals ? removalCells(page, removals) : [])]);
     };
     await this.#read({ group_id, ...(flags.removed && { removed: true }) }, !flags.json, take);
     if (count === 0) {
       const empty = 'There are no files yet. Share one with: mt upload_file <path> <group_id>';
       this.note(flags.removed ? 'There is nothing to bring back.' : empty);
     }
-    this.answer({ files: files.map(withGroupPath) }, () => listing.text());
+    const rows = files.map(withGroupPath).map((file) => {
+      const removal = removals?.get(file.file_name);
+      return removals ? { ...file, removed_by: removal?.user_id ?? null, removed_at: removal?.at ?? null } : file;
+    });
+    this.answer({ files: rows }, () => listing.text());
+  }
+
+  /** The latest removal of each name, as far back as the history goes. */
+  async #removals(group_id: string): Promise<Removals> {
+    const { events } = await this.ask('history', { group_id, file_name: null, after: null });
+    return new Map(events.filter(({ type }) => type === 'removed').map((event) => [event.file_name, event]));
   }
 
   /** Page after page, so that a list of 100,000 is read here while the daemon still makes it. */
@@ -78,6 +94,11 @@ function cellsOf({ file_name, kind, size, content_size, seeders, version, outdat
     size.map((_, at) => `${version?.[at] ?? 1}${outdated?.[at] ? ', yours is older' : ''}`),
     size.map((_, at) => shortHash(hashes.slice(at * SHA1_DIGITS, (at + 1) * SHA1_DIGITS))),
   ];
+}
+
+function removalCells({ file_name }: FilesPage, removals: Removals): string[][] {
+  const found = file_name.map((name) => removals.get(name));
+  return [found.map((one) => one?.user_id ?? '-'), found.map((one) => (one ? formatTime(one.at) : '-'))];
 }
 
 /** A kind that this version does not know is named, so that nobody takes it for a file. */

@@ -52,9 +52,13 @@ export function fileHandlers({
       const { versions } = await client.read('list_versions', { group_id, file_name }, waitOf(rest, signal));
       return { versions: versions.map((version) => ({ ...version, sha1: toHex(version.sha1) })) };
     },
-    history: async ({ group_id, file_name, after, ...rest }, { signal }) => {
+    history: async ({ group_id, file_name, after, revisions, ...rest }, { signal }) => {
       const rows = await client.listAll('history', { group_id, file_name }, waitOf(rest, signal), after);
-      return { events: rows.map(({ key, ...event }) => event), cursor: rows.at(-1)?.key ?? after };
+      // A key begins with the index of the log entry.
+      const events = rows.map(({ key, ...event }) =>
+        revisions ? { ...event, revision: Number.parseInt(key, 10) } : event,
+      );
+      return { events, cursor: rows.at(-1)?.key ?? after };
     },
     list_seeders: async ({ group_id, file_name, ...rest }, { signal }) => ({
       seeders: await client.listAll('list_seeders', { group_id, file_name }, waitOf(rest, signal)),

@@ -223,7 +223,8 @@ const CASES: Case[] = [
   },
   {
     words: ['history', 'lab', 'a b.txt'],
-    params: { ...labFile, after: null },
+    params: { ...labFile, after: null, revisions: true },
+    inJson: { revisions: undefined },
     json: { events: events.map((event) => ({ ...event, path: 'a b.txt' })) },
     shows: /alice published a b\.txt\n.* bob replaced a b\.txt \(version 2\)/,
   },
@@ -436,7 +437,7 @@ for (const { words, method = words[0]!, params, inJson: other, json, shows, inpu
     assert.is(machine.exit, 0);
     assert.equal(JSON.parse(machine.stdout), json);
     assert.is(machine.stdout.trimEnd().includes('\n'), false, 'one document on one line');
-    assert.equal(server.onlyCall, { method, params: { ...params, ...other } });
+    assert.equal(server.onlyCall, { method, params: JSON.parse(JSON.stringify({ ...params, ...other })) });
     assert.is(server.calls[0]!.params.timeout_ms, 2_500);
   });
 }

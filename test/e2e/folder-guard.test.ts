@@ -26,7 +26,7 @@ async function heldIn(folder: Folder): Promise<number[]> {
 
 runSideBySide('the guard', [
   {
-    name: 'a mass deletion is held across a restart while changes arrive, until it is confirmed',
+    name: 'a mass deletion is held across a restart while changes arrive, until it is confirmed; history has it in one line',
     async run(scene) {
       const cat = await scene.member('cat');
       const content = { ...files(0, 110), plan: 'one' };
@@ -44,6 +44,15 @@ runSideBySide('the guard', [
       assert.is((await b.listed()).length, 112);
       await a.ok('sync', '--confirm');
       await expectEverywhere([a, b], { 'docs/late': 'late', note: 'new', plan: 'two' });
+
+      b.rename('plan', 'agenda');
+      await settle(b);
+      const { stdout } = await b.member.mt('history', b.group);
+      assert.match(stdout, new RegExp(`${cat.name} removed 110 files in docs/ +\\[before: r\\d+\\]\n`));
+      assert.match(stdout, /bob renamed plan to agenda\n/);
+      const removed = await b.ok<{ files: { removed_by: string }[] }>('list_files', '--removed');
+      assert.equal([...new Set(removed.files.map(({ removed_by }) => removed_by))], [cat.name]);
+      assert.match((await b.member.mt('list_files', b.group, '--removed')).stdout, new RegExp(` ${cat.name} +\\d{4}-`));
     },
   },
   {
