@@ -54,8 +54,9 @@ export const recover: Subcommand = {
     } finally {
       unlock();
     }
+    const option = values['data-dir'] ? ` --data-dir ${shellWord(dataDir)}` : '';
     process.stdout.write(
-      `Done. The new cluster is ${planned.clusterId}. Start this tracker: mt trackerd ${shellWord(infoFile)} ${number}\n`,
+      `Done. The new cluster is ${planned.clusterId}. Start this tracker: mt trackerd ${shellWord(infoFile)} ${number}${option}\n`,
     );
   },
 };

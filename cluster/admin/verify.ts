@@ -25,7 +25,7 @@ export const verify: Subcommand = {
 /** @returns a report. @throws DamageError */
 export function verifyArchive(archive: Archive): string {
   const snapshot = restoredSnapshot(archive);
-  const { anchor, state, more } = replay(archive, sha256);
+  const { anchor, state, more, verifyRest } = replay(archive, sha256);
   let entryCount = 0;
   let compared = false;
   const compare = () => {
@@ -38,6 +38,8 @@ export function verifyArchive(archive: Archive): string {
     entryCount++;
     compare();
   }
+  // The stored commit index lags, so later entries may be acknowledged too, and `recover` keeps them.
+  const lastIndex = verifyRest();
   let manifestCount = 0;
   for (const hash of manifestHashes(state)) {
     archive.manifests.require(hash);
@@ -47,6 +49,7 @@ export function verifyArchive(archive: Archive): string {
   const hash = Buffer.from(stateHash(state, sha256)).toString('hex');
   return [
     `${entryCount} entries verified from ${start} to ${state.index}: checksums and hash chain are right`,
+    `the log ends at ${lastIndex}${lastIndex > state.index ? '; the later entries are intact too, but not recorded as committed' : ''}`,
     `${manifestCount} manifests are right`,
     snapshot
       ? `snapshot at ${snapshot.index} is right${compared ? ', and the replayed state equals it' : ''}`

@@ -23,6 +23,8 @@ export interface Archive {
   commit(): number;
   /** The row after `index` is missing, although the log is longer. */
   isBehindGap(index: number): boolean;
+  /** Runs `read` in one transaction, so that a running tracker cannot rewrite the log's tail meanwhile. */
+  consistently<T>(read: () => T): T;
   close(): void;
 }
 
@@ -47,6 +49,7 @@ export function openArchive(dataDir: string): Archive {
       log.reload();
       return log.lastIndex() > index && log.rows(index + 1, index + 2).next().done === true;
     },
+    consistently: (read) => db.transaction(read)(),
     close: () => db.close(),
   };
 }

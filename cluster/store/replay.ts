@@ -26,6 +26,8 @@ export interface Replay {
   readonly state: State;
   /** Entries through the commit index of the moment. Call again for later ones. */
   more(): Generator<Replayed>;
+  /** Verifies the entries after `state.index` without applying them. @returns the last verified index. @throws DamageError */
+  verifyRest(): number;
 }
 
 /**
@@ -48,6 +50,13 @@ export function replay(archive: Archive, sha256: Sha256): Replay {
         yield replayed;
       }
     },
+    verifyRest: () =>
+      archive.consistently(() => {
+        if (archive.isBehindGap(state.index)) return state.index;
+        const last = Math.max(state.index, archive.log.lastIndex());
+        verifyRows(archive.log, chain, state.index + 1, last);
+        return last;
+      }),
   };
 }
 

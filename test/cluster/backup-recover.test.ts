@@ -1,9 +1,11 @@
 import { spawn } from 'node:child_process';
 import { copyFileSync, mkdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { openArchive } from '../../cluster/store/archive.ts';
+import { RecordTable } from '../../cluster/store/record-table.ts';
 import { DATABASE_FILE } from '../../cluster/store/store.ts';
 import { type Ended, run, type TestClient, TestCluster, until } from './harness.ts';
 
@@ -91,6 +93,20 @@ test('a copy of a running tracker has all that was acknowledged, and no identity
   );
 });
 
+test('verify checks the entries after the stored commit index, which recover would keep', async ({ cluster, file }) => {
+  await ok(cluster, 'backup', file, '--data-dir', cluster.tracker(1).dataDir);
+  const db = new Database(file);
+  try {
+    const records = new RecordTable(db);
+    records.write('hard_state', { ...records.read('hard_state')!, commit: 2 });
+    assert.match((await ok(cluster, 'verify', '--data-dir', file)).stdout, /the log ends at 3\d/);
+    db.exec('UPDATE entries SET data = zeroblob(8) WHERE log_index = 20');
+  } finally {
+    db.close();
+  }
+  assert.is((await run(cluster, 'verify', '--data-dir', file)).code, 8);
+});
+
 test('a tracker started from it joins as a new member, also under another number', async ({ cluster, ann, file }) => {
   await ok(cluster, 'backup', file, '--data-dir', cluster.tracker(1).dataDir);
   for (let i = 0; i < 20; i++) await ann.command('create_group', { group_id: `after-${i}` });
@@ -145,6 +161,7 @@ test('recover founds a new cluster on what one tracker has; the others join with
   const agreed = await recoverTyping(cluster, 'recover', cluster.infoFile, '2', '--data-dir', dataDir);
   assert.is(agreed.code, 0, agreed.stdout);
   assert.match(agreed.stdout, /What is lost[\s\S]*Done\. The new cluster is/);
+  assert.match(agreed.stdout, `2 --data-dir ${dataDir}`, 'the suggested command starts the recovered data');
   rmSync(cluster.tracker(3).dataDir, { recursive: true });
   for (const { number } of cluster.trackers) cluster.spawn(number);
   await until('the second leads', () => /leads now/.test(cluster.tracker(2).stderr));
