@@ -1,6 +1,6 @@
-// The conversation between `mt-trackerd <subcommand>` and any tracker, for administering the cluster. The holder of the cluster key is
-// allowed to do this: the connection then has a certificate of tracker number 0, and real trackers count from 1. A tracker that does not
-// lead passes an action on to the leader (tracker-link.ts).
+// The RPC API between `mt-trackerd <subcommand>` and any tracker, for administering the cluster. It requires the
+// cluster key: the client presents a certificate for tracker number 0, and real trackers count from 1. A follower
+// forwards actions to the leader (tracker-link.ts).
 import * as v from 'valibot';
 import { addressSchema, countSchema, idSchema, passwordSchema } from './ids.ts';
 import { PAGE_ITEMS_MAX } from './limits.ts';
@@ -16,7 +16,7 @@ export const adminActionSchema = v.variant('type', [
   /** Gives a new tracker at that address the next number. */
   v.strictObject({ type: v.literal('add_member'), address: addressSchema }),
   v.strictObject({ type: v.literal('remove_member'), number: positive }),
-  /** Null: to the fittest one. */
+  /** With null, the leader chooses the best successor. */
   v.strictObject({ type: v.literal('transfer_leader'), number: v.nullable(positive) }),
 ]);
 export type AdminAction = v.InferOutput<typeof adminActionSchema>;
@@ -43,7 +43,7 @@ const userLimit = v.pipe(positive, v.maxValue(999_999_999));
 
 export const adminApi = {
   members: { params: v.strictObject({}), result: trackerStatusSchema },
-  /** What one user may have: sets what is not null, and answers what holds now. */
+  /** The per-user quotas. Sets those that are not null, and returns all of them. */
   limits: {
     params: v.strictObject({
       groups_per_user: v.nullable(userLimit),
@@ -84,10 +84,10 @@ export const adminApi = {
     result: v.strictObject({}),
   },
   remove_group: { params: v.strictObject({ group_id: idSchema }), result: v.strictObject({}) },
-  /** From a relay, again and again: daemons that cannot reach each other may meet there. Null: where the tracker sees it come from. */
+  /** A relay's periodic registration. With a null host, the tracker uses the address that it sees. */
   offer_relay: {
     params: v.strictObject({ host: v.nullable(addressSchema.entries.host), port: addressSchema.entries.port }),
-    /** The time at the cluster, by which passes end; Unix ms. */
+    /** The cluster's time in Unix ms, against which relay passes expire. */
     result: v.strictObject({ now: countSchema }),
   },
   administer: { params: v.strictObject({ action: adminActionSchema }), result: adminResultSchema },

@@ -1,5 +1,4 @@
-// The part of the control socket about files that are shared for long: where they lie now, whether they are undamaged, and directories whose
-// files are shared by themselves.
+// The control API for long-lived shares: relocation, scrubbing and watched directories.
 import * as v from 'valibot';
 import { change, pathSchema, rate, read } from './control-method.ts';
 import { countSchema, idSchema } from './ids.ts';
@@ -22,7 +21,7 @@ export const careApi = {
     v.strictObject({
       /** Bytes a second at most; 0: no limit. */
       rate,
-      /** Each share is read again after so long; 0: never by itself. */
+      /** The scrub interval of each share; 0 for only on request. */
       interval_ms: countSchema,
       running: v.nullable(v.strictObject({ ...ofFile, bytes_done: countSchema, size: countSchema })),
       /** Repairs under way. */
@@ -46,7 +45,7 @@ export const careApi = {
     {
       path: pathSchema,
       group_id: idSchema,
-      /** With its subdirectories; absent: as before, and at first without. */
+      /** Whether to include subdirectories. If absent, the setting stays, and a new watch excludes them. */
       subdirectories: v.optional(v.boolean()),
     },
     v.strictObject({
@@ -74,7 +73,7 @@ export const careApi = {
           shared: countSchema,
           waiting: countSchema,
           failed: v.array(v.strictObject({ file: v.string(), code: v.string(), message: v.string() })),
-          /** Why the directory cannot be looked at. */
+          /** Why the directory cannot be scanned. */
           problem: v.nullable(v.string()),
         }),
       ),

@@ -1,9 +1,10 @@
-// What a piece is made of, told to somebody who has an older copy: for each chunk of it, how it begins and a checksum. So they find out
-// which chunks they have, wherever those lie now, and ask for the rest only. The piece counts by its own SHA-256, as always: whoever makes
-// two chunks look the same here only has the piece fetched as a whole. A CRC costs a third of a hash.
+// Chunk signatures for delta transfer, similar to rsync's: the first bytes and a checksum of each chunk of a piece. A
+// peer with a basis finds the chunks that it has, at any offset, and requests only the rest. The piece's SHA-256
+// catches false matches, so a forged collision only makes it fetch the whole piece. A CRC costs a third of a hash. On
+// the wire, the frame is called `outline`.
 //
 //   chunks × ┌──────────────┬──────┐
-//            │first bytes, 8│CRC-32│     a short last chunk: its bytes, filled with zeros
+//            │first bytes, 8│CRC-32│     a short last chunk is padded with zeros
 //            └──────────────┴──────┘
 import { crc32 } from 'node:zlib';
 
@@ -12,7 +13,7 @@ const CHUNKS_MAX = 512;
 export const MARK_SIZE = 8;
 const ROW_SIZE = MARK_SIZE + 4;
 export const SIGNATURES_SIZE_MAX = CHUNKS_MAX * ROW_SIZE;
-/** Larger pieces are not described: whoever does it holds one in memory. */
+/** Larger pieces get no signatures, because computing them holds the piece in memory. */
 export const DELTA_PIECE_SIZE_MAX = 16 * 1024 * 1024;
 
 export function chunkSizeOf(pieceSize: number): number {
@@ -32,14 +33,14 @@ export function encodeSignatures(bytes: Uint8Array, pieceSize: number): Uint8Arr
 }
 
 export interface Chunk {
-  /** Within the piece. */
+  /** The offset in the piece. */
   readonly offset: number;
   readonly size: number;
   readonly mark: Buffer;
   readonly checksum: number;
 }
 
-/** @returns null when it is not the outline of a piece of that many bytes. */
+/** @returns null if the input does not fit a piece of this size. */
 export function decodeSignatures(input: Uint8Array, size: number, pieceSize: number): Chunk[] | null {
   const signatures = Buffer.from(input.buffer, input.byteOffset, input.byteLength);
   const chunkSize = chunkSizeOf(pieceSize);
@@ -52,25 +53,24 @@ export function decodeSignatures(input: Uint8Array, size: number, pieceSize: num
   });
 }
 
-/** Bytes before and behind where a chunk was in which it is looked for. */
+/** How far before and after its old position a chunk is searched for. */
 const NEAR_BYTES = 128 * 1024;
-/** Chunks that are new are not looked for one by one. */
+/** Limits the searches, so that new data is not searched for chunk by chunk. */
 const SEARCHES_MAX = 32;
 const HITS_MAX = 4;
-/** Parts of an older copy that are told at once. */
+/** The most reusable ranges in one message. */
 export const REUSED_MAX = 256;
 
-/** A part of a new content that lies in an older copy. */
+/** A range of the new content that also exists in the basis. */
 export interface Reused {
   readonly offset: number;
   readonly size: number;
-  /** Its offset in the older copy. */
+  /** Its offset in the basis. */
   readonly from: number;
 }
 
 /**
- * @param chunks of an older copy. @param bytes the new content.
- * @returns what they have in common, ascending in both.
+ * @param chunks the basis's signatures. @param bytes the new content. @returns their common ranges, ascending in both.
  */
 export function findReused(chunks: readonly Chunk[], bytes: Buffer): Reused[] {
   const reused: Reused[] = [];
@@ -96,14 +96,14 @@ export function findReused(chunks: readonly Chunk[], bytes: Buffer): Reused[] {
   return reused;
 }
 
-/** @returns the rest of a content of that size. */
+/** @returns the ranges of a content of this size that are not reused. */
 export function partsBetween(reused: readonly Reused[], size: number): { offset: number; end: number }[] {
   const ends = [0, ...reused.map((part) => part.offset + part.size)];
   const parts = ends.map((offset, i) => ({ offset, end: reused[i]?.offset ?? size }));
   return parts.filter(({ offset, end }) => offset < end);
 }
 
-/** Where in `bytes` the chunk lies; null: nowhere, or too many places begin like it. */
+/** The chunk's offset in `bytes`; null if it is absent or its first bytes match too often. */
 export function findChunk(chunk: Chunk, bytes: Buffer): number | null {
   if (isPlain(chunk.mark)) return null;
   for (let [hit, hits] = [bytes.indexOf(chunk.mark), 0]; hit >= 0 && hits < HITS_MAX; hits++) {
@@ -113,12 +113,12 @@ export function findChunk(chunk: Chunk, bytes: Buffer): number | null {
   return null;
 }
 
-/** A run of zeros is everywhere. */
+/** A run of one byte, such as zeros, matches too many places to search for. */
 export function isPlain(mark: Buffer): boolean {
   return mark.every((byte) => byte === mark[0]);
 }
 
-/** Whether the bytes are those of the chunk; enough to guess by, not to trust. */
+/** Whether the bytes match the chunk's signature. This is a guess, not a verification. */
 export function isChunk(bytes: Uint8Array, { size, mark, checksum }: Chunk): boolean {
   return (
     bytes.length === size && Buffer.compare(bytes.subarray(0, mark.length), mark) === 0 && crc32(bytes) === checksum

@@ -1,6 +1,7 @@
-// A long list as columns: `{ name: ['a', 'b'], size: [1, 2] }` instead of `[{ name: 'a', size: 1 }, …]`. Each key travels once, each column
-// is checked in one go, and hashes lie side by side in one byte string, as names do in one text, a line each. A column whose values are all
-// the same travels as one value, as nearly all files have the same publisher. `npm run bench:keeper` shows what a long list costs.
+// Encodes a long list as columns: `{ name: ['a', 'b'], size: [1, 2] }` instead of `[{ name: 'a', size: 1 }, …]`. Each
+// key is sent once, and each column is validated in one pass. Hashes are concatenated into one byte string, and names
+// into one text with a line each. A constant column, such as the publisher of most listings, is sent as one value. `npm
+// run bench:keeper` measures long lists.
 import * as v from 'valibot';
 import { PAGE_ITEMS_MAX } from './limits.ts';
 
@@ -65,7 +66,7 @@ function countOf(lists: AnyColumns): number {
   return Math.max(0, ...Object.values(lists).map((list) => (Array.isArray(list) ? list.length : 0)));
 }
 
-/** As they travel. The first column stays whole, since it tells how many rows there are. */
+/** The wire form. The first column is never collapsed, since it gives the row count. */
 export function pack<C extends object>(columns: C): C {
   const packed = Object.entries(columns as AnyColumns).map(([key, list], at) => {
     if (!Array.isArray(list)) return [key, list];
@@ -89,7 +90,7 @@ function unpack(columns: AnyColumns): AnyColumns {
   return Object.fromEntries(whole);
 }
 
-/** Hashes that lie side by side, as views. */
+/** Splits concatenated hashes into views. */
 function split(bytes: Uint8Array, count: number): Uint8Array[] {
   const size = bytes.length / count;
   return Array.from({ length: count }, (_, at) => bytes.subarray(at * size, (at + 1) * size));

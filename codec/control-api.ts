@@ -34,9 +34,9 @@ export const downloadRowSchema = v.strictObject({
   /** Peers that pieces come from now. */
   peers: countSchema,
   destination: v.string(),
-  /** The group has this version, and here is an earlier one; null: no newer one. */
+  /** The group's newest version, if this download is of an earlier one; otherwise null. */
   newer_version: v.optional(v.nullable(countSchema)),
-  /** Why nothing moves, or why it failed; null when it moves. */
+  /** Why it is stalled or failed; null while data flows. */
   reason: v.nullable(v.string()),
   reason_code: v.nullable(v.string()),
   /** How its sources are reached: `relay` when all of them are through one; null: none is. A daemon of an earlier version does not say it. */
@@ -54,7 +54,7 @@ export const shareRowSchema = v.strictObject({
 });
 export type ShareRow = v.InferOutput<typeof shareRowSchema>;
 
-/** Of other daemons: how many have all of a file; keepers of the group that are online, and how many of these have it. */
+/** The complete copies on other daemons, the group's online keepers, and how many of those have the file. */
 const copiesSchema = v.strictObject({ copies: countSchema, keepers: countSchema, kept: countSchema });
 export type Copies = v.InferOutput<typeof copiesSchema>;
 
@@ -68,7 +68,7 @@ export const controlApi = {
   login: change({ user_id: idSchema, password: passwordSchema }, v.strictObject({ requests: v.optional(countSchema) })),
   logout: change({}),
   change_password: change({ old_password: passwordSchema, new_password: passwordSchema }),
-  /** The code holds the secret of an invitation: it is told here once, and kept nowhere. */
+  /** The code contains the invitation's secret. It is returned once and stored nowhere. */
   invite: change(
     {
       group_id: v.nullable(idSchema),
@@ -92,7 +92,7 @@ export const controlApi = {
     { user_id: idSchema },
     v.strictObject({ user_id: v.nullable(idSchema), similar: v.nullable(idSchema) }),
   ),
-  /** Who invites into what; `is_over`: nobody new. */
+  /** Describes an invitation: its author and group. `is_over`: it admits no new members. */
   open_invitation: read(
     { code: v.string() },
     v.strictObject({ group_id: v.nullable(idSchema), user_id: idSchema, is_over: v.boolean() }),
@@ -127,7 +127,7 @@ export const controlApi = {
       /** Fingerprints of the cluster's key, as this daemon knows it; none: it has met no tracker yet. */
       cluster_keys: v.optional(v.array(v.string())),
       user_id: v.nullable(idSchema),
-      /** It may go over to another network without a loss: nobody uses it yet. A daemon of an earlier version does not say. */
+      /** Whether the daemon is unused, and so can switch to another cluster without loss. Older daemons omit it. */
       can_move: v.optional(v.boolean()),
       tracker: v.strictObject({
         /** The tracker this daemon talks to now. */
@@ -145,7 +145,7 @@ export const controlApi = {
       /** The first of them (ONLY_HERE_NAMED); none without a tracker. */
       only_here_files: v.optional(v.array(v.strictObject(ofFile))),
       shares: countSchema,
-      /** Shares of which the group has a newer version. */
+      /** The number of shares of which the group has a newer version. */
       outdated: v.optional(countSchema),
       downloads: v.strictObject({
         downloading: countSchema,
@@ -223,9 +223,9 @@ export const controlApi = {
         group_id: idSchema,
         /** It becomes the new version of the listed file. */
         replace: v.optional(v.boolean()),
-        /** Of whichever version is the newest: also one that this daemon has not had. */
+        /** Replace whichever version is the newest, even one that this daemon never had. */
         force: v.optional(v.boolean()),
-        /** That it is shared from here already is no error. */
+        /** Succeed if it is already shared from here. */
         or_known: v.optional(v.boolean()),
       },
       v.strictObject({
@@ -264,7 +264,7 @@ export const controlApi = {
         size: countSchema,
         sha1: v.string(),
         state: downloadStateSchema,
-        /** What went less than well, such as a share that is not recorded yet. */
+        /** A problem that did not fail the download, such as a share that is not recorded yet. */
         warning: v.nullable(v.string()),
       }),
     ),
@@ -290,8 +290,8 @@ export const controlApi = {
   /** `only_here`: those of which no other daemon has all. */
   show_shares: read({ only_here: v.optional(v.boolean()) }, v.strictObject({ shares: v.array(shareRowSchema) })),
   /**
-   * Answers when so many other daemons have all of a file that is shared here; null: when every keeper has, or at the end of the time.
-   * Streams the answer so far.
+   * Returns when this many other daemons have a complete copy of a local share. With null, it returns when every keeper
+   * has one, or at the timeout. Streams the intermediate counts.
    */
   wait_for_copies: {
     ...read({ ...ofFile, copies: v.nullable(countSchema) }, copiesSchema),
@@ -323,7 +323,7 @@ export const controlApi = {
       tracker: v.string(),
       verdict: dialVerdictSchema,
       why: v.nullable(v.string()),
-      /** Where members meet who reach each other in no other way. */
+      /** The number of registered relays. */
       relays: v.optional(countSchema),
     }),
   ),

@@ -1,4 +1,4 @@
-// What the methods of the control socket are made of (control-api.ts, care-api.ts).
+// Helpers that declare the methods of the control API (control-api.ts, care-api.ts).
 import { isAbsolute } from 'node:path';
 import * as v from 'valibot';
 import { countSchema } from './ids.ts';
@@ -17,7 +17,7 @@ export const wait = { timeout_ms: v.optional(countSchema) };
 /** Bytes a second; 0 = no limit. */
 export const rate = countSchema;
 
-/** One that changes something: without an answer, nobody knows whether it did. */
+/** Declares a mutating method. If its answer is lost, the outcome is unknown. */
 export function change<const E extends v.ObjectEntries, R extends v.GenericSchema = typeof nothing>(
   entries: E,
   result?: R,
@@ -25,7 +25,7 @@ export function change<const E extends v.ObjectEntries, R extends v.GenericSchem
   return { params: v.strictObject({ ...wait, ...entries }), result: (result ?? nothing) as R };
 }
 
-/** One that changes nothing, or nothing when repeated: without an answer, the user may simply ask again. */
+/** Declares a read-only or idempotent method, which is safe to repeat. */
 export function read<const E extends v.ObjectEntries, R extends v.GenericSchema>(entries: E, result: R) {
   return { ...change(entries, result), isRead: true };
 }

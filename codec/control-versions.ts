@@ -1,4 +1,4 @@
-// What a daemon tells `mt` of the files of a group, their versions, and the group's past. Part of control-api.ts.
+// The control API for a group's files, their versions and its history. Part of control-api.ts.
 import * as v from 'valibot';
 import { type Columns, columnsSchema, type Row, toColumns, toRows } from './columns.ts';
 import { read } from './control-method.ts';
@@ -18,7 +18,7 @@ export const ofKind = {
 const listedRow = {
   file_name: fileNameSchema,
   ...ofKind,
-  /** What a download moves: of a directory, its files and the list of them. */
+  /** The download size. For a directory, it includes the tree document. */
   size: countSchema,
   sha1: v.string(),
   piece_count: countSchema,
@@ -26,7 +26,7 @@ const listedRow = {
   /** Daemons that have all of it, online or not. */
   copies: v.optional(countSchema),
   version: v.optional(countSchema),
-  /** Of version 1; null: the trackers are of an earlier version. */
+  /** The publisher of version 1; null if the trackers are too old to report it. */
   publisher: v.optional(v.nullable(idSchema)),
   /** When the version was published, in Unix ms; null as above. */
   changed_at: v.optional(v.nullable(countSchema)),
@@ -52,7 +52,10 @@ export function filesIn(page: FilesPage): Row<typeof listedRow>[] {
 }
 
 export const versionMethods = {
-  /** `in_pages`: the files come as events, in columns, so that both sides work on a long list at once; the answer has what is left. */
+  /**
+   * With `in_pages`, the files are streamed as events in columns, so that both sides work on a long list at once. The
+   * result has the remainder.
+   */
   list_files: {
     ...read(
       /** `removed`: those that can be brought back instead. `brief`: pages without what a table has no room for. */

@@ -75,7 +75,7 @@ const CODES_OF_VERSION_1: ReadonlySet<string> = new Set(
     'CANCELLED CLOSED'
   ).split(' '),
 );
-/** From this protocol version on a program takes error codes that it does not know. */
+/** From this protocol version on, a program accepts unknown error codes. */
 const ANY_CODE_SINCE = 2;
 
 export interface ErrorWire {
@@ -120,7 +120,7 @@ export function codeFor(code: ErrorCode, version: number): ErrorCode {
   return EXIT_OF[code] === EXIT_OF.OVERLOADED ? 'OVERLOADED' : 'FORBIDDEN'; // may be tried again, or not
 }
 
-/** Codes and fields that only a newer program knows are no reason to lose the message. */
+/** Lenient, so that a newer program's unknown codes and fields do not lose the message. */
 export const errorWireSchema = v.object({
   code: v.custom<ErrorCode>((code) => typeof code === 'string' && /^[A-Z][A-Z0-9_]{0,63}$/.test(code), 'an error code'),
   message: v.pipe(v.string(), v.maxLength(4096)),
@@ -131,10 +131,10 @@ export function isMtError(error: unknown, ...codes: ErrorCode[]): error is MtErr
   return error instanceof MtError && (codes.length === 0 || codes.includes(error.code));
 }
 
-/** What a program tells the other side of an unexpected error: no detail that could carry a secret or a path. */
+/** Converts an unexpected error for the other side, without any detail that could contain a secret or a path. */
 export function toMtError(error: unknown): MtError {
   if (error instanceof MtError) return error;
-  // Any relative path asks for it, in every program.
+  // Resolving any relative path reads the working directory, so this can occur in every program.
   if ((error as { syscall?: string } | null)?.syscall === 'uv_cwd') {
     return new MtError(
       'PATH_NOT_FOUND',

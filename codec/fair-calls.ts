@@ -1,7 +1,7 @@
-// Lets the connections of one server take turns. A flood of requests on one connection waits in a lane of its own, and the next request
-// of everybody else runs before the second one of the flood. One turn of the event loop does a limited amount of work, so that sockets
-// are read in between. The requests under way are also limited in all, in number and in bytes, so that the next one finds a short queue
-// at the disk. Slow requests (a login, a stream, a command without a quorum) count only for a moment and keep nobody else waiting.
+// Fair scheduling of requests across a server's connections. Each connection has its own queue (a lane), served
+// round-robin, so a flood on one does not delay the others. Each event loop turn does a bounded amount of work, so that
+// sockets are read in between. Running requests are limited in number and bytes, which keeps the disk queue short. Slow
+// requests (a login, a stream, a command without a quorum) count against these limits only briefly.
 import {
   CALL_COUNTS_MS,
   CALLS_AT_WORK_ALL_MAX,
@@ -13,12 +13,12 @@ import {
 const TURN_MS_MAX = 2;
 
 export interface Lane {
-  /** Runs `job` now or later, in the order of this lane. It calls what it is given when all that it began has ended. */
+  /** Runs `job` now or later, in this lane's order. The job calls `done` when all its work has ended. */
   push(job: (done: () => void) => void, sizeBytes: number): void;
   /** Jobs that wait, and the bytes that they hold. */
   readonly waiting: number;
   readonly waitingBytes: number;
-  /** What held this lane back may be over. */
+  /** Rechecks whether this lane may run. */
   wake(): void;
   close(): void;
 }
@@ -28,7 +28,7 @@ interface Job {
   readonly sizeBytes: number;
 }
 
-/** One that was begun lately. */
+/** A recently started job. */
 interface Begun {
   readonly atMs: number;
   counts: boolean;
@@ -43,9 +43,9 @@ interface LaneState extends Lane {
 export class FairCalls {
   /** Lanes with jobs that may run, longest waiting first. */
   readonly #ring: LaneState[] = [];
-  /** Lanes whose turn it was while too much was under way: they go on when something has ended, or has lasted long enough. */
+  /** Lanes whose turn came while the limits were reached. They continue when a job ends or stops counting. */
   readonly #held: LaneState[] = [];
-  /** A large job waits for room: no other large one may take it away. */
+  /** A large job is waiting for capacity, which no other large job may take first. */
   #isLargeHeld = false;
   #holding: NodeJS.Timeout | null = null;
   /** In the order in which they were begun; those before `#oldest` are over. */
@@ -168,7 +168,7 @@ export class FairCalls {
     this.#schedule();
   }
 
-  /** When this turn's work is to end; the first question of a turn begins it. */
+  /** The deadline of this event loop turn's work. The first call in a turn sets it. */
   #turnEnd(): number {
     if (this.#turnEndsAt === 0) {
       this.#turnEndsAt = performance.now() + TURN_MS_MAX;

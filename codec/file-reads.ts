@@ -1,4 +1,4 @@
-// What a tracker tells of the files of a group, of their versions, and of the group's past. Part of tracker-rpc.ts.
+// The tracker API for reading a group's files, their versions and its history. Part of tracker-rpc.ts.
 import * as v from 'valibot';
 import { columnsSchema } from './columns.ts';
 import { countSchema, fileNameSchema, idSchema, sha1Schema, sha256Schema, tokenSchema } from './ids.ts';
@@ -62,7 +62,7 @@ export const historyTypeSchema = v.picklist([
 ]);
 export type HistoryType = v.InferOutput<typeof historyTypeSchema>;
 
-/** A row of what a group has, for those who keep it. */
+/** One content of a group, as listed for keepers. */
 export const groupContent = {
   file_name: fileNameSchema,
   version: countSchema,
@@ -95,7 +95,7 @@ export const copyReads = {
   ),
   /** Of what this daemon shares, the files of which no other daemon has all. */
   list_only_here: listing({}, { files: v.array(v.strictObject(ofFile)) }),
-  /** What a user should know before this computer is closed. */
+  /** A summary for `mt status`: files that exist only on this daemon, and pending join requests. */
   overview: {
     params: v.strictObject({ session: tokenSchema }),
     result: v.strictObject({
@@ -141,7 +141,7 @@ export const versionReads = {
       ),
     }),
   },
-  /** A group's past, oldest first. `after` is the key of the last event that is known, also when `next` was null. */
+  /** A group's history, oldest first. `after` is the key of the last known event, even if `next` was null. */
   history: listing(
     { ...ofGroup, file_name: v.nullable(fileNameSchema) },
     {

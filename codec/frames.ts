@@ -91,7 +91,7 @@ function readType(bytes: Uint8Array, size: number): string {
   return type;
 }
 
-/** Only what a conversation has: a stranger cannot make the list long. */
+/** Only valid types are cached, so an attacker cannot grow the list. */
 function rememberType(type: string): void {
   const known = knownTypes[type.length]!;
   if (!known.includes(type)) known.push(type);
@@ -203,7 +203,10 @@ export class FrameParser {
     return bytes.length < frameSize ? frameSize : header;
   }
 
-  /** Copies: a held chunk would keep all of its memory alive. Grows by doubling, never ahead of what arrived by more than that. */
+  /**
+   * Copies, since keeping a chunk would keep all its memory alive. The buffer doubles, so it is never more than twice
+   * the received size.
+   */
   #hold(bytes: Buffer): void {
     const size = this.#heldSize + bytes.length;
     if (size > this.#held.length) {

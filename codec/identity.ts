@@ -15,9 +15,9 @@ import {
 import type * as X509 from '@peculiar/x509';
 import { MtError } from './errors.ts';
 
-/** Only who makes a certificate pays for the library (14 MB, 60 ms): a daemon does so once in its life. */
+/** Loaded lazily (14 MB, 60 ms), since a daemon creates a certificate only once. */
 async function loadX509(): Promise<typeof X509> {
-  await import('reflect-metadata'); // its injector asks for it
+  await import('reflect-metadata'); // required by the library's dependency injection
   const x509 = await import('@peculiar/x509');
   x509.cryptoProvider.set(webcrypto as typeof globalThis.crypto);
   return x509;
@@ -34,8 +34,9 @@ const BACKDATE_MS = 5 * YEAR_MS;
 const ALWAYS_VALID = { notBefore: new Date(0), notAfter: new Date('9999-12-31T23:59:59Z') };
 const CLUSTER_NAME = 'CN=mini-torrent cluster';
 /**
- * In the cluster's certificate while two keys are live: the other key, and its word for this one. The certificate itself is this key's
- * word for the other, so those who trust either may trust both. A number of our own: nobody else reads these certificates.
+ * A certificate extension for key rotation. It holds the other live key and that key's signature of this one. The
+ * certificate is itself this key's signature of the other, so trusting either key extends to both. The OID is private,
+ * since nobody else reads these certificates.
  */
 const COMPANION_OID = '2.25.618853417';
 const COMPANION_DOMAIN = Buffer.from('mini-torrent companion key v1\0');
@@ -103,7 +104,7 @@ export async function makeDaemonIdentity(nowMs: number): Promise<TlsIdentity> {
     serialNumber: serial(),
     name: 'CN=mini-torrent daemon',
     notBefore: new Date(nowMs - BACKDATE_MS),
-    notAfter: new Date(nowMs + 50 * YEAR_MS), // pinned by key: its end means nothing
+    notAfter: new Date(nowMs + 50 * YEAR_MS), // pinned by key, so expiry is irrelevant
     signingAlgorithm: ALGORITHM,
     keys,
   });
@@ -208,10 +209,10 @@ function vouch(clusterKey: KeyObject, companion: KeyObject): Buffer {
   return Buffer.concat([COMPANION_HEAD, spkiOf(companion), word]);
 }
 
-/** The other live key, if both vouch for each other. */
+/** The other live key, if each key has signed the other. */
 function companionOf(authority: X509Certificate): KeyObject | null {
   try {
-    // Wherever it stands in the certificate, the key that signed all of it wrote it there.
+    // The position does not matter, since the authority's signature covers the whole certificate.
     const at = authority.raw.indexOf(COMPANION_MARK);
     if (at < 0 || !authority.verify(authority.publicKey)) return null;
     const from = at + COMPANION_MARK.length;

@@ -1,13 +1,13 @@
-// The code that brings a person in: `mt invite` prints it, `mt join` reads it. It says where the trackers are, which cluster they must
-// be, and which invitation this is, with the secret that proves it. Owns the text form only.
+// The text form of an invitation code: `mt invite` prints it, and `mt join` reads it. It holds the trackers' addresses,
+// the cluster's fingerprint, and the invitation's id and secret.
 //
 //   mt1 ‖ base58 of: count of trackers ‖ trackers ‖ cluster fingerprint 32 ‖ invitation id 6 ‖ secret 16 ‖ checksum 4
 //
 //   a tracker: 0 ‖ IPv4 address 4 ‖ port 2, or 255 ‖ IPv6 address 16 ‖ port 2, or length 1…253 ‖ host name ‖ port 2
 //   the checksum: the first bytes of SHA-256 over everything before it
 //
-// Base58 has letters and digits only, without 0, O, I and l: one double click selects the code, and neither Markdown, a URL nor a
-// reader's eye changes it. 113 characters for three trackers with IPv4 addresses.
+// Base58 has only letters and digits, without 0, O, I and l. A double click selects the whole code, Markdown and URLs
+// leave it alone, and no two characters look alike. With three IPv4 trackers it has 113 characters.
 import { createHash, randomBytes } from 'node:crypto';
 import { isIPv4, isIPv6, SocketAddress } from 'node:net';
 import * as v from 'valibot';
@@ -44,9 +44,9 @@ export interface Invitation {
   readonly trackers: readonly Address[];
   /** Of the cluster's key, in hex. */
   readonly fingerprint: string;
-  /** 12 hexadecimal digits: names the invitation, and proves nothing. */
+  /** 12 hexadecimal digits. Public: it identifies the invitation but does not authorise its use. */
   readonly id: string;
-  /** Proves it. The trackers keep `hashSecret` of it only. */
+  /** Authorises its use. The trackers store only `hashSecret` of it. */
   readonly secret: Uint8Array<ArrayBuffer>;
 }
 

@@ -1,5 +1,5 @@
-// Notices that the other side of a connection is gone: it does not answer probes, or it no longer reads its answers. Knows no frames: it
-// tells its owner when to probe and when to give up.
+// Keepalives: detects a peer that no longer answers probes, or no longer reads. It knows no frames, and only tells its
+// owner when to probe and when to close.
 import {
   FRAME_BYTES_PER_MS_MIN,
   FRAME_MS_MAX,
@@ -31,7 +31,7 @@ export class KeepAlive {
   /** When bytes last left for the other side, or began to wait for it. */
   #sentAt = performance.now();
   #probed = false;
-  /** The frame that was unfinished at the last look, and since when. */
+  /** The frame that was incomplete at the last check, and since when. */
   #slow: { frame: number; sinceMs: number } | null = null;
 
   constructor(owner: KeepAliveOwner, times: KeepAliveTimes = { probeMs: KEEP_ALIVE_MS, lostMs: KEEP_ALIVE_LOST_MS }) {
@@ -61,7 +61,10 @@ export class KeepAlive {
     clearInterval(this.#timer);
   }
 
-  /** Below the byte-rate floor. Looked at now and then only: what begins and ends in between is fast enough. */
+  /**
+   * Whether a frame arrives below the minimum byte rate. This is sampled, so a frame that starts and ends between two
+   * checks passes.
+   */
   #isTooSlow(nowMs: number): boolean {
     const { frame, bytes } = this.#owner.unfinished();
     if (bytes === 0 || this.#owner.isPaused()) {
@@ -72,7 +75,10 @@ export class KeepAlive {
     return nowMs - this.#slow.sinceMs > FRAME_MS_MAX + bytes / FRAME_BYTES_PER_MS_MIN;
   }
 
-  /** A silent side gets a probe and one more interval, so that a process that was stopped first finds what waited for it. */
+  /**
+   * A silent peer gets a probe and one more interval, so that a process that was suspended can first read its pending
+   * input.
+   */
   #check(): void {
     const now = performance.now();
     if (this.#owner.unsentBytes() > 0 && now - this.#sentAt > RPC_UNSENT_STUCK_MS) {

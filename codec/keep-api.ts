@@ -1,12 +1,12 @@
-// The part of the control socket about groups whose files this daemon keeps for everybody.
+// The control API for keepers.
 import * as v from 'valibot';
 import { change, pathSchema, read } from './control-method.ts';
 import { countSchema, idSchema } from './ids.ts';
 import { ofGroup } from './logged-commands.ts';
 
-/** How a group is kept. */
+/** A keeper's options. */
 const how = {
-  /** Bytes that it never exceeds; null: no limit. */
+  /** The quota in bytes, or null for no limit. */
   room: v.nullable(countSchema),
   /** Only files that fewer others keep; null: all. */
   copies: v.nullable(v.pipe(countSchema, v.minValue(1))),
@@ -15,7 +15,7 @@ const how = {
 };
 
 export const keepApi = {
-  /** Again: with another directory, or in another way. */
+  /** Repeating it changes the directory or the options. */
   keep: change(
     { ...ofGroup, path: pathSchema, ...how },
     v.strictObject({ ...ofGroup, directory: v.string(), ...how, new_keep: v.boolean() }),
@@ -32,14 +32,14 @@ export const keepApi = {
           files: countSchema,
           bytes: countSchema,
           room: v.nullable(countSchema),
-          /** Bytes of the room that are taken, earlier versions and removed files included. */
+          /** The bytes counted against the quota, including earlier versions and removed files. */
           used: countSchema,
           /** Files of the group that are not here. */
           missing: countSchema,
           state: v.picklist(['complete', 'fetching', 'full', 'waiting']),
           /** Why it is not complete; null: it is, or it moves. */
           reason: v.nullable(v.string()),
-          /** Files with a trouble of their own. */
+          /** Errors of individual files. */
           troubles: v.array(v.strictObject({ file_name: v.string(), message: v.string() })),
         }),
       ),

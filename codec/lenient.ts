@@ -1,6 +1,6 @@
-// Reads messages of newer versions of our programs. Unknown fields are ignored, and a choice among words may have new words. So a new
-// field is for information that an older program can do without. Anything that it must understand gets a method of its own, which the
-// older program refuses by name.
+// Reads messages from newer releases. Unknown fields are ignored, and an enumeration may have new values. So a new
+// field may only carry information that an older program can do without. Anything that it must understand gets a new
+// method, which the older program refuses by name.
 import * as v from 'valibot';
 import type { Schema } from './rpc-types.ts';
 
@@ -19,15 +19,15 @@ interface Parts {
   readonly pipe?: readonly [Schema, ...v.GenericPipeItem[]];
 }
 
-/** Of a new word where one of several was due, such as a role or a state. */
+/** The longest unknown value of an enumeration, such as a role or a state. */
 const WORD_LENGTH_MAX = 64;
 const word = v.pipe(v.string(), v.maxLength(WORD_LENGTH_MAX));
 
 const lenients = new WeakMap<Schema, Schema>();
 
 /**
- * The same schema, but unknown fields of objects in it are dropped instead of refused, and unknown words are taken. Whoever reads a word
- * treats one that it does not know like the most cautious of those that it knows. Made once for each schema.
+ * Derives a schema that drops unknown fields and accepts unknown enumeration values. A reader treats an unknown value
+ * like the most cautious one that it knows. The result is cached per schema.
  */
 export function lenient<S extends Schema>(schema: S): S {
   let made = lenients.get(schema);

@@ -180,12 +180,12 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
     this.#resolveClosed(error);
   }
 
-  /** Asks for a sign of life; `heardAtMs` tells whether one came. */
+  /** Sends a keepalive probe. `heardAtMs` shows whether it was answered. */
   ping(): void {
     this.send('ping', encodeCbor([0]));
   }
 
-  /** When something came last, on the clock of performance.now(); 0 without signs of life. */
+  /** When data last arrived, by performance.now(); 0 if keepalives are off. */
   get heardAtMs(): number {
     return this.#keepAlive?.heardAtMs ?? 0;
   }
@@ -213,7 +213,7 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
     if (this.#over) return;
     this.#keepAlive?.heard();
     this.#guarded(() => this.#parser.push(chunk));
-    // Whatever made us write (calls, but pings and wrong calls too): one that does not read its answers is not read either.
+    // Backpressure: a peer that does not read its replies (to calls, pings or invalid calls) is not read either.
     if (this.#isFull()) this.#pause();
   }
 
@@ -221,7 +221,7 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
     try {
       work();
     } catch (error) {
-      if (error instanceof AssertionError) throw error; // a bad self, not a bad peer
+      if (error instanceof AssertionError) throw error; // our own bug, not the peer's fault
       this.close(toMtError(error));
     }
   }
@@ -261,7 +261,7 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
     this.#resolveReady(checked);
   }
 
-  /** Too much is under way for the other side: it is not read until that is less. */
+  /** Whether too much work or output is pending for the peer. Reading pauses until it drains. */
   #isFull(): boolean {
     return this.#incoming.isFull || this.duplex.writableLength > RPC_UNSENT_BYTES_MAX;
   }

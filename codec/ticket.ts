@@ -6,7 +6,7 @@ import { decodeCbor, encodeCbor } from './cbor.ts';
 import { MtError } from './errors.ts';
 import { bytesSchema, countSchema, fileNameSchema, fingerprintSchema, idSchema, sha256Schema } from './ids.ts';
 
-/** Keeps a ticket's signature apart from everything else that the cluster key signs. */
+/** Domain separation from everything else that the cluster key signs. */
 const DOMAIN = Buffer.from('mini-torrent ticket v1\0');
 const BATCH_DOMAIN = Buffer.from('mini-torrent batch ticket v1\0');
 /** The longest file name (FLAT_NAME_BYTES_MAX) and about 500 bytes of other fields. */
@@ -77,8 +77,8 @@ function inTime<T extends Grant>(grant: T, nowMs: number): T {
 }
 
 /**
- * How long a ticket that was just made is good, in ms: what its holder may ask, whatever the own calendar says.
- * @throws MtError FORBIDDEN when it cannot be read.
+ * A new ticket's lifetime in ms, which its holder can use regardless of the local clock.
+ * @throws MtError FORBIDDEN if it cannot be parsed.
  */
 export function lifeOfTicket(bytes: Uint8Array): number {
   const { not_before, expires_at } = decode(decode(bytes, envelopeSchema)[0], ticketSchema);

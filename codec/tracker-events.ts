@@ -1,4 +1,4 @@
-// The streams of news that trackers keep up for daemons: of one file, and of a session. Part of codec/tracker-rpc.ts.
+// The event streams from trackers to daemons: for one file, and for a session. Part of codec/tracker-rpc.ts.
 import * as v from 'valibot';
 import { fileNamesSchema } from './file-reads.ts';
 import { addressSchema, countSchema, fingerprintSchema, idSchema, sha256Schema, tokenSchema } from './ids.ts';
@@ -14,7 +14,7 @@ export const ofVersion = {
 };
 
 export const eventMethods = {
-  /** News of one file for a downloader. The first event has `reset` and all peers; later ones only changes. */
+  /** One file's events, for a downloader. The first has `reset` and all peers; later ones have only changes. */
   watch_file: {
     params: v.strictObject({ session: tokenSchema, ...ofVersion }),
     event: v.strictObject({
@@ -28,7 +28,7 @@ export const eventMethods = {
     }),
     result: nothing,
   },
-  /** News that every daemon needs while logged in. The first event has `reset`, and the epochs of all groups of the user. */
+  /** The events that every logged-in daemon needs. The first has `reset`, and the epochs of all the user's groups. */
   watch_session: {
     params: v.strictObject({ session: tokenSchema }),
     event: v.strictObject({
@@ -36,7 +36,10 @@ export const eventMethods = {
       reset: v.boolean(),
       /** Whoever held tickets of an older epoch of this group must renew. */
       epochs: v.array(v.strictObject({ group_id: idSchema, epoch: countSchema })),
-      /** Cut at once: this user (only that daemon, when a fingerprint is given) in this group (everywhere, when null). */
+      /**
+       * Disconnect this user at once: only one daemon if a fingerprint is given, and in all groups if the group is
+       * null.
+       */
       revoked: v.array(
         v.strictObject({
           user_id: idSchema,
@@ -51,8 +54,8 @@ export const eventMethods = {
         v.array(v.strictObject({ ...ofFile, version: countSchema, manifest_hash: sha256Schema })),
       ),
       /**
-       * Groups that this daemon keeps and in which files came, changed or went, or fewer daemons have them than before: list_contents
-       * tells what there is now. `file_names`: of these; null: of any. Four times a second at most.
+       * Kept groups in which files were added, changed or removed, or lost copies. `file_names` is null if any file may
+       * be affected; list_contents has the details. Sent at most four times a second.
        */
       changed_groups: v.optional(
         v.array(v.strictObject({ group_id: idSchema, file_names: v.nullable(fileNamesSchema) })),
@@ -63,7 +66,7 @@ export const eventMethods = {
       session_ended: v.boolean(),
       /** The cluster's members when they changed, else null. */
       trackers: v.nullable(v.array(v.strictObject({ number: countSchema, address: addressSchema }))),
-      /** Only for daemons that told their `reach`. */
+      /** Connection reversal requests, sent only to daemons that reported their `reach`. */
       calls: v.optional(v.array(callSchema)),
     }),
     result: nothing,

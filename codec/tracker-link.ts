@@ -21,7 +21,7 @@ export const PROPOSE_FRAME = 'propose';
 export const PROPOSED_FRAME = 'proposed';
 /** Live sessions in one report; a tracker with more daemons sends several. */
 export const LEASES_PER_REPORT_MAX = 2_000;
-/** What earlier versions sent; with a thousand long names beside them they did not fit a frame. */
+/** The size that earlier releases sent. With a thousand long names beside it, such a report exceeded a frame. */
 const LEASES_ACCEPTED_MAX = 5_000;
 /** Rows about files in one report, so that it fits a frame; those of one daemon stay together. */
 export const PROGRESS_PER_REPORT_MAX = 1_000;
@@ -73,11 +73,11 @@ export const historyRowSchema = v.strictTuple([
 export type HistoryRow = v.InferOutput<typeof historyRowSchema>;
 
 export const linkApi = {
-  /** From the first tracker of the file: are you new, and is this who founds the cluster? Refused with a sentence if not. */
+  /** From the first tracker of the file: asks the receiver to confirm that it is new and agrees on the founders. */
   confirm_founding: { params: v.strictObject({ founders }), result: nothing },
   /** Tells a founder that missed it that the cluster is founded. */
   founded: { params: v.strictObject({ cluster_id: tokenSchema, founders }), result: nothing },
-  /** From the leader, also again: you are a learner of this cluster, and this is where its members are. */
+  /** From the leader, possibly repeated: makes the receiver a learner of this cluster, and lists the members. */
   join: {
     params: v.strictObject({
       cluster_id: tokenSchema,
@@ -86,7 +86,7 @@ export const linkApi = {
     result: nothing,
   },
 
-  /** From the leader: you were removed from this cluster, for good. */
+  /** From the leader: the receiver was permanently removed from this cluster. */
   removed: { params: v.strictObject({ cluster_id: tokenSchema }), result: nothing },
   /** To the leader, from the tracker that an administrator talks to. */
   administer: { params: v.strictObject({ action: adminActionSchema }), result: adminResultSchema },
@@ -137,7 +137,7 @@ export const linkApi = {
     result: v.strictObject({ manifest: v.nullable(bytes) }),
   },
 
-  /** From the leader: what was your state's hash at that index? Null: not known any more, or not yet. */
+  /** From the leader: the receiver's state hash at that index, or null if it is no longer or not yet known. */
   state_hash_at: {
     params: v.strictObject({ index: countSchema }),
     result: v.strictObject({ hash: v.nullable(sha256Schema) }),

@@ -64,7 +64,7 @@ export const trackerRowSchema = v.strictObject({
   applied_index: v.nullable(countSchema),
   lag: v.nullable(countSchema),
   reachable: v.boolean(),
-  /** What is out of the ordinary with it, in words. */
+  /** A description of anything unusual about it. */
   note: v.optional(v.pipe(v.string(), v.maxLength(1_000))),
 });
 export const trackerStatusSchema = v.strictObject({
@@ -73,7 +73,7 @@ export const trackerStatusSchema = v.strictObject({
 });
 export type TrackerStatus = v.InferOutput<typeof trackerStatusSchema>;
 
-/** What came of dialling a daemon: it answered; nobody did; somebody with another key did; the tracker would not try. */
+/** The result of dialling a daemon: it answered, nobody did, another key did, or the tracker did not try. */
 export const dialVerdictSchema = v.picklist(['reachable', 'unreachable', 'somebody_else', 'not_tried']);
 export type DialVerdict = v.InferOutput<typeof dialVerdictSchema>;
 
@@ -116,7 +116,7 @@ export const trackerApi = {
     }),
     result: v.strictObject({ session: tokenSchema, epoch: countSchema }),
   },
-  /** Brings a person in, in one entry of the log: makes the account, or logs in to the one that exists, and makes it a member. */
+  /** Uses an invitation in one log entry: creates the account or logs in to it, and makes it a member. */
   join: {
     params: v.strictObject({
       request: requestIdSchema,
@@ -132,7 +132,9 @@ export const trackerApi = {
     params: v.strictObject({ ...ofSession, ...ofInvitation }),
     result: v.strictObject({ group_id: v.nullable(idSchema) }),
   },
-  /** Who invites into what; `is_over`: nobody new. Needs no session: the secret is enough. */
+  /**
+   * Describes an invitation: its author and group. `is_over`: it admits no new members. The secret replaces a session.
+   */
   open_invitation: {
     params: v.strictObject(ofInvitation),
     result: v.strictObject({ group_id: v.nullable(idSchema), user_id: idSchema, is_over: v.boolean() }),
@@ -219,7 +221,7 @@ export const trackerApi = {
     },
   ),
 
-  /** Everything a download needs but the manifest: who has the file (PEERS_TOLD_MAX at most), and the ticket that opens their doors. */
+  /** Everything that a download needs except the manifest: up to PEERS_TOLD_MAX sources, and a ticket for them. */
   locate_file: {
     params: v.strictObject({ session: tokenSchema, ...ofVersion }),
     result: v.strictObject({
@@ -238,8 +240,8 @@ export const trackerApi = {
   },
 
   /**
-   * For a seeder that may have missed news: whether holders of tickets are still logged in on that daemon and members of that group.
-   * One standing for each holder, in their order. Of groups that the asker is no member of: `left`.
+   * For a seeder that may have missed events: whether each ticket holder, in order, is still logged in on that daemon
+   * and a member of that group. For groups that the caller is not a member of, the answer is `left`.
    */
   check_holders: {
     params: v.strictObject({
@@ -268,8 +270,9 @@ export const trackerApi = {
   },
 
   /**
-   * Asks a sharer of a file, through the trackers, to dial the caller: it may be behind a router, or the caller may. Only among members
-   * of the group, and only to where the trackers see the caller. Nobody learns from it who can be reached.
+   * Connection reversal: asks a seeder, through the trackers, to dial the caller, since either may be behind NAT. It
+   * works only between members of the group and only to the address at which the trackers see the caller, and it does
+   * not reveal who is reachable.
    */
   call_peer: {
     params: v.strictObject({
@@ -286,7 +289,7 @@ export const trackerApi = {
     }),
   },
 
-  /** The daemon lives. `online` false: its lease ran out meanwhile, so it must `resume`. */
+  /** Renews the daemon's lease. If `online` is false, the lease has expired and the daemon must `resume`. */
   heartbeat: {
     params: v.strictObject({
       session: tokenSchema,
@@ -309,7 +312,7 @@ export const trackerApi = {
     }),
   },
 
-  /** The daemon stops as planned: offline at once, and not when its lease has run out. Of an earlier presence: nothing happens. */
+  /** A planned stop: marks the daemon offline without waiting for its lease to expire. Ignored for an earlier epoch. */
   goodbye: { params: v.strictObject({ session: tokenSchema, epoch: countSchema }), result: nothing },
 
   ...eventMethods,

@@ -1,13 +1,13 @@
-// What a shared directory is: a document that lists everything in it, and behind it the bytes of its files in the same order. Both
-// together are one content with one manifest, so that pieces, resuming, hashes and swarms know nothing of directories.
+// The tree document of a shared directory. It lists every entry, and the files' bytes follow in the same order.
+// Together they are one content with one manifest, so pieces, resuming, hashes and swarms know nothing of directories.
 //
 //   0      4     8            12
 //   ┌──────┬─────┬────────────┬─────────────────────────────────────────────────────────────┐
 //   │"MTTR"│ v1  │ entries u32│ entries × (kind u8, path bytes u16, path, size u64 of files)│
 //   └──────┴─────┴────────────┴─────────────────────────────────────────────────────────────┘
 //
-// Canonical: paths ascend strictly by their bytes, every directory is listed before what is in it, nothing follows: one tree has one
-// document. Every part of a path passes the rules of a file's name (codec/ids.ts), so that no path leaves the directory.
+// The encoding is canonical: paths ascend strictly by their bytes, each directory precedes its contents, and nothing
+// trails. Every path component is a valid file name (codec/ids.ts), so no path can leave the directory.
 import { MtError } from './errors.ts';
 import { isValidFileName, printable } from './ids.ts';
 import { TREE_BYTES_MAX, TREE_BYTES_MIN, TREE_DEPTH_MAX, TREE_ENTRIES_MAX, TREE_PATH_BYTES_MAX } from './limits.ts';
@@ -68,12 +68,12 @@ export function encodeTree(entries: readonly TreeEntry[]): Uint8Array {
   return document;
 }
 
-/** The last two: each step of an update reads the same lists, the old one and the new one. Their memory is free when it is needed. */
+/** A weak cache of the last two documents, since each step of an update reads the old one and the new one. */
 let known: readonly WeakRef<{ readonly document: Buffer; readonly tree: Tree }>[] = [];
 
 /**
- * Reads a document from a stranger: what passes can be made below any directory, and nothing of it lands elsewhere.
- * @throws MtError PROTOCOL when it is not one, or not in its canonical form.
+ * Parses an untrusted document. A valid one can be unpacked below any directory without escaping it.
+ * @throws MtError PROTOCOL if it is invalid or not canonical.
  */
 export function decodeTree(input: Uint8Array): Tree {
   const bytes = Buffer.from(input.buffer, input.byteOffset, input.byteLength);

@@ -1,6 +1,6 @@
-// The door of all three programs, in old syntax: any Node can read it and say what is needed.
-// An older Node re-executes with the one in node_modules/node where that exists; stdio, signals and exit code pass through.
-// The child holds a pipe from here, so that kill -9 of this process ends it as well: nobody is left behind.
+// The launcher of all three programs, in old syntax so that any Node can parse it and say which version is needed. An
+// older Node re-executes with the one in node_modules/node, if that exists; stdio, signals and the exit code pass
+// through. The child holds a pipe to this process, so that it also exits after kill -9 of the parent.
 'use strict';
 
 var fs = require('fs');

@@ -1,12 +1,15 @@
-// Limits how many connections a server accepts: in all, from one address, and from strangers, which have not shown yet that they belong
-// here. It only counts: it knows each connection by a name and says which one to end. Both daemons use it.
+// Admission control for both daemons' servers. It limits connections in total, per address, and from strangers, which
+// have not authenticated yet. It only counts connections by name, and says which one to close.
 import { MtError } from '../errors.ts';
 import { printable } from '../ids.ts';
 
 export interface AdmissionLimits {
   readonly total: number;
   readonly perAddress: number;
-  /** Half-open: TLS or hello not finished, no ticket seen. Beyond it the oldest stranger makes room, so that a flood of them locks nobody out. */
+  /**
+   * Unauthenticated connections: TLS or hello unfinished, or no ticket seen. Beyond this limit the oldest is closed, so
+   * that a flood locks nobody out.
+   */
   readonly strangers: number;
   readonly strangersPerAddress: number;
 }
@@ -37,10 +40,10 @@ export class Admission {
   }
 
   /**
-   * A new connection, a stranger at first.
-   * @param name of the connection, such as its remote address and port.
-   * @param end ends it; called when it must make room.
-   * @returns false when it may not stay.
+   * Admits a new connection as a stranger.
+   * @param name identifies the connection, for example by remote address and port.
+   * @param end closes it if it is evicted.
+   * @returns false if it is refused.
    */
   enter(name: string, remoteAddress: string, end: () => void): boolean {
     const { total, perAddress, strangers, strangersPerAddress } = this.#limits;
@@ -61,7 +64,7 @@ export class Admission {
     return true;
   }
 
-  /** It showed that it belongs here. @returns false when it had to make room meanwhile. */
+  /** Marks a connection as authenticated. @returns false if it was evicted meanwhile. */
   welcome(name: string): boolean {
     const guest = this.#strangers.get(name);
     if (!guest) return this.#guests.has(name);
@@ -86,7 +89,10 @@ function add(counts: Map<string, number>, key: string, change: 1 | -1): void {
   else counts.delete(key);
 }
 
-/** What one owner has of addresses: an IPv4 address, or the /64 of an IPv6 one (RFC 4291 §2.5.1), in which anyone may choose freely, as its first address. */
+/**
+ * The address range of one owner: an IPv4 address, or the first address of an IPv6 /64 (RFC 4291 §2.5.1), within which
+ * a host chooses freely.
+ */
 export function addressGroup(remote: string): string {
   const address = remote.replace(/^::ffff:(?=\d+\.)/i, '');
   if (!address.includes(':')) return address;

@@ -1,6 +1,6 @@
-// What time it is at the trackers, whatever this computer's calendar says: tickets are made by their clocks, and a seeder or a relay that
-// was an hour off would refuse everybody, or serve those who were thrown out. The trackers tell it every few seconds; in between, no
-// calendar is asked, for somebody may set it.
+// The trackers' time, independent of the local wall clock. Tickets carry the trackers' time, so a seeder or relay that
+// is an hour off would refuse everybody or serve removed users. The trackers report their time every few seconds. In
+// between it advances monotonically, since the wall clock may be set.
 import { uptime } from 'node:os';
 
 /** How coarse `uptime` is on some systems. */
@@ -16,14 +16,14 @@ export class ClusterClock {
   }
 
   /**
-   * Unix ms that have surely passed, for what cannot be undone: a calendar that is ahead, here or at the trackers, does not push it. 0
-   * until a tracker was heard.
+   * A lower bound on the current Unix ms, for irreversible decisions: one fast clock, here or at the trackers, cannot
+   * advance it. 0 until a tracker has reported.
    */
   surelyMs(): number {
     return this.#heard ? Math.min(Date.now(), this.nowMs()) : 0;
   }
 
-  /** Unix ms; by the own calendar until a tracker was heard. */
+  /** Unix ms. Falls back to the local wall clock until a tracker has reported. */
   nowMs(): number {
     if (!this.#heard) return Date.now();
     const { trackerMs, atMs, uptimeMs } = this.#heard;

@@ -1,12 +1,13 @@
-// Some VPNs and routers drop large packets without a word: a connection opens, and then nothing comes. This tells that from a program that
-// does not answer: the first message of TLS takes some 1,450 bytes with today's keys, and 220 with the classic ones alone.
+// Detects an MTU black hole. Some VPNs and routers silently drop large packets, so a connection opens and then stalls.
+// To tell that from an unresponsive program, it retries with a small TLS ClientHello: 220 bytes with classic key shares
+// only, instead of about 1,450.
 import { connect } from 'node:tls';
 import { MtError } from '../errors.ts';
 import { type Address, formatAddress } from '../ids.ts';
 
 const ANSWER_MS_MAX = 2_000;
 
-/** What is said of such a line; the rest of the sentence names the other end. */
+/** The diagnosis. The caller's sentence names the other end. */
 export const LARGE_LOST = 'large packets get lost on the way, as in some VPNs';
 export const LARGE_LOST_ADVICE = 'Give the VPN a smaller MTU, at either end: 1280 passes everywhere.';
 
@@ -26,7 +27,7 @@ export function answersSmallPackets({ host, port }: Address, timeoutMs = ANSWER_
   });
 }
 
-/** @returns what is better said than `error`, when a connection opened there and nothing came. */
+/** @returns a more specific error than `error` for a connection that opened and then stalled. */
 export async function explainSilence(at: Address, error: MtError): Promise<MtError> {
   if (!(await answersSmallPackets(at))) return error;
   return new MtError(error.code, `Nothing comes from ${formatAddress(at)}: ${LARGE_LOST}`, LARGE_LOST_ADVICE);

@@ -1,10 +1,10 @@
-// Writes the log of a daemon, and never harms the daemon. If a disk is full, a pipe is closed or a reader stands still, lines are lost
-// after a short wait, and the daemon goes on. The next line that can be written says how many are missing.
+// Writes a daemon's log without ever blocking or crashing it for long. If the disk is full, the pipe is closed or its
+// reader stalls, lines are dropped after a short wait. The next line that is written says how many.
 import { constants, fstatSync, writeSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { openAgain } from '../system/open-files.ts';
 
-/** A reader that is only slow empties a pipe in this time; one that stands still is not waited for again until it reads. */
+/** A slow reader drains a pipe within this time. A stalled one is not waited for again until it reads. */
 const PATIENCE_MS = 200;
 const NAP_MS = 5;
 /** pino's number for `warn`. */
@@ -20,7 +20,7 @@ export class LogOutput {
   #linesLost = 0;
   /** Why the last of them was lost: a code of the operating system. */
   #why = '';
-  /** The last thing written is the beginning of a line. */
+  /** The last write ended in the middle of a line. */
   #isTorn = false;
 
   /**
@@ -67,9 +67,9 @@ export class LogOutput {
 }
 
 /**
- * A descriptor for stderr that never blocks: a pipe whose reader stands still, or a terminal after Ctrl-S, would hold up the whole
- * program. Opened anew, because the flag of the one we were given may be shared with other programs. Where that is not possible (a
- * socket, another system, another user's pipe): stderr itself.
+ * A non-blocking descriptor for stderr, since a stalled pipe or a terminal after Ctrl-S would block the whole program.
+ * It is reopened because the inherited descriptor's flags may be shared with other programs. Falls back to stderr
+ * itself for a socket, another user's pipe, or another system.
  */
 export function openStderr(): number {
   const { fd } = process.stderr;

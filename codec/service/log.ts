@@ -16,8 +16,9 @@ export function parseLogLevel(text: string): LogLevel {
 }
 
 /**
- * For a daemon, which from now on outlives its outputs: what cannot be written to stdout or stderr is lost, and nothing else.
- * @param base fields of every line.
+ * Creates a daemon's logger. From then on, write errors on stdout and stderr lose the output but do not end the
+ * process.
+ * @param base the fields of every line.
  */
 export function createLog(level: LogLevel, base: Readonly<Record<string, unknown>>): Logger {
   for (const output of [process.stdout, process.stderr]) output.on('error', () => {});

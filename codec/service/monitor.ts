@@ -26,7 +26,7 @@ export interface Monitor {
 
 /** @throws MtError ADDRESS_IN_USE, PERMISSION */
 export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
-  // Named as an import, the module brings its WebSocket and all of undici along (4 MB): only who is to be asked loads it.
+  // Imported lazily, because the module also loads WebSocket and all of undici (4 MB).
   const { createServer } = await import('node:http');
   const server = createServer(
     { requestTimeout: REQUEST_MS_MAX, headersTimeout: REQUEST_MS_MAX },
@@ -57,7 +57,7 @@ async function answer({ registry, whyNotReady }: MonitorOptions, request: Incomi
     response.writeHead(status, { 'content-type': type, 'cache-control': 'no-store' });
     response.end(request.method === 'HEAD' ? undefined : text);
   };
-  // A web page that had its own name point here would send that name: only who means this machine is answered.
+  // Checking the Host header defeats DNS rebinding.
   if (!/^(127\.0\.0\.1|localhost)(:\d+)?$/.test(request.headers.host ?? '')) return say(403, 'loopback only\n');
   if (request.method !== 'GET' && request.method !== 'HEAD') return say(405, 'GET only\n');
   const path = request.url?.split('?')[0];

@@ -6,10 +6,10 @@ import { explainOldSystem } from '../system/libraries.ts';
 import { isOpenToOthers, makePrivateDirectory, makePrivateFile } from '../system/private.ts';
 
 /**
- * Makes the directory (0700) and these files (0600) if need be, and takes the lock.
- * @param files paths of the database, from whose mode SQLite takes that of what it puts beside it, and of the lock.
- * @returns gives the lock back; null when another process holds it.
- * @throws what the operating system or SQLite said; MtError when the system's libraries are too old.
+ * Creates the directory (0700) and these files (0600) if needed, and takes the lock.
+ * @param files the paths of the database and the lock. SQLite gives its auxiliary files the database's mode.
+ * @returns a function that releases the lock, or null if another process holds it.
+ * @throws the system's or SQLite's error; MtError if the system's libraries are too old.
  */
 export function holdPrivateDir(
   dir: string,

@@ -33,7 +33,7 @@ export interface SettingsRequest<T extends OptionTable> {
   /** As parsed; `config` among them names the file. */
   readonly flags: FlagValues;
   readonly env: NodeJS.ProcessEnv;
-  /** As the program was started last, when that is to hold again: below the environment, above the file. */
+  /** The options of the last start, if they apply. They override the file, and the environment overrides them. */
   readonly last?: Readonly<Record<string, string>>;
 }
 

@@ -1,4 +1,4 @@
-// Tells one boot of this computer from another, so that a program knows whether what it wrote may have been lost with the power.
+// Identifies the current boot, so that a program can tell whether its unsynced writes may have been lost.
 import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';

@@ -1,12 +1,12 @@
-// Who is at the other end of a connection within this computer.
+// Identifies the user at the other end of a loopback connection.
 import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { SYSTEM } from './kind.ts';
 import { ownUid } from './users.ts';
 
 /**
- * Whether a program of this user made the connection. Only Linux says so; elsewhere it is taken for granted, and what it protects must be
- * a secret there (`openBrowser` in desktop.ts).
+ * Whether a process of this user made the connection. Only Linux can tell. Elsewhere this returns true, so the resource
+ * must be protected by a secret (`openBrowser` in desktop.ts).
  */
 export function isFromOwnUser({ remotePort, localPort }: Pick<Socket, 'remotePort' | 'localPort'>): boolean {
   if (SYSTEM !== 'linux') return true;

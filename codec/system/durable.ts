@@ -9,7 +9,7 @@ import { SYSTEM } from './kind.ts';
 export const FOR_SYNC = SYSTEM === 'windows' ? constants.O_RDWR : constants.O_RDONLY;
 /** Whether a directory can be flushed. NTFS keeps a journal of its names. */
 export const HAS_DIRECTORY_SYNC = SYSTEM !== 'windows';
-/** For SQLite: macOS keeps what was only "synced" in the memory of the disk. */
+/** For SQLite: on macOS, a plain fsync leaves data in the drive's cache. */
 export const FULL_SYNC = SYSTEM === 'macos' ? 'fullfsync = ON' : 'fullfsync = OFF';
 
 export function syncFileSync(path: string): void {
@@ -38,8 +38,8 @@ export async function syncDirectory(path: string): Promise<void> {
 }
 
 /**
- * Everything on the disk of `path` survives when this returns. By syncfs(2), which Node does not have but every coreutils does.
- * @returns false: this system cannot, and each file needs a sync of its own.
+ * Flushes the whole file system of `path` with syncfs(2). Node lacks that call, so it runs coreutils.
+ * @returns false if this system cannot, and each file needs its own fsync.
  */
 export async function syncWholeDisk(path: string): Promise<boolean> {
   if (SYSTEM !== 'linux') return false;

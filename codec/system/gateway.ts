@@ -1,4 +1,4 @@
-// Which router this computer sends to what is not near, as each system tells it.
+// Finds the default gateway on each operating system.
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';

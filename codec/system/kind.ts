@@ -1,4 +1,4 @@
-// Says which of the three kinds of system this is. Only this folder asks: what differs between them has a function here.
+// Identifies the operating system. Only this directory uses it: every platform difference has a function here.
 
 export type System = 'linux' | 'macos' | 'windows';
 

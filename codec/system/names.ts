@@ -1,5 +1,5 @@
-// Names that this system has no file for. Disks refuse further ones, and those are tried (daemon/download/names.ts); these are known, and
-// must not even be tried: `COM1` opens a device, and `a:b` a hidden stream of the file `a`.
+// File names that this system reserves. File systems reject further ones, which are tested (daemon/download/names.ts).
+// These must not even be tested: `COM1` opens a device, and `a:b` an alternate data stream of the file `a`.
 import { SYSTEM } from './kind.ts';
 
 const DEVICE = /^(?:con|prn|aux|nul|conin\$|conout\$|com[0-9¹²³]|lpt[0-9¹²³]) *(?:[.:]|$)/i;

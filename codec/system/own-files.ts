@@ -1,5 +1,5 @@
-// How the programs find their own files and start each other. Installed by npm, each file has a path; in the single executable
-// (cli/packaging/) all of them lie inside it, and a program is named by its first word.
+// How the programs find their own files and start each other. In an npm installation each file has a path. The single
+// executable (cli/packaging/) embeds all of them, and its first argument selects the program.
 import { readFileSync } from 'node:fs';
 import { getRawAsset, isSea } from 'node:sea';
 

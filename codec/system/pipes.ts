@@ -1,6 +1,6 @@
-// On Windows the control socket is a named pipe, and any user of the computer may give a pipe any name. So each start of a daemon draws a
-// new one. The file at the socket's path, which only this user can read, tells mt the name, and a key by which mt knows the daemon before it
-// says anything secret: a pipe that others made under the name of a dead daemon does not have it.
+// On Windows the control socket is a named pipe, and any user may create a pipe of any name. So each daemon start picks
+// a random name, and writes it with a key to a private file at the socket's path. `mt` authenticates the daemon with
+// that key before it sends a secret, so a pipe that squats on a dead daemon's name fails.
 import { createHmac, hash, randomBytes } from 'node:crypto';
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -28,7 +28,7 @@ export function drawPipe(socket: string): Pipe {
   return { name, key: randomBytes(32).toString('hex'), pid: process.pid };
 }
 
-/** Tells mt of it. @throws what the operating system said */
+/** Writes the pipe's name and key for `mt`. @throws the system's error. */
 export function notePipe(socket: string, pipe: Pipe): void {
   const path = noteOf(socket);
   makePrivateDirectory(dirname(path));
@@ -36,7 +36,7 @@ export function notePipe(socket: string, pipe: Pipe): void {
   renameSync(`${path}.new`, path);
 }
 
-/** @throws NodeJS.ErrnoException: ENOENT when no daemon has noted one, EINVAL when something else lies there. */
+/** @throws NodeJS.ErrnoException: ENOENT if no daemon has written the file, EINVAL if it has other content. */
 export function readPipe(socket: string): Pipe {
   const text = readFileSync(noteOf(socket), 'utf8');
   try {
@@ -55,7 +55,7 @@ export function forgetPipe(socket: string): void {
   rmSync(noteOf(socket), { force: true });
 }
 
-/** What only who has read the key can answer. */
+/** The answer to a challenge, which proves knowledge of the key. */
 export function proofOf({ key }: Pipe, challenge: string): string {
   return createHmac('sha256', key).update(challenge).digest('hex');
 }

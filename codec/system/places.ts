@@ -50,7 +50,7 @@ export function defaultPeerDir(env: NodeJS.ProcessEnv): string {
   return join(stateDir(env), 'peer');
 }
 
-/** The data directory of a tracker that was started without arguments; its tracker file lies beside it. */
+/** The data directory of a tracker that was started without arguments. Its tracker file is stored beside it. */
 export function ownTrackerDir(env: NodeJS.ProcessEnv): string {
   return join(stateDir(env), 'own-tracker');
 }

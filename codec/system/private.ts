@@ -1,4 +1,4 @@
-// Keeps files and directories from other users of the computer: by mode, or on Windows by a list of rights.
+// Makes files and directories private to this user: by mode, or on Windows by ACL.
 import { chmodSync, mkdirSync, statSync } from 'node:fs';
 import { shellWord } from './shell-word.ts';
 import { HAS_MODES } from './users.ts';

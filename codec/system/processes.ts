@@ -1,5 +1,4 @@
-// What a process can know of itself and of others, and how it shares the processors. On systems that do not tell, the answers are the
-// harmless ones.
+// Process information and scheduling priority. Where a system does not provide them, the answers are safe defaults.
 import { readFileSync, readlinkSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import { basename } from 'node:path';
@@ -47,7 +46,7 @@ export function isForeground(): boolean {
   }
 }
 
-/** Called in a worker thread: gives the thread that answers commands the first choice. On Linux a thread has a niceness of its own. */
+/** Lowers the calling worker thread's priority below the main thread's. On Linux, niceness is per thread. */
 export function yieldToMain(): void {
   if (SYSTEM !== 'linux') return;
   try {

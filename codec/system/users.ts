@@ -1,5 +1,5 @@
-// Says who this user is, and whether modes tell what others may do. On Windows they do not: rights are lists there, which Node does not
-// read, and every file seems to belong to user 0 and to be open to all.
+// Identifies this user, and whether file modes are meaningful. On Windows they are not: Node does not read ACLs, and
+// reports every file as owned by user 0 and open to all.
 import { SYSTEM } from './kind.ts';
 
 /** Whether owner and mode of a file say who may use it. */

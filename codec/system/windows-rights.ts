@@ -1,4 +1,4 @@
-// Rights of files on Windows. Node knows only modes; the program icacls, a part of Windows, reads and sets the lists that count there.
+// File ACLs on Windows. Node knows only modes, so this runs icacls, which is part of Windows.
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmdirSync, rmSync } from 'node:fs';
 import { homedir, tmpdir, userInfo } from 'node:os';
@@ -10,9 +10,8 @@ const LOCAL_SYSTEM = '*S-1-5-18';
 const GROUPS_OF_ALL: ReadonlySet<string> = new Set(['WD', 'AU', 'BU', 'IU', 'BG', 'AN']);
 
 /**
- * Leaves this user and the system as the only ones with rights to it. In the user's profile that is so already, and what is made there
- * takes it over.
- * @throws what icacls said
+ * Restricts access to this user and the system. Inside the user's profile that is already inherited.
+ * @throws the error of icacls.
  */
 export function closeOnWindows(path: string, isDirectory: boolean): void {
   const isInProfile = !/^(\.\.|[A-Za-z]:|\\\\)/.test(relative(homedir(), path));
