@@ -6,12 +6,14 @@ import { Recency } from './recency.ts';
 import type { File, Member, Request, StateRecord } from './records.ts';
 
 /** The lists that a snapshot reads as it goes; the others it copies when it begins. */
-export type List = Ordered<Member, string> | Ordered<Request, string> | Ordered<File, string> | File['sharers'];
+export type List = Ordered<Member, string> | Ordered<Request, string> | Ordered<File, string>;
 
 /** A snapshot under way: told of every record just before it changes or goes, and of every list before something comes or goes. */
 export interface Witness {
   changing(record: StateRecord): void;
   listChanging(list: List): void;
+  /** The version's sharers change, or the name or `retired` under which they are stored. */
+  sharersChanging(file: File): void;
 }
 
 /** The part of State below the product's own tables. */

@@ -4,7 +4,7 @@ import { fileNameOfPath, isBelow, isInsideLink, parentOf, pathProblem } from '..
 import type { Refusal } from '../../codec/tree-rpc.ts';
 import type { LoggedStep } from './commit-payload.ts';
 import { hasFolder } from './folders.ts';
-import { entrySizeOf, MOVED_ROWS_MAX, metadataSizeOf, REFUSALS_MAX } from './limits.ts';
+import { entrySizeOf, MOVED_ENTRIES_MAX, metadataSizeOf, REFUSALS_MAX } from './limits.ts';
 import { Ordered } from './ordered.ts';
 import type { Daemon, File, Group, User } from './records.ts';
 import type { State } from './state.ts';
@@ -64,7 +64,7 @@ class Plan {
   readonly #bytes = new Map<User, number>();
   #shares = 0;
   #entries = 0;
-  #movedRows = 0;
+  #movedEntries = 0;
 
   constructor(state: State, group: Group, author: Author) {
     this.#state = state;
@@ -128,8 +128,8 @@ class Plan {
     for (const node of this.#subtree(root)) {
       const path = to + node.path.slice(root.path.length);
       // Refused moves count too, so that no commit can walk a large directory again and again.
-      this.#movedRows += 1 + (node.file?.sharers.size ?? 0);
-      if (this.#movedRows > MOVED_ROWS_MAX) return unmovable('It has too many files to move in one commit');
+      this.#movedEntries++;
+      if (this.#movedEntries > MOVED_ENTRIES_MAX) return unmovable('It has too many files to move in one commit');
       const problem = this.#forbidden(node) ?? this.#cannotMove(node, path);
       if (problem !== null) return problem;
       moves.push([node, path]);

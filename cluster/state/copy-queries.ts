@@ -15,7 +15,7 @@ import {
   type ShortfallOf,
   treeSizeRow,
 } from './queries.ts';
-import type { Daemon, File, Group, Share } from './records.ts';
+import type { Daemon, File, Group } from './records.ts';
 import type { State } from './state.ts';
 import type { Actor, Reader } from './types.ts';
 import { allWith } from './versions.ts';
@@ -127,23 +127,23 @@ function isOnline({ session }: Daemon): boolean {
 }
 
 /** Daemons that have all of it, online or not. */
-function holdersOf({ sharers }: File, shortfallOf: ShortfallOf): Daemon[] {
+function holdersOf(file: File, shortfallOf: ShortfallOf): Daemon[] {
   const holders: Daemon[] = [];
-  for (const share of sharers.values()) {
-    if (share.complete && leftOf(share, shortfallOf) === null) holders.push(share.daemon);
+  for (const share of file.sharers.values()) {
+    if (share.complete && leftOf(file, share, shortfallOf) === null) holders.push(share.daemon);
   }
   return holders;
 }
 
-/** The daemon has something of it, and nobody else has all. Asked of each of 100,000 shares at once. */
-function isAlone(share: Share, shortfallOf: ShortfallOf): boolean {
-  if (!share.complete || leftOf(share, shortfallOf) === 0) return false;
-  const { completeCount, sharers } = share.file;
-  if (completeCount === 1 || shortfallOf === noShortfall) return completeCount === 1;
-  for (const other of sharers.values()) {
-    if (other !== share && other.complete && leftOf(other, shortfallOf) === null) return false;
-  }
-  return true;
+/** The daemon has something of it, and nobody else has all. Asked of every file in the user's groups at once. */
+function isAlone(file: File, daemon: Daemon, shortfallOf: ShortfallOf): boolean {
+  const { sharers } = file;
+  if (shortfallOf === noShortfall && sharers.completeCount !== 1) return false;
+  const own = sharers.get(daemon);
+  if (!own?.complete || leftOf(file, own, shortfallOf) === 0) return false;
+  return !sharers
+    .values()
+    .some((other) => other !== own && other.complete && leftOf(file, other, shortfallOf) === null);
 }
 
 function placeOf({ group, name }: File): { group_id: string; file_name: string } {
@@ -151,11 +151,14 @@ function placeOf({ group, name }: File): { group_id: string; file_name: string }
 }
 
 /** By group, then name. */
-function filesAlone({ shares }: Daemon, shortfallOf: ShortfallOf): File[] {
+function filesAlone(daemon: Daemon, shortfallOf: ShortfallOf): File[] {
   const alone: File[] = [];
-  shares.each((share) => {
-    if (share.file.retired === 0 && isAlone(share, shortfallOf)) alone.push(share.file);
-  });
+  if (daemon.shareCount === 0) return alone;
+  for (const { files } of [...daemon.user.groups].sort((a, b) => compareText(a.id, b.id))) {
+    files.each((file) => {
+      if (isAlone(file, daemon, shortfallOf)) alone.push(file);
+    });
+  }
   return alone;
 }
 

@@ -10,7 +10,7 @@ import { requireFile, requireGroup, requireMember, requireMemberNamed } from './
 import { fallBack, inheritHolders, shareLimitOf, shareWhole } from './holding.ts';
 import { hasMetadataRoom, makeMetadataRoom, requireMetadataRoom } from './metadata-room.ts';
 import { requireNoFileAbove, requirePlace } from './places.ts';
-import { type Attributes, type Content, type Daemon, File, type Group, Share, type User } from './records.ts';
+import { type Attributes, type Content, type Daemon, File, type Group, type User } from './records.ts';
 import { changeFile, unretireFile } from './retired.ts';
 import type { State } from './state.ts';
 import type { Rules, Transaction } from './transaction.ts';
@@ -166,8 +166,9 @@ export const fileRules = {
   stop_share(tx, { group_id, file_name }) {
     const { daemon, group } = memberOf(tx, group_id);
     const file = requireFile(group, file_name);
-    const share = file.sharers.get(daemon) ?? earlierShare(tx, file, daemon);
-    if (share === undefined) {
+    // A daemon that has only an earlier version shares that.
+    const isSharer = file.sharers.has(daemon);
+    if (!isSharer && !ownEarlier(tx.state, file).some(({ sharers }) => sharers.has(daemon))) {
       throw new MtError(
         'NO_SUCH_SHARE',
         `You do not share "${file.name}" in ${group.id} from here`,
@@ -176,7 +177,7 @@ export const fileRules = {
     }
     tx.emit({ type: 'share_stopped', ...placeOf(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint });
     endEarlierShares(tx.state, file, daemon);
-    if (share.file === file) endShare(tx, share, 'stopped');
+    if (isSharer) endShare(tx, file, daemon, 'stopped');
     return {};
   },
 
@@ -220,9 +221,9 @@ export const fileRules = {
 /** This daemon has that content no more, with whichever version it was counted. */
 export function dropShares(tx: Transaction, daemon: Daemon, files: readonly File[]): void {
   const { user, fingerprint } = daemon;
-  for (const share of files.flatMap(({ sharers }) => sharers.get(daemon) ?? [])) {
-    tx.emit({ type: 'share_stopped', ...placeOf(share.file), user_id: user.id, fingerprint });
-    endShare(tx, share, 'dropped');
+  for (const file of files.filter(({ sharers }) => sharers.has(daemon))) {
+    tx.emit({ type: 'share_stopped', ...placeOf(file), user_id: user.id, fingerprint });
+    endShare(tx, file, daemon, 'dropped');
   }
 }
 
@@ -230,15 +231,15 @@ export function dropShares(tx: Transaction, daemon: Daemon, files: readonly File
  * Ends one share. The file leaves the group with its last complete one, unless an earlier version can stand in for a member who `left`, or
  * a copy of a committed file was only `dropped`. Tells of the file only: see types.ts, share_stopped.
  */
-export function endShare(tx: Transaction, share: Share, how: 'stopped' | 'dropped' | 'left'): void {
-  const { file } = share;
+export function endShare(tx: Transaction, file: File, daemon: Daemon, how: 'stopped' | 'dropped' | 'left'): void {
+  const share = file.sharers.get(daemon);
   // Gone already with an earlier share of the same leaving member.
-  if (file.sharers.get(share.daemon) !== share) return;
-  tx.state.removeShare(share);
+  if (share === undefined) return;
+  tx.state.removeShare(file, daemon);
   if (file.retired > 0) return forgetLost(tx.state, file);
   if (file.completeCount > 0 || (!share.complete && tx.state.version >= TREE_SINCE)) return;
   if (how === 'dropped' && file.mtime !== null) return;
-  if (how === 'left' && fallBack(tx, file, share.daemon.user)) return;
+  if (how === 'left' && fallBack(tx, file, daemon.user)) return;
   // Nobody deleted what leaves with a member, so that member's folder may publish it again.
   dropAndPrune(tx, file, 'last_share', how === 'left');
 }
@@ -337,13 +338,6 @@ export function tellVersion(
   tx.emit({ type, ...placeOf(file), user_id: user.id, ...content });
 }
 
-/** A daemon that has only an earlier version shares that. */
-function earlierShare(tx: Transaction, file: File, daemon: Daemon): Share | undefined {
-  return ownEarlier(tx.state, file)
-    .map(({ sharers }) => sharers.get(daemon))
-    .find((share) => share !== undefined);
-}
-
 function conflict({ group, name, version, by }: File): MtError {
   return new MtError(
     'VERSION_CONFLICT',
@@ -381,13 +375,13 @@ function becomeSharer(tx: Transaction, file: File, daemon: Daemon, complete: boo
     requireRoom(tx, daemon);
     startShare(tx, file, daemon, complete);
   } else {
-    tx.state.completeShare(share);
+    tx.state.setShare(file, daemon, true);
     tx.emit({ type: 'share_completed', ...placeOf(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint });
   }
 }
 
 function startShare(tx: Transaction, file: File, daemon: Daemon, complete: boolean): void {
-  tx.state.addShare(new Share(file, daemon, complete));
+  tx.state.setShare(file, daemon, complete);
   const { user, fingerprint } = daemon;
   tx.emit({ type: 'share_started', ...placeOf(file), user_id: user.id, fingerprint, complete });
 }

@@ -4,10 +4,11 @@ import { dropFile, endShare } from './files.ts';
 import { requireGroup, requireMember, requireMemberNamed, requireOwner, requireTreeRules } from './guards.ts';
 import { endInvitationsInto } from './invitations.ts';
 import { endKeeping } from './keeping.ts';
-import { Group, Member, Request, type Share, type User } from './records.ts';
+import { type Daemon, type File, Group, Member, Request, type User } from './records.ts';
+import type { State } from './state.ts';
 import type { Rules, Transaction } from './transaction.ts';
 import { changeTree, raiseRevision, removeTree, treeOf } from './tree.ts';
-import { forgetRetired } from './versions.ts';
+import { forgetRetired, retiredIn } from './versions.ts';
 
 export const groupRules = {
   create_group(tx, { group_id, team }) {
@@ -169,16 +170,15 @@ export function endMembership(tx: Transaction, member: Member, removed: boolean)
   const { state } = tx;
   const { group, user } = member;
   if (group.owner === user) endInvitationsInto(tx, group, user);
-  const shares = [...user.daemons.values()].flatMap((daemon) =>
-    sharesIn(daemon.shares.values({ group, name: '', retired: 0 }), group),
-  );
+  const shares = user.daemons.items().map((daemon) => ({ daemon, files: sharedBy(state, group, daemon) }));
   state.removeMember(member);
   endKeeping(state, group, user);
   state.setEpoch(group, tx.index);
   tx.emit({ type: 'member_left', group_id: group.id, user_id: user.id, removed, epoch: group.epoch });
   // Copies of removed files first: a file that leaves now takes over who has the same content from before.
-  for (const share of shares) if (share.file.retired > 0) endShare(tx, share, 'left');
-  for (const share of shares) endShare(tx, share, 'left');
+  for (const { daemon, files } of shares)
+    for (const file of files) if (file.retired > 0) endShare(tx, file, daemon, 'left');
+  for (const { daemon, files } of shares) for (const file of files) endShare(tx, file, daemon, 'left');
   if (group.members.size === 0) {
     for (const request of [...group.requests.values()]) state.removeRequest(request);
     // A folder's files stay listed without a holder.
@@ -195,14 +195,12 @@ export function endMembership(tx: Transaction, member: Member, removed: boolean)
   }
 }
 
-/** The run of this group's shares at the start of a list by group and name. */
-function sharesIn(shares: Iterable<Share>, group: Group): Share[] {
-  const found: Share[] = [];
-  for (const share of shares) {
-    if (share.file.group !== group) break;
-    found.push(share);
-  }
-  return found;
+/** The retired versions that the daemon shares in the group, and then the listed ones. */
+function sharedBy(state: State, group: Group, daemon: Daemon): File[] {
+  if (daemon.shareCount === 0) return [];
+  return retiredIn(state, group)
+    .concat(group.files.items())
+    .filter(({ sharers }) => sharers.has(daemon));
 }
 
 /** Looks at every member, but only when an owner leaves: 100,000 members take about a millisecond. */

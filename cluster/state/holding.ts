@@ -1,9 +1,9 @@
-// Holding by content (log rules 3): a daemon with a folder has a content under every name and version of it in the group. Each of those
-// still gets a Share, so every query that counts copies or finds sources works unchanged.
+// Holding by content (log rules 3): a daemon with a folder has a content under every name and version of it in the group, and is a sharer
+// of each of those.
 import { fromHex } from './bytes.ts';
 import { hasFolder } from './folders.ts';
 import { KEPT_FACTOR } from './limits.ts';
-import { type Daemon, type File, type Group, Share, type User } from './records.ts';
+import type { Daemon, File, Group, User } from './records.ts';
 import type { State } from './state.ts';
 import type { Transaction } from './transaction.ts';
 import { filesWith } from './tree.ts';
@@ -35,13 +35,8 @@ export function shareWhole(tx: Transaction, file: File, daemon: Daemon): void {
   const share = file.sharers.get(daemon);
   if (share?.complete) return;
   const about = { ...placeOf(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint };
-  if (share === undefined) {
-    tx.state.addShare(new Share(file, daemon, true));
-    tx.emit({ type: 'share_started', ...about, complete: true });
-  } else {
-    tx.state.completeShare(share);
-    tx.emit({ type: 'share_completed', ...about });
-  }
+  tx.state.setShare(file, daemon, true);
+  tx.emit(share ? { type: 'share_completed', ...about } : { type: 'share_started', ...about, complete: true });
 }
 
 /** @returns the current versions that the daemon did not have before. */
@@ -74,7 +69,7 @@ export function release(tx: Transaction, group: Group, daemon: Daemon, hash: str
     const share = file.sharers.get(daemon);
     if (share === undefined) continue;
     tx.emit({ type: 'share_stopped', ...placeOf(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint });
-    tx.state.removeShare(share);
+    tx.state.removeShare(file, daemon);
     if (file.retired > 0) forgetLost(tx.state, file);
     else if (share.complete && file.completeCount === 0) lost.push(file);
   }
@@ -86,7 +81,7 @@ export function mayEvict(group: Group, daemon: Daemon, hash: string, others: num
   const files = [...filesWith(group, hash)];
   const held = files.filter(({ sharers }) => sharers.get(daemon)?.complete);
   const areEnough = (versions: readonly File[], needed: number) => {
-    const shares = versions.flatMap(({ sharers }) => sharers.items());
+    const shares = versions.flatMap(({ sharers }) => sharers.values());
     const holders = new Set(shares.filter((share) => share.complete).map((share) => share.daemon));
     holders.delete(daemon);
     return needed === 0 || (holders.size >= needed && [...holders].some(({ session }) => session?.online));

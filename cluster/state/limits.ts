@@ -60,8 +60,8 @@ export const TOMBSTONES_MAX = 1_000_000;
 export const TOMBSTONES_PER_GROUP_MIN = 1_000;
 /** Earlier contents that a path remembers by hash prefix. An older one makes a conflict copy, which loses nothing. */
 export const PAST_CONTENTS_MAX = 32;
-/** Entries and shares that one commit may move: 100,000 files with two holders. It blocks the event loop for up to 20 µs a row. */
-export const MOVED_ROWS_MAX = 320_000;
+/** Entries that one commit may move. Each blocks the event loop for about 20 µs. */
+export const MOVED_ENTRIES_MAX = 25_000;
 /** A move of more entries emits two events in all, instead of two for each file. */
 export const MOVE_EVENTS_MAX = 200;
 /** Refused steps that one reply names: it is stored, and must fit a snapshot's chunk. */

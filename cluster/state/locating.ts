@@ -7,7 +7,8 @@ import { fromHex, toHex } from './bytes.ts';
 import { shellWord } from './files.ts';
 import { requireFile, requireGroup, requireMember, requireSession } from './guards.ts';
 import { noShortfall, type OfFile, peerInfo } from './queries.ts';
-import type { Daemon, File, Share } from './records.ts';
+import type { Daemon, File } from './records.ts';
+import type { Sharer } from './sharers.ts';
 import type { State } from './state.ts';
 import type { Actor } from './types.ts';
 import { allWith, findContent, mayHave, versionsOf } from './versions.ts';
@@ -35,7 +36,7 @@ export function locateFile(state: State, actor: Actor, params: OfContent, shortf
   for (const share of sharersFor(file, daemon)) {
     if (peers.length === PEERS_TOLD_MAX) break;
     if (share.daemon.fingerprint === daemon.fingerprint) continue;
-    const peer = peerInfo(share, shortfallOf);
+    const peer = peerInfo(file, share, shortfallOf);
     if (peer !== null) peers.push(peer);
   }
   return { file: fileInfo(file), peers, user_id: daemon.user.id, epoch: file.group.epoch };
@@ -45,7 +46,7 @@ export function locateFile(state: State, actor: Actor, params: OfContent, shortf
  * In which order a daemon is told of sharers. Of a crowd, whole copies come first, and both they and the rest begin behind the daemon's
  * own place in the list: when not all can be told, each daemon hears of others.
  */
-function sharersFor(file: File, daemon: Daemon): Iterable<Share> {
+function sharersFor(file: File, daemon: Daemon): Iterable<Sharer> {
   const { size } = file.sharers;
   if (size <= PEERS_TOLD_MAX) return file.sharers.values();
   const around = [...file.sharers.values(daemon), ...file.sharers.values()].slice(0, size);

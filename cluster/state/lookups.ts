@@ -89,11 +89,9 @@ export function peerOf(
   { group_id, file_name, user_id, fingerprint }: ShareKey,
   shortfallOf?: ShortfallOf,
 ): PeerInfo | null {
-  const share = state.groups
-    .get(group_id)
-    ?.files.get(file_name)
-    ?.sharers.get({ user: { id: user_id }, fingerprint });
-  return share === undefined ? null : peerInfo(share, shortfallOf);
+  const file = state.groups.get(group_id)?.files.get(file_name);
+  const share = file?.sharers.get({ user: { id: user_id }, fingerprint });
+  return file && share ? peerInfo(file, share, shortfallOf) : null;
 }
 
 /** Whether any file of any group has this manifest; when not, its bytes may go. */

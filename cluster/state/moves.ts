@@ -52,8 +52,8 @@ function rename({ state }: Transaction, file: File, name: string): void {
   const { group } = file;
   const hidden = isHiddenName(name);
   for (const version of [...versionsOf(state, group, file.name).earlier, file]) {
-    for (const share of version.sharers.items()) {
-      if (!share.complete || !hasFolder(share.daemon, group)) state.removeShare(share);
+    for (const { daemon, complete } of version.sharers.values()) {
+      if (!complete || !hasFolder(daemon, group)) state.removeShare(version, daemon);
     }
     renameFile(state, version, name, hidden);
   }

@@ -9,7 +9,8 @@ import { fromHex } from './bytes.ts';
 import { FilePage } from './file-pages.ts';
 import { requireFile, requireGroup, requireMember, requireOwner, requireSession } from './guards.ts';
 import { isOver } from './invitations.ts';
-import type { File, Group, Share, User } from './records.ts';
+import type { File, Group, User } from './records.ts';
+import type { Sharer } from './sharers.ts';
 import type { State } from './state.ts';
 import type { Actor, Reader } from './types.ts';
 
@@ -188,11 +189,11 @@ export function listSeeders(
   openOf: (session: string) => { readonly open?: boolean | null } = () => ({}),
 ) {
   const file = requireFile(membersGroup(state, actor, group_id), file_name);
-  const rows: { share: Share; left: number | null }[] = [];
+  const rows: { share: Sharer; left: number | null }[] = [];
   for (const share of file.sharers.values(after === null ? undefined : sharerKey(after))) {
     if (rows.length === limit) break;
     if (!share.daemon.session?.online || keyOfSharer(share) === after) continue;
-    const left = leftOf(share, shortfallOf);
+    const left = leftOf(file, share, shortfallOf);
     if (left !== 0) rows.push({ share, left });
   }
   return {
@@ -220,15 +221,15 @@ export function listSessions(state: State, actor: Actor, { after, limit }: PageP
 }
 
 /** A sharer as peers dial it; null while its daemon is offline or has nothing of the file to give. */
-export function peerInfo(share: Share, shortfallOf = noShortfall): PeerInfo | null {
+export function peerInfo(file: File, share: Sharer, shortfallOf = noShortfall): PeerInfo | null {
   const { session, user, fingerprint } = share.daemon;
-  const left = leftOf(share, shortfallOf);
+  const left = leftOf(file, share, shortfallOf);
   if (!session?.online || left === 0) return null;
   return { user_id: user.id, fingerprint, address: addressOf(session), complete: share.complete && left === null };
 }
 
 /** Of a whole share only: what a download under way has is another matter. */
-export function leftOf({ complete, daemon, file }: Share, shortfallOf: ShortfallOf): number | null {
+export function leftOf(file: File, { complete, daemon }: Sharer, shortfallOf: ShortfallOf): number | null {
   return complete && daemon.session ? shortfallOf(daemon.session.id, file.group.id, file.name) : null;
 }
 
@@ -256,7 +257,7 @@ function standingOf(group: Group, user: User): GroupStanding {
 export function seedersOnline(file: File, shortfallOf: ShortfallOf): number {
   let count = 0;
   for (const share of file.sharers.values()) {
-    if (share.complete && share.daemon.session?.online && leftOf(share, shortfallOf) === null) count++;
+    if (share.complete && share.daemon.session?.online && leftOf(file, share, shortfallOf) === null) count++;
   }
   return count;
 }
@@ -264,7 +265,7 @@ export function seedersOnline(file: File, shortfallOf: ShortfallOf): number {
 /** Daemons that have all of it, online or not. */
 export function copiesOf(file: File, shortfallOf: ShortfallOf): number {
   let count = file.completeCount;
-  for (const share of file.sharers.values()) if (share.complete && leftOf(share, shortfallOf) !== null) count--;
+  for (const share of file.sharers.values()) if (share.complete && leftOf(file, share, shortfallOf) !== null) count--;
   return count;
 }
 
@@ -275,7 +276,7 @@ export function nextOf<T>(rows: readonly T[], limit: number, keyOf: (row: T) => 
 }
 
 /** A user id has no slash. */
-function keyOfSharer({ daemon }: Share): string {
+function keyOfSharer({ daemon }: Sharer): string {
   return `${daemon.user.id}/${daemon.fingerprint}`;
 }
 

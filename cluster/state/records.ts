@@ -4,11 +4,12 @@
  *
  *   User ──< Daemon >── Session?          a daemon of a user is here while something is known of it
  *    │          │
- *    │          └──< Share >── File       shares outlive the session: the next login brings them back
+ *    │          └── SharerSet ──< File    shares outlive the session: the next login brings them back
  *    └──< Member >── Group ──< File
  */
 import type { Row } from './content-hash.ts';
 import { type Compare, compareText, Ordered } from './ordered.ts';
+import { NO_SHARERS } from './sharers.ts';
 import type { Folder, Tree } from './tree-records.ts';
 
 /** The tables, by the first number of each row. Numbers are in snapshots: never reuse one. */
@@ -35,6 +36,8 @@ export const TABLE = {
   ignoreRule: 21,
   folder: 22,
   treeVersion: 23,
+  sharer: 24,
+  sharers: 25,
 } as const;
 
 export interface StateRecord {
@@ -57,9 +60,6 @@ const byMember: Compare<Member, string> = (member, userId) => compareText(member
 const byRequest: Compare<Request, string> = (request, userId) => compareText(request.user.id, userId);
 const byFile: Compare<File, string> = (file, name) => compareText(file.name, name);
 const byDaemon: Compare<Daemon, string> = (daemon, fingerprint) => compareText(daemon.fingerprint, fingerprint);
-const bySharer: Compare<Share, DaemonKey> = (share, key) =>
-  compareText(share.daemon.user.id, key.user.id) || compareText(share.daemon.fingerprint, key.fingerprint);
-const byPlace: Compare<Share, FileKey> = (share, key) => byVersion(share.file, key);
 export const byVersion: Compare<File, FileKey> = (file, key) =>
   compareText(file.group.id, key.group.id) || compareText(file.name, key.name) || file.retired - key.retired;
 
@@ -94,7 +94,7 @@ export class User implements StateRecord {
   readonly groups = new Set<Group>();
   readonly daemons = new Ordered<Daemon, string>(byDaemon);
   ownedGroups = 0;
-  /** Rows of Share over all daemons, those of retired versions not counted. */
+  /** The listed files that the user's daemons share, summed over the daemons. */
   shareCount = 0;
   /** What the files that the user published take at the trackers, and how much of it those take that no group lists. */
   metadataBytes = 0;
@@ -220,9 +220,8 @@ export class File implements StateRecord, Attributes {
   executable = false;
   hidden = false;
 
-  /** Derived. Before rules 3, a listed file has at least one complete sharer after each command. */
-  readonly sharers = new Ordered<Share, DaemonKey>(bySharer);
-  completeCount = 0;
+  /** Has rows of its own (sharer-rows.ts). Before rules 3, a listed file has at least one complete sharer after each command. */
+  sharers = NO_SHARERS;
 
   constructor(
     group: Group,
@@ -239,6 +238,10 @@ export class File implements StateRecord, Attributes {
     this.version = version;
     this.by = by.id;
     this.publishedAt = publishedAt;
+  }
+
+  get completeCount(): number {
+    return this.sharers.completeCount;
   }
 
   /** A file that was never replaced has the row of the first release, so that older programs read it. */
@@ -298,8 +301,8 @@ export class Daemon implements DaemonKey {
   device: Device | null = null;
   /** Of all groups, in no order that anybody may rely on. */
   folders: readonly Folder[] = NO_FOLDERS;
-  /** By group, then name, then version. */
-  readonly shares = new Ordered<Share, FileKey>(byPlace);
+  /** The versions, listed or retired, that it shares. */
+  shareCount = 0;
 
   constructor(user: User, fingerprint: string) {
     this.user = user;
@@ -320,26 +323,6 @@ export class Device implements StateRecord {
 
   row(): Row {
     return [TABLE.device, this.daemon.user.id, this.daemon.fingerprint, this.usedIndex];
-  }
-}
-
-export class Share implements StateRecord {
-  readonly file: File;
-  readonly daemon: Daemon;
-  complete: boolean;
-
-  constructor(file: File, daemon: Daemon, complete: boolean) {
-    this.file = file;
-    this.daemon = daemon;
-    this.complete = complete;
-  }
-
-  row(): Row {
-    const { file, daemon, complete } = this;
-    if (file.retired > 0) {
-      return [TABLE.versionShare, file.group.id, file.name, file.retired, daemon.user.id, daemon.fingerprint, complete];
-    }
-    return [TABLE.share, file.group.id, file.name, daemon.user.id, daemon.fingerprint, complete];
   }
 }
 

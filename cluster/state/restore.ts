@@ -16,8 +16,9 @@ import { addKeeper, Keeper } from './keepers.ts';
 import { SNAPSHOT_CHUNK_BYTES_MAX } from './limits.ts';
 import { HistoryEvent } from './past-events.ts';
 import { Policy } from './policy.ts';
-import { Device, File, Group, Invitation, Member, Request, Session, Share, TABLE, User } from './records.ts';
+import { Device, File, Group, Invitation, Member, Request, Session, TABLE, User } from './records.ts';
 import { addRetired } from './retired.ts';
+import type { Sharer, SharerSet } from './sharers.ts';
 import { extendDigest, SNAPSHOT_FORMAT } from './snapshot.ts';
 import { emptyState, type State } from './state.ts';
 import { addEntry, addTree } from './tree.ts';
@@ -62,6 +63,9 @@ interface Table {
 /** What rows name, found by its id. A name is mostly that of the row before or, as members come in the order of groups, the next. */
 class Found {
   readonly state = emptyState();
+  /** By their numbers in the snapshot, and the sharers so far of the next one. */
+  readonly sharerSets: SharerSet[] = [];
+  readonly nextSharers: Sharer[] = [];
   #user: User | null = null;
   #group: Group | null = null;
   readonly #groups = this.state.groups.values();
@@ -76,6 +80,11 @@ class Found {
     const next = this.#groups.next().value;
     this.#group = next?.id === id ? next : known(this.state.groups.get(id));
     return this.#group;
+  }
+
+  version(groupId: string, name: string, retired: number): File {
+    const group = this.group(groupId);
+    return known(retired === 0 ? group.files.get(name) : this.state.retired.get({ group, name, retired }));
   }
 
   tree(groupId: string): Tree {
@@ -166,7 +175,7 @@ const TABLES: Readonly<Record<number, Table>> = {
     ['text', 'text', 'text', 'text', 'flag'],
     (found, [, group, name, user, fingerprint, complete]) => {
       const daemon = found.state.daemonOf(found.user(user), fingerprint);
-      found.state.addShare(new Share(known(found.group(group).files.get(name)), daemon, complete));
+      found.state.setShare(found.version(group, name, 0), daemon, complete);
     },
   ),
   [TABLE.version]: {
@@ -177,10 +186,20 @@ const TABLES: Readonly<Record<number, Table>> = {
     ['text', 'text', 'count', 'text', 'text', 'flag'],
     (found, [, group, name, retired, user, fingerprint, complete]) => {
       const daemon = found.state.daemonOf(found.user(user), fingerprint);
-      const file = known(found.state.retired.get({ group: { id: group }, name, retired }));
-      found.state.addShare(new Share(file, daemon, complete));
+      found.state.setShare(found.version(group, name, retired), daemon, complete);
     },
   ),
+  [TABLE.sharer]: table(['count', 'text', 'text', 'flag'], (found, [, number, user, fingerprint, complete]) => {
+    if (number !== found.sharerSets.length) throw damaged('a set of sharers is out of place');
+    found.nextSharers.push({ daemon: found.state.daemonOf(found.user(user), fingerprint), complete });
+  }),
+  [TABLE.sharers]: table(['text', 'text', 'count', 'count'], (found, [, group, name, retired, number]) => {
+    const { state, sharerSets, nextSharers } = found;
+    if (number === sharerSets.length) sharerSets.push(known(state.sharerSets.of(nextSharers.splice(0))));
+    const file = found.version(group, name, retired);
+    if (file.sharers.size > 0) throw damaged('a version has two sets of sharers');
+    state.setSharers(file, known(sharerSets[number]));
+  }),
   [TABLE.event]: {
     ...table(
       ['text', 'count', 'count', 'count', 'text', 'text', 'text', 'count', 'flag'],

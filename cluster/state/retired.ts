@@ -90,7 +90,7 @@ export function addRetired(state: State, file: File): void {
 
 /** A retired version is forgotten, with who had it. */
 export function forgetFile(state: State, file: File): void {
-  for (const share of [...file.sharers.values()]) state.removeShare(share);
+  for (const { daemon } of file.sharers.values()) state.removeShare(file, daemon);
   state.changing(file);
   state.retired.delete(file);
   state.countManifest(file, -1);
@@ -98,11 +98,8 @@ export function forgetFile(state: State, file: File): void {
 
 /** Changes a file's key, which is its name and whether it is retired: its row, those of its shares, and their order change with it. */
 function reshelve(state: State, file: File, move: () => void): void {
-  const shares = file.sharers.items();
-  for (const share of shares) {
-    state.changing(share);
-    share.daemon.shares.delete(file);
-  }
+  state.witness?.sharersChanging(file);
+  state.hashSharers(file, -1);
   state.changing(file);
   const wasListed = file.retired === 0;
   const contents = file.group.tree?.contents;
@@ -110,11 +107,9 @@ function reshelve(state: State, file: File, move: () => void): void {
   move();
   contents?.insert(file, file);
   state.came(file);
-  for (const share of shares) {
-    share.daemon.shares.insert(file, share);
-    share.daemon.user.shareCount += Number(file.retired === 0) - Number(wasListed);
-    state.came(share);
-  }
+  state.hashSharers(file, 1);
+  const listed = Number(file.retired === 0) - Number(wasListed);
+  if (listed !== 0) for (const { daemon } of file.sharers.values()) daemon.user.shareCount += listed;
 }
 
 /** Its publisher has room at the trackers for so much. */

@@ -2,6 +2,7 @@
 import { ENTRIES_TOTAL_NEW, FILES_PER_USER_DEFAULT, FILES_PER_USER_NEW, METADATA_PER_USER_NEW } from './limits.ts';
 import { withPast } from './past-contents.ts';
 import { Policy } from './policy.ts';
+import type { File } from './records.ts';
 import { changeFile } from './retired.ts';
 import type { State } from './state.ts';
 import { createFileEntry, entryOf, touchEntry, treeOf } from './tree.ts';
@@ -13,11 +14,16 @@ export function beginRules3(state: State, before: number): void {
     state.limits = { ...state.limits, filesPerUser: FILES_PER_USER_NEW };
     state.setPolicy(new Policy(METADATA_PER_USER_NEW, false, ENTRIES_TOTAL_NEW));
   }
-  state.retired.each((file) => treeOf(state, file.group).contents.insert(file, file));
+  const adopt = (file: File): void => {
+    state.hashSharers(file, -1, before);
+    state.hashSharers(file, 1);
+    treeOf(state, file.group).contents.insert(file, file);
+  };
+  state.retired.each(adopt);
   state.groupsInOrder.each((group) => {
     // `a` sorts before `a∕b`, so a file keeps a path that is also a parent.
     group.files.each((file) => {
-      treeOf(state, group).contents.insert(file, file);
+      adopt(file);
       changeFile(state, file, { began: state.index });
       createFileEntry(state, file, null, 1);
       const { removed, earlier } = versionsOf(state, group, file.name);

@@ -20,7 +20,9 @@ import { SNAPSHOT_CHUNK_BYTES_MAX } from './limits.ts';
 import type { Ordered } from './ordered.ts';
 import type { File, Group, StateRecord } from './records.ts';
 import { RowsChunk } from './rows-chunk.ts';
+import { type Shared, storedRows } from './sharer-rows.ts';
 import type { State } from './state.ts';
+import { TREE_SINCE } from './tree-records.ts';
 import type { Sha256, Snapshot } from './types.ts';
 
 /** 1 has no `elapsed`: release 0.1.0 reads it, and so it is what a state under rules 1 is written in. */
@@ -34,6 +36,7 @@ export function takeSnapshot(state: State, sha256: Sha256): Snapshot {
   invariant(state.witness === null, 'one snapshot at a time');
   const earlier = new Map<StateRecord, Row>();
   const lists = new Map<List, readonly StateRecord[]>();
+  const shared = new Map<File, Shared>();
   const witness: Witness = {
     changing(record) {
       if (!earlier.has(record)) earlier.set(record, record.row());
@@ -41,9 +44,13 @@ export function takeSnapshot(state: State, sha256: Sha256): Snapshot {
     listChanging(list) {
       if (!lists.has(list)) lists.set(list, list.items());
     },
+    sharersChanging(file) {
+      const { group, name, retired, sharers } = file;
+      if (!shared.has(file)) shared.set(file, { group, name, retired, sharers });
+    },
   };
   const { index } = state;
-  const records = recordsOf(state, lists);
+  const records = recordsOf(state, lists, shared);
   const head = headOf(state, countRecords(state));
   state.witness = witness;
   state.rowsWritten = 0;
@@ -51,6 +58,7 @@ export function takeSnapshot(state: State, sha256: Sha256): Snapshot {
     if (state.witness === witness) state.witness = null;
     earlier.clear();
     lists.clear();
+    shared.clear();
   };
   const chunks = chunksOf(head, records, earlier, sha256);
   return {
@@ -111,7 +119,8 @@ function* chunksOf(
 
 /** How many rows a snapshot would have now. */
 export function countRecords(state: State): number {
-  const { users, groups, memberCount, requestCount, fileCount, shareCount, sessions, clients, replyCount } = state;
+  const { users, groups, memberCount, requestCount, fileCount, sharerSets, sessions, clients, replyCount } = state;
+  const shareCount = state.version < TREE_SINCE ? state.shareCount : sharerSets.fileCount + sharerSets.sharerCount;
   const failureCount = Object.values(state.failures).reduce((sum, { size }) => sum + size, 0);
   const past = state.retired.size + state.past.size;
   let inTrees = state.trees.size + state.entryCount + state.tombstoneCount + state.folders.size;
@@ -124,10 +133,15 @@ export function countRecords(state: State): number {
 
 /**
  * Every record as it was at the start, in the order in which a reader can rebuild it: what a row names comes before it. Lists that
- * are long in all (members, files, shares) are read when their turn comes; `lists` has those that have changed since. They come in
+ * are long in all (members, files, shares) are read when their turn comes; `lists` and `shared` have those that have changed since. They come in
  * batches, because a generator that is resumed for each of a million records takes longer than all the rest.
  */
-function recordsOf(state: State, lists: ReadonlyMap<List, readonly StateRecord[]>): Generator<readonly StateRecord[]> {
+function recordsOf(
+  state: State,
+  lists: ReadonlyMap<List, readonly StateRecord[]>,
+  shared: ReadonlyMap<File, Shared>,
+): Generator<readonly StateRecord[]> {
+  const rowsOf = storedRows(state.version);
   const users = [...state.users.values()];
   const groups = state.groupsInOrder.items();
   const trees = groups.flatMap(({ tree }) => tree ?? []);
@@ -153,6 +167,9 @@ function recordsOf(state: State, lists: ReadonlyMap<List, readonly StateRecord[]
     const earlier = lists.size === 0 ? undefined : lists.get(list as never);
     if (earlier === undefined) list.each(take);
     else earlier.forEach(take);
+  };
+  const takeSharers = (file: File): void => {
+    for (const row of rowsOf(shared.get(file) ?? file)) batch.push({ row: () => row });
   };
   const isEmpty = (list: List) => (lists.get(list)?.length ?? list.size) === 0;
   function* inBatches<T>(all: readonly T[], each: (one: T) => void): Generator<readonly StateRecord[]> {
@@ -180,12 +197,10 @@ function recordsOf(state: State, lists: ReadonlyMap<List, readonly StateRecord[]
     yield* inBatches(asked, ({ requests }) => takeAll(requests));
     yield* inBatches(sharing, ({ files }) => takeAll(files));
     for (const { files } of sharing) {
-      yield* inBatches((lists.get(files) as readonly File[] | undefined) ?? files.items(), ({ sharers }) =>
-        takeAll(sharers),
-      );
+      yield* inBatches((lists.get(files) as readonly File[] | undefined) ?? files.items(), takeSharers);
     }
     yield retired;
-    yield* inBatches(retired, ({ sharers }) => takeAll(sharers));
+    yield* inBatches(retired, takeSharers);
     yield rest;
   })();
 }

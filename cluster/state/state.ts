@@ -27,11 +27,12 @@ import {
   type Request,
   requestList,
   type Session,
-  type Share,
   type StoredPassword,
   type User,
 } from './records.ts';
 import { charge } from './retired.ts';
+import { hashedRows } from './sharer-rows.ts';
+import { type SharerSet, SharerSets } from './sharers.ts';
 import { byFolder, type Folder, type FolderKey, type Tree } from './tree-records.ts';
 import type { Sha256, UserLimits } from './types.ts';
 
@@ -47,6 +48,7 @@ export class State extends Callers {
   requestCount = 0;
   fileCount = 0;
   shareCount = 0;
+  readonly sharerSets = new SharerSets();
   /** Earlier versions, and those of removed files: by group, name, and when they were retired. */
   readonly retired = new Ordered<File, FileKey>(byVersion);
   readonly past = new PastEvents();
@@ -202,7 +204,7 @@ export class State extends Callers {
 
   /** Takes its remaining shares with it. */
   removeFile(file: File): void {
-    for (const share of [...file.sharers.values()]) this.removeShare(share);
+    for (const { daemon } of file.sharers.values()) this.removeShare(file, daemon);
     this.changing(file);
     const { files } = file.group;
     this.witness?.listChanging(files);
@@ -230,34 +232,54 @@ export class State extends Callers {
     return daemon;
   }
 
-  addShare(share: Share): void {
-    const { file, daemon } = share;
-    this.witness?.listChanging(file.sharers);
-    file.sharers.insert(daemon, share);
-    daemon.shares.insert(file, share);
-    if (file.retired === 0) daemon.user.shareCount++;
-    this.shareCount++;
-    if (share.complete) file.completeCount++;
-    this.came(share);
+  /** The daemon becomes a sharer of the version, or a complete one. */
+  setShare(file: File, daemon: Daemon, complete: boolean): void {
+    this.#changeShare(file, daemon, complete);
   }
 
-  completeShare(share: Share): void {
-    this.changing(share);
-    share.complete = true;
-    share.file.completeCount++;
-    this.came(share);
-  }
-
-  removeShare(share: Share): void {
-    this.changing(share);
-    const { file, daemon } = share;
-    this.witness?.listChanging(file.sharers);
-    file.sharers.delete(daemon);
-    daemon.shares.delete(file);
-    if (file.retired === 0) daemon.user.shareCount--;
-    this.shareCount--;
-    if (share.complete) file.completeCount--;
+  removeShare(file: File, daemon: Daemon): void {
+    this.#changeShare(file, daemon, null);
     this.dropIdle(daemon);
+  }
+
+  /** Gives a version without sharers all of its sharers at once. */
+  setSharers(file: File, sharers: SharerSet): void {
+    invariant(file.sharers.size === 0, 'a version gets its sharers once');
+    this.#useSharers(file, sharers);
+    for (const { daemon } of sharers.values()) this.#countShare(file, daemon, 1);
+    this.hashSharers(file, 1);
+  }
+
+  /** Adds the version's sharers to the content hash (1), or takes them out (-1). */
+  hashSharers(file: File, by: 1 | -1, rules = this.version): void {
+    for (const row of hashedRows(file, rules)) {
+      if (by === 1) this.hash.add(row);
+      else this.hash.subtract(row);
+      if (by === 1) this.rowsWritten++;
+    }
+  }
+
+  #changeShare(file: File, daemon: Daemon, complete: boolean | null): void {
+    const before = file.sharers;
+    const after = this.sharerSets.changed(before, daemon, complete);
+    for (const row of hashedRows(file, this.version, daemon)) this.hash.subtract(row);
+    this.#useSharers(file, after);
+    for (const row of hashedRows(file, this.version, daemon)) this.hash.add(row);
+    this.rowsWritten++;
+    this.#countShare(file, daemon, after.size - before.size);
+  }
+
+  #useSharers(file: File, sharers: SharerSet): void {
+    this.witness?.sharersChanging(file);
+    this.sharerSets.count(sharers, 1);
+    this.sharerSets.count(file.sharers, -1);
+    file.sharers = sharers;
+  }
+
+  #countShare(file: File, daemon: Daemon, by: number): void {
+    this.shareCount += by;
+    daemon.shareCount += by;
+    if (file.retired === 0) daemon.user.shareCount += by;
   }
 
   addSession(session: Session): void {
@@ -337,11 +359,11 @@ export class State extends Callers {
 
   /** Forgets a daemon of which nothing is known any more. */
   dropIdle(daemon: Daemon): void {
-    const { session, device, shares, folders, user, fingerprint } = daemon;
+    const { session, device, shareCount, folders, user, fingerprint } = daemon;
     const isIdle =
       session === null &&
       device === null &&
-      shares.size + folders.length === 0 &&
+      shareCount + folders.length === 0 &&
       this.keepers.groupsOf(daemon).size === 0;
     if (isIdle) user.daemons.delete(fingerprint);
   }

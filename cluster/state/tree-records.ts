@@ -1,6 +1,6 @@
 /**
  * The records of a group's tree (log rules 3). The tree holds paths, identities and revisions; contents, versions and holders stay in the
- * File and Share records, under the flat name of the path (codec/group-path.ts).
+ * File records, under the flat name of the path (codec/group-path.ts).
  *
  *   Group ── Tree ──< Entry         one for each path: a file, a directory, a link, or the tombstone of one
  *     │        └──< IgnoreRule

@@ -4,7 +4,7 @@ import { MtError } from '../../codec/errors.ts';
 import { isValidFileName } from '../../codec/ids.ts';
 import { EVICTED_SHARE, LATEST_KEPT, RETIRED_FILES_MAX, RETIRED_PER_FILE_MAX } from './limits.ts';
 import { withPast } from './past-contents.ts';
-import { type Attributes, type Content, type Daemon, File, type Group, Share, type User } from './records.ts';
+import { type Attributes, type Content, type Daemon, File, type Group, type User } from './records.ts';
 import { forgetFile, renumber, retireFile, setRemoved } from './retired.ts';
 import type { State } from './state.ts';
 import type { Transaction } from './transaction.ts';
@@ -152,12 +152,10 @@ export function placeOf({ group, name, hidden }: Pick<File, 'group' | 'name' | '
 function gatherCopies(state: State, earlier: readonly File[], next: File): void {
   for (const file of earlier) {
     if (file === next || file.content.manifestHash !== next.content.manifestHash) continue;
-    for (const share of file.sharers.items()) {
-      const { daemon, complete } = share;
-      state.removeShare(share);
-      const known = next.sharers.get(daemon);
-      if (known === undefined) state.addShare(new Share(next, daemon, complete));
-      else if (complete && !known.complete) state.completeShare(known);
+    for (const { daemon, complete } of file.sharers.values()) {
+      // In this order the daemon is never idle, and so never forgotten.
+      if (!next.sharers.get(daemon)?.complete) state.setShare(next, daemon, complete);
+      state.removeShare(file, daemon);
     }
   }
 }
@@ -168,9 +166,9 @@ function gatherCopies(state: State, earlier: readonly File[], next: File): void 
  */
 export function endLatestEarlierShare(state: State, file: File, daemon: Daemon): void {
   if (state.retired.size === 0) return;
-  for (const { sharers } of ownEarlier(state, file).reverse()) {
-    const share = sharers.get(daemon);
-    if (share !== undefined) state.removeShare(share);
+  for (const earlier of ownEarlier(state, file).reverse()) {
+    const share = earlier.sharers.get(daemon);
+    if (share !== undefined) state.removeShare(earlier, daemon);
     if (share?.complete) return;
   }
 }
@@ -178,15 +176,12 @@ export function endLatestEarlierShare(state: State, file: File, daemon: Daemon):
 /** The daemon has no version of this file any more, the newest aside. */
 export function endEarlierShares(state: State, file: File, daemon: Daemon): void {
   if (state.retired.size === 0) return;
-  for (const { sharers } of ownEarlier(state, file)) {
-    const share = sharers.get(daemon);
-    if (share !== undefined) state.removeShare(share);
-  }
+  for (const earlier of ownEarlier(state, file)) if (earlier.sharers.has(daemon)) state.removeShare(earlier, daemon);
 }
 
 /** The file leaves the group. Its versions can be brought back while somebody has one. */
 export function retire(state: State, file: File): void {
-  for (const share of file.sharers.items()) if (!share.complete) state.removeShare(share);
+  for (const { daemon, complete } of file.sharers.values()) if (!complete) state.removeShare(file, daemon);
   const { earlier, removed } = versionsOf(state, file.group, file.name);
   retireFile(state, file, true);
   const last = removed.at(-1);
@@ -263,12 +258,16 @@ function leastMissed(versions: readonly File[]): File {
 
 /** The group has ended. */
 export function forgetRetired(state: State, group: Group): void {
+  for (const file of retiredIn(state, group)) forgetFile(state, file);
+}
+
+export function retiredIn(state: State, group: Group): File[] {
   const files: File[] = [];
   for (const file of state.retired.values({ group, name: '', retired: 0 })) {
     if (file.group !== group) break;
     files.push(file);
   }
-  for (const file of files) forgetFile(state, file);
+  return files;
 }
 
 function looksAfter({ group, publisher }: Pick<File, 'group' | 'publisher'>, user: User): boolean {

@@ -76,7 +76,7 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
     ],
     ['all ignore rules of a group', `${count(state.IGNORE_RULES_LENGTH_MAX)} characters`, ''],
     ['paths in `--only`, and in `--skip`', count(SELECTED_PATHS_MAX), ''],
-    ['entries and copies in one directory move', count(state.MOVED_ROWS_MAX), 'a larger directory is moved in parts'],
+    ['entries in one directory move', count(state.MOVED_ENTRIES_MAX), 'a larger directory is moved in parts'],
     [
       'removals that the change feed of a group remembers',
       count(state.TOMBSTONES_PER_GROUP_MAX),

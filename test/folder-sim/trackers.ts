@@ -71,7 +71,7 @@ export class Trackers {
 
   holdersOf(fileName: string, hash: string): Computer[] {
     const files = allWith(this.world.state, this.world.state.groups.get('g')!, fileName, hash);
-    const users = files.flatMap(({ sharers }) => sharers.items().map(({ daemon }) => daemon.user.id));
+    const users = files.flatMap(({ sharers }) => sharers.values().map(({ daemon }) => daemon.user.id));
     return this.#sim.computers.filter(({ name }) => users.includes(name));
   }
 

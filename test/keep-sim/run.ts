@@ -141,7 +141,7 @@ export class KeepSim {
     const file = [this.world.state.groups.get(GROUP)!.files.get(fileName), ...this.world.state.retired.items()].find(
       (one) => one?.name === fileName && one.content.manifestHash === Buffer.from(hash).toString('hex'),
     );
-    return file?.sharers.items().filter(({ complete }) => complete).length ?? 0;
+    return file?.sharers.values().filter(({ complete }) => complete).length ?? 0;
   }
 
   #fetch(keeper: SimKeeper, queue: Held[]): void {

@@ -240,10 +240,10 @@ function derivedOf(state: State) {
       bytes: [user.metadataBytes, user.retiredBytes],
       invitations: [...user.invitations.keys()].sort(),
       groups: [...user.groups].map(({ id }) => id).sort(),
-      daemons: [...user.daemons.values()].map(({ fingerprint, session, shares }) => ({
+      daemons: [...user.daemons.values()].map(({ fingerprint, session, shareCount }) => ({
         fingerprint,
         session: session?.id,
-        shares: [...shares.values()].map(({ file }) => `${file.group.id} ${file.name}`),
+        shareCount,
       })),
     })),
     complete: [...state.groups.values()]

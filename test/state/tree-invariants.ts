@@ -21,10 +21,20 @@ export function checkTree(state: State): void {
       user.metadataBytes,
       [...ofFiles, ...ofEntries].reduce((sum, bytes) => sum + bytes, 0),
     );
-    const shares = user.daemons.items().flatMap((daemon) => daemon.shares.items());
-    assert.equal(user.shareCount, shares.filter(({ file }) => file.retired === 0).length);
-    for (const share of shares) assert.equal(share.daemon.shares.get(share.file), share);
+    const shared = user.daemons.items().flatMap((daemon) => {
+      const own = files.filter(({ sharers }) => sharers.get(daemon)?.daemon === daemon);
+      assert.equal(daemon.shareCount, own.length);
+      return own;
+    });
+    assert.equal(user.shareCount, shared.filter(({ retired }) => retired === 0).length);
   }
+  const sets = [...new Set(files.map(({ sharers }) => sharers))];
+  const spelled = sets.map((set) =>
+    set.values().map(({ daemon, complete }) => [daemon.user.id, daemon.fingerprint, complete]),
+  );
+  assert.equal(new Set(spelled.map(String)).size, sets.length, 'equal sets of sharers are one object');
+  assert.equal(state.sharerSets.sharerCount, spelled.flat().length);
+  assert.equal(state.sharerSets.fileCount, files.filter(({ sharers }) => sharers.size > 0).length);
   for (const { group, daemon, mode } of state.folders.items()) {
     assert.ok(group.members.has(daemon.user.id), 'a folder is that of a member');
     assert.equal(daemon.user.daemons.get(daemon.fingerprint), daemon);
@@ -57,7 +67,7 @@ function checkGroup(state: State, group: Group): void {
 function checkVersion(state: State, file: File): void {
   const { group, name } = file;
   assert.equal(group.tree!.contents.get(file), file);
-  assert.equal(file.completeCount, file.sharers.items().filter(({ complete }) => complete).length);
+  assert.equal(file.completeCount, file.sharers.values().filter(({ complete }) => complete).length);
   for (const { daemon } of file.sharers.values()) assert.ok(group.members.has(daemon.user.id));
   const { earlier } = versionsOf(state, group, name);
   if (file.retired > 0) return assert.ok(earlier.length === 0 || group.files.has(name), 'earlier versions have a file');

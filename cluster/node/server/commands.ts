@@ -15,6 +15,7 @@ import {
   requireSession,
 } from '../../state/guards.ts';
 import { isMember, sessionInfo } from '../../state/lookups.ts';
+import { leftOf } from '../../state/queries.ts';
 import { TREE_SINCE } from '../../state/tree-records.ts';
 import type { CommandType, Payloads, Reply, ResultOf } from '../../state/types.ts';
 import { listVersions } from '../../state/version-queries.ts';
@@ -226,12 +227,14 @@ const giveUpCopy: Handler<'give_up_copy'> = async (context, caller, params, call
   const state = context.state();
   const group = state.groups.get(params.group_id);
   const files = group ? allWith(state, group, params.file_name, toHex(params.manifest_hash)) : [];
-  const short = files
-    .flatMap(({ sharers }) => sharers.items())
-    .filter(({ complete, daemon, file }) => {
-      if (!complete || !daemon.session || daemon.fingerprint === caller.fingerprint) return false;
-      return context.leases.shortfallOf(daemon.session.id, file.group.id, file.name) !== null;
-    });
+  const short = files.flatMap((file) =>
+    file.sharers
+      .values()
+      .filter(
+        (share) =>
+          share.daemon.fingerprint !== caller.fingerprint && leftOf(file, share, context.leases.shortfallOf) !== null,
+      ),
+  );
   const isListed = files.some(({ retired }) => retired === 0);
   const others = Math.max(params.others, isListed ? 1 : 0);
   return asSaid.give_up_copy(context, caller, { ...params, others: others === 0 ? 0 : others + short.length }, call);

@@ -49,10 +49,10 @@ function withoutDamaged(
   if (leases.areSharesWhole || group === undefined) return evict;
   return evict.map(({ hash, others }) => {
     const files = [...filesWith(group, toHex(hash))];
-    const shares = files.flatMap(({ sharers }) => sharers.items());
-    const damaged = new Set(
-      shares.filter((share) => leftOf(share, leases.shortfallOf) !== null).map(({ daemon }) => daemon.fingerprint),
+    const shares = files.flatMap((file) =>
+      file.sharers.values().filter((share) => leftOf(file, share, leases.shortfallOf) !== null),
     );
+    const damaged = new Set(shares.map(({ daemon }) => daemon.fingerprint));
     damaged.delete(fingerprint);
     const needed = Math.max(others, files.some(({ retired }) => retired === 0) ? 1 : 0);
     return { hash, others: needed === 0 ? 0 : Math.min(needed + damaged.size, Number.MAX_SAFE_INTEGER) };
