@@ -25,12 +25,17 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
     host: Flags.string({ description: 'The name under which a proxy shows the page', helpValue: 'NAME' }),
     open: Flags.boolean({ description: 'Open the page in your browser', default: true, allowNo: true }),
     always: Flags.boolean({ description: 'Keep the address of the page for the next time, as a service needs it' }),
+    desktop: Flags.boolean({
+      description: 'Start the daemon and the page in the background, and open the browser',
+      exclusive: ['port', 'host', 'always'],
+    }),
   };
   static override errors = [...DAEMON_ERRORS, 'INVALID_ARGUMENT', 'ADDRESS_IN_USE', 'PERMISSION'] as const;
   static override subject = 'TERMINAL' as const;
 
   override async run(): Promise<void> {
     const { flags } = await this.parseLine(Web);
+    if (flags.desktop) return await this.#launch(flags.open);
     const { isOpen, readKept } = await import('../web/always.ts');
     const kept = readKept(socketPath(this.globals.socket, process.env));
     if (flags.port === undefined && flags.host === undefined && kept && (await isOpen(kept))) {
@@ -44,6 +49,20 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
     const end = AbortSignal.any([this.signal, ended.signal]);
     if (!end.aborted) await new Promise((resolve) => end.addEventListener('abort', resolve, { once: true }));
     await page.close();
+  }
+
+  /** What the menu entry and a double-click run. */
+  async #launch(inBrowser: boolean): Promise<void> {
+    const { linkTo, readKept, startWithDaemon } = await import('../web/always.ts');
+    const { startDaemon } = await import('../daemon-process.ts');
+    const socket = socketPath(this.globals.socket, process.env);
+    // It may be running already, or not be set up yet. The page shows which, and how to go on.
+    await startDaemon(['--socket', socket]).catch(() => {});
+    const url = await startWithDaemon(socket);
+    // A launcher sends the output to the system's log, and the address contains the page's key.
+    if (this.globals.json || process.stdout.isTTY) this.answerWhole({ url }, url);
+    const link = inBrowser ? await linkTo(readKept(socket)!) : null;
+    if (link !== null) openBrowser(link);
   }
 
   async #show(page: { readonly port: number; readonly key: string }, inBrowser: boolean): Promise<void> {
@@ -77,7 +96,14 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
       return open(0);
     });
     if (flags.always) keep(socket, { port: page.port, key, withDaemon: kept?.withDaemon ?? false });
-    return { ...page, close: () => page.close().then(() => daemon.close()) };
+    const closed = new AbortController();
+    if (flags.always) void (await import('../web/notifications.ts')).sendNotifications(daemon, closed.signal);
+    const close = async (): Promise<void> => {
+      closed.abort();
+      await page.close();
+      await daemon.close();
+    };
+    return { ...page, close };
   }
 }
 

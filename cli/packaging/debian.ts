@@ -18,6 +18,15 @@ mini-torrent: embedded-library
 mini-torrent: hardening-no-pie
 mini-torrent: unstripped-binary-or-object
 `;
+const DESKTOP_ENTRY = `[Desktop Entry]
+Type=Application
+Name=mini-torrent
+Comment=Share folders with your group
+Exec=${EXECUTABLE} web --desktop
+Icon=mini-torrent
+Terminal=false
+Categories=Network;FileTransfer;
+`;
 
 export interface DebianPackage {
   readonly version: string;
@@ -95,6 +104,8 @@ function installedFiles({ version, executable, licences, seconds }: DebianPackag
     own('usr/lib/systemd/system', 'cluster/bin/mt-relay.service'),
     own('usr/lib/systemd/system', 'daemon/bin/mt-keeper.service'),
     file('usr/lib/sysusers.d/mini-torrent.conf', 'u mini-torrent - "mini-torrent trackers" /var/lib/mini-torrent\n'),
+    file('usr/share/applications/mini-torrent.desktop', DESKTOP_ENTRY),
+    file('usr/share/icons/hicolor/scalable/apps/mini-torrent.svg', readFileSync(join(ROOT, 'cli/web/page/icon.svg'))),
     ...pages,
     file('usr/share/bash-completion/completions/mt', completion('bash')),
     file('usr/share/zsh/vendor-completions/_mt', completion('zsh')),

@@ -6,6 +6,7 @@ import * as v from 'valibot';
 import { controlApi } from '../../codec/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { decodeInvitation } from '../../codec/invitation.ts';
+import { startAtLogin } from '../at-login.ts';
 import type { ControlMethod } from '../control-client.ts';
 import { startDaemon } from '../daemon-process.ts';
 import { shouldMove, startElsewhere, startFor } from '../joining.ts';
@@ -41,6 +42,8 @@ const ROUTES: Readonly<Record<string, Route>> = {
     else await startForCode(code, daemon, signal);
     finish(response, {});
   },
+  'POST /at-login': async (_, response, { daemon, signal }) =>
+    finish(response, startAtLogin(await daemon.ask('status', {}, { signal }))),
   /** From `mt web`, for the browser that it starts. */
   'POST /link': async (_, response, { links }) => finish(response, { once: links.make() }),
   /** From `mt daemon stop`. */

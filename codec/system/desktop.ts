@@ -31,3 +31,23 @@ export function openBrowser(url: string): void {
   child.stdin?.on('error', () => {}).end(`open location "${url}"\n`);
   child.unref();
 }
+
+/** Each takes the text from the environment or as an argument, never as a part of its script. */
+const NOTIFIERS = {
+  linux: (text: string) => ['notify-send', '--app-name=mini-torrent', '--', 'mini-torrent', text],
+  macos: () => ['osascript', '-e', 'display notification (system attribute "MT_TEXT") with title "mini-torrent"'],
+  windows: () => [
+    'powershell',
+    '-NoProfile',
+    '-Command',
+    `Add-Type -AssemblyName System.Windows.Forms, System.Drawing; $icon = New-Object System.Windows.Forms.NotifyIcon; $icon.Icon = [System.Drawing.SystemIcons]::Information; $icon.Visible = $true; $icon.ShowBalloonTip(10000, 'mini-torrent', $env:MT_TEXT, 'Info'); Start-Sleep 10; $icon.Dispose()`,
+  ],
+} as const;
+
+/** Shows a desktop notification. A computer without the command shows none, and that is no error. */
+export function notify(text: string): void {
+  const [command, ...words] = NOTIFIERS[SYSTEM](text);
+  const child = spawn(command!, words, { stdio: 'ignore', windowsHide: true, env: { ...process.env, MT_TEXT: text } });
+  child.on('error', () => {});
+  child.unref();
+}

@@ -4,6 +4,7 @@ import { basename } from 'node:path';
 import { getAssetKeys, getRawAsset } from 'node:sea';
 import { Script } from 'node:vm';
 import prepareProcess from '../../../codec/bin/prepare-process.cjs';
+import { isLaunchedFromDesktop } from '../../../codec/system/launch.ts';
 import hidePassword from '../../bin/hide-password.cjs';
 
 const PROGRAMS = ['peerd', 'trackerd', 'identity-worker'];
@@ -30,4 +31,7 @@ function run(program: string): void {
 
 hidePassword();
 prepareProcess();
-run(chooseProgram());
+const program = chooseProgram();
+if (program === 'mt' && process.argv.length === 2 && isLaunchedFromDesktop(process.env))
+  process.argv.push('web', '--desktop');
+run(program);

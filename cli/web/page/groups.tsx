@@ -120,7 +120,7 @@ function NewGroup() {
   const [isOpen, setIsOpen] = useState(false);
   const [name, setName] = useState('');
   const { isBusy, submit } = useSubmit(async () => {
-    if (!(await attempt(() => ask('create_group', { group_id: name }), `Created ${name}.`))) return;
+    if (!(await attempt(() => ask('create_group', { group_id: name, team: true }), `Created ${name}.`))) return;
     setIsOpen(false);
     await lookAtGroups();
     go('group', name);

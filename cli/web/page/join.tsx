@@ -1,5 +1,6 @@
 // Coming in with a code that somebody sent: from a new installation to a member, or into one more group.
-import { useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { firstRun } from './first-run.tsx';
 import { NameField } from './name-field.tsx';
 import { attempt, forgetErrors } from './notices.tsx';
 import { PasswordField } from './passwords.tsx';
@@ -13,12 +14,14 @@ const OVER = {
   suggestion: 'Ask for a new one. If you have an account already, log in with it.',
 };
 
-export function JoinForm({ onJoined }: { onJoined?: () => void }) {
+export function JoinForm({ onJoined, isFirstRun = false }: { onJoined?: () => void; isFirstRun?: boolean }) {
   const [code, setCode] = useState('');
   const [name, setName] = useState('');
   const [password, setPassword] = useState('');
   const [host, setHost] = useState<{ user_id: string; group_id: string | null } | null>(null);
   const isNew = userId.value === null;
+  const form = useRef<HTMLFormElement>(null);
+  useEffect(() => form.current?.querySelector<HTMLElement>(host ? 'input' : 'textarea')?.focus(), [host]);
 
   const open = async () => {
     try {
@@ -39,7 +42,14 @@ export function JoinForm({ onJoined }: { onJoined?: () => void }) {
         if (opened.is_over) throw new AnswerError(OVER);
         return setHost(opened);
       }
-      const joined = await ask('join', { code, user: isNew ? { user_id: name, password } : null });
+      // The page must not leave the welcome as soon as the daemon reports the login.
+      if (isFirstRun) firstRun.value = { step: 'join', groupId: null };
+      const joined = await ask('join', { code, user: isNew ? { user_id: name, password } : null }).catch((error) => {
+        firstRun.value = null;
+        throw error;
+      });
+      if (isFirstRun)
+        firstRun.value = { step: joined.group_id === null ? 'login' : 'folder', groupId: joined.group_id };
       await lookAtDaemon();
       await lookAtGroups();
       forgetErrors(null);
@@ -48,7 +58,7 @@ export function JoinForm({ onJoined }: { onJoined?: () => void }) {
     }),
   );
   return (
-    <form onSubmit={submit}>
+    <form ref={form} onSubmit={submit}>
       <label>
         Invitation code
         <textarea
@@ -58,6 +68,11 @@ export function JoinForm({ onJoined }: { onJoined?: () => void }) {
           spellcheck={false}
           value={code}
           onInput={({ currentTarget }) => setCode(currentTarget.value)}
+          onKeyDown={(event) => {
+            if (event.key !== 'Enter' || event.shiftKey) return;
+            event.preventDefault();
+            event.currentTarget.form?.requestSubmit();
+          }}
         />
       </label>
       {host && (

@@ -2,6 +2,7 @@
 import { render } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { ComputerView } from './computer.tsx';
+import { firstRun } from './first-run.tsx';
 import { GroupView } from './group.tsx';
 import { GroupList } from './groups.tsx';
 import { Icon, type IconName } from './icons.tsx';
@@ -18,7 +19,7 @@ import { Welcome } from './welcome.tsx';
 function Page() {
   if (!hasKey || trouble.value?.code === 'NO_KEY') return <NoKey />;
   if (isLoading.value) return <p class="empty">Loading …</p>;
-  if (userId.value === null) {
+  if (userId.value === null || firstRun.value !== null) {
     return (
       <main class="narrow" tabIndex={-1}>
         <TroubleBar />

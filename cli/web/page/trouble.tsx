@@ -9,7 +9,10 @@ import { adviceOf } from './words.ts';
 
 export function TroubleBar() {
   const why = trouble.value;
-  if (why?.code === 'DAEMON_UNREACHABLE') return <StoppedDaemon />;
+  if (why?.code === 'DAEMON_UNREACHABLE') {
+    // If no daemon has answered yet, this may be a new installation, which the welcome takes care of.
+    return status.value === null ? null : <StoppedDaemon />;
+  }
   if (why) {
     return (
       <Bar>

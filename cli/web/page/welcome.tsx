@@ -1,8 +1,9 @@
 // For somebody who is not logged in here: come in with a code, log in, or create an account.
 import { useRef, useState } from 'preact/hooks';
+import { FirstRunStep, firstRun } from './first-run.tsx';
 import { JoinForm, UserFields } from './join.tsx';
 import { attempt, forgetErrors } from './notices.tsx';
-import { AnswerError, ask } from './server.ts';
+import { AnswerError, ask, request } from './server.ts';
 import { lookAtDaemon, lookAtGroups, status } from './store.ts';
 import { useSubmit } from './submit.ts';
 
@@ -11,16 +12,31 @@ const TITLES: Record<Way, string> = { join: 'Join a group', login: 'Log in', cre
 
 export function Welcome() {
   // Without a daemon only a code helps: it tells where the trackers are.
-  const [way, setWay] = useState<Way>(status.value === null ? 'join' : 'login');
+  const [isFirstRun] = useState(status.value === null);
+  const [way, setWay] = useState<Way>(isFirstRun ? 'join' : 'login');
+  const start = async () => {
+    if (await attempt(() => request('POST', '/start'))) setWay('login');
+    await lookAtDaemon();
+  };
+  if (firstRun.value !== null && firstRun.value.step !== 'join') {
+    return (
+      <section class="welcome">
+        <img src="/icon.svg" alt="" width="56" height="56" />
+        <FirstRunStep />
+      </section>
+    );
+  }
+  const hasDaemon = status.value !== null;
   return (
     <section class="welcome">
       <img src="/icon.svg" alt="" width="56" height="56" />
       <h1>{TITLES[way]}</h1>
-      {way === 'join' ? <JoinForm /> : <EnterForm isNew={way === 'create'} />}
+      {way === 'join' ? <JoinForm isFirstRun={isFirstRun} /> : <EnterForm isNew={way === 'create'} />}
       <nav aria-label="Other ways">
         {way !== 'join' && <WayButton text="I have an invitation code" onClick={() => setWay('join')} />}
-        {way !== 'login' && <WayButton text="I have an account" onClick={() => setWay('login')} />}
-        {way !== 'create' && <WayButton text="Create an account" onClick={() => setWay('create')} />}
+        {!hasDaemon && <WayButton text="I have used mini-torrent on this computer before" onClick={start} />}
+        {hasDaemon && way !== 'login' && <WayButton text="I have an account" onClick={() => setWay('login')} />}
+        {hasDaemon && way !== 'create' && <WayButton text="Create an account" onClick={() => setWay('create')} />}
       </nav>
     </section>
   );
