@@ -67,7 +67,11 @@ testOrSkip(
         await page.getByRole('dialog').getByLabel('Name').fill('club');
         await page.keyboard.press('Enter');
         await page.getByRole('heading', { name: 'club' }).waitFor();
-        assert.is(JSON.parse((await mt('list_members', 'club', '--json')).stdout).everyone_edits, true);
+        const { rules } = JSON.parse((await mt('ignore', 'club', '--json')).stdout) as { rules: { pattern: string }[] };
+        assert.not.ok(
+          rules.some(({ pattern }) => pattern === '.*'),
+          'hidden files sync in a team group',
+        );
 
         const notified = (text: string) => until(text, () => read(join(desktop, 'notify-send.log')).includes(text));
         await ann.ok('join_group', 'club');

@@ -1,6 +1,6 @@
 // The steps after a new installation has joined a group: choose its folder, and start at login.
 import { signal } from '@preact/signals';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Folder } from '../answers.ts';
 import { attempt, forgetErrors } from './notices.tsx';
 import { AnswerError, ask, request } from './server.ts';
@@ -104,7 +104,7 @@ interface StepProps {
 function Step({ title, action, onSubmit, children }: StepProps) {
   const form = useRef<HTMLFormElement>(null);
   const { isBusy, submit } = useSubmit(async () => (await attempt(onSubmit)) && forgetErrors(null));
-  useEffect(() => form.current?.querySelector<HTMLElement>('input, button')?.focus(), []);
+  useLayoutEffect(() => form.current?.querySelector<HTMLElement>('input, button')?.focus(), []);
   return (
     <>
       <h1>{title}</h1>

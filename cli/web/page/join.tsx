@@ -1,5 +1,5 @@
 // Coming in with a code that somebody sent: from a new installation to a member, or into one more group.
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { firstRun } from './first-run.tsx';
 import { NameField } from './name-field.tsx';
 import { attempt, forgetErrors } from './notices.tsx';
@@ -21,7 +21,7 @@ export function JoinForm({ onJoined, isFirstRun = false }: { onJoined?: () => vo
   const [host, setHost] = useState<{ user_id: string; group_id: string | null } | null>(null);
   const isNew = userId.value === null;
   const form = useRef<HTMLFormElement>(null);
-  useEffect(() => form.current?.querySelector<HTMLElement>(host ? 'input' : 'textarea')?.focus(), [host]);
+  useLayoutEffect(() => form.current?.querySelector<HTMLElement>(host ? 'input' : 'textarea')?.focus(), [host]);
 
   const open = async () => {
     try {
