@@ -82,8 +82,13 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   },
   FORBIDDEN: {
     means: 'You are not allowed to do this.',
-    why: 'Only the owner of a group and the publisher of a file can change or remove the file, unless the owner lets everyone do that: `mt allow_edits`. There are also limits for each user, which the message names.',
+    why: 'Only the owner of a group and the publisher of a file can change or remove the file, unless the owner lets everyone do that: `mt allow_edits`. A reader can change nothing. There are also limits for each user, which the message names.',
     todo: 'Do what the message suggests. The person who runs the trackers raises a limit with `mt trackerd limits`.',
+  },
+  LOCKED: {
+    means: 'Another member has locked the file.',
+    why: 'Only the holder of a lock can change, move, remove or lock the file.',
+    todo: '`mt list_locks <group_id>` shows who holds it and until when. The owner can end it with `mt unlock --force`.',
   },
   UNTRUSTED_CLUSTER: {
     means: 'The daemon does not trust these trackers.',

@@ -1,6 +1,7 @@
 // The conversation between `mt` and its daemon over the Unix socket. Each command has a method of the same name. Commands that the
 // daemon only passes on to the trackers are declared in logged-commands.ts. All paths are absolute here: `mt` resolves them against the
 // user's working directory.
+
 import * as v from 'valibot';
 import { careApi } from './care-api.ts';
 import { change, pathSchema, rate, read, wait } from './control-method.ts';
@@ -11,6 +12,7 @@ import { countSchema, idSchema, passwordSchema, tokenSchema } from './ids.ts';
 import { invitationIdSchema } from './invitation.ts';
 import { keepApi } from './keep-api.ts';
 import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from './limits.ts';
+import { memberRoleSchema, roleSchema } from './lock-api.ts';
 import { methodsOf, ofFile, ofGroup, userCommands } from './logged-commands.ts';
 import { seederSchema } from './reach.ts';
 import type { Api } from './rpc.ts';
@@ -74,6 +76,7 @@ export const controlApi = {
       group_id: v.nullable(idSchema),
       uses: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_USES_MAX)),
       life_ms: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_LIFE_MS_MAX)),
+      role: v.optional(roleSchema),
     },
     v.strictObject({
       code: v.string(),
@@ -180,7 +183,14 @@ export const controlApi = {
   list_members: read(
     ofGroup,
     v.strictObject({
-      members: v.array(v.strictObject({ user_id: idSchema, owner: v.boolean(), online: v.boolean() })),
+      members: v.array(
+        v.strictObject({
+          user_id: idSchema,
+          owner: v.boolean(),
+          online: v.boolean(),
+          role: v.optional(memberRoleSchema),
+        }),
+      ),
       /** Every member may replace, restore and remove the group's files. */
       everyone_edits: v.optional(v.boolean()),
     }),

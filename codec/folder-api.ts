@@ -1,8 +1,10 @@
 // The part of the control socket about synced folders.
+
 import * as v from 'valibot';
 import { change, pathSchema, read } from './control-method.ts';
 import { groupPathSchema } from './group-path.ts';
 import { countSchema, idSchema } from './ids.ts';
+import { lockLifeSchema, lockRowSchema, ofPath, unlockedSchema } from './lock-api.ts';
 import { ofGroup } from './logged-commands.ts';
 import { ignoreRulesSchema } from './tree-rpc.ts';
 
@@ -80,6 +82,14 @@ export const folderApi = {
       held: v.boolean(),
     }),
   ),
+  /** Waits for the newest version, without a time limit unless `timeout_ms` is given. `is_here`: a folder of this computer has the file. */
+  lock: change(
+    { ...ofPath, life_ms: lockLifeSchema },
+    v.strictObject({ ...ofGroup, ...lockRowSchema.entries, is_here: v.boolean() }),
+  ),
+  /** Without `force`, it first publishes this computer's last edit. */
+  unlock: change({ ...ofPath, force: v.boolean() }, v.strictObject({ ...ofPath, ...unlockedSchema.entries })),
+  list_locks: read(ofGroup, v.strictObject({ locks: v.array(lockRowSchema) })),
   unsync: change(ofGroup, v.strictObject({ ...ofGroup, path: v.string() })),
   /** Folders of all three modes. Empty if nobody is logged in and `or_none` is set. */
   list_folders: read({ or_none: v.optional(v.boolean()) }, v.strictObject({ folders: v.array(folderRowSchema) })),
@@ -93,6 +103,8 @@ export const folderApi = {
       ignored_paths: v.array(v.strictObject({ path: v.string(), rule: v.string() })),
       /** Archived files that the trackers cannot restore. `file` is absolute. */
       archived: v.array(v.strictObject({ path: v.string(), file: v.string(), until: countSchema })),
+      /** Absent if there are none, or no tracker answers. */
+      locks: v.optional(v.array(lockRowSchema)),
       /** Empty while no tracker answers. */
       devices: v.array(
         v.strictObject({

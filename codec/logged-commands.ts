@@ -5,10 +5,12 @@
 //   - for what people say with `mt`: the daemon's method, and its way through the daemon (control-api.ts, daemon/control/commands.ts).
 //
 // What a command does to the state is a function of the same name in cluster/state/. CONTRIBUTING.md, "Add a command", has the steps.
+
 import * as v from 'valibot';
 import { addressSchema, countSchema, fileNameSchema, idSchema, sha256Schema, tokenSchema } from './ids.ts';
 import { invitationIdSchema } from './invitation.ts';
 import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from './limits.ts';
+import { lockLifeSchema, lockRowSchema, ofPath, roleSchema, unlockedSchema } from './lock-api.ts';
 import type { Schema } from './rpc-types.ts';
 import { ignoreChangeEntries } from './tree-rpc.ts';
 
@@ -53,6 +55,7 @@ export const userCommands = {
   transfer_ownership: command(ofMember),
   /** Whether every member may replace, restore and remove the group's files, or only who looks after them. */
   allow_edits: command({ ...ofGroup, everyone: v.boolean() }, { since: 2 }),
+  change_role: command({ ...ofMember, role: roleSchema }, { since: 3 }),
   remove_file: command(ofFile),
   /** The member who looks after the file from now on: may replace, restore and remove it. */
   change_publisher: command({ ...ofFile, user_id: idSchema }, { since: 2 }),
@@ -79,6 +82,8 @@ const daemonCommands = {
       group_id: v.nullable(idSchema),
       uses: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_USES_MAX)),
       life_ms: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_LIFE_MS_MAX)),
+      /** Since rules 3: whoever joins by it is a reader. */
+      reader: v.optional(v.literal(true)),
     },
     { since: 2, result: v.strictObject({ expires_at: countSchema }) },
   ),
@@ -99,6 +104,9 @@ const daemonCommands = {
   give_up_copy: command({ ...ofContent, others: countSchema }, { since: 2 }),
   /** By the owner. Removes, then appends; a pattern that the group has already moves to the end. */
   change_ignore_rules: command(ignoreChangeEntries, { since: 3 }),
+  /** Takes or renews a file's lock. */
+  lock: command({ ...ofPath, life_ms: lockLifeSchema, automatic: v.boolean() }, { result: lockRowSchema, since: 3 }),
+  unlock: command({ ...ofPath, force: v.boolean(), automatic: v.boolean() }, { result: unlockedSchema, since: 3 }),
 };
 
 export const loggedCommands = { ...userCommands, ...daemonCommands };

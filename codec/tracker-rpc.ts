@@ -1,6 +1,7 @@
 // The conversation between a daemon and any tracker: every method, its parameters and its result. Logged commands carry a request id, so
 // that a repeated one is applied only once; most are declared in logged-commands.ts. A read sees everything that was acknowledged before
 // it. The TLS key says which daemon is calling, and `session` says which user is logged in there.
+
 import * as v from 'valibot';
 import { batchReads } from './batch.ts';
 import { copyReads, fileListing, listing, versionReads } from './file-reads.ts';
@@ -18,6 +19,7 @@ import {
 } from './ids.ts';
 import { invitationIdSchema, secretSchema } from './invitation.ts';
 import { MANIFEST_BYTES_MAX, PAGE_ITEMS_MAX, PARTIALS_MAX, PIECE_COUNT_MAX, SHORTFALLS_MAX } from './limits.ts';
+import { lockRowSchema } from './lock-api.ts';
 import { loggedCommands, methodsOf, nothing, ofFile, ofGroup } from './logged-commands.ts';
 import { callSchema, meetingSchema, peerSchema, reachSchema, seederSchema } from './reach.ts';
 import type { Api } from './rpc.ts';
@@ -184,12 +186,15 @@ export const trackerApi = {
     },
   ),
   list_members: listing(ofGroup, {
-    members: v.array(v.strictObject({ user_id: idSchema, owner: v.boolean(), online: v.boolean() })),
+    members: v.array(
+      v.strictObject({ user_id: idSchema, owner: v.boolean(), online: v.boolean(), reader: v.optional(v.boolean()) }),
+    ),
     /** Of the group, Unix ms: tells it from another one that had this name before. */
     created_at: v.optional(countSchema),
     /** Every member may replace, restore and remove its files. */
     everyone_edits: v.optional(v.boolean()),
   }),
+  list_locks: listing(ofGroup, { locks: v.array(lockRowSchema) }),
   list_requests: listing(ofGroup, { requests: v.array(v.strictObject({ user_id: idSchema, at: countSchema })) }),
   /** Over all groups that the user owns. */
   list_own_requests: listing(

@@ -92,7 +92,7 @@ export type Commit = v.InferOutput<v.StrictObjectSchema<typeof commitEntries, un
 /** `stale`: the tree is not as the step expects. `unmovable`: publish the move as a creation and a removal. */
 export const refusalSchema = v.strictObject({
   step: countSchema,
-  reason: v.picklist(['stale', 'forbidden', 'limit', 'unmovable']),
+  reason: v.picklist(['stale', 'forbidden', 'locked', 'limit', 'unmovable']),
   message: v.string(),
 });
 export type Refusal = v.InferOutput<typeof refusalSchema>;
@@ -131,6 +131,8 @@ export const changeSchema = v.strictObject({
   executable: v.boolean(),
   target: targetSchema,
   publisher: v.pipe(v.string(), v.maxLength(64)),
+  /** Who holds the file's lock. */
+  locked_by: v.optional(idSchema),
 });
 export type Change = v.InferOutput<typeof changeSchema>;
 
@@ -151,6 +153,8 @@ export const groupSettingsSchema = v.strictObject({
   owner: idSchema,
   team: v.boolean(),
   everyone_edits: v.boolean(),
+  /** The caller is a reader. */
+  reader: v.optional(v.boolean()),
   rules: ignoreRulesSchema,
 });
 export type GroupSettings = v.InferOutput<typeof groupSettingsSchema>;

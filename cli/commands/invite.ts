@@ -24,6 +24,10 @@ They type mt join <code> on their computer and need nothing else. If you name a 
   static override flags = {
     uses: Flags.string({ description: 'How many people it brings in', default: '1', helpValue: 'N' }),
     days: Flags.string({ description: 'How long it works; fractions too', default: '7', helpValue: 'N' }),
+    role: Flags.string({
+      description: 'A reader fetches and seeds, and changes nothing',
+      options: ['member', 'reader'],
+    }),
     qr: Flags.boolean({ description: 'Draw the code for a camera too' }),
   };
   static override errors = [
@@ -39,8 +43,12 @@ They type mt join <code> on their computer and need nothing else. If you name a 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Invite);
     const group_id = args.group_id === undefined ? null : requireId('group', args.group_id);
+    const isForReader = flags.role === 'reader';
+    if (isForReader && group_id === null)
+      throw new MtError('USAGE', '--role needs a group', 'Name it: mt invite <group_id> --role reader');
     const { here_only, unanswered, ...invitation } = await this.ask('invite', {
       group_id,
+      ...(isForReader && { role: 'reader' as const }),
       uses: parseNumber('uses', flags.uses, INVITATION_USES_MAX, (uses) => (Number.isInteger(uses) ? uses : 0)),
       life_ms: parseNumber('days', flags.days, INVITATION_LIFE_MS_MAX / DAY_MS, (days) => Math.round(days * DAY_MS)),
     });

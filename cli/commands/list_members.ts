@@ -16,7 +16,7 @@ export default class ListMembers extends BaseCommand {
     const { members } = await this.ask('list_members', { group_id: requireId('group', args.group_id) });
     const rows = members.map((member) => [
       member.user_id,
-      member.owner ? 'owner' : 'member',
+      member.role ?? (member.owner ? 'owner' : 'member'),
       member.online ? 'online' : 'offline',
     ]);
     this.answer({ members }, () =>

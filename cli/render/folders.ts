@@ -1,10 +1,12 @@
 // The text output of `mt sync`, and the folder lines of `mt status`.
+
 import type { ControlApi } from '../../codec/control-api.ts';
 import type { FolderRow, Selection } from '../../codec/folder-api.ts';
 import { holdAdvice } from '../../codec/hold-text.ts';
 import type { Result } from '../../codec/rpc.ts';
 import { detailsCommand, STATUS_NAMES, statusSummary, troubleText } from './folder-status.ts';
 import { harmless } from './harmless.ts';
+import { lockTable } from './locks.ts';
 import { facts, table } from './table.ts';
 import { formatTime } from './units.ts';
 
@@ -58,6 +60,7 @@ export function folderDetails(folder: FolderDetails): string {
         online ? 'online' : formatTime(last_seen),
       ]),
     ),
+    lockTable(folder.locks ?? []),
     table(
       ['conflict copy', 'original'],
       conflict_files.map(({ path, original }) => [path, original]),

@@ -1,11 +1,13 @@
 // A tracker as a member of its cluster. It puts together the engine, presence, snapshots, the care for other members and everything that
 // the servers need. It exists from the moment when the tracker belongs to a cluster.
+
 import type { Logger } from 'pino';
 import type { Address } from '../../codec/ids.ts';
 import { LEASE_REPORT_MS } from '../../codec/limits.ts';
 import { LEASES_PER_REPORT_MAX, PROGRESS_PER_REPORT_MAX, REACHES_PER_REPORT_MAX } from '../../codec/tracker-link.ts';
 import type { InstallSnapshot } from '../raft/messages.ts';
 import type { Membership, NodeId, RoleChange } from '../raft/types.ts';
+import { expiredLock } from '../state/locks.ts';
 import { onlineSessions } from '../state/lookups.ts';
 import type { State } from '../state/state.ts';
 import type { Store } from '../store/store.ts';
@@ -253,7 +255,8 @@ export class Member {
 
   async #expireLeases(): Promise<void> {
     const sessions = this.leases.expired(onlineSessions(this.engine.state), performance.now());
-    if ((sessions.length === 0 && !this.#clock.isDue) || this.#expiring) return;
+    const isDue = this.#clock.isDue || expiredLock(this.engine.state, this.#clock.elapsedMs) !== undefined;
+    if ((sessions.length === 0 && !isDue) || this.#expiring) return;
     this.#expiring = true;
     const nobody = { fingerprint: null, session: null };
     const command = { type: 'expire', clientId: null, seq: 0, acked: 0, actor: nobody, payload: { sessions } } as const;

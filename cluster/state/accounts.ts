@@ -6,6 +6,7 @@ import type { Address } from '../../codec/ids.ts';
 import { countFailure, forgive, requireNoWait } from './attempts.ts';
 import { toHex } from './bytes.ts';
 import { DEVICES_PER_USER_MAX, SESSIONS_PER_USER_MAX, USERS_MAX } from './limits.ts';
+import { expireLocks } from './locks.ts';
 import { type Daemon, Device, Session, type StoredPassword, User } from './records.ts';
 import type { State } from './state.ts';
 import type { Rules, Transaction } from './transaction.ts';
@@ -59,6 +60,7 @@ export const accountRules = {
 
   /** A session that came back meanwhile has a newer epoch and is left alone. */
   expire(tx, { sessions }) {
+    expireLocks(tx);
     for (const { session: id, epoch } of sessions) {
       const session = tx.state.sessions.get(id);
       if (session === undefined || !session.online || session.epoch !== epoch) continue;

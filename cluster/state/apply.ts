@@ -2,7 +2,9 @@
  * The state machine: one committed entry in, its reply and events out. Deterministic: it reads nothing but the state and the
  * command, so every node that applies the same log has the same state and would give the same answers.
  */
+
 import { MtError } from '../../codec/errors.ts';
+import { requireAccess } from './access.ts';
 import { accountRules } from './accounts.ts';
 import { invariant } from './bytes.ts';
 import { admit, forgetIdleClients, registerClient, remember } from './clients.ts';
@@ -15,7 +17,9 @@ import { rememberEvents } from './history.ts';
 import { ignoreRules } from './ignore-rules.ts';
 import { invitationRules } from './invitations.ts';
 import { keeperRules } from './keeping.ts';
+import { lockRules } from './locks.ts';
 import { operatorRules } from './operators.ts';
+import { roleRules } from './roles.ts';
 import type { State } from './state.ts';
 import { type Rules, Transaction } from './transaction.ts';
 import type { Applied, Command, CommandType, Reply, ResultOf } from './types.ts';
@@ -28,6 +32,8 @@ const RULES: Rules = {
   ...ignoreRules,
   ...invitationRules,
   ...keeperRules,
+  ...lockRules,
+  ...roleRules,
   ...operatorRules,
   ...clusterRules,
   register_client: registerClient,
@@ -60,6 +66,7 @@ export function apply(state: State, index: number, command: Command): Applied {
 
 function run(tx: Transaction, command: Command): Reply {
   try {
+    requireAccess(tx, command);
     const rule = RULES[command.type] as (tx: Transaction, payload: Command['payload']) => ResultOf<CommandType>;
     return { ok: true, result: rule(tx, command.payload) };
   } catch (error) {

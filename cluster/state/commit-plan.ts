@@ -1,7 +1,9 @@
 // The first half of a commit: tries its steps on an overlay of the tree, and changes nothing. If none is refused, commit.ts applies all of
 // them without another check, so a commit is atomic without an undo log.
+
 import { fileNameOfPath, isBelow, isInsideLink, parentOf, pathProblem } from '../../codec/group-path.ts';
 import type { Refusal } from '../../codec/tree-rpc.ts';
+import { isLockedAgainst } from './access.ts';
 import type { LoggedStep } from './commit-payload.ts';
 import { hasFolder } from './folders.ts';
 import { entrySizeOf, MOVED_ENTRIES_MAX, metadataSizeOf, REFUSALS_MAX } from './limits.ts';
@@ -157,8 +159,12 @@ class Plan {
     return unmovable('No computer that has the file could serve it under the new name');
   }
 
-  #forbidden({ kind, publisher }: Node): Problem | null {
+  #forbidden({ path, kind, publisher }: Node): Problem | null {
     const group = this.#group;
+    // No earlier step can have changed a path that another member has locked.
+    const entry = group.tree?.locked.get(path);
+    if (isLockedAgainst(entry, this.#user))
+      return { reason: 'locked', message: `It is locked by ${entry!.lock!.user.id}` };
     if (kind === 'directory' || publisher === null || mayEdit({ group, publisher }, this.#user)) return null;
     const who = publisher === group.owner ? publisher.id : `${publisher.id} and ${group.owner.id}`;
     return { reason: 'forbidden', message: `Only ${who} may change it` };

@@ -1,6 +1,8 @@
 // The command `commit` (codec/tree-rpc.ts): a folder's report, its steps, and what it holds, in one atomic log entry.
+
 import { MtError } from '../../codec/errors.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
+import { isProtectedFrom } from './access.ts';
 import { toHex } from './bytes.ts';
 import type { LoggedStep } from './commit-payload.ts';
 import { refusalsOf } from './commit-plan.ts';
@@ -138,7 +140,8 @@ function applyHoldings(tx: Transaction, group: Group, daemon: Daemon, commit: Co
   // After all releases, so that no version is chosen that the same commit releases.
   const lost = [...new Set(commit.release.map(toHex))].flatMap((hash) => release(tx, group, daemon, hash));
   if (commit.folder.mode !== 'two-way' || commit.ignored) return kept;
-  for (const file of lost) if (fallBack(tx, file, daemon.user)) publishers.add(file.publisher);
+  for (const file of lost)
+    if (!isProtectedFrom(file, daemon.user) && fallBack(tx, file, daemon.user)) publishers.add(file.publisher);
   return kept;
 }
 

@@ -5,6 +5,7 @@
 import { MtError } from '../../codec/errors.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
 import { isValidFileName } from '../../codec/ids.ts';
+import { isProtectedFrom } from './access.ts';
 import { fromHex, toHex } from './bytes.ts';
 import { requireFile, requireGroup, requireMember, requireMemberNamed } from './guards.ts';
 import { fallBack, inheritHolders, shareLimitOf, shareWhole } from './holding.ts';
@@ -239,6 +240,7 @@ export function endShare(tx: Transaction, file: File, daemon: Daemon, how: 'stop
   if (file.retired > 0) return forgetLost(tx.state, file);
   if (file.completeCount > 0 || (!share.complete && tx.state.version >= TREE_SINCE)) return;
   if (how === 'dropped' && file.mtime !== null) return;
+  if (isProtectedFrom(file, daemon.user)) return;
   if (how === 'left' && fallBack(tx, file, daemon.user)) return;
   // Nobody deleted what leaves with a member, so that member's folder may publish it again.
   dropAndPrune(tx, file, 'last_share', how === 'left');

@@ -1,10 +1,13 @@
 // Groups: creating them, asking to join, accepting, leaving. When a membership ends, the member's shares in this group end too.
+
 import { MtError } from '../../codec/errors.ts';
 import { dropFile, endShare } from './files.ts';
 import { requireGroup, requireMember, requireMemberNamed, requireOwner, requireTreeRules } from './guards.ts';
 import { endInvitationsInto } from './invitations.ts';
 import { endKeeping } from './keeping.ts';
+import { endLocksOf } from './locks.ts';
 import { type Daemon, type File, Group, Member, Request, type User } from './records.ts';
+import { setReader } from './roles.ts';
 import type { State } from './state.ts';
 import type { Rules, Transaction } from './transaction.ts';
 import { changeTree, raiseRevision, removeTree, treeOf } from './tree.ts';
@@ -130,6 +133,7 @@ export const groupRules = {
       );
     }
     endInvitationsInto(tx, group, previous);
+    setReader(tx, member, false);
     tx.state.setOwner(group, member.user);
     raiseRevision(tx.state, group);
     tx.emit({ type: 'owner_changed', group_id: group.id, user_id: member.user.id, previous: previous.id });
@@ -171,6 +175,7 @@ export function endMembership(tx: Transaction, member: Member, removed: boolean)
   const { group, user } = member;
   if (group.owner === user) endInvitationsInto(tx, group, user);
   const shares = user.daemons.items().map((daemon) => ({ daemon, files: sharedBy(state, group, daemon) }));
+  endLocksOf(tx, group, user);
   state.removeMember(member);
   endKeeping(state, group, user);
   state.setEpoch(group, tx.index);
@@ -189,6 +194,7 @@ export function endMembership(tx: Transaction, member: Member, removed: boolean)
     tx.emit({ type: 'group_ended', group_id: group.id });
   } else if (group.owner === user) {
     const heir = longestStanding(group);
+    setReader(tx, group.members.get(heir.id)!, false);
     state.setOwner(group, heir);
     raiseRevision(state, group);
     tx.emit({ type: 'owner_changed', group_id: group.id, user_id: heir.id, previous: user.id });
@@ -206,6 +212,8 @@ function sharedBy(state: State, group: Group, daemon: Daemon): File[] {
 /** Looks at every member, but only when an owner leaves: 100,000 members take about a millisecond. */
 function longestStanding(group: Group): User {
   let heir: Member | undefined;
-  for (const member of group.members.values()) if (heir === undefined || member.joined < heir.joined) heir = member;
+  // A reader inherits only a group of readers.
+  const isBefore = (a: Member, b: Member): boolean => (a.isReader === b.isReader ? a.joined < b.joined : b.isReader);
+  for (const member of group.members.values()) if (heir === undefined || isBefore(member, heir)) heir = member;
   return heir!.user;
 }

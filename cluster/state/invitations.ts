@@ -9,15 +9,16 @@ import { MtError } from '../../codec/errors.ts';
 import { addUser, logIn, requireRoomForUser } from './accounts.ts';
 import { requireNoWait } from './attempts.ts';
 import { toHex } from './bytes.ts';
-import { requireGroup, requireOwner } from './guards.ts';
+import { requireGroup, requireOwner, requireTreeRules } from './guards.ts';
 import { INVITATIONS_PER_USER_MAX } from './limits.ts';
 import { type Group, Invitation, Member, type User } from './records.ts';
 import type { State } from './state.ts';
 import type { Rules, Transaction } from './transaction.ts';
 
 export const invitationRules = {
-  invite(tx, { invitation_id, group_id, secret_hash, uses, life_ms }) {
+  invite(tx, { invitation_id, group_id, secret_hash, uses, life_ms, reader }) {
     const { state } = tx;
+    if (reader) requireTreeRules(state, 'A role');
     const { user } = tx.session().daemon;
     const group = group_id === null ? null : requireGroup(state, group_id);
     if (group !== null) requireOwner(group, user);
@@ -25,6 +26,7 @@ export const invitationRules = {
     const forgotten = invitationToForget(tx, user);
     if (forgotten !== null) state.removeInvitation(forgotten);
     const invitation = new Invitation(invitation_id, user, group, toHex(secret_hash), uses, tx.elapsed + life_ms);
+    invitation.isForReader = reader === true;
     state.addInvitation(invitation);
     tx.emit({ type: 'invitation_made', invitation_id, group_id, user_id: user.id });
     return { expires_at: tx.now + life_ms };
@@ -125,7 +127,7 @@ function enter(tx: Transaction, invitation: Invitation, user: User): void {
   const request = group.requests.get(user.id);
   if (request !== undefined) tx.state.removeRequest(request);
   tx.state.useInvitation(invitation);
-  tx.state.addMember(new Member(group, user, tx.index));
+  tx.state.addMember(new Member(group, user, tx.index, invitation.isForReader));
   tx.emit({ type: 'member_joined', group_id: group.id, user_id: user.id });
 }
 

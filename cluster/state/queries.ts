@@ -62,9 +62,10 @@ export function listMembers(state: State, actor: Actor, { group_id, after, limit
   const group = membersGroup(state, actor, group_id);
   const members = group.members.page(after, limit);
   return {
-    members: members.map(({ user }) => ({
+    members: members.map(({ user, isReader }) => ({
       user_id: user.id,
       owner: user === group.owner,
+      ...(isReader && { reader: true }),
       online: user.onlineCount > 0,
     })),
     created_at: group.createdAt,

@@ -36,6 +36,7 @@ export const TABLE = {
   ignoreRule: 21,
   folder: 22,
   treeVersion: 23,
+  lockedEntry: 30,
   sharer: 24,
   sharers: 25,
 } as const;
@@ -149,15 +150,19 @@ export class Member implements StateRecord {
   readonly user: User;
   /** Log index of joining: the smallest is the longest-standing member. */
   readonly joined: number;
+  /** Since rules 3: access.ts refuses this member's changes. */
+  isReader: boolean;
 
-  constructor(group: Group, user: User, joined: number) {
+  constructor(group: Group, user: User, joined: number, isReader = false) {
+    this.isReader = isReader;
     this.group = group;
     this.user = user;
     this.joined = joined;
   }
 
   row(): Row {
-    return [TABLE.member, this.group.id, this.user.id, this.joined];
+    const row = [TABLE.member, this.group.id, this.user.id, this.joined];
+    return this.isReader ? [...row, true] : row;
   }
 }
 
@@ -277,6 +282,7 @@ export class Invitation implements StateRecord {
   usesLeft: number;
   /** `State.elapsed` at its end. */
   readonly endsAt: number;
+  isForReader = false;
 
   constructor(id: string, maker: User, group: Group | null, secretHash: string, usesLeft: number, endsAt: number) {
     this.id = id;
@@ -289,7 +295,8 @@ export class Invitation implements StateRecord {
 
   row(): Row {
     const { id, maker, group, secretHash, usesLeft, endsAt } = this;
-    return [TABLE.invitation, id, maker.id, group?.id ?? '', secretHash, usesLeft, endsAt];
+    const row = [TABLE.invitation, id, maker.id, group?.id ?? '', secretHash, usesLeft, endsAt];
+    return this.isForReader ? [...row, true] : row;
   }
 }
 

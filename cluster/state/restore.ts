@@ -158,9 +158,12 @@ const TABLES: Readonly<Record<number, Table>> = {
     ),
     isOpen: true,
   },
-  [TABLE.member]: table(['text', 'text', 'count'], (found, [, group, user, joined]) =>
-    found.state.addMember(new Member(found.group(group), found.user(user), joined)),
-  ),
+  [TABLE.member]: {
+    ...table(['text', 'text', 'count', 'flag'], (found, [, group, user, joined, isReader]) =>
+      found.state.addMember(new Member(found.group(group), found.user(user), joined, isReader)),
+    ),
+    isOpen: true,
+  },
   [TABLE.request]: table(['text', 'text', 'count'], (found, [, group, user, at]) =>
     found.state.addRequest(new Request(found.group(group), found.user(user), at)),
   ),
@@ -244,13 +247,17 @@ const TABLES: Readonly<Record<number, Table>> = {
   [TABLE.device]: table(['text', 'text', 'count'], (found, [, user, fingerprint, usedIndex]) =>
     found.state.addDevice(new Device(found.state.daemonOf(found.user(user), fingerprint), usedIndex)),
   ),
-  [TABLE.invitation]: table(
-    ['text', 'text', 'text', 'text', 'count', 'count'],
-    (found, [, id, maker, group, secretHash, usesLeft, endsAt]) => {
-      const into = group === '' ? null : found.group(group);
-      found.state.addInvitation(new Invitation(id, found.user(maker), into, secretHash, usesLeft, endsAt));
-    },
-  ),
+  [TABLE.invitation]: {
+    ...table(
+      ['text', 'text', 'text', 'text', 'count', 'count', 'flag'],
+      (found, [, id, maker, group, secretHash, usesLeft, endsAt, isForReader = false]) => {
+        const into = group === '' ? null : found.group(group);
+        const invitation = new Invitation(id, found.user(maker), into, secretHash, usesLeft, endsAt);
+        found.state.addInvitation(Object.assign(invitation, { isForReader }));
+      },
+    ),
+    isOpen: true,
+  },
   [TABLE.keeper]: table(['text', 'text', 'text'], (found, [, group, user, fingerprint]) =>
     addKeeper(found.state, new Keeper(found.group(group), found.state.daemonOf(found.user(user), fingerprint))),
   ),
@@ -278,6 +285,14 @@ const TABLES: Readonly<Record<number, Table>> = {
         maker: maker === '' ? null : found.user(maker),
         past,
       };
+      addEntry(found.state, new Entry(found.tree(group), path, revision, fields));
+    },
+  ),
+  [TABLE.lockedEntry]: table(
+    ['text', 'text', 'count', 'count', 'count', 'text', 'text', 'count', 'count', 'flag'],
+    (found, [, group, path, revision, id, origin, past, user, since, endsAt, automatic]) => {
+      const lock = { user: found.user(user), since, endsAt, automatic };
+      const fields = { kind: 'file', id, origin, target: '', maker: null, past, lock } as const;
       addEntry(found.state, new Entry(found.tree(group), path, revision, fields));
     },
   ),

@@ -33,7 +33,7 @@ import {
 import { charge } from './retired.ts';
 import { hashedRows } from './sharer-rows.ts';
 import { type SharerSet, SharerSets } from './sharers.ts';
-import { byFolder, type Folder, type FolderKey, type Tree } from './tree-records.ts';
+import { byFolder, byLockEnd, type Entry, type Folder, type FolderKey, type Tree } from './tree-records.ts';
 import type { Sha256, UserLimits } from './types.ts';
 
 export class State extends Callers {
@@ -57,6 +57,8 @@ export class State extends Callers {
   /** Over all trees. */
   entryCount = 0;
   tombstoneCount = 0;
+  /** The entries that have a lock, by its end. */
+  readonly locked = new Ordered<Entry, Entry>(byLockEnd);
   readonly folders = new Ordered<Folder, FolderKey>(byFolder);
   readonly sessions = new Map<string, Session>();
   /** A daemon has one session at most. */

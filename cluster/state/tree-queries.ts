@@ -40,8 +40,8 @@ export function changes(
     }
     rows.push(changeOf(entry, treeSizeOf));
   }
-  const settings = after === null ? settingsOf(group) : null;
-  const { joined } = requireMember(group, requireSession(state, actor).daemon.user);
+  const { joined, isReader } = requireMember(group, requireSession(state, actor).daemon.user);
+  const settings = after === null ? { ...settingsOf(group), ...(isReader && { reader: true }) } : null;
   return { revision: tree?.revision ?? 0, horizon: tree?.horizon ?? 0, joined, settings, changes: rows, next };
 }
 
@@ -71,6 +71,7 @@ function changeOf(entry: Entry, treeSizeOf: TreeSizeOf): Change {
     executable: file?.executable ?? false,
     target,
     publisher: (kind === 'link' ? maker : file?.publisher)?.id ?? '',
+    ...(entry.lock && { locked_by: entry.lock.user.id }),
   };
 }
 

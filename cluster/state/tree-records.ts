@@ -55,6 +55,8 @@ export class Tree implements StateRecord {
   readonly feed = new Ordered<Entry, FeedKey>(byRevision);
   /** Every version, current or retired, by content. */
   readonly contents = new Ordered<File, ContentKey>(byContent);
+  /** The entries that have a lock. */
+  readonly locked = new Ordered<Entry, string>(byPath);
   rules: IgnoreRule[] = [];
 
   constructor(group: Group) {
@@ -66,7 +68,24 @@ export class Tree implements StateRecord {
   }
 }
 
+/** One member's exclusive right to change a file (locks.ts). */
+export interface Lock {
+  readonly user: User;
+  /** Unix ms. */
+  readonly since: number;
+  /** `State.elapsed` at its end. */
+  readonly endsAt: number;
+  readonly automatic: boolean;
+}
+
+export const byLockEnd: Compare<Entry, Entry> = (entry, key) =>
+  entry.lock!.endsAt - key.lock!.endsAt ||
+  compareText(entry.tree.group.id, key.tree.group.id) ||
+  compareText(entry.path, key.path);
+
 export interface EntryFields {
+  /** Only of a file. */
+  readonly lock?: Lock | null;
   readonly kind: EntryKind;
   /** 0 for a tombstone. */
   readonly id: number;
@@ -93,8 +112,14 @@ export class Entry implements StateRecord, EntryFields, FeedKey {
   readonly target: string;
   readonly maker: User | null;
   readonly past: string;
+  readonly lock: Lock | null;
 
-  constructor(tree: Tree, path: string, revision: number, { kind, id, origin, target, maker, past }: EntryFields) {
+  constructor(
+    tree: Tree,
+    path: string,
+    revision: number,
+    { kind, id, origin, target, maker, past, lock = null }: EntryFields,
+  ) {
     this.tree = tree;
     this.path = path;
     this.revision = revision;
@@ -104,11 +129,16 @@ export class Entry implements StateRecord, EntryFields, FeedKey {
     this.target = target;
     this.maker = maker;
     this.past = past;
+    this.lock = lock;
   }
 
   row(): Row {
     const { tree, path, revision, kind, id, origin, target, maker, past } = this;
     const code = ENTRY_KINDS.indexOf(kind);
+    if (this.lock !== null) {
+      const { user, since, endsAt, automatic } = this.lock;
+      return [TABLE.lockedEntry, tree.group.id, path, revision, id, origin, past, user.id, since, endsAt, automatic];
+    }
     return [TABLE.entry, tree.group.id, path, revision, code, id, origin, target, maker?.id ?? '', past];
   }
 }

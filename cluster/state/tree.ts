@@ -57,6 +57,10 @@ export function addEntry(state: State, entry: Entry): void {
     tree.tombstones.insert(path, entry);
     tree.tombstonesByAge.insert(entry, entry);
   } else tree.entries.insert(path, entry);
+  if (entry.lock !== null) {
+    tree.locked.insert(path, entry);
+    state.locked.insert(entry, entry);
+  }
   count(state, entry, 1);
   state.came(entry);
 }
@@ -69,6 +73,10 @@ function deleteEntry(state: State, entry: Entry): void {
     tree.tombstones.delete(path);
     tree.tombstonesByAge.delete(entry);
   } else tree.entries.delete(path);
+  if (entry.lock !== null) {
+    tree.locked.delete(path);
+    state.locked.delete(entry);
+  }
   count(state, entry, -1);
 }
 
@@ -93,6 +101,12 @@ export function setEntry(state: State, tree: Tree, path: string, before: Entry |
 /** Gives an entry the current revision. */
 export function touchEntry(state: State, entry: Entry, change: Partial<EntryFields> = {}): void {
   setEntry(state, entry.tree, entry.path, entry, { ...entry, ...change });
+}
+
+/** Changes what the change feed does not show, so the entry keeps its revision. */
+export function amendEntry(state: State, entry: Entry, change: Pick<EntryFields, 'lock'>): void {
+  deleteEntry(state, entry);
+  addEntry(state, new Entry(entry.tree, entry.path, entry.revision, { ...entry, ...change }));
 }
 
 /** A new entry at a path that has none, or in place of a link or an implicit directory. Makes its missing parents too. */

@@ -131,6 +131,9 @@ export type StateEvent =
   /** Its files may be changed by everyone from now on, or by those only who look after them. */
   | ({ readonly type: 'edits_allowed'; readonly everyone: boolean } & OfGroup)
   | ({ readonly type: 'group_ended' } & OfGroup)
+  | ({ readonly type: 'role_changed'; readonly role: 'member' | 'reader' } & OfGroup & OfUser)
+  /** `user_id` is the holder. A lock that ends with its file has no event. */
+  | ({ readonly type: 'file_locked' | 'file_unlocked'; readonly path: string } & OfGroup & OfUser)
   /** Another member looks after the file. */
   | ({ readonly type: 'publisher_changed'; readonly previous: string } & OfFile & OfUser)
   /** A new name in the group; the publisher's `share_started` follows. */

@@ -41,7 +41,12 @@ export function folderHandlers({ client, folders, modes }: ControlContext): Pick
         const up_to_date = is_caller ? status.status === 'up_to_date' : applied !== null && applied >= group!.revision;
         return { user_id, name, online, up_to_date, last_seen };
       });
+      const isLocked = group !== null && Object.keys(folder.engine.space.db.progress.locks ?? {}).length > 0;
+      const locks =
+        isLocked &&
+        (await client.listAll('list_locks', { group_id }, { timeoutMs: PROBE_MS_MAX, signal }).catch(() => null));
       const details = {
+        ...(locks && { locks }),
         conflict_files: conflictFiles(folder),
         ignored_paths: ignoredPaths(folder),
         archived: orphansOf(folder),

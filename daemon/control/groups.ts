@@ -21,7 +21,9 @@ export function groupHandlers({ client }: ControlContext): Pick<Handlers<Control
       const members = [];
       let everyone_edits = false;
       for await (const page of client.pages('list_members', { group_id }, wait)) {
-        members.push(...page.members);
+        for (const { reader, ...member } of page.members) {
+          members.push({ ...member, role: member.owner ? 'owner' : reader ? 'reader' : 'member' } as const);
+        }
         everyone_edits = page.everyone_edits ?? false;
       }
       return { members, everyone_edits };

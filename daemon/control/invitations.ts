@@ -26,10 +26,19 @@ type Method = 'invite' | 'open_invitation' | 'join' | 'list_invitations';
 export function invitationHandlers(context: ControlContext): Pick<Handlers<ControlApi>, Method> {
   const { client, session } = context;
   return {
-    invite: async ({ group_id, uses, life_ms, ...rest }) => {
+    invite: async ({ group_id, uses, life_ms, role, ...rest }) => {
+      // An older tracker would drop the unknown field and invite a member, and it refuses this read.
+      if (role === 'reader' && group_id !== null) await client.read('list_devices', { group_id }, waitOf(rest));
       const { id, secret } = drawInvitation();
       const secret_hash = hashSecret({ id, secret });
-      const payload = { invitation_id: id, secret_hash, group_id, uses, life_ms };
+      const payload = {
+        invitation_id: id,
+        secret_hash,
+        group_id,
+        uses,
+        life_ms,
+        ...(role === 'reader' && { reader: true as const }),
+      };
       const { expires_at } = await client.command('invite', payload, waitOf(rest));
       const own = ownCluster(context);
       const isHereOnly = own.trackers.every(({ host }) => isLoopback(host));

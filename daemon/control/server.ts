@@ -1,5 +1,6 @@
 // The control server: serves codec/control-api.ts to `mt` on a private socket (listen.ts), with the handlers in this
 // directory. It never listens on TCP.
+
 import { createServer, type Server, type Socket } from 'node:net';
 import type { Logger } from 'pino';
 import { type ControlApi, controlApi, controlHelloSchema } from '../../codec/control-api.ts';
@@ -20,6 +21,7 @@ import { ignoreHandlers } from './ignore.ts';
 import { invitationHandlers } from './invitations.ts';
 import { keepHandlers } from './keeps.ts';
 import { listenPrivately } from './listen.ts';
+import { lockHandlers } from './locks.ts';
 import { shareHandlers } from './shares.ts';
 import { statusHandlers } from './status.ts';
 import { transferHandlers } from './transfers.ts';
@@ -58,6 +60,7 @@ export class ControlServer {
       ...fileHandlers(context),
       ...treeHandlers(context),
       ...folderHandlers(context),
+      ...lockHandlers(context),
       ...guardHandlers(context),
       ...ignoreHandlers(context),
       ...shareHandlers(context),

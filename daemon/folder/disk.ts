@@ -50,6 +50,8 @@ export interface Disk {
   write(path: string, bytes: Uint8Array): void;
   /** Does as much as the disk supports. */
   setAttributes(path: string, attributes: Attributes): void;
+  /** Sets a file's permission bits. Windows takes only whether it is writable. */
+  setMode(path: string, mode: number): void;
   /** Replaces a file at `to`. */
   rename(from: string, to: string): void;
   /** Gives a file a second name; EEXIST if that is taken. @returns false if this disk cannot. */

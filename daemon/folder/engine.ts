@@ -15,6 +15,7 @@ import { Fetcher, type FetchPorts } from './apply/fetcher.ts';
 import { resolveLost } from './apply/lost-versions.ts';
 import { Preconditions } from './apply/preconditions.ts';
 import { Publisher } from './apply/publisher.ts';
+import { WriteProtection } from './apply/write-protection.ts';
 import { type BatchParts, runBatch } from './batch.ts';
 import { isMissingMount } from './core/ancestors.ts';
 import type { Problem, Row, RowState } from './core/entries.ts';
@@ -86,7 +87,7 @@ export class Engine {
       usesManifest: (hash) => holdings.has(hash),
       onManifestMissing: (hash) => this.#rehash(hash),
     });
-    const executorParts = { space, preconditions, scanner, fetcher, archive };
+    const executorParts = { space, preconditions, scanner, fetcher, archive, protection: new WriteProtection(space) };
     this.parts = {
       ...executorParts,
       trackers,
@@ -112,6 +113,11 @@ export class Engine {
     const { scanner } = this.parts;
     const isBusy = scanner.hasRequests || this.#needsRestart || UNDER_WAY.some((state) => this.space.trees.has(state));
     return !isBusy && this.#committer.isFeedCurrent && this.#wokenAt === this.space.trees.changeCount;
+  }
+
+  /** Whether the remote tree has every change of which the engine was told. */
+  get isFeedCurrent(): boolean {
+    return this.#committer.isFeedCurrent;
   }
 
   /** Whether the trackers know everything about this folder. */
@@ -161,9 +167,13 @@ export class Engine {
       const isCurrent = isOnline && (await this.#withTrackers(() => this.#catchUp()));
       if (!this.space.db.progress.settings) return false;
       this.#updatePolicy();
+      const { fullScanCount } = this;
       await this.#scan();
       const mayStep = isCurrent && !this.#settings.isPaused && this.space.db.progress.firstScan !== 'restored';
       const hasStepped = mayStep && (await this.#withTrackers(() => this.#step()));
+      // The trackers tell a former member nothing more, not even the end of a lock.
+      if (isMtError(this.trackerError, 'NOT_MEMBER', 'NO_SUCH_GROUP')) this.space.db.progress.locks = {};
+      await this.parts.protection.update(this.fullScanCount !== fullScanCount);
       const isUnverified = this.space.hasMarker && (await this.parts.archive.verify());
       return isUnverified || this.parts.scanner.hasRequests || (hasStepped && this.#hasWork());
     });
@@ -293,6 +303,7 @@ export class Engine {
     delete db.progress.isWithdrawn;
     if (!this.#needsRestart) return;
     this.#needsRestart = false;
+    this.parts.protection.reset();
     this.parts.fetcher.stop();
     if (hasMarker) this.parts.fetcher.prepare();
     if (hasMarker) this.parts.archive.sweep();
@@ -331,7 +342,13 @@ export class Engine {
     const key = JSON.stringify([group, this.#settings]);
     if (key === this.#policyKey) return;
     this.#policyKey = key;
-    const policy = policyOf(userId, this.#settings, group, () => this.quota);
+    const policy = policyOf(
+      userId,
+      this.#settings,
+      group,
+      () => this.quota,
+      (id) => db.progress.locks?.[id]?.holder,
+    );
     this.space.policy = policy;
     this.parts.guard.invalidate();
     trees.wake([...WAITING, ...RESTING]);

@@ -48,6 +48,7 @@ export async function readFeed(space: Workspace, trackers: FolderTrackers, group
     }
     db.progress.settings = page.settings ?? db.progress.settings;
     for (const change of page.changes) setRemote(space, space.trees.get(change.path), remoteOf(change));
+    recordLocks(space, page.changes);
     after = page.next;
     if (after === null) {
       db.progress.revision = page.revision;
@@ -55,6 +56,18 @@ export async function readFeed(space: Workspace, trackers: FolderTrackers, group
     }
     if (pageCount % PAGES_PER_CHECKPOINT === 0) await space.checkpoint();
   }
+}
+
+function recordLocks({ db }: Workspace, changes: readonly Change[]): void {
+  const locks = db.progress.locks ?? {};
+  const idAt = new Map(Object.entries(locks).map(([id, { path }]) => [path, Number(id)]));
+  for (const { path, id, locked_by: holder } of changes) {
+    // After a move the lock may have its new path already.
+    const before = idAt.get(path) ?? 0;
+    if (locks[before]?.path === path) delete locks[before];
+    if (holder !== undefined) locks[id] = { path, holder };
+  }
+  db.progress.locks = locks;
 }
 
 function remoteOf(change: Change): Remote | null {
@@ -75,6 +88,7 @@ function setRemote({ trees }: Workspace, row: Row, remote: Remote | null): void 
 
 /** Before the whole tree is loaded again. The base stays trusted. */
 async function forgetRemote(space: Workspace): Promise<void> {
+  space.db.progress.locks = {};
   for (const row of space.trees.below('')) {
     setRemote(space, row, null);
     if (space.clock.isSliceOver()) await space.pause();

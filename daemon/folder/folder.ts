@@ -1,5 +1,6 @@
 // One running folder: connects its engine to the real disk, the trackers and the clock, and decides when a round runs. Its timers only
 // debounce, retry and rescan.
+
 import { randomInt } from 'node:crypto';
 import { hostname } from 'node:os';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
@@ -16,6 +17,7 @@ import { explainFailure } from './failures.ts';
 import { Keeper } from './keeper/keeper.ts';
 import { ThinFiles } from './keeper/thin-files.ts';
 import { Maintenance } from './maintenance.ts';
+import { OfficeLocks } from './office-locks.ts';
 import type { FolderSettings } from './policy.ts';
 import { RealDisk } from './real-disk.ts';
 import { MoveRunner } from './relocate-runner.ts';
@@ -61,6 +63,7 @@ export class Folder {
   readonly #parts: FolderParts;
   readonly #db: FolderDb;
   readonly #move: MoveRunner;
+  readonly #officeLocks: OfficeLocks;
   readonly #closing = new AbortController();
   readonly #turns = fastq.promise((work: () => Promise<unknown>) => work(), 1);
   readonly #listeners = new Set<() => void>();
@@ -92,6 +95,7 @@ export class Folder {
     this.keeper = new Keeper(this, parts);
     this.thinFiles = new ThinFiles(parts.client, groupId, signal);
     this.#move = new MoveRunner(this, parts, (error) => this.#onFailure(error));
+    this.#officeLocks = new OfficeLocks(this, parts);
     this.#tick = setInterval(() => this.#onTick(), TICK_MS).unref();
     void this.#subscribe();
     this.wake();
@@ -217,6 +221,7 @@ export class Folder {
       this.failure = null;
       this.#wakeAt(engine.parts.scanner.debounce.nextDueMs);
       this.keeper.afterRound();
+      this.#officeLocks.check();
     } catch (error) {
       this.#onFailure(error);
       const isAbandoned = !this.#record.isActive && this.failure?.code === 'PATH_NOT_FOUND';
@@ -243,11 +248,13 @@ export class Folder {
   #onEvent(path: string, isDeep: boolean): void {
     this.engine.parts.scanner.notify(path, isDeep);
     this.maintenance.onEvent(path);
+    this.#officeLocks.onEvent(path);
     // A folder that has failed waits for its tick, since each attempt starts with a full scan.
     if (!this.failure) this.#wakeAt(performance.now() + COALESCE_MS);
   }
 
   #onTick(): void {
+    if (!this.isBusy) this.#officeLocks.check();
     if (this.failure || this.engine.trackerError || this.maintenance.isDue()) this.wake();
   }
 

@@ -2,7 +2,7 @@
 import type { Selection } from '../../codec/folder-api.ts';
 import { isRefusedName } from '../../codec/system/names.ts';
 import type { GroupSettings } from '../../codec/tree-rpc.ts';
-import type { Row } from './core/entries.ts';
+import type { Remote, Row } from './core/entries.ts';
 import { isSelected } from './core/selection.ts';
 import type { Mode, Policy } from './core/steps.ts';
 import { IgnoreRules } from './ignore.ts';
@@ -42,15 +42,22 @@ export function policyOf(
   settings: FolderSettings,
   group: GroupSettings,
   quota: () => Quota | null,
+  holderOf: (entryId: number) => string | undefined = () => undefined,
 ): Policy {
+  const isReader = group.reader === true;
+  const lockedBy = ({ id }: Remote): string | null => (holderOf(id) === userId ? null : (holderOf(id) ?? null));
+  const isFree = (remote: Remote): boolean => !isReader && lockedBy(remote) === null;
   const rules = rulesOf(settings, group);
   return {
     mode: settings.mode,
     ignoredBy: (path, isDirectory) => rules.ignoredBy(path, isDirectory),
     want: (row) => (isSelected(row.path, settings.selection) ? (quota()?.want(row) ?? 'fetch') : 'evict'),
-    mayEdit: ({ publisher }) => group.everyone_edits || publisher === userId || group.owner === userId,
+    isReader,
+    lockedBy,
+    mayEdit: (remote) =>
+      isFree(remote) && (group.everyone_edits || remote.publisher === userId || group.owner === userId),
     // The owner removes other members' files with remove_file only, so that tidying a folder does not delete them for everybody.
-    mayRemove: ({ publisher }) => group.everyone_edits || publisher === userId,
+    mayRemove: (remote) => isFree(remote) && (group.everyone_edits || remote.publisher === userId),
     nameProblem: (path) =>
       isRefusedName(lastName(path)) ? 'Windows does not allow its name. Rename it on another computer' : null,
   };

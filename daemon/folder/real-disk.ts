@@ -228,6 +228,10 @@ export class RealDisk implements Disk {
     });
   }
 
+  setMode(path: string, mode: number): void {
+    this.#withFile(path, O_RDONLY, (fd) => fs.fchmodSync(fd, mode));
+  }
+
   rename(from: string, to: string): void {
     const [source, target] = this.#both(from, to);
     try {

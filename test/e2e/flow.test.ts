@@ -34,7 +34,12 @@ test(
     );
     assert.equal(
       members.sort((a, b) => (a.user_id < b.user_id ? -1 : 1)),
-      ['alice', 'bob', 'carol'].map((user_id) => ({ user_id, owner: user_id === 'alice', online: true })),
+      ['alice', 'bob', 'carol'].map((user_id) => ({
+        user_id,
+        owner: user_id === 'alice',
+        online: true,
+        role: user_id === 'alice' ? 'owner' : 'member',
+      })),
     );
 
     const { path, sha1 } = alice.file('data.bin', 20 * MiB + 12_345);

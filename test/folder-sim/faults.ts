@@ -88,6 +88,10 @@ export const FAULTS = {
     return true;
   },
   restrictEdits: (sim) => !sim.scenario.isAlone && sim.trackers.allowEdits(sim.prng.chance(0.3)),
+  makeReader: (sim, { name }) =>
+    !sim.scenario.isAlone && sim.trackers.setRole(name, sim.prng.pick(['reader', 'member'] as const)),
+  lock: (sim, { name }) => !sim.scenario.isAlone && sim.trackers.lockSome(name),
+  endLocks: (sim) => sim.trackers.endLocks(),
   backUpTrackers: (sim) => sim.trackers.takeBackup(),
   recoverTrackers: (sim) => {
     if (sim.scenario.isAlone || sim.scenario.hasKeeper || !sim.trackers.recover()) return false;

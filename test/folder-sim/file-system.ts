@@ -12,6 +12,7 @@ export interface Node {
   ctimeMs: number;
   readonly birthMs: number;
   executable: boolean;
+  isReadOnly?: boolean;
   readonly children: Map<string, Node>;
 }
 
@@ -110,7 +111,7 @@ export class FileSystem {
   }
 
   /** A write, a chmod or a utimes. */
-  modify(node: Node, change: Partial<Pick<Node, 'text' | 'mtimeMs' | 'executable'>>): void {
+  modify(node: Node, change: Partial<Pick<Node, 'text' | 'mtimeMs' | 'executable' | 'isReadOnly'>>): void {
     Object.assign(node, change, { ctimeMs: this.#nowMs() });
     for (const directory of [this.root, ...this.entries().map(([, other]) => other)]) {
       for (const [name, child] of directory.children) if (child === node) this.onEvent(directory, name);

@@ -52,6 +52,8 @@ export function checkAtRest(sim: Sim, expected: readonly string[] | null): boole
   for (const computer of sim.computers) {
     const problems = requireNothingSilent(sim, computer);
     isClean &&= problems === 0;
+    const readOnly = visibleEntries(computer).find(([, { isReadOnly }]) => isReadOnly);
+    if (readOnly) throw new Violation(`${computer.name}'s ${readOnly[0]} stays read-only without a lock`);
     if (problems > 0) continue;
     requireSame(`${computer.name} and the group`, pictureOf(computer, new Set(tree.map(({ path }) => path))), group);
     for (const { path, hash } of tree) {

@@ -106,6 +106,8 @@ class Run {
       computer.command((engine) => engine.configure(computer.settings));
     }
     sim.trackers.allowEdits(true);
+    sim.trackers.endLocks();
+    for (const { name } of sim.computers) sim.trackers.setRole(name, 'member');
     await sim.settle();
     const isClean = checkAtRest(sim, sim.scenario.isAlone ? this.#expected : null);
     for (const computer of sim.computers) sim.passive.add(computer);

@@ -32,7 +32,15 @@ export class SimDisk implements Disk {
     const { kind, executable } = node;
     const times = { mtime: ns(node.mtimeMs), ctime: ns(node.ctimeMs), birth: ns(node.birthMs) };
     const linkCount = path.startsWith('.mt-kept/') && kind === 'file' ? this.#fs.linkCount(node) : 1;
-    return { kind, inode: String(node.inode), size: node.text.length, ...times, mode: 0o644, executable, linkCount };
+    return {
+      kind,
+      inode: String(node.inode),
+      size: node.text.length,
+      ...times,
+      mode: node.isReadOnly ? 0o444 : 0o644,
+      executable,
+      linkCount,
+    };
   }
 
   list(path: string) {
@@ -74,9 +82,18 @@ export class SimDisk implements Disk {
     this.#fs.add(path, this.#fs.newNode('file', Buffer.from(bytes).toString('latin1')));
   }
 
-  setAttributes(path: string, { mtimeMs, executable }: Attributes) {
+  setAttributes(path: string, { mtimeMs, executable, mode }: Attributes) {
     this.#process.step(`attributes ${path}`);
-    this.#fs.modify(this.#require(path, 'file'), { executable, ...(mtimeMs !== null && { mtimeMs }) });
+    this.#fs.modify(this.#require(path, 'file'), {
+      executable,
+      ...(mode !== undefined && { isReadOnly: (mode & 0o222) === 0 }),
+      ...(mtimeMs !== null && { mtimeMs }),
+    });
+  }
+
+  setMode(path: string, mode: number) {
+    this.#process.step(`chmod ${mode.toString(8)} ${path}`);
+    this.#fs.modify(this.#require(path, 'file'), { isReadOnly: (mode & 0o222) === 0 });
   }
 
   rename(from: string, to: string) {

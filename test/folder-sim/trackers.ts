@@ -49,6 +49,34 @@ export class Trackers {
     this.#notify();
   }
 
+  setRole(user_id: string, role: 'reader' | 'member'): string {
+    ok(this.world.run(this.#owner, 'change_role', { ...G, user_id, role }));
+    this.#notify();
+    return role;
+  }
+
+  lockSome(user: string): string {
+    const files = this.tree().filter(({ kind }) => kind === 'file' && this.#sim.prng.chance(0.5));
+    const locked = files.filter(
+      ({ path }) => this.world.run(user, 'lock', { ...G, path, life_ms: 1, automatic: false }).reply.ok,
+    );
+    this.#notify();
+    return locked.map(({ path }) => path).join(' ');
+  }
+
+  endLocks(): void {
+    for (const { path, locked_by } of this.tree()) {
+      if (locked_by) ok(this.world.run(this.#owner, 'unlock', { ...G, path, force: true, automatic: false }));
+    }
+    this.#notify();
+  }
+
+  /** The entries that this user must not change. */
+  #protectedFrom(user: string): string {
+    const isReader = this.world.state.groups.get('g')!.members.get(user)?.isReader;
+    return JSON.stringify(this.tree().filter(({ locked_by = user }) => isReader || locked_by !== user));
+  }
+
   takeBackup(): void {
     this.#backup = { chunks: snapshotOf(this.world.state), index: this.world.index };
   }
@@ -111,7 +139,10 @@ export class Trackers {
     const payload = payloadOfCommit(commit);
     this.#sim.activity++;
     this.world.at = this.#sim.nowMs;
+    const before = this.#protectedFrom(computer.name);
     const { reply } = this.world.run(computer.name, 'commit', payload);
+    if (this.#protectedFrom(computer.name) !== before)
+      this.#sim.fail(`${computer.name} changed a file as a reader or without its lock`);
     if (!reply.ok) throw new MtError(reply.error.code as MtError['code'], reply.error.message);
     const result = reply.result as CommitResult;
     const steps = commit.steps.map((step) => `${step.op} ${step.path}${step.op === 'move' ? ` ${step.to}` : ''}`);

@@ -61,6 +61,9 @@ const PAYLOADS: Payloads = {
   remove_group: G,
   remove_user: { user_id: 'alice' },
   allow_edits: { ...G, everyone: true },
+  change_role: { ...G, user_id: 'bob', role: 'reader' },
+  lock: { ...G, path: 'a/Größe', life_ms: 1000, automatic: false },
+  unlock: { ...G, path: 'a/Größe', force: true, automatic: false },
   change_ignore_rules: { ...G, add: ['*.o', '!keep.o'], remove: ['build/'] },
   commit: {
     ...G,

@@ -1,5 +1,6 @@
 // Answers the reads of a logged-in daemon. They see everything that was acknowledged before, on any tracker. cluster/state/queries.ts
 // decides about the answers and about who may see them; this file signs the tickets.
+
 import { type Columns, PACKED_SINCE, pack, toColumns, toRows } from '../../../codec/columns.ts';
 import { groupContent } from '../../../codec/file-reads.ts';
 import { rowsThatFit } from '../../../codec/ids.ts';
@@ -8,6 +9,7 @@ import type { CallContext } from '../../../codec/rpc.ts';
 import { CLOCK_SKEW_MS, signTicket } from '../../../codec/ticket.ts';
 import { countCopies, listContents, listOnlyHere, overview } from '../../state/copy-queries.ts';
 import { findFile, locateFile } from '../../state/locating.ts';
+import { listLocks } from '../../state/locks.ts';
 import { requireSessionInfo, sessionInfo } from '../../state/lookups.ts';
 import {
   listFiles,
@@ -165,6 +167,7 @@ type ReadMethod =
   | 'count_copies'
   | 'list_own_requests'
   | 'list_invitations'
+  | 'list_locks'
   | 'locate_file'
   | 'get_manifest'
   | 'heartbeat'
@@ -173,6 +176,7 @@ type ReadMethod =
 export const readHandlers: HandlerTable<ReadMethod> = {
   list_groups: reading(listGroups),
   list_members: reading(listMembers),
+  list_locks: reading(listLocks),
   list_requests: reading(listRequests),
   list_own_requests: reading(listOwnRequests),
   list_invitations: reading(listInvitations),

@@ -1,5 +1,6 @@
 // Applies the reconciler's steps to the disk. Nothing else changes a folder's files. Each step checks its precondition first, overwrites no
 // name that it has not archived, and records the result in the trees.
+
 import { MtError } from '../../../codec/errors.ts';
 import { parentOf } from '../../../codec/group-path.ts';
 import { hasContent, isIdentical, type Local, NO_LOCAL, type Row } from '../core/entries.ts';
@@ -14,6 +15,7 @@ import { type Archive, freeConflictName } from './archive.ts';
 import type { Fetcher, Staged } from './fetcher.ts';
 import type { Preconditions } from './preconditions.ts';
 import { moveLocal } from './rebase.ts';
+import type { WriteProtection } from './write-protection.ts';
 
 export interface ExecutorParts {
   readonly space: Workspace;
@@ -21,6 +23,7 @@ export interface ExecutorParts {
   readonly scanner: Scanner;
   readonly fetcher: Fetcher;
   readonly archive: Archive;
+  readonly protection: WriteProtection;
 }
 
 export class Executor {
@@ -34,24 +37,34 @@ export class Executor {
 
   /** @returns false if the step waits for its content. @throws StaleScan, MtError, NodeJS.ErrnoException */
   apply(row: Row, step: LocalStep): boolean {
-    if (step.op === 'pull') return this.#pull(this.#space.trees.get(step.path), step.displace);
-    if (step.op === 'attributes') this.#setAttributes(row, step.executable);
-    else if (step.op === 'rename') this.#rename(this.#space.trees.get(step.from), row);
+    if (step.op === 'pull') {
+      const target = this.#space.trees.get(step.path);
+      const staged = hasContent(target.remote) ? this.#parts.fetcher.take(target) : null;
+      if (hasContent(target.remote) && !staged) return false;
+      this.#writable(target, (fresh) => this.#pull(fresh, staged, step.displace));
+    } else if (step.op === 'attributes') this.#writable(row, (fresh) => this.#setAttributes(fresh, step.executable));
+    else if (step.op === 'rename')
+      this.#writable(this.#space.trees.get(step.from), (fresh) => this.#rename(fresh, row));
     else this.delete(row);
     return true;
   }
 
   delete(row: Row, fate?: ArchiveFate): void {
-    this.#requireReplaceable(row);
-    this.#remove(row, fate);
+    this.#writable(row, (fresh) => {
+      this.#requireReplaceable(fresh);
+      this.#remove(fresh, fate);
+    });
   }
 
-  #pull(row: Row, displace: Displace): boolean {
+  /** Lifting a lock's write protection gives the row a new stamp. */
+  #writable({ path }: Row, step: (row: Row) => void): void {
+    this.#parts.protection.lifted(path, () => step(this.#space.trees.get(path)));
+  }
+
+  #pull(row: Row, staged: Staged | null, displace: Displace): void {
     const { trees, disk, contents } = this.#space;
     const { fetcher, scanner } = this.#parts;
     const { path } = row;
-    const staged = hasContent(row.remote) ? fetcher.take(row) : null;
-    if (hasContent(row.remote) && !staged) return false;
     const remote = staged?.remote ?? row.remote!;
     const before = this.#requireReplaceable(row);
     const isUpdate = row.local?.kind === 'file' && remote.kind === 'file';
@@ -77,7 +90,6 @@ export class Executor {
     this.#onEntryChanged(path);
     if (local.kind === 'bundle') scanner.request(path);
     if (local.kind === 'directory') this.#watchNew(path);
-    return true;
   }
 
   /** A failed attempt changes the file's ctime. Unless that is recorded, the next scan takes it for an edit and hides the failure. */

@@ -135,7 +135,7 @@ export class Publisher {
     const path = refused.paths[0]!;
     if (refused.step.op === 'move' && reason !== 'stale') {
       trees.update(path, { marks: { ...trees.get(path).marks, unmovable: true } });
-    } else if (reason === 'stale') {
+    } else if (reason === 'stale' || reason === 'locked') {
       // The feed that follows brings the change that made it stale, and wakes the row.
       trees.update(path, { state: 'waiting' });
     } else {

@@ -3,6 +3,10 @@
 export const MESSAGES = {
   forbidden: (publisher: string): string =>
     `Your copy differs from the group's version, and you may not change this file. Ask ${publisher} to change it, or the owner to allow edits (mt allow_edits). Delete your copy to get the group's version back`,
+  reader:
+    'You are a reader of this group, so your change stays on this computer. Move it out of the folder, or ask the owner to make you a member (mt change_role)',
+  locked: (holder: string): string =>
+    `${holder} has locked it, so your change stays on this computer. If ${holder} publishes a new version, yours becomes a conflict copy`,
   unshared: 'This conflict copy stays on this computer. Rename it to share it, or delete it',
   corrupt: 'Its content changed without a new modification time, so it may be corrupt. Save it again to publish it',
   notMounted:

@@ -20,7 +20,7 @@ export function localMove(row: Row, local: Local, view: TreeView, policy: Policy
   const { remote } = source;
   // The base of a new entry has no id until the change feed has been reconciled with it.
   const isKnown = base.remote.id === 0 ? remote?.began === base.remote.began : remote?.id === base.remote.id;
-  if (policy.mode === 'receive' || row.marks.unmovable || !remote || !isKnown) return null;
+  if (policy.mode === 'receive' || policy.isReader || row.marks.unmovable || !remote || !isKnown) return null;
   const isAllowed = remote.kind === base.remote.kind && (remote.kind === 'directory' || policy.mayEdit(remote));
   const isSynced =
     policy.ignoredBy(source.path, remote.kind === 'directory') === null && policy.want(source) !== 'evict';

@@ -134,7 +134,7 @@ function mergeAttributes({ row, policy }: Situation, local: Local, remote: Remot
     if (remote.mtimeMs !== mtimeMsOf(local) || executable !== local.executable) return { op: 'attributes', executable };
   }
   if (!base || policy.mode === 'receive') return null;
-  if (!policy.mayEdit(remote)) return isModeChanged ? problem('FORBIDDEN', MESSAGES.forbidden(remote.publisher)) : null;
+  if (!policy.mayEdit(remote)) return isModeChanged ? refusal(policy, remote) : null;
   if (!isModeChanged && mtimeMsOf(local) === mtimeMsOf(base.local)) return null;
   const executable = executableOf(row, local);
   const isNews = remote.mtimeMs !== mtimeMsOf(local) || remote.executable !== executable;
@@ -155,7 +155,7 @@ function missingHere(situation: Situation, remote: Remote, isRemoteChanged: bool
     return { op: 'rest', state: policy.mode === 'receive' ? 'deferred' : 'unselected', forget: true };
   // An edit survives a deletion, and so does a version that was restored since the base.
   const isDeleted = row.base !== null && !isRemoteChanged && row.base.remote.began === remote.began;
-  if (isDeleted && policy.mode === 'two-way') {
+  if (isDeleted && policy.mode === 'two-way' && !policy.isReader) {
     if (awaitsDestination(row, view)) return rest('waiting');
     if (remote.kind === 'directory') return removeDirectory(situation, 'archive');
     if (policy.mayRemove(remote)) return { op: 'remove' };
@@ -174,17 +174,30 @@ function changedThere(situation: Situation, local: Local): Step {
 function changedHere(situation: Situation, local: Local): Step {
   const { row, policy } = situation;
   const { remote } = row;
+  if (policy.isReader) {
+    const isInTheWay = remote?.kind === 'directory' && policy.mode === 'two-way';
+    return isInTheWay ? pull(situation, 'unshared') : problem('FORBIDDEN', MESSAGES.reader);
+  }
   if (row.marks.unshared) return problem('FORBIDDEN', MESSAGES.unshared);
   if (remote?.kind === 'directory') {
     if (policy.mode === 'send') return problem('FILE_EXISTS', MESSAGES.directoryInGroup);
     const isConfirmed = row.base?.remote.began === remote.began;
     return isConfirmed ? removeDirectory(situation, 'conflict') : pull(situation, 'conflict');
   }
-  if (remote && !policy.mayEdit(remote)) return problem('FORBIDDEN', MESSAGES.forbidden(remote.publisher));
+  if (remote && !policy.mayEdit(remote)) return refusal(policy, remote);
   if (!mayPublishBelow(situation)) return rest('waiting');
   if (local.kind === 'directory') return { op: 'mkdir' };
   if (remote?.kind === 'bundle' && local.kind !== 'bundle') return { op: 'remove' };
   return local.kind === 'link' ? { op: 'link' } : { op: 'put', executable: executableOf(row, local) };
+}
+
+/** Why this user may not change the entry. */
+function refusal(policy: Policy, remote: Remote): Step {
+  if (policy.isReader) return problem('FORBIDDEN', MESSAGES.reader);
+  const holder = policy.lockedBy?.(remote);
+  return holder
+    ? problem('LOCKED', MESSAGES.locked(holder))
+    : problem('FORBIDDEN', MESSAGES.forbidden(remote.publisher));
 }
 
 function changedOnBoth(situation: Situation, local: Local, remote: Remote): Step {
@@ -265,8 +278,8 @@ function pull({ row, ancestors, view, policy }: Situation, displace: Displace): 
   const remote = row.remote!;
   if (remote.kind === 'link' && !isInsideLink(row.path, remote.content))
     return problem('FORBIDDEN', MESSAGES.outsideLink);
-  const refusal = policy.nameProblem(row.path);
-  if (refusal) return problem('INVALID_NAME', refusal);
+  const nameProblem = policy.nameProblem(row.path);
+  if (nameProblem) return problem('INVALID_NAME', nameProblem);
   if (ancestors.some((ancestor) => ancestor.remote?.kind !== 'directory'))
     return { op: 'problem', problem: { code: 'FILE_EXISTS', message: MESSAGES.collision, retry: 'tracker' } };
   const parent = ancestors.find(({ local }) => local?.kind !== 'directory');

@@ -9,6 +9,9 @@ export interface Policy {
   ignoredBy(path: string, isDirectory: boolean): string | null;
   /** `hold`: keep what is here and fetch nothing. `evict`: it is to leave this disk. */
   want(row: Row): 'fetch' | 'hold' | 'evict';
+  readonly isReader?: boolean;
+  /** The other member who holds the file's lock. */
+  lockedBy?(remote: Remote): string | null;
   mayEdit(remote: Remote): boolean;
   mayRemove(remote: Remote): boolean;
   /** Why this system cannot have a file of that name. */

@@ -95,6 +95,29 @@ export interface ScrubCursor {
   after: string | null;
 }
 
+/** A file whose write bits were cleared because of a lock. */
+export interface ProtectedFile {
+  /** null: it has left its path, and is sought by its inode. */
+  readonly path: string | null;
+  readonly inode: string;
+  /** The write bits that it had. */
+  readonly bits: number;
+}
+
+/** A file of the group beside which an office program has a lock file. */
+export interface OfficeDocument {
+  readonly path: string;
+  readonly lockFile: string;
+  /** Tells this lock file from a later one. */
+  readonly stamp: string;
+  /** Unix ms at which the lock was last taken or renewed; 0: it is not held. */
+  readonly lockedAtMs: number;
+  /** A process was seen with the file open. */
+  readonly wasOpen?: boolean;
+  /** The program has crashed, or a person has ended the lock: this lock file counts no longer. */
+  readonly isAbandoned?: boolean;
+}
+
 export interface Progress {
   /** Rises with every transaction that changes the base, in the marker first. 0: no marker was written yet. */
   generation: number;
@@ -122,6 +145,10 @@ export interface Progress {
   /** Unix ms: since when the guard has stopped publishing. */
   heldAtMs?: number;
   scrub?: ScrubCursor;
+  /** The group's locks, by entry id. */
+  locks?: Record<number, { readonly path: string; readonly holder: string }>;
+  protected?: ProtectedFile[];
+  documents?: OfficeDocument[];
 }
 
 export class FolderDb {

@@ -1,0 +1,20 @@
+import { requireId } from '../../codec/ids.ts';
+import { groupArg } from '../arguments.ts';
+import { BaseCommand } from '../base-command.ts';
+import { READ_ERRORS } from '../error-sets.ts';
+import { lockTable } from '../render/locks.ts';
+
+export default class ListLocks extends BaseCommand {
+  static override description = 'Lists the locked files of a group, and who holds each lock.';
+  static override examples = ['mt list_locks lab'];
+  static override args = { group_id: groupArg };
+  static override errors = [...READ_ERRORS, 'INVALID_NAME', 'NO_SUCH_GROUP', 'NOT_MEMBER'] as const;
+  static override subject = 'FOLDERS' as const;
+
+  override async run(): Promise<void> {
+    const { args } = await this.parseLine(ListLocks);
+    const { locks } = await this.ask('list_locks', { group_id: requireId('group', args.group_id) });
+    if (locks.length === 0) this.note('No file is locked.');
+    this.answer({ locks }, () => lockTable(locks));
+  }
+}

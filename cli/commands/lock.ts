@@ -1,0 +1,62 @@
+import * as Flags from '@oclif/core/flags';
+import { MtError } from '../../codec/errors.ts';
+import { printable, requireId } from '../../codec/ids.ts';
+import { HOUR_MS, LOCK_HOURS_DEFAULT, LOCK_HOURS_MAX } from '../../codec/lock-api.ts';
+import { fileOrDirectoryArg, groupArg, isDiskPath } from '../arguments.ts';
+import { BaseCommand } from '../base-command.ts';
+import { CHANGE_ERRORS } from '../error-sets.ts';
+import { groupPathOf } from '../group-paths.ts';
+import { harmless } from '../render/harmless.ts';
+import { formatTime } from '../render/units.ts';
+import { hasFlag } from '../run.ts';
+
+export default class Lock extends BaseCommand {
+  static override description = `Locks a file, so that only you can change it.
+
+It returns once you hold the lock and the newest version is in this computer's folder. Everybody else's copy becomes read-only. Run it again to renew the lock, and mt unlock to end it.`;
+  static override examples = ['mt lock lab budget.ods', 'mt lock lab drawings/floor.dwg --hours 48'];
+  static override args = { group_id: groupArg, path: fileOrDirectoryArg };
+  static override flags = {
+    hours: Flags.string({
+      description: 'How long it lasts; fractions too',
+      default: String(LOCK_HOURS_DEFAULT),
+      helpValue: 'N',
+    }),
+  };
+  static override errors = [
+    ...CHANGE_ERRORS,
+    'TIMEOUT',
+    'INVALID_NAME',
+    'INVALID_ARGUMENT',
+    'NO_SUCH_GROUP',
+    'NO_SUCH_FILE',
+    'NOT_MEMBER',
+    'FORBIDDEN',
+    'LOCKED',
+    'NEEDS_ATTENTION',
+  ] as const;
+  static override subject = 'FOLDERS' as const;
+
+  override async run(): Promise<void> {
+    const { args, flags } = await this.parseLine(Lock);
+    const life_ms = lifeOf(flags.hours);
+    const group_id = requireId('group', args.group_id);
+    const typed = (isDiskPath(args.path) && (await this.pathInGroup(group_id, args.path))) || args.path;
+    const path = groupPathOf(typed, [], (local) => this.absolutePath(local));
+    const unbounded = !hasFlag(this.argv, '--timeout');
+    const timeout_ms = unbounded ? undefined : this.timeoutMs;
+    const { is_here, ...lock } = await this.ask('lock', { group_id, path, life_ms, timeout_ms }, { unbounded });
+    this.done(lock, `You have locked ${harmless(path)} until ${formatTime(lock.expires_at)}.`);
+    if (!is_here)
+      this.warning('no folder on this computer syncs the file. Download its newest version before you edit it.');
+  }
+}
+
+function lifeOf(hours: string): number {
+  const lifeMs = /^\d*\.?\d+$/.test(hours) ? Math.round(Number(hours) * HOUR_MS) : 0;
+  if (lifeMs >= 1 && lifeMs <= LOCK_HOURS_MAX * HOUR_MS) return lifeMs;
+  throw new MtError(
+    'INVALID_ARGUMENT',
+    `--hours takes a number above 0 and up to ${LOCK_HOURS_MAX}, not "${printable(hours)}"`,
+  );
+}

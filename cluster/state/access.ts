@@ -1,0 +1,74 @@
+// The role and lock check that every command passes before its rule runs. A command that names a group counts as a change of that group
+// unless PASSIVE lists it, so a new command is refused to readers by default.
+import { MtError } from '../../codec/errors.ts';
+import { pathOfFileName } from '../../codec/group-path.ts';
+import { toHex } from './bytes.ts';
+import { findSession } from './guards.ts';
+import type { File, Group, User } from './records.ts';
+import type { Transaction } from './transaction.ts';
+import type { Entry } from './tree-records.ts';
+import type { Command, CommandType, Payloads } from './types.ts';
+
+type Passive = { readonly [T in CommandType]?: (payload: Payloads[T], group: Group) => boolean };
+
+const always = (): boolean => true;
+const isListedContent = ({ file_name, manifest_hash }: Payloads['share_file'], group: Group): boolean =>
+  group.files.get(file_name)?.content.manifestHash === toHex(manifest_hash);
+
+/** Commands that concern only the caller's own membership and copies. */
+const PASSIVE: Passive = {
+  create_group: always,
+  join_group: always,
+  leave_group: always,
+  begin_download: always,
+  record_share: always,
+  stop_share: always,
+  drop_copy: always,
+  give_up_copy: always,
+  keep_group: always,
+  unkeep_group: always,
+  share_file: isListedContent,
+  replace_file: isListedContent,
+  commit: ({ steps }) => steps.length === 0,
+};
+
+/**
+ * A commit names many paths, so commit-plan.ts checks their locks. Callers who are no members are left to the command's own rule.
+ * @throws MtError FORBIDDEN to a reader, LOCKED if another member has locked the file that the command names.
+ */
+export function requireAccess(tx: Transaction, { type, payload }: Command): void {
+  const group = 'group_id' in payload && payload.group_id !== null && tx.state.groups.get(payload.group_id);
+  const user = group && findSession(tx.state, tx.actor)?.daemon.user;
+  const member = group && user && group.members.get(user.id);
+  if (!member || PASSIVE[type]?.(payload as never, group)) return;
+  tx.session();
+  if (member.isReader) {
+    throw new MtError(
+      'FORBIDDEN',
+      `You are a reader of ${group.id}, and cannot change it`,
+      `Its owner, ${group.owner.id}, can allow that: mt change_role ${group.id} ${user.id} member`,
+    );
+  }
+  if ('file_name' in payload) requireUnlocked(group.tree?.entries.get(pathOfFileName(payload.file_name)), user);
+}
+
+export function isLockedAgainst(entry: Pick<Entry, 'lock'> | undefined, user: User): boolean {
+  return entry !== undefined && entry.lock !== null && entry.lock.user !== user;
+}
+
+/** @throws MtError LOCKED */
+export function requireUnlocked(entry: Entry | undefined, user: User): void {
+  if (!isLockedAgainst(entry, user)) return;
+  const { path, lock, tree } = entry!;
+  throw new MtError(
+    'LOCKED',
+    `"${path}" is locked by ${lock!.user.id}`,
+    `Ask ${lock!.user.id} to unlock it. See when the lock expires: mt list_locks ${tree.group.id}`,
+  );
+}
+
+/** Whether the file stays as it is when this user gives up its last copy: neither a reader nor a non-holder changes it that way. */
+export function isProtectedFrom({ group, name }: File, user: User): boolean {
+  const isReader = group.members.get(user.id)?.isReader === true;
+  return isReader || isLockedAgainst(group.tree?.entries.get(pathOfFileName(name)), user);
+}
