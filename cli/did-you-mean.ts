@@ -2,7 +2,7 @@
 
 /** Longer words are compared by their beginning. */
 const LETTERS_MAX = 64;
-/** So many letters say enough to mean the only word that begins with them. */
+/** A prefix of at least this length selects the only word that begins with it. */
 const BEGINNING_MIN = 3;
 
 /** Edits (insert, delete, replace, swap of neighbours) that turn `a` into `b`: optimal string alignment distance. */

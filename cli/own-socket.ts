@@ -1,5 +1,5 @@
-// Connects to the daemon's socket after making sure that it belongs to this user, because passwords are sent to it. The directory of the
-// socket is held open meanwhile, so that nobody can swap it between the check and the connection.
+// Connects to the daemon's socket after making sure that it belongs to this user, because passwords are sent to it. The
+// directory of the socket is held open meanwhile, so that nobody can swap it between the check and the connection.
 import { closeSync, constants, existsSync, fstatSync, lstatSync, openSync, type Stats } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { basename, dirname } from 'node:path';

@@ -10,7 +10,7 @@ import { VERSION } from './usage.ts';
 type Numbers = ReturnType<typeof copyNumbers>;
 
 const ROLES: readonly EngineStatus['role'][] = ['leader', 'follower', 'candidate', 'learner', 'removed'];
-/** Seconds, from a fast SSD to a disk in trouble. */
+/** In seconds, from a fast SSD to a failing disk. */
 const COMMIT_BUCKETS = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 5];
 
 /** Answers before the cluster has formed, too. @throws MtError ADDRESS_IN_USE */

@@ -1,5 +1,5 @@
-// Keeps one tracker running, even if its data is damaged. The damaged data is put aside and never used again. The tracker then starts
-// with an empty directory and gets everything from the others.
+// Keeps one tracker running, even if its data is damaged. The damaged data is quarantined and never used again. The
+// tracker then starts with an empty directory and refills from the others.
 import { existsSync, mkdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { MtError } from '../codec/errors.ts';

@@ -27,9 +27,9 @@ export const HOST_LENGTH_MAX = 253;
 /** Of a path on a user's disk: Linux takes no longer one. */
 export const PATH_LENGTH_MAX = 4_096;
 
-/** People whom one invitation may bring in: a lecture hall. */
+/** The most uses of one invitation: enough for a lecture hall. */
 export const INVITATION_USES_MAX = 10_000;
-/** A year: what is older was forgotten by its maker. */
+/** A year. The author of an older invitation has probably forgotten it. */
 export const INVITATION_LIFE_MS_MAX = 366 * 24 * 60 * 60_000;
 
 /** Type names in a frame are short ASCII words. */
@@ -41,7 +41,7 @@ export const PIECE_SIZE_MIN = 64 * KiB;
 export const PIECE_SIZE_MAX = 64 * 1024 * MiB;
 /** One SHA-1 and one SHA-256 a piece, and a little around them. */
 export const MANIFEST_BYTES_MAX = PIECE_COUNT_MAX * (20 + 32) + KiB;
-/** Files and directories of one shared directory: a downloader makes them all, and looks at them all to see whether they are unchanged. */
+/** The entries of one shared directory. A downloader creates them all, and stats them all to detect changes. */
 export const TREE_ENTRIES_MAX = 50_000;
 /** The document that names them, at 160 bytes an entry: a downloader reads it whole. */
 export const TREE_BYTES_MAX = 8 * MiB;
@@ -55,7 +55,10 @@ export const TREE_DEPTH_MAX = 64;
 export const FLAT_NAME_BYTES_MAX = TREE_PATH_BYTES_MAX + 2 * (TREE_DEPTH_MAX - 1);
 /** Content travels in blocks of at most this; 256 KiB measured best (1 MiB blocks stall, 16 KiB ones cost calls). */
 export const BLOCK_SIZE = 256 * KiB;
-/** A file up to this may be fetched over a link that is about another one: for larger ones a connection of their own costs little. */
+/**
+ * The largest file that may be fetched over a shared link. For larger ones, a dedicated connection costs comparatively
+ * little.
+ */
 export const SMALL_FILE_BYTES_MAX = 1 * MiB;
 
 /** A request or reply: large enough for a manifest and its envelope. */
@@ -73,32 +76,37 @@ export const CBOR_DEPTH_MAX = 12;
 /** Items of one CBOR document: bounds the objects that a small hostile frame can make us build. */
 export const CBOR_ITEMS_MAX = 200_000;
 
-/** Requests that one connection may have unanswered; beyond it the reader pauses, so the sender feels it. */
+/** The unanswered requests of one connection. Beyond it the reader pauses, which applies backpressure. */
 export const RPC_IN_FLIGHT_MAX = 1_024;
-/** Of them, those that are worked on at once where connections take turns: the others wait, for each ends in a burst of work. */
+/**
+ * How many of them run at once under fair scheduling (fair-calls.ts). The others wait, since each ends in a burst of
+ * work.
+ */
 export const RPC_AT_WORK_MAX = 32;
-/** The same over all connections that take turns: what one burst of answers costs everybody, some 20 ms. */
+/** The same over all connections. It bounds one burst of answers to about 20 ms. */
 export const CALLS_AT_WORK_ALL_MAX = 256;
-/** A call counts there for so long: one that waits for a password's hash, a quorum or news costs nobody anything. */
+/**
+ * How long a call counts against that limit. One that waits for a password hash, a quorum or an event costs nothing.
+ */
 export const CALL_COUNTS_MS = 100;
 /** From this size on a request counts as a large one … */
 export const LARGE_CALL_BYTES_MIN = 4 * KiB;
-/** … of which so many bytes are under way at once where connections take turns: some 20 ms of hashing, disk and network for all. */
+/** … and this many bytes of large requests may run at once: about 20 ms of hashing, disk and network. */
 export const LARGE_CALLS_AT_WORK_BYTES_MAX = 768 * KiB;
-/** Requests that wait for their turn hold so many bytes; beyond it the reader pauses. Of one connection, and of all together. */
+/** The bytes of queued requests at which the reader pauses, for one connection and for all together. */
 export const RPC_WAITING_BYTES_MAX = 1 * MiB;
 export const RPC_WAITING_BYTES_ALL_MAX = 64 * MiB;
-/** Event streams among them: they last, so beyond it a new one is refused, for pausing would stop the cancels that end them. */
+/** Event streams are long-lived, so one beyond this limit is refused. Pausing would block the cancels that end them. */
 export const RPC_STREAMS_MAX = 4_096;
 /** Bytes that may wait unsent for one connection before its reader pauses too. */
 export const RPC_UNSENT_BYTES_MAX = 4 * MiB;
 /** Beyond it the connection ends: the sender ignored the limit above, and the other side does not read. */
 export const RPC_UNSENT_BYTES_HARD_MAX = 64 * MiB;
-/** Nothing at all left for the other side in this time although something waits: it is given up. */
+/** A connection is closed if none of its pending output drains within this time. */
 export const RPC_UNSENT_STUCK_MS = 60_000;
 /**
- * The floor: a frame that was begun must be whole after this time and a millisecond more for every 8 of its bytes that came (8 KB/s).
- * Whoever sends slower than a modem of 1996 keeps us busy on purpose.
+ * The minimum rate, against slow-sender attacks: a frame must be complete within this time plus 1 ms for every 8 bytes
+ * received (8 KB/s).
  */
 export const FRAME_MS_MAX = 20_000;
 export const FRAME_BYTES_PER_MS_MIN = 8;
@@ -108,32 +116,35 @@ export const KEEP_ALIVE_LOST_MS = 15_000;
 /** A connection that has not finished TLS and hello by then is closed. */
 export const HANDSHAKE_MS_MAX = 10_000;
 
-/** What was removed or replaced can be brought back for so long, room permitting. */
+/** How long a removed or replaced version can be restored, if quotas allow. */
 export const RETIRED_MS = 30 * 24 * 60 * 60_000;
 
 /** Items in one page of a listing between programs; listings as a whole have no cap. */
 export const PAGE_ITEMS_MAX = 1_000;
-/** Files that are asked for or told of by their names; beyond that it is about the whole group. */
+/** The most files that a request or event names individually. Beyond it, it refers to the whole group. */
 export const FILES_NAMED_MAX = 100;
-/** Files that an overview names of those that exist on one computer only. */
+/** How many of the files that exist only on this computer an overview names. */
 export const ONLY_HERE_NAMED = 10;
 
-/** Damaged or lost shares that one heartbeat tells of: a frame holds them. Peers find out about the rest when they dial. */
+/**
+ * The corrupt or missing shares that one heartbeat reports, so that it fits a frame. Peers discover the rest when they
+ * dial.
+ */
 export const SHORTFALLS_MAX = 1_000;
-/** Downloads under way that it tells of, in the same frame; of the rest only listings do not know how far they are. */
+/** The running downloads that one heartbeat reports. For the rest, listings merely lack the progress. */
 export const PARTIALS_MAX = 250;
-/** Peers of one file that a downloader is told of: a frame holds them, and it talks to far fewer. */
+/** The peers of one file that a downloader is sent. They fit a frame, and it connects to far fewer. */
 export const PEERS_TOLD_MAX = 800;
-/** Addresses of one daemon that peers try, beside the one in the log: a machine with more networks than that has most for itself. */
+/** A daemon's further addresses, beside the one in the log. On a machine with more networks, most are internal. */
 export const OTHER_ADDRESSES_MAX = 6;
-/** Of the peers told of, the first so many come with them. */
+/** Only the first this many peers are sent with their further addresses. */
 export const REACH_TOLD_MAX = 150;
 
 /** A ticket's life: a removed member whose seeder cannot hear any tracker is cut off after this. */
 export const TICKET_LIFE_MS = 10 * 60_000;
 /** A daemon that no tracker reported for this long is offline. */
 export const LEASE_MS = 15_000;
-/** How often a daemon tells its tracker that it lives, and trackers tell the leader who does. */
+/** How often a daemon sends a heartbeat, and how often trackers report live daemons to the leader. */
 export const HEARTBEAT_MS = 3_000;
 export const LEASE_REPORT_MS = 1_000;
 

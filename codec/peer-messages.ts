@@ -63,8 +63,8 @@ export const wantHelloSchema = v.strictObject({
   small_files: v.optional(v.boolean()),
 });
 /**
- * First word of a sharer that was asked to dial (codec/tracker-rpc.ts, call_peer): which call it answers, and whether through a relay. From
- * then on the one who asked is the dialler, and says hello.
+ * The first frame of a reversed connection (codec/tracker-rpc.ts, call_peer): the call that it answers, and whether it
+ * is relayed. From then on the requester acts as the dialler, and sends the hello.
  */
 export const calledSchema = v.strictObject({ call: tokenSchema, relayed: v.boolean() });
 /**
@@ -82,7 +82,7 @@ export const welcomeSchema = v.strictObject({
   modified_at: v.optional(countSchema),
   executable: v.optional(v.boolean()),
 });
-/** First word on another connection of a link: the content may come here, too. */
+/** The first frame of a parallel stream, which joins an existing link. */
 export const joinSchema = v.strictObject({ link: countSchema });
 export type WantHello = v.InferOutput<typeof wantHelloSchema>;
 export type Welcome = v.InferOutput<typeof welcomeSchema>;
@@ -216,7 +216,7 @@ export function decodePeerFrame<T extends PeerFrameType>(
   return decodeCbor(payload, payloads[type], type) as v.InferOutput<(typeof payloads)[T]>;
 }
 
-/** What the schema of that type says, in the way that is fast; what it does not take, the schema judges. */
+/** A fast equivalent of the type's schema. What it rejects is passed to the schema. */
 function isPlainPayload(type: PeerFrameType, payload: readonly Plain[]): boolean {
   switch (type) {
     case 'have':

@@ -1,4 +1,5 @@
-// How daemons reach each other: what each tells of itself, and what trackers pass on when one cannot dial the other.
+// The schemas of reachability: the addresses that daemons report, and the connection reversal requests that trackers
+// forward.
 import * as v from 'valibot';
 import {
   type Address,
@@ -18,7 +19,9 @@ import { TICKET_BYTES_MAX } from './ticket.ts';
 export const reachSchema = v.strictObject({
   /** Where it listens as well. */
   addresses: v.pipe(v.array(ipAddressSchema), v.maxLength(OTHER_ADDRESSES_MAX)),
-  /** Whether a tracker that dialled it got through; null or absent: not known. On false, the tracker is asked at once to let it call back. */
+  /**
+   * Whether a tracker could dial it; null or absent if unknown. If false, peers request a connection reversal at once.
+   */
   open: v.optional(v.nullable(v.boolean())),
 });
 export type Reach = v.InferOutput<typeof reachSchema>;
@@ -40,7 +43,7 @@ export function addressesOf({ address, reach }: PeerInfo): Address[] {
   return [address, ...(reach?.addresses ?? [])];
 }
 
-/** A relay that both may meet at, and the cluster's word that lets them (codec/relay.ts). */
+/** A relay for both daemons, and the signed pass that admits them (codec/relay.ts). */
 export const meetingSchema = v.strictObject({
   address: addressSchema,
   pass: v.pipe(
@@ -50,7 +53,7 @@ export const meetingSchema = v.strictObject({
 });
 export type Meeting = v.InferOutput<typeof meetingSchema>;
 
-/** Somebody wants a file from this daemon and cannot reach it: dial them. */
+/** A connection reversal request: a peer wants a file but cannot reach this daemon, and asks to be dialled. */
 export const callSchema = v.strictObject({
   /** Chosen by the caller: said to it first, so that it knows who comes and why. */
   call: tokenSchema,
@@ -74,6 +77,6 @@ export const seederSchema = v.strictObject({
   user_id: idSchema,
   pieces: countSchema,
   complete: v.boolean(),
-  /** Whether others can dial it; false: they have it called; null: not known. A tracker of an earlier version does not say it. */
+  /** Whether others can dial it. If false, they use connection reversal; null if unknown. Older trackers omit it. */
   open: v.optional(v.nullable(v.boolean())),
 });

@@ -1,9 +1,9 @@
-// How two daemons meet at a relay when neither reaches the other. A pass is the cluster's signed word that two keys may: made by a
-// tracker, checked by the relay without asking anybody. What they say afterwards is TLS between the two; the relay sees only that.
+// The relay handshake, for two daemons that cannot reach each other. A pass, signed by a tracker, authorises two keys
+// to meet, and the relay verifies it offline. Everything after the handshake is TLS between the two daemons.
 //
 //   relay  ──▶ challenge {nonce}
-//   daemon ──▶ meet {pass, key, proof}        proof: the key's signature under nonce and pass
-//   relay  ──▶ met {}                         the other one is there: all that follows is theirs
+//   daemon ──▶ meet {pass, key, proof}        proof: the key's signature of nonce and pass
+//   relay  ──▶ met {}                         the other daemon has arrived; forwarding begins
 import { createPublicKey, type KeyObject, sign, verify } from 'node:crypto';
 import type { Duplex } from 'node:stream';
 import * as v from 'valibot';
@@ -18,7 +18,7 @@ import { CLOCK_SKEW_MS } from './ticket.ts';
 const PASS_DOMAIN = Buffer.from('mini-torrent relay pass v1\0');
 const PROOF_DOMAIN = Buffer.from('mini-torrent relay proof v1\0');
 export const PASS_BYTES_MAX = 1_024;
-/** Two daemons are called at the same moment: the later one has given up. */
+/** Both daemons are called at the same moment, so one that is later than this has given up. */
 export const PASS_LIFE_MS = 60_000;
 /** Largest payload of the frames above. */
 const PAYLOAD_BYTES_MAX = PASS_BYTES_MAX + 512;

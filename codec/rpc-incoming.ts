@@ -1,5 +1,5 @@
-// Serves the calls of the other side: their turn among the connections, deadlines, cancellation, event streams. Sends through one
-// function and never touches the connection; the owner of the connection asks how much is under way.
+// The server half of an RPC connection: scheduling, deadlines, cancellation and event streams of incoming calls. It
+// sends through one function and never touches the socket. The connection's owner polls its load.
 import { checkSchema, decodeCbor, encodeCbor } from './cbor.ts';
 import { MtError, toMtError } from './errors.ts';
 import type { FairCalls, Lane } from './fair-calls.ts';
@@ -28,7 +28,7 @@ export interface IncomingOptions {
   readonly send: (type: 'reply' | 'error' | 'event', payload: Uint8Array) => boolean;
   /** Runs what may throw because of what the other side sent: such an error ends the connection. */
   readonly guarded: (work: () => void) => void;
-  /** Less is under way than before. */
+  /** Called when the load has decreased. */
   readonly onLess: () => void;
   /** A handler broke: for the log, since the other side is only told INTERNAL. */
   readonly onHandlerError: (cause: unknown) => void;
@@ -58,7 +58,7 @@ export class IncomingCalls {
     this.#lane = options.fairCalls?.lane(() => this.#atWork < RPC_AT_WORK_MAX) ?? null;
   }
 
-  /** So many are at work or wait for their turn, or hold so much, that no more should be read. Streams do not count. */
+  /** Whether the running and queued calls have reached a limit, so that reading should pause. Streams do not count. */
   get isFull(): boolean {
     const lane = this.#lane;
     if (this.#atWork + (lane?.waiting ?? 0) >= RPC_IN_FLIGHT_MAX) return true;
@@ -72,8 +72,8 @@ export class IncomingCalls {
   }
 
   /**
-   * Where connections take turns, a call waits for its own; what is wrong with it then still ends the connection.
-   * @throws MtError for a frame that is none
+   * Under fair scheduling the call is queued. An error in it still ends the connection when its turn comes.
+   * @throws MtError for a malformed frame.
    */
   onCall(payload: Buffer): void {
     const lane = this.#lane;
@@ -87,11 +87,11 @@ export class IncomingCalls {
       this.#options.onLess();
     }, payload.length);
     isNow = false;
-    // Only as long as the chunk that it came in.
+    // The payload is valid only as long as its chunk, so a queued call needs a copy.
     if (lane.waiting > 0) copy = Buffer.from(payload);
   }
 
-  /** @throws MtError for a frame that is none */
+  /** @throws MtError for a malformed frame. */
   onCancel(payload: Buffer): void {
     const [id] = decodeCbor(payload, idSchema, 'cancel');
     const serving = this.#serving.get(id);
@@ -168,7 +168,7 @@ export class IncomingCalls {
     }
   }
 
-  /** @throws MtError TOO_LARGE: sent, it would cost the whole connection. */
+  /** @throws MtError TOO_LARGE, since sending it would end the whole connection. */
   #answer(type: 'event' | 'reply', id: number, name: string, value: unknown): boolean {
     const known = this.#options.version() === 1 ? forVersion1(name, value) : value;
     const payload = encodeCbor([id, known]);

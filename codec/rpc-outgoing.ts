@@ -73,7 +73,9 @@ export class OutgoingCalls {
     });
   }
 
-  /** @throws MtError for a frame that is none: the connection's end. A result of the wrong shape fails its call alone. */
+  /**
+   * @throws MtError for a malformed frame, which ends the connection. A result of the wrong shape fails only its call.
+   */
   onReply(payload: Buffer): void {
     const [id, value] = decodeCbor(payload, idAndValueSchema, 'reply', this.#itemsMax);
     const call = this.#pending.get(id);
@@ -85,13 +87,13 @@ export class OutgoingCalls {
     }
   }
 
-  /** @throws MtError for a frame that is none */
+  /** @throws MtError for a malformed frame. */
   onError(payload: Buffer): void {
     const [id, wire] = decodeCbor(payload, errorSchema, 'error');
     this.#pending.get(id)?.settle(MtError.fromWire(wire));
   }
 
-  /** @throws MtError for a frame that is none. An item of the wrong shape ends its call alone. */
+  /** @throws MtError for a malformed frame. An item of the wrong shape ends only its call. */
   onEvent(payload: Buffer): void {
     const [id, value] = decodeCbor(payload, idAndValueSchema, 'event', this.#itemsMax);
     const call = this.#pending.get(id);

@@ -57,10 +57,7 @@ export interface RpcOptions<Calls extends Api, Serves extends Api, Hello extends
   extra?: ExtraFrames;
   /** Largest reply or event in bytes, the same on both sides. Default: RPC_PAYLOAD_BYTES_MAX. */
   valueBytesMax?: number;
-  /**
-   * Calls with fields that this side does not know are refused instead of served without them: where people's options arrive, one that is
-   * passed over would be a promise broken in silence.
-   */
+  /** Rejects calls with unknown fields instead of ignoring them, so that a user's option is never silently dropped. */
   strictParams?: boolean;
   /** Turns among the connections of a server; without it, calls are served as they come. */
   fairCalls?: FairCalls;

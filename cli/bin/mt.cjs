@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// The command line's door, in old syntax. `mt peerd …` and `mt trackerd …` are the two daemons.
+// The launcher of the command line, in old syntax. `mt peerd …` and `mt trackerd …` run the two daemons.
 'use strict';
 
 var path = require('path');

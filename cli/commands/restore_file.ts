@@ -132,7 +132,7 @@ The publisher of the file and the owner of the group can do this, as long as som
   }
 }
 
-/** Where it lies below the group's directory; one that is shared as a whole is listed with a slash at its end. */
+/** Its path below the group's directory. A directory that is shared as one item ends with a slash. */
 function placeOf({ file_name, kind }: Row): string {
   return `${pathOfFileName(file_name)}${kind === 'directory' ? '/' : ''}`;
 }

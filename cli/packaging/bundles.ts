@@ -67,7 +67,7 @@ export async function bundlePrograms(): Promise<Map<string, Buffer>> {
   return new Map([...all, ...files]);
 }
 
-/** As Node wraps a module. One byte a character, for V8 to read it as it lies there. */
+/** Wraps the text as Node wraps a module. One byte per character, so that V8 can read it in place. */
 function asFunction(text: Buffer): Buffer {
   const body = text.toString().replace(/\n\/\/# sourceMappingURL=.*\n?$/, '');
   return Buffer.from(`(function(exports,require,module,__filename,__dirname){${body}\n})`, 'ascii');

@@ -7,8 +7,8 @@ import { maskBidi } from '../../codec/bidi.ts';
 const UNSAFE = /[\u0000-\u001f\u007f-\u009f]/g;
 
 /**
- * ASCII, Latin letters with their accents, and our own sign for what is cut, as every short hash has it. Nearly all text is such: a long
- * listing looks at each cell once.
+ * ASCII, accented Latin letters, and the ellipsis of shortened hashes. A fast path: nearly all text matches, and a long
+ * listing tests each cell once.
  */
 const PLAIN = /^[\x20-\x7e\u00c0-\u024f…]*$/;
 

@@ -51,7 +51,7 @@ export class ProgressBar {
     this.#lines?.close({ keep: false });
   }
 
-  /** Draws at once, then at most once a frame, and the last news in any case. */
+  /** Draws at once, then at most once a frame. The last update is always drawn. */
   #draw(): void {
     this.#nextFrame = null;
     if (this.#latest === null) return;

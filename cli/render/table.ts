@@ -60,7 +60,7 @@ export class Listing {
   add(columns: readonly (readonly string[])[]): void {
     this.#count += columns[0]!.length;
     for (const [at, column] of this.#columns.entries()) {
-      // Nearly always all of them are, and one look is quicker than 100,000.
+      // Nearly always every cell is plain, and one test is faster than 100,000.
       const isAllEasy = isPlain(columns[at]!.join(''));
       for (const text of columns[at]!) {
         const isEasy = isAllEasy || isPlain(text);

@@ -1,5 +1,5 @@
-// A page that is always there keeps its address, so that a bookmark opens it after every reboot. The address holds the page's key: its file
-// is this user's alone. One such page for each daemon.
+// The stored address of a permanent page, so that a bookmark works after a reboot. The address contains the page's key,
+// so its file is private. There is one such page per daemon.
 import { spawn } from 'node:child_process';
 import { hash, randomBytes } from 'node:crypto';
 import { readFileSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-// What the page's server tells of this computer by itself, beside the daemon's answers (codec/control-api.ts).
+// The types of what the page's server reports about this computer, beside the daemon's answers (codec/control-api.ts).
 export interface Computer {
   readonly version: string;
   readonly home: string;

@@ -1,4 +1,4 @@
-// One connection to the daemon for all that the page asks, opened again when the daemon was restarted.
+// One connection to the daemon for all of the page's requests. It reconnects after the daemon restarts.
 import type { ControlApi } from '../../codec/control-api.ts';
 import type { EventOf, Params, Result } from '../../codec/rpc.ts';
 import { ControlClient, type ControlMethod } from '../control-client.ts';
@@ -29,7 +29,7 @@ export class DaemonLine {
       const options = { signal, timeoutMs: this.#timeoutMs, unbounded: onEvent !== undefined };
       return await client.call(method, params, onEvent ? { ...options, onEvent } : options);
     } finally {
-      // Others' calls are under way here: whatever the answer was, the connection goes only when it ended by itself.
+      // Other calls share this connection, so it is dropped only if it has closed, whatever the answer was.
       if (!client.isOpen) this.#opening = null;
     }
   }

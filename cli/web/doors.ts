@@ -1,5 +1,6 @@
-// Who may speak to the page's server: pure decisions about one request. The key travels as a bearer token and never as a cookie, for
-// browsers show cookies to every port of a host. Host and Origin are compared exactly, so that no other site can use the browser as its hand.
+// The request guards of the page's server, as pure functions. The key is a bearer token and never a cookie, because
+// browsers send cookies to every port of a host. Host and Origin are compared exactly, against DNS rebinding and
+// cross-site requests.
 import { createHash, timingSafeEqual } from 'node:crypto';
 
 export interface Doors {

@@ -1,5 +1,5 @@
-// Files that were dropped on the page. A browser does not say where they lie, so their content is copied into a folder of the user's,
-// `mini-torrent/<group>` in the home directory, and shared from there.
+// Files that were dropped on the page. A browser does not reveal their paths, so their content is copied to
+// `mini-torrent/<group>` in the user's home directory, and shared from there.
 import { createWriteStream } from 'node:fs';
 import { access, mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
@@ -56,7 +56,7 @@ export async function receivePart({ batch, path, offset, content }: DroppedPart,
 }
 
 interface Batch {
-  /** Where its content lies: in the hidden folder, or under its final name. */
+  /** Where its content is stored: in the hidden directory, or under its final name. */
   readonly path: string;
   readonly timer: NodeJS.Timeout;
 }

@@ -8,7 +8,7 @@ import { resolveTypedPath } from '../../codec/system/typed-path.ts';
 import { VERSION } from '../version.ts';
 import type { Computer, Folder, FolderEntry, FolderSize } from './answers.ts';
 
-/** Rows that a person can look through; what is beyond is counted. */
+/** The most rows that are listed. The rest is only counted. */
 const ENTRIES_MAX = 2_000;
 /** Counting more would keep the person waiting, who has seen by then that it is a lot. */
 const COUNTED_MAX = 100_000;

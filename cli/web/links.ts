@@ -1,5 +1,5 @@
-// Addresses that open the page without its key, once and soon. `mt web` starts the browser with such a one: every user of the computer can
-// read the words that a program was started with, and a browser shows them as long as it runs.
+// Single-use, short-lived URLs that open the page without its key. `mt web` starts the browser with one, because every
+// local user can read a process's arguments for as long as it runs.
 import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { isFromOwnUser } from '../../codec/system/connections.ts';

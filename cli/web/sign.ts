@@ -1,5 +1,5 @@
-// What only somebody with the page's key can say. The key itself travels only inside the address: whoever listens at an address where a page
-// was yesterday may be another user of the computer, and learns nothing from this. Runs in Node and in browsers.
+// Derives proofs from the page's key. The key itself travels only in the URL: another local user may listen at a former
+// page's address, and learns nothing from a proof. Runs in Node and in browsers.
 
 /** The server answers a challenge with it. The port is in it, so that nobody can pass the challenge on to the page at another port. */
 export function signAsServer(key: string, port: number, challenge: string): Promise<string> {

@@ -1,5 +1,5 @@
-// The way of a subcommand to a running cluster: dials the trackers of the tracker file in turn, shows a certificate that the cluster key
-// signs, and takes the first that answers.
+// Connects a subcommand to a running cluster. It dials the trackers of the tracker file in turn with a certificate
+// signed by the cluster key, and uses the first that answers.
 import { existsSync } from 'node:fs';
 import { ADMIN_NUMBER, type AdminApi, adminApi } from '../../codec/admin-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';

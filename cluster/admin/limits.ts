@@ -1,4 +1,5 @@
-// mt-trackerd limits: what one user may have, and who may make an account. Kept in the log, so all trackers agree; holds from then on.
+// mt-trackerd limits: shows or sets the per-user quotas and the registration policy. They are stored in the log, so all
+// trackers agree.
 import { METADATA_PER_USER_MIN } from '../../codec/admin-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';

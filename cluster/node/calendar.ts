@@ -4,7 +4,7 @@ import type { OtherClock } from './cluster-status.ts';
 
 /** Tickets allow for a minute. A clock that is off by half of that is reported. */
 const OFF_MS_MAX = 30_000;
-/** A busy moment can make a good clock look so far off. */
+/** Load alone can make a correct clock appear this far off. */
 const AGREES_MS = 1_000;
 const LOOK_MS = 10_000;
 

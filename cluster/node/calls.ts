@@ -1,5 +1,6 @@
-// Rings a daemon through the stream of news that it keeps open to one of the trackers, when somebody cannot reach it by itself.
-// Only addresses where the trackers see the caller are passed on, so that nobody can make others dial strangers.
+// Forwards connection reversal requests to a daemon, over the event stream that it keeps open to one of the trackers.
+// Only addresses at which the trackers see the caller are passed on, so that nobody can make daemons dial third
+// parties.
 import { BlockList, isIP } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Address } from '../../codec/ids.ts';
@@ -8,7 +9,7 @@ import type { Links } from './links.ts';
 
 /** Another tracker answers in milliseconds, or the caller goes on without. */
 const PASS_MS_MAX = 2_000;
-/** Once one has the daemon, the others are waited for so long. */
+/** How long to wait for the other trackers once one has reached the daemon. */
 const OTHERS_MS_MAX = 300;
 /** Daemons of release 0.1.0 end a stream that says what they do not know. */
 const VERSION_MIN = 2;
@@ -33,7 +34,7 @@ export class Calls {
     this.#links = links;
   }
 
-  /** A daemon hears its news here. @returns ends that. */
+  /** Registers a daemon's event stream. @returns a function that unregisters it. */
   listen(
     daemon: { readonly fingerprint: string; readonly seen: Address; readonly version: () => number },
     ring: (call: PeerCall) => void,

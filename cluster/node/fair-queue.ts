@@ -1,5 +1,5 @@
-// A queue for expensive work that lets those who ask take turns. A limited number of jobs run at once. A flood from one address waits
-// for itself, and everybody else waits for at most one of its jobs.
+// A round-robin queue for expensive work, with a limited number of concurrent jobs. A flood from one address delays
+// only itself: everybody else waits for at most one of its jobs.
 import { MtError } from '../../codec/errors.ts';
 
 interface Waiting {

@@ -10,7 +10,7 @@ import type { Founder } from '../../codec/tracker-link.ts';
 import type { Links } from './links.ts';
 
 const CONFIRM_MS = 3_000;
-/** How often the situation is looked at; what it waits for is said when it changes. */
+/** The polling interval. What it waits for is logged when that changes. */
 const LOOK_MS = 100;
 
 export interface FormationOptions {

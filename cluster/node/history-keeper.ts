@@ -1,5 +1,5 @@
-// Keeps as much of the event log's past as the user wants. It fetches events from other trackers that a snapshot replaced here, or
-// deletes old ones (--retain-events). It does a little each second, because nobody waits for the past.
+// Maintains the log's history. It backfills, from other trackers, entries that a snapshot replaced here, and deletes
+// old ones (--retain-events). It does a little each second, since nothing waits for it.
 import type { Logger } from 'pino';
 import { toMtError } from '../../codec/errors.ts';
 import { isDiskFull } from '../store/database.ts';
@@ -8,10 +8,10 @@ import type { Store } from '../store/store.ts';
 import type { Links } from './links.ts';
 
 const CALL_MS = 5_000;
-/** Answers of one look, and rows deleted in one. */
+/** The answers fetched, and the rows deleted, in one round. */
 const ANSWERS_AT_ONCE = 20;
 const DELETED_AT_ONCE = 2_000;
-/** After an answer that did not fit the hash chain, or none: the next look is this many seconds away. */
+/** The pause in seconds after a missing answer, or one that did not fit the hash chain. */
 const REST_LOOKS = 30;
 
 export class HistoryKeeper {
@@ -101,7 +101,7 @@ export class HistoryKeeper {
     try {
       if (upTo > 0) this.#store.history.shorten(upTo, DELETED_AT_ONCE);
     } catch (error) {
-      if (!isDiskFull(error)) throw error; // else the next look tries again
+      if (!isDiskFull(error)) throw error; // otherwise the next round retries
     }
   }
 }

@@ -1,5 +1,5 @@
-// What the log's clock says between two commands: the state knows it as of the last one (cluster/state/clock.ts), this tracker adds what has
-// passed since by its own monotonic clock. No calendar is asked, so a wrong one changes nothing.
+// The log's clock between two commands: its value at the last one (cluster/state/clock.ts), plus the time since by this
+// tracker's monotonic clock. The wall clock is not used, so a wrong one has no effect.
 import { elapsedAfter } from '../state/lookups.ts';
 import type { Calendar } from './calendar.ts';
 import type { Engine } from './engine.ts';
@@ -7,7 +7,7 @@ import type { RaftEngine } from './raft-engine.ts';
 
 /** Less than the log's clock takes for one step. */
 const QUIET_MS_MAX = 30 * 60_000;
-/** More than a leader's calendar and monotonic clock drift apart in that time. */
+/** More than a leader's wall clock and monotonic clock drift apart in that time. */
 const JUMP_MS_MAX = 10_000;
 
 export class LogClock {
@@ -29,8 +29,8 @@ export class LogClock {
   }
 
   /**
-   * The leader should log something, for the clock's sake: nothing was for long, or its calendar has jumped, and what passes until the
-   * next command would not be measured.
+   * Whether the leader should log an entry just to advance the clock: after a long idle time, or after its wall clock
+   * jumped, since the time until the next command would otherwise not be measured.
    */
   get isDue(): boolean {
     const { state } = this.#engine;

@@ -1,4 +1,5 @@
-// What operators ask and do about users and groups (codec/admin-api.ts): `mt-trackerd users`, `groups` and `limits`. On any tracker.
+// The operator's methods for users and groups (codec/admin-api.ts): `mt-trackerd users`, `groups` and `limits`. Any
+// tracker serves them.
 import type { AdminApi, UserLimits, UserLimitsChange } from '../../codec/admin-api.ts';
 import type { CallContext, Handlers } from '../../codec/rpc.ts';
 import { everyGroup, everyUser } from '../state/operator-queries.ts';

@@ -40,7 +40,7 @@ export class PendingCommands {
   readonly #byRef = new Map<Ref, Own | Forwarded>();
   /** Own ones that have not left, or must leave again. */
   #waiting: Ref[] = [];
-  /** Own ones under way elsewhere: forwarded to another tracker. */
+  /** This tracker's own commands that were forwarded to another one. */
   readonly #away = new Set<Ref>();
   #nextRef = 1;
   /** Outcomes for other trackers, sent once a turn. */

@@ -152,7 +152,7 @@ export class RaftEngine implements Engine, DriverHost {
     return this.#changes.change(ref, () => this.driver.input({ type: 'change_membership', ref, change }));
   }
 
-  /** Another voter leads: `to`, or the fittest one. */
+  /** Transfers the leadership to `to`, or with null to the best candidate. */
   transfer(to: NodeId | null): Promise<TransferOutcome> {
     return this.#changes.transfer(this.#commands.nextRef(), to, (input) => this.driver.input(input));
   }
@@ -165,7 +165,8 @@ export class RaftEngine implements Engine, DriverHost {
     const deadlineMs = performance.now() + maxMs;
     const handsOver = this.isLeader && this.#membership.voters.length > 1;
     if (handsOver) await Promise.race([this.transfer(null), sleep(maxMs, undefined, { ref: false })]);
-    // A word in the heir's term ends ours, maybe before its request for our vote is here: that vote may be the one it needs.
+    // Any message in the successor's term ends ours, possibly before its vote request arrives, and it may need that
+    // vote.
     const isOver = () => this.#commands.size === 0 && !(handsOver && this.#leader === null);
     while (!isOver() && performance.now() < deadlineMs) await sleep(DRAIN_LOOK_MS);
   }

@@ -1,11 +1,12 @@
-// How daemons can be reached beside the address in the log: leased like presence, told by heartbeats, and passed on to the other
-// trackers when it changes. A tracker that has just started hears all of it within REFRESH_MS; until then the log's address must do.
+// The daemons' further addresses, beside the one in the log. They are leased like presence: reported in heartbeats, and
+// forwarded to the other trackers when they change. A restarted tracker learns all within REFRESH_MS, and uses the
+// log's address until then.
 import { isDeepStrictEqual } from 'node:util';
 import type { Reach } from '../../codec/reach.ts';
 
-/** What did not change is passed on again after so long. */
+/** Unchanged addresses are forwarded again after this time. */
 const REFRESH_MS = 30_000;
-/** Nobody spoke of it for so long: its daemon has gone. */
+/** Addresses that were not refreshed for this long are dropped, since their daemon is gone. */
 const FORGET_MS = 3 * REFRESH_MS;
 
 /** Session and how its daemon can be reached. */

@@ -1,6 +1,6 @@
-// The leader looks after its members once a second. A tracker that was added, or whose disk was wiped, joins as a learner, replaces its
-// former self, and may vote when it has caught up. There is one membership change at a time, and every step is visible in the log. The
-// leader also tells founders that missed the founding, and trackers that were removed.
+// The leader reconciles the membership once a second. A tracker that was added, or whose disk was wiped, joins as a
+// learner, replaces its previous incarnation, and votes once it has caught up. There is one membership change at a
+// time, and every step is in the log. The leader also notifies founders that missed the founding, and removed trackers.
 import type { Logger } from 'pino';
 import { type ErrorCode, toMtError } from '../../codec/errors.ts';
 import type { Founder } from '../../codec/tracker-link.ts';
@@ -11,7 +11,7 @@ import type { RaftEngine } from './raft-engine.ts';
 import { currentMembers, rosterOf } from './roster.ts';
 
 const CALL_MS = 2_000;
-/** Looks without a leader after which it is said why. */
+/** The rounds without a leader after which the reason is logged. */
 const LEADERLESS_LOOKS = 5;
 
 export interface ReconcilerOptions {
@@ -56,7 +56,7 @@ export class Reconciler {
     }
   }
 
-  /** @returns whether something has changed: the rest follows in the next look. */
+  /** @returns whether something changed. The rest follows in the next round. */
   async #lookAt(link: Link): Promise<boolean> {
     if (await this.#tellFounder(link)) return false;
     if (!this.#options.engine.isLeader || (await this.#tellRemoved(link))) return false;

@@ -1,4 +1,5 @@
-// The relays that offer themselves to this tracker (cluster/relay/), and the passes for them. Leased: a relay that is silent is gone.
+// The relays that have registered with this tracker (cluster/relay/), and their passes. A registration expires unless
+// it is renewed.
 import type { KeyObject } from 'node:crypto';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import type { Meeting } from '../../codec/reach.ts';

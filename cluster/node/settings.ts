@@ -47,7 +47,7 @@ export const RAFT_SETTINGS = {
   pendingReadsMax: PENDING_READS_MAX,
 } as const satisfies Omit<RaftConfig, 'id' | 'boot' | 'seed'>;
 
-/** Deadlines are looked at this often. */
+/** Deadlines are checked at this interval. */
 export const SWEEP_TICKS = 4;
 /** One frame of forwarded commands. */
 export const FORWARD_BYTES_MAX = 4 * MiB;
@@ -87,11 +87,17 @@ export const CONNECTIONS_DEFAULT: AdmissionLimits = {
  */
 export const ACCOUNTS_PER_ADDRESS = { burst: 500, perSecond: 1 } as const;
 export const CLIENTS_PER_ADDRESS = { burst: 4_096, perSecond: 4 } as const;
-/** Streams of news: one a daemon and one a download, at some 5 KB each. Each is asked for every piece of news that concerns it. */
+/**
+ * Event streams: one per daemon and one per download, at about 5 KB each. Each is called for every change that concerns
+ * it.
+ */
 export const STREAMS = { total: 65_536, perAddress: 16_384 } as const;
-/** News that wait for one stream, and so what one command makes them name; beyond it the daemon looks for itself. Four frames. */
+/**
+ * The rows that may be queued for one stream, and so the most that one command can name: four frames. Beyond it the
+ * daemon gets a reset.
+ */
 export const EVENT_ROWS_MAX = 4_000;
-/** Of telling streams their news, in one turn of the event loop. */
+/** The time spent delivering events in one event loop turn. */
 export const DELIVERY_MS_MAX = 5;
 /** Reports of banned sources that a tracker writes down: a download from a crowd of liars, then one in a minute. */
 export const REPORTS_PER_USER = { burst: 30, perSecond: 1 / 60 } as const;

@@ -13,8 +13,8 @@ import type { Driver } from './driver.ts';
 import { SNAPSHOT_CHUNK_PAUSE_MS, type SnapshotSettings } from './settings.ts';
 
 /**
- * Reading so many rows of a snapshot takes as long as applying one entry. So a start takes at most twice as long as reading the state,
- * however large that is, and what snapshots cost a command does not grow with it.
+ * Reading this many snapshot rows takes as long as applying one entry. So a start takes at most twice as long as
+ * reading the state, and the snapshot cost per command does not grow with the state.
  */
 const ROWS_PER_ENTRY = 16;
 /** After a full disk. */

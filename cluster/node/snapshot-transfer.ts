@@ -18,7 +18,10 @@ import type { ReceivedSnapshot } from './driver.ts';
 import type { LinkConnection } from './link.ts';
 import type { Links } from './links.ts';
 
-/** One chunk, or the end with all missing manifests. A receiver that stands still holds the stream no longer than this. */
+/**
+ * The timeout for one chunk, or for the end with all missing manifests. It bounds how long a stalled receiver holds the
+ * stream.
+ */
 const CALL_MS = 30_000;
 /** Manifests are fetched this many at a time and written in one transaction. */
 const MANIFESTS_AT_ONCE = 32;

@@ -13,7 +13,7 @@ import type { RaftEngine } from './raft-engine.ts';
 
 /** A hash takes some 2 µs. */
 const EVERY_ENTRIES = 16;
-/** So many are remembered: what the leader asks about is a second old. */
+/** The number of hashes kept. The leader asks about one that is a second old. */
 const KEPT = 4_096;
 const ASK_MS = 1_000;
 
@@ -27,10 +27,10 @@ export interface StateCheckOptions {
 
 export class StateCheck {
   readonly #options: StateCheckOptions;
-  /** Copies of their own: a slice of Node's pool of small buffers would keep all that lies beside it, some 80 MiB in all. */
+  /** Copied, because slices of Node's buffer pool would keep their whole blocks alive, about 80 MiB in all. */
   readonly #hashes = new Map<number, Uint8Array>();
   #newest = 0;
-  /** The newest of the last look: by now the others have it too. */
+  /** The newest index of the previous round, which the others have reached by now. */
   #due = 0;
   #compared = 0;
   #busy = false;

@@ -1,5 +1,5 @@
-// One tracker. It puts store, links, engine and servers together and leads them through their life: listening, forming or joining a
-// cluster, serving, stopping.
+// One tracker. It wires together the store, links, engine and servers, and runs their life cycle: listening, forming or
+// joining a cluster, serving, stopping.
 import type { Logger } from 'pino';
 import { ADMIN_NUMBER } from '../../codec/admin-api.ts';
 import type { TlsIdentity } from '../../codec/identity.ts';

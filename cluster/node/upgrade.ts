@@ -37,7 +37,7 @@ export class Upgrade {
       await this.#engine.propose(command, { timeoutMs: COMMAND_MS_DEFAULT });
       this.#log.info({ version }, 'every tracker supports the current log rules: all features are enabled');
     } catch (error) {
-      this.#log.debug({ error: toMtError(error).message }, 'newer rules wait'); // looked at again in a second
+      this.#log.debug({ error: toMtError(error).message }, 'newer rules wait'); // retried in a second
     } finally {
       this.#busy = false;
     }

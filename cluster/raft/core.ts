@@ -186,8 +186,8 @@ function onDisk(s: RaftState, full: boolean): void {
 }
 
 /**
- * A leader that cannot write goes on serving reads while nobody could be elected: a lone voter, or so many full disks that the
- * rest is no majority (a node that cannot write cannot vote).
+ * A leader that cannot write keeps serving reads while no other node could be elected: if it is the only voter, or if
+ * so many disks are full that the rest is no majority (a node that cannot write cannot vote).
  */
 function handOverWhenFull(s: RaftState): void {
   const heir = bestHeir(s);

@@ -30,7 +30,7 @@ export class RaftLog {
   readonly #reader: LogReader;
   readonly #cacheBytesMax: number;
   #cache: Entry[] = [];
-  /** Position in #cache of the entry #cacheFirst; what lies before it is dead. */
+  /** The position of entry #cacheFirst in #cache. Earlier positions are unused. */
   #head = 0;
   #cacheFirst: Index;
   #cacheBytes = 0;

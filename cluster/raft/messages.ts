@@ -33,7 +33,7 @@ export interface RequestVoteReply extends Envelope {
   readonly granted: boolean;
 }
 
-/** Leader → follower: entries that follow `prevIndex`, possibly none (a probe, or news of the commit index). */
+/** Leader → follower: entries that follow `prevIndex`, possibly none (a probe, or an update of the commit index). */
 export interface Append extends Envelope {
   readonly type: 'append';
   readonly prevIndex: Index;
@@ -68,7 +68,7 @@ export interface HeartbeatReply extends Envelope {
   readonly round: number;
   /** False: the follower's disk is full; do not hand it leadership. */
   readonly fit: boolean;
-  /** The follower's commit index: what it missed of the news is sent again. */
+  /** The follower's commit index, so that a missed update can be sent again. */
   readonly commit: Index;
 }
 

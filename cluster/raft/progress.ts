@@ -67,7 +67,7 @@ export class Progress {
     this.#inflightBytes += bytes;
   }
 
-  /** The member vouches for everything up to `index`. True when that is news. */
+  /** Records that the member has everything up to `index`. Returns whether that advanced its match index. */
   acknowledge(index: Index): boolean {
     while (this.#inflight.length > 0 && this.#inflight[0]!.last <= index) {
       this.#inflightBytes -= this.#inflight.shift()!.bytes;

@@ -20,7 +20,7 @@ export function reachedByMajority(voters: readonly NodeId[], reached: (voter: No
 
 export type VoteResult = 'won' | 'lost' | 'pending';
 
-/** Votes of nodes that are no voters are passed over; a missing vote may still come. */
+/** Votes of non-voters are ignored. A missing vote may still arrive. */
 export function voteResult(voters: readonly NodeId[], votes: ReadonlyMap<NodeId, boolean>): VoteResult {
   let granted = 0;
   let refused = 0;

@@ -1,6 +1,6 @@
 /**
- * Becoming something else. Owns what each change of role resets, and what is told to those who waited on the old one; never
- * decides *that* a role changes (election.ts, replication.ts and core.ts do).
+ * Role changes: what each one resets, and what is reported to those who waited on the old role. election.ts,
+ * replication.ts and core.ts decide when a role changes.
  */
 import { invariant } from './invariant.ts';
 import type { Progress } from './progress.ts';

@@ -1,4 +1,4 @@
-/** A leader's messages, as they are put together. Decides nothing about when one is due. */
+/** Builds a leader's messages. It does not decide when one is due. */
 import type { Progress } from './progress.ts';
 import type { RaftState } from './state.ts';
 import type { Entry, Index } from './types.ts';

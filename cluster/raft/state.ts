@@ -156,7 +156,7 @@ export class RaftState {
     return this.role === 'leader' && this.commit >= this.termStart;
   }
 
-  /** The shortest election timeout. Votes, and the first word of a new leader, are a round trip away, or somewhat more. */
+  /** The shortest election timeout. Votes, and a new leader's first message, take a round trip or somewhat more. */
   get electionTicks(): number {
     return Math.max(this.config.electionTicks, 2 * (this.config.heartbeatTicks + this.roundTripTicks));
   }

@@ -1,4 +1,4 @@
-/** The core's picture for people and metrics. Reads everything, changes nothing. */
+/** The core's status, for operators and metrics. Read-only. */
 import type { RaftState } from './state.ts';
 import type { Status } from './types.ts';
 

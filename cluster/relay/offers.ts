@@ -1,4 +1,4 @@
-// Tells every tracker of the tracker file that a relay is here, for as long as it is.
+// Registers a relay with every tracker of the tracker file, and renews the registration while it runs.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { ADMIN_NUMBER, adminApi } from '../../codec/admin-api.ts';

@@ -1,5 +1,5 @@
-// A relay: two daemons that cannot reach each other meet here, and their bytes are passed on. It knows the cluster's public key and nothing
-// else: who may meet stands in the pass that both show (codec/relay.ts), and what they say is TLS between the two.
+// The relay: forwards bytes between two daemons that cannot reach each other. It knows only the cluster's public key.
+// The pass that both present authorises them (codec/relay.ts), and their traffic is end-to-end TLS.
 import { type KeyObject, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
@@ -12,7 +12,7 @@ import type { Rates } from './rates.ts';
 
 /** From the connection to a pass that is good. */
 const HELLO_MS_MAX = 5_000;
-/** Whoever came first waits so long for the other. */
+/** How long the first daemon waits for the second. */
 const WAIT_MS_MAX = 10_000;
 /** Daemons say something each second. */
 const SILENT_MS_MAX = 30_000;

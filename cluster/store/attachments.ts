@@ -1,5 +1,5 @@
-// Connects the data of a log entry with its manifest until both are on the disk. The consensus core passes the data on and never sees
-// the manifest. When the data is no longer used, the connection goes too.
+// Associates a log entry's data with its manifest until both are on disk. The consensus core passes the data on and
+// never sees the manifest. The association is weak, and ends with the data.
 
 export interface Attachment {
   /** SHA-256 of `bytes`. */
@@ -13,7 +13,7 @@ export function attach(data: Uint8Array, attachment: Attachment): void {
   attachments.set(data, attachment);
 }
 
-/** The manifest is on disk: from now on it is read from there, and memory holds what is under way only. */
+/** The manifest is on disk and is read from there from now on, so that memory holds only those in flight. */
 export function detach(data: Uint8Array): void {
   attachments.delete(data);
 }

@@ -103,7 +103,7 @@ export class History {
     })();
   }
 
-  /** Deletes up to so many of the oldest rows at and before `upTo`, but none that the log begins after. @returns how many. */
+  /** Deletes up to `rowsMax` of the oldest rows at or before `upTo`, but none of the live log. @returns how many. */
   shorten(upTo: number, rowsMax: number): number {
     return this.#deleteSome.run(Math.min(upTo, this.#log.firstIndex() - 2), rowsMax).changes;
   }

@@ -79,7 +79,10 @@ export class ManifestTable {
     this.#directories = null;
   }
 
-  /** Every hash that `isUsed` says no to. @param used how many are used: when there are no more here, none is looked at. */
+  /**
+   * Every hash that `isUsed` rejects. @param used the number in use. If the table has no more than that, nothing is
+   * checked.
+   */
   unused(used: number, isUsed: (hash: Uint8Array) => boolean): Uint8Array[] {
     if (this.#count.get()!.count <= used) return []; // 100,000 of them would take 0.2 s, while commands wait
     const unused: Uint8Array[] = [];

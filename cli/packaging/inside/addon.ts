@@ -1,5 +1,5 @@
-// SQLite's machine code, from within the single executable. A system loads such code from files only, so it gets one that nobody else can
-// write or replace.
+// Loads SQLite's native addon from the single executable. Native code can only be loaded from a file, so it is written
+// to one that nobody else can modify or replace.
 import { hash, randomUUID } from 'node:crypto';
 import { closeSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

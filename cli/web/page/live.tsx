@@ -1,4 +1,4 @@
-// An answer of the daemon that stays true while somebody looks at the view that shows it.
+// A daemon query whose answer is refreshed while its view is visible.
 import { useSignal } from '@preact/signals';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import type { ControlApi } from '../../../codec/control-api.ts';

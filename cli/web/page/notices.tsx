@@ -1,5 +1,5 @@
-// Lines for what was done or went wrong, where the person looks: at the bottom of the page, or in the dialog that lies over it. Errors stay
-// until they are closed, or until the dialog that they belong to is.
+// Success and error notices, at the bottom of the page or in the open dialog. An error stays until it, or its dialog,
+// is closed.
 import { signal } from '@preact/signals';
 import { Icon } from './icons.tsx';
 import { AnswerError } from './server.ts';

@@ -1,4 +1,4 @@
-// Fields for passwords. What is typed can be looked at: that finds a slip sooner than typing it twice.
+// Password fields. The text can be revealed, which finds a typo sooner than typing it twice.
 import { useState } from 'preact/hooks';
 import { Dialog } from './dialog.tsx';
 import { attempt } from './notices.tsx';

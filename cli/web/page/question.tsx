@@ -1,4 +1,4 @@
-// A question in the middle of some work: the work goes on with the answer.
+// A confirmation dialog that suspends an operation until it is answered.
 import { signal } from '@preact/signals';
 import { Dialog } from './dialog.tsx';
 

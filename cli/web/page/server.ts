@@ -1,5 +1,6 @@
-// The way from the page to its server. The key comes in the address's fragment, which browsers never send. What goes along as a bearer token is
-// made of it for as long as that server runs: later, another program may listen there, and this tab still asks.
+// The page's client for its server. The key arrives in the URL fragment, which browsers never send. The bearer token is
+// derived from it and is valid only for that run of the server, since another program may later listen there while this
+// tab still polls.
 import type { ControlApi } from '../../../codec/control-api.ts';
 import type { EventOf, Params, Result } from '../../../codec/rpc-types.ts';
 import { signAsGuest } from '../sign.ts';

@@ -1,4 +1,5 @@
-// Sharing: choose a file or folder on this computer (nothing is copied), or drop it on the page (a browser hides where it lies, so it is copied).
+// Sharing: choose a file or folder on this computer (nothing is copied), or drop it on the page (a browser hides its
+// path, so it is copied).
 import { useState } from 'preact/hooks';
 import { formatSize, plural } from '../../render/numbers.ts';
 import type { FolderSize } from '../answers.ts';

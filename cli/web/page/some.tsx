@@ -1,4 +1,4 @@
-// A long list of cards, begun: a browser draws a hundred at once, not ten thousand.
+// Shows the beginning of a long list of cards. A browser renders a hundred quickly, but not ten thousand.
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 

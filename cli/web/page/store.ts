@@ -1,4 +1,4 @@
-// What the page knows, as signals that views read, and how it stays true: the page asks again while somebody looks at it.
+// The page's state, as signals that views read. It is refreshed by polling while the page is visible.
 import { computed, signal } from '@preact/signals';
 import type { ControlApi, DownloadRow } from '../../../codec/control-api.ts';
 import type { Result } from '../../../codec/rpc-types.ts';
@@ -51,7 +51,7 @@ const LEADERLESS_MIN = 3;
 const FAST_MS = 1_000;
 const SLOW_MS = 5_000;
 
-/** Looks again and again while the page is visible. */
+/** Polls while the page is visible. */
 export function keepFresh(look: () => Promise<void>, everyMs: number): () => void {
   let timer: ReturnType<typeof setTimeout>;
   let isOver = false;

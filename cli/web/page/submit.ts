@@ -1,4 +1,4 @@
-// A form does one thing at a time: whoever clicks twice, because the first click takes a while, asks once.
+// Prevents double submission while a form's request is pending.
 import { useRef, useState } from 'preact/hooks';
 
 export function useSubmit(work: () => Promise<unknown>): {

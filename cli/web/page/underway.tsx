@@ -1,5 +1,5 @@
-// Files on their way into a group: they are read to the end before the group hears of them, and a dropped one is copied first. The page
-// shows how far each is, and stops it.
+// Uploads in progress. A file is hashed before the group learns of it, and a dropped one is copied first. The page
+// shows the progress of each, and can cancel it.
 import { signal } from '@preact/signals';
 import { percentOf } from '../../render/numbers.ts';
 import { Icon } from './icons.tsx';

@@ -1,4 +1,5 @@
-// The way to a sharer that cannot be dialled: it is asked to dial. Within one group, for one file, and seldom.
+// `call_peer`: asks a seeder that cannot be dialled to dial the caller. It is limited to one group and one file, and
+// rate-limited.
 import { isIP } from 'node:net';
 import { MtError } from '../../../codec/errors.ts';
 import { type Address, plainHost } from '../../../codec/ids.ts';
@@ -27,7 +28,7 @@ export const callPeer: Handler<'call_peer'> = async (context, caller, params, { 
   return { seen: sharerSeen, meeting };
 };
 
-/** No name to look up. */
+/** Whether the host is an IP address, which needs no DNS lookup. */
 function isPlain({ host }: Address): boolean {
   return isIP(plainHost(host)) !== 0;
 }

@@ -221,7 +221,10 @@ const restoreFile: Handler<'restore_file'> = async (context, caller, params, cal
   return asSaid.restore_file(context, caller, params, call);
 };
 
-/** Of the others that the state counts, those that really have less (leases.ts) must not: so many more are asked for. */
+/**
+ * The state also counts holders that report a shortfall (leases.ts). They must not count, so the requirement is raised
+ * by their number.
+ */
 const giveUpCopy: Handler<'give_up_copy'> = async (context, caller, params, call) => {
   await context.engine.readBarrier(call.timeoutMs);
   const state = context.state();

@@ -36,7 +36,7 @@ const METHODS = Object.keys(trackerApi) as (keyof TrackerApi)[];
 
 type DaemonConnection = RpcConnection<Record<never, never>, TrackerApi, typeof daemonHelloSchema>;
 
-/** Answers waiting unsent for all daemons together, looked at so often. */
+/** The limit on unsent answers for all daemons together, and the interval at which it is checked. */
 const UNSENT_BYTES_MAX = 128 * 1024 * 1024;
 const UNSENT_LOOK_MS = 500;
 

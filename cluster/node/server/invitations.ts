@@ -23,7 +23,7 @@ const join: Handler<'join'> = async (context, caller, params, { timeoutMs }) => 
   const login = { user_id, session: randomToken(), address, remote: caller.remote };
   const ofInvitation = { invitation_id, secret_hash: hashOf(params) };
   if (isAnswered(context.state(), params)) {
-    // The answer was lost on its way: the state machine gives it again, and no password needs to be looked at.
+    // A retry after a lost answer. The state machine repeats the answer, so the password need not be checked.
     const payload = { ...ofInvitation, ...login, password: null, password_version: 0 };
     return proposeAs(context.engine, speaker, 'join', payload, { timeoutMs });
   }

@@ -1,5 +1,5 @@
-// Tells daemons that keep groups in which of these something changed, and in which files: they ask then what there is now. However much
-// changes, a daemon hears of it four times a second at most.
+// Notifies keepers of the groups and files that changed; they then list the details. A daemon is notified at most four
+// times a second.
 import { FILES_NAMED_MAX } from '../../../codec/limits.ts';
 import type { EventOf } from '../../../codec/rpc.ts';
 import type { TrackerApi } from '../../../codec/tracker-rpc.ts';

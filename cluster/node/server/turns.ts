@@ -1,5 +1,6 @@
-// Reads that waited for the same confirmation of the leader all go on in one turn of the event loop. Some take 50 ms, and the trackers elect
-// another leader when one says nothing for 400: so whoever comes when the turn has lasted long enough waits for the next one.
+// Spreads reads over event loop turns. Reads that waited for the same ReadIndex round all resume in one turn. Some take
+// 50 ms, and a leader that is silent for 400 ms is replaced. So once a turn has run long enough, further reads wait for
+// the next.
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
 const TURN_MS_MAX = 5;
@@ -7,7 +8,10 @@ const TURN_MS_MAX = 5;
 /** When the reads of this turn began, on the clock of performance.now(); null: there was none yet. */
 let beganMs: number | null = null;
 
-/** Reads as soon as there is time for it. Nothing may come between that look and the read: all others look at the same moment. */
+/**
+ * Runs `read` as soon as the turn has time for it. Nothing may be awaited between the check and the read, since all
+ * other reads check at the same moment.
+ */
 export async function inOwnTurn<R>(read: () => R): Promise<R> {
   while (beganMs !== null && performance.now() - beganMs > TURN_MS_MAX) await nextTurn();
   if (beganMs === null) {

@@ -26,7 +26,7 @@ class FileStream implements FileWatcher {
   readonly #end: EndStream;
   /** Who the watcher believes to be there, with their user. */
   readonly #known = new Map<string, string>();
-  /** Daemons to look at again, with their user. */
+  /** The daemons whose state must be reread, with their users. */
   #changed = new Map<string, string>();
   #removed = false;
   #fresh = true;

@@ -16,13 +16,13 @@ export interface FileWatcher {
   fileReplaced(): void;
   /** The state was replaced. */
   reset(): void;
-  /** Once after each turn with news for it. */
+  /** Called once after each turn that had events for it. */
   deliver(): void;
 }
 
 export interface SessionWatcher {
   onEvent(event: StateEvent): void;
-  /** More files than news can name left these groups. */
+  /** These groups lost more files than an event can name. */
   onManyRemoved(groupIds: ReadonlySet<string>): void;
   reset(): void;
   membersChanged(): void;
@@ -181,7 +181,7 @@ export class WatchHub {
     yield* this.#sessions;
   }
 
-  /** News of one turn leave as one event each. */
+  /** The changes of one turn are sent as one event per watcher. */
   #touch(watcher: FileWatcher | SessionWatcher): void {
     this.#dirty.add(watcher);
     if (this.#scheduled) return;
@@ -189,7 +189,7 @@ export class WatchHub {
     setImmediate(() => this.#deliver());
   }
 
-  /** So many in one turn of the loop; the others in the next, so that a crowd of watchers keeps nobody waiting. */
+  /** Delivers for a bounded time per event loop turn, so that many watchers do not delay other work. */
   #deliver(): void {
     this.#scheduled = false;
     const endsAtMs = performance.now() + DELIVERY_MS_MAX;

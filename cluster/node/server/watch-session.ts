@@ -1,5 +1,5 @@
-// The watch_session stream: news that a logged-in daemon needs at once. It tells which users were removed, which groups changed their
-// epoch, which files and groups are gone, whether the daemon's own session ended, and which trackers there are.
+// The watch_session stream: the events that a logged-in daemon needs at once. They report removed users, new group
+// epochs, removed files and groups, the end of the daemon's own session, and the list of trackers.
 import type { MtError } from '../../../codec/errors.ts';
 import { rowsOfName, rowsThatFit } from '../../../codec/ids.ts';
 import { FILES_NAMED_MAX, PAGE_ITEMS_MAX, TREE_PROTOCOL_MIN } from '../../../codec/limits.ts';
@@ -19,7 +19,7 @@ type SessionEvent = EventOf<TrackerApi, 'watch_session'>;
 type OfFile = SessionEvent['removed_files'][number];
 type Changed = NonNullable<SessionEvent['changed_files']>[number];
 
-/** With the files that they name, a frame holds so many. */
+/** As many as fit a frame, with the files that they name. */
 const CHANGED_GROUPS_MAX = PAGE_ITEMS_MAX / FILES_NAMED_MAX;
 
 class SessionStream implements SessionWatcher {
@@ -121,7 +121,10 @@ class SessionStream implements SessionWatcher {
     else if (!keptUp) this.#end(tooSlow());
   }
 
-  /** Every watcher of the group keeps the same row until its turn comes; beyond some thousands it is told to look for itself. */
+  /**
+   * All watchers of the group share the row until delivery. Beyond some thousands of rows, a watcher gets a reset and
+   * lists the group itself.
+   */
   #fileRemoved(row: OfFile): void {
     const { removed_files } = this.#draft();
     if (removed_files.length >= EVENT_ROWS_MAX) this.reset();
@@ -182,7 +185,9 @@ function blank(): SessionEvent {
   };
 }
 
-/** A frame holds so many rows however long their names are: what is more follows in further events, the session's end in the last. */
+/**
+ * Splits an event so that each part fits a frame even with the longest names. The session's end goes in the last part.
+ */
 function* inParts(update: SessionEvent): Generator<SessionEvent> {
   const rest = { ...update, session_ended: false };
   let isMore = true;

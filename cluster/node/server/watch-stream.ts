@@ -19,9 +19,9 @@ export function tooSlow(): MtError {
 }
 
 /**
- * Opens a stream behind a read barrier and delivers its first news.
- * @returns when it has ended as it should.
- * @throws MtError with which it was ended, or the call aborted; OVERLOADED when the caller's address has too many.
+ * Opens a stream after a read barrier, and delivers its first event.
+ * @returns when it ends normally.
+ * @throws MtError the error that ended or aborted it; OVERLOADED if the caller's address has too many streams.
  */
 export async function runStream<E>(
   { engine, budgets }: ServerContext,
@@ -32,7 +32,7 @@ export async function runStream<E>(
   const leave = budgets.streams.enter(remote);
   try {
     await engine.readBarrier(call.timeoutMs);
-    if (call.signal.aborted) throw call.signal.reason; // its caller needs no news any more
+    if (call.signal.aborted) throw call.signal.reason; // its caller needs no more events
     return await untilOver(call, open);
   } finally {
     leave();
