@@ -115,7 +115,7 @@ function addTo(state: State, [kind, key]: Count): void {
   state.countFailure(failures);
 }
 
-/** Accounts and their devices need no limit of their own: there are only so many. */
+/** The tables for accounts and devices need no limit, since the number of accounts and devices is bounded. */
 function isFull(state: State, kind: Kind): boolean {
   const hasLimit = state.version < 2 || kind === 'nobody' || kind === 'address';
   return hasLimit && state.failures[kind].size >= FAILURE_ENTRIES_MAX;

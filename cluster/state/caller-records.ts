@@ -1,4 +1,4 @@
-// Records about callers: the answers that they got, and how often they failed to log in.
+// Per-caller records: stored replies, and failed login counts.
 import type { Row } from './content-hash.ts';
 import type { Linked } from './recency.ts';
 import { type StateRecord, TABLE } from './records.ts';

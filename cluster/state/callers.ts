@@ -1,4 +1,5 @@
-// What the state keeps about callers, and how every change of the state is noted: in the content hash, and for a snapshot under way.
+// The state's per-caller tables, and the recording of every change: in the content hash, and for a snapshot in
+// progress.
 import { type Client, FAILURE_KINDS, type Failures, type StoredReply } from './caller-records.ts';
 import { ContentHash } from './content-hash.ts';
 import type { Ordered } from './ordered.ts';
@@ -8,7 +9,10 @@ import type { File, Member, Request, StateRecord } from './records.ts';
 /** The lists that a snapshot reads as it goes; the others it copies when it begins. */
 export type List = Ordered<Member, string> | Ordered<Request, string> | Ordered<File, string>;
 
-/** A snapshot under way: told of every record just before it changes or goes, and of every list before something comes or goes. */
+/**
+ * A snapshot in progress. It is notified just before a record changes or is deleted, and before a list gains or loses
+ * an item.
+ */
 export interface Witness {
   changing(record: StateRecord): void;
   listChanging(list: List): void;

@@ -66,8 +66,8 @@ export function remember(state: State, client: Client, seq: number, reply: Reply
 }
 
 /**
- * Ends clients until `wanted` of what fills the table is free: of daemons without a session first, then of the user who holds most,
- * the least recently used first. Takes a good part at once, since it looks at the whole table.
+ * Evicts clients until `wanted` capacity is free: first those without a session, then those of the user who holds the
+ * most, least recently used first. It frees a large part at once, since it scans the whole table.
  */
 function makeRoom(state: State, wanted: number, weightOf: (client: Client) => number): void {
   const strangers: Client[] = [];

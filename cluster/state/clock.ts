@@ -1,6 +1,6 @@
-// The log has two clocks. `now` is what the leader's calendar said, for people: it may be wrong for as long as that calendar is. `elapsed`
-// is for everything that waits, expires or is forgotten: it measures what passes between two commands, so that a calendar that was
-// wrong for a moment costs an hour at most, and nothing afterwards.
+// The log's two clocks. `now` is the leader's wall clock, for display, and is wrong whenever that clock is. `elapsed`
+// is for everything that waits or expires. It sums the time between commands, so a briefly wrong wall clock adds an
+// hour of error at most, and has no lasting effect.
 import type { State } from './state.ts';
 
 const HOUR_MS = 3_600_000;

@@ -56,7 +56,7 @@ const envelopeSchema = v.strictTuple([
   v.unknown(),
 ]);
 
-/** The bytes of an entry: nobody else's, though they may lie beside those of another. */
+/** The bytes of an entry. They are not shared, but may be in the same buffer as another entry's. */
 export function encodeCommand(command: Command): Uint8Array {
   const { type, clientId, seq, acked, actor, payload } = command;
   const body = encodeCbor([type, PAYLOAD_VERSION, clientId, seq, acked, actor.fingerprint, actor.session, payload]);

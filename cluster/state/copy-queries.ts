@@ -1,4 +1,5 @@
-// Reads about copies, in the shapes of codec/file-reads.ts: what keepers look after, and what nobody else has.
+// Queries about copies (codec/file-reads.ts): the contents that keepers list, and the files that exist on one daemon
+// only.
 import { ONLY_HERE_NAMED } from '../../codec/limits.ts';
 import { fromHex, toHex } from './bytes.ts';
 import { FilePage, isVisible } from './file-pages.ts';

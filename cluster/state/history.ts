@@ -1,5 +1,6 @@
-// What members are told of their group's past: who published, replaced, fetched and removed what, who came and went. The trackers' whole
-// log stays the audit's (cluster/store/history.ts); here are the latest events, so that every tracker answers at once and alike.
+// A group's history as members see it: who published, replaced, fetched and removed what, and who joined and left. Only
+// the latest events are in the state, so that every tracker answers quickly and identically. The whole log is kept for
+// audits (cluster/store/history.ts).
 import type { HistoryType } from '../../codec/file-reads.ts';
 import { toHex } from './bytes.ts';
 import { FETCHED_PER_GROUP_MAX, HISTORY_EVENTS_MAX, HISTORY_PER_GROUP_MAX } from './limits.ts';

@@ -1,4 +1,4 @@
-// Which daemons keep the files of which groups for everybody. Owns the records, their order and the mutators of the state that change them.
+// The records of which daemons keep which groups, their order, and their mutators.
 import type { Row } from './content-hash.ts';
 import { type Compare, compareText, Ordered } from './ordered.ts';
 import { type Daemon, type DaemonKey, type Group, type StateRecord, TABLE, type User } from './records.ts';

@@ -1,5 +1,5 @@
-// What keepers say: that they keep a group, and that they give a copy up. Giving up goes through the log, so that of two keepers that look
-// at the same moment and see each other's copy, only one may drop its own.
+// The keepers' commands: keeping a group, and evicting a copy. An eviction goes through the log, so that of two keepers
+// that see each other's copy at the same moment, only one may drop its own.
 import { MtError } from '../../codec/errors.ts';
 import { toHex } from './bytes.ts';
 import { dropShares, memberOf } from './files.ts';

@@ -39,7 +39,7 @@ export const SESSIONS_PER_USER_MAX = 256;
 /** Daemons that an account knows from earlier logins: as many as may be logged in. */
 export const DEVICES_PER_USER_MAX = 256;
 
-/** Whoever keeps groups for others has so many times the files that one user may have. */
+/** A user who keeps groups gets this multiple of the per-user file quota. */
 export const KEPT_FACTOR = 10;
 /** Daemons of one user that keep the same group. */
 export const KEEPERS_PER_MEMBER_MAX = 64;
@@ -80,7 +80,7 @@ export const FETCHED_PER_COMMIT_MAX = 100;
 export const CLIENTS_MAX = 65_536;
 /** Replies kept in all, so that hostile clients that never acknowledge cannot fill the memory. */
 export const REPLIES_MAX = 262_144;
-/** Of a full table, one part in so many makes room at once: looking at all of it (some 5 ms) is then rare. */
+/** A full table evicts 1/EVICTED_SHARE of its rows at once, so that the full scan (about 5 ms) is rare. */
 export const EVICTED_SHARE = 64;
 /** Unacknowledged requests of one client. */
 export const REPLIES_PER_CLIENT_MAX = 1_024;

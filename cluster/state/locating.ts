@@ -1,4 +1,4 @@
-// What a download asks: which content is meant, whether the caller may have it, and who has it.
+// Locating a file for a download: which content is meant, whether the caller may have it, and who holds it.
 import { MtError } from '../../codec/errors.ts';
 import { PEERS_TOLD_MAX } from '../../codec/limits.ts';
 import type { PeerInfo } from '../../codec/reach.ts';
@@ -13,7 +13,7 @@ import type { State } from './state.ts';
 import type { Actor } from './types.ts';
 import { allWith, findContent, mayHave, versionsOf } from './versions.ts';
 
-/** As in codec/tracker-news.ts, `ofVersion`. */
+/** As `ofVersion` in codec/tracker-events.ts. */
 export interface OfContent extends OfFile {
   readonly version?: number | undefined;
   readonly manifest_hash?: Uint8Array | undefined;

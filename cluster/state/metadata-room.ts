@@ -1,5 +1,5 @@
-// How much the trackers keep about one user's files: hashes of pieces above all. What groups list is refused beyond the limit; earlier
-// versions and removed files count as well, and make room by themselves.
+// The per-user metadata quota, which mostly counts piece hashes. Listed files beyond it are refused. Earlier versions
+// and removed files count too, but are evicted automatically.
 import { MtError } from '../../codec/errors.ts';
 import { EVICTED_SHARE, metadataSizeOf } from './limits.ts';
 import type { Content, File, User } from './records.ts';
@@ -32,7 +32,7 @@ export function makeMetadataRoom(state: State, user: User): void {
   state.retired.each((file) => {
     if (file.publisher === user) own.push(file);
   });
-  // A little more than needed, since looking at all of them takes time.
+  // Frees a little more than needed, since scanning all of them is slow.
   const enough = metadataPerUser - Math.floor(user.retiredBytes / EVICTED_SHARE);
   for (const file of inOrderOfForgetting(state, own)) {
     if (user.metadataBytes <= enough) return;

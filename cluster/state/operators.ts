@@ -25,7 +25,7 @@ export const operatorRules = {
       setPublisher(state, file, file.group.owner);
       heirs.add(file.group.owner);
     };
-    // Of groups that the user is no member of, nothing but a look at all of them tells; it is done once in a blue moon.
+    // Only a scan of all groups finds those that the user is not a member of. This is rare.
     for (const group of state.groups.values()) {
       const request = group.requests.get(user.id);
       if (request !== undefined) {

@@ -1,5 +1,5 @@
-// Events of the groups' past, as the state keeps them: in the order of each group, and in that of their age. What becomes one, and for
-// how long, is in history.ts.
+// The storage of group history events, ordered by group and by age. history.ts decides what becomes an event and how
+// long it is kept.
 import type { HistoryType } from '../../codec/file-reads.ts';
 import type { Row } from './content-hash.ts';
 import { type Compare, compareText, Ordered } from './ordered.ts';

@@ -1,4 +1,4 @@
-// What operators set, as a record of the state.
+// The state's record of the operator's settings.
 import type { Row } from './content-hash.ts';
 import { METADATA_PER_USER_DEFAULT } from './limits.ts';
 import { type StateRecord, TABLE } from './records.ts';

@@ -1,4 +1,4 @@
-// What changes at the entry that brings rules 2: the state that logs of release 0.1.0 left is brought into the form of today.
+// The migration at the entry that enables rules 2: it converts the state that release 0.1.0's log produced.
 import { rememberDevice } from './accounts.ts';
 import { GROUPS_PER_USER_AT_FIRST, GROUPS_PER_USER_DEFAULT } from './limits.ts';
 import type { State } from './state.ts';

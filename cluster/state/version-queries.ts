@@ -20,7 +20,7 @@ import type { State } from './state.ts';
 import type { Reader } from './types.ts';
 import { ownEarlier, versionsOf } from './versions.ts';
 
-/** Versions that are looked at for one page. */
+/** The most versions that are examined for one page. */
 const LOOKED_MAX = 2_000;
 
 /** Removed files whose name is free, each as the newest version that somebody has. */

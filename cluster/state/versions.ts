@@ -286,7 +286,7 @@ export function requireEditor(file: File, daemon: Daemon, todo: string, otherwis
   if (!mayEdit(file, daemon.user)) requirePublisher(file, daemon, todo, otherwise);
 }
 
-/** @throws MtError FORBIDDEN to those who do not look after the file. */
+/** @throws MtError FORBIDDEN if the user may not change the file. */
 export function requirePublisher(file: File, { user }: Daemon, todo: string, otherwise?: string): void {
   if (looksAfter(file, user)) return;
   const { group, name, publisher } = file;
