@@ -1,7 +1,7 @@
 // Gets a daemon for `mt join` that belongs to the network of the code: the one that runs, the one that ran last, or a new one, with a
 // tracker info file made from the code. A daemon of another network that nobody uses yet goes over to this one.
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import type { ControlApi } from '../codec/control-api.ts';
@@ -9,6 +9,7 @@ import { isMtError, MtError } from '../codec/errors.ts';
 import { formatAddress } from '../codec/ids.ts';
 import type { Invitation } from '../codec/invitation.ts';
 import type { Result } from '../codec/rpc-types.ts';
+import { replaceFileSync } from '../codec/system/durable.ts';
 import { knownTrackers, stateDir } from '../codec/system/places.ts';
 import { parseTrackerInfo } from '../codec/tracker-info.ts';
 import { decodeText } from '../codec/typed-text.ts';
@@ -86,8 +87,7 @@ function writeTrackerInfo({ trackers, fingerprint }: Cluster, env: NodeJS.Proces
     `key ${fingerprint}`,
   ];
   mkdirSync(folder, { recursive: true, mode: 0o700 });
-  writeFileSync(`${path}.new`, `${lines.join('\n')}\n`, { mode: 0o600 });
-  renameSync(`${path}.new`, path);
+  replaceFileSync(path, `${lines.join('\n')}\n`);
   return path;
 }
 

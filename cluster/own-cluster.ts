@@ -1,12 +1,13 @@
 // A tracker that is started without arguments: the first one of a cluster of its own, at the address under which other computers reach
 // this one. Its tracker file and key are made at the first start, and are what other trackers need to join it later.
-import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { createServer, isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { basename, dirname } from 'node:path';
 import { MtError } from '../codec/errors.ts';
 import { fingerprintOf, parseClusterKeyPem } from '../codec/identity.ts';
 import { type Address, formatAddress } from '../codec/ids.ts';
+import { replaceFileSync } from '../codec/system/durable.ts';
 import { knownTrackers } from '../codec/system/places.ts';
 import { shellWord } from '../codec/system/shell-word.ts';
 import { isLoopback, type TrackerInfo } from '../codec/tracker-info.ts';
@@ -33,10 +34,7 @@ export async function foundOwnCluster({ trackerInfoFile, clusterKey, listen }: T
 function writeInfo(path: string, addresses: readonly Address[], fingerprint: string): void {
   try {
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-    writeFileSync(`${path}.new`, [...addresses.map(formatAddress), `key ${fingerprint}`, ''].join('\n'), {
-      mode: 0o600,
-    });
-    renameSync(`${path}.new`, path);
+    replaceFileSync(path, [...addresses.map(formatAddress), `key ${fingerprint}`, ''].join('\n'));
   } catch (cause) {
     throw fileError(`The tracker file ${path} cannot be written`, cause);
   }

@@ -2,10 +2,11 @@
 // so its file is private. There is one such page per daemon.
 import { spawn } from 'node:child_process';
 import { hash, randomBytes } from 'node:crypto';
-import { readFileSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, realpathSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as v from 'valibot';
 import { errorWireSchema, MtError } from '../../codec/errors.ts';
+import { replaceFileSync } from '../../codec/system/durable.ts';
 import { IS_SINGLE } from '../../codec/system/own-files.ts';
 import { stateDir } from '../../codec/system/places.ts';
 import { makePrivateDirectory } from '../../codec/system/private.ts';
@@ -47,8 +48,7 @@ export function readKept(socket: string): KeptPage | null {
 export function keep(socket: string, page: KeptPage): void {
   const path = fileFor(socket);
   makePrivateDirectory(stateDir(process.env));
-  writeFileSync(`${path}.new`, JSON.stringify(page), { mode: 0o600 });
-  renameSync(`${path}.new`, path);
+  replaceFileSync(path, JSON.stringify(page));
 }
 
 export function forget(socket: string): void {

@@ -1,19 +1,11 @@
 // Installs and removes the entry that makes the system start a program when its user logs in. It starts and stops nothing itself.
 import { spawnSync } from 'node:child_process';
 import { hash } from 'node:crypto';
-import {
-  existsSync,
-  lstatSync,
-  mkdirSync,
-  realpathSync,
-  renameSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, lstatSync, mkdirSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { isMtError, MtError } from '../errors.ts';
 import { type AutostartEntry, launchdAgent, systemdUnit, windowsCommandLine } from './autostart-formats.ts';
+import { replaceFileSync } from './durable.ts';
 import { SYSTEM } from './kind.ts';
 import { IS_SINGLE } from './own-files.ts';
 import { configDir, homeDir, stateDir } from './places.ts';
@@ -158,8 +150,7 @@ function runTool(command: string, args: readonly string[], env: Env): boolean {
 
 function replaceFile(path: string, text: string): void {
   mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(`${path}.new`, text, { mode: 0o644 });
-  renameSync(`${path}.new`, path);
+  replaceFileSync(path, text, { mode: 0o644 });
 }
 
 function explaining(what: string, work: () => void): void {

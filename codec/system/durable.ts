@@ -1,7 +1,8 @@
 // Makes files and names survive a power loss. Node's fsync is a full one on macOS already, and Windows has none for directories.
 import { execFile } from 'node:child_process';
-import { closeSync, constants, fsyncSync, openSync } from 'node:fs';
+import { closeSync, constants, fsyncSync, openSync, renameSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { promisify } from 'node:util';
 import { SYSTEM } from './kind.ts';
 
@@ -26,7 +27,18 @@ export function syncDirectorySync(path: string): void {
   if (HAS_DIRECTORY_SYNC) syncFileSync(path);
 }
 
-/** The same without holding up this thread. */
+/**
+ * Replaces a small file atomically, so that a reader sees the old text or the new one.
+ * @param options with `isDurable`, the new text also survives a power loss when this returns.
+ */
+export function replaceFileSync(path: string, text: string, { mode = 0o600, isDurable = false } = {}): void {
+  const temporary = `${path}.new`;
+  writeFileSync(temporary, text, { mode, flush: isDurable });
+  renameSync(temporary, path);
+  if (isDurable) syncDirectorySync(dirname(path));
+}
+
+/** As `syncDirectorySync`, without blocking this thread. */
 export async function syncDirectory(path: string): Promise<void> {
   if (!HAS_DIRECTORY_SYNC) return;
   const directory = await open(path, constants.O_RDONLY);

@@ -2,9 +2,10 @@
 // a random name, and writes it with a key to a private file at the socket's path. `mt` authenticates the daemon with
 // that key before it sends a secret, so a pipe that squats on a dead daemon's name fails.
 import { createHmac, hash, randomBytes } from 'node:crypto';
-import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import * as v from 'valibot';
+import { replaceFileSync } from './durable.ts';
 import { SYSTEM } from './kind.ts';
 import { stateDir } from './places.ts';
 import { makePrivateDirectory } from './private.ts';
@@ -32,8 +33,7 @@ export function drawPipe(socket: string): Pipe {
 export function notePipe(socket: string, pipe: Pipe): void {
   const path = noteOf(socket);
   makePrivateDirectory(dirname(path));
-  writeFileSync(`${path}.new`, JSON.stringify(pipe), { mode: 0o600 });
-  renameSync(`${path}.new`, path);
+  replaceFileSync(path, JSON.stringify(pipe));
 }
 
 /** @throws NodeJS.ErrnoException: ENOENT if no daemon has written the file, EINVAL if it has other content. */

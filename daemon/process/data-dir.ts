@@ -1,14 +1,14 @@
 // Opens and locks the data directory, and loads or creates the daemon's key and certificate.
 import { execFile } from 'node:child_process';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { fingerprintOf, type TlsIdentity } from '../../codec/identity.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { holdPrivateDir } from '../../codec/service/private-dir.ts';
-import { syncDirectorySync } from '../../codec/system/durable.ts';
+import { replaceFileSync } from '../../codec/system/durable.ts';
 import { ownProgram } from '../../codec/system/own-files.ts';
 import { isOpenToOthers, makePrivateFile } from '../../codec/system/private.ts';
 import { shellWord } from '../../codec/system/shell-word.ts';
@@ -127,14 +127,8 @@ function readIfThere(path: string): string | null {
 
 /** Writes atomically and durably. */
 function writeDurably(path: string, text: string): void {
-  const temporary = `${path}.new`;
   try {
-    const fd = openSync(temporary, 'w', 0o600);
-    writeFileSync(fd, text);
-    fsyncSync(fd);
-    closeSync(fd);
-    renameSync(temporary, path);
-    syncDirectorySync(dirname(path));
+    replaceFileSync(path, text, { isDurable: true });
   } catch (cause) {
     throw stateError(`${path} cannot be written`, cause);
   }

@@ -1,10 +1,11 @@
 // Records a daemon's start arguments, so that `mt-peerd` and `mt daemon start` can repeat them. There is one small file
 // per data directory. A failure to write it does not stop the daemon.
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as v from 'valibot';
 import { countSchema } from '../../codec/ids.ts';
+import { replaceFileSync } from '../../codec/system/durable.ts';
 import { defaultPeerDir, defaultSocket, stateDir } from '../../codec/system/places.ts';
 
 const FOLDER = 'started';
@@ -26,8 +27,7 @@ export function noteStart(env: NodeJS.ProcessEnv, start: LastStart): void {
   const name = createHash('sha256').update(start.data_dir).digest('hex').slice(0, 16);
   const path = join(folder, `${name}.json`);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
-  writeFileSync(`${path}.new`, JSON.stringify(start), { mode: 0o600 });
-  renameSync(`${path}.new`, path);
+  replaceFileSync(path, JSON.stringify(start));
 }
 
 /**

@@ -35,7 +35,7 @@ export async function copyStateOf(copy: EarlierCopy): Promise<CopyState> {
  * Whether a directory is missing or empty, as an unmounted mount point is. It reads only one entry, since there may be
  * 100,000.
  */
-export async function isEmpty(path: string): Promise<boolean> {
+async function isEmpty(path: string): Promise<boolean> {
   const directory = await opendir(path).catch(() => null);
   if (!directory) return true;
   try {

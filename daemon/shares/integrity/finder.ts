@@ -19,7 +19,7 @@ import { keyOf } from '../files.ts';
 import type { Shares } from '../registry.ts';
 import type { PieceChecker } from './check-pieces.ts';
 import { nearbyFiles } from './nearby-files.ts';
-import { type Candidate, isSameFileMoved, isSearchDue, likeliest, type SearchState } from './search-plan.ts';
+import { type Candidate, isSearchDue, likeliest, type SearchState } from './search-plan.ts';
 
 /** The most candidate directories with matching names and sizes. Even two are rare. */
 const TREES_MAX = 4;
@@ -238,6 +238,6 @@ async function candidateAt(path: string): Promise<Candidate | null> {
 /** Whether the candidate is the same file, or the same directory with all its files, under another name. */
 async function isMoved({ path, isDirectory, identity }: Candidate, record: ShareRecord): Promise<boolean> {
   if (isDirectory !== Boolean(record.tree) || path === record.path) return false;
-  if (!isDirectory) return isSameFileMoved(identity, record);
+  if (!isDirectory) return sameFile(identity, record);
   return identity.inode === record.inode && (await compareShare({ ...record, path })) === 'intact';
 }

@@ -27,11 +27,6 @@ export function isSearchDue(state: SearchState | undefined, nowMs: number): bool
   return nowMs - state.lastAtMs >= pauseMs;
 }
 
-/** Whether it is the shared file itself, renamed and unmodified. */
-export function isSameFileMoved(found: FileIdentity, lost: FileIdentity): boolean {
-  return found.inode === lost.inode && found.sizeBytes === lost.sizeBytes && found.mtimeNs === lost.mtimeNs;
-}
-
 /**
  * Which files of the right size are worth reading, the likeliest first: the same name (moved to another directory), the same time
  * (moved to another file system by mv, cp -p or rsync), then in the order in which they were met.

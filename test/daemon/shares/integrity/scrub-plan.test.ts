@@ -2,12 +2,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { nextToScrub, Pacer, rateNow } from '../../../../daemon/shares/integrity/scrub-plan.ts';
-import {
-  CANDIDATES_MAX,
-  isSameFileMoved,
-  isSearchDue,
-  likeliest,
-} from '../../../../daemon/shares/integrity/search-plan.ts';
+import { CANDIDATES_MAX, isSearchDue, likeliest } from '../../../../daemon/shares/integrity/search-plan.ts';
+import { sameFile } from '../../../../daemon/system/file-identity.ts';
 
 const test = suite('scrub plan');
 const MiB = 1024 * 1024;
@@ -94,8 +90,8 @@ test('the likeliest candidates come first, and only so many', () => {
     ['/f/5', '/f/2', '/y/5', '/x/1'],
   );
   assert.is(likeliest(Array(100).fill(file('z', 1n)), lost).length, CANDIDATES_MAX);
-  assert.ok(isSameFileMoved({ inode: 1n, sizeBytes: 10, mtimeNs: 5n }, lost));
-  assert.not.ok(isSameFileMoved({ inode: 1n, sizeBytes: 10, mtimeNs: 6n }, lost), 'an inode that was used again');
+  assert.ok(sameFile({ inode: 1n, sizeBytes: 10, mtimeNs: 5n }, lost));
+  assert.not.ok(sameFile({ inode: 1n, sizeBytes: 10, mtimeNs: 6n }, lost), 'an inode that was used again');
 });
 
 test.run();
