@@ -1,5 +1,5 @@
 // The page's server: a process of its own beside the daemon, which speaks to the daemon's socket as `mt` does. It listens on loopback,
-// serves the page's three files, and passes on what the page asks (routes.ts). Nothing leaves without the key (doors.ts).
+// serves the page's three files, and passes on what the page asks (routes.ts). Nothing leaves without the key (request-guard.ts).
 import { randomBytes } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -8,8 +8,8 @@ import { MtError, toMtError } from '../../codec/errors.ts';
 import { readOwnFile } from '../../codec/system/own-files.ts';
 import { newKey, urlOf } from './always.ts';
 import type { DaemonLine } from './daemon-line.ts';
-import { type Doors, hostsOf, refusal } from './doors.ts';
 import { OneTimeLinks } from './links.ts';
+import { type Allowed, hostsOf, refusal } from './request-guard.ts';
 import { pathOf, queryOf, type RouteContext, routeFor } from './routes.ts';
 import { signAsGuest, signAsServer } from './sign.ts';
 
@@ -62,7 +62,7 @@ export async function startPage(options: PageOptions): Promise<RunningPage> {
   const pages = new Map(Object.entries(FILES).map(([path, [name, type]]) => [path, { type, body: load(files, name) }]));
   const life = randomBytes(16).toString('hex');
   const links = new OneTimeLinks();
-  let doors: Doors = { hosts: new Set(), tokens: [] };
+  let allowed: Allowed = { hosts: new Set(), tokens: [] };
   // Node would end every request after five minutes, and a large file that is dropped takes longer.
   const server = createServer({ requestTimeout: 0 }, async (request, response) => {
     for (const [name, value] of Object.entries(HEADERS)) response.setHeader(name, value);
@@ -70,7 +70,7 @@ export async function startPage(options: PageOptions): Promise<RunningPage> {
     const page = request.method === 'GET' || request.method === 'HEAD' ? pages.get(path) : undefined;
     const { host, origin, authorization } = request.headers;
     const isPublic = page !== undefined || path === WHO || path === OPEN;
-    const refused = refusal(doors, { host, origin, authorization, isPublic });
+    const refused = refusal(allowed, { host, origin, authorization, isPublic });
     if (refused !== null) return void response.writeHead(refused).end();
     if (page) return void response.writeHead(200, { 'content-type': page.type }).end(page.body);
     if (path === OPEN) {
@@ -85,7 +85,7 @@ export async function startPage(options: PageOptions): Promise<RunningPage> {
   });
   await listen(server, port);
   const { port: chosen } = server.address() as AddressInfo;
-  doors = { hosts: hostsOf(chosen, host), tokens: [key, await signAsGuest(key, life)] };
+  allowed = { hosts: hostsOf(chosen, host), tokens: [key, await signAsGuest(key, life)] };
   return { url: urlOf({ port: chosen, key }), port: chosen, key, close: () => close(server) };
 }
 

@@ -6,12 +6,12 @@ import type { OtherClock } from './cluster-status.ts';
 const OFF_MS_MAX = 30_000;
 /** Load alone can make a correct clock appear this far off. */
 const AGREES_MS = 1_000;
-const LOOK_MS = 10_000;
+const POLL_MS = 10_000;
 
 export class Calendar {
   readonly #askOthers: () => Promise<readonly OtherClock[]>;
   #aheadMs = 0;
-  #lookedAtMs = Number.NEGATIVE_INFINITY;
+  #polledAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(askOthers: () => Promise<readonly OtherClock[]>) {
     this.#askOthers = askOthers;
@@ -30,9 +30,9 @@ export class Calendar {
   }
 
   /** Called once a second. */
-  async look(): Promise<void> {
-    if (performance.now() - this.#lookedAtMs < LOOK_MS) return;
-    this.#lookedAtMs = performance.now();
+  async poll(): Promise<void> {
+    if (performance.now() - this.#polledAtMs < POLL_MS) return;
+    this.#polledAtMs = performance.now();
     this.#aheadMs = aheadOfMiddle((await this.#askOthers()).map(({ ahead_ms }) => ahead_ms));
   }
 }

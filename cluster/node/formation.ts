@@ -11,7 +11,7 @@ import type { Links } from './links.ts';
 
 const CONFIRM_MS = 3_000;
 /** The polling interval. What it waits for is logged when that changes. */
-const LOOK_MS = 100;
+const POLL_MS = 100;
 
 export interface FormationOptions {
   readonly number: number;
@@ -35,8 +35,8 @@ export class Formation {
 
   constructor(options: FormationOptions) {
     this.#options = options;
-    this.#timer = setInterval(() => void this.#look(), LOOK_MS);
-    setImmediate(() => void this.#look());
+    this.#timer = setInterval(() => void this.#poll(), POLL_MS);
+    setImmediate(() => void this.#poll());
   }
 
   /** What this tracker waits for, in words. */
@@ -73,7 +73,7 @@ export class Formation {
     this.#found(clusterId, founders);
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     if (this.#asking || this.#over) return;
     const { number, incarnation, addresses, links, onlyJoins } = this.#options;
     const founders: Founder[] = [];

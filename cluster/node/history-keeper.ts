@@ -12,7 +12,7 @@ const CALL_MS = 5_000;
 const ANSWERS_AT_ONCE = 20;
 const DELETED_AT_ONCE = 2_000;
 /** The pause in seconds after a missing answer, or one that did not fit the hash chain. */
-const REST_LOOKS = 30;
+const BACKOFF_POLLS = 30;
 
 export class HistoryKeeper {
   readonly #store: Store;
@@ -22,7 +22,7 @@ export class HistoryKeeper {
   /** What is missing; undefined: to be looked up, at start and after each snapshot that took the place of rows. */
   #gap: Gap | null | undefined;
   #filled = 0;
-  #restLooks = 0;
+  #backoffPolls = 0;
   #busy = false;
 
   /** @param retainEvents how many events to keep at least; null: all. */
@@ -37,18 +37,18 @@ export class HistoryKeeper {
   /** The state was replaced by a snapshot. */
   onSnapshotInstalled(): void {
     this.#gap = undefined;
-    this.#restLooks = 0;
+    this.#backoffPolls = 0;
   }
 
-  async look(): Promise<void> {
+  async poll(): Promise<void> {
     if (this.#retainEvents !== null) return this.#shorten(this.#retainEvents);
-    if (this.#gap === null || this.#busy || this.#restLooks-- > 0) return;
+    if (this.#gap === null || this.#busy || this.#backoffPolls-- > 0) return;
     this.#busy = true;
     try {
       await this.#fill();
     } catch (error) {
       this.#log.debug({ error: toMtError(error).message }, 'history could not be fetched');
-      this.#restLooks = 1;
+      this.#backoffPolls = 1;
     } finally {
       this.#busy = false;
     }
@@ -64,7 +64,7 @@ export class HistoryKeeper {
         return;
       }
       if (!(await this.#fetch(this.#gap))) {
-        this.#restLooks = REST_LOOKS;
+        this.#backoffPolls = BACKOFF_POLLS;
         return;
       }
     }

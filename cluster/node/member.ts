@@ -97,7 +97,7 @@ export class Member {
         this.context?.watches.membersChanged();
       },
       onSnapshotToSend: (message) => this.#sendSnapshot(message),
-      onTick: () => this.#maker.look(),
+      onTick: () => this.#maker.poll(),
       nowMs: () => this.calendar.nowMs(),
       onFatal,
     });
@@ -181,9 +181,9 @@ export class Member {
     this.#sender.forget(node);
     this.engine.onLinkUp();
     void this.#measure(node);
-    void this.#reconciler.look();
+    void this.#reconciler.poll();
     this.#campaignWhenConnected();
-    void this.#upgrade.look();
+    void this.#upgrade.poll();
   }
 
   /** Elections are as patient as the farthest tracker needs. */
@@ -208,7 +208,7 @@ export class Member {
   #onRoleChange({ role }: RoleChange): void {
     if (role !== 'leader') return this.#sender.stop();
     this.leases.startAfresh(performance.now());
-    void this.#upgrade.look();
+    void this.#upgrade.poll();
   }
 
   #everySecond(): void {
@@ -218,12 +218,12 @@ export class Member {
     if (this.engine.isLeader) void this.#expireLeases();
     else this.leases.prune(performance.now());
     this.reaches.prune(performance.now());
-    void this.#reconciler.look();
-    void this.#upgrade.look();
-    void this.calendar.look();
+    void this.#reconciler.poll();
+    void this.#upgrade.poll();
+    void this.calendar.poll();
     this.engine.noteRoundTrip(this.#options.links.roundTripMs);
-    void this.stateCheck.look();
-    void this.#history.look();
+    void this.stateCheck.poll();
+    void this.#history.poll();
   }
 
   #reportLeases(): void {

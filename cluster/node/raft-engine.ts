@@ -38,7 +38,7 @@ import { ReadBarriers } from './read-barriers.ts';
 import { rosterOf } from './roster.ts';
 import { RAFT_SETTINGS, SWEEP_TICKS, TICK_MS } from './settings.ts';
 
-const DRAIN_LOOK_MS = 5;
+const DRAIN_POLL_MS = 5;
 
 export interface RaftEngineOptions {
   readonly store: Store;
@@ -168,7 +168,7 @@ export class RaftEngine implements Engine, DriverHost {
     // Any message in the successor's term ends ours, possibly before its vote request arrives, and it may need that
     // vote.
     const isOver = () => this.#commands.size === 0 && !(handsOver && this.#leader === null);
-    while (!isOver() && performance.now() < deadlineMs) await sleep(DRAIN_LOOK_MS);
+    while (!isOver() && performance.now() < deadlineMs) await sleep(DRAIN_POLL_MS);
   }
 
   // What links bring.

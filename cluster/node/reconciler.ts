@@ -12,7 +12,7 @@ import { currentMembers, rosterOf } from './roster.ts';
 
 const CALL_MS = 2_000;
 /** The rounds without a leader after which the reason is logged. */
-const LEADERLESS_LOOKS = 5;
+const LEADERLESS_POLLS = 5;
 
 export interface ReconcilerOptions {
   readonly engine: RaftEngine;
@@ -35,7 +35,7 @@ const PASSING: ReadonlySet<ErrorCode> = new Set([
 export class Reconciler {
   readonly #options: ReconcilerOptions;
   #busy = false;
-  #leaderlessLooks = 0;
+  #leaderlessPolls = 0;
   #said = '';
   /** What each tracker said last when it did not do as it was told. */
   readonly #refusals = new Map<number, string>();
@@ -44,20 +44,21 @@ export class Reconciler {
     this.#options = options;
   }
 
-  async look(): Promise<void> {
+  async poll(): Promise<void> {
     if (this.#busy) return;
     this.#busy = true;
     try {
       this.#explainNoLeader();
       // One that refuses keeps nobody from the others.
-      for (const link of this.#options.links.all) if (await this.#lookAt(link).catch(this.#onRefused(link))) break;
+      for (const link of this.#options.links.all)
+        if (await this.#reconcileMember(link).catch(this.#onRefused(link))) break;
     } finally {
       this.#busy = false;
     }
   }
 
   /** @returns whether something changed. The rest follows in the next round. */
-  async #lookAt(link: Link): Promise<boolean> {
+  async #reconcileMember(link: Link): Promise<boolean> {
     if (await this.#tellFounder(link)) return false;
     if (!this.#options.engine.isLeader || (await this.#tellRemoved(link))) return false;
     return this.#takeIn(link);
@@ -124,9 +125,9 @@ export class Reconciler {
   /** Who is missing, once it lasts. */
   #explainNoLeader(): void {
     const { engine, links, log } = this.#options;
-    this.#leaderlessLooks = engine.status().leader === null ? this.#leaderlessLooks + 1 : 0;
-    if (this.#leaderlessLooks === 0) this.#said = '';
-    if (this.#leaderlessLooks < LEADERLESS_LOOKS) return;
+    this.#leaderlessPolls = engine.status().leader === null ? this.#leaderlessPolls + 1 : 0;
+    if (this.#leaderlessPolls === 0) this.#said = '';
+    if (this.#leaderlessPolls < LEADERLESS_POLLS) return;
     const { voters, info } = engine.membership;
     if (voters.length === 0) return; // a learner that has not heard of any yet
     const missing = voters.filter((node) => node !== engine.id && !links.byNode(node)?.hello);

@@ -52,7 +52,7 @@ export class SnapshotMaker {
   }
 
   /** Starts one when enough was applied since the last. */
-  look(): void {
+  poll(): void {
     const { state, isDiskFull: noRoom } = this.#driver;
     if (this.#making || noRoom || state.witness !== null || performance.now() < this.#retryAtMs) return;
     // A commit writes thousands of rows, and takes as long to replay as hundreds of other entries.

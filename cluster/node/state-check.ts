@@ -56,7 +56,7 @@ export class StateCheck {
   }
 
   /** Called once a second. */
-  async look(): Promise<void> {
+  async poll(): Promise<void> {
     const due = this.#due;
     this.#due = this.#newest;
     if (this.#busy || due <= this.#compared || !this.#options.engine.isLeader) return;

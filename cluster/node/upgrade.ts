@@ -24,7 +24,7 @@ export class Upgrade {
   }
 
   /** Called now and then; does nothing on a tracker that does not lead, or when the newest rules are in force. */
-  async look(): Promise<void> {
+  async poll(): Promise<void> {
     if (this.#busy || !this.#engine.isLeader || this.#engine.state.version >= RULES_VERSION) return;
     this.#busy = true;
     try {

@@ -24,7 +24,7 @@ for (const [aheadMs, note] of [
   test(`${aheadMs / 1_000} s ahead of two others`, async () => {
     const others = [2, 3].map((number) => ({ number, ahead_ms: -aheadMs }));
     const calendar = new Calendar(async () => others);
-    await calendar.look();
+    await calendar.poll();
     assert.is(calendar.note, note);
     assert.ok(Math.abs(calendar.nowMs() - (Date.now() - aheadMs)) < 5_000);
   });

@@ -25,8 +25,8 @@ test('one tracker that refuses keeps nobody from the others; its reason is said 
   const engine = { isLeader: false, status: () => ({ leader: 2 }) };
   const options = { engine, links: { all }, log, clusterId: 'c', founders } as unknown as ReconcilerOptions;
   const reconciler = new Reconciler(options);
-  await reconciler.look();
-  await reconciler.look();
+  await reconciler.poll();
+  await reconciler.poll();
   assert.equal(told, [1, 2, 3, 1, 2, 3]);
   assert.equal(said, ['the data of another cluster is here']);
 });

@@ -3,14 +3,14 @@
 // cross-site requests.
 import { createHash, timingSafeEqual } from 'node:crypto';
 
-export interface Doors {
+export interface Allowed {
   /** What `Host` may say, with the port where it is not the scheme's own. */
   readonly hosts: ReadonlySet<string>;
   /** The page's key, and what is made of it for as long as this server runs (sign.ts). */
   readonly tokens: readonly string[];
 }
 
-export interface Knock {
+export interface RequestFacts {
   readonly host: string | undefined;
   readonly origin: string | undefined;
   readonly authorization: string | undefined;
@@ -28,7 +28,10 @@ export function hostsOf(port: number, proxied: string | undefined): ReadonlySet<
 }
 
 /** @returns the status to refuse it with, or null: it may come in. */
-export function refusal({ hosts, tokens }: Doors, { host, origin, authorization, isPublic }: Knock): 401 | 403 | null {
+export function refusal(
+  { hosts, tokens }: Allowed,
+  { host, origin, authorization, isPublic }: RequestFacts,
+): 401 | 403 | null {
   if (host === undefined || !hosts.has(host.toLowerCase())) return 403;
   // Proxies often keep the browser's Origin and write their own Host: each of the two has to be one of ours.
   if (origin !== undefined && !hosts.has(hostOf(origin))) return 403;

@@ -1,16 +1,16 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { hostsOf, type Knock, refusal } from '../../cli/web/doors.ts';
+import { hostsOf, type RequestFacts, refusal } from '../../cli/web/request-guard.ts';
 
 const test = suite('web doors');
 const KEY = 'a-key';
-const fine: Knock = {
+const fine: RequestFacts = {
   host: '127.0.0.1:8080',
   origin: 'http://127.0.0.1:8080',
   authorization: `Bearer ${KEY}`,
   isPublic: false,
 };
-const at = (change: Partial<Knock>, proxied?: string) =>
+const at = (change: Partial<RequestFacts>, proxied?: string) =>
   refusal({ hosts: hostsOf(8080, proxied), tokens: [KEY] }, { ...fine, ...change });
 
 test('the page itself comes in', () => {
