@@ -47,7 +47,7 @@ export interface TrackerArguments {
   /** Null: the tracker's own address in the file. */
   readonly listen: Address | null;
   readonly logLevel: LogLevel;
-  /** Of the past, at least; null: all. */
+  /** The minimum number of past entries to keep; null keeps all. */
   readonly retainEvents: number | null;
   /** 0: any free one; null: no monitoring. */
   readonly metricsPort: number | null;

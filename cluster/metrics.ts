@@ -20,7 +20,7 @@ export async function monitorTracker(port: number, supervisor: Supervisor): Prom
   return startMonitor({ port, registry: metrics.registry, whyNotReady: () => whyNotReady(supervisor) });
 }
 
-/** It can serve commands and reads: it belongs to a cluster, and that has a leader. */
+/** null if it can serve commands and reads, which needs a cluster with a leader. Otherwise the reason. */
 function whyNotReady({ tracker }: Supervisor): string | null {
   const engine = tracker?.engine;
   if (!engine) return tracker?.waitingFor || 'starting';

@@ -27,7 +27,7 @@ export class Supervisor {
     return this.#tracker;
   }
 
-  /** Told how long each durable commit took, in ms. */
+  /** Sets the listener for the duration of each durable commit, in ms. */
   set onCommit(listener: (elapsedMs: number) => void) {
     this.#onCommit = listener;
   }

@@ -1,6 +1,6 @@
-// What the page may ask its server, beside its own files: anything that `mt` can ask the daemon, and what only this computer can tell or
-// do (folders to choose from, files that were dropped on the page, a daemon that must be started).
-// Answers are lines of JSON: {"event"} as often as there is news, then {"result"} or {"error"}.
+// The routes of the page's server: everything that `mt` can ask the daemon, and local operations (browsing folders,
+// receiving dropped files, starting the daemon). Answers are JSON lines: any number of {"event"}, then {"result"} or
+// {"error"}.
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import * as v from 'valibot';
 import { controlApi } from '../../codec/control-api.ts';

@@ -12,7 +12,7 @@ import { chooseDataDir } from './data-dir-option.ts';
 import type { Subcommand } from './subcommand.ts';
 import { withArchive } from './with-archive.ts';
 
-/** Of each list, in words; --json has all. */
+/** The most rows of each list in the text output. --json has all. */
 const SHOWN_MAX = 50;
 
 export const replayCommand: Subcommand = {

@@ -45,7 +45,7 @@ export function ownRow(number: number, engine: Engine, note: string | null): Sta
   };
 }
 
-/** Of a tracker that belongs to no cluster yet. */
+/** The status row of a tracker that has not joined a cluster yet. */
 export function waitingRow(number: number, note: string): StatusRow {
   return { number, address: '', role: 'learner', ...UNKNOWN, note };
 }

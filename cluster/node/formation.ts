@@ -16,7 +16,7 @@ const POLL_MS = 100;
 export interface FormationOptions {
   readonly number: number;
   readonly incarnation: string;
-  /** Of the tracker file: tracker N is addresses[N - 1]. */
+  /** From the tracker file: tracker N is addresses[N - 1]. */
   readonly addresses: readonly Address[];
   readonly links: Links;
   /** Why this tracker must not found a cluster, but only be taken in; null when it may. */

@@ -34,7 +34,7 @@ type Pieces = Map<string, Map<string, number>>;
 
 export class Leases {
   readonly #heard = new Map<string, Heard>();
-  /** Told anew with each heartbeat, so it ends with the download. */
+  /** Replaced by each heartbeat, so an entry ends with its download. */
   readonly #progress: Pieces = new Map();
   /** Likewise: it ends when the share is whole again. */
   readonly #shortfalls: Pieces = new Map();
@@ -130,7 +130,7 @@ export class Leases {
     this.#leaderSinceMs = nowMs;
   }
 
-  /** Of the sessions that are online in the state, those that nobody heard for a lease's length; enough for one command. */
+  /** The online sessions whose lease has expired, as many as fit one command. */
   expired(online: Iterable<{ session: string; epoch: number }>, nowMs: number): { session: string; epoch: number }[] {
     const expired: { session: string; epoch: number }[] = [];
     if (nowMs - this.#leaderSinceMs < LEASE_MS) return expired;

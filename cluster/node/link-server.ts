@@ -42,7 +42,7 @@ export function makeLinkHandlers(from: TrackerHello, context: LinkServerContext)
       return {};
     },
     founded: ({ cluster_id, founders }) => {
-      // Told twice is as good as once.
+      // Idempotent.
       if (context.own().cluster_id !== cluster_id) requireForming().founded(cluster_id, founders);
       return {};
     },

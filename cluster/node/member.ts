@@ -1,5 +1,5 @@
-// A tracker as a member of its cluster. It puts together the engine, presence, snapshots, the care for other members and everything that
-// the servers need. It exists from the moment when the tracker belongs to a cluster.
+// A tracker as a member of its cluster. It wires together the engine, presence, snapshots, membership reconciliation
+// and the servers' dependencies. It exists once the tracker belongs to a cluster.
 
 import type { Logger } from 'pino';
 import type { Address } from '../../codec/ids.ts';
@@ -263,7 +263,7 @@ export class Member {
     try {
       await this.engine.propose(command, { timeoutMs: COMMAND_MS_DEFAULT });
     } catch (error) {
-      this.#options.log.debug({ err: error }, 'an expiry was not logged'); // looked at again in a second
+      this.#options.log.debug({ err: error }, 'an expiry was not logged'); // retried in a second
     } finally {
       this.#expiring = false;
     }

@@ -25,7 +25,7 @@ interface Own {
   readonly reject: (error: MtError) => void;
   /** Where it is: not sent, forwarded to another tracker, or on its way into this leader's log. */
   place: 'waiting' | 'away' | 'log';
-  /** It left at least once and nobody knows what became of it. */
+  /** It was sent at least once, and its outcome is unknown. */
   uncertain: boolean;
   /** Why it was last refused. */
   refusal: string | null;
@@ -170,7 +170,7 @@ export class PendingCommands {
     return answers;
   }
 
-  /** It must leave again. The old bytes may live on in a log, with their time: what is stamped again is a copy. */
+  /** Queues it to be sent again. The old bytes may be in a log with their timestamp, so a copy is stamped. */
   #wait(ref: Ref, own: Own): void {
     this.#away.delete(ref);
     own.place = 'waiting';

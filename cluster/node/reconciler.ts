@@ -87,7 +87,7 @@ export class Reconciler {
   async #tellRemoved({ hello, rpc, number }: Link): Promise<boolean> {
     const { engine, clusterId } = this.#options;
     if (!hello || !rpc) return false;
-    // It stops for good: a removal that may yet be undone is not told.
+    // A removed tracker stops permanently, so it is told only once the removal is applied.
     const entry = rosterOf(engine.driver.appliedMembership).find((other) => other.number === number);
     if (entry?.standing !== 'removed') return false;
     await rpc.call('removed', { cluster_id: clusterId }, { timeoutMs: CALL_MS });
@@ -122,7 +122,7 @@ export class Reconciler {
     return refusal === null;
   }
 
-  /** Who is missing, once it lasts. */
+  /** Logs which voters are missing, once there has been no leader for a while. */
   #explainNoLeader(): void {
     const { engine, links, log } = this.#options;
     this.#leaderlessPolls = engine.status().leader === null ? this.#leaderlessPolls + 1 : 0;

@@ -16,7 +16,7 @@ export class Relays {
     this.#offered.set(formatAddress(address), { address, atMs: nowMs });
   }
 
-  /** Those that are there now. */
+  /** The relays whose registration has not expired. */
   living(nowMs: number): Address[] {
     for (const [name, { atMs }] of this.#offered) if (nowMs - atMs > LEASE_MS) this.#offered.delete(name);
     return [...this.#offered.values()].map(({ address }) => address);

@@ -163,7 +163,7 @@ export class SnapshotReceiver {
   #receiving: Receiving | null = null;
   #busyUntilMs = 0;
   readonly #appliedIndex: () => number;
-  /** Of the last snapshot that did not fit on the disk; 0: all did. */
+  /** The index of the last snapshot that did not fit on the disk; 0 if all did. */
   #missedIndex = 0;
 
   constructor(store: Store, links: Links, log: Logger, appliedIndex: () => number) {

@@ -105,7 +105,7 @@ export class StateCheck {
     return isWhole;
   }
 
-  /** It ends its connections as soon as it hears. */
+  /** Tells a diverged tracker the majority's hash. It closes its connections at once. */
   async #tell(node: NodeId, index: number, hash: Uint8Array): Promise<void> {
     const { links, log } = this.#options;
     try {

@@ -30,7 +30,7 @@ const VOTERS_MIN = 3;
 
 export interface TrackerConfig {
   readonly number: number;
-  /** Of the tracker file: tracker N is addresses[N - 1]. */
+  /** From the tracker file: tracker N is addresses[N - 1]. */
   readonly addresses: readonly Address[];
   /** Where to listen; the address of the file unless the user said otherwise. */
   readonly listen: Address;
@@ -47,7 +47,7 @@ export interface TrackerConfig {
   readonly onRemoved?: () => void;
   /** Something that must not be: the process cannot go on. */
   readonly onFatal: (error: unknown) => void;
-  /** Told how long each durable commit took, in ms. */
+  /** Receives the duration of each durable commit, in ms. */
   readonly onCommit?: (elapsedMs: number) => void;
 }
 

@@ -16,7 +16,7 @@ export interface OfferOptions {
   readonly key: ClusterKey;
   /** Where daemons reach the relay; host null: where the trackers see it come from. */
   readonly at: { readonly host: string | null; readonly port: number };
-  /** Told by each tracker that answers. */
+  /** Set from the answers of the trackers. */
   readonly clock: ClusterClock;
   readonly log: Logger;
   readonly signal: AbortSignal;

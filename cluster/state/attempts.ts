@@ -18,7 +18,7 @@ import {
 import type { User } from './records.ts';
 import type { State } from './state.ts';
 
-/** Who tries to log in as whom. */
+/** A login attempt. */
 export interface Attempt {
   readonly userId: string;
   /** Of the daemon's TLS key. */

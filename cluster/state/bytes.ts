@@ -2,7 +2,7 @@
 
 const DIGITS = '0123456789abcdef';
 const CODES: readonly number[] = Array.from(DIGITS, (digit) => digit.charCodeAt(0));
-/** Of a digit, by its character code: a listing of 100,000 files reads four million of them. */
+/** A digit's value by its character code. A listing of 100,000 files decodes four million digits. */
 const VALUES = new Uint8Array(128);
 for (const [value, code] of CODES.entries()) VALUES[code] = value;
 

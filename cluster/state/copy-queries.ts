@@ -72,7 +72,7 @@ export function listContents(
   };
 }
 
-/** Of what this daemon shares, the files of which no other has all. */
+/** This daemon's shares of which no other daemon has a complete copy. */
 export function listOnlyHere(state: State, actor: Reader, { after, limit }: PageParams, shortfallOf = noShortfall) {
   const alone = filesAlone(requireSession(state, actor).daemon, shortfallOf);
   const from = after === null ? 0 : alone.findIndex((file) => isBehind(file, after));
@@ -93,7 +93,7 @@ export function overview(state: State, actor: Reader, _params: unknown, shortfal
   return { only_here: alone.length, files: alone.slice(0, ONLY_HERE_NAMED).map(placeOf), requests };
 }
 
-/** Who else has a content, and how many of the keepers that are online now. */
+/** Counts the other holders of a content, and the online keepers among them. */
 export function countCopies(
   state: State,
   actor: Actor,
@@ -110,7 +110,7 @@ export function countCopies(
   return { copies: others.size, keepers: keepers.length, kept: kept.length };
 }
 
-/** Of how many listed files there is one whole copy, two, or more; and how many daemons keep groups, online or not. */
+/** Counts the listed files with one, two or more complete copies, and the keepers, online or not. */
 export function copyNumbers({ groups, keepers }: State) {
   const files = { 1: 0, 2: 0, more: 0 };
   for (const group of groups.values()) {
@@ -185,7 +185,7 @@ function placeAt(after: string): Place {
   return { name: after.slice(0, cut), retired: Number.parseInt(after.slice(cut + 1), 10) || 0 };
 }
 
-/** Of these files only, in the same order. */
+/** The same for these files only, in the same order. */
 function* named(state: State, group: Group, names: readonly string[], after: string | null): Generator<File> {
   const from = after === null ? null : placeAt(after);
   for (const name of [...new Set(names)].sort(compareText)) {

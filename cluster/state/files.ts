@@ -402,7 +402,7 @@ function contentOf(
 ): { daemon: Daemon; file: File } {
   const { daemon, group } = memberOf(tx, payload.group_id);
   const meant = findAnyContent(tx.state, group, payload.file_name, toHex(payload.manifest_hash));
-  // Who has all of a removed file, and says so, is to learn that it left the group.
+  // A daemon that reports a complete copy of a removed file must learn of the removal.
   const isKnown = meant?.sharers.get(daemon)?.complete && isRemoved(tx.state, meant);
   if (meant !== undefined && !isKnown && mayHave(tx.state, meant, daemon)) return { daemon, file: meant };
   const file = requireFile(group, payload.file_name);

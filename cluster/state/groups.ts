@@ -209,7 +209,7 @@ function sharedBy(state: State, group: Group, daemon: Daemon): File[] {
     .filter(({ sharers }) => sharers.has(daemon));
 }
 
-/** Looks at every member, but only when an owner leaves: 100,000 members take about a millisecond. */
+/** Scans every member, but only when an owner leaves. 100,000 members take about a millisecond. */
 function longestStanding(group: Group): User {
   let heir: Member | undefined;
   // A reader inherits only a group of readers.

@@ -28,7 +28,7 @@ export const keeperRules = {
     return {};
   },
 
-  /** Of what the group lists, one other copy stays whatever is asked for. */
+  /** A listed file always keeps at least one other copy, whatever the request says. */
   give_up_copy(tx, { group_id, file_name, manifest_hash, others }) {
     const { daemon, group } = memberOf(tx, group_id);
     const files = allWith(tx.state, group, file_name, toHex(manifest_hash));

@@ -31,7 +31,7 @@ export function entrySizeOf({ target }: { readonly target: string }): number {
 }
 /** Accounts in all: several times what a cluster serves, and some 100 MB of memory. */
 export const USERS_MAX = 100_000;
-/** Of one user, that can still be used or tell who came in by them. */
+/** Per user, counting those that are usable or still record who joined with them. */
 export const INVITATIONS_PER_USER_MAX = 100;
 /** Daemons of one user that are logged in; at the limit the longest-offline one makes room. */
 export const SESSIONS_PER_USER_MAX = 256;
@@ -46,9 +46,11 @@ export const KEEPERS_PER_MEMBER_MAX = 64;
 
 /** Earlier versions of one file that are remembered; each costs some 700 bytes, and its manifest on the disk. */
 export const RETIRED_PER_FILE_MAX = 200;
-/** Of those, the latest stay whatever they are: the others make room. */
+/** This many of the latest versions are always kept. Older ones may be evicted. */
 export const LATEST_KEPT = 20;
-/** Of all files, those of removed files too: some 70 MiB. A large group that is emptied by mistake can be brought back. */
+/**
+ * Over all files, including removed ones: about 70 MiB. Enough to restore a large group that was emptied by mistake.
+ */
 export const RETIRED_FILES_MAX = 100_000;
 
 /** Folder records of one user in one group: several for each of the computers that may keep it. */

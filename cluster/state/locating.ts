@@ -25,7 +25,7 @@ export interface Located {
   /** Online daemons that have it, whole or in part, but for the one that asks; PEERS_TOLD_MAX at most. */
   readonly peers: PeerInfo[];
   readonly user_id: string;
-  /** Of the group: see codec/ticket.ts. */
+  /** The group's epoch (codec/ticket.ts). */
   readonly epoch: number;
 }
 
@@ -71,7 +71,7 @@ function fileMeant(state: State, daemon: Daemon, { group_id, file_name, version,
   const listed = group.files.get(file_name);
   if (listed === undefined) {
     const named = removed.find((file) => file.version === version && mayHave(state, file, daemon));
-    // Who has the same content is counted with the newest version that has it.
+    // Holders of the same content are counted under the newest version that has it.
     if (named) return removed.filter(({ content }) => content.manifestHash === named.content.manifestHash).at(-1)!;
   }
   const last = removed.at(-1);

@@ -47,7 +47,7 @@ export const operatorRules = {
     return {};
   },
 
-  /** Whoever had the old password is out: all sessions end. */
+  /** Ends all of the user's sessions, which locks out anybody who had the old password. */
   reset_password(tx, { user_id, password }) {
     const user = requireUser(tx.state, user_id);
     endSessions(tx, user);

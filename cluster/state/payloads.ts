@@ -121,6 +121,6 @@ export const payloads = {
 export type CommandType = keyof typeof payloads;
 export type Payloads = { readonly [T in CommandType]: v.InferOutput<(typeof payloads)[T]> };
 
-/** Who spoke: the fingerprint of the daemon's TLS key, or null for the cluster itself. */
+/** The sender: the fingerprint of the daemon's TLS key, or null for the cluster itself. */
 export const actorFingerprintSchema = v.nullable(fingerprintSchema);
 export const actorSessionSchema = v.nullable(tokenSchema);

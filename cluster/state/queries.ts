@@ -105,8 +105,8 @@ export interface InvitationsParams extends PageParams {
 }
 
 /**
- * Those that can still be used.
- * @param elapsedMs the cluster's time now: `state.elapsed` stands still while nobody writes to the log.
+ * The invitations that can still be used.
+ * @param elapsedMs the cluster's current time, since `state.elapsed` advances only when the log is written.
  */
 export function listInvitations(
   state: State,

@@ -17,7 +17,7 @@ const FALSE = 0xf4;
 const TRUE = 0xf5;
 const NULL = 0xf6;
 const FLOAT64 = 0xfb;
-/** Of a number or a string's length. */
+/** The largest CBOR header, for a number or a string's length. */
 const HEADER_SIZE_MAX = 9;
 const UTF8_PER_UNIT_MAX = 3;
 

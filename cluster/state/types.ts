@@ -28,7 +28,10 @@ export type { CommandType, PasswordHash, Payloads } from './payloads.ts';
 /** SHA-256, handed in: this folder knows no crypto module. */
 export type Sha256 = (bytes: Uint8Array) => Uint8Array;
 
-/** Who speaks. The receiving tracker fills it in from the TLS connection; null for commands of the cluster itself. */
+/**
+ * The sender of a command. The receiving tracker fills it in from the TLS connection; null for the cluster's own
+ * commands.
+ */
 export interface Actor {
   /** Of the daemon's TLS key. */
   readonly fingerprint: string | null;
@@ -76,8 +79,8 @@ export interface Applied {
   readonly by: string | null;
   readonly reply: Reply;
   /**
-   * In order; the key of an event is (index, its position here). Empty for a repetition, when nothing changed, and for an error
-   * (but for a failed login, which is news too).
+   * In order. An event's key is (index, position). Empty for a repeated request, a no-op or an error, except a failed
+   * login.
    */
   readonly events: readonly StateEvent[];
   /** The request was applied before: this is its first reply again. */
@@ -128,13 +131,13 @@ export type StateEvent =
   /** All shares of the user in the group have ended: cut its transfers. The group has a new epoch. */
   | ({ readonly type: 'member_left'; readonly removed: boolean; readonly epoch: number } & OfGroup & OfUser)
   | ({ readonly type: 'owner_changed'; readonly previous: string } & OfGroup & OfUser)
-  /** Its files may be changed by everyone from now on, or by those only who look after them. */
+  /** Whether everyone may now change its files, or only their publishers and the owner. */
   | ({ readonly type: 'edits_allowed'; readonly everyone: boolean } & OfGroup)
   | ({ readonly type: 'group_ended' } & OfGroup)
   | ({ readonly type: 'role_changed'; readonly role: 'member' | 'reader' } & OfGroup & OfUser)
   /** `user_id` is the holder. A lock that ends with its file has no event. */
   | ({ readonly type: 'file_locked' | 'file_unlocked'; readonly path: string } & OfGroup & OfUser)
-  /** Another member looks after the file. */
+  /** The file has a new publisher. */
   | ({ readonly type: 'publisher_changed'; readonly previous: string } & OfFile & OfUser)
   /** A new name in the group; the publisher's `share_started` follows. */
   | ({

@@ -63,7 +63,7 @@ export function listVersions(
   const all = listed ? [...(own ? ownEarlier(state, listed) : earlier), listed] : removed;
   if (all.length === 0) requireFile(group, file_name);
   const versions = all.map((file) => {
-    // Who has the same content is counted with the newest version that has it.
+    // Holders of the same content are counted under the newest version that has it.
     const counted = all.filter(({ content }) => content.manifestHash === file.content.manifestHash).at(-1)!;
     return {
       version: file.version,

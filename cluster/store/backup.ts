@@ -10,7 +10,7 @@ import { DamageError, openReadOnly } from './database.ts';
 import { RecordTable } from './record-table.ts';
 import { DATABASE_FILE } from './store.ts';
 
-/** Nobody writes to the copy in the making but us. */
+/** The suffix of the copy while it is being written. No other process writes to it. */
 const UNFINISHED = '.unfinished';
 
 /**

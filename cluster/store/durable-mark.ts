@@ -33,7 +33,9 @@ export class DurableMark {
   #serial = 0;
   #syncing: NodeJS.Timeout | null = null;
   #closed = false;
-  /** Of the background. It surfaces with the next write: before anything is promised that this disk may not hold. */
+  /**
+   * The error of a background fsync. The next write throws it, before promising anything that the disk may not hold.
+   */
   #syncError: Error | null = null;
 
   constructor(path: string) {

@@ -14,7 +14,7 @@ export interface Gap {
   readonly to: number;
 }
 
-/** Of one answer, and of one transaction. */
+/** The most rows in one answer, and in one transaction. */
 const ROWS_AT_ONCE = 1_000;
 const BYTES_AT_ONCE = 256 * 1024;
 

@@ -18,7 +18,9 @@ export class ManifestTable {
   readonly #exists: Statement<[Uint8Array]>;
   readonly #trees: Statement<[], { hash: Buffer }>;
   readonly #treeSizes = new Map<string, number>();
-  /** Of directories, in hex. Read when first asked for: a listing asks for each of perhaps 100,000 files. */
+  /**
+   * The manifest hashes of directories, in hex. Loaded lazily and cached, since a listing may ask for 100,000 files.
+   */
   #directories: Set<string> | null = null;
   readonly #delete: Statement<[Uint8Array]>;
   readonly #hashes: Statement<[], { hash: Buffer }>;
@@ -90,7 +92,7 @@ export class ManifestTable {
     return unused;
   }
 
-  /** Of log rows after `index`. */
+  /** The manifest hashes that log rows after `index` refer to. */
   namedAfter(index: number): Set<string> {
     return new Set(this.#named.all(index).map(({ hash }) => hash.toString('hex')));
   }

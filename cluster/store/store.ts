@@ -37,7 +37,7 @@ export class Store {
   readonly snapshots: SnapshotTable;
   readonly log: EventLog;
   readonly history: History;
-  /** Told how long each commit took to be durable, in ms: the disk's fsync. */
+  /** Receives the duration of each commit's fsync, in ms. */
   onCommit: ((elapsedMs: number) => void) | null = null;
 
   /**
@@ -123,7 +123,7 @@ export class Store {
     }
   }
 
-  /** So that a restart, and whoever reads this file, knows how far the log is decided although nothing more was written. */
+  /** Stores the commit index, so that a restart or a reader of this file knows it even if nothing more is written. */
   noteCommit(commit: Index): void {
     if (commit <= this.#hardState.commit) return;
     try {
@@ -163,7 +163,10 @@ export class Store {
     return this.#db.transaction(work)();
   }
 
-  /** As `transaction`, for what counts for nothing until a later one names it: durable together with that. */
+  /**
+   * As `transaction`, without an fsync. For data that has no effect until a later transaction refers to it, and flushes
+   * it.
+   */
   transactionUnsynced(work: () => void): void {
     this.#db.pragma('synchronous = NORMAL');
     try {

@@ -1,4 +1,4 @@
-// What a system has for the person in front of it.
+// Desktop integration for each operating system.
 import { spawn } from 'node:child_process';
 import { SYSTEM } from './kind.ts';
 

@@ -73,7 +73,7 @@ export function GroupList() {
   );
 }
 
-/** So many people wait for an answer. */
+/** The number of pending join requests. */
 export function Waiting({ count }: { count: number }) {
   const words = `${count} ${count === 1 ? 'person asks' : 'people ask'} to join`;
   return (

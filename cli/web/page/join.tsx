@@ -1,4 +1,4 @@
-// Coming in with a code that somebody sent: from a new installation to a member, or into one more group.
+// Joining with an invitation code: on a new installation, or into one more group.
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { firstRun } from './first-run.tsx';
 import { NameField } from './name-field.tsx';

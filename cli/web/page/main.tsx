@@ -1,4 +1,4 @@
-// The page's frame: what is wrong, where one is, and the view that belongs there.
+// The page's layout: error banners, navigation and the current view.
 import { render } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { ComputerView } from './computer.tsx';

@@ -1,4 +1,4 @@
-// What stands between this page and the others: a daemon that is not running, trackers that do not answer.
+// Banners for connection problems: a daemon that is not running, or trackers that do not answer.
 import { useState } from 'preact/hooks';
 import { plural } from '../../render/numbers.ts';
 import { Icon } from './icons.tsx';

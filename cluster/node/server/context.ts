@@ -53,7 +53,7 @@ export interface ServerContext {
 
 /** The daemon at the other end of a connection. */
 export interface Caller {
-  /** Of its TLS key: who it is, whatever it says. */
+  /** The fingerprint of its TLS key, which is its authenticated identity. */
   readonly fingerprint: string;
   /** IP address of the connection, or its network (codec/service/admission.ts): whom limits count. */
   readonly remote: string;

@@ -46,7 +46,7 @@ function isAnswered({ clients }: State, { request }: { request: RequestId }): bo
   return clients.get(request.client_id)?.replies.has(request.seq) ?? false;
 }
 
-/** Who holds an invitation may hear whether a name is taken: `create_user` says so too. */
+/** An invitation's holder may learn whether a name is taken, since `create_user` reveals that too. */
 function explain(userId: string): (error: unknown) => never {
   return (error) => {
     if (!(error instanceof MtError) || error.code !== 'BAD_CREDENTIALS') throw error;

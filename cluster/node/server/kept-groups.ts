@@ -54,7 +54,7 @@ export class KeptGroups {
     if (event.type === 'daemon_offline' || event.type === 'daemon_online') {
       const user = users.get(event.user_id);
       const daemon = user?.daemons.get(event.fingerprint);
-      // Who comes may have what keepers lack; who goes matters to them if it is one of them.
+      // A daemon that comes online may have what keepers lack. One that goes offline matters only if it is a keeper.
       const groups = event.type === 'daemon_online' ? user?.groups : daemon && keepers.groupsOf(daemon);
       for (const { id } of groups ?? []) this.#changed.set(id, null);
     } else if (event.type === 'directory_added') {

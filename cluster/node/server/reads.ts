@@ -140,8 +140,8 @@ const manifest: Handler<'get_manifest'> = async (context, caller, params, { time
 };
 
 /**
- * Answered by what this tracker knows: a lease needs no barrier. That there is no such session does: a tracker that has just
- * started knows an old state, and its word would log the daemon out for good.
+ * Renewing a lease needs no read barrier. Reporting an unknown session does: a restarted tracker has a stale state, and
+ * its answer would log the daemon out permanently.
  */
 const heartbeat: Handler<'heartbeat'> = async (context, caller, params, { timeoutMs }) => {
   const { session, epoch, downloads, shortfalls = [], reach } = params;

@@ -20,7 +20,7 @@ import { REACH_VERSION_MIN } from './with-reach.ts';
 /** A peer gives up about then, too. */
 const DIAL_MS_MAX = 3_000;
 const LOOKUP_MS_MAX = 1_000;
-/** Of all callers together. */
+/** Over all callers. */
 const DIALS_AT_ONCE_MAX = 16;
 
 let dialsUnderWay = 0;

@@ -24,7 +24,7 @@ class FileStream implements FileWatcher {
   readonly #actor: Actor;
   readonly #call: CallContext<FileEvent>;
   readonly #end: EndStream;
-  /** Who the watcher believes to be there, with their user. */
+  /** The daemons that were reported to the watcher, with their users. */
   readonly #known = new Map<string, string>();
   /** The daemons whose state must be reread, with their users. */
   #changed = new Map<string, string>();
@@ -58,13 +58,13 @@ class FileStream implements FileWatcher {
     for (const [fingerprint, user] of this.#known) if (user === userId) this.#changed.set(fingerprint, userId);
   }
 
-  /** Whoever may bring it back may go on. */
+  /** A watcher who may restore the file keeps its stream. */
   fileRemoved(): void {
     if (this.#isNewest) this.#removed = true;
     else this.#fresh = true;
   }
 
-  /** Whoever fetches the newest is told that this is another one now. */
+  /** Tells a watcher of the newest version that it was replaced. */
   fileReplaced(): void {
     if (this.#isNewest) this.#removed = true;
     else this.#fresh = true;

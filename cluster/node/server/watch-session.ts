@@ -78,7 +78,7 @@ class SessionStream implements SessionWatcher {
     this.#draft().trackers = this.#context.members();
   }
 
-  /** Somebody wants a file from this daemon, and cannot reach it. */
+  /** Delivers a connection reversal request. */
   ring(call: PeerCall): void {
     const quiet = { ...blank(), index: this.#context.state().index };
     if (!this.#call.emit({ ...quiet, calls: [call] })) this.#end(tooSlow());
