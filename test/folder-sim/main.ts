@@ -1,6 +1,6 @@
 // The folder simulator.
 //
-//   npm run sim:folders -- --seeds 10000 [--from 1] [--seconds N]   many seeds
+//   npm run sim:folders -- --seeds 10000 [--from 1] [--seconds N]   many seeds; from 1000000 on with readers and locks
 //   npm run sim:folders -- --seed 42                                one seed, shrunk if it fails, with its trace
 //   npm run sim:folders -- --mutants                                whether known bugs are caught
 import { parseArgs } from 'node:util';

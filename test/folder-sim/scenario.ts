@@ -24,9 +24,14 @@ export interface Scenario {
   readonly actions: readonly Action[];
 }
 
+/** From this seed on, users work at the same time, lock files and become readers. */
+export const ACCESS_SEEDS_FROM = 1_000_000;
+const ACCESS: readonly ActionKind[] = ['makeReader', 'lock', 'lock', 'lock', 'endLocks'];
+
 export function scenarioOf(seed: number): Scenario {
   const prng = new Prng(seed);
-  const isAlone = prng.chance(0.5);
+  const hasAccess = seed >= ACCESS_SEEDS_FROM;
+  const isAlone = prng.chance(0.5) && !hasAccess;
   const disks = [0, 1, 2].map(() => ({ ignoresCase: prng.chance(0.25), hasHardLinks: prng.chance(0.8) }));
   // Each seed leaves some kinds out, so that the others meet more often.
   const some = <T>(kinds: T[]) => kinds.filter(() => prng.chance(0.6));
@@ -45,11 +50,11 @@ export function scenarioOf(seed: number): Scenario {
     'start',
     'killSoon',
     'handOver',
-    ...some(Object.keys(FAULTS) as ActionKind[]),
+    ...some((Object.keys(FAULTS) as ActionKind[]).filter((kind) => !ACCESS.includes(kind))),
   ];
   const faultShare = prng.pick([0, 0.2, 0.4]);
   const actions = Array.from({ length: prng.int(10, 40) }, () => ({
-    kind: prng.pick(prng.chance(faultShare) ? faults : users),
+    kind: prng.pick(hasAccess && prng.chance(0.25) ? ACCESS : prng.chance(faultShare) ? faults : users),
     computer: prng.int(0, 2),
     seed: prng.uint32(),
     steps: prng.pick([0, 0, 3, 10, 30, 80]),
