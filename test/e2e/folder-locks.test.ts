@@ -44,6 +44,16 @@ runSideBySide('folder locks', [
     },
   },
   {
+    name: 'an invitation brings in a reader',
+    run: async (scene) => {
+      const [a, b] = await scene.pair({ 'plan.txt': 'one' });
+      await b.ok('leave_group');
+      const { code } = await a.ok<{ code: string }>('invite', '--role', 'reader');
+      await b.member.ok('join', code);
+      await b.member.fails('FORBIDDEN', 'remove_file', b.group, 'plan.txt');
+    },
+  },
+  {
     name: 'a lock makes other copies read-only, and an edit made anyway becomes a conflict copy',
     run: async (scene) => {
       const [a, b] = await scene.pair({ 'docs/plan.txt': 'one' });

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { run } from './run.ts';
-import { scenarioOf } from './scenario.ts';
+import { ACCESS_SEEDS_FROM, scenarioOf } from './scenario.ts';
 
 const test = suite('folder simulator');
 const SEEDS = 200;
@@ -15,6 +15,16 @@ for (let from = 1; from <= SEEDS; from += SEEDS_PER_TEST) {
     }
   });
 }
+
+test('with readers and locks, no forbidden change is committed and no file stays read-only', async () => {
+  let protectedCount = 0;
+  for (let seed = ACCESS_SEEDS_FROM; seed < ACCESS_SEEDS_FROM + 20; seed++) {
+    const { violation, lines } = await run(scenarioOf(seed));
+    assert.is(violation, null, `npm run sim:folders -- --seed ${seed}`);
+    protectedCount += lines.filter((line) => line.includes('chmod 444')).length;
+  }
+  assert.ok(protectedCount > 0);
+});
 
 test('a seed replays exactly', async () => {
   // Archived files have random names.

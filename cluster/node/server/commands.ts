@@ -105,6 +105,12 @@ const createGroup: Handler<'create_group'> = async (context, caller, { team, ...
   return asSaid.create_group(context, caller, team ? { ...params, team } : params, call);
 };
 
+/** An older tracker would halt at an invitation for a reader. */
+const invite: Handler<'invite'> = async (context, caller, params, call) => {
+  if (params.reader) await requireRules(context, TREE_SINCE, 'A role', call.timeoutMs);
+  return asSaid.invite(context, caller, params, call);
+};
+
 const registerClient: Handler<'register_client'> = async (
   { engine, budgets },
   { fingerprint, remote },
@@ -246,6 +252,7 @@ const giveUpCopy: Handler<'give_up_copy'> = async (context, caller, params, call
 export const commandHandlers = {
   ...asSaid,
   create_group: createGroup,
+  invite,
   give_up_copy: giveUpCopy,
   register_client: registerClient,
   goodbye,
