@@ -1,5 +1,6 @@
 // The control API for a group's files, their versions and its history. Part of control-api.ts.
 import * as v from 'valibot';
+import { browseApi } from './browse-api.ts';
 import { type Columns, columnsSchema, type Row, toColumns, toRows } from './columns.ts';
 import { read } from './control-method.ts';
 import { historyTypeSchema } from './file-reads.ts';
@@ -52,6 +53,7 @@ export function filesIn(page: FilesPage): Row<typeof listedRow>[] {
 }
 
 export const versionMethods = {
+  ...browseApi,
   /**
    * With `in_pages`, the files are streamed as events in columns, so that both sides work on a long list at once. The
    * result has the remainder.

@@ -1,5 +1,6 @@
 // The tracker API for reading a group's files, their versions and its history. Part of tracker-rpc.ts.
 import * as v from 'valibot';
+import { browseReads } from './browse-rpc.ts';
 import { columnsSchema } from './columns.ts';
 import { countSchema, fileNameSchema, idSchema, sha1Schema, sha256Schema, tokenSchema } from './ids.ts';
 import { FILES_NAMED_MAX, PAGE_ITEMS_MAX } from './limits.ts';
@@ -120,6 +121,7 @@ export const copyReads = {
 };
 
 export const versionReads = {
+  ...browseReads,
   /** Removed files of which somebody still has a version: what restore_file brings back. */
   list_removed: fileListing,
   /** Newest first; of a removed file those that can be brought back. */

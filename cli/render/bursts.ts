@@ -1,6 +1,6 @@
 // Groups a group's history into bursts that people can read, for `mt history` and the page. It is pure.
 import type { HistoryType } from '../../codec/file-reads.ts';
-import { isBelow, parentOf, pathOfFileName } from '../../codec/group-path.ts';
+import { parentOf, pathOf as pathOfFileName } from './paths.ts';
 
 /** A longer pause ends a burst. */
 const PAUSE_MS_MAX = 60_000;
@@ -97,6 +97,7 @@ function isRename(first: HistoryRow, second: HistoryRow | undefined): boolean {
 
 function commonDirectory(paths: readonly string[]): string {
   let directory = parentOf(paths[0]!);
-  for (const path of paths) while (directory !== '' && !isBelow(path, directory)) directory = parentOf(directory);
+  for (const path of paths)
+    while (directory !== '' && !path.startsWith(`${directory}/`)) directory = parentOf(directory);
   return directory;
 }

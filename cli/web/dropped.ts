@@ -121,6 +121,28 @@ export async function shareReceived(
   }
 }
 
+const addSchema = v.strictObject({
+  batch: batchSchema,
+  name: fileNameSchema,
+  group_id: idSchema,
+  path: v.string(),
+  existing: v.picklist(['refuse', 'replace', 'keep']),
+});
+
+/** Moves what was received into the group's synced folder. After DESTINATION_EXISTS the page may ask again. */
+export async function addReceived(
+  request: unknown,
+  daemon: DaemonLine,
+  signal: AbortSignal,
+): Promise<{ path: string }> {
+  const { batch, name, ...params } = v.parse(addSchema, request);
+  const source = join(incoming(batch), name);
+  // A copy to another disk has no time limit.
+  const added = await daemon.ask('add_entry', { ...params, source }, { signal, onEvent: () => {} });
+  await discard(batch, daemon);
+  return added;
+}
+
 async function place(batch: string, name: string, groupId: string): Promise<string> {
   const path = join(await freeFolder(join(homedir(), HOME_FOLDER, groupId), name), name);
   await rename(join(incoming(batch), name), path);

@@ -6,18 +6,21 @@ import * as v from 'valibot';
 import { controlApi } from '../../codec/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { decodeInvitation } from '../../codec/invitation.ts';
+import { revealFile } from '../../codec/system/open-file.ts';
 import { startAtLogin } from '../at-login.ts';
 import type { ControlMethod } from '../control-client.ts';
 import { startDaemon } from '../daemon-process.ts';
 import { shouldMove, startElsewhere, startFor } from '../joining.ts';
+import { locate, openDocument, type Previews } from './content.ts';
 import type { DaemonLine } from './daemon-line.ts';
-import { discard, receivePart, shareReceived } from './dropped.ts';
+import { addReceived, discard, receivePart, shareReceived } from './dropped.ts';
 import { aboutComputer, listFolder, measureFolder } from './folders.ts';
 import type { OneTimeLinks } from './links.ts';
 
 export interface RouteContext {
   readonly daemon: DaemonLine;
   readonly links: OneTimeLinks;
+  readonly previews: Previews;
   /** Ends the page's server. */
   readonly onClose: () => void;
   /** Aborted when the browser no longer waits. */
@@ -51,6 +54,18 @@ const ROUTES: Readonly<Record<string, Route>> = {
     response.once('finish', onClose);
     finish(response, {});
   },
+  'POST /preview': async (request, response, { daemon, previews, signal }) =>
+    finish(response, { url: await previews.grant(await locate(await readJson(request), daemon, signal)) }),
+  'POST /open-file': async (request, response, { daemon, signal }) => {
+    await openDocument(await locate(await readJson(request), daemon, signal));
+    finish(response, {});
+  },
+  'POST /reveal': async (request, response, { daemon, signal }) => {
+    await revealFile(await locate(await readJson(request), daemon, signal));
+    finish(response, {});
+  },
+  'POST /dropped-in-folder': async (request, response, { daemon, signal }) =>
+    finish(response, await addReceived(await readJson(request), daemon, signal)),
   'PUT /dropped': async (request, response, { daemon }) => {
     const [batch, path, offset] = ['batch', 'path', 'offset'].map((name) => queryOf(request, name));
     await receivePart({ batch: batch!, path: path!, offset: Number(offset), content: request }, daemon);

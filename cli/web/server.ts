@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { MtError, toMtError } from '../../codec/errors.ts';
 import { readOwnFile } from '../../codec/system/own-files.ts';
 import { newKey, urlOf } from './always.ts';
+import { Previews } from './content.ts';
 import type { DaemonLine } from './daemon-line.ts';
 import { OneTimeLinks } from './links.ts';
 import { type Allowed, hostsOf, refusal } from './request-guard.ts';
@@ -43,7 +44,7 @@ const FILES: Readonly<Record<string, readonly [name: string, type: string]>> = {
 
 const HEADERS = {
   'content-security-policy':
-    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; media-src 'self'; frame-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
   'cross-origin-opener-policy': 'same-origin',
   'cross-origin-resource-policy': 'same-origin',
   'referrer-policy': 'no-referrer',
@@ -62,6 +63,7 @@ export async function startPage(options: PageOptions): Promise<RunningPage> {
   const pages = new Map(Object.entries(FILES).map(([path, [name, type]]) => [path, { type, body: load(files, name) }]));
   const life = randomBytes(16).toString('hex');
   const links = new OneTimeLinks();
+  const previews = new Previews();
   let allowed: Allowed = { hosts: new Set(), tokens: [] };
   // Node would end every request after five minutes, and a large file that is dropped takes longer.
   const server = createServer({ requestTimeout: 0 }, async (request, response) => {
@@ -69,10 +71,12 @@ export async function startPage(options: PageOptions): Promise<RunningPage> {
     const path = pathOf(request);
     const page = request.method === 'GET' || request.method === 'HEAD' ? pages.get(path) : undefined;
     const { host, origin, authorization } = request.headers;
-    const isPublic = page !== undefined || path === WHO || path === OPEN;
+    const isPreview = request.method === 'GET' && previews.has(path);
+    const isPublic = page !== undefined || isPreview || path === WHO || path === OPEN;
     const refused = refusal(allowed, { host, origin, authorization, isPublic });
     if (refused !== null) return void response.writeHead(refused).end();
     if (page) return void response.writeHead(200, { 'content-type': page.type }).end(page.body);
+    if (isPreview) return await previews.serve(path, request, response);
     if (path === OPEN) {
       const isOpen = links.take(queryOf(request, 'once'), request.socket);
       return void response.writeHead(302, { location: isOpen ? `/#key=${key}` : '/' }).end();
@@ -81,7 +85,7 @@ export async function startPage(options: PageOptions): Promise<RunningPage> {
       const proof = await signAsServer(key, chosen, queryOf(request, 'challenge'));
       return void response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify({ life, proof }));
     }
-    await answer(request, response, { ...options, links });
+    await answer(request, response, { ...options, links, previews });
   });
   await listen(server, port);
   const { port: chosen } = server.address() as AddressInfo;

@@ -1,13 +1,19 @@
-// The control method that lists a part of a group's tree, directories and links included. It needs no folder.
+// Control methods about a group's tree, directories and links included. `list_tree` needs no folder.
+import type { browseApi } from '../../codec/browse-api.ts';
 import type { ControlApi } from '../../codec/control-api.ts';
 import { parentOf } from '../../codec/group-path.ts';
 import type { Handlers, Result } from '../../codec/rpc.ts';
+import { browseHandlers } from './browse.ts';
 import { type ControlContext, waitOf } from './context.ts';
 
 type Entry = Result<ControlApi, 'list_tree'>['entries'][number];
 
-export function treeHandlers({ client }: ControlContext): Pick<Handlers<ControlApi>, 'list_tree'> {
+export function treeHandlers(
+  context: ControlContext,
+): Pick<Handlers<ControlApi>, 'list_tree' | keyof typeof browseApi> {
+  const { client } = context;
   return {
+    ...browseHandlers(context),
     list_tree: async ({ group_id, paths, descendants, ...rest }, { signal }) => {
       const wanted = new Set(paths);
       const isWanted = (path: string): boolean =>

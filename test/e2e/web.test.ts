@@ -60,7 +60,7 @@ testOrSkip(
       assert.is(readFileSync(join(home, 'mini-torrent', 'lab', 'dropped.txt'), 'utf8'), 'dropped');
 
       await page.getByRole('link', { name: 'History' }).click();
-      await page.getByText('bob published version 2 of big film.mp4').waitFor();
+      await page.getByText('bob replaced big film.mp4 (version 2)').waitFor();
       await isAccessible(page);
       await page.getByRole('link', { name: 'People' }).click();
       await page.getByRole('button', { name: 'Accept carla' }).click();

@@ -1,5 +1,8 @@
 // A daemon as the page sees it, played by a test: ann is logged in and owns the group lab.
+import type { EntryRow } from '../../codec/browse-api.ts';
 import type { ControlApi } from '../../codec/control-api.ts';
+import { matcherOf, PageSelector, sortKeyOf } from '../../codec/entry-order.ts';
+import { MtError } from '../../codec/errors.ts';
 import type { Handlers, Result } from '../../codec/rpc.ts';
 
 export type File = Result<ControlApi, 'list_files'>['files'][number];
@@ -28,12 +31,29 @@ export function file(file_name: string, more: Partial<File> = {}): File {
   return { file_name, size: 1_000, sha1, piece_count: 1, seeders: 1, copies: 1, version: 1, ...more };
 }
 
+function entryOf({ file_name, size, sha1, publisher, path }: File): EntryRow {
+  const facts = { version: 1, publisher: publisher ?? 'ann', sha1, piece_count: 1, copies: 1, seeders: 1 };
+  const local = { state: path ? 'here' : 'remote', note: null, local_path: path ?? null } as const;
+  return { path: file_name, kind: 'file', size, changed_at: null, editor: null, file: facts, ...local };
+}
+
 export function annsDaemon(files: readonly File[]): Partial<Handlers<ControlApi>> {
   return {
     status: () => STATUS,
     show_downloads: () => ({ downloads: [] }),
     list_groups: () => ({ groups: [{ group_id: 'lab', owner: 'ann', members: 2, standing: 'owner' }] }),
-    list_files: ({ removed }) => ({ files: removed ? [] : [...files] }),
+    list_entries: (query) => {
+      const selector = new PageSelector<EntryRow>(query);
+      const matches = matcherOf(query);
+      const found = files.map(entryOf).filter(({ path }) => matches(path));
+      for (const entry of found) selector.add(sortKeyOf(entry, query.order), entry);
+      const { items, lastKey, hasMore } = selector.page();
+      return { entries: items, total: found.length, next: hasMore ? lastKey : null, is_offline: false };
+    },
+    show_folder: () => {
+      throw new MtError('NO_SUCH_SHARE', 'No folder syncs with lab');
+    },
+    list_locks: () => ({ locks: [] }),
     list_seeders: () => ({ seeders: [] }),
     list_versions: () => ({ versions: [] }),
     list_members: () => ({ members: [{ user_id: 'ann', owner: true, online: true }] }),

@@ -34,7 +34,9 @@ export async function visit(
     });
     page.on('pageerror', (error) => complaints.push(String(error)));
     page.on('request', (request) => {
-      if (new URL(request.url()).host !== new URL(url).host) complaints.push(`asked ${request.url()}`);
+      // The browser's PDF viewer loads its own files from chrome:// and chrome-extension://.
+      const { protocol, host } = new URL(request.url());
+      if (protocol.startsWith('http') && host !== new URL(url).host) complaints.push(`asked ${request.url()}`);
     });
     await page.goto(url);
     await body({ page, url, complaints, server });

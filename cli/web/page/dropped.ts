@@ -1,5 +1,7 @@
 // Files and folders as a browser hands them over, and their way to the page's server.
+import { childOf } from '../../render/paths.ts';
 import { publish } from './publish.ts';
+import { choose } from './question.tsx';
 import { AnswerError, request } from './server.ts';
 import type { Progress } from './underway.tsx';
 
@@ -8,6 +10,12 @@ export interface Dropped {
   readonly name: string;
   /** Paths begin with the name. */
   readonly files: readonly { readonly path: string; readonly content: File }[];
+}
+
+export interface DropTarget {
+  readonly groupId: string;
+  /** In the synced folder. null: there is none, so the file is shared by itself. */
+  readonly directory: string | null;
 }
 
 export function readPicked(files: FileList): Dropped[] {
@@ -40,7 +48,7 @@ const STEP_BYTES = 16 * 2 ** 20;
 
 /** @returns false: it would have replaced a file, and the user said no. @throws AnswerError */
 export async function sendDropped(
-  group_id: string,
+  { groupId: group_id, directory }: DropTarget,
   { name, files }: Dropped,
   { signal, report }: Progress,
 ): Promise<boolean> {
@@ -65,6 +73,11 @@ export async function sendDropped(
         report('Copying', sent, size);
       } while (offset < content.size);
     }
+    if (directory !== null) {
+      const path = childOf(directory, name.normalize());
+      isShared = await addToFolder({ batch, name: name.normalize(), group_id, path }, files[0]!.path === name, signal);
+      return isShared;
+    }
     const onEvent = ({ bytes_done, size }: { bytes_done: number; size: number }) => report('Reading', bytes_done, size);
     isShared = await publish(name, (options) =>
       request('POST', '/dropped', {
@@ -78,4 +91,27 @@ export async function sendDropped(
     // The copy is for the group only.
     if (!isShared) await request('DELETE', `/dropped?${new URLSearchParams({ batch })}`).catch(() => {});
   }
+}
+
+/** @returns false if the name is taken and the user goes back. */
+async function addToFolder(
+  params: Record<'batch' | 'name' | 'group_id' | 'path', string>,
+  isFile: boolean,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const add = (existing: string) =>
+    request('POST', '/dropped-in-folder', { body: JSON.stringify({ ...params, existing }), signal });
+  try {
+    await add('refuse');
+  } catch (error) {
+    if (!(error instanceof AnswerError) || error.code !== 'DESTINATION_EXISTS') throw error;
+    const choice = await choose(params.name, `${error.message}.`, [
+      'Go back',
+      ...(isFile ? ['Replace it'] : []),
+      'Keep both',
+    ]);
+    if (choice === null || choice === 'Go back') return false;
+    await add(choice === 'Keep both' ? 'keep' : 'replace');
+  }
+  return true;
 }

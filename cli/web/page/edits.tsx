@@ -10,6 +10,7 @@ const LOOK_MS = 5_000;
 export function useMayChange(groupId: string): (publisher: string | null | undefined) => boolean {
   const { answer } = useAnswer('list_members', { group_id: groupId }, LOOK_MS);
   const isOwner = groups.value?.some(({ group_id, standing }) => group_id === groupId && standing === 'owner');
+  if (answer?.members.some(({ user_id, role }) => user_id === userId.value && role === 'reader')) return () => false;
   return (publisher) => isOwner === true || answer?.everyone_edits === true || publisher === userId.value;
 }
 

@@ -1,9 +1,10 @@
 // Starts downloads for the page, and goes on to the newest version of what is here.
-import { lastNameOf } from './names.ts';
+import type { EntryRow } from '../../../codec/browse-api.ts';
+import { fileNameOf, lastNameOf } from '../../render/paths.ts';
 import { attempt, tell } from './notices.tsx';
 import { choose } from './question.tsx';
 import { AnswerError, ask } from './server.ts';
-import { computer, type GroupFile, lookAtDaemon } from './store.ts';
+import { computer, lookAtDaemon } from './store.ts';
 
 /** Copies of one name that a person keeps side by side. */
 const COPIES_MAX = 99;
@@ -21,9 +22,8 @@ export async function download(file: Wanted, folder = computer.value?.downloads 
 }
 
 /** The copy that is here becomes the newest version, at its place; only what differs is fetched. */
-export async function update(group_id: string, { file_name, path }: GroupFile): Promise<void> {
-  const wanted = { group_id, file_name, version: null };
-  await (path === undefined ? download(wanted) : fetchTo(wanted, path, `Updating ${file_name}.`));
+export async function update(group_id: string, { path, local_path }: EntryRow): Promise<void> {
+  await fetchTo({ group_id, file_name: fileNameOf(path), version: null }, local_path!, `Updating ${path}.`);
 }
 
 /** The home directory is the `~` of every file manager. */

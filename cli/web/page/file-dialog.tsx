@@ -1,44 +1,56 @@
-// All that is known of one file, and what can be done with it.
+// One file: its preview, details and versions, and what can be done with it.
+import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
+import type { EntryRow } from '../../../codec/browse-api.ts';
 import { formatSize, percentOf, plural } from '../../render/numbers.ts';
+import { fileNameOf, lastNameOf } from '../../render/paths.ts';
+import { isOpenable } from '../file-types.ts';
 import { Chooser } from './chooser.tsx';
 import { ConfirmButton, Dialog } from './dialog.tsx';
 import { useMayChange } from './edits.tsx';
 import { download, shortPath } from './fetching.ts';
+import { reloadListings } from './listing.ts';
 import { Loading, useAnswer } from './live.tsx';
 import { attempt } from './notices.tsx';
-import { ask } from './server.ts';
-import { computer, type GroupFile } from './store.ts';
+import { Preview } from './preview.tsx';
+import { ProgressLine } from './progress-line.tsx';
+import { ask, request } from './server.ts';
+import { computer, downloads } from './store.ts';
 import { formatWhen } from './when.ts';
 
 const LOOK_MS = 5_000;
 
 interface FileDialogProps {
   readonly groupId: string;
-  readonly file: GroupFile;
+  readonly entry: EntryRow;
   readonly onClose: () => void;
-  readonly onChanged: () => void;
+  /** Further buttons, for those who may change the file. */
+  readonly children: ComponentChildren;
 }
+type FileRef = { readonly group_id: string; readonly file_name: string };
 
-export function FileDialog({ groupId, file, onClose, onChanged }: FileDialogProps) {
+export function FileDialog({ groupId, entry, onClose, children }: FileDialogProps) {
   const [isPlacing, setIsPlacing] = useState(false);
-  const ref = { group_id: groupId, file_name: file.file_name };
+  const { path, file, local_path, kind } = entry;
+  const ref = { group_id: groupId, file_name: fileNameOf(path) };
+  const transfer = downloads.value.find((row) => row.group_id === groupId && row.file_name === ref.file_name);
   const fetch = (version: number | null, folder?: string) => {
     onClose();
     void download({ ...ref, version }, folder);
   };
   const remove = async () => {
-    if (!(await attempt(() => ask('remove_file', ref), `Removed ${file.file_name}.`))) return;
-    onClose();
-    onChanged();
+    if (await attempt(() => ask('delete_entry', { group_id: groupId, path }), `Removed ${path}.`)) onClose();
+    reloadListings();
   };
-  const mayChange = useMayChange(groupId)(file.publisher);
+  const launch = (route: string) =>
+    attempt(() => request('POST', route, { body: JSON.stringify({ group_id: groupId, path }) }));
+  const mayChange = useMayChange(groupId)(file?.publisher);
   if (isPlacing) {
     return (
-      <Dialog key="place" title={`Save ${file.file_name} to`} onClose={onClose}>
+      <Dialog key="place" title={`Save ${lastNameOf(path)} to`} onClose={onClose}>
         <Chooser start={computer.value?.downloads ?? ''} onFile={null}>
-          {({ path }) => (
-            <button type="button" onClick={() => fetch(null, path)}>
+          {(folder) => (
+            <button type="button" onClick={() => fetch(null, folder.path)}>
               Save here
             </button>
           )}
@@ -47,60 +59,81 @@ export function FileDialog({ groupId, file, onClose, onChanged }: FileDialogProp
     );
   }
   return (
-    <Dialog key="facts" title={file.file_name} onClose={onClose}>
+    <Dialog key="facts" title={lastNameOf(path)} onClose={onClose}>
+      {local_path !== null && kind === 'file' && <Preview groupId={groupId} entry={entry} />}
+      {local_path === null && file && (
+        <div class="no-preview">
+          <p class="quiet">This file is not on this computer yet.</p>
+          {transfer && transfer.state !== 'complete' ? (
+            <ProgressLine transfer={transfer} />
+          ) : (
+            entry.state === 'remote' && (
+              <button type="button" onClick={() => download({ ...ref, version: null })}>
+                Download and preview
+              </button>
+            )
+          )}
+        </div>
+      )}
       <dl>
         <dt>Size</dt>
-        <dd>{formatSize(file.content_size ?? file.size)}</dd>
-        {file.path !== undefined && (
+        <dd>{formatSize(entry.size)}</dd>
+        {local_path !== null && (
           <>
             <dt>Here</dt>
-            <dd class="hash">{shortPath(file.path)}</dd>
+            <dd class="hash">{shortPath(local_path)}</dd>
           </>
         )}
-        <dt>Who has it</dt>
-        <dd>
-          <Seeders groupId={groupId} file={file} />
-        </dd>
-        {file.copies !== undefined && (
+        {file && (
           <>
+            <dt>Who has it</dt>
+            <dd>
+              <Seeders file={ref} pieceCount={file.piece_count} />
+            </dd>
             <dt>Copies</dt>
             <dd>
               {file.copies === 1
                 ? 'Only one computer has all of it'
                 : `${plural(file.copies, 'computer')} have all of it`}
             </dd>
+            <dt>SHA-1</dt>
+            <dd class="hash">{file.sha1}</dd>
           </>
         )}
-        <dt>SHA-1</dt>
-        <dd class="hash">{file.sha1}</dd>
       </dl>
-      <Versions groupId={groupId} file={file} mayRestore={mayChange} onDownload={fetch} onRestored={onChanged} />
+      {file && <Versions file={ref} mayRestore={mayChange} onDownload={fetch} onRestored={reloadListings} />}
       <footer>
-        {mayChange && (
+        {mayChange && file && kind === 'file' && children}
+        {mayChange && file && (
           <ConfirmButton
             action="Remove"
-            of={file.file_name}
-            question={`Remove ${file.file_name} from ${groupId} for everyone? Copies on people's disks stay.`}
+            of={path}
+            question={`Remove ${path} from ${groupId} for everybody?`}
             onYes={remove}
           />
         )}
-        {file.path === undefined && (
-          <>
-            <button type="button" class="quiet-button" onClick={() => setIsPlacing(true)}>
-              Save to …
-            </button>
-            <button type="button" onClick={() => fetch(null)}>
-              Download
-            </button>
-          </>
+        {local_path === null && file && (
+          <button type="button" class="quiet-button" onClick={() => setIsPlacing(true)}>
+            Save to …
+          </button>
+        )}
+        {local_path !== null && (
+          <button type="button" class="quiet-button" onClick={() => launch('/reveal')}>
+            Show in folder
+          </button>
+        )}
+        {local_path !== null && kind === 'file' && isOpenable(path) && (
+          <button type="button" onClick={() => launch('/open-file')}>
+            Open
+          </button>
         )}
       </footer>
     </Dialog>
   );
 }
 
-function Seeders({ groupId, file }: { groupId: string; file: GroupFile }) {
-  const { answer, problem } = useAnswer('list_seeders', { group_id: groupId, file_name: file.file_name }, LOOK_MS);
+function Seeders({ file, pieceCount }: { file: FileRef; pieceCount: number }) {
+  const { answer, problem } = useAnswer('list_seeders', file, LOOK_MS);
   if (answer === null) return <Loading problem={problem} />;
   if (answer.seeders.length === 0) return <>Nobody has it online now.</>;
   return (
@@ -108,7 +141,7 @@ function Seeders({ groupId, file }: { groupId: string; file: GroupFile }) {
       {answer.seeders.map(({ user_id, complete, pieces }) => (
         <span class="chip" key={user_id}>
           {user_id}
-          {!complete && ` ${percentOf(pieces, file.piece_count)}%`}
+          {!complete && ` ${percentOf(pieces, pieceCount)}%`}
         </span>
       ))}
     </>
@@ -116,15 +149,13 @@ function Seeders({ groupId, file }: { groupId: string; file: GroupFile }) {
 }
 
 interface VersionsProps {
-  readonly groupId: string;
-  readonly file: GroupFile;
+  readonly file: FileRef;
   readonly mayRestore: boolean;
   readonly onDownload: (version: number) => void;
   readonly onRestored: () => void;
 }
 
-function Versions({ groupId, file, mayRestore, onDownload, onRestored }: VersionsProps) {
-  const ref = { group_id: groupId, file_name: file.file_name };
+function Versions({ file: ref, mayRestore, onDownload, onRestored }: VersionsProps) {
   const { answer, look } = useAnswer('list_versions', ref, LOOK_MS);
   if (answer === null || answer.versions.length < 2) return null;
   const restore = (version: number) =>

@@ -1,179 +1,289 @@
-// The files of a group. Only the rows that are on the screen exist, so that ten thousand files scroll as smoothly as ten.
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+// The file manager: one directory or one search result, with its breadcrumb, sorting and selection.
+import { useEffect, useState } from 'preact/hooks';
+import type { EntryRow } from '../../../codec/browse-api.ts';
+import type { LockRow } from '../../../codec/lock-api.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
+import { fileNameOf, lastNameOf, parentOf } from '../../render/paths.ts';
+import { EntryActions, NewFolderButton } from './entry-actions.tsx';
 import { download, update } from './fetching.ts';
 import { FileDialog } from './file-dialog.tsx';
-import { Icon } from './icons.tsx';
-import { asInNames } from './names.ts';
+import { Icon, type IconName } from './icons.tsx';
+import { childrenOf, type Query, useListing } from './listing.ts';
+import { Loading, useAnswer } from './live.tsx';
+import { LockButton, lockedBy } from './locks.tsx';
 import { ProgressLine } from './progress-line.tsx';
-import { downloads, type GroupFile } from './store.ts';
+import { downloads, hrefTo } from './store.ts';
 import { formatWhen } from './when.ts';
+import { withoutCommands } from './words.ts';
 
-const ROW_PX = 64;
-const SPARE_ROWS = 8;
+const LOCKS_MS = 3_000;
+const COLUMNS = { name: 'Name', size: 'Size', changed: 'Changed', editor: 'By' } as const;
+const STATES: Readonly<Record<EntryRow['state'], readonly [IconName, string]>> = {
+  synced: ['check', 'Synced'],
+  pending: ['sync', 'Pending'],
+  conflict: ['warning', 'Conflict'],
+  problem: ['warning', 'Problem'],
+  ignored: ['close', 'Ignored'],
+  remote: ['cloud', 'Only in the group'],
+  here: ['computer', 'Here'],
+  outdated: ['computer', 'Outdated'],
+};
 
-type Order = 'name' | 'size';
-
-interface FileListProps {
-  readonly groupId: string;
-  readonly files: readonly GroupFile[];
-  readonly onShare: () => void;
-  /** Something is another one now: ask again. */
-  readonly onChanged: () => void;
+export function hrefOf(groupId: string, directory: string): string {
+  return hrefTo('group', groupId, 'files', ...directory.split('/').filter(Boolean));
 }
 
-export function FileList({ groupId, files, onShare, onChanged }: FileListProps) {
-  const [wanted, setWanted] = useState('');
-  const [order, setOrder] = useState<Order>('name');
-  const [openName, setOpenName] = useState<string | null>(null);
-  const open = files.find(({ file_name }) => file_name === openName);
-  const sorted = useMemo(() => sort(files, order), [files, order]);
-  const shown = useMemo(() => find(sorted, wanted), [sorted, wanted]);
-  if (files.length === 0) {
-    return (
-      <div class="empty">
-        <Icon name="file" />
-        <h2>No files yet</h2>
-        <p class="quiet">Drop a file or a folder here, or choose one on this computer.</p>
-        <button type="button" onClick={onShare}>
-          Share a file
-        </button>
-      </div>
-    );
-  }
+interface FileManagerProps {
+  readonly groupId: string;
+  readonly directory: string;
+  /** Whether a two-way folder on this computer can carry out changes. */
+  readonly isSynced: boolean;
+  readonly onShare: () => void;
+}
+
+export function FileManager({ groupId, directory, isSynced, onShare }: FileManagerProps) {
+  const [words, setWords] = useState('');
+  const [sorting, setSorting] = useState<Pick<Query, 'order' | 'descending'>>({ order: 'name', descending: false });
+  const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
+  const [openPath, setOpenPath] = useState<string | null>(null);
+  useEffect(() => setWords(''), [directory]);
+  useEffect(() => setSelected(new Set()), [directory, words]);
+  const isSearch = words.trim() !== '';
+  const query = { ...childrenOf(directory), ...sorting, ...(isSearch && { scope: 'search' as const, text: words }) };
+  const { listing, problem, showMore } = useListing(groupId, query);
+  const locks = useAnswer('list_locks', { group_id: groupId }, LOCKS_MS);
+  const lockOf = (path: string) => locks.answer?.locks.find((lock) => lock.path === path);
+  const entries = listing?.entries ?? [];
+  const chosen = entries.filter(({ path }) => selected.has(path));
+  const open = entries.find(({ path }) => path === openPath);
+  const toggle = (path: string) => {
+    const next = new Set(selected);
+    if (!next.delete(path)) next.add(path);
+    setSelected(next);
+  };
   return (
     <>
       <div class="tools">
-        <label class="search">
-          <Icon name="search" />
-          <input
-            type="search"
-            placeholder="Find a file"
-            aria-label="Find a file"
-            value={wanted}
-            onInput={({ currentTarget }) => setWanted(currentTarget.value)}
-          />
-        </label>
-        <label class="order">
-          <span class="quiet">Sort by</span>
-          <select
-            aria-label="Sort by"
-            value={order}
-            onChange={({ currentTarget }) => setOrder(currentTarget.value as Order)}
-          >
-            <option value="name">name</option>
-            <option value="size">size</option>
-          </select>
-        </label>
-        <span class="quiet total">
-          {plural(shown.length, 'file')}, {formatSize(shown.reduce((sum, { size }) => sum + size, 0))}
-        </span>
+        {chosen.length > 0 ? (
+          <div class="selection">
+            <b>{chosen.length} selected</b>
+            <EntryActions
+              groupId={groupId}
+              entries={chosen}
+              isSynced={isSynced}
+              onDone={() => setSelected(new Set())}
+            />
+          </div>
+        ) : (
+          <>
+            <Breadcrumb groupId={groupId} directory={directory} />
+            <label class="search">
+              <Icon name="search" />
+              <input
+                type="search"
+                placeholder={`Search ${groupId}`}
+                aria-label="Find a file"
+                maxLength={200}
+                value={words}
+                onInput={({ currentTarget }) => setWords(currentTarget.value)}
+              />
+            </label>
+            {isSynced && <NewFolderButton groupId={groupId} directory={directory} />}
+          </>
+        )}
       </div>
-      {shown.length === 0 && <p class="empty">No file has “{wanted}” in its name.</p>}
-      <Rows files={shown} groupId={groupId} onOpen={({ file_name }) => setOpenName(file_name)} />
-      {open && <FileDialog groupId={groupId} file={open} onClose={() => setOpenName(null)} onChanged={onChanged} />}
+      {(listing === null || problem) && <Loading problem={problem} />}
+      {listing && entries.length === 0 && isSearch && <p class="empty">Nothing matches “{words}”. Try fewer words.</p>}
+      {listing && entries.length === 0 && !isSearch && (
+        <div class="empty">
+          <Icon name="folder" />
+          <h2>No files yet</h2>
+          <p class="quiet">Drop a file or a folder here, or choose one on this computer.</p>
+          <button type="button" onClick={onShare}>
+            {isSynced ? 'Add a file' : 'Share a file'}
+          </button>
+        </div>
+      )}
+      {listing && entries.length > 0 && (
+        <>
+          <table class="entries">
+            <thead>
+              <tr>
+                <td class="pick">
+                  <input
+                    type="checkbox"
+                    aria-label="Select all that are shown"
+                    checked={chosen.length === entries.length}
+                    onChange={({ currentTarget }) =>
+                      setSelected(new Set(currentTarget.checked ? entries.map(({ path }) => path) : []))
+                    }
+                  />
+                </td>
+                {(Object.keys(COLUMNS) as Query['order'][]).map((order) => (
+                  <th
+                    key={order}
+                    class={`by-${order}`}
+                    aria-sort={sorting.order !== order ? undefined : sorting.descending ? 'descending' : 'ascending'}
+                  >
+                    <button
+                      type="button"
+                      class="plain"
+                      onClick={() =>
+                        setSorting({
+                          order,
+                          descending:
+                            sorting.order === order ? !sorting.descending : order === 'size' || order === 'changed',
+                        })
+                      }
+                    >
+                      {COLUMNS[order]}
+                    </button>
+                  </th>
+                ))}
+                <th class="status">
+                  <span class="hidden">Status</span>
+                </th>
+              </tr>
+            </thead>
+            <tbody>
+              {entries.map((entry) => (
+                <tr key={entry.path} class="row">
+                  <td class="pick">
+                    <input
+                      type="checkbox"
+                      aria-label={`Select ${entry.path}`}
+                      checked={selected.has(entry.path)}
+                      onChange={() => toggle(entry.path)}
+                    />
+                  </td>
+                  <Cells
+                    groupId={groupId}
+                    entry={entry}
+                    isSearch={isSearch}
+                    lock={lockOf(entry.path)}
+                    onOpen={() => (entry.kind === 'directory' ? setWords('') : setOpenPath(entry.path))}
+                  />
+                  <td class="status">
+                    <Status groupId={groupId} entry={entry} isSynced={isSynced} />
+                  </td>
+                </tr>
+              ))}
+            </tbody>
+          </table>
+          <footer class="listing-end">
+            <span class="quiet">
+              {listing.next && `${entries.length} of `}
+              {plural(listing.next ? listing.total : entries.length, isSearch ? 'result' : 'item')}
+            </span>
+            {listing.next && (
+              <button type="button" class="quiet-button" onClick={showMore}>
+                Show more
+              </button>
+            )}
+          </footer>
+        </>
+      )}
+      {open && (
+        <FileDialog groupId={groupId} entry={open} onClose={() => setOpenPath(null)}>
+          <LockButton groupId={groupId} path={open.path} lock={lockOf(open.path)} onChanged={locks.look} />
+        </FileDialog>
+      )}
     </>
   );
 }
 
-const BY_NAME = new Intl.Collator(undefined, { numeric: true });
-
-function sort(files: readonly GroupFile[], order: Order): readonly GroupFile[] {
-  return files.toSorted((a, b) => (order === 'size' ? b.size - a.size : BY_NAME.compare(a.file_name, b.file_name)));
-}
-
-function find(files: readonly GroupFile[], wanted: string): readonly GroupFile[] {
-  const words = asInNames(wanted);
-  return files.filter(({ file_name }) => file_name.toLowerCase().includes(words));
-}
-
-interface RowsProps {
-  readonly groupId: string;
-  readonly files: readonly GroupFile[];
-  readonly onOpen: (file: GroupFile) => void;
-}
-
-function Rows({ groupId, files, onOpen }: RowsProps) {
-  const list = useRef<HTMLUListElement>(null);
-  const [range, setRange] = useState({ from: 0, to: 40 });
-  useEffect(() => {
-    const look = () => {
-      const top = -(list.current?.getBoundingClientRect().top ?? 0);
-      const from = Math.max(0, Math.floor(top / ROW_PX) - SPARE_ROWS);
-      const to = Math.ceil((top + innerHeight) / ROW_PX) + SPARE_ROWS;
-      setRange((before) => (before.from === from && before.to === to ? before : { from, to }));
-    };
-    look();
-    addEventListener('scroll', look, { passive: true });
-    addEventListener('resize', look);
-    return () => {
-      removeEventListener('scroll', look);
-      removeEventListener('resize', look);
-    };
-  }, [files]);
+function Breadcrumb({ groupId, directory }: { groupId: string; directory: string }) {
+  const names = directory.split('/').filter(Boolean);
   return (
-    <ul class="files" ref={list} style={{ height: `${files.length * ROW_PX}px` }}>
-      {files.slice(range.from, range.to).map((file, index) => (
-        <li
-          key={file.file_name}
-          style={{ transform: `translateY(${(range.from + index) * ROW_PX}px)` }}
-          aria-setsize={files.length}
-          aria-posinset={range.from + index + 1}
+    <nav class="breadcrumb" aria-label="Path">
+      {['All files', ...names].map((name, depth) => (
+        <a
+          key={depth}
+          href={hrefOf(groupId, names.slice(0, depth).join('/'))}
+          aria-current={depth === names.length ? 'page' : undefined}
         >
-          <FileRow groupId={groupId} file={file} onOpen={() => onOpen(file)} />
-        </li>
+          {name}
+        </a>
       ))}
-    </ul>
+    </nav>
   );
 }
 
-function FileRow({ groupId, file, onOpen }: { groupId: string; file: GroupFile; onOpen: () => void }) {
-  const transfer = downloads.value.find(
-    ({ group_id, file_name }) => group_id === groupId && file_name === file.file_name,
-  );
-  const isHere = file.path !== undefined || transfer?.state === 'complete';
+function Cells({
+  groupId,
+  entry,
+  isSearch,
+  lock,
+  onOpen,
+}: {
+  groupId: string;
+  entry: EntryRow;
+  isSearch: boolean;
+  lock: LockRow | undefined;
+  onOpen: () => void;
+}) {
+  const { path, kind, size, changed_at, editor, note, state } = entry;
+  const [name, hasSize] = [lastNameOf(path), kind === 'file' || kind === 'bundle'];
   return (
-    <div class="row">
-      <Icon name={file.kind === 'directory' ? 'folder' : 'file'} />
-      <button type="button" class="title plain" onClick={onOpen} title={file.file_name}>
-        <span class="name">{file.file_name}</span>
-        <span class="quiet">
-          {[formatSize(file.content_size ?? file.size), availability(file), ...lastChange(file)].join(' · ')}
-        </span>
-      </button>
-      {file.outdated && transfer?.state !== 'downloading' ? (
-        <button type="button" aria-label={`Update ${file.file_name}`} onClick={() => update(groupId, file)}>
-          <Icon name="download" />
-          <span>Update</span>
-        </button>
-      ) : transfer && transfer.state !== 'complete' ? (
-        <ProgressLine transfer={transfer} />
-      ) : isHere ? (
-        <span class="here" title={file.path ?? transfer?.destination}>
-          <Icon name="check" />
-          Here
-        </span>
-      ) : (
-        <button
-          type="button"
-          class="quiet-button"
-          aria-label={`Download ${file.file_name}`}
-          onClick={() => download({ group_id: groupId, file_name: file.file_name, version: null })}
-        >
-          <Icon name="download" />
-          <span>Download</span>
-        </button>
-      )}
-    </div>
+    <>
+      <td class="by-name">
+        <div>
+          <Icon name={kind === 'directory' || kind === 'bundle' ? 'folder' : 'file'} />
+          <div>
+            {kind === 'directory' ? (
+              <a href={hrefOf(groupId, path)} onClick={onOpen}>
+                {name}
+              </a>
+            ) : (
+              <button type="button" class="plain" onClick={onOpen}>
+                {name}
+              </button>
+            )}
+            {isSearch && parentOf(path) !== '' && (
+              <a class="quiet" href={hrefOf(groupId, parentOf(path))}>
+                in {parentOf(path)}
+              </a>
+            )}
+            {lock && (
+              <span class="state is-locked">
+                <Icon name="lock" />
+                {lockedBy(lock)}
+              </span>
+            )}
+            {note && (
+              <span class="quiet">{state === 'ignored' ? `Ignored by the rule ${note}` : withoutCommands(note)}</span>
+            )}
+          </div>
+        </div>
+      </td>
+      <td class="by-size">{hasSize && formatSize(size)}</td>
+      <td class="by-changed">{changed_at !== null && formatWhen(changed_at)}</td>
+      <td class="by-editor">{editor}</td>
+    </>
   );
 }
 
-function availability({ copies, seeders }: GroupFile): string {
-  const online = seeders === 0 ? 'nobody who has it is online' : `${seeders} online`;
-  return copies === undefined ? online : `${plural(copies, 'copy', 'copies')}, ${online}`;
-}
-
-function lastChange({ publisher, changed_at, version = 1 }: GroupFile): string[] {
-  const what = version > 1 ? [`version ${version}`] : [];
-  return publisher && changed_at ? [...what, `${publisher}, ${formatWhen(changed_at)}`] : what;
+function Status({ groupId, entry, isSynced }: { groupId: string; entry: EntryRow; isSynced: boolean }) {
+  const { path, kind, state } = entry;
+  const file = { group_id: groupId, file_name: fileNameOf(path), version: null };
+  const transfer = downloads.value.find((row) => row.group_id === groupId && row.file_name === file.file_name);
+  if (transfer && transfer.state !== 'complete') return <ProgressLine transfer={transfer} />;
+  if (state === 'outdated' || (state === 'remote' && !isSynced)) {
+    if (kind === 'directory' || kind === 'link') return null;
+    const [verb, act] =
+      state === 'outdated' ? ['Update', () => update(groupId, entry)] : ['Download', () => download(file)];
+    return (
+      <button type="button" class="quiet-button" aria-label={`${verb} ${path}`} onClick={act}>
+        <Icon name="download" />
+        <span>{verb}</span>
+      </button>
+    );
+  }
+  const [icon, text] = STATES[state];
+  return (
+    <span class={`state is-${state}`} title={text}>
+      <Icon name={icon} />
+      <span>{text}</span>
+    </span>
+  );
 }

@@ -1,24 +1,41 @@
-// One group: its files, its people, and the way to share something new.
-import { useState } from 'preact/hooks';
+// One group: its status line and its tabs.
+import { useRef, useState } from 'preact/hooks';
 import { plural } from '../../render/numbers.ts';
-import { FileList } from './files.tsx';
+import { readPicked } from './dropped.ts';
+import { FileManager } from './files.tsx';
+import { FolderSettings } from './folder-settings.tsx';
 import { Waiting } from './groups.tsx';
 import { HistoryView } from './history.tsx';
 import { Icon } from './icons.tsx';
-import { Loading, useAnswer } from './live.tsx';
+import { reloadListings } from './listing.ts';
+import { useAnswer } from './live.tsx';
 import { PeopleView } from './people.tsx';
-import { ShareDialog, useDrop } from './share.tsx';
+import { ShareDialog, sendAll, useDrop } from './share.tsx';
 import { groups, hrefTo, place, requestCounts } from './store.ts';
-import { TeamFolder } from './team-folder.tsx';
+import { StatusLine, SyncOffer } from './team-folder.tsx';
+import { TrashView } from './trash.tsx';
 
-const FILES_MS = 4_000;
+const STATUS_MS = 1_500;
 
 export function GroupView({ groupId }: { groupId: string }) {
-  const { answer, problem, look } = useAnswer('list_files', { group_id: groupId }, FILES_MS);
+  const { answer, problem, look } = useAnswer('show_folder', { group_id: groupId }, STATUS_MS);
+  const hasNone = problem?.code === 'NO_SUCH_SHARE';
+  const folder = !hasNone && answer?.mode === 'two-way' ? answer : null;
   const [isSharing, setIsSharing] = useState(false);
-  const drop = useDrop(groupId, look);
+  const picker = useRef<HTMLInputElement>(null);
+  const [, , tab = 'files', ...names] = place.value;
+  const directory = names.join('/');
+  const target = { groupId, directory: folder && directory };
+  const drop = useDrop(target, reloadListings);
   const group = groups.value?.find(({ group_id }) => group_id === groupId);
-  const tab = place.value[2] ?? 'files';
+  const isOwner = group?.standing === 'owner';
+  const share = () => (folder ? picker.current!.click() : setIsSharing(true));
+  const addPicked = async (input: HTMLInputElement) => {
+    const picked = readPicked(input.files!);
+    input.value = '';
+    await sendAll(target, picked);
+    reloadListings();
+  };
   return (
     <section class="group" {...drop.listeners}>
       <header class="head">
@@ -27,29 +44,39 @@ export function GroupView({ groupId }: { groupId: string }) {
         </a>
         <div>
           <h1>{groupId}</h1>
-          <p class="quiet">{group && `${plural(group.members, 'member')}, owned by ${group.owner}`}</p>
+          <p class="quiet">{group && `${plural(group.members, 'member')}, owned\u00a0by\u00a0${group.owner}`}</p>
         </div>
-        <button type="button" onClick={() => setIsSharing(true)}>
+        <button type="button" onClick={share}>
           <Icon name="plus" />
-          Share
+          {folder ? 'Add files' : 'Share'}
         </button>
+        {folder && (
+          <input ref={picker} type="file" multiple hidden onChange={({ currentTarget }) => addPicked(currentTarget)} />
+        )}
       </header>
+      {folder ? (
+        <StatusLine folder={folder} isStale={problem !== null} onChanged={look} />
+      ) : (
+        (hasNone || answer) && <SyncOffer groupId={groupId} kept={hasNone ? null : answer} onChanged={look} />
+      )}
       <nav class="tabs" aria-label={`Views of ${groupId}`}>
         <Tab groupId={groupId} name="files" text="Files" here={tab} />
         <Tab groupId={groupId} name="people" text="People" here={tab} count={requestCounts.value.get(groupId)} />
         <Tab groupId={groupId} name="history" text="History" here={tab} />
+        <Tab groupId={groupId} name="trash" text="Trash" here={tab} />
+        <Tab groupId={groupId} name="settings" text="Settings" here={tab} />
       </nav>
-      {tab === 'files' && <TeamFolder groupId={groupId} />}
-      {tab === 'files' &&
-        (answer === null ? (
-          <Loading problem={problem} />
-        ) : (
-          <FileList groupId={groupId} files={answer.files} onShare={() => setIsSharing(true)} onChanged={look} />
-        ))}
-      {tab === 'people' && <PeopleView groupId={groupId} isOwner={group?.standing === 'owner'} />}
+      {tab === 'files' && (
+        <FileManager groupId={groupId} directory={directory} isSynced={folder !== null} onShare={share} />
+      )}
+      {tab === 'people' && <PeopleView groupId={groupId} isOwner={isOwner} />}
       {tab === 'history' && <HistoryView groupId={groupId} />}
-      {isSharing && <ShareDialog groupId={groupId} onClose={() => setIsSharing(false)} onShared={look} />}
-      {drop.isOver && <div class="drop-here">Drop files or a folder to share them in {groupId}</div>}
+      {tab === 'trash' && <TrashView groupId={groupId} />}
+      {tab === 'settings' && <FolderSettings groupId={groupId} folder={folder} isOwner={isOwner} onChanged={look} />}
+      {isSharing && <ShareDialog groupId={groupId} onClose={() => setIsSharing(false)} onShared={reloadListings} />}
+      {drop.isOver && (
+        <div class="drop-here">Drop files or a folder to add them to {(folder && directory) || groupId}</div>
+      )}
     </section>
   );
 }

@@ -40,7 +40,9 @@ export function PeopleView({ groupId, isOwner }: { groupId: string; isOwner: boo
               {member.user_id === userId.value && <span class="quiet"> (you)</span>}
             </span>
             <span class="quiet">
-              {[member.owner && 'owner', member.online ? 'online' : 'offline'].filter(Boolean).join(', ')}
+              {[member.owner && 'owner', member.role === 'reader' && 'reader', member.online ? 'online' : 'offline']
+                .filter(Boolean)
+                .join(', ')}
             </span>
             {isOwner && member.user_id !== userId.value && (
               <ManageButton groupId={groupId} member={member} onDone={look} />
@@ -100,6 +102,10 @@ function Requests({ groupId, onDecided }: { groupId: string; onDecided: () => Pr
 function ManageButton({ groupId, member, onDone }: { groupId: string; member: Member; onDone: () => Promise<void> }) {
   const [isOpen, setIsOpen] = useState(false);
   const { user_id } = member;
+  const changeRole = (role: 'member' | 'reader') =>
+    attempt(() => ask('change_role', { group_id: groupId, user_id, role }), `${user_id} is a ${role} now.`).then(
+      onDone,
+    );
   const act = async (method: 'remove_member' | 'transfer_ownership', done: string) => {
     if (!(await attempt(() => ask(method, { group_id: groupId, user_id }), done))) return;
     setIsOpen(false);
@@ -112,6 +118,14 @@ function ManageButton({ groupId, member, onDone }: { groupId: string; member: Me
       </button>
       {isOpen && (
         <Dialog title={user_id} onClose={() => setIsOpen(false)}>
+          <label class="check">
+            <input
+              type="checkbox"
+              checked={member.role !== 'reader'}
+              onChange={({ currentTarget }) => changeRole(currentTarget.checked ? 'member' : 'reader')}
+            />
+            {user_id} may add and change files
+          </label>
           <p>The owner of {groupId} decides who is in it. There is one: you would be a member as the others.</p>
           <footer>
             <button

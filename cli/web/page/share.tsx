@@ -5,7 +5,7 @@ import { formatSize, plural } from '../../render/numbers.ts';
 import type { FolderSize } from '../answers.ts';
 import { Chooser } from './chooser.tsx';
 import { Dialog } from './dialog.tsx';
-import { type Dropped, readDropped, readPicked, sendDropped } from './dropped.ts';
+import { type Dropped, type DropTarget, readDropped, readPicked, sendDropped } from './dropped.ts';
 import { attempt } from './notices.tsx';
 import { publish } from './publish.ts';
 import { choose } from './question.tsx';
@@ -33,7 +33,7 @@ export function ShareDialog({ groupId, onClose, onShared }: ShareProps) {
   };
   const shareDropped = async (dropped: readonly Dropped[]) => {
     onClose();
-    await sendAll(groupId, dropped);
+    await sendAll({ groupId, directory: null }, dropped);
     onShared();
   };
   return (
@@ -100,7 +100,7 @@ export function keepPageOnDrop(): void {
 }
 
 /** What is dropped anywhere on a group is shared there. */
-export function useDrop(groupId: string, onShared: () => void) {
+export function useDrop(target: DropTarget, onShared: () => void) {
   const [isOver, setIsOver] = useState(false);
   const listeners = {
     onDragOver: (event: DragEvent) => setIsOver(hasFiles(event)),
@@ -110,13 +110,13 @@ export function useDrop(groupId: string, onShared: () => void) {
     onDrop: async (event: DragEvent) => {
       setIsOver(false);
       if (!hasFiles(event)) return;
-      await sendAll(groupId, await readDropped(event.dataTransfer!));
+      await sendAll(target, await readDropped(event.dataTransfer!));
       onShared();
     },
   };
   return { isOver, listeners };
 }
 
-async function sendAll(groupId: string, dropped: readonly Dropped[]): Promise<void> {
-  for (const one of dropped) await shareInBackground(one.name, (progress) => sendDropped(groupId, one, progress));
+export async function sendAll(target: DropTarget, dropped: readonly Dropped[]): Promise<void> {
+  for (const one of dropped) await shareInBackground(one.name, (progress) => sendDropped(target, one, progress));
 }

@@ -8,7 +8,6 @@ import { AnswerError, ask, repeatedly, request, takeKey } from './server.ts';
 
 type Status = Result<ControlApi, 'status'>;
 export type Group = Result<ControlApi, 'list_groups'>['groups'][number];
-export type GroupFile = Result<ControlApi, 'list_files'>['files'][number];
 
 export const hasKey = takeKey();
 export const computer = signal<Computer | null>(null);

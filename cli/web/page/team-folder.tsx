@@ -1,31 +1,144 @@
-// A folder on this computer that is the same for everybody who syncs it with the group.
-import { useEffect, useState } from 'preact/hooks';
-import type { FolderRow } from '../../../codec/folder-api.ts';
+// A synced folder's status line, with what needs a decision, and the offer to start syncing.
+import { useState } from 'preact/hooks';
+import type { ControlApi } from '../../../codec/control-api.ts';
+import { heldChanges } from '../../../codec/hold-text.ts';
+import type { Result } from '../../../codec/rpc-types.ts';
 import { statusSummary } from '../../render/folder-status.ts';
 import { plural } from '../../render/numbers.ts';
 import { Chooser } from './chooser.tsx';
+import { ConflictDialog } from './conflict.tsx';
 import { ConfirmButton, Dialog } from './dialog.tsx';
 import { shortPath } from './fetching.ts';
-import { Icon } from './icons.tsx';
+import { Icon, type IconName } from './icons.tsx';
 import { attempt } from './notices.tsx';
 import { choose } from './question.tsx';
 import { ask } from './server.ts';
 import { describeFolder } from './share.tsx';
-import { computer, keepFresh } from './store.ts';
+import { computer } from './store.ts';
+import { formatWhen } from './when.ts';
 import { withoutCommands } from './words.ts';
 
-const LOOK_MS = 5_000;
-const TROUBLES_SHOWN = 3;
+export type SyncedFolder = Result<ControlApi, 'show_folder'>;
 
-export function TeamFolder({ groupId }: { groupId: string }) {
-  /** Null: there is none; undefined: not known yet. */
-  const [known, setKnown] = useState<FolderRow | null | undefined>();
+const TROUBLES_SHOWN = 3;
+const CONFLICTS_SHOWN = 3;
+const ICONS: Readonly<Record<SyncedFolder['status'], IconName>> = {
+  up_to_date: 'check',
+  syncing: 'sync',
+  offline: 'cloud',
+  paused: 'pause',
+  held: 'warning',
+  attention: 'warning',
+};
+
+interface StatusProps {
+  readonly folder: SyncedFolder;
+  /** The daemon did not answer the last request. */
+  readonly isStale: boolean;
+  readonly onChanged: () => Promise<void>;
+}
+
+export function StatusLine({ folder, isStale, onChanged }: StatusProps) {
+  const { group_id, path, status, devices, conflict_files } = folder;
+  const [showsDevices, setShowsDevices] = useState(false);
+  const [conflict, setConflict] = useState<SyncedFolder['conflict_files'][number] | null>(null);
+  const isPaused = status === 'paused';
+  const pause = () =>
+    attempt(() => ask('sync', { group_id, path: null, selection: null, paused: !isPaused })).then(onChanged);
+  const decide = (action: 'confirm' | 'undo') => attempt(() => ask('guard', { group_id, action })).then(onChanged);
+  return (
+    <div class={`status-line is-${isStale ? 'offline' : status}`}>
+      <div class="team-folder">
+        <Icon name={isStale ? 'warning' : ICONS[status]} />
+        <span class="name">
+          Your folder <b>{shortPath(path)}</b>: {isStale ? 'status unknown' : statusSummary(folder)}
+          {!folder.held && <Troubles of={folder} />}
+        </span>
+        {devices.length > 0 && (
+          <button type="button" class="link" onClick={() => setShowsDevices(true)}>
+            {devices.filter(({ up_to_date }) => up_to_date).length} of {plural(devices.length, 'computer')} current
+          </button>
+        )}
+        <button type="button" class="quiet-button" onClick={pause}>
+          {isPaused ? 'Resume' : 'Pause'}
+        </button>
+      </div>
+      {folder.held && (
+        <div class="team-folder decision" role="alert">
+          <span class="name">
+            <b>Did you mean to change so many files?</b>
+            <span class="quiet">{heldChanges(folder.held)}. The others have not received these changes.</span>
+          </span>
+          <ConfirmButton
+            action="Publish"
+            of="these changes"
+            question={`Apply these changes (${heldChanges(folder.held)}) for everybody in ${group_id}?`}
+            onYes={() => decide('confirm')}
+          />
+          <button type="button" onClick={() => decide('undo')}>
+            Get the files back
+          </button>
+        </div>
+      )}
+      {conflict_files.slice(0, CONFLICTS_SHOWN).map((one) => (
+        <div key={one.path} class="team-folder decision">
+          <Icon name="warning" />
+          <span class="name">
+            <b>{one.original}</b> was changed in two places.
+          </span>
+          <button
+            type="button"
+            class="quiet-button"
+            aria-label={`Compare ${one.path}`}
+            onClick={() => setConflict(one)}
+          >
+            Compare
+          </button>
+        </div>
+      ))}
+      {conflict && (
+        <ConflictDialog
+          groupId={group_id}
+          {...conflict}
+          onClose={() => {
+            setConflict(null);
+            void onChanged();
+          }}
+        />
+      )}
+      {showsDevices && (
+        <Dialog title={`Computers that sync ${group_id}`} onClose={() => setShowsDevices(false)}>
+          <ul class="cards">
+            {devices.map(({ user_id, name, online, up_to_date, last_seen }, index) => (
+              <li key={index}>
+                <Icon name="computer" />
+                <span class="name">
+                  {user_id}
+                  <span class="quiet">
+                    {[name, online ? 'online' : `last seen ${formatWhen(last_seen)}`].filter(Boolean).join(' · ')}
+                  </span>
+                </span>
+                <span class={up_to_date ? 'state is-synced' : 'state'}>{up_to_date ? 'Up to date' : 'Behind'}</span>
+              </li>
+            ))}
+          </ul>
+        </Dialog>
+      )}
+    </div>
+  );
+}
+
+/** @param kept a keeper's folder, which can become two-way. */
+export function SyncOffer({
+  groupId,
+  kept: known,
+  onChanged: look,
+}: {
+  groupId: string;
+  kept: SyncedFolder | null;
+  onChanged: () => Promise<void>;
+}) {
   const [isOpen, setIsOpen] = useState(false);
-  const look = async () => {
-    const answer = await ask('list_folders', {}).catch(() => null);
-    if (answer) setKnown(answer.folders.find(({ group_id, mode }) => group_id === groupId && mode !== 'send') ?? null);
-  };
-  useEffect(() => keepFresh(look, LOOK_MS), [groupId]);
   const start = async (folder: string, isNew: boolean) => {
     setIsOpen(false);
     if (!isNew && !(await isSure(groupId, folder))) return;
@@ -33,36 +146,8 @@ export function TeamFolder({ groupId }: { groupId: string }) {
     await attempt(() => ask('sync', { group_id: groupId, path: folder, selection: null, paused: null }), done);
     await look();
   };
-  if (known === undefined) return null;
-  if (known?.mode === 'two-way') {
-    const { path } = known;
-    const stop = () =>
-      attempt(() => ask('unsync', { group_id: groupId }), 'Its files stay on this computer.').then(look);
-    const resume = () =>
-      attempt(() => ask('sync', { group_id: groupId, path: null, selection: null, paused: false })).then(look);
-    return (
-      <div class="team-folder">
-        <Icon name={known.status === 'attention' || known.status === 'held' ? 'warning' : 'folder'} />
-        <span class="name">
-          Your folder <b>{shortPath(path)}</b>: {statusSummary(known)}
-          <Troubles of={known} />
-        </span>
-        {known.status === 'paused' && (
-          <button type="button" class="quiet-button" onClick={resume}>
-            Resume
-          </button>
-        )}
-        <ConfirmButton
-          action="Stop"
-          of={`syncing ${shortPath(path)}`}
-          question={`Stop syncing ${shortPath(path)} with ${groupId}? Its files stay on this computer, and stay shared.`}
-          onYes={stop}
-        />
-      </div>
-    );
-  }
   return (
-    <div class="team-folder">
+    <div class="status-line team-folder">
       <Icon name="folder" />
       <span class="name">Have these files in a folder of yours</span>
       <button type="button" class="quiet-button" onClick={() => (known ? start(known.path, false) : setIsOpen(true))}>
@@ -96,7 +181,7 @@ export function TeamFolder({ groupId }: { groupId: string }) {
   );
 }
 
-function Troubles({ of: { troubles } }: { of: FolderRow }) {
+function Troubles({ of: { troubles } }: { of: SyncedFolder }) {
   return (
     <>
       {troubles.slice(0, TROUBLES_SHOWN).map(({ file, message }) => (

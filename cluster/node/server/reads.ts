@@ -27,6 +27,7 @@ import {
 import type { State } from '../../state/state.ts';
 import type { Actor, Reader } from '../../state/types.ts';
 import { history, listRemoved, listVersions } from '../../state/version-queries.ts';
+import { browseHandlers } from './browse.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
 import { inOwnTurn } from './turns.ts';
 import { REACH_VERSION_MIN, withReach } from './with-reach.ts';
@@ -173,7 +174,8 @@ type ReadMethod =
   | 'heartbeat'
   | 'tracker_status';
 
-export const readHandlers: HandlerTable<ReadMethod> = {
+export const readHandlers: HandlerTable<ReadMethod | keyof typeof browseHandlers> = {
+  ...browseHandlers,
   list_groups: reading(listGroups),
   list_members: reading(listMembers),
   list_locks: reading(listLocks),

@@ -1,0 +1,23 @@
+// Paths in a group, for display. A flat file name has U+2215 for each slash. The page cannot bundle codec/group-path.ts, which needs Node.
+const DIVISION_SLASH = '\u2215';
+
+/** The last name of a path or of a flat file name. */
+export function lastNameOf(name: string): string {
+  return name.slice(Math.max(name.lastIndexOf(DIVISION_SLASH), name.lastIndexOf('/')) + 1);
+}
+
+export function fileNameOf(path: string): string {
+  return path.replaceAll('/', DIVISION_SLASH);
+}
+
+export function pathOf(fileName: string): string {
+  return fileName.replaceAll(DIVISION_SLASH, '/');
+}
+
+export function parentOf(path: string): string {
+  return path.slice(0, Math.max(0, path.lastIndexOf('/')));
+}
+
+export function childOf(directory: string, name: string): string {
+  return directory === '' ? name : `${directory}/${name}`;
+}

@@ -1,0 +1,203 @@
+// A synced folder's settings: which directories this computer holds, and the ignore rules.
+import { useState } from 'preact/hooks';
+import type { Selection } from '../../../codec/folder-api.ts';
+import { lastNameOf, parentOf } from '../../render/paths.ts';
+import { ConfirmButton } from './dialog.tsx';
+import { shortPath } from './fetching.ts';
+import { childrenOf, useListing } from './listing.ts';
+import { Loading, useAnswer } from './live.tsx';
+import { attempt } from './notices.tsx';
+import { ask } from './server.ts';
+import { useSubmit } from './submit.ts';
+import type { SyncedFolder } from './team-folder.tsx';
+
+const REFRESH_MS = 10_000;
+
+interface SettingsProps {
+  readonly groupId: string;
+  readonly folder: SyncedFolder | null;
+  readonly isOwner: boolean;
+  readonly onChanged: () => Promise<void>;
+}
+
+export function FolderSettings({ groupId, folder, isOwner, onChanged }: SettingsProps) {
+  const select = async (path: string, isOn: boolean) => {
+    const selection = withChoice(folder!, path, isOn);
+    await attempt(() => ask('sync', { group_id: groupId, path: null, selection, paused: null }));
+    await onChanged();
+  };
+  const stop = () =>
+    attempt(() => ask('unsync', { group_id: groupId }), 'Its files stay on this computer.').then(onChanged);
+  return (
+    <div class="settings">
+      {folder && (
+        <section>
+          <h2>Folders on this computer</h2>
+          <p class="quiet">A folder that you clear leaves this disk and stays in the group.</p>
+          <Directories groupId={groupId} directory="" selection={folder} onSelect={select} />
+        </section>
+      )}
+      <IgnoreRules groupId={groupId} isOwner={isOwner} isSynced={folder !== null} />
+      {folder && (
+        <section>
+          <h2>Stop syncing</h2>
+          <p class="quiet">The files stay in {shortPath(folder.path)}, and changes no longer travel.</p>
+          <ConfirmButton
+            action="Stop"
+            of={`syncing ${shortPath(folder.path)}`}
+            onYes={stop}
+            question={`Stop syncing ${shortPath(folder.path)} with ${groupId}? Its files stay on this computer, and stay shared.`}
+          />
+        </section>
+      )}
+    </div>
+  );
+}
+
+/** The most specific entry at or above the path decides, as in the daemon. */
+function isChosen(path: string, selection: Selection): boolean {
+  if (path === '') return selection.only.length === 0;
+  return !selection.skip.includes(path) && (selection.only.includes(path) || isChosen(parentOf(path), selection));
+}
+
+function withChoice(before: Selection, path: string, isOn: boolean): Selection {
+  const isOutside = (other: string) => other !== path && !other.startsWith(`${path}/`);
+  const [only, skip] = [before.only.filter(isOutside), before.skip.filter(isOutside)];
+  // An empty `only` means everything, so its last entry is overridden instead of removed.
+  if (only.length === 0 && before.only.length > 0) return { only: [path], skip: isOn ? skip : [...skip, path] };
+  if (isChosen(path, { only, skip }) !== isOn) (isOn ? only : skip).push(path);
+  return { only, skip };
+}
+
+interface DirectoriesProps {
+  readonly groupId: string;
+  readonly directory: string;
+  readonly selection: Selection;
+  readonly onSelect: (path: string, isOn: boolean) => void;
+}
+
+function Directories(props: DirectoriesProps) {
+  const { groupId, directory, selection, onSelect } = props;
+  const [expanded, setExpanded] = useState<string | null>(null);
+  const { listing, problem, showMore } = useListing(groupId, childrenOf(directory));
+  if (listing === null) return <Loading problem={problem} />;
+  const paths = listing.entries
+    .filter(({ kind, state }) => kind === 'directory' && state !== 'ignored')
+    .map(({ path }) => path);
+  return (
+    <ul class="directories">
+      {paths.length === 0 && <li class="quiet">No folders here.</li>}
+      {paths.map((path) => {
+        const isOn = isChosen(path, selection);
+        const isMixed = (isOn ? selection.skip : selection.only).some((other) => other.startsWith(`${path}/`));
+        return (
+          <li key={path}>
+            <label class="check">
+              <input
+                type="checkbox"
+                checked={isOn}
+                indeterminate={isMixed}
+                onChange={() => onSelect(path, !isOn || isMixed)}
+              />
+              {lastNameOf(path)}
+            </label>
+            {(isOn || isMixed) && (
+              <button
+                type="button"
+                class="link"
+                aria-label={`Subfolders of ${path}`}
+                aria-expanded={expanded === path}
+                onClick={() => setExpanded(expanded === path ? null : path)}
+              >
+                Subfolders
+              </button>
+            )}
+            {(isOn || isMixed) && expanded === path && <Directories {...props} directory={path} />}
+          </li>
+        );
+      })}
+      {listing.next?.is_directory && (
+        <li>
+          <button type="button" class="link" onClick={showMore}>
+            Show more
+          </button>
+        </li>
+      )}
+    </ul>
+  );
+}
+
+function IgnoreRules({ groupId, isOwner, isSynced }: { groupId: string; isOwner: boolean; isSynced: boolean }) {
+  const unchanged = { group_id: groupId, add: [], remove: [], local: false };
+  const { answer, problem, look } = useAnswer('ignore', unchanged, REFRESH_MS);
+  const [pattern, setPattern] = useState('');
+  const [isForAll, setIsForAll] = useState(false);
+  const { isBusy, submit } = useSubmit(async () => {
+    if (await attempt(() => ask('ignore', { ...unchanged, add: [pattern], local: isSynced && !isForAll })))
+      setPattern('');
+    await look();
+  });
+  const remove = (rule: string, local: boolean) =>
+    attempt(() => ask('ignore', { ...unchanged, remove: [rule], local })).then(look);
+  if (answer === null) return <Loading problem={problem} />;
+  const own = answer.rules.filter(({ source }) => source === 'group' || source === 'local');
+  return (
+    <section>
+      <h2>Ignore rules</h2>
+      <p class="quiet">
+        Files that match a rule do not sync. Ignoring deletes nothing. Rules are written as in .gitignore.
+      </p>
+      <ul class="cards">
+        {own.map(({ pattern: rule, source }) => (
+          <li key={`${source} ${rule}`}>
+            <span class="name">
+              {rule}
+              <span class="quiet">{source === 'local' ? 'On this computer' : 'For everybody'}</span>
+            </span>
+            {(isOwner || source === 'local') && (
+              <button
+                type="button"
+                class="quiet-button"
+                aria-label={`Remove the rule ${rule}`}
+                onClick={() => remove(rule, source === 'local')}
+              >
+                Remove
+              </button>
+            )}
+          </li>
+        ))}
+      </ul>
+      {(isOwner || isSynced) && (
+        <form onSubmit={submit}>
+          <input
+            required
+            maxLength={256}
+            aria-label="New rule"
+            placeholder="*.log or build/"
+            value={pattern}
+            onInput={({ currentTarget }) => setPattern(currentTarget.value)}
+          />
+          {isOwner && isSynced && (
+            <label class="check">
+              <input type="checkbox" checked={isForAll} onChange={() => setIsForAll(!isForAll)} />
+              For everybody
+            </label>
+          )}
+          <button type="submit" class="quiet-button" disabled={isBusy}>
+            Add rule
+          </button>
+        </form>
+      )}
+      <details>
+        <summary>Built-in rules</summary>
+        {answer.rules
+          .filter((rule) => !own.includes(rule))
+          .map((rule) => (
+            <span key={rule.pattern} class="chip">
+              {rule.pattern}
+            </span>
+          ))}
+      </details>
+    </section>
+  );
+}

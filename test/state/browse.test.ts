@@ -1,0 +1,52 @@
+// The trackers' directory listing and search, against a plain filter and sort.
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { browse } from '../../cluster/state/browse-queries.ts';
+import { type EntryQuery, sortKeyOf } from '../../codec/entry-order.ts';
+import { TestFolder } from './folder.ts';
+import { World } from './world.ts';
+
+const test = suite('cluster/state browse');
+
+const NUMBERED = Array.from({ length: 250 }, (_, index) => `many/${index}.txt`);
+const world = World.ofToday().people('ann', 'bob').group('g', 'ann');
+const folder = new TestFolder(world, 'ann');
+folder.commit(['a/b/Größe.txt', 'a.txt', 'a b', 'a0', 'Étude.md', ...NUMBERED].map((path) => folder.put(path)));
+
+function list(scope: EntryQuery['scope'], text: string, descending = false, user = 'ann'): string[] {
+  const paths: string[] = [];
+  for (let after: EntryQuery['after'] = null; ; ) {
+    const page = browse(world.state, world.actor(user), {
+      group_id: 'g',
+      from: null,
+      scope,
+      text,
+      order: 'name',
+      descending,
+      after,
+    });
+    paths.push(...page.entries.map(({ path }) => path));
+    if (!page.has_more) return paths;
+    after = sortKeyOf(page.entries.at(-1)!, 'name');
+  }
+}
+
+test('a directory lists its children, directories first, also those that sort around a subtree', () => {
+  assert.equal(list('directory', ''), ['a', 'many', 'a b', 'a.txt', 'a0', 'Étude.md']);
+  assert.equal(list('directory', 'a'), ['a/b']);
+});
+
+test('pages follow each other without a gap, with numbers in order', () => {
+  assert.equal(list('directory', 'many'), NUMBERED);
+  assert.equal(list('directory', 'many', true), NUMBERED.toReversed());
+});
+
+test('a search ignores case and accents, and needs a word in the last name', () => {
+  assert.equal(list('search', 'GROSSE a/b'), ['a/b/Größe.txt']);
+  assert.equal(list('search', 'etude'), ['Étude.md']);
+  assert.equal(list('search', 'many'), ['many']);
+});
+
+test('only members browse', () => assert.throws(() => list('directory', '', false, 'bob'), /member/));
+
+test.run();
