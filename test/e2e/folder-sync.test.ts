@@ -22,7 +22,7 @@ test(
     assert.equal(b.content(), content);
     assert.is((await b.versionsOf('notes/plan.txt')).length, 2, 'a rename keeps the history');
     await expectEverywhere([a, b], content);
-    const counts = { missing: 0, pending: 0, conflicts: 0, ignored: 0 };
+    const counts = { missing: 0, pending: 0, conflicts: 0, ignored: 0, guard: true, held: null };
     assert.equal(await b.member.ok('sync'), {
       synced: [{ group_id: 'lab', path: b.root, state: 'complete', status: 'up_to_date', troubles: [], ...counts }],
     });
