@@ -120,6 +120,16 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
     why: 'It was cancelled, or it belongs to another daemon of yours.',
     todo: '`mt show_downloads` lists your downloads.',
   },
+  NO_SUCH_SNAPSHOT: {
+    means: 'The group has no snapshot of this name.',
+    why: 'The name is mistyped, or the snapshot was removed.',
+    todo: '`mt list_snapshots <group_id>` lists them.',
+  },
+  SNAPSHOT_EXISTS: {
+    means: 'The group already has a snapshot of this name.',
+    why: 'A snapshot never changes.',
+    todo: 'Choose another name, or remove the snapshot with `mt remove_snapshot`.',
+  },
   NO_SUCH_SHARE: {
     means: 'You do not share this file from here.',
     why: 'You stopped sharing it, or you share it from another daemon.',

@@ -15,6 +15,7 @@ import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from './limits.ts';
 import { memberRoleSchema, roleSchema } from './lock-api.ts';
 import { methodsOf, ofFile, ofGroup, userCommands } from './logged-commands.ts';
 import { seederSchema } from './reach.ts';
+import { rewindApi } from './rewind-api.ts';
 import type { Api } from './rpc.ts';
 import { dialVerdictSchema, invitationRowSchema, trackerStatusSchema } from './tracker-rpc.ts';
 
@@ -310,6 +311,7 @@ export const controlApi = {
   ...careApi,
   ...keepApi,
   ...folderApi,
+  ...rewindApi,
   tracker_status: read({}, trackerStatusSchema),
 
   /** Ends the daemon. No answer comes: the connection ends with the process. */

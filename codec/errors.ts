@@ -27,6 +27,7 @@ export const EXIT_OF = {
   NO_SUCH_REQUEST: 6,
   NO_SUCH_DOWNLOAD: 6,
   NO_SUCH_SHARE: 6,
+  NO_SUCH_SNAPSHOT: 6,
   PATH_NOT_FOUND: 6,
   TRACKER_UNREACHABLE: 7,
   NO_QUORUM: 7,
@@ -49,6 +50,7 @@ export const EXIT_OF = {
   ALREADY_SHARED: 10,
   ALREADY_DOWNLOADED: 10,
   DESTINATION_EXISTS: 10,
+  SNAPSHOT_EXISTS: 10,
   INTERRUPTED: 130,
   // Between programs; a user meets them only when something is badly wrong.
   PROTOCOL: 1, // the other side sent something that is not our protocol

@@ -11,6 +11,7 @@ import { addressSchema, countSchema, fileNameSchema, idSchema, sha256Schema, tok
 import { invitationIdSchema } from './invitation.ts';
 import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from './limits.ts';
 import { lockLifeSchema, lockRowSchema, ofPath, roleSchema, unlockedSchema } from './lock-api.ts';
+import { revertEntries, revertResultSchema } from './rewind-rpc.ts';
 import type { Schema } from './rpc-types.ts';
 import { ignoreChangeEntries } from './tree-rpc.ts';
 
@@ -45,6 +46,7 @@ function command<const E extends v.ObjectEntries, R extends Schema = typeof noth
 
 /** What people say, through `mt` and their daemon. */
 export const userCommands = {
+  remove_snapshot: command({ ...ofGroup, name: idSchema }, { since: 3 }),
   /** `team` (since rules 3): a group for a shared folder, in which every member may edit. */
   create_group: command({ ...ofGroup, team: v.optional(v.boolean()) }),
   join_group: command(ofGroup),
@@ -69,6 +71,9 @@ export const userCommands = {
 
 /** What a daemon says by itself, or in its own words. */
 const daemonCommands = {
+  create_snapshot: command({ ...ofGroup, name: idSchema }, { since: 3 }),
+  /** One batch of a rewind. */
+  revert: command(revertEntries, { since: 3, result: revertResultSchema }),
   /** After a restart, an expired lease or a new address: online again. The epoch is the presence epoch for heartbeats. */
   resume: command({ address: addressSchema }, { result: v.strictObject({ user_id: idSchema, epoch: countSchema }) }),
   logout: command({}),

@@ -22,6 +22,7 @@ import { MANIFEST_BYTES_MAX, PAGE_ITEMS_MAX, PARTIALS_MAX, PIECE_COUNT_MAX, SHOR
 import { lockRowSchema } from './lock-api.ts';
 import { loggedCommands, methodsOf, nothing, ofFile, ofGroup } from './logged-commands.ts';
 import { callSchema, meetingSchema, peerSchema, reachSchema, seederSchema } from './reach.ts';
+import { rewindReads } from './rewind-rpc.ts';
 import type { Api } from './rpc.ts';
 import { eventMethods, ofVersion } from './tracker-events.ts';
 import { commitEntries, commitResultSchema, treeReads } from './tree-rpc.ts';
@@ -178,6 +179,7 @@ export const trackerApi = {
   /** Since rules 3: see tree-rpc.ts. */
   commit: { params: v.strictObject({ ...ofSession, ...commitEntries }), result: commitResultSchema },
   ...treeReads,
+  ...rewindReads,
 
   list_groups: listing(
     {},

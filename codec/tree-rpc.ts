@@ -197,6 +197,8 @@ export const treeReads = {
       retired_at: v.array(v.nullable(countSchema)),
       /** No daemon holds it, online or offline. */
       lost: v.array(v.boolean()),
+      /** A snapshot needs it at a path that has changed since. */
+      pinned: v.array(v.boolean()),
     }),
   },
   /** The computers that sync or keep the group. A daemon of an older release has `applied` null. */

@@ -3,6 +3,7 @@ import * as Flags from '@oclif/core/flags';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { type FolderRow, SELECTED_PATHS_MAX, type Selection } from '../../codec/folder-api.ts';
 import { requireId } from '../../codec/ids.ts';
+import { parseSize } from '../../codec/typed-size.ts';
 import { requireNotEverything } from '../arguments.ts';
 import { offerAtLogin } from '../at-login.ts';
 import { BaseCommand } from '../base-command.ts';
@@ -12,6 +13,7 @@ import { askLine } from '../passwords.ts';
 import { folderDetails, folderList, selectionText } from '../render/folders.ts';
 import { guardReport } from '../render/guard.ts';
 import { harmless } from '../render/harmless.ts';
+import { formatSize } from '../render/numbers.ts';
 
 interface SelectionFlags {
   readonly only?: string[] | undefined;
@@ -52,6 +54,10 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     guard: Flags.option({ description: 'Hold back mass changes', options: ['on', 'off'] as const })(),
     confirm: Flags.boolean({ description: 'Publish the held changes' }),
     undo: Flags.boolean({ description: 'Give up the held changes' }),
+    'archive-limit': Flags.string({
+      description: 'Disk space for earlier versions, or "default" (a fifth of the disk)',
+      helpValue: 'SIZE',
+    }),
   };
   static override errors = [...DIRECTORY_ERRORS, 'NO_SUCH_SHARE', 'TOO_LARGE', 'DISK_FULL', 'NEEDS_ATTENTION'] as const;
   static override subject = 'FOLDERS' as const;
@@ -68,6 +74,15 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     if (answer && (!isGuardOnly || flags.guard || (flags.confirm && flags.undo)))
       throw new MtError('USAGE', `--${answer} takes only the group`, `For example: mt sync lab --${answer}`);
     const action = answer ?? flags.guard;
+    if (flags['archive-limit'] !== undefined) {
+      if (args.group_id && isGuardOnly && !action)
+        return await this.#limitArchive(args.group_id, flags['archive-limit']);
+      throw new MtError(
+        'USAGE',
+        '--archive-limit takes only the group',
+        'For example: mt sync lab --archive-limit 20G',
+      );
+    }
     const isQuery = isGuardOnly && !action;
     if (args.group_id === undefined) {
       if (isQuery) return await this.#list();
@@ -103,6 +118,17 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
       status: () => this.ask('status', {}),
       signal: this.signal,
     });
+  }
+
+  async #limitArchive(group: string, typed: string): Promise<void> {
+    const group_id = requireId('group', group);
+    const bytes = typed === 'default' ? null : parseSize('--archive-limit', typed);
+    await this.ask('limit_archive', { group_id, bytes });
+    const limit = bytes === null ? 'a fifth of the disk' : formatSize(bytes);
+    this.done(
+      { group_id, archive_limit: bytes },
+      `The archive of ${group_id} on this computer is limited to ${limit}.`,
+    );
   }
 
   async #list(): Promise<void> {

@@ -13,15 +13,18 @@ import { clusterRules } from './cluster.ts';
 import { commitRules } from './commit.ts';
 import { fileRules } from './files.ts';
 import { groupRules } from './groups.ts';
+import { findSession } from './guards.ts';
 import { rememberEvents } from './history.ts';
 import { ignoreRules } from './ignore-rules.ts';
 import { invitationRules } from './invitations.ts';
 import { keeperRules } from './keeping.ts';
 import { lockRules } from './locks.ts';
 import { operatorRules } from './operators.ts';
+import { revertRules } from './revert.ts';
 import { roleRules } from './roles.ts';
 import type { State } from './state.ts';
 import { type Rules, Transaction } from './transaction.ts';
+import { snapshotRules } from './tree-snapshots.ts';
 import type { Applied, Command, CommandType, Reply, ResultOf } from './types.ts';
 
 const RULES: Rules = {
@@ -29,6 +32,8 @@ const RULES: Rules = {
   ...groupRules,
   ...fileRules,
   ...commitRules,
+  ...revertRules,
+  ...snapshotRules,
   ...ignoreRules,
   ...invitationRules,
   ...keeperRules,
@@ -53,6 +58,7 @@ export function advance(state: State, index: number): void {
 export function apply(state: State, index: number, command: Command): Applied {
   advance(state, index);
   passTime(state, command.at);
+  state.stamp = { by: findSession(state, command.actor)?.daemon.user.id ?? '', at: state.now };
   forgetIdleClients(state);
   const tx = new Transaction(state, command.actor);
   // Commands of the cluster and its operators need no exactly-once client, and are a part of the groups' past like all others.

@@ -17,6 +17,7 @@ import { move } from './moves.ts';
 import { NO_CONTENT, withPast } from './past-contents.ts';
 import type { Daemon, File, Group, User } from './records.ts';
 import { changeFile } from './retired.ts';
+import { endSpan } from './timeline.ts';
 import type { Rules, Transaction } from './transaction.ts';
 import { createDirectory, createLink, entryOf, fileOf, removeEntry, touchEntry, treeOf } from './tree.ts';
 import { Folder } from './tree-records.ts';
@@ -76,7 +77,13 @@ function newFolder(tx: Transaction, group: Group, daemon: Daemon, id: string): F
 }
 
 /** Every step gives its path the commit's revision. @param publishers collects the users whose metadata may have grown. */
-function applyStep(tx: Transaction, group: Group, daemon: Daemon, step: LoggedStep, publishers: Set<User>): void {
+export function applyStep(
+  tx: Transaction,
+  group: Group,
+  daemon: Daemon,
+  step: LoggedStep,
+  publishers: Set<User>,
+): void {
   const { state } = tx;
   const tree = treeOf(state, group);
   if (step.op === 'put') return void publishers.add(put(tx, group, daemon, step).publisher);
@@ -117,6 +124,7 @@ function put(tx: Transaction, group: Group, daemon: Daemon, step: Extract<Logged
 }
 
 function touch({ state }: Transaction, file: File, step: { mtime_ms: number; executable: boolean }): void {
+  endSpan(state, entryOf(file)!);
   changeFile(state, file, { mtime: step.mtime_ms, executable: step.executable });
   touchEntry(state, entryOf(file)!);
 }

@@ -1,10 +1,12 @@
 // Holding by content (log rules 3): a daemon with a folder has a content under every name and version of it in the group, and is a sharer
 // of each of those.
+
 import { fromHex } from './bytes.ts';
 import { hasFolder } from './folders.ts';
 import { KEPT_FACTOR } from './limits.ts';
 import type { Daemon, File, Group, User } from './records.ts';
 import type { State } from './state.ts';
+import { isPinnedContent } from './timeline.ts';
 import type { Transaction } from './transaction.ts';
 import { filesWith } from './tree.ts';
 import { TREE_SINCE } from './tree-records.ts';
@@ -88,7 +90,10 @@ export function mayEvict(group: Group, daemon: Daemon, hash: string, others: num
   };
   if (held.length === 0) return true;
   const current = held.filter(({ retired }) => retired === 0);
-  return areEnough(files, others) && current.every((file) => areEnough([file], Math.max(others, 1)));
+  return (
+    areEnough(files, Math.max(others, Number(isPinnedContent(group, hash)))) &&
+    current.every((file) => areEnough([file], Math.max(others, 1)))
+  );
 }
 
 /**

@@ -39,6 +39,8 @@ export const TABLE = {
   lockedEntry: 30,
   sharer: 24,
   sharers: 25,
+  span: 26,
+  treeSnapshot: 27,
 } as const;
 
 export interface StateRecord {

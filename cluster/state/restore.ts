@@ -1,5 +1,6 @@
 // A snapshot's chunks back into a state. Chunks come from another tracker or from disk: each is checked for its form, each row against
 // a schema and against what it names, and at the end the digest of the bytes and the content hash must be those that were written.
+
 import * as v from 'valibot';
 import { checkSchema, decodeCbor } from '../../codec/cbor.ts';
 import { MtError } from '../../codec/errors.ts';
@@ -21,8 +22,11 @@ import { addRetired } from './retired.ts';
 import type { Sharer, SharerSet } from './sharers.ts';
 import { extendDigest, SNAPSHOT_FORMAT } from './snapshot.ts';
 import { emptyState, type State } from './state.ts';
+import { addSpan } from './timeline.ts';
+import { Span, type Stamp, TreeSnapshot } from './timeline-records.ts';
 import { addEntry, addTree } from './tree.ts';
 import { ENTRY_KINDS, Entry, Folder, IgnoreRule, Tree } from './tree-records.ts';
+import { addSnapshot } from './tree-snapshots.ts';
 import type { Sha256 } from './types.ts';
 
 const word = v.pipe(v.number(), v.safeInteger());
@@ -68,6 +72,7 @@ class Found {
   readonly nextSharers: Sharer[] = [];
   #user: User | null = null;
   #group: Group | null = null;
+  readonly #stamps = new Map<number, Stamp>();
   readonly #groups = this.state.groups.values();
 
   user(id: string): User {
@@ -85,6 +90,12 @@ class Found {
   version(groupId: string, name: string, retired: number): File {
     const group = this.group(groupId);
     return known(retired === 0 ? group.files.get(name) : this.state.retired.get({ group, name, retired }));
+  }
+
+  /** Records of one command share the object. */
+  stamp(by: string, at: number): Stamp {
+    if (this.#stamps.get(at)?.by !== by) this.#stamps.set(at, { by, at });
+    return this.#stamps.get(at)!;
   }
 
   tree(groupId: string): Tree {
@@ -269,14 +280,45 @@ const TABLES: Readonly<Record<number, Table>> = {
     isOpen: true,
   },
   [TABLE.tree]: table(
-    ['text', 'count', 'count', 'count', 'flag'],
-    (found, [, group, revision, horizon, lastId, team]) => {
-      addTree(found.state, Object.assign(new Tree(found.group(group)), { revision, horizon, lastId, team }));
+    ['text', 'count', 'count', 'count', 'flag', 'count', 'count'],
+    (found, [, group, revision, horizon, lastId, team, start, startAt]) => {
+      const tree = Object.assign(new Tree(found.group(group)), { revision, horizon, lastId, team });
+      Object.assign(tree.timeline, { start, startAt });
+      addTree(found.state, tree);
+    },
+  ),
+  [TABLE.treeSnapshot]: table(['text', 'text', 'count', 'text', 'count'], (found, [, group, name, revision, by, at]) =>
+    addSnapshot(found.state, new TreeSnapshot(found.tree(group), name, revision, { by, at })),
+  ),
+  [TABLE.span]: table(
+    [
+      ...(['text', 'text', 'count', 'text', 'count'] as const),
+      ...(['text', 'count', 'text', 'count', 'flag', 'count', 'flag'] as const),
+      ...(['count', 'text', 'count', 'count', 'count'] as const),
+    ],
+    (found, [, group, path, revision, by, at, kindName, id, content, size, hasTime, time, executable, ...end]) => {
+      const [ended, endBy, endAt, exactUntil, exactUntilAt] = end;
+      const kind = known(ENTRY_KINDS.find((other) => other === kindName));
+      const held = {
+        path,
+        revision,
+        stamp: found.stamp(by, at),
+        kind,
+        id,
+        content,
+        size,
+        mtime: hasTime ? time : null,
+        executable,
+      };
+      addSpan(
+        found.state,
+        new Span(found.tree(group), held, { ended, endStamp: found.stamp(endBy, endAt), exactUntil, exactUntilAt }),
+      );
     },
   ),
   [TABLE.entry]: table(
-    ['text', 'text', 'count', 'count', 'count', 'count', 'text', 'text', 'text'],
-    (found, [, group, path, revision, code, id, origin, target, maker, past]) => {
+    ['text', 'text', 'count', 'count', 'count', 'count', 'text', 'text', 'text', 'text', 'count'],
+    (found, [, group, path, revision, code, id, origin, target, maker, past, by, at]) => {
       const fields = {
         kind: known(ENTRY_KINDS[code]),
         id,
@@ -285,15 +327,15 @@ const TABLES: Readonly<Record<number, Table>> = {
         maker: maker === '' ? null : found.user(maker),
         past,
       };
-      addEntry(found.state, new Entry(found.tree(group), path, revision, fields));
+      addEntry(found.state, new Entry(found.tree(group), path, revision, found.stamp(by, at), fields));
     },
   ),
   [TABLE.lockedEntry]: table(
-    ['text', 'text', 'count', 'count', 'count', 'text', 'text', 'count', 'count', 'flag'],
-    (found, [, group, path, revision, id, origin, past, user, since, endsAt, automatic]) => {
+    ['text', 'text', 'count', 'count', 'count', 'text', 'text', 'count', 'count', 'flag', 'text', 'count'],
+    (found, [, group, path, revision, id, origin, past, user, since, endsAt, automatic, by, at]) => {
       const lock = { user: found.user(user), since, endsAt, automatic };
       const fields = { kind: 'file', id, origin, target: '', maker: null, past, lock } as const;
-      addEntry(found.state, new Entry(found.tree(group), path, revision, fields));
+      addEntry(found.state, new Entry(found.tree(group), path, revision, found.stamp(by, at), fields));
     },
   ),
   [TABLE.treeVersion]: table([...VERSION_KINDS, 'count', 'flag', 'count', 'flag', 'flag'], (found, row) => {

@@ -124,7 +124,8 @@ export function countRecords(state: State): number {
   const failureCount = Object.values(state.failures).reduce((sum, { size }) => sum + size, 0);
   const past = state.retired.size + state.past.size;
   let inTrees = state.trees.size + state.entryCount + state.tombstoneCount + state.folders.size;
-  for (const { rules } of state.trees) inTrees += rules.length;
+  for (const { rules, timeline } of state.trees)
+    inTrees += rules.length + timeline.snapshots.length + timeline.spans.size;
   const inGroups = inTrees + groups.size + memberCount + requestCount + fileCount + shareCount + past;
   const ofOperators = state.ownPolicy === null ? 0 : 1;
   const ofCallers = sessions.size + clients.size + replyCount + failureCount + state.devices.size;
@@ -146,6 +147,7 @@ function recordsOf(
   const groups = state.groupsInOrder.items();
   const trees = groups.flatMap(({ tree }) => tree ?? []);
   const entries = trees.map(({ feed }) => feed.items());
+  const timelines = trees.flatMap(({ timeline }) => [[...timeline.snapshots], timeline.spans.items()]);
   const clients = [...state.clientsByUse.values()];
   const retired = state.retired.items();
   const rest: StateRecord[] = [];
@@ -187,6 +189,7 @@ function recordsOf(
     yield groups;
     yield trees;
     yield* entries;
+    yield* timelines;
     const asked: Group[] = [];
     const sharing: Group[] = [];
     yield* inBatches(groups, (group) => {

@@ -3,6 +3,7 @@
  * a snapshot under way in step; it knows no rule of the product (those are in accounts.ts, groups.ts, files.ts) and checks nothing
  * that a user could get wrong. Restoring a snapshot goes through the same mutators, so derived data cannot differ.
  */
+
 import { encodeCbor } from '../../codec/cbor.ts';
 import { invariant } from './bytes.ts';
 import { Callers } from './callers.ts';
@@ -33,6 +34,7 @@ import {
 import { charge } from './retired.ts';
 import { hashedRows } from './sharer-rows.ts';
 import { type SharerSet, SharerSets } from './sharers.ts';
+import type { Stamp } from './timeline-records.ts';
 import { byFolder, byLockEnd, type Entry, type Folder, type FolderKey, type Tree } from './tree-records.ts';
 import type { Sha256, UserLimits } from './types.ts';
 
@@ -57,6 +59,10 @@ export class State extends Callers {
   /** Over all trees. */
   entryCount = 0;
   tombstoneCount = 0;
+  pinnedSpanCount = 0;
+  unpinnedSpanCount = 0;
+  /** Of the command that is being applied. Not content. */
+  stamp: Stamp = { by: '', at: 0 };
   /** The entries that have a lock, by its end. */
   readonly locked = new Ordered<Entry, Entry>(byLockEnd);
   readonly folders = new Ordered<Folder, FolderKey>(byFolder);

@@ -1,4 +1,5 @@
 // The reads of a synced folder, in the shapes of codec/tree-rpc.ts. As in queries.ts, each checks who asks and changes nothing.
+
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import { PAGE_ITEMS_MAX } from '../../codec/limits.ts';
 import type { Change, GroupSettings } from '../../codec/tree-rpc.ts';
@@ -9,6 +10,7 @@ import { hasPast, NO_CONTENT } from './past-contents.ts';
 import { membersGroup, noTree, type OfGroup, type TreeSizeOf } from './queries.ts';
 import type { Group } from './records.ts';
 import type { State } from './state.ts';
+import { isPinnedContent } from './timeline.ts';
 import { fileOf, filesWith, recordAt } from './tree.ts';
 import type { Entry, FeedKey } from './tree-records.ts';
 import type { Actor } from './types.ts';
@@ -111,6 +113,7 @@ export function checkContents(
   return {
     retired_at: hashes.map((hash) => known.get(hash) as number | null),
     lost: hashes.map((hash) => !held.has(hash)),
+    pinned: hashes.map((hash) => isPinnedContent(group, hash)),
   };
 }
 

@@ -6,10 +6,12 @@
  *     │        └──< IgnoreRule
  *     └──< Folder >── Daemon        what a synced folder last reported
  */
+
 import type { FolderMode } from '../../codec/tree-rpc.ts';
 import type { Row } from './content-hash.ts';
 import { type Compare, compareText, Ordered } from './ordered.ts';
 import { type Daemon, type File, type Group, type StateRecord, TABLE, type User } from './records.ts';
+import { type Stamp, Timeline } from './timeline-records.ts';
 
 /** The log rules that brought trees. */
 export const TREE_SINCE = 3;
@@ -58,13 +60,15 @@ export class Tree implements StateRecord {
   /** The entries that have a lock. */
   readonly locked = new Ordered<Entry, string>(byPath);
   rules: IgnoreRule[] = [];
+  readonly timeline = new Timeline();
 
   constructor(group: Group) {
     this.group = group;
   }
 
   row(): Row {
-    return [TABLE.tree, this.group.id, this.revision, this.horizon, this.lastId, this.team];
+    const { start, startAt } = this.timeline;
+    return [TABLE.tree, this.group.id, this.revision, this.horizon, this.lastId, this.team, start, startAt];
   }
 }
 
@@ -106,6 +110,7 @@ export class Entry implements StateRecord, EntryFields, FeedKey {
   readonly tree: Tree;
   readonly path: string;
   readonly revision: number;
+  readonly stamp: Stamp;
   readonly kind: EntryKind;
   readonly id: number;
   readonly origin: number;
@@ -118,11 +123,13 @@ export class Entry implements StateRecord, EntryFields, FeedKey {
     tree: Tree,
     path: string,
     revision: number,
+    stamp: Stamp,
     { kind, id, origin, target, maker, past, lock = null }: EntryFields,
   ) {
     this.tree = tree;
     this.path = path;
     this.revision = revision;
+    this.stamp = stamp;
     this.kind = kind;
     this.id = id;
     this.origin = origin;
@@ -135,11 +142,26 @@ export class Entry implements StateRecord, EntryFields, FeedKey {
   row(): Row {
     const { tree, path, revision, kind, id, origin, target, maker, past } = this;
     const code = ENTRY_KINDS.indexOf(kind);
+    const { by, at } = this.stamp;
     if (this.lock !== null) {
       const { user, since, endsAt, automatic } = this.lock;
-      return [TABLE.lockedEntry, tree.group.id, path, revision, id, origin, past, user.id, since, endsAt, automatic];
+      return [
+        TABLE.lockedEntry,
+        tree.group.id,
+        path,
+        revision,
+        id,
+        origin,
+        past,
+        user.id,
+        since,
+        endsAt,
+        automatic,
+        by,
+        at,
+      ];
     }
-    return [TABLE.entry, tree.group.id, path, revision, code, id, origin, target, maker?.id ?? '', past];
+    return [TABLE.entry, tree.group.id, path, revision, code, id, origin, target, maker?.id ?? '', past, by, at];
   }
 }
 

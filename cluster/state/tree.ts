@@ -1,11 +1,13 @@
 // Mutators of a group's tree. They keep the indexes, the revision and the quotas in step, and check no rights: commit-plan.ts does that
 // for commits, and files.ts for the commands that name one file.
+
 import { fileNameOfPath, parentOf, pathOfFileName } from '../../codec/group-path.ts';
 import { entrySizeOf, TOMBSTONES_MAX, TOMBSTONES_PER_GROUP_MAX, TOMBSTONES_PER_GROUP_MIN } from './limits.ts';
 import type { Ordered } from './ordered.ts';
 import { NO_CONTENT, withPast } from './past-contents.ts';
 import type { File, Group, User } from './records.ts';
 import type { State } from './state.ts';
+import { endSpan, removeTimeline } from './timeline.ts';
 import { Entry, type EntryFields, TREE_SINCE, Tree } from './tree-records.ts';
 
 const BLANK = { id: 0, origin: 0, target: '', maker: null, past: '' } as const;
@@ -14,7 +16,13 @@ const BLANK = { id: 0, origin: 0, target: '', maker: null, past: '' } as const;
 type Parents = Pick<EntryFields, 'maker' | 'origin'>;
 
 export function treeOf(state: State, group: Group): Tree {
-  return group.tree ?? addTree(state, new Tree(group));
+  if (group.tree !== null) return group.tree;
+  const tree = new Tree(group);
+  // The group has had no files, unless this is the upgrade to rules 3.
+  const isEmpty = group.files.size === 0;
+  tree.revision = tree.timeline.start = isEmpty && group.members.size > 0 ? state.index - 1 : state.index;
+  tree.timeline.startAt = isEmpty ? group.createdAt : state.now;
+  return addTree(state, tree);
 }
 
 export function addTree(state: State, tree: Tree): Tree {
@@ -46,6 +54,7 @@ export function removeTree(state: State, { tree }: Group): void {
   if (tree === null) return;
   for (const entry of tree.feed.items()) deleteEntry(state, entry);
   for (const rule of tree.rules) state.changing(rule);
+  removeTimeline(state, tree);
   state.changing(tree);
   state.trees.delete(tree);
 }
@@ -93,8 +102,9 @@ export function recordAt(tree: Tree, path: string): Entry | undefined {
 
 /** Replaces `before`, which is what `recordAt` returns, at the current revision. */
 export function setEntry(state: State, tree: Tree, path: string, before: Entry | undefined, fields: EntryFields): void {
+  if (before !== undefined) endSpan(state, before);
   if (before !== undefined) deleteEntry(state, before);
-  addEntry(state, new Entry(tree, path, state.index, fields));
+  addEntry(state, new Entry(tree, path, state.index, state.stamp, fields));
   raiseRevision(state, tree.group);
 }
 
@@ -106,7 +116,7 @@ export function touchEntry(state: State, entry: Entry, change: Partial<EntryFiel
 /** Changes what the change feed does not show, so the entry keeps its revision. */
 export function amendEntry(state: State, entry: Entry, change: Pick<EntryFields, 'lock'>): void {
   deleteEntry(state, entry);
-  addEntry(state, new Entry(entry.tree, entry.path, entry.revision, { ...entry, ...change }));
+  addEntry(state, new Entry(entry.tree, entry.path, entry.revision, entry.stamp, { ...entry, ...change }));
 }
 
 /** A new entry at a path that has none, or in place of a link or an implicit directory. Makes its missing parents too. */

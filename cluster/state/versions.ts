@@ -1,12 +1,15 @@
 // The versions of a file: which follow which, who has them, and for how long the earlier ones are remembered. The group lists the
 // newest; `State.retired` has the others, those of a removed file too, as long as somebody has one of them.
+
 import { MtError } from '../../codec/errors.ts';
 import { isValidFileName } from '../../codec/ids.ts';
+import { leastWorth } from '../../codec/thinning.ts';
 import { EVICTED_SHARE, LATEST_KEPT, RETIRED_FILES_MAX, RETIRED_PER_FILE_MAX } from './limits.ts';
 import { withPast } from './past-contents.ts';
 import { type Attributes, type Content, type Daemon, File, type Group, type User } from './records.ts';
 import { forgetFile, renumber, retireFile, setRemoved } from './retired.ts';
 import type { State } from './state.ts';
+import { endSpan, isNeededBySnapshot, isPinnedContent } from './timeline.ts';
 import type { Transaction } from './transaction.ts';
 import { createFileEntry, entryOf, touchEntry, treeOf } from './tree.ts';
 import { TREE_SINCE } from './tree-records.ts';
@@ -62,7 +65,7 @@ export function isRemoved(state: State, file: File): boolean {
 
 /** What was removed is for those who may bring it back, and for keepers; the rest is for every member. */
 export function mayHave(state: State, file: File, daemon: Daemon): boolean {
-  if (!isRemoved(state, file)) return true;
+  if (!isRemoved(state, file) || isPinnedContent(file.group, file.content.manifestHash)) return true;
   return mayEdit(file, daemon.user) || state.keepers.get(file.group, daemon) !== undefined;
 }
 
@@ -111,6 +114,7 @@ export function succeed(
   const { state } = tx;
   const { group, name, version } = before;
   const wasListed = before.retired === 0;
+  if (wasListed && state.version >= TREE_SINCE) endSpan(state, entryOf(before)!);
   if (wasListed) retireFile(state, before, false);
   else setRemoved(state, before, false);
   const next = new File(group, name, content, publisher, tx.now, { version: version + 1, publisher });
@@ -199,6 +203,7 @@ export function retire(state: State, file: File): void {
 /** Of a removed file of which nobody has any version, nothing is left to bring back. */
 export function forgetLost(state: State, { group, name }: File): void {
   const { removed } = versionsOf(state, group, name);
+  if (removed.some(({ content }) => isPinnedContent(group, content.manifestHash))) return;
   if (removed.every(({ completeCount }) => completeCount === 0)) for (const file of removed) forgetFile(state, file);
 }
 
@@ -206,12 +211,15 @@ export function forgetLost(state: State, { group, name }: File): void {
 export function makeRoom(state: State, { group, name }: File): void {
   const { earlier, removed } = versionsOf(state, group, name);
   for (const versions of [earlier, removed]) {
-    if (versions.length > RETIRED_PER_FILE_MAX) forgetFile(state, leastMissed(versions));
+    if (versions.length <= RETIRED_PER_FILE_MAX) continue;
+    const free = versions.filter((file) => !isNeededBySnapshot(file));
+    if (free.length > RETIRED_PER_FILE_MAX) forgetFile(state, leastMissed(state, free));
   }
-  if (state.retired.size <= RETIRED_FILES_MAX) return;
+  if (state.retired.size - state.pinnedSpanCount <= RETIRED_FILES_MAX) return;
   // Of the group that has most: no group can make the others forget.
   const byGroup = new Map<Group, File[]>();
   state.retired.each((file) => {
+    if (isNeededBySnapshot(file)) return;
     const files = byGroup.get(file.group);
     if (files) files.push(file);
     else byGroup.set(file.group, [file]);
@@ -234,13 +242,14 @@ export function inOrderOfForgetting(state: State, retired: readonly File[]): Fil
     const deleted = [...removed, ...earlier.filter(({ version }) => version < origin)];
     last.add(deleted.filter(({ completeCount }) => completeCount > 0).at(-1));
   }
-  const others = retired.filter((file) => !last.has(file)).sort(byAge);
+  const byUse = (a: File, b: File) => Math.sign(a.completeCount) - Math.sign(b.completeCount) || byAge(a, b);
+  const others = retired.filter((file) => !last.has(file)).sort(byUse);
   return others.concat(retired.filter((file) => last.has(file)).sort(byAge));
 }
 
 /** One that no group lists. */
 export function forgetVersion(state: State, file: File): void {
-  if (!state.retired.has(file)) return;
+  if (!state.retired.has(file) || isNeededBySnapshot(file)) return;
   // Without a last one, the others would count as versions of the next file of that name.
   const before = file.removed ? versionsOf(state, file.group, file.name).removed.at(-2) : undefined;
   if (before) setRemoved(state, before, true);
@@ -249,8 +258,12 @@ export function forgetVersion(state: State, file: File): void {
 }
 
 /** One that nobody has, else the one that was the newest for the shortest time; the latest of them stay in any case. */
-function leastMissed(versions: readonly File[]): File {
+function leastMissed(state: State, versions: readonly File[]): File {
   const old = versions.slice(0, -LATEST_KEPT);
+  if (state.version >= TREE_SINCE) {
+    const lifetimeOf = ({ publishedAt, retiredAt }: File) => ({ fromMs: publishedAt, untilMs: retiredAt });
+    return old.find(({ completeCount }) => completeCount === 0) ?? leastWorth(old, lifetimeOf, state.now)!;
+  }
   const lifeOf = ({ completeCount, retiredAt, publishedAt }: File) =>
     completeCount === 0 ? Number.NEGATIVE_INFINITY : retiredAt - publishedAt;
   return old.reduce((least, file) => (lifeOf(file) < lifeOf(least) ? file : least));

@@ -22,6 +22,7 @@ import { invitationHandlers } from './invitations.ts';
 import { keepHandlers } from './keeps.ts';
 import { listenPrivately } from './listen.ts';
 import { lockHandlers } from './locks.ts';
+import { rewindHandlers } from './rewind.ts';
 import { shareHandlers } from './shares.ts';
 import { statusHandlers } from './status.ts';
 import { transferHandlers } from './transfers.ts';
@@ -59,6 +60,7 @@ export class ControlServer {
       ...invitationHandlers(context),
       ...fileHandlers(context),
       ...treeHandlers(context),
+      ...rewindHandlers(context),
       ...folderHandlers(context),
       ...lockHandlers(context),
       ...guardHandlers(context),

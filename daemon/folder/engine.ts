@@ -198,11 +198,13 @@ export class Engine {
   }
 
   /** Applies the archive's retention rules. @param nowMs by a clock that is surely not ahead. @returns false if that has to wait. */
-  async collectArchive(nowMs: number): Promise<boolean> {
+  async collectArchive(nowMs: number, limitBytes = Number.POSITIVE_INFINITY): Promise<boolean> {
     const mayRun = this.space.hasMarker && this.isSettled && !this.space.db.progress.intent && !this.#settings.isPaused;
     return (
       mayRun &&
-      (await this.transact(() => this.#withTrackers(() => this.parts.evictor.collect(nowMs, this.quota !== null))))
+      (await this.transact(() =>
+        this.#withTrackers(() => this.parts.evictor.collect(nowMs, this.quota !== null, limitBytes)),
+      ))
     );
   }
 

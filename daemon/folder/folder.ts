@@ -319,7 +319,7 @@ function trackersOf(client: TrackerClient, group_id: string, signal: AbortSignal
     commit: (commit) => client.command('commit', { group_id, ...commit }, call),
     checkPast: async (items) => (await client.read('check_past', { group_id, items }, call)).past,
     checkLost: async (hashes) => (await client.read('check_contents', { group_id, hashes }, call)).lost,
-    checkContents: async (hashes) => (await client.read('check_contents', { group_id, hashes }, call)).retired_at,
+    checkContents: (hashes) => client.read('check_contents', { group_id, hashes }, call),
   };
 }
 

@@ -1,6 +1,8 @@
 // The periodic work of a folder: retrying failed steps, the safety scan, and checking and collecting the archive. It runs before and after
 // the engine's rounds.
+import { statfs } from 'node:fs/promises';
 import { HAS_RECURSIVE_WATCH } from '../../codec/system/folders.ts';
+import { ARCHIVE_SHARE_DEFAULT } from './core/retention.ts';
 import type { Engine } from './engine.ts';
 import type { RealDisk } from './real-disk.ts';
 import type { Watcher } from './scan/watcher.ts';
@@ -39,6 +41,7 @@ export class Maintenance {
   #collectAtMs = performance.now() + COLLECT_MS;
   #collectCostMs = 0;
   #archivedCount = 0;
+  #archiveLimitBytes: number | undefined;
   #problemCount = 0;
   #pollAtMs = 0;
   #isPolling = false;
@@ -101,11 +104,21 @@ export class Maintenance {
       this.#collectAtMs = Math.min(this.#collectAtMs, nowMs + COLLECT_MS + this.#collectCostMs / SCAN_SHARE);
       this.#isPolling = true;
     }
+    const { archiveLimitBytes } = engine.space.db.progress;
+    if (archiveLimitBytes !== this.#archiveLimitBytes) this.#collectAtMs = 0;
+    this.#archiveLimitBytes = archiveLimitBytes;
     if (hasMore || !isOnline || nowMs < this.#collectAtMs) return hasMore;
-    const isCollected = await engine.collectArchive(this.#clusterClock.surelyMs());
+    const limitBytes = archiveLimitBytes ?? (await this.#defaultArchiveLimit());
+    const isCollected = await engine.collectArchive(this.#clusterClock.surelyMs(), limitBytes);
     this.#collectCostMs = performance.now() - nowMs;
     this.#collectAtMs = nowMs + (isCollected ? HOUR_MS : COLLECT_MS);
     return isCollected;
+  }
+
+  /** A file system that does not tell its capacity sets no limit. */
+  async #defaultArchiveLimit(): Promise<number> {
+    const stats = await statfs(this.#disk.root).catch(() => null);
+    return (stats && stats.blocks * stats.bsize * ARCHIVE_SHARE_DEFAULT) || Number.POSITIVE_INFINITY;
   }
 
   async #before(nowMs: number): Promise<void> {

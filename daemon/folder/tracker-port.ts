@@ -8,7 +8,7 @@ export interface FolderTrackers {
   checkPast(items: { path: string; hash: Uint8Array<ArrayBuffer> | null }[]): Promise<readonly boolean[]>;
   /** Whether no computer has each content. */
   checkLost(hashes: Uint8Array<ArrayBuffer>[]): Promise<readonly boolean[]>;
-  checkContents(hashes: Uint8Array<ArrayBuffer>[]): Promise<readonly (number | null)[]>;
+  checkContents(hashes: Uint8Array<ArrayBuffer>[]): Promise<Result<typeof treeReads, 'check_contents'>>;
 }
 
 export function hashBytesOf(hex: string): Uint8Array<ArrayBuffer> {

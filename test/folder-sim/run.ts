@@ -1,8 +1,10 @@
 // Runs one scenario, and shrinks one that fails.
+
 import { Prng } from '../sim/prng.ts';
 import type { Computer } from './computer.ts';
 import { FAULTS } from './faults.ts';
 import { checkAtRest, pictureOf } from './invariants.ts';
+import { checkRetention, checkRewind, takeSnapshot } from './rewinds.ts';
 import type { Action, Scenario } from './scenario.ts';
 import { Sim, Violation } from './sim.ts';
 import { act, USER_ACTIONS } from './users.ts';
@@ -61,8 +63,12 @@ class Run {
         this.#perform(action);
       }
       await sim.run(action.steps);
+      if (action.seed % 8 === 0) takeSnapshot(sim);
     }
-    await this.#check();
+    if (!(await this.#check())) return;
+    if (sim.prng.chance(0.5)) await checkRetention(sim);
+    await checkRewind(sim);
+    checkAtRest(sim, null);
   }
 
   #withUser(index: number): Computer {

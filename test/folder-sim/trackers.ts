@@ -21,6 +21,8 @@ export class Trackers {
   /** The hashes of all contents that were ever published. */
   readonly received = new Set<string>();
   failureRate = 0;
+  /** The group's tree at each revision. */
+  readonly trees = new Map<number, Change[]>();
   readonly #sim: Sim;
   readonly #owner = 'owner';
   #epoch = 0;
@@ -41,17 +43,17 @@ export class Trackers {
 
   remove(user_id: string): void {
     ok(this.world.run(this.#owner, 'remove_member', { ...G, user_id }));
-    this.#notify();
+    this.onChanged();
   }
 
   allowEdits(everyone: boolean): void {
     ok(this.world.run(this.#owner, 'allow_edits', { ...G, everyone }));
-    this.#notify();
+    this.onChanged();
   }
 
   setRole(user_id: string, role: 'reader' | 'member'): string {
     ok(this.world.run(this.#owner, 'change_role', { ...G, user_id, role }));
-    this.#notify();
+    this.onChanged();
     return role;
   }
 
@@ -60,7 +62,7 @@ export class Trackers {
     const locked = files.filter(
       ({ path }) => this.world.run(user, 'lock', { ...G, path, life_ms: 1, automatic: false }).reply.ok,
     );
-    this.#notify();
+    this.onChanged();
     return locked.map(({ path }) => path).join(' ');
   }
 
@@ -68,7 +70,7 @@ export class Trackers {
     for (const { path, locked_by } of this.tree()) {
       if (locked_by) ok(this.world.run(this.#owner, 'unlock', { ...G, path, force: true, automatic: false }));
     }
-    this.#notify();
+    this.onChanged();
   }
 
   /** The entries that this user must not change. */
@@ -87,7 +89,8 @@ export class Trackers {
     this.world.state = restoreFrom(this.#backup.chunks);
     this.world.index = this.#backup.index;
     this.#epoch++;
-    this.#notify();
+    this.trees.clear();
+    this.onChanged();
     return true;
   }
 
@@ -123,7 +126,7 @@ export class Trackers {
       commit: (commit) => call(() => this.#commit(computer, { ...G, ...commit }), true),
       checkPast: (items) => call(() => checkPast(world.state, actor(), { ...G, items }).past),
       checkLost: (hashes) => call(() => checkContents(world.state, actor(), { ...G, hashes }).lost),
-      checkContents: (hashes) => call(() => checkContents(world.state, actor(), { ...G, hashes }).retired_at),
+      checkContents: (hashes) => call(() => checkContents(world.state, actor(), { ...G, hashes })),
     };
   }
 
@@ -153,11 +156,13 @@ export class Trackers {
     for (const step of payload.steps)
       if (step.op === 'put') this.received.add(Buffer.from(step.manifest_hash).toString('hex'));
     if (steps.length > 0) this.#sim.onPublished(computer, steps);
-    this.#notify();
+    this.onChanged();
     return result;
   }
 
-  #notify(): void {
+  /** Records the tree, and notifies the folders. */
+  onChanged(): void {
+    this.trees.set(this.world.state.groups.get('g')!.tree!.revision, this.tree());
     for (const { running } of this.#sim.computers) {
       const revision = this.world.state.groups.get('g')!.tree?.revision ?? 0;
       const progress = running?.engine.space.db.progress;

@@ -64,6 +64,9 @@ const PAYLOADS: Payloads = {
   change_role: { ...G, user_id: 'bob', role: 'reader' },
   lock: { ...G, path: 'a/Größe', life_ms: 1000, automatic: false },
   unlock: { ...G, path: 'a/Größe', force: true, automatic: false },
+  create_snapshot: { ...G, name: 'v1' },
+  remove_snapshot: { ...G, name: 'v1' },
+  revert: { ...G, reverts: [{ path: 'a/b', expect: 0, revision: 4, from: { path: 'c', expect: 5 } }] },
   change_ignore_rules: { ...G, add: ['*.o', '!keep.o'], remove: ['build/'] },
   commit: {
     ...G,

@@ -1,4 +1,5 @@
 // Serves daemons: one RpcConnection each, all methods of codec/tracker-rpc.ts. Knows the engine by its interface only.
+
 import type { TLSSocket } from 'node:tls';
 import { MtError } from '../../../codec/errors.ts';
 import { FairCalls } from '../../../codec/fair-calls.ts';
@@ -14,6 +15,7 @@ import { invitationHandlers } from './invitations.ts';
 import { locateBatch } from './locate-batch.ts';
 import { peerHandlers } from './peers.ts';
 import { readHandlers } from './reads.ts';
+import { rewindHandlers } from './rewind.ts';
 import { selfCheckHandlers } from './self-check.ts';
 import { treeHandlers } from './tree.ts';
 import { watchFile } from './watch-file.ts';
@@ -27,6 +29,7 @@ const HANDLERS = {
   ...peerHandlers,
   ...selfCheckHandlers,
   ...treeHandlers,
+  ...rewindHandlers,
   call_peer: callPeer,
   locate_batch: locateBatch,
   watch_file: watchFile,

@@ -59,7 +59,7 @@ function withoutDamaged(
   });
 }
 
-function reading<P, R>(query: (context: ServerContext, actor: Actor, params: P) => R) {
+export function reading<P, R>(query: (context: ServerContext, actor: Actor, params: P) => R) {
   return async (
     context: ServerContext,
     { fingerprint }: Caller,

@@ -30,6 +30,8 @@ export interface Content extends Sized {
   readonly fileName: string;
   readonly version: number;
   readonly isCurrent: boolean;
+  /** A retired version that a snapshot needs. */
+  readonly inSnapshot?: boolean;
   /** When it was removed or replaced, in Unix ms. */
   readonly retiredAtMs: number | null;
   /** Other daemons that have all of it; those of them that are keepers; those that are online. */
@@ -110,7 +112,8 @@ function retention(
     const earlier = all.map(({ version }) => version).filter((version) => version < current);
     if (earlier.length > 0) firstKept.set(name, earlier.sort((a, b) => a - b).slice(-versions)[0]!);
   }
-  return ({ fileName, version, retiredAtMs, copies, here }) => {
+  return ({ fileName, version, retiredAtMs, copies, here, inSnapshot }) => {
+    if (inSnapshot) return true;
     if (version >= (firstKept.get(fileName) ?? Number.POSITIVE_INFINITY)) return true;
     if (retiredAtMs === null || nowMs - retiredAtMs > RETIRED_MS) return false;
     // A version is fetched only if the loss of one computer would destroy it.
@@ -152,7 +155,9 @@ class Budget<C extends Content> {
     // The predecessor of a running download is the basis of its delta transfer, so it is evicted last.
     const updated = new Set(this.#downloads.map(({ fileName }) => fileName));
     const rank = ({ fileName, retiredAtMs }: C): number => (updated.has(fileName) ? Number.MAX_VALUE : retiredAtMs!);
-    const retired = kept.filter(({ isCurrent }) => !isCurrent).sort((a, b) => rank(a) - rank(b));
+    const retired = kept
+      .filter(({ isCurrent, inSnapshot, seeders }) => !isCurrent && !(inSnapshot && seeders === 0))
+      .sort((a, b) => Number(a.inSnapshot ?? false) - Number(b.inSnapshot ?? false) || rank(a) - rank(b));
     this.#candidates = [...retired, ...kept.filter(({ isCurrent }) => isCurrent).sort((a, b) => b.copies - a.copies)];
   }
 
@@ -204,7 +209,8 @@ class Budget<C extends Content> {
 
   #evict(contents: readonly C[], others: number): void {
     const evicted = new Set(contents);
-    for (const content of contents) this.evictions.push({ content, others: content.isCurrent ? others : 0 });
+    for (const content of contents)
+      this.evictions.push({ content, others: content.isCurrent ? others : content.inSnapshot ? 1 : 0 });
     this.freeBytes += totalCost(contents);
     this.#candidates = this.#candidates.filter((content) => !evicted.has(content));
     this.#evictableBytes.clear();

@@ -1,5 +1,9 @@
 // Decides what the archive keeps.
 import { RETIRED_MS } from '../../../codec/limits.ts';
+import { type Lifetime, worthOf } from '../../../codec/thinning.ts';
+
+/** Of the capacity of the folder's disk, unless the user sets a limit. */
+export const ARCHIVE_SHARE_DEFAULT = 1 / 5;
 
 export interface Retained {
   /** Unix ms. */
@@ -10,6 +14,8 @@ export interface Retained {
   readonly retiredAtMs: number | null;
   /** The folder also has the content under a visible name. */
   readonly isInFolder: boolean;
+  /** A snapshot needs it. */
+  readonly isPinned?: boolean;
 }
 
 /**
@@ -18,10 +24,27 @@ export interface Retained {
  */
 export function retain(file: Retained, nowMs: number, isKeeper: boolean): 'keep' | 'discard' | 'evict' {
   const { archivedAtMs, retiredAtMs } = file;
+  if (file.isPinned) return 'keep';
   const isRecent = nowMs - Math.max(archivedAtMs, retiredAtMs ?? 0) <= RETIRED_MS;
   if (retiredAtMs === 0) return file.isExempt && isRecent ? 'keep' : 'discard';
   if (retiredAtMs === null && file.isInFolder) return 'discard';
   if (isKeeper) return 'keep';
   if (retiredAtMs === null) return 'evict';
   return isRecent ? 'keep' : 'discard';
+}
+
+/** The versions to evict so that `excessBytes` become free: by their worth, then oldest first. */
+export function chooseEvicted<T extends Lifetime & { readonly sizeBytes: number }>(
+  versions: readonly T[],
+  excessBytes: number,
+  nowMs: number,
+): T[] {
+  if (excessBytes <= 0) return [];
+  const ordered = [...versions].sort((a, b) => worthOf(a, nowMs) - worthOf(b, nowMs) || a.untilMs - b.untilMs);
+  let left = excessBytes;
+  return ordered.filter(({ sizeBytes }) => {
+    if (left <= 0) return false;
+    left -= sizeBytes;
+    return true;
+  });
 }

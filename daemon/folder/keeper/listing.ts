@@ -1,4 +1,5 @@
 // Reads the versions of a group's files from the trackers, with the number of copies of each.
+import { BATCH_ITEMS_MAX } from '../../../codec/tree-rpc.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
 import { rowsIn } from '../../trackers/listing.ts';
 import type { Content } from '../core/keeper-plan.ts';
@@ -24,7 +25,17 @@ export async function* listVersions(
   signal: AbortSignal,
 ): AsyncGenerator<Listed[]> {
   for await (const page of client.pages('list_contents', { group_id }, { signal, timeoutMs: LISTING_MS_MAX })) {
-    yield rowsIn(page).map((row) => ({
+    const rows = rowsIn(page);
+    const retired = rows.filter(({ listed }) => !listed);
+    const inSnapshot = new Set<(typeof rows)[number]>();
+    for (let start = 0; start < retired.length; start += BATCH_ITEMS_MAX) {
+      const batch = retired.slice(start, start + BATCH_ITEMS_MAX);
+      const hashes = batch.map(({ manifest_hash }) => manifest_hash);
+      const { pinned } = await client.read('check_contents', { group_id, hashes }, { signal });
+      for (const [index, row] of batch.entries()) if (pinned[index]) inSnapshot.add(row);
+    }
+    yield rows.map((row) => ({
+      inSnapshot: inSnapshot.has(row),
       fileName: row.file_name,
       version: row.version,
       hash: hexOf(row.manifest_hash),

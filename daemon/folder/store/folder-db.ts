@@ -119,6 +119,8 @@ export interface OfficeDocument {
 }
 
 export interface Progress {
+  /** Set with `mt sync --archive-limit`. */
+  archiveLimitBytes?: number | undefined;
   /** Rises with every transaction that changes the base, in the marker first. 0: no marker was written yet. */
   generation: number;
   /** The cluster to which `revision` and the bases belong. */

@@ -1,0 +1,51 @@
+import * as Args from '@oclif/core/args';
+import * as Flags from '@oclif/core/flags';
+import { requireId } from '../../codec/ids.ts';
+import { groupArg } from '../arguments.ts';
+import { BaseCommand } from '../base-command.ts';
+import { READ_ERRORS } from '../error-sets.ts';
+import { requireSnapshotName } from '../moment.ts';
+import { harmless } from '../render/harmless.ts';
+import { formatSize, plural } from '../render/units.ts';
+
+export default class DownloadSnapshot extends BaseCommand {
+  static override description =
+    'Writes exactly the files of a snapshot into a new or empty directory, which does not sync. If it fails, the directory stays empty.';
+  static override examples = [
+    'mt download_snapshot lab submitted paper-data',
+    { description: 'Verify a copy:', command: 'mt download_snapshot lab submitted paper-data --check' },
+  ];
+  static override args = {
+    group_id: groupArg,
+    name: Args.string({ required: true, ignoreStdin: true, description: 'The snapshot' }),
+    directory: Args.string({ required: true, ignoreStdin: true, description: 'A new or empty directory' }),
+  };
+  static override flags = { check: Flags.boolean({ description: 'Only compare the directory with the snapshot' }) };
+  static override errors = [
+    ...READ_ERRORS,
+    'INVALID_NAME',
+    'NO_SUCH_GROUP',
+    'NO_SUCH_SNAPSHOT',
+    'NOT_MEMBER',
+    'NO_SEEDERS',
+    'PATH_NOT_FOUND',
+    'PERMISSION',
+    'DISK_FULL',
+    'DESTINATION_EXISTS',
+    'INTEGRITY',
+  ] as const;
+  static override subject = 'FOLDERS' as const;
+
+  override async run(): Promise<void> {
+    const { args, flags } = await this.parseLine(DownloadSnapshot);
+    const [group_id, name] = [requireId('group', args.group_id), requireSnapshotName(args.name)];
+    const directory = this.absolutePath(args.directory);
+    const params = { group_id, name, directory, check: flags.check, timeout_ms: this.timeoutMs };
+    const { files, size } = await this.ask('download_snapshot', params, { unbounded: true });
+    const contents = `${plural(files, 'file')}, ${formatSize(size)}`;
+    const text = flags.check
+      ? `${harmless(directory)} equals the snapshot ${name}`
+      : `Wrote ${name} to ${harmless(directory)}`;
+    this.done({ group_id, name, directory, files, size }, `${text}: ${contents}.`);
+  }
+}

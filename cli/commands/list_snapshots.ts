@@ -1,0 +1,34 @@
+import { requireId } from '../../codec/ids.ts';
+import { groupArg } from '../arguments.ts';
+import { BaseCommand } from '../base-command.ts';
+import { READ_ERRORS } from '../error-sets.ts';
+import { table } from '../render/table.ts';
+import { formatSize, formatTime, plural, shortHash } from '../render/units.ts';
+
+export default class ListSnapshots extends BaseCommand {
+  static override description =
+    "Lists a group's snapshots, oldest first. Copies are the computers that have every file of a snapshot, online or not.";
+  static override examples = ['mt list_snapshots lab'];
+  static override args = { group_id: groupArg };
+  static override errors = [...READ_ERRORS, 'INVALID_NAME', 'NO_SUCH_GROUP', 'NOT_MEMBER'] as const;
+  static override subject = 'FOLDERS' as const;
+
+  override async run(): Promise<void> {
+    const { args } = await this.parseLine(ListSnapshots);
+    const group_id = requireId('group', args.group_id);
+    const { snapshots } = await this.ask(
+      'list_snapshots',
+      { group_id, timeout_ms: this.timeoutMs },
+      { unbounded: true },
+    );
+    if (snapshots.length === 0) this.note(`There are none. Take one with: mt snapshot ${group_id} <name>`);
+    const columns = ['name', { right: 'files' }, { right: 'size' }, { right: 'copies' }, 'taken', 'by', 'sha256'];
+    const rows = snapshots.map(({ name, files, size, copies, at, user_id, sha256 }) => {
+      return [name, String(files), formatSize(size), String(copies), formatTime(at), user_id, shortHash(sha256)];
+    });
+    this.answer({ snapshots }, () => table(columns, rows));
+    for (const { name, unavailable } of snapshots) {
+      if (unavailable > 0) this.warning(`No computer has ${plural(unavailable, 'file')} of ${name}.`);
+    }
+  }
+}

@@ -1,0 +1,32 @@
+import * as Args from '@oclif/core/args';
+import { requireId } from '../../codec/ids.ts';
+import { groupArg } from '../arguments.ts';
+import { BaseCommand } from '../base-command.ts';
+import { CHANGE_ERRORS } from '../error-sets.ts';
+import { requireSnapshotName } from '../moment.ts';
+
+export default class RemoveSnapshot extends BaseCommand {
+  static override description =
+    'Removes a snapshot, so that its earlier versions expire like any others. Its maker and the owner of the group can do this.';
+  static override examples = ['mt remove_snapshot lab submitted'];
+  static override args = {
+    group_id: groupArg,
+    name: Args.string({ required: true, ignoreStdin: true, description: 'The snapshot' }),
+  };
+  static override errors = [
+    ...CHANGE_ERRORS,
+    'INVALID_NAME',
+    'NO_SUCH_GROUP',
+    'NO_SUCH_SNAPSHOT',
+    'NOT_MEMBER',
+    'FORBIDDEN',
+  ] as const;
+  static override subject = 'FOLDERS' as const;
+
+  override async run(): Promise<void> {
+    const { args } = await this.parseLine(RemoveSnapshot);
+    const params = { group_id: requireId('group', args.group_id), name: requireSnapshotName(args.name) };
+    await this.ask('remove_snapshot', params);
+    this.done(params, `Removed the snapshot ${params.name} of ${params.group_id}.`);
+  }
+}

@@ -1,0 +1,48 @@
+import * as Args from '@oclif/core/args';
+import { MtError } from '../../codec/errors.ts';
+import { requireId } from '../../codec/ids.ts';
+import { groupArg } from '../arguments.ts';
+import { BaseCommand } from '../base-command.ts';
+import { CHANGE_ERRORS } from '../error-sets.ts';
+import { requireSnapshotName } from '../moment.ts';
+import { formatSize, plural } from '../render/units.ts';
+
+export default class Snapshot extends BaseCommand {
+  static override description =
+    `Names the group's files as they are now. Members and keepers retain these versions for as long as the snapshot exists.
+
+It contains what has been published, so run mt wait first. An edit in place destroys the editor's own copy of a version: another computer must have received it.`;
+  static override examples = ['mt snapshot lab submitted'];
+  static override args = {
+    group_id: groupArg,
+    name: Args.string({ required: true, ignoreStdin: true, description: 'A name for the snapshot' }),
+  };
+  static override errors = [
+    ...CHANGE_ERRORS,
+    'INVALID_NAME',
+    'NO_SUCH_GROUP',
+    'NOT_MEMBER',
+    'FORBIDDEN',
+    'SNAPSHOT_EXISTS',
+  ] as const;
+  static override subject = 'FOLDERS' as const;
+
+  override async run(): Promise<void> {
+    const { args } = await this.parseLine(Snapshot);
+    const group_id = requireId('group', args.group_id);
+    const name = requireSnapshotName(args.name);
+    if (/^(r\d+|[\d.]+(s|min|m|h|d|w))$/.test(name)) {
+      throw new MtError(
+        'INVALID_NAME',
+        `mt rewind would read "${name}" as a revision or an age`,
+        'Choose another name.',
+      );
+    }
+    const row = await this.ask('snapshot', { group_id, name, timeout_ms: this.timeoutMs }, { unbounded: true });
+    const contents = `${plural(row.files, 'file')}, ${formatSize(row.size)}, ${plural(row.copies, 'complete copy', 'complete copies')}`;
+    this.done(row, `Took the snapshot ${name} of ${group_id} at r${row.revision}: ${contents}.`);
+    if (row.files > 0 && row.copies < 2) {
+      this.note('Until a second computer has these files, editing one in place destroys its version in the snapshot.');
+    }
+  }
+}

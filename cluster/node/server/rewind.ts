@@ -1,0 +1,75 @@
+// The reads of codec/rewind-rpc.ts. The state decides; this file spreads the reading of a large snapshot over many turns of the event loop.
+import { createHash } from 'node:crypto';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+import type { rewindReads, SnapshotRow } from '../../../codec/rewind-rpc.ts';
+import { SnapshotSummary } from '../../state/snapshot-summary.ts';
+import { listDifferences, requireSnapshot, resolveMoment } from '../../state/timeline-queries.ts';
+import type { TreeSnapshot } from '../../state/timeline-records.ts';
+import { syncedGroup } from '../../state/tree-queries.ts';
+import { listSnapshotEntries } from '../../state/tree-snapshots.ts';
+import type { Handler, HandlerTable } from './context.ts';
+import { reading } from './tree.ts';
+
+/** A few milliseconds. */
+const SLICE_PATHS = 2_000;
+/** A daemon asks another tracker after 3 s of silence, so a longer read answers "not yet". */
+const ANSWER_MS_MAX = 1_500;
+/** A finished read that nobody collects this soon is out of date. */
+const COLLECT_MS_MAX = 1_000;
+
+/** Running reads, which all callers share. */
+const reads = new WeakMap<TreeSnapshot, Promise<SnapshotRow>>();
+
+async function summarize(snapshot: TreeSnapshot): Promise<SnapshotRow> {
+  const summary = new SnapshotSummary(snapshot);
+  const hash = createHash('sha256');
+  while (!summary.isComplete) {
+    await nextTurn();
+    hash.update(summary.read(SLICE_PATHS));
+  }
+  const { name, revision, stamp } = snapshot;
+  const { files, size, copies, unavailable } = summary;
+  return {
+    name,
+    sha256: hash.digest('hex'),
+    revision,
+    files,
+    size,
+    user_id: stamp.by,
+    at: stamp.at,
+    copies,
+    unavailable,
+  };
+}
+
+const findSnapshot = reading(({ state }, actor, { group_id, name }: { group_id: string; name: string }) =>
+  requireSnapshot(syncedGroup(state(), actor, group_id), name),
+);
+
+const describeSnapshot: Handler<'describe_snapshot'> = async (context, caller, params, call) => {
+  const snapshot = await findSnapshot(context, caller, params, call);
+  const running = reads.get(snapshot);
+  const read = running ?? summarize(snapshot);
+  const forget = (): void => void (reads.get(snapshot) === read && reads.delete(snapshot));
+  reads.set(snapshot, read);
+  if (!running) read.then(() => sleep(COLLECT_MS_MAX, null, { ref: false })).then(forget, forget);
+  const row = await Promise.race([read, sleep(ANSWER_MS_MAX, null, { ref: false })]);
+  if (row === null) return { snapshot: null };
+  forget();
+  // A snapshot that was removed meanwhile no longer pinned what was read.
+  return { snapshot: (await findSnapshot(context, caller, params, call)) === snapshot ? row : null };
+};
+
+export const rewindHandlers: HandlerTable<keyof typeof rewindReads> = {
+  resolve_moment: reading(({ state, calendar }, actor, params) =>
+    resolveMoment(state(), actor, params, calendar.nowMs()),
+  ),
+  list_differences: reading(({ state }, actor, params) => listDifferences(state(), actor, params)),
+  list_snapshot_names: reading(({ state }, actor, { group_id }) => ({
+    names: syncedGroup(state(), actor, group_id).tree?.timeline.snapshots.map(({ name }) => name) ?? [],
+  })),
+  describe_snapshot: describeSnapshot,
+  list_snapshot_entries: reading(({ state, manifests }, actor, params) =>
+    listSnapshotEntries(state(), actor, params, (hash) => manifests.treeSize(hash)),
+  ),
+};

@@ -1,0 +1,31 @@
+// Which earlier versions are worth most. Trackers and archives thin by the same rule. It is part of the log's rules.
+import { RETIRED_MS } from './limits.ts';
+
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+const HOURLY_MS = 2 * DAY_MS;
+
+/** When a version became current and when it was replaced, in Unix ms. */
+export interface Lifetime {
+  readonly fromMs: number;
+  readonly untilMs: number;
+}
+
+/** 2: it was current at a full hour of the last two days, or at a midnight (UTC) of the last 30. 1: replaced in the last hour. 0: neither. */
+export function worthOf({ fromMs, untilMs }: Lifetime, nowMs: number): 0 | 1 | 2 {
+  const ageMs = nowMs - untilMs;
+  const periodMs = ageMs <= HOURLY_MS ? HOUR_MS : DAY_MS;
+  if (ageMs <= RETIRED_MS && Math.floor(fromMs / periodMs) < Math.floor(untilMs / periodMs)) return 2;
+  return ageMs <= HOUR_MS ? 1 : 0;
+}
+
+/** The version to forget first: of the lowest worth, the one that was current for the shortest time. */
+export function leastWorth<T>(versions: readonly T[], lifetimeOf: (one: T) => Lifetime, nowMs: number): T | undefined {
+  let least: { version: T; worth: number; lifeMs: number } | undefined;
+  for (const version of versions) {
+    const lifetime = lifetimeOf(version);
+    const [worth, lifeMs] = [worthOf(lifetime, nowMs), lifetime.untilMs - lifetime.fromMs];
+    if (!least || (worth - least.worth || lifeMs - least.lifeMs) < 0) least = { version, worth, lifeMs };
+  }
+  return least?.version;
+}

@@ -1,0 +1,103 @@
+// Control methods about rewinds and named snapshots. They need no folder on this computer.
+
+import { join } from 'node:path';
+import type { ControlApi } from '../../codec/control-api.ts';
+import { isMtError, MtError } from '../../codec/errors.ts';
+import { encodeManifest, manifestHash } from '../../codec/manifest.ts';
+import type { rewindApi } from '../../codec/rewind-api.ts';
+import type { SnapshotEntry, SnapshotRow } from '../../codec/rewind-rpc.ts';
+import type { Handlers } from '../../codec/rpc.ts';
+import { checkSnapshot, type SnapshotPorts, writeSnapshot } from '../rewind/download-snapshot.ts';
+import { type RewindTrackers, rewind } from '../rewind/rewind.ts';
+import { fileError, isErrno } from '../system/disk-error.ts';
+import type { CallSettings } from '../trackers/client.ts';
+import { type ControlContext, toHex, waitOf } from './context.ts';
+
+export function rewindHandlers({
+  client,
+  folders,
+  modes,
+  dataPlane,
+  uploads,
+}: ControlContext): Pick<Handlers<ControlApi>, keyof typeof rewindApi> {
+  const describe = async (group_id: string, name: string, wait: CallSettings): Promise<SnapshotRow> => {
+    for (;;) {
+      const { snapshot } = await client.read('describe_snapshot', { group_id, name }, wait);
+      if (snapshot !== null) return snapshot;
+    }
+  };
+  const entriesOf = async (group_id: string, name: string, wait: CallSettings): Promise<SnapshotEntry[]> => {
+    let page = await client.read('list_snapshot_entries', { group_id, name, after: null }, wait);
+    const { revision, entries } = page;
+    while (page.next !== null) {
+      page = await client.read('list_snapshot_entries', { group_id, name, after: page.next }, wait);
+      if (page.revision !== revision)
+        throw new MtError('NO_SUCH_SNAPSHOT', `The snapshot ${name} was replaced meanwhile`);
+      entries.push(...page.entries);
+    }
+    return entries;
+  };
+  return {
+    rewind: ({ group_id, ...request }, { signal }) => {
+      const wait = waitOf(request, signal);
+      const trackers: RewindTrackers = {
+        resolve: (moment) => client.read('resolve_moment', { group_id, moment }, wait),
+        differences: (scope) => client.read('list_differences', { group_id, ...scope }, wait),
+        revert: (reverts) => client.command('revert', { group_id, reverts }, wait),
+      };
+      return rewind(trackers, request);
+    },
+    limit_archive: async ({ group_id, bytes }) => {
+      await folders.active();
+      await modes.requireReceiver(group_id).change(({ space: { db } }) => {
+        db.begin();
+        db.progress.archiveLimitBytes = bytes ?? undefined;
+      });
+      return {};
+    },
+    snapshot: async ({ group_id, name, ...rest }, { signal }) => {
+      await client.command('create_snapshot', { group_id, name }, waitOf(rest));
+      return describe(group_id, name, waitOf(rest, signal));
+    },
+    list_snapshots: async ({ group_id, ...rest }, { signal }) => {
+      const wait = waitOf(rest, signal);
+      const snapshots: SnapshotRow[] = [];
+      for (const name of (await client.read('list_snapshot_names', { group_id }, wait)).names) {
+        try {
+          snapshots.push(await describe(group_id, name, wait));
+        } catch (error) {
+          if (!isMtError(error, 'NO_SUCH_SNAPSHOT')) throw error;
+        }
+      }
+      return { snapshots };
+    },
+    download_snapshot: async ({ group_id, name, directory, check, ...rest }, { signal }) => {
+      const entries = await entriesOf(group_id, name, waitOf(rest, signal));
+      const ports: SnapshotPorts = {
+        groupId: group_id,
+        transfers: dataPlane,
+        findLocal: (hash) => {
+          const file = folders.contents.findFile(group_id, hash);
+          return file && join(file.root, file.relative);
+        },
+        hashOf: async (path) => {
+          const request = {
+            path,
+            groupId: group_id,
+            mode: 'add',
+            timeoutMs: undefined,
+            signal,
+            onProgress: () => {},
+          } as const;
+          return toHex(manifestHash(encodeManifest(await uploads.describe(request))));
+        },
+        signal,
+      };
+      await (check ? checkSnapshot : writeSnapshot)(entries, directory, ports).catch((error: unknown) => {
+        throw isErrno(error) && !isMtError(error) ? fileError(error, directory) : error;
+      });
+      const files = entries.filter(({ hash }) => hash !== null);
+      return { files: files.length, size: files.reduce((sum, { size }) => sum + size, 0) };
+    },
+  };
+}

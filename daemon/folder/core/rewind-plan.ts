@@ -1,0 +1,81 @@
+// Orders the differences between a group's tree and an earlier one into reverts that the trackers can apply one after the other.
+import { parentOf } from '../../../codec/group-path.ts';
+import type { Difference, Revert } from '../../../codec/rewind-rpc.ts';
+
+export interface PlannedRevert {
+  readonly difference: Difference;
+  /** Where the same entry is now, if it can move back. */
+  readonly from: Difference | null;
+}
+
+export interface RewindPlan {
+  /** Moves, then removals with descendants first, then the rest with parents first. */
+  readonly reverts: readonly PlannedRevert[];
+  readonly unavailable: readonly string[];
+  readonly skipped: readonly string[];
+}
+
+/** @param differences sorted by path. */
+export function planRewind(differences: readonly Difference[]): RewindPlan {
+  const byPath = new Map(differences.map((one) => [one.path, one]));
+  const withVerdict = (...verdicts: Difference['verdict'][]) =>
+    differences.filter(({ verdict }) => verdicts.includes(verdict));
+  const ancestorsOf = ({ path }: Difference): Difference[] => {
+    const found: Difference[] = [];
+    for (let parent = parentOf(path); parent !== ''; parent = parentOf(parent)) {
+      if (byPath.has(parent)) found.push(byPath.get(parent)!);
+    }
+    return found;
+  };
+  const wanted = new Set(withVerdict('revert', 'thinned'));
+  const skipped = new Set(withVerdict('overridden'));
+  const skip = (one: Difference): void => void (wanted.delete(one) && skipped.add(one));
+
+  // A renamed file stays as it is if its earlier content is lost, or if somebody else has changed it under the new name.
+  const lostIds = new Set(withVerdict('unavailable').map(({ before }) => before!.id));
+  const keptIds = new Set(
+    withVerdict('overridden', 'others').flatMap(({ now }) => (now?.kind === 'file' ? now.id : [])),
+  );
+  for (const one of wanted) {
+    if (one.before === null && lostIds.has(one.now!.id)) wanted.delete(one);
+    else if (one.now === null && keptIds.has(one.before!.id)) skip(one);
+  }
+  // An entry that stays keeps its directories, and a file that stays has no descendants.
+  for (const one of differences) {
+    if (wanted.has(one) || one.now === null) continue;
+    for (const ancestor of ancestorsOf(one)) {
+      if (ancestor.before === null) wanted.delete(ancestor);
+      else if (ancestor.before.kind !== 'directory') skip(ancestor);
+    }
+  }
+  const isFileNow = ({ now }: Difference): boolean => now !== null && now.kind !== 'directory';
+  for (const one of wanted) {
+    if (one.before === null) continue;
+    for (const ancestor of ancestorsOf(one)) if (!wanted.has(ancestor) && isFileNow(ancestor)) skip(one);
+  }
+
+  const removals = new Map([...wanted].filter(({ before }) => before === null).map((one) => [one.now!.id, one]));
+  const moves: PlannedRevert[] = [];
+  const writes: PlannedRevert[] = [];
+  for (const difference of wanted) {
+    const { now, before } = difference;
+    if (before === null) continue;
+    const isFree = now === null && before.kind !== 'directory' && !ancestorsOf(difference).some(isFileNow);
+    const from = (isFree && removals.get(before.id)) || null;
+    if (from) removals.delete(before.id);
+    (from ? moves : writes).push({ difference, from });
+  }
+  return {
+    reverts: [
+      ...moves,
+      ...[...removals.values()].reverse().map((difference) => ({ difference, from: null })),
+      ...writes,
+    ],
+    unavailable: withVerdict('unavailable').map(({ path }) => path),
+    skipped: [...skipped].map(({ path }) => path).sort(),
+  };
+}
+
+export function revertOf({ difference: { path, expect, revision }, from }: PlannedRevert): Revert {
+  return { path, expect, revision, from: from && { path: from.path, expect: from.expect } };
+}

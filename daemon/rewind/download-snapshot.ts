@@ -1,0 +1,174 @@
+// Writes a named snapshot into an empty directory, or compares a directory with it. The files are not shared from there.
+
+import { writeFileSync } from 'node:fs';
+import { chmod, lstat, mkdir, readdir, readFile, readlink, rename, rm, symlink, utimes } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { MtError } from '../../codec/errors.ts';
+import { isInsideLink } from '../../codec/group-path.ts';
+import { SMALL_FILE_BYTES_MAX } from '../../codec/limits.ts';
+import type { SnapshotEntry } from '../../codec/rewind-rpc.ts';
+import { isRefusedName } from '../../codec/system/names.ts';
+import { HAS_MODES } from '../../codec/system/users.ts';
+import { hashBytes } from '../folder/scan/hasher.ts';
+import { hexOf } from '../folder/tracker-port.ts';
+import type { FolderTransfers, WantedContent } from '../transfer/folder-ports.ts';
+
+const BATCH_FILES_MAX = 500;
+const NAMED_MAX = 20;
+/** A fixed ignore rule matches it, so no snapshot of a folder has it. */
+const STAGING = '.mt-tmp-snapshot';
+
+export interface SnapshotPorts {
+  readonly groupId: string;
+  readonly transfers: FolderTransfers;
+  /** Where this computer may have a small content. The caller verifies it. */
+  readonly findLocal: (hash: string) => string | null;
+  /** The manifest hash, in hex, of a file or directory on this disk. */
+  readonly hashOf: (path: string) => Promise<string>;
+  readonly signal: AbortSignal;
+}
+
+/** After a failure the directory is empty again. @param entries sorted by path. */
+export async function writeSnapshot(
+  entries: readonly SnapshotEntry[],
+  directory: string,
+  ports: SnapshotPorts,
+): Promise<void> {
+  const lost = entries.filter(({ hash, size, source }) => hash !== null && size > 0 && source === null);
+  if (lost.length > 0) {
+    const paths = named(lost.map(({ path }) => path));
+    throw new MtError('NO_SEEDERS', `No computer has these files of the snapshot: ${paths}`, 'Nothing was written.');
+  }
+  for (const { path, kind, target } of entries) {
+    const problem =
+      kind === 'link' && !isInsideLink(path, target)
+        ? 'The link leaves the folder'
+        : path.split('/').some((name) => isRefusedName(name))
+          ? 'Windows does not allow its name'
+          : null;
+    if (problem !== null) throw new MtError('INVALID_NAME', `"${path}" cannot be written here. ${problem}`);
+  }
+  await requireEmpty(directory);
+  const staging = join(directory, STAGING);
+  const root = join(staging, 'tree');
+  await mkdir(root, { recursive: true });
+  try {
+    await fill(entries, { root, staging }, ports);
+    for (const name of await readdir(root)) await rename(join(root, name), join(directory, name));
+  } finally {
+    await ports.transfers.discardStaging(staging, new Set());
+    await rm(staging, { recursive: true, force: true });
+  }
+}
+
+async function requireEmpty(directory: string): Promise<void> {
+  const names = await readdir(directory).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOENT') return [];
+    if (error.code === 'ENOTDIR') return [directory];
+    throw error;
+  });
+  if (names.some((name) => name !== STAGING)) {
+    throw new MtError(
+      'DESTINATION_EXISTS',
+      `${directory} is not an empty directory`,
+      'Name a new one, or add --check to compare.',
+    );
+  }
+  // What a killed daemon left.
+  await rm(join(directory, STAGING), { recursive: true, force: true });
+}
+
+/** Links come last and every creation is exclusive, so nothing is written through a link or over a twin that differs only in case. */
+async function fill(
+  entries: readonly SnapshotEntry[],
+  { root, staging }: { root: string; staging: string },
+  ports: SnapshotPorts,
+): Promise<void> {
+  const { groupId, transfers, signal } = ports;
+  const ofKind = (kind: SnapshotEntry['kind']) => entries.filter((entry) => entry.kind === kind);
+  const wantedOf = ({ source, hash, size }: SnapshotEntry): WantedContent => {
+    return { fileName: source!, hash: hexOf(hash!), sizeBytes: size, basis: null };
+  };
+  for (const { path } of ofKind('directory')) await mkdir(join(root, path));
+  const small = ofKind('file').filter(({ size }) => size <= SMALL_FILE_BYTES_MAX);
+  const write = (twins: readonly SnapshotEntry[], bytes: Uint8Array): void => {
+    for (const { path } of twins) writeFileSync(join(root, path), bytes, { flag: 'wx' });
+  };
+  const missing: SnapshotEntry[][] = [];
+  for (const [hash, twins] of Map.groupBy(small, (entry) => hexOf(entry.hash!))) {
+    signal.throwIfAborted();
+    const local = ports.findLocal(hash);
+    const bytes = twins[0]!.size === 0 ? new Uint8Array() : local && (await readFile(local).catch(() => null));
+    if (bytes && bytes.length === twins[0]!.size && (bytes.length === 0 || hashBytes(bytes).hash === hash))
+      write(twins, bytes);
+    else missing.push(twins);
+  }
+  for (let start = 0; start < missing.length; start += BATCH_FILES_MAX) {
+    const batch = missing.slice(start, start + BATCH_FILES_MAX);
+    const items = batch.map(([first]) => wantedOf(first!));
+    const onContent = (index: number, bytes: Uint8Array): void => write(batch[index]!, bytes);
+    const [error] = (await transfers.fetchBatch({ groupId, items, signal, onContent })).values();
+    if (error) throw error;
+  }
+  for (const entry of [...ofKind('file').filter(({ size }) => size > SMALL_FILE_BYTES_MAX), ...ofKind('bundle')]) {
+    const wanted = wantedOf(entry);
+    const [destination, final] = [join(staging, wanted.hash), join(root, entry.path)];
+    await transfers.fetchToStaging({ ...wanted, groupId, destination, signal });
+    if (await lstat(final).catch(() => null))
+      throw new MtError('FILE_EXISTS', `This disk confuses "${entry.path}" with another name`);
+    await rename(destination, final);
+  }
+  for (const { path, executable, mtime_ms } of ofKind('file')) {
+    const file = join(root, path);
+    const { mode } = await lstat(file);
+    await chmod(file, executable ? mode | ((mode & 0o444) >> 2) : mode & ~0o111);
+    if (mtime_ms !== null) await utimes(file, new Date(mtime_ms), new Date(mtime_ms));
+  }
+  for (const { path, target } of ofKind('link')) {
+    if (!(await lstat(dirname(join(root, path)))).isDirectory())
+      throw new MtError('FILE_EXISTS', `A link is in the way of "${path}"`);
+    await symlink(target, join(root, path));
+  }
+}
+
+/** @throws MtError INTEGRITY, naming the differences. */
+export async function checkSnapshot(
+  entries: readonly SnapshotEntry[],
+  directory: string,
+  ports: SnapshotPorts,
+): Promise<void> {
+  const expected = new Map(entries.map((entry) => [entry.path, entry]));
+  const differences: string[] = [];
+  const visit = async (diskPath: string, prefix: string): Promise<void> => {
+    for (const name of (await readdir(diskPath)).sort()) {
+      ports.signal.throwIfAborted();
+      const path = prefix + name.normalize();
+      const entry = expected.get(path);
+      expected.delete(path);
+      if (path === '.mt-kept' && !entry) continue;
+      if (!entry) differences.push(`${path} (extra)`);
+      else if (!(await matches(entry, join(diskPath, name), ports))) differences.push(`${path} (differs)`);
+      else if (entry.kind === 'directory') await visit(join(diskPath, name), `${path}/`);
+    }
+  };
+  await visit(directory, '');
+  for (const path of expected.keys()) differences.push(`${path} (missing)`);
+  if (differences.length === 0) return;
+  const message = `${directory} differs from the snapshot: ${named(differences)}`;
+  throw new MtError('INTEGRITY', message, 'For an exact copy, download the snapshot into a new directory.');
+}
+
+async function matches(entry: SnapshotEntry, diskPath: string, { hashOf }: SnapshotPorts): Promise<boolean> {
+  const stats = await lstat(diskPath);
+  if (entry.kind === 'directory') return stats.isDirectory();
+  if (entry.kind === 'link') return stats.isSymbolicLink() && (await readlink(diskPath)) === entry.target;
+  const isSameMode = !HAS_MODES || entry.executable === ((stats.mode & 0o100) !== 0);
+  const isAlike =
+    entry.kind === 'bundle' ? stats.isDirectory() : stats.isFile() && stats.size === entry.size && isSameMode;
+  return isAlike && (await hashOf(diskPath)) === hexOf(entry.hash!);
+}
+
+function named(items: readonly string[]): string {
+  const more = items.length > NAMED_MAX ? `, and ${items.length - NAMED_MAX} more` : '';
+  return items.slice(0, NAMED_MAX).join(', ') + more;
+}

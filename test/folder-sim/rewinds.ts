@@ -1,0 +1,100 @@
+// Checks rewinds and snapshots against the trees that the simulator recorded after every commit.
+import { listDifferences, resolveMoment } from '../../cluster/state/timeline-queries.ts';
+import { checkContents } from '../../cluster/state/tree-queries.ts';
+import { MtError } from '../../codec/errors.ts';
+import type { Change } from '../../codec/tree-rpc.ts';
+import { hashBytes } from '../../daemon/folder/scan/hasher.ts';
+import { type RewindTrackers, rewind } from '../../daemon/rewind/rewind.ts';
+import { ok, restoreFrom, snapshotOf } from '../state/world.ts';
+import type { Computer } from './computer.ts';
+import type { Node } from './file-system.ts';
+import { type Sim, Violation } from './sim.ts';
+
+const G = { group_id: 'g' };
+
+const hexOf = (hash: Uint8Array | null) => (hash ? Buffer.from(hash).toString('hex') : '');
+const lineOf = ({ path, kind, hash, target, executable, mtime_ms }: Change) =>
+  `${path} ${kind} ${hexOf(hash).slice(0, 8)}${target} ${executable} ${mtime_ms}`;
+
+export function takeSnapshot(sim: Sim): void {
+  const { world } = sim.trackers;
+  ok(world.run('owner', 'create_snapshot', { ...G, name: `s${world.index}` }));
+}
+
+/** Whether any disk has the content, in its folder or its archive. */
+function isOnDisk(sim: Sim, hash: string): boolean {
+  const has = (node: Node): boolean =>
+    node.kind === 'file' ? hashBytes(Buffer.from(node.text)).hash === hash : [...node.children.values()].some(has);
+  return sim.computers.some(({ fs }) => has(fs.root));
+}
+
+/** At rest, every computer collects its archive with no room at all, a year later. No content of a snapshot may vanish. */
+export async function checkRetention(sim: Sim): Promise<void> {
+  const { world, trees } = sim.trackers;
+  const { snapshots } = world.state.groups.get('g')!.tree!.timeline;
+  const hashes = snapshots.flatMap(({ revision }) => trees.get(revision) ?? []).map(({ hash }) => hexOf(hash));
+  const present = hashes.filter((hash) => isOnDisk(sim, hash));
+  const collect = (computer: Computer) =>
+    computer.command(({ parts }) => parts.evictor.collect(sim.nowMs + 365 * 86_400_000, false, 0));
+  sim.computers.forEach(collect);
+  await sim.settle();
+  const lost = present.find((hash) => !isOnDisk(sim, hash));
+  if (lost) throw new Violation(`retention: the last copy of ${lost.slice(0, 8)} is gone, which a snapshot has`);
+}
+
+/** At rest, rewinds to a recorded revision. The caller and the leader fail between and within batches. */
+export async function checkRewind(sim: Sim): Promise<void> {
+  const { trackers, prng } = sim;
+  const { world } = trackers;
+  if (trackers.trees.size === 0) return;
+  const [revision, recorded] = prng.pick([...trackers.trees]);
+  const present = trackers.tree();
+  const actor = () => world.actor('owner');
+  const port: RewindTrackers = {
+    resolve: async (moment) => resolveMoment(world.state, actor(), { ...G, moment }),
+    differences: async (scope) => listDifferences(world.state, actor(), { ...G, ...scope }),
+    revert: async (all) => {
+      const reverts = prng.chance(0.5) ? all : all.slice(0, prng.int(0, all.length));
+      sim.trace(`  rewind to r${revision}: ${JSON.stringify(reverts)}`);
+      const { reply } = ok(world.run('owner', 'revert', { ...G, reverts }));
+      // The next leader has only the stored form of the state.
+      if (prng.chance(0.5)) world.state = restoreFrom(snapshotOf(world.state));
+      trackers.onChanged();
+      if (reverts !== all) throw new MtError('OUTCOME_UNKNOWN', 'the rewind was interrupted');
+      return (reply as { result: { refused: [] } }).result;
+    },
+  };
+  sim.live.clear();
+  const request = { path: null, to: { revision }, by: null, until: null, dry_run: false };
+  const run = (): ReturnType<typeof rewind> =>
+    rewind(port, request).catch(async (error: MtError) => {
+      if (error.code !== 'OUTCOME_UNKNOWN') throw error;
+      prng.pick(sim.computers).diesIn = prng.int(1, 12);
+      await sim.run(prng.int(0, 30));
+      return run();
+    });
+  const { unavailable, skipped } = await run();
+  await sim.settle();
+
+  const lost = recorded.filter(({ path }) => unavailable.includes(path));
+  const answer = checkContents(world.state, actor(), { ...G, hashes: lost.map(({ hash }) => hash!) });
+  if (answer.lost.includes(false)) throw new Violation(`rewind: one of ${unavailable} has a copy`);
+  // The present file stays in place of a lost one, also under another name, and with it the entries above and below it.
+  const kept = [
+    ...unavailable,
+    ...present.filter(({ id }) => lost.some((one) => one.id === id)).map(({ path }) => path),
+  ];
+  const isKept = (path: string) =>
+    kept.some((other) => `${other}/`.startsWith(`${path}/`) || path.startsWith(`${other}/`));
+  const picture = (tree: readonly Change[]) =>
+    String(
+      tree
+        .filter(({ path }) => !isKept(path))
+        .map(lineOf)
+        .sort(),
+    );
+  if (picture(trackers.tree()) === picture(recorded) && skipped.every(isKept)) return;
+  throw new Violation(
+    `rewind: r${revision} was [${picture(recorded)}], not [${picture(trackers.tree())}]; skipped ${skipped}`,
+  );
+}

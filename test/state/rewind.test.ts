@@ -1,0 +1,83 @@
+// Rewinds, snapshots and thinning against the trackers' state.
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { SnapshotSummary } from '../../cluster/state/snapshot-summary.ts';
+import { listDifferences, resolveMoment } from '../../cluster/state/timeline-queries.ts';
+import { type RewindRequest, type RewindTrackers, rewind } from '../../daemon/rewind/rewind.ts';
+import { hashOf, TestFolder } from './folder.ts';
+import { ok, restoreFrom, snapshotOf, World } from './world.ts';
+
+const G = { group_id: 'g' };
+const MINUTE_MS = 60_000;
+const DAY_MS = 24 * 60 * MINUTE_MS;
+
+function setUp() {
+  const world = World.ofToday().people('alice', 'bob').group('g', 'alice', 'bob');
+  const run = (user: string, request: Pick<RewindRequest, 'to'> & Partial<RewindRequest>) => {
+    const trackers: RewindTrackers = {
+      resolve: async (moment) => resolveMoment(world.state, world.actor(user), { ...G, moment }),
+      differences: async (scope) => listDifferences(world.state, world.actor(user), { ...G, ...scope }),
+      revert: async (reverts) =>
+        (ok(world.run(user, 'revert', { ...G, reverts })).reply as { result: { refused: [] } }).result,
+    };
+    return rewind(trackers, { path: null, by: null, until: null, dry_run: false, ...request });
+  };
+  return { world, run, alice: new TestFolder(world, 'alice'), bob: new TestFolder(world, 'bob') };
+}
+
+test("a file that is saved every few minutes keeps last week's version and a snapshot's", async () => {
+  const { world, run, alice } = setUp();
+  const midnight = (Math.floor(world.at / DAY_MS) + 1) * DAY_MS;
+  const save = (index: number) => {
+    world.at = midnight + (5 * index - 1) * MINUTE_MS;
+    alice.commit([alice.put('f', `save ${index}`)]);
+  };
+  for (let index = 0; index < 8 * 288; index++) {
+    save(index);
+    if (index === 7) ok(world.run('alice', 'create_snapshot', { ...G, name: 'early' }));
+  }
+  world.state = restoreFrom(snapshotOf(world.state));
+  assert.ok(alice.copies('f').length <= 202);
+  const exact = await run('alice', { to: { at: midnight + DAY_MS } });
+  assert.equal([exact.unavailable, alice.at('f')!.hash], [[], hashOf('save 288')]);
+  await run('alice', { to: { snapshot: 'early' } });
+  assert.equal(alice.at('f')!.hash, hashOf('save 7'));
+  const near = await run('alice', { to: { at: midnight + DAY_MS + 30 * MINUTE_MS } });
+  assert.equal([near.thinned, alice.at('f')!.hash], [['f'], hashOf('save 288')]);
+});
+
+test("the last copy of a snapshot's content cannot be evicted until the snapshot is removed", () => {
+  const { world, alice } = setUp();
+  alice.commit([alice.put('f', 'old')]);
+  ok(world.run('bob', 'create_snapshot', { ...G, name: 's' }));
+  const listing = () => new SnapshotSummary(world.state.groups.get('g')!.tree!.timeline.snapshots[0]!).read(10);
+  const before = listing();
+  alice.commit([alice.put('f', 'new'), alice.put('later')]);
+  assert.is(listing(), before);
+  assert.equal(alice.commit([], { evict: [['old', 0]] }).kept, [0]);
+  ok(world.run('bob', 'remove_snapshot', { ...G, name: 's' }));
+  assert.equal(alice.commit([], { evict: [['old', 0]] }).kept, []);
+});
+
+test('a rewind needs the right to every file, and a deleted file returns to its publisher', async () => {
+  const { run, alice, bob } = setUp();
+  alice.commit([alice.put('hers')]);
+  const { revision } = bob.commit([bob.put('his')]);
+  alice.commit([alice.remove('hers'), alice.remove('his')]);
+  const refused = await run('bob', { to: { revision } }).catch((error) => error.code);
+  assert.equal([refused, bob.picture()], ['FORBIDDEN', []]);
+  await run('alice', { to: { revision } });
+  assert.equal([bob.at('hers')!.publisher, bob.at('his')!.publisher], ['alice', 'bob']);
+});
+
+test('a file that changed after the preview is left alone', async () => {
+  const { run, alice } = setUp();
+  const { revision } = alice.commit([alice.put('a'), alice.put('b')]);
+  alice.commit([alice.put('a', 'second'), alice.put('b', 'second')]);
+  const preview = await run('alice', { to: { revision }, dry_run: true });
+  alice.commit([alice.put('b', 'third')]);
+  const { restored, skipped } = await run('alice', { to: { revision }, until: preview.undo });
+  assert.equal([preview.restored, restored, skipped, alice.at('b')!.hash], [2, 1, ['b'], hashOf('third')]);
+});
+
+test.run();
