@@ -1,4 +1,4 @@
-// Reads a whole named snapshot in slices: its listing, whose SHA-256 is the snapshot's hash (docs/undo.md), its size and its copies.
+// Reads a whole named snapshot in slices: its listing, whose SHA-256 is the snapshot's hash (docs/folders.md), its size and its copies.
 import type { Daemon, File } from './records.ts';
 import { pathsOf, sourceOf, stateAt } from './timeline-queries.ts';
 import type { PathState, TreeSnapshot } from './timeline-records.ts';
