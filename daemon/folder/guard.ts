@@ -79,7 +79,10 @@ export class Guard {
     // The source of a move then keeps waiting for it, and does not pass for a deletion.
     if (op === 'move') return 'moving';
     // A file that was put back has a new mtime, which is no reason to keep holding.
-    return this.isHolding && op !== 'touch' ? 'held' : 'waiting';
+    if (!this.isHolding || op === 'touch') return 'waiting';
+    // A held row releases its old content, so that nobody relies on that copy. The group's version must stay, as for an ignored file.
+    this.#space.db.progress.isIgnoring = true;
+    return 'held';
   }
 
   /** The step is in the next commit. */

@@ -109,7 +109,10 @@ export class Sim {
   /** What the folder's maintenance does, and what a user does about a missing folder and about held changes. */
   #retry(computer: Computer): void {
     if (computer.isMissing) computer.command((engine) => engine.accept());
-    computer.command(({ parts: { guard } }) => guard.isHolding && this.#answer(computer, guard));
+    // As the command does, the answer follows a scan.
+    computer.command(
+      ({ parts: { guard }, fullScanCount }) => guard.isHolding && fullScanCount > 0 && this.#answer(computer, guard),
+    );
     computer.command((engine) => {
       for (const kind of ['disk', 'source', 'tracker'] as const) engine.retry(kind);
       if (computer.isMissing) return;
