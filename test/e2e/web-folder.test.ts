@@ -195,6 +195,23 @@ atPage('locks and roles', { 'a.txt': 'a', 'b.txt': 'b' }, async ({ page, b }) =>
   await page.getByText('reader, online').waitFor();
 });
 
+atPage('rewind from the history and to a snapshot', { 'a.txt': 'one' }, async ({ page, a, b }) => {
+  b.write({ 'a.txt': 'two' });
+  await a.untilHas('a.txt', 'two');
+  await follow(page, 'History');
+  await click(page, 'Take a snapshot');
+  await page.getByRole('dialog').getByLabel('Name').fill('second');
+  await page.keyboard.press('Enter');
+  await click(page, 'Rewind to here: before bob replaced a.txt (version 2)');
+  await page.getByText('This restores 1 file and removes 0').waitFor();
+  await isAccessible(page);
+  await click(page, 'Rewind');
+  await b.untilHas('a.txt', 'one');
+  await click(page, 'Rewind: the snapshot second');
+  await click(page, 'Rewind');
+  await b.untilHas('a.txt', 'two');
+});
+
 const HOSTILE = {
   'page.html': '<script>alert(localStorage.length)</script>',
   'logo.svg':

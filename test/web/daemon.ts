@@ -54,6 +54,7 @@ export function annsDaemon(files: readonly File[]): Partial<Handlers<ControlApi>
       throw new MtError('NO_SUCH_SHARE', 'No folder syncs with lab');
     },
     list_locks: () => ({ locks: [] }),
+    list_snapshots: () => ({ snapshots: [] }),
     list_seeders: () => ({ seeders: [] }),
     list_versions: () => ({ versions: [] }),
     list_members: () => ({ members: [{ user_id: 'ann', owner: true, online: true }] }),

@@ -3,6 +3,7 @@ import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { type Burst, burstsOf, describeBurst, type HistoryRow } from '../../render/bursts.ts';
 import { Loading } from './live.tsx';
+import { RewindButton, Snapshots } from './rewind.tsx';
 import { AnswerError, ask } from './server.ts';
 import { keepFresh } from './store.ts';
 import { formatWhen } from './when.ts';
@@ -38,17 +39,28 @@ export function HistoryView({ groupId }: { groupId: string }) {
   }, [groupId]);
   if (bursts.value === null) return <Loading problem={problem.value} />;
   return (
-    <ol class="history">
-      {bursts.value.map((burst) => (
-        <li key={`${burst.at} ${burst.type} ${burst.user_id} ${burst.path}`}>
-          <span>
-            {burst.user_id} {describeBurst(burst)}
-          </span>
-          <time class="quiet" dateTime={new Date(burst.at).toISOString()}>
-            {formatWhen(burst.at)}
-          </time>
-        </li>
-      ))}
-    </ol>
+    <>
+      <Snapshots groupId={groupId} />
+      <ol class="history">
+        {bursts.value.map((burst) => (
+          <li key={`${burst.at} ${burst.type} ${burst.user_id} ${burst.path}`}>
+            <span>
+              {burst.user_id} {describeBurst(burst)}
+            </span>
+            <time class="quiet" dateTime={new Date(burst.at).toISOString()}>
+              {formatWhen(burst.at)}
+            </time>
+            {burst.rewindTo !== null && (
+              <RewindButton
+                groupId={groupId}
+                to={{ revision: burst.rewindTo }}
+                text="Rewind to here"
+                label={`before ${burst.user_id} ${describeBurst(burst)}`}
+              />
+            )}
+          </li>
+        ))}
+      </ol>
+    </>
   );
 }
