@@ -178,6 +178,24 @@ test('a reader is refused every command that names the group, except those about
   );
 });
 
+test('a rewind changes a locked file only for its holder, and nothing for a reader', () => {
+  const world = team();
+  const revision = world.index;
+  const folder = new TestFolder(world, 'bob');
+  folder.commit([folder.put('a', 'two')]);
+  ok(lock(world, 'bob', 'a'));
+  const revert = (user: string) =>
+    world.run(user, 'revert', {
+      ...G,
+      reverts: [{ path: 'a', expect: folder.at('a')!.revision, revision, from: null }],
+    });
+  assert.equal(revert('ann').reply, { ok: true, result: { refused: [{ index: 0, reason: 'locked' }] } });
+  ok(world.run('ann', 'change_role', { ...G, user_id: 'cat', role: 'reader' }));
+  refused(revert('cat'), 'FORBIDDEN');
+  assert.equal(revert('bob').reply, { ok: true, result: { refused: [] } });
+  assert.equal([folder.at('a')!.version, folder.at('a')!.locked_by], [3, 'bob']);
+});
+
 test('only files have locks, and an automatic request leaves a manual lock alone', () => {
   const world = team();
   refused(lock(world, 'bob', 'missing'), 'NO_SUCH_FILE');
