@@ -316,6 +316,8 @@ export const trackerApi = {
       now: v.optional(countSchema),
       /** Where the tracker sees the daemon come from: behind a router, the router's address. Told to those who say their `reach`. */
       seen: v.optional(ipAddressSchema),
+      /** Another daemon with this identity has resumed the session since, and is online. Since protocol 4. */
+      superseded: v.optional(v.literal(true)),
     }),
   },
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import * as fastq from 'fastq';
 import type { Logger } from 'pino';
 import type { ShareRow } from '../../codec/control-api.ts';
-import { notLoggedIn } from '../../codec/errors.ts';
+import { MtError, notLoggedIn } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import type { GroupSettings } from '../../codec/tree-rpc.ts';
 import type { FileHasher } from '../disk/hash.ts';
@@ -15,6 +15,7 @@ import type { Shares } from '../shares/registry.ts';
 import type { Sqlite } from '../store/store.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import type { FolderTransfers } from '../transfer/folder-ports.ts';
+import { CLONED } from './apply/committer.ts';
 import { RootChanged } from './disk.ts';
 import { FolderMissing } from './engine.ts';
 import { FolderFiles, listStopped } from './files.ts';
@@ -57,6 +58,7 @@ export class Folders implements FolderPort {
   #userId: string | null = null;
   #userChange: Promise<unknown> = Promise.resolve();
   #folders: Folder[] = [];
+  #isSuperseded = false;
 
   constructor(parts: FoldersParts) {
     this.#parts = parts;
@@ -156,6 +158,14 @@ export class Folders implements FolderPort {
     for (const folder of groupId === null ? this.#folders : this.of(groupId)) folder.onGap();
   }
 
+  /** No folder runs while a copy of this daemon is online in its place: other members would look for its files there. */
+  setSuperseded(isSuperseded: boolean): void {
+    if (isSuperseded === this.#isSuperseded) return;
+    this.#isSuperseded = isSuperseded;
+    if (isSuperseded) this.#parts.log.warn('another computer is online with a copy of this data directory');
+    this.onGap(null);
+  }
+
   /** Runs a command that adds, changes or removes folders. @throws MtError NOT_LOGGED_IN */
   async inTurn<T>(work: () => Promise<T>): Promise<T> {
     return (await this.#turns.push(async () => {
@@ -225,8 +235,9 @@ export class Folders implements FolderPort {
     });
   }
 
-  /** @throws FolderMissing */
+  /** @throws FolderMissing, MtError */
   async #beforeRound(folder: Folder): Promise<void> {
+    if (this.#isSuperseded) throw new MtError('NEEDS_ATTENTION', CLONED.message, CLONED.advice);
     const { record, engine } = folder;
     const { db, archiveDirectory, hasMarker } = engine.space;
     if (record.isActive && !this.#imported.has(folder)) await this.#import(folder);

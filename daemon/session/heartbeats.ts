@@ -53,13 +53,13 @@ export class Heartbeats {
    * @returns false if the trackers consider this daemon offline.
    * @throws MtError NOT_LOGGED_IN, or the reason why no tracker answered.
    */
-  async beat(epoch: number, signal: AbortSignal): Promise<boolean> {
+  async beat(epoch: number, signal: AbortSignal): Promise<'online' | 'offline' | 'superseded'> {
     const { client, localAddresses } = this.#parts;
     const options = { timeoutMs: HEARTBEAT_MS, signal };
-    const { online, now, seen } = await client.read('heartbeat', this.#content(epoch), options);
+    const { online, now, seen, superseded } = await client.read('heartbeat', this.#content(epoch), options);
     client.clock.heard(now);
     if (seen) localAddresses.seenFrom(seen);
-    return online;
+    return online ? 'online' : superseded ? 'superseded' : 'offline';
   }
 
   #content(epoch: number) {

@@ -47,6 +47,8 @@ export interface SessionParts extends HeartbeatParts {
   readonly dataPlane: DataPlaneEvents & Pick<Downloads, 'partials'>;
   readonly folders: {
     setUser(userId: string | null): void;
+    /** Whether another daemon with this identity is online in this one's place. */
+    setSuperseded(isSuperseded: boolean): void;
     /** Notifications were missed (null), or the user has left this group. */
     onGap(groupId: string | null): void;
   };
@@ -237,8 +239,10 @@ export class Session {
         if (signal.aborted) return;
         if (this.#loggedAddress !== formatAddress(localAddresses.main)) break;
         try {
-          const online = await this.#heartbeats.beat(epoch, signal);
-          if (!online) break;
+          const presence = await this.#heartbeats.beat(epoch, signal);
+          // Two copies of a data directory would take the session from each other with every heartbeat. The one that started later keeps it.
+          this.#parts.folders.setSuperseded(presence === 'superseded');
+          if (presence === 'offline') break;
         } catch (error) {
           if (isMtError(error, 'NOT_LOGGED_IN')) throw error;
           if (!signal.aborted) log.debug({ code: toMtError(error).code }, 'a heartbeat found no tracker');

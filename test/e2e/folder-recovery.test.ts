@@ -202,8 +202,8 @@ runSideBySide('folder recovery', [
     },
   },
   {
-    name: 'a cloned computer and its original both work, or say why not',
-    skip: process.env.CASE ? noMount : 'known fault: it often times out under load. Run it with CASE=cloned',
+    name: 'a cloned computer takes the place of its original, which says why and continues once the clone stops',
+    skip: noMount,
     async run(scene) {
       const [a, b] = await ownPair(scene);
       const clone = new Folder(scene.world.daemon(`clone-${scene.group}`), scene.group);
@@ -220,17 +220,18 @@ runSideBySide('folder recovery', [
       );
       await b.member.start();
       await startFrom(scene.world, { ...BINS, peerd }, clone.member);
-      await advance(a);
       const saysWhy = async (folder: Folder) => {
         const { status, troubles } = await folder.status();
         return status === 'attention' && troubles.some(({ file }) => file === null);
       };
-      for (const folder of [b, clone]) {
-        const { name } = folder.member;
-        folder.write({ [name]: 'text' });
-        const works = () => folder.read('docs/edited') === 'new' && a.read(name) === 'text';
-        await until(`${name} works or says why not`, async () => works() || (await saysWhy(folder)), { everyMs: 200 });
-      }
+      await until('the original says why it has stopped', () => saysWhy(b), { everyMs: 200 });
+      await advance(a);
+      b.write({ original: 'text' });
+      clone.write({ clone: 'text' });
+      await until('the clone works', () => clone.read('docs/edited') === 'new' && a.read('clone') === 'text');
+      assert.is(a.read('original'), null);
+      await clone.member.program.stop();
+      await until('the original works', () => a.read('original') === 'text' && b.read('clone') === 'text');
       await settle(a);
       for (const [path, text] of Object.entries(AFTER)) assert.is(a.read(path), text, path);
       assert.is(a.read('docs/deleted'), null);

@@ -156,7 +156,8 @@ const heartbeat: Handler<'heartbeat'> = async (context, caller, params, { timeou
   const now = context.calendar.nowMs();
   if (!reach) return { online, now };
   if (online) context.reaches.heartbeat(session, reach, performance.now());
-  return { online, now, seen: caller.seen };
+  const isSuperseded = info.online && epoch < info.epoch && !actorOf(caller, params).isLegacy;
+  return { online, now, seen: caller.seen, ...(isSuperseded && { superseded: true as const }) };
 };
 
 type ReadMethod =

@@ -32,14 +32,15 @@ const UNDECIDED: readonly RowState[] = ['dirty', 'removing', 'publishing', 'unse
 
 export const NO_STEPS: Batch = { steps: [], evict: [], effects: [] };
 
+export const CLONED = {
+  message: 'Another computer uses a copy of this data directory, so this folder has stopped',
+  advice: 'On one of the two: stop the daemon, delete identity.pem in its data directory, start it, and log in again.',
+} as const;
+
 /** Another computer commits as this one. */
 export class FolderCloned extends MtError {
   constructor() {
-    super(
-      'NEEDS_ATTENTION',
-      'Another computer uses a copy of this data directory, so this folder has stopped',
-      'On one of the two: stop the daemon, delete identity.pem in its data directory, start it, and log in again.',
-    );
+    super('NEEDS_ATTENTION', CLONED.message, CLONED.advice);
   }
 }
 

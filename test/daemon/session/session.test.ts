@@ -149,7 +149,7 @@ function daemon(directory: string, addresses: Address[]) {
     localAddresses: LOCAL_ADDRESSES,
     portCheck: OWN_PORT,
     dataPlane,
-    folders: { setUser: () => {}, onGap: () => {} },
+    folders: { setUser: () => {}, setSuperseded: () => {}, onGap: () => {} },
     log,
   });
   outbox.start(shares);
