@@ -32,6 +32,8 @@ const COMMAND_LINE: BuildOptions = {
   plugins: [
     { name: 'oclif-inline-requires', setup: inlineRequires },
     { name: 'string-width-when-needed', setup: widthsWhenNeeded },
+    { name: 'builtins-when-needed', setup: builtinsWhenNeeded },
+    { name: 'ascii-only', setup: asciiOnly },
   ],
   // cli/command-table.ts finds the commands by these names; the bundle has no folder to read.
   define: {
@@ -69,6 +71,27 @@ function widthsWhenNeeded(build: PluginBuild): void {
       "const stringWidth = (text: string): number => require('string-width').default(text);",
     );
     return { contents, loader: 'ts' };
+  });
+}
+
+/** These modules of Node load some 40 more, and most commands call none of them. Our named imports of them become getters. */
+function builtinsWhenNeeded(build: PluginBuild): void {
+  const namespace = 'lazy';
+  build.onResolve({ filter: /^node:(child_process|crypto|fs\/promises)$/ }, ({ path, importer }) =>
+    importer.includes('node_modules') ? null : { path, namespace },
+  );
+  build.onLoad({ filter: /./, namespace }, ({ path }) => ({
+    contents: `for (const name of ${JSON.stringify(Object.keys(process.getBuiltinModule(path)!))})
+      Object.defineProperty(exports, name, { enumerable: true, get: () => process.getBuiltinModule('${path}')[name] });`,
+  }));
+}
+
+/** esbuild escapes all text but regular expressions. One character beyond ASCII makes Node decode the whole bundle, into twice the memory. */
+function asciiOnly(build: PluginBuild): void {
+  const escaped = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  build.onEnd(({ outputFiles = [] }) => {
+    for (const file of outputFiles.filter(({ path }) => path.endsWith('.cjs')))
+      file.contents = Buffer.from(file.text.replaceAll(/[\u0080-\uffff]/g, escaped));
   });
 }
 
