@@ -81,6 +81,8 @@ export const FAULTS = {
   wipe: (sim, computer) => replaceRoot(sim, computer, computer.fs.newNode('directory', '')),
   reinstall: (sim, computer) => sim.passive.has(computer) && sim.scenario.isAlone && computer.reinstall(),
   removeAndAdd: (sim, computer) => {
+    // While the guard holds an edit, this computer may have the last copy, which it rightly publishes again.
+    if (sim.scenario.guardWeight > 1) return false;
     if (!sim.passive.has(computer) || !sim.scenario.isAlone) return false;
     sim.trackers.remove(computer.name);
     sim.trackers.admit(computer.name);
