@@ -17,6 +17,8 @@ const LIFE_MS = 15 * 60_000;
 const RENEW_MS = LIFE_MS / 3;
 /** Between two searches for a process that has the document open. */
 const PROBE_MS = 4_000;
+/** After a lock file appears, this many searches are made without that pause. */
+const FIRST_PROBES = 10;
 /** A program may close a document for a moment while it saves. */
 const MISSES_MAX = 2;
 /** If no process is ever seen with the document, its lock file counts for this long after the last change of either. */
@@ -114,6 +116,7 @@ export class OfficeLocks {
         const earlier = known.find((document) => document.path === path);
         const stamp = `${stat.inode} ${stat.mtime}`;
         const fresh = { path, lockFile, stamp, lockedAtMs: earlier?.lockedAtMs ?? 0 };
+        if (earlier?.stamp !== stamp) this.#probes.delete(path);
         found.set(path, this.#probe(earlier?.stamp === stamp ? earlier : fresh, stat));
       }
     }
@@ -125,7 +128,9 @@ export class OfficeLocks {
   #probe(document: OfficeDocument, lockFile: Stat): OfficeDocument {
     const { disk, engine } = this.#folder;
     const last = this.#probes.get(document.path);
-    if (document.isAbandoned || (last && performance.now() - last.atMs < PROBE_MS)) return document;
+    // A program that is still loading the document may not have it open yet.
+    const isStarting = !document.wasOpen && (last?.misses ?? 0) < FIRST_PROBES;
+    if (document.isAbandoned || (!isStarting && performance.now() - (last?.atMs ?? 0) < PROBE_MS)) return document;
     const isOpen = isOpenElsewhere(`${disk.root}/${engine.space.diskPath(document.path)}`) === true;
     const misses = isOpen ? 0 : (last?.misses ?? 0) + 1;
     this.#probes.set(document.path, { atMs: performance.now(), misses });
