@@ -152,7 +152,11 @@ function move(engine: Engine, path: string, to: string): void {
   const from = space.diskPath(path);
   // A disk that ignores case finds the entry itself under its new spelling.
   const isRespelled =
-    to !== path && to.toLowerCase() === path.toLowerCase() && !space.trees.get(to).local && !space.trees.get(to).remote;
+    to !== path &&
+    to.toLowerCase() === path.toLowerCase() &&
+    !space.trees.get(to).local &&
+    !space.trees.get(to).remote &&
+    space.disk.stat(space.diskPath(to))?.inode === space.disk.stat(from)?.inode;
   space.disk.rename(from, isRespelled ? space.diskPath(to) : requireFree(engine, to));
 }
 
