@@ -9,6 +9,7 @@ import { SMALL_FILE_BYTES_MAX } from '../../codec/limits.ts';
 import type { SnapshotEntry } from '../../codec/rewind-rpc.ts';
 import { isRefusedName } from '../../codec/system/names.ts';
 import { HAS_MODES } from '../../codec/system/users.ts';
+import { fixedRuleOf } from '../folder/ignore.ts';
 import { hashBytes } from '../folder/scan/hasher.ts';
 import { hexOf } from '../folder/tracker-port.ts';
 import type { FolderTransfers, WantedContent } from '../transfer/folder-ports.ts';
@@ -40,6 +41,16 @@ export async function writeSnapshot(
     throw new MtError('NO_SEEDERS', `No computer has these files of the snapshot: ${paths}`, 'Nothing was written.');
   }
   for (const { path, kind, target } of entries) {
+    // Git runs the commands that `.git` names, and another member may have chosen them.
+    const rule = fixedRuleOf(path);
+    if (rule !== null) {
+      const advice = 'Nothing was written. Fetch the files that you need with mt download_file.';
+      throw new MtError(
+        'FORBIDDEN',
+        `The snapshot contains "${path}", and ${rule} is never written from a group`,
+        advice,
+      );
+    }
     const problem =
       kind === 'link' && !isInsideLink(path, target)
         ? 'The link leaves the folder'
