@@ -4,7 +4,9 @@ import * as v from 'valibot';
 import { groupPathSchema } from './group-path.ts';
 import { countSchema, fileNameSchema, idSchema, sha256Schema, tokenSchema } from './ids.ts';
 import type { Api } from './rpc.ts';
-import { BATCH_ITEMS_MAX } from './tree-rpc.ts';
+
+/** In one command. Its reply is stored, may refuse every one, and must fit a chunk of the trackers' snapshot. */
+export const REVERTS_MAX = 500;
 
 /** An earlier state of a tree. `at` is in Unix ms. */
 export const momentSchema = v.union([
@@ -21,7 +23,7 @@ export type Revert = v.InferOutput<typeof revertSchema>;
 
 export const revertEntries = {
   group_id: idSchema,
-  reverts: v.pipe(v.array(revertSchema), v.maxLength(BATCH_ITEMS_MAX)),
+  reverts: v.pipe(v.array(revertSchema), v.maxLength(REVERTS_MAX)),
 };
 /** The other reverts were applied. */
 export const revertResultSchema = v.strictObject({

@@ -5,11 +5,12 @@ import { fileNameOfPath, isBelow, isInsideLink, parentOf, pathProblem } from '..
 import type { Refusal } from '../../codec/tree-rpc.ts';
 import { isLockedAgainst } from './access.ts';
 import type { LoggedStep } from './commit-payload.ts';
-import { hasFolder } from './folders.ts';
+import { hasFolder, isInFolder } from './folders.ts';
 import { entrySizeOf, MOVED_ENTRIES_MAX, metadataSizeOf, REFUSALS_MAX } from './limits.ts';
 import { Ordered } from './ordered.ts';
 import type { Daemon, File, Group, User } from './records.ts';
 import type { State } from './state.ts';
+import { isPinnedContent } from './timeline.ts';
 import { below, fileOf } from './tree.ts';
 import { byPath, type Entry, type EntryKind } from './tree-records.ts';
 import { mayEdit, versionsOf } from './versions.ts';
@@ -151,6 +152,15 @@ class Plan {
     if (kind !== 'file') return null;
     if (this.#deleted.has(path) || versionsOf(this.#state, this.#group, fileNameOfPath(path)).removed.length > 0) {
       return unmovable('A deleted file of the new name can still be restored');
+    }
+    const wouldBeLost = (version: File): boolean =>
+      version.completeCount > 0 && isPinnedContent(this.#group, version.content.manifestHash) && !isInFolder(version);
+    if (
+      file !== null &&
+      this.#group.tree!.timeline.pins.size > 0 &&
+      versionsOf(this.#state, this.#group, file.name).earlier.some(wouldBeLost)
+    ) {
+      return unmovable('A version in a snapshot is available only under the old name');
     }
     if (file === null || file.completeCount === 0) return null;
     for (const { daemon, complete } of file.sharers.values()) {

@@ -1,7 +1,7 @@
 // Folder records: what each synced folder last reported, and the keeper status that follows from them.
 import type { FolderMode } from '../../codec/tree-rpc.ts';
 import { FOLDERS_PER_MEMBER_MAX } from './limits.ts';
-import type { Daemon, Group, User } from './records.ts';
+import type { Daemon, File, Group, User } from './records.ts';
 import type { State } from './state.ts';
 import type { Folder } from './tree-records.ts';
 
@@ -13,6 +13,11 @@ export function receives(mode: FolderMode): boolean {
 /** Such a daemon serves a content under any name in the group. */
 export function hasFolder({ folders }: Daemon, group: Group): boolean {
   return folders.some((folder) => folder.group === group);
+}
+
+/** Whether a complete copy of the version would follow it to another name. */
+export function isInFolder({ sharers, group }: File): boolean {
+  return sharers.values().some(({ daemon, complete }) => complete && hasFolder(daemon, group));
 }
 
 /** By daemon; only those of one user, when it is named. */

@@ -56,12 +56,17 @@ export function hold(tx: Transaction, group: Group, daemon: Daemon, hash: string
 export function inheritHolders(tx: Transaction, file: File): File | undefined {
   for (const other of filesWith(file.group, file.content.manifestHash)) {
     if (other === file || other.completeCount === 0) continue;
-    for (const { daemon, complete } of other.sharers.values()) {
-      if (complete && hasFolder(daemon, file.group)) addHolder(tx, file, daemon);
-    }
+    inheritFrom(tx, file, other);
     return other;
   }
   return undefined;
+}
+
+/** @param source a version with the same content. */
+export function inheritFrom(tx: Transaction, file: File, source: File): void {
+  for (const { daemon, complete } of source.sharers.values()) {
+    if (complete && hasFolder(daemon, file.group)) addHolder(tx, file, daemon);
+  }
 }
 
 /** @returns the current versions whose last copy this was. */
@@ -76,6 +81,11 @@ export function release(tx: Transaction, group: Group, daemon: Daemon, hash: str
     else if (share.complete && file.completeCount === 0) lost.push(file);
   }
   return lost;
+}
+
+/** Whether a content must keep a copy: it is a current version, or in a snapshot. @param files versions with that content. */
+export function needsCopy(files: readonly File[]): boolean {
+  return files.some(({ retired, group, content }) => retired === 0 || isPinnedContent(group, content.manifestHash));
 }
 
 /** Whether enough other daemons have the content. A current version needs them under its own name, the only one that older daemons serve. */

@@ -4,6 +4,7 @@ import { MtError } from '../../codec/errors.ts';
 import { toHex } from './bytes.ts';
 import { dropShares, memberOf } from './files.ts';
 import { foldersOf, receives, removeFolder } from './folders.ts';
+import { needsCopy } from './holding.ts';
 import { addKeeper, Keeper, removeKeeper } from './keepers.ts';
 import { KEEPERS_PER_MEMBER_MAX } from './limits.ts';
 import type { Daemon, Group, User } from './records.ts';
@@ -28,13 +29,12 @@ export const keeperRules = {
     return {};
   },
 
-  /** A listed file always keeps at least one other copy, whatever the request says. */
+  /** A listed file, and a version in a snapshot, always keep at least one other copy, whatever the request says. */
   give_up_copy(tx, { group_id, file_name, manifest_hash, others }) {
     const { daemon, group } = memberOf(tx, group_id);
     const files = allWith(tx.state, group, file_name, toHex(manifest_hash));
     if (files.some(({ sharers }) => sharers.get(daemon)?.complete)) {
-      const isListed = files.some(({ retired }) => retired === 0);
-      const needed = Math.max(others, isListed ? 1 : 0);
+      const needed = Math.max(others, needsCopy(files) ? 1 : 0);
       const holders = new Set<Daemon>();
       for (const { sharers } of files) {
         for (const share of sharers.values()) if (share.complete && share.daemon !== daemon) holders.add(share.daemon);

@@ -7,7 +7,7 @@ import type { LoggedStep } from './commit-payload.ts';
 import { refusalsOf } from './commit-plan.ts';
 import { memberOf, tellVersion } from './files.ts';
 import { requireTreeRules } from './guards.ts';
-import { inheritHolders } from './holding.ts';
+import { inheritFrom, inheritHolders } from './holding.ts';
 import { makeMetadataRoom } from './metadata-room.ts';
 import { type Daemon, File, type Group, type User } from './records.ts';
 import { recordsAt, requireKnown, sourceOf, stateAt } from './timeline-queries.ts';
@@ -49,9 +49,11 @@ function revertPath(tx: Transaction, context: Context, { path, expect, revision,
   // A file that moved back has made its parents already.
   if (goal?.kind === 'directory' && records.entry?.kind === 'directory') return null;
   if ((records.entry?.revision ?? 0) !== expect) return 'stale';
+  // A rewind moves files one by one. A directory would escape the limit on what one command moves.
+  if (from && group.tree!.entries.get(from.path)?.kind === 'directory') return 'stale';
   const present = group.files.get(fileNameOfPath(from?.path ?? path));
   const isSameContent = goal?.kind === 'file' && present?.content.manifestHash === goal.content;
-  const source = isSameContent ? present : goal?.kind === 'file' ? sourceOf(group, goal) : null;
+  const source = isSameContent ? present : goal?.kind === 'file' ? sourceOf(group, goal, true) : null;
   if (source === undefined) return 'unavailable';
   if (source !== null && records.entry?.kind !== 'file' && !mayEdit(source, daemon.user)) return 'forbidden';
 
@@ -105,6 +107,7 @@ function restore(tx: Transaction, { group, daemon, publishers }: Context, goal: 
   // It is the deleted file itself, so all versions of the name are its own.
   if (!listed && source.name === name) touchEntry(state, entryOf(file)!, { origin: 1 });
   tellVersion(tx, 'file_restored', file, daemon);
+  inheritFrom(tx, file, source);
   inheritHolders(tx, file);
   makeRoom(state, file);
   return publisher;

@@ -3,6 +3,7 @@ import { MtError } from '../../codec/errors.ts';
 import { fileNameOfPath, isBelow } from '../../codec/group-path.ts';
 import type { Difference, Moment } from '../../codec/rewind-rpc.ts';
 import { refusalsOf } from './commit-plan.ts';
+import { isInFolder } from './folders.ts';
 import { requireSession } from './guards.ts';
 import type { OfGroup } from './queries.ts';
 import type { Daemon, File, Group } from './records.ts';
@@ -65,15 +66,22 @@ function isSameState(a: PathState | null, b: PathState | null): boolean {
   return a.kind === b.kind && a.content === b.content && a.executable === b.executable && isSameTime;
 }
 
-/** A version that has this content and a complete copy, under this name if there is one. */
-export function sourceOf(group: Group, { path, content }: Pick<PathState, 'path' | 'content'>): File | undefined {
+/**
+ * A version that has this content and a complete copy, under this name if there is one.
+ * @param isForPath the copy must be available under this name. Only a daemon with a folder serves a content under another name than its own.
+ */
+export function sourceOf(
+  group: Group,
+  { path, content }: Pick<PathState, 'path' | 'content'>,
+  isForPath = false,
+): File | undefined {
   const name = fileNameOfPath(path);
   const key = { content: { manifestHash: content }, name, retired: 1 };
   for (const file of group.tree!.contents.values(key)) {
     if (file.name !== name || file.content.manifestHash !== content) break;
     if (file.completeCount > 0) return file;
   }
-  for (const file of filesWith(group, content)) if (file.completeCount > 0) return file;
+  for (const file of filesWith(group, content)) if (isForPath ? isInFolder(file) : file.completeCount > 0) return file;
   return undefined;
 }
 
@@ -167,7 +175,7 @@ export function listDifferences(state: State, actor: Actor, params: DifferencePa
     let verdict: Difference['verdict'] = goal === null ? 'others' : isOverridden ? 'overridden' : 'revert';
     if (verdict === 'revert') {
       const needsContent = before?.kind === 'file' && before.content !== now?.content;
-      const source = needsContent ? sourceOf(group, before) : null;
+      const source = needsContent ? sourceOf(group, before, true) : null;
       if (source === undefined) verdict = 'unavailable';
       else requireRight(state, { group, daemon, path }, now, source);
       const span = spanAt(records, goal!.revision);

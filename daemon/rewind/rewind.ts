@@ -3,7 +3,8 @@
 import { MtError } from '../../codec/errors.ts';
 import type { Rewound } from '../../codec/rewind-api.ts';
 import type { Difference, Moment, Revert } from '../../codec/rewind-rpc.ts';
-import { BATCH_ITEMS_MAX, COMMIT_BYTES_MAX } from '../../codec/tree-rpc.ts';
+import { REVERTS_MAX } from '../../codec/rewind-rpc.ts';
+import { COMMIT_BYTES_MAX } from '../../codec/tree-rpc.ts';
 import { type PlannedRevert, planRewind, revertOf } from '../folder/core/rewind-plan.ts';
 
 const EXAMPLES_MAX = 1_000;
@@ -69,7 +70,7 @@ function* batchesOf(reverts: readonly PlannedRevert[]): Generator<PlannedRevert[
   let bytes = 0;
   for (const revert of reverts) {
     const size = REVERT_BYTES_MAX + 3 * (revert.difference.path.length + (revert.from?.path.length ?? 0));
-    if (batch.length === BATCH_ITEMS_MAX || bytes + size > COMMIT_BYTES_MAX) {
+    if (batch.length === REVERTS_MAX || bytes + size > COMMIT_BYTES_MAX) {
       yield batch;
       [batch, bytes] = [[], 0];
     }

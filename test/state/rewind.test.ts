@@ -3,9 +3,10 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { SnapshotSummary } from '../../cluster/state/snapshot-summary.ts';
 import { listDifferences, resolveMoment } from '../../cluster/state/timeline-queries.ts';
+import { REVERTS_MAX } from '../../codec/rewind-rpc.ts';
 import { type RewindRequest, type RewindTrackers, rewind } from '../../daemon/rewind/rewind.ts';
-import { hashOf, TestFolder } from './folder.ts';
-import { ok, restoreFrom, snapshotOf, World } from './world.ts';
+import { hashOf, realContentOf, TestFolder } from './folder.ts';
+import { hashHex, ok, refused, restoreFrom, snapshotOf, World } from './world.ts';
 
 const G = { group_id: 'g' };
 const MINUTE_MS = 60_000;
@@ -78,6 +79,65 @@ test('a file that changed after the preview is left alone', async () => {
   alice.commit([alice.put('b', 'third')]);
   const { restored, skipped } = await run('alice', { to: { revision }, until: preview.undo });
   assert.equal([preview.restored, restored, skipped, alice.at('b')!.hash], [2, 1, ['b'], hashOf('third')]);
+});
+
+test('the longest reply to a revert fits a snapshot of the state', () => {
+  const { world, alice } = setUp();
+  const paths = Array.from({ length: REVERTS_MAX }, (_, index) => `f${index}`);
+  const { revision } = alice.commit(paths.map((path) => alice.put(path))) as { revision: number };
+  alice.commit(
+    paths.map((path) => alice.put(path, `new ${path}`)),
+    { release: paths },
+  );
+  const reverts = paths.map((path) => ({ path, expect: alice.at(path)!.revision, revision, from: null }));
+  const { reply } = ok(world.run('alice', 'revert', { ...G, reverts }));
+  assert.is(JSON.stringify(reply).split('unavailable').length - 1, REVERTS_MAX);
+  assert.is(hashHex(restoreFrom(snapshotOf(world.state))), hashHex(world.state));
+});
+
+test('a content that a computer serves only under another name is unavailable, and the current file stays', async () => {
+  const { world, run, alice } = setUp();
+  const { revision } = alice.commit([alice.put('f', 'old')]) as { revision: number };
+  alice.commit([alice.move('f', 'h')]);
+  ok(world.run('bob', 'record_share', { ...G, file_name: 'h', manifest_hash: hashOf('old') }));
+  alice.commit([alice.put('h', 'new')], { release: ['old'] });
+  assert.equal((await run('alice', { to: { revision } })).unavailable, ['f']);
+  assert.equal(alice.picture(), ['h v2']);
+});
+
+test('a restored file gets the holders of a folder, although a single share has the same content', async () => {
+  const { world, run, alice } = setUp();
+  ok(world.run('bob', 'share_file', { ...G, file_name: 'a', ...realContentOf('old') }));
+  const { revision } = alice.commit([alice.put('f', 'old')]) as { revision: number };
+  alice.commit([alice.move('f', 'z')]);
+  alice.commit([alice.remove('z')]);
+  ok(world.run('alice', 'drop_copy', { ...G, file_name: 'a', manifest_hash: hashOf('old') }));
+  await run('alice', { to: { revision }, path: 'f' });
+  assert.is(world.state.groups.get('g')!.files.get('f')!.completeCount, 1);
+});
+
+test("a snapshot's last copy in a single share is neither given up nor lost by a rename", () => {
+  const { world, alice } = setUp();
+  const old = { ...G, file_name: 'f', manifest_hash: hashOf('old') };
+  alice.commit([alice.put('f', 'old')]);
+  ok(world.run('bob', 'record_share', old));
+  ok(world.run('bob', 'create_snapshot', { ...G, name: 'paper' }));
+  alice.commit([alice.put('f', 'new')], { release: ['old'] });
+  refused(world.run('bob', 'give_up_copy', { ...old, others: 0 }), 'FORBIDDEN');
+  assert.is(alice.commit([alice.move('f', 'h')]).outcome, 'refused');
+  assert.is(alice.commit([alice.put('h', 'new'), alice.remove('f')]).outcome, 'applied');
+  const summary = new SnapshotSummary(world.state.groups.get('g')!.tree!.timeline.snapshots[0]!);
+  summary.read(100);
+  assert.is(summary.copies, 1);
+});
+
+test('a revert does not move a directory', () => {
+  const { world, alice } = setUp();
+  const { revision } = alice.commit([alice.put('a/f')]) as { revision: number };
+  alice.commit([alice.move('a', 'b')]);
+  const from = { path: 'b', expect: alice.at('b')!.revision };
+  ok(world.run('alice', 'revert', { ...G, reverts: [{ path: 'a', expect: 0, revision, from }] }));
+  assert.equal(alice.picture(), ['b/', 'b/f v1']);
 });
 
 test.run();

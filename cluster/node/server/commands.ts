@@ -14,6 +14,7 @@ import {
   requireMember as requireMemberOf,
   requireSession,
 } from '../../state/guards.ts';
+import { needsCopy } from '../../state/holding.ts';
 import { isMember, sessionInfo } from '../../state/lookups.ts';
 import { leftOf } from '../../state/queries.ts';
 import { TREE_SINCE } from '../../state/tree-records.ts';
@@ -244,8 +245,7 @@ const giveUpCopy: Handler<'give_up_copy'> = async (context, caller, params, call
           share.daemon.fingerprint !== caller.fingerprint && leftOf(file, share, context.leases.shortfallOf) !== null,
       ),
   );
-  const isListed = files.some(({ retired }) => retired === 0);
-  const others = Math.max(params.others, isListed ? 1 : 0);
+  const others = Math.max(params.others, needsCopy(files) ? 1 : 0);
   return asSaid.give_up_copy(context, caller, { ...params, others: others === 0 ? 0 : others + short.length }, call);
 };
 

@@ -6,6 +6,7 @@ import type { CallContext } from '../../../codec/rpc.ts';
 import type { Commit } from '../../../codec/tree-rpc.ts';
 import { toHex } from '../../state/bytes.ts';
 import { payloadOfCommit } from '../../state/commit-payload.ts';
+import { needsCopy } from '../../state/holding.ts';
 import { leftOf } from '../../state/queries.ts';
 import { filesWith } from '../../state/tree.ts';
 import { changes, checkContents, checkPast, listDevices } from '../../state/tree-queries.ts';
@@ -54,7 +55,7 @@ function withoutDamaged(
     );
     const damaged = new Set(shares.map(({ daemon }) => daemon.fingerprint));
     damaged.delete(fingerprint);
-    const needed = Math.max(others, files.some(({ retired }) => retired === 0) ? 1 : 0);
+    const needed = Math.max(others, needsCopy(files) ? 1 : 0);
     return { hash, others: needed === 0 ? 0 : Math.min(needed + damaged.size, Number.MAX_SAFE_INTEGER) };
   });
 }
