@@ -84,7 +84,7 @@ test('a file that changed after the preview is left alone', async () => {
 test('the longest reply to a revert fits a snapshot of the state', () => {
   const { world, alice } = setUp();
   const paths = Array.from({ length: REVERTS_MAX }, (_, index) => `f${index}`);
-  const { revision } = alice.commit(paths.map((path) => alice.put(path))) as { revision: number };
+  const { revision } = alice.commit(paths.map((path) => alice.put(path)));
   alice.commit(
     paths.map((path) => alice.put(path, `new ${path}`)),
     { release: paths },
@@ -97,7 +97,7 @@ test('the longest reply to a revert fits a snapshot of the state', () => {
 
 test('a content that a computer serves only under another name is unavailable, and the current file stays', async () => {
   const { world, run, alice } = setUp();
-  const { revision } = alice.commit([alice.put('f', 'old')]) as { revision: number };
+  const { revision } = alice.commit([alice.put('f', 'old')]);
   alice.commit([alice.move('f', 'h')]);
   ok(world.run('bob', 'record_share', { ...G, file_name: 'h', manifest_hash: hashOf('old') }));
   alice.commit([alice.put('h', 'new')], { release: ['old'] });
@@ -108,7 +108,7 @@ test('a content that a computer serves only under another name is unavailable, a
 test('a restored file gets the holders of a folder, although a single share has the same content', async () => {
   const { world, run, alice } = setUp();
   ok(world.run('bob', 'share_file', { ...G, file_name: 'a', ...realContentOf('old') }));
-  const { revision } = alice.commit([alice.put('f', 'old')]) as { revision: number };
+  const { revision } = alice.commit([alice.put('f', 'old')]);
   alice.commit([alice.move('f', 'z')]);
   alice.commit([alice.remove('z')]);
   ok(world.run('alice', 'drop_copy', { ...G, file_name: 'a', manifest_hash: hashOf('old') }));
@@ -124,8 +124,8 @@ test("a snapshot's last copy in a single share is neither given up nor lost by a
   ok(world.run('bob', 'create_snapshot', { ...G, name: 'paper' }));
   alice.commit([alice.put('f', 'new')], { release: ['old'] });
   refused(world.run('bob', 'give_up_copy', { ...old, others: 0 }), 'FORBIDDEN');
-  assert.is(alice.commit([alice.move('f', 'h')]).outcome, 'refused');
-  assert.is(alice.commit([alice.put('h', 'new'), alice.remove('f')]).outcome, 'applied');
+  assert.throws(() => alice.commit([alice.move('f', 'h')]), /unmovable/);
+  alice.commit([alice.put('h', 'new'), alice.remove('f')]);
   const summary = new SnapshotSummary(world.state.groups.get('g')!.tree!.timeline.snapshots[0]!);
   summary.read(100);
   assert.is(summary.copies, 1);
@@ -133,7 +133,7 @@ test("a snapshot's last copy in a single share is neither given up nor lost by a
 
 test('a revert does not move a directory', () => {
   const { world, alice } = setUp();
-  const { revision } = alice.commit([alice.put('a/f')]) as { revision: number };
+  const { revision } = alice.commit([alice.put('a/f')]);
   alice.commit([alice.move('a', 'b')]);
   const from = { path: 'b', expect: alice.at('b')!.revision };
   ok(world.run('alice', 'revert', { ...G, reverts: [{ path: 'a', expect: 0, revision, from }] }));
