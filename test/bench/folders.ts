@@ -1,8 +1,18 @@
 // npm run bench:folders -- [--files 20000] [--mib 64] [--rounds 5] [--idle 60] [--alone]: a synced folder with mini-torrent and then with
 // Syncthing (`syncthing` in the PATH; --alone leaves it out). The tree is copies of this project's node_modules without files over 4 MiB.
 // Each cell has the seconds until the other side has the change, and the CPU seconds of all processes, the tracker included, until they
-// are idle again. Rows that repeat show medians.
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+// are idle again. Rows that repeat show medians. --rewind measures a rewind of all files instead, beside their first sync.
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -10,6 +20,7 @@ import { DEBOUNCE_MS } from '../../daemon/folder/scan/debounce.ts';
 import { makeFile, sha1Of } from '../harness/files.ts';
 import type { Relay } from '../harness/relay.ts';
 import { until } from '../harness/until.ts';
+import type { Daemon } from '../harness/world.ts';
 import { type Edit, editSmallFile, editsOfLargeFile, writeBeside } from './edits.ts';
 import { besideSyncthing, median, ourPair, syncthingPair } from './side-by-side.ts';
 import { cpuSeconds, peakMiB } from './transfer-scenarios.ts';
@@ -21,6 +32,7 @@ const { values } = parseArgs({
     mib: { type: 'string', default: '64' },
     rounds: { type: 'string', default: '5' },
     idle: { type: 'string', default: '60' },
+    rewind: { type: 'boolean', default: false },
     alone: { type: 'boolean', default: false },
   },
 });
@@ -47,7 +59,7 @@ interface Side {
   close(): Promise<void>;
 }
 
-async function ourSide(): Promise<Side> {
+async function ourSide(): Promise<Side & { alice: Daemon }> {
   const { world, alice, bob, tracker, relay, close } = await ourPair();
   const carol = await (await world.daemon('carol').start()).enter();
   await alice.ok('create_group', 'team', '--team');
@@ -66,7 +78,7 @@ async function ourSide(): Promise<Side> {
   await join();
   await join();
   const logEntries = async () => (await world.status(alice)).trackers[0]!.last_index;
-  return { folders, daemons, trackers: [tracker.pid], relay, join, logEntries, close };
+  return { alice, folders, daemons, trackers: [tracker.pid], relay, join, logEntries, close };
 }
 
 async function syncthingSide(): Promise<Side> {
@@ -170,25 +182,59 @@ const ROWS = [
   ...LARGE_EDITS.map(({ what }) => what),
 ];
 
-async function measure(side: Side): Promise<string[]> {
+async function firstSync(side: Side): Promise<{ paths: string[]; figures: Figures }> {
   const [from, to] = side.folders as [string, string];
   const made = join(from, '../made');
   const paths = makeTree(made);
   await sleep(DEBOUNCE_MS);
-  const cells: string[] = [];
-  const record = (text: string) => console.error(`${ROWS[cells.push(text) - 1]}: ${text}`);
   const moveIn = () => {
     for (const name of readdirSync(made)) renameSync(join(made, name), join(from, name));
   };
-  record(
-    cell(
-      await timed(
-        side,
-        moveIn,
-        hasAll(() => to, paths),
-      ),
+  return {
+    paths,
+    figures: await timed(
+      side,
+      moveIn,
+      hasAll(() => to, paths),
     ),
-  );
+  };
+}
+
+/** The first member overwrites every file in place, so only the second member's archive has the old versions. */
+async function measureRewind(): Promise<void> {
+  const side = await ourSide();
+  const { alice, folders } = side;
+  try {
+    const { paths, figures } = await firstSync(side);
+    console.log(`| first sync of ${FILES} files | ${cell(figures)} |`);
+    const sizes = paths.map((path) => statSync(join(folders[0]!, path)).size);
+    const haveSizes = (extra: number) => {
+      const left = folders.flatMap((folder) =>
+        paths.map((path, i) => ({ path: join(folder, path), size: sizes[i]! + extra })),
+      );
+      return () => {
+        while (left.length > 0 && statSync(left.at(-1)!.path).size === left.at(-1)!.size) left.pop();
+        return left.length === 0;
+      };
+    };
+    await alice.ok('snapshot', 'team', 'before');
+    const overwrite = () => {
+      for (const path of paths) appendFileSync(join(folders[0]!, path), '!');
+    };
+    console.log(`| overwrite them | ${cell(await timed(side, overwrite, haveSizes(1)))} |`);
+    const rewind = () => alice.ok('rewind', 'team', '--to', 'before', '--yes');
+    console.log(`| rewind them | ${cell(await timed(side, rewind, haveSizes(0)))} |`);
+  } finally {
+    await side.close();
+  }
+}
+
+async function measure(side: Side): Promise<string[]> {
+  const [from, to] = side.folders as [string, string];
+  const cells: string[] = [];
+  const record = (text: string) => console.error(`${ROWS[cells.push(text) - 1]}: ${text}`);
+  const { paths, figures } = await firstSync(side);
+  record(cell(figures));
   const small = paths.findLast(
     (path) => statSync(join(from, path)).size > 2_000 && statSync(join(from, path)).size < 20_000,
   )!;
@@ -226,4 +272,5 @@ async function measure(side: Side): Promise<string[]> {
 }
 
 const rows = LARGE_SIZE === 0 ? ROWS.slice(0, -LARGE_EDITS.length) : ROWS;
-await besideSyncthing(rows, { ours: ourSide, syncthing: values.alone ? undefined : syncthingSide }, measure);
+if (values.rewind) await measureRewind();
+else await besideSyncthing(rows, { ours: ourSide, syncthing: values.alone ? undefined : syncthingSide }, measure);

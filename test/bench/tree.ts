@@ -1,10 +1,12 @@
 // npm run bench:tree -- [--files 1000000] [--members 50]: the trackers' state machine with one large folder, without sockets or a log. One
 // member publishes the files, and every other member declares a copy of each. Times are CPU time of this thread.
+import { createHash } from 'node:crypto';
 import { parseArgs } from 'node:util';
 import { apply } from '../../cluster/state/apply.ts';
 import { decodeCommand, encodeCommand } from '../../cluster/state/commands.ts';
 import { payloadOfCommit } from '../../cluster/state/commit-payload.ts';
 import { takeSnapshot } from '../../cluster/state/snapshot.ts';
+import { SnapshotSummary } from '../../cluster/state/snapshot-summary.ts';
 import { BATCH_ITEMS_MAX, type CommitStep } from '../../codec/tree-rpc.ts';
 import { manifestOf, TestFolder } from '../state/folder.ts';
 import { sha256, World } from '../state/world.ts';
@@ -68,6 +70,13 @@ const moveMs = commitMs(author, [
   { op: 'move', path: 'package-0', expect: entries.get('package-0')!.revision, to: 'moved' },
 ]);
 
+world.run(author.daemon, 'create_snapshot', { group_id: 'g', name: 'all' });
+const summary = new SnapshotSummary(world.state.groups.get('g')!.tree!.timeline.snapshots[0]!);
+const namedMs = cpuMs(() => {
+  const hash = createHash('sha256');
+  while (!summary.isComplete) hash.update(summary.read(2_000));
+});
+
 let snapshot!: ReturnType<typeof takeSnapshot>;
 const turnsMs = [cpuMs(() => (snapshot = takeSnapshot(world.state, sha256)))];
 let snapshotBytes = 0;
@@ -86,7 +95,8 @@ const rows = {
   'publish a file': microseconds(putMs, FILES),
   'declare a copy': microseconds(holdMs, FILES * others.length),
   'move a file with its directory': microseconds(moveMs, moved),
-  snapshot: `${Math.round(snapshotBytes / MIB)} MiB in ${turnsMs.length} turns`,
-  'a turn of the snapshot': `p99 ${turnsMs[Math.floor(turnsMs.length * 0.99)]!.toFixed(1)} ms, at most ${turnsMs.at(-1)!.toFixed(0)} ms`,
+  'the hash and the copies of a named snapshot': `${(namedMs / 1000).toFixed(1)} s`,
+  'snapshot of the state': `${Math.round(snapshotBytes / MIB)} MiB in ${turnsMs.length} turns`,
+  'a turn of that': `p99 ${turnsMs[Math.floor(turnsMs.length * 0.99)]!.toFixed(1)} ms, at most ${turnsMs.at(-1)!.toFixed(0)} ms`,
 };
 for (const [name, figure] of Object.entries(rows)) console.log(`| ${name} | ${figure} |`);
