@@ -212,6 +212,51 @@ atPage('rewind from the history and to a snapshot', { 'a.txt': 'one' }, async ({
   await b.untilHas('a.txt', 'two');
 });
 
+/** A tenth of a second of silence: PCM, mono, 8 kHz, 8 bits. */
+const WAV = Buffer.concat([
+  Buffer.from('524946464403000057415645666d74201000000001000100401f0000401f0000010008006461746120030000', 'hex'),
+  Buffer.alloc(800, 128),
+]);
+
+atPage(
+  'drop a file and play it, publish what the guard holds, stop and start syncing',
+  MANY,
+  async ({ page, a, b, world }) => {
+    const file = join(world.dir, 'tone.wav');
+    writeFileSync(file, WAV);
+    await follow(page, 'data');
+    const { x, y } = (await row(page, '0.txt').first().boundingBox())!;
+    const devtools = await page.context().newCDPSession(page);
+    const drag = { x: x + 100, y: y + 10, data: { items: [], files: [file], dragOperationsMask: 1 } };
+    for (const type of ['dragEnter', 'dragOver', 'drop'] as const)
+      await devtools.send('Input.dispatchDragEvent', { type, ...drag });
+    await until('bob has the dropped file', () => existsSync(b.path('data/tone.wav')));
+    await page.getByLabel('Find a file').fill('tone');
+    await page.getByRole('button', { name: 'tone.wav' }).first().click();
+    await page.locator('audio').evaluate((player: HTMLAudioElement) => {
+      player.muted = true;
+      return player.play();
+    });
+    await until('it has played', () => page.locator('audio').evaluate((player: HTMLAudioElement) => player.ended));
+    await page.keyboard.press('Escape');
+
+    a.remove('data');
+    await click(page, 'Publish these changes');
+    await click(page, 'Publish');
+    await until('bob has lost the directory', () => !existsSync(b.path('data')));
+
+    await follow(page, 'Settings');
+    await page.getByRole('button', { name: 'Stop syncing' }).click();
+    await click(page, 'Stop');
+    b.write({ 'later.txt': 'text' });
+    await click(page, 'Sync a folder');
+    await page.getByRole('button', { name: 'New folder “lab” here' }).click();
+    await page.getByText(': up to date').waitFor();
+    const { synced } = await a.member.ok('sync');
+    await until('the new folder has the file', () => existsSync(join(synced[0].path, 'later.txt')));
+  },
+);
+
 const HOSTILE = {
   'page.html': '<script>alert(localStorage.length)</script>',
   'logo.svg':
