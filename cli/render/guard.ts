@@ -18,7 +18,7 @@ export function guardReport(action: 'on' | 'off' | 'confirm' | 'undo', answer: R
     lines.push(`Changed and new files move to the archive for 30 days. To list them: mt sync ${group_id}`);
   if (published > 0) {
     const count = plural(published, 'deletion or overwrite was', 'deletions and overwrites were');
-    lines.push(`${count} published before the hold, after revision r${revision}. See: mt history ${group_id}`);
+    lines.push(`${count} published before the hold. To undo that too: mt rewind ${group_id} --to r${revision}`);
   }
   if (held) lines.push('Files are still changing, so the hold continues. Stop what changes them, and undo again.');
   return lines.join('\n');
