@@ -67,10 +67,10 @@ export class Reconciler {
   #onRefused({ number }: Link): (error: unknown) => false {
     return (error) => {
       const { code, message } = toMtError(error);
-      const isNews = this.#refusals.get(number) !== message;
+      const isNew = this.#refusals.get(number) !== message;
       this.#refusals.set(number, message);
       const isPassing = PASSING.has(code);
-      this.#options.log[isNews && !isPassing ? 'warn' : 'debug']({ tracker: number, code }, message);
+      this.#options.log[isNew && !isPassing ? 'warn' : 'debug']({ tracker: number, code }, message);
       return false;
     };
   }

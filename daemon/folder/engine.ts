@@ -31,7 +31,7 @@ import { Workspace, type WorkspaceParts } from './workspace.ts';
 
 const WAITING: readonly RowState[] = ['waiting', 'moving', 'lingering'];
 const UNDER_WAY: readonly RowState[] = ['dirty', 'removing', 'publishing', 'queued', 'queued-large', 'fetching'];
-const RESTING: readonly RowState[] = ['unsettled', 'ignored', 'unselected', 'deferred', 'problem', 'held'];
+const INACTIVE: readonly RowState[] = ['unsettled', 'ignored', 'unselected', 'deferred', 'problem', 'held'];
 
 export interface EngineParts
   extends WorkspaceParts,
@@ -122,7 +122,7 @@ export class Engine {
 
   /** Whether the trackers know everything about this folder. */
   get isReported(): boolean {
-    return !this.#committer.hasNews;
+    return !this.#committer.hasUnreported;
   }
 
   /** Whether the trackers should count this folder as a copy. */
@@ -137,7 +137,7 @@ export class Engine {
       if (!db.progress.isWithdrawn) contents.claimAll();
       db.progress.isWithdrawn = true;
       await this.#withTrackers(async () => {
-        while (db.progress.settings && this.#committer.hasNews) {
+        while (db.progress.settings && this.#committer.hasUnreported) {
           await this.#catchUp();
           await this.#committer.send(NO_STEPS);
         }
@@ -309,7 +309,7 @@ export class Engine {
     this.parts.fetcher.stop();
     if (hasMarker) this.parts.fetcher.prepare();
     if (hasMarker) this.parts.archive.sweep();
-    trees.wake([...UNDER_WAY.filter((state) => state !== 'dirty'), ...WAITING, ...RESTING]);
+    trees.wake([...UNDER_WAY.filter((state) => state !== 'dirty'), ...WAITING, ...INACTIVE]);
     this.parts.scanner.request('', true);
     this.#policyKey = '';
   }
@@ -353,7 +353,7 @@ export class Engine {
     );
     this.space.policy = policy;
     this.parts.guard.invalidate();
-    trees.wake([...WAITING, ...RESTING]);
+    trees.wake([...WAITING, ...INACTIVE]);
     const rulesKey = JSON.stringify([group.team, group.rules, mode, localRules, nested, isDeep]);
     if (rulesKey !== this.#rulesKey) this.parts.scanner.request('', true);
     this.#rulesKey = rulesKey;
@@ -399,7 +399,7 @@ export class Engine {
       contents.abandoned.clear();
       space.stale.clear();
     }
-    if (isDrained && this.#committer.hasNews) await this.#committer.send(NO_STEPS);
+    if (isDrained && this.#committer.hasUnreported) await this.#committer.send(NO_STEPS);
   }
 
   #hasWork(): boolean {
@@ -410,7 +410,7 @@ export class Engine {
       trees.has('removing') ||
       isWaking ||
       !this.#committer.isFeedCurrent ||
-      this.#committer.hasNews
+      this.#committer.hasUnreported
     );
   }
 

@@ -278,11 +278,11 @@ export class Folder {
     const { client, log } = this.#parts;
     const onEvent = ({ revision, sources }: { revision: number; sources: boolean }): void => {
       if (this.signal.aborted) return;
-      const isNews = revision !== this.engine.space.db.progress.revision;
-      if (isNews) this.engine.onRemoteChange();
+      const isChanged = revision !== this.engine.space.db.progress.revision;
+      if (isChanged) this.engine.onRemoteChange();
       if (sources) this.#wakeAt(this.maintenance.onSources());
       if (sources) this.keeper.onSources();
-      if (isNews || !this.engine.isSettled) this.wake();
+      if (isChanged || !this.engine.isSettled) this.wake();
       this.#notify();
     };
     while (!this.signal.aborted) {

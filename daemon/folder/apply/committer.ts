@@ -58,7 +58,7 @@ export class Committer {
   }
 
   /** Whether the trackers lack a claim, the mode or the applied revision. */
-  get hasNews(): boolean {
+  get hasUnreported(): boolean {
     const { db } = this.#space;
     if (db.progress.reported !== this.#report()) return true;
     const { held, released } = this.#claims();

@@ -137,8 +137,8 @@ function mergeAttributes({ row, policy }: Situation, local: Local, remote: Remot
   if (!policy.mayEdit(remote)) return isModeChanged ? refusal(policy, remote) : null;
   if (!isModeChanged && mtimeMsOf(local) === mtimeMsOf(base.local)) return null;
   const executable = executableOf(row, local);
-  const isNews = remote.mtimeMs !== mtimeMsOf(local) || remote.executable !== executable;
-  return isNews ? { op: 'touch', executable } : null;
+  const isNew = remote.mtimeMs !== mtimeMsOf(local) || remote.executable !== executable;
+  return isNew ? { op: 'touch', executable } : null;
 }
 
 /** The bit to publish. A disk without modes must not clear it for everybody. */

@@ -21,7 +21,7 @@ export type Stored = [string, string, RowState, ...(string | null)[]];
 const AS_IN_BASE = '=';
 /** In these states a local change has not been judged yet. Releasing its old content could make the trackers revert the file. */
 const UNDECIDED: ReadonlySet<RowState> = new Set(['dirty', 'removing', 'publishing', 'unsettled', 'waiting', 'moving']);
-const RESTING: ReadonlySet<RowState> = new Set(['synced', 'ignored', 'unselected', 'lingering']);
+const INACTIVE: ReadonlySet<RowState> = new Set(['synced', 'ignored', 'unselected', 'lingering']);
 
 type LocalTuple = [Local['kind'], string, string, number, string, string, number, string];
 type RemoteTuple = [Remote['kind'], string, number, number, number, number, number, number | null, number, string];
@@ -100,7 +100,7 @@ export function encodeRow(row: Row): (string | number | null)[] {
 
 /** Whether the disk lacks the group's state of this path. */
 export function isBehind({ base, local, remote, state }: Row): boolean {
-  return !RESTING.has(state) && (!isSame(remote, base?.remote) || (remote !== null && local === null));
+  return !INACTIVE.has(state) && (!isSame(remote, base?.remote) || (remote !== null && local === null));
 }
 
 /** The content for which the trackers should count this row as a copy. */
