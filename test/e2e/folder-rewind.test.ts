@@ -125,6 +125,22 @@ runSideBySide('rewind and snapshots', [
     },
   },
   {
+    name: "a keeper that comes later fetches a snapshot's versions, although two computers have them",
+    async run(scene) {
+      const [a, b] = await scene.pair({ data: 'in the snapshot' });
+      await revisionOf(a);
+      await a.ok('snapshot', 'kept');
+      await a.ok('remove_file', 'data');
+      await expectEverywhere([a, b], {});
+      const copies = async () => (await a.ok<{ snapshots: SnapshotRow[] }>('list_snapshots')).snapshots[0]!.copies;
+      assert.is(await copies(), 2);
+      const ken = await scene.member('ken');
+      await scene.admit(a.member, ken);
+      await ken.ok('keep', a.group, ken.path(a.group));
+      await until('the keeper has the snapshot', async () => (await copies()) === 3, { everyMs: 500 });
+    },
+  },
+  {
     name: "the archive's limit evicts versions but not a snapshot's, and a rewind lists them as unavailable",
     async run(scene) {
       const [a, b] = await scene.pair({ pinned: 'in the snapshot' });
