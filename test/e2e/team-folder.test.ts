@@ -70,7 +70,18 @@ test(
     await bob.ok('wait', 'lab');
     const counts = { missing: 0, pending: 0, conflicts: 0, ignored: 0 };
     assert.equal(await bob.ok('sync'), {
-      synced: [{ group_id: 'lab', path, state: 'complete', status: 'up_to_date', troubles: [], ...counts }],
+      synced: [
+        {
+          group_id: 'lab',
+          path,
+          state: 'complete',
+          status: 'up_to_date',
+          troubles: [],
+          guard: false,
+          held: null,
+          ...counts,
+        },
+      ],
     });
     await bob.fails('INVALID_ARGUMENT', 'sync', 'lab', 'Other');
     await bob.ok('unsync', 'lab');
