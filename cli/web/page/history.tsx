@@ -21,15 +21,15 @@ export function HistoryView({ groupId }: { groupId: string }) {
     // Only new events are fetched: the whole history may have thousands.
     const look = async () => {
       try {
-        const news: Awaited<ReturnType<typeof ask<'history'>>> = await ask('history', {
+        const page: Awaited<ReturnType<typeof ask<'history'>>> = await ask('history', {
           group_id: groupId,
           file_name: null,
           after,
           revisions: true,
         });
-        after = news.cursor;
-        rows = rows.concat(news.events);
-        if (bursts.value === null || news.events.length > 0) bursts.value = burstsOf(rows).slice(-LINES_MAX).reverse();
+        after = page.cursor;
+        rows = rows.concat(page.events);
+        if (bursts.value === null || page.events.length > 0) bursts.value = burstsOf(rows).slice(-LINES_MAX).reverse();
         problem.value = null;
       } catch (error) {
         if (error instanceof AnswerError) problem.value = error;

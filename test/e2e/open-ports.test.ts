@@ -1,4 +1,4 @@
-// The open ports, tried by strangers and by members with the wrong papers: no byte of content, no crash, no effect on others.
+// The open ports, tried by strangers and by members with invalid credentials: no byte of content, no crash, no effect on others.
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
 import { connect as tcpConnect } from 'node:net';
 import { type ConnectionOptions, connect as tlsConnect } from 'node:tls';
@@ -51,7 +51,7 @@ const withKey = ({ keyPem: key, certPem: cert }: TlsIdentity): ConnectionOptions
   minVersion: 'TLSv1.3',
 });
 
-const test = suite('doors');
+const test = suite('open ports');
 
 test(
   'a seeder says nothing but no to strangers, forged tickets and older TLS; honest members go on',
