@@ -23,7 +23,7 @@ import { dial } from '../../../../daemon/peer/dial.ts';
 import { until } from '../../../harness/until.ts';
 import { GROUP, type TestDaemon, World } from '../../data-plane-world.ts';
 
-const test = suite<{ world: World; alice: TestDaemon; content: Buffer }>('peer doors');
+const test = suite<{ world: World; alice: TestDaemon; content: Buffer }>('peer admission');
 test.before.each(async (context) => {
   context.world = new World();
   context.alice = await context.world.daemon('alice');

@@ -1,4 +1,4 @@
-// A daemon's own doors: its control socket is its user's alone and nothing of it is to be had on TCP; what is uploaded is a regular
+// A daemon's local access: its control socket is its user's alone and nothing of it is to be had on TCP; what is uploaded is a regular
 // file that the user can read, the one that was hashed as long as it is served, and no other.
 import { execFileSync, spawn } from 'node:child_process';
 import {
@@ -31,7 +31,7 @@ import { testOrSkip } from '../harness/skip.ts';
 import { until } from '../harness/until.ts';
 import { type Daemon, inWorld, type World } from '../harness/world.ts';
 
-const test = suite('own doors');
+const test = suite('control socket');
 const asRoot = process.getuid!() === 0 ? null : 'needs root, to be somebody else too';
 const mode = (path: string) => (statSync(path).mode & 0o777).toString(8);
 const NOBODY = 65_534;
