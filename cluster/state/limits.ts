@@ -62,7 +62,7 @@ export const TOMBSTONES_MAX = 1_000_000;
 export const TOMBSTONES_PER_GROUP_MIN = 1_000;
 /** Earlier contents that a path remembers by hash prefix. An older one makes a conflict copy, which loses nothing. */
 export const PAST_CONTENTS_MAX = 32;
-/** Entries that one commit may move. Each blocks the event loop for about 20 µs. */
+/** Entries that one commit may move. Each blocks the event loop for 40 to 100 µs. */
 export const MOVED_ENTRIES_MAX = 25_000;
 /** A move of more entries emits two events in all, instead of two for each file. */
 export const MOVE_EVENTS_MAX = 200;
