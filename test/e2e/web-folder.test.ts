@@ -265,6 +265,18 @@ const HOSTILE = {
   'script.txt': '#!/bin/sh\n',
 };
 
+/** Records the reply to each preview request by path. Chromium does not always keep a streamed response's body for Playwright. */
+const RECORD_PREVIEWS = `{
+  const realFetch = fetch;
+  window.previews = {};
+  window.fetch = async (url, request) => {
+    const response = await realFetch(url, request);
+    if (url === '/preview') previews[JSON.parse(request.body).path] = await response.clone().json();
+    return response;
+  };
+  null;
+}`;
+
 atPage('previews run nothing, and Open launches no program', HOSTILE, async ({ page, a, b, world }) => {
   writeFileSync(b.path('plain.pdf'), pdfWith());
   writeFileSync(b.path('script.pdf'), pdfWith(SCRIPT));
@@ -275,11 +287,13 @@ atPage('previews run nothing, and Open launches no program', HOSTILE, async ({ p
     void dialog.dismiss();
   });
   await page.bringToFront();
+  await page.evaluate(RECORD_PREVIEWS);
   const show = async (name: string): Promise<string> => {
     await page.keyboard.press('Escape');
     await row(page, name).getByText('Synced').waitFor();
-    const [response] = await Promise.all([page.waitForResponse('**/preview'), click(page, name)]);
-    return new URL((await response.json()).result?.url ?? '/', page.url()).href;
+    await click(page, name);
+    const reply = await until(`${name} has a preview reply`, () => page.evaluate(`previews['${name}']`));
+    return new URL(reply.result?.url ?? '/', page.url()).href;
   };
   await tab.goto(await show('page.html'));
   assert.is(await page.getByLabel('Text of page.html').inputValue(), HOSTILE['page.html']);
