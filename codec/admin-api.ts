@@ -35,9 +35,9 @@ function listing<const R extends v.ObjectEntries>(rows: R) {
   };
 }
 
-/** Room for one large file, at least. */
+/** Enough for the manifest of at least one large file. */
 export const METADATA_PER_USER_MIN = 64 * 1024;
-/** Who may make an account: everybody, or who holds an invitation. */
+/** Who may create an account: everybody, or only holders of an invitation. */
 const registrationSchema = v.picklist(['open', 'invited']);
 const userLimit = v.pipe(positive, v.maxValue(999_999_999));
 
@@ -51,7 +51,10 @@ export const adminApi = {
       /** Bytes. */
       metadata_per_user: v.optional(v.nullable(v.pipe(countSchema, v.minValue(METADATA_PER_USER_MIN)))),
       registration: v.optional(v.nullable(registrationSchema)),
-      /** Files, directories and links over all accounts. Sent only when it is to change, for older trackers refuse it. */
+      /**
+       * Files, directories and links over all accounts. Sent only when it is to change, because older trackers refuse
+       * it.
+       */
       entries_total: v.optional(userLimit),
     }),
     result: v.strictObject({
@@ -63,7 +66,7 @@ export const adminApi = {
       entries_total: v.optional(countSchema),
     }),
   },
-  /** `groups` owned, `files` shared, bytes that published files take here; `last_seen` in Unix ms, null: never. */
+  /** `groups` owned, `files` shared, and the bytes of their metadata. `last_seen` is in Unix ms; null: never. */
   users: listing({
     users: v.array(
       v.strictObject({

@@ -3,7 +3,7 @@
 
 const BIDI_CONTROL = /[\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/g;
 
-/** For text that is only read. */
+/** For text that is only displayed. */
 export function maskBidi(text: string): string {
   return text.replaceAll(BIDI_CONTROL, '?');
 }

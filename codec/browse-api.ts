@@ -1,4 +1,4 @@
-// The part of the control socket that the page's file manager uses: listing, searching, changing entries, and the trash.
+// The control API for the page's file manager: listing, searching, changing entries, and the trash.
 import * as v from 'valibot';
 import { listedEntryEntries } from './browse-rpc.ts';
 import { change, pathSchema, read } from './control-method.ts';
@@ -48,7 +48,7 @@ export const browseApi = {
   /** These four change the two-way folder on the disk, which then publishes the change. */
   make_directory: change(ofEntry),
   move_entry: change({ ...ofEntry, to: pathTextSchema }),
-  /** Moves `source` into the folder. `existing` says what happens if the path is taken. */
+  /** Moves `source` into the folder. `existing` decides what happens if the path is taken. */
   add_entry: change({ ...ofEntry, source: pathSchema, existing: v.picklist(['refuse', 'replace', 'keep']) }, placed),
   /** `path` is the conflict copy. The loser is archived. `both` gives the copy an ordinary name. */
   resolve_conflict: change({ ...ofEntry, keep: v.picklist(['copy', 'original', 'both']) }, placed),

@@ -40,9 +40,10 @@ export function encodeRows(rows: readonly ByteRow[]): Uint8Array {
 }
 
 /**
- * Reads what `encodeRows` wrote. Data is copied, all of one message into one piece of memory: it is kept for long, and must not hold
- * the network's buffers. Attachments alias `payload`: they are soon on disk.
- * @param what names the message in an error. @throws MtError PROTOCOL
+ * Decodes the output of `encodeRows`. All data of a message is copied into one buffer, since it is long-lived and must
+ * not pin the socket's buffers. Attachments alias `payload`, since they are soon written to disk.
+ * @param what names the message in an error.
+ * @throws MtError PROTOCOL
  */
 export function decodeRows(payload: Uint8Array, rowsMax: number, what: string): ByteRow[] {
   const bytes = Buffer.from(payload.buffer, payload.byteOffset, payload.length);
@@ -74,7 +75,7 @@ export function decodeRows(payload: Uint8Array, rowsMax: number, what: string): 
   return rows;
 }
 
-/** Walks over all rows: every size is checked before anything is copied. */
+/** Validates the size of every row before anything is copied. */
 function dataSizeOf(bytes: Buffer, count: number, fail: (why: string) => never): number {
   let total = 0;
   let at = COUNT_SIZE;

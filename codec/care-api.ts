@@ -5,21 +5,21 @@ import { countSchema, idSchema } from './ids.ts';
 import { ofFile } from './logged-commands.ts';
 
 export const careApi = {
-  /** Where a shared file is now; streams how much is hashed. Size and hashes must be those that the group knows. */
+  /** Points a share at a new path, and streams the hashing progress. Size and hashes must match the manifest. */
   relocate: {
     ...change({ ...ofFile, path: pathSchema }, v.strictObject({ ...ofFile, path: v.string() })),
     event: v.strictObject({ bytes_done: countSchema, size: countSchema }),
   },
-  /** Reads a shared file again at once and compares every piece; streams how much is read. Repairs follow in the background. */
+  /** Verifies every piece of a share at once, and streams the progress. Repairs follow in the background. */
   scrub: {
     ...read(ofFile, v.strictObject({ ...ofFile, pieces: countSchema, damaged_pieces: countSchema })),
     event: v.strictObject({ bytes_done: countSchema, size: countSchema }),
   },
-  /** How the background scrub is; with `start` all shares are due now. */
+  /** The state of the background scrub. `start` makes all shares due now. */
   scrub_status: read(
     { start: v.boolean() },
     v.strictObject({
-      /** Bytes a second at most; 0: no limit. */
+      /** The rate limit in bytes per second; 0 for none. */
       rate,
       /** The scrub interval of each share; 0 for only on request. */
       interval_ms: countSchema,
@@ -33,14 +33,14 @@ export const careApi = {
       shares: v.array(
         v.strictObject({
           ...ofFile,
-          /** Unix ms when all of it was last read and compared; null: never. */
+          /** Unix ms of the last complete scrub; null: never. */
           checked_at: v.nullable(countSchema),
           damaged_pieces: countSchema,
         }),
       ),
     }),
   ),
-  /** Shares what is and what appears in a directory, from now on. */
+  /** Publishes a directory's files, and its later changes. */
   watch: change(
     {
       path: pathSchema,
@@ -52,7 +52,7 @@ export const careApi = {
       path: v.string(),
       group_id: idSchema,
       new_watch: v.boolean(),
-      /** How many are shared with it; null: they are left out. */
+      /** The number of shared subdirectories; null if they are excluded. */
       subdirectories: v.optional(v.nullable(countSchema)),
     }),
   ),
@@ -69,7 +69,7 @@ export const careApi = {
           path: v.string(),
           group_id: idSchema,
           subdirectories: v.optional(v.boolean()),
-          /** Files of the directory, now. */
+          /** The number of files that are shared from the directory. */
           shared: countSchema,
           waiting: countSchema,
           failed: v.array(v.strictObject({ file: v.string(), code: v.string(), message: v.string() })),

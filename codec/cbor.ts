@@ -17,7 +17,7 @@ export function encodeCbor(value: unknown): Uint8Array {
 /**
  * Decodes and checks one CBOR document. Byte strings in the result alias `bytes`.
  * @param what names the document in the error, for example `create_group request`.
- * @param itemsMax more than usual, for documents that may be larger than usual.
+ * @param itemsMax a higher limit, for large documents.
  * @throws MtError PROTOCOL when the bytes are not one well-formed document of that schema.
  */
 export function decodeCbor<S extends v.GenericSchema>(

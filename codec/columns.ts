@@ -5,12 +5,15 @@
 import * as v from 'valibot';
 import { PAGE_ITEMS_MAX } from './limits.ts';
 
-/** Protocol version from which on readers take packed columns, and know `manifest_hashes` and `brief`. */
+/** The first protocol version that accepts packed columns, `manifest_hashes` and `brief`. */
 export const PACKED_SINCE = 3;
 
 export type Row<E extends v.ObjectEntries> = v.InferOutput<v.StrictObjectSchema<E, undefined>>;
 
-/** What a row does not have is undefined in its column; a column that no row has may be missing. Hashes are joined. */
+/**
+ * A field that a row lacks is undefined in its column. A column that no row has may be missing. Hashes are
+ * concatenated.
+ */
 export type Columns<R> = {
   readonly [K in keyof R]: R[K] extends Uint8Array | undefined ? Uint8Array : readonly R[K][];
 };
@@ -32,7 +35,7 @@ export function columnsSchema<const E extends v.ObjectEntries>(entries: E): v.Ge
     const count = countOf(lists);
     return Object.entries(lists).every(([key, list]) => {
       if (!(list instanceof Uint8Array)) return !list || list.length === count || list.length === 1;
-      // All have one length, so that the first of them tells whether it is the right one.
+      // All have the same length, so checking the first is enough.
       return list.length === 0
         ? count === 0
         : list.length % count === 0 && v.is(entries[key] as v.GenericSchema, list.subarray(0, list.length / count));
@@ -42,7 +45,7 @@ export function columnsSchema<const E extends v.ObjectEntries>(entries: E): v.Ge
   return v.pipe(all, v.check(areEven, 'columns of one length'), v.transform(unpack)) as never;
 }
 
-/** A text in place of a list has one value in each line. */
+/** Splits a packed text column, which has one value per line. */
 function lines(column: unknown): unknown {
   return typeof column === 'string' ? column.split('\n', PAGE_ITEMS_MAX + 1) : column;
 }

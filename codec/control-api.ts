@@ -21,7 +21,7 @@ import { dialVerdictSchema, invitationRowSchema, trackerStatusSchema } from './t
 
 export const controlHelloSchema = v.strictObject({
   program: v.picklist(['mt', 'mt-peerd']),
-  /** Of the package, for messages about version skew. */
+  /** The package version, for messages about version skew. */
   version: v.pipe(v.string(), v.maxLength(64)),
 });
 
@@ -32,9 +32,9 @@ export const downloadRowSchema = v.strictObject({
   /** Bytes of verified pieces. */
   bytes_done: countSchema,
   size: countSchema,
-  /** Bytes a second over the last seconds. */
+  /** Bytes per second, averaged over the last few seconds. */
   rate: v.number(),
-  /** Peers that pieces come from now. */
+  /** The number of peers that are sending pieces. */
   peers: countSchema,
   destination: v.string(),
   /** The group's newest version, if this download is of an earlier one; otherwise null. */
@@ -42,7 +42,7 @@ export const downloadRowSchema = v.strictObject({
   /** Why it is stalled or failed; null while data flows. */
   reason: v.nullable(v.string()),
   reason_code: v.nullable(v.string()),
-  /** How its sources are reached: `relay` when all of them are through one; null: none is. A daemon of an earlier version does not say it. */
+  /** How its sources are reached: `relay` if all of them are relayed, null if there is none. Older daemons omit it. */
   via: v.optional(v.nullable(v.picklist(['direct', 'relay']))),
 });
 export type DownloadRow = v.InferOutput<typeof downloadRowSchema>;
@@ -52,7 +52,7 @@ export const shareRowSchema = v.strictObject({
   path: v.string(),
   /** `damaged`: some pieces differ on the disk, the others are served. */
   state: v.picklist(['shared', 'missing', 'changed', 'damaged', 'not_shared', 'pending']),
-  /** What is wrong, what is being done about it, what one can do. */
+  /** The problem, what is being done about it, and advice. */
   note: v.optional(v.string()),
 });
 export type ShareRow = v.InferOutput<typeof shareRowSchema>;
@@ -85,7 +85,7 @@ export const controlApi = {
       group_id: v.nullable(idSchema),
       uses: countSchema,
       expires_at: countSchema,
-      /** The trackers can be reached from this computer only, and so the code works only here. */
+      /** The trackers are reachable only from this computer, so the code works only here. */
       here_only: v.optional(v.boolean()),
       /** The addresses in the code that others would dial, when none of them answers this daemon. */
       unanswered: v.optional(v.array(v.string())),
@@ -101,7 +101,10 @@ export const controlApi = {
     { code: v.string() },
     v.strictObject({ group_id: v.nullable(idSchema), user_id: idSchema, is_over: v.boolean() }),
   ),
-  /** Without a user: for the one who is logged in. Else makes the account or logs in, and joins the group of the invitation. */
+  /**
+   * Without a user, it joins as the logged-in one. Otherwise it creates the account or logs in, and then joins the
+   * invitation's group.
+   */
   join: change(
     { code: v.string(), user: v.nullable(v.strictObject({ user_id: idSchema, password: passwordSchema })) },
     v.strictObject({ user_id: idSchema, group_id: v.nullable(idSchema) }),
@@ -121,14 +124,17 @@ export const controlApi = {
       socket: v.string(),
       /** Where peers reach this daemon. */
       address: v.string(),
-      /** Further ones, all of which they try. A daemon of an earlier version says neither of these two. */
+      /** Further addresses, all of which peers try. Older daemons omit this field and the next. */
       other_addresses: v.optional(v.array(v.string())),
-      /** Where it listens, `[::]:port` on every address; null: nowhere, since this computer does not have the chosen address now. */
+      /**
+       * The bound address, `[::]:port` for all interfaces. null if this computer currently lacks the configured
+       * address.
+       */
       listening: v.optional(v.nullable(v.string())),
-      /** Where the router passes connections on to this daemon, or why it does not; absent: it was not asked to (--map-port). */
+      /** The port mapping at the router, or why there is none. Absent without --map-port. */
       router: v.optional(v.strictObject({ address: v.nullable(v.string()), problem: v.nullable(v.string()) })),
       fingerprint: v.string(),
-      /** Fingerprints of the cluster's key, as this daemon knows it; none: it has met no tracker yet. */
+      /** The pinned fingerprints of the cluster key. Empty until the daemon has reached a tracker. */
       cluster_keys: v.optional(v.array(v.string())),
       user_id: v.nullable(idSchema),
       /** Whether the daemon is unused, and so can switch to another cluster without loss. Older daemons omit it. */
@@ -138,15 +144,18 @@ export const controlApi = {
         address: v.nullable(v.string()),
         connected: v.boolean(),
         leader: v.nullable(countSchema),
-        /** Commands that wait for the trackers (shares to record, …). */
+        /** The number of commands in the outbox. */
         outbox: countSchema,
         error: v.nullable(errorWireSchema),
       }),
-      /** People who wait for this user's decision; 0 as well when no tracker says, or the daemon is of release 0.1.0. */
+      /** Join requests that wait for this user. Also 0 if no tracker answers, or the daemon is of release 0.1.0. */
       requests: v.optional(countSchema, 0),
-      /** Shared files of which no other daemon has all, as far as is known. Without a tracker: as it was last, at first all of them. */
+      /**
+       * The number of shared files of which no other daemon has a complete copy. Without a tracker it is the last known
+       * number, and initially all files.
+       */
       only_here: v.optional(countSchema),
-      /** The first of them (ONLY_HERE_NAMED); none without a tracker. */
+      /** The first ONLY_HERE_NAMED of them. Empty without a tracker. */
       only_here_files: v.optional(v.array(v.strictObject(ofFile))),
       shares: countSchema,
       /** The number of shares of which the group has a newer version. */
@@ -159,7 +168,7 @@ export const controlApi = {
       }),
       upload_rate: v.number(),
       download_rate: v.number(),
-      /** Content since the daemon started. */
+      /** Content bytes since the daemon started. */
       bytes_uploaded: countSchema,
       bytes_downloaded: countSchema,
     }),
@@ -167,7 +176,7 @@ export const controlApi = {
 
   ...methodsOf(userCommands, wait),
 
-  /** One's own first. `part`: only groups with this in their name. */
+  /** The user's own groups come first. `part` filters by a substring of the name. */
   list_groups: read(
     { part: v.optional(v.string()) },
     v.strictObject({
@@ -226,7 +235,7 @@ export const controlApi = {
   ),
   revoke_session: change({ session: tokenSchema }),
 
-  /** Streams how much is hashed; answers once the trackers know. */
+  /** Streams the hashing progress, and answers once the trackers have recorded the file. */
   upload_file: {
     ...change(
       {
@@ -246,7 +255,10 @@ export const controlApi = {
         size: countSchema,
         sha1: v.string(),
         piece_count: countSchema,
-        /** False: the group had a file of this name. With the same content, this daemon is one more seeder; else it is a new version. */
+        /**
+         * False if the group had a file of this name. With the same content this daemon becomes a seeder; otherwise it
+         * publishes a new version.
+         */
         new_file: v.boolean(),
       }),
     ),
@@ -263,14 +275,14 @@ export const controlApi = {
         detach: v.boolean(),
         /** Only from this user's daemons. */
         peer: v.nullable(idSchema),
-        /** An earlier one; null or absent: the newest. */
+        /** An earlier version; null or absent for the newest. */
         version: v.optional(v.nullable(countSchema)),
       },
       v.strictObject({
         ...ofFile,
         destination: v.string(),
         version: v.optional(countSchema),
-        /** Content that came from peers; the rest was here, in an earlier version. */
+        /** The bytes fetched from peers. The rest was reused from a local basis. */
         bytes_fetched: v.optional(countSchema),
         size: countSchema,
         sha1: v.string(),
@@ -288,7 +300,10 @@ export const controlApi = {
     v.strictObject({
       /** Members who sent something. */
       users: v.array(idSchema),
-      /** The file in at most PIECE_CELLS_MAX equal parts: -1 missing, 0 here since before, n sent by `users[n - 1]`. */
+      /**
+       * The file in at most PIECE_CELLS_MAX equal parts: -1 missing, 0 present from the start, n sent by `users[n -
+       * 1]`.
+       */
       cells: v.array(v.pipe(v.number(), v.safeInteger())),
     }),
   ),
@@ -298,7 +313,7 @@ export const controlApi = {
   /** `null` leaves a limit as it is. */
   limits: change({ up: v.nullable(rate), down: v.nullable(rate) }, v.strictObject({ up: rate, down: rate })),
   stop_share: change(ofFile),
-  /** `only_here`: those of which no other daemon has all. */
+  /** `only_here`: only those of which no other daemon has a complete copy. */
   show_shares: read({ only_here: v.optional(v.boolean()) }, v.strictObject({ shares: v.array(shareRowSchema) })),
   /**
    * Returns when this many other daemons have a complete copy of a local share. With null, it returns when every keeper
@@ -314,9 +329,9 @@ export const controlApi = {
   ...rewindApi,
   tracker_status: read({}, trackerStatusSchema),
 
-  /** Ends the daemon. No answer comes: the connection ends with the process. */
+  /** Stops the daemon. There is no answer: the connection closes when the process exits. */
   stop_daemon: change({}),
-  /** On Windows: that whoever answers knows the key of the socket (codec/system/pipes.ts). */
+  /** On Windows: proves that the server knows the key of the named pipe (codec/system/pipes.ts). */
   prove_socket: read({ challenge: tokenSchema }, v.strictObject({ proof: v.string() })),
 
   /** How far each tracker's clock is ahead of this machine's, in ms; wrong by at most `within_ms`. */

@@ -7,9 +7,9 @@ import { historyTypeSchema } from './file-reads.ts';
 import { countSchema, fileNameSchema, idSchema, sha1Schema } from './ids.ts';
 import { ofFile, ofGroup } from './logged-commands.ts';
 
-/** For directories only: a plain file's row keeps the shape that it had before there were any. */
+/** For directories only, so that a plain file's row keeps its original shape. */
 export const ofKind = {
-  /** `directory`, or what a newer daemon knows of. */
+  /** `directory`, or a kind that a newer daemon has added. */
   kind: v.optional(v.pipe(v.string(), v.maxLength(32))),
   /** Bytes of all files of the directory. */
   content_size: v.optional(countSchema),
@@ -24,7 +24,7 @@ const listedRow = {
   sha1: v.string(),
   piece_count: countSchema,
   seeders: countSchema,
-  /** Daemons that have all of it, online or not. */
+  /** The number of daemons with a complete copy, online or not. */
   copies: v.optional(countSchema),
   version: v.optional(countSchema),
   /** The publisher of version 1; null if the trackers are too old to report it. */
@@ -33,11 +33,11 @@ const listedRow = {
   changed_at: v.optional(v.nullable(countSchema)),
   /** This daemon has an earlier version. */
   outdated: v.optional(v.boolean()),
-  /** Where this daemon has it, of whichever version. */
+  /** The local path of this daemon's copy, whichever version it is. */
   path: v.optional(v.string()),
 };
 
-/** The same in a page: all hashes of a page are one byte string. */
+/** The row's form in a page, where all hashes are concatenated into one byte string. */
 const pagedRow = { ...listedRow, sha1: sha1Schema };
 export type FilesPage = Columns<Row<typeof pagedRow>>;
 
@@ -60,7 +60,7 @@ export const versionMethods = {
    */
   list_files: {
     ...read(
-      /** `removed`: those that can be brought back instead. `brief`: pages without what a table has no room for. */
+      /** `removed`: lists the restorable files instead. `brief`: pages omit the columns that a table does not show. */
       {
         ...ofGroup,
         removed: v.optional(v.boolean()),
@@ -103,7 +103,7 @@ export const versionMethods = {
           user_id: idSchema,
           file_name: v.nullable(fileNameSchema),
           version: v.nullable(countSchema),
-          /** With `revisions` (protocol 4): of the log entry that caused it. */
+          /** With `revisions` (protocol 4): the index of the log entry that caused it. */
           revision: v.optional(countSchema),
         }),
       ),

@@ -52,7 +52,7 @@ export const EXIT_OF = {
   DESTINATION_EXISTS: 10,
   SNAPSHOT_EXISTS: 10,
   INTERRUPTED: 130,
-  // Between programs; a user meets them only when something is badly wrong.
+  // Errors between programs. A user sees them only after a serious fault.
   PROTOCOL: 1, // the other side sent something that is not our protocol
   PROTOCOL_VERSION: 3, // no common protocol version
   TOO_LARGE: 2, // beyond a limit of codec/limits.ts
@@ -65,8 +65,8 @@ export const EXIT_OF = {
 export type ErrorCode = keyof typeof EXIT_OF;
 
 /**
- * What release 0.1.0 knows. It speaks protocol version 1 and ends the whole connection at any other code, so it is told the nearest of
- * these instead. Never add to this list.
+ * The codes of release 0.1.0. It speaks protocol version 1 and closes the connection on any other code, so it is sent
+ * the nearest of these instead. Never add to this list.
  */
 const CODES_OF_VERSION_1: ReadonlySet<string> = new Set(
   (
@@ -89,7 +89,7 @@ export interface ErrorWire {
 
 /** An expected error: what happened to what (`message`), what to do next (`suggestion`), a stable `code` for programs. */
 export class MtError extends Error {
-  /** From another program it may also be one that only newer programs know: its message says what it means. */
+  /** A newer program may send a code that this one does not know. The message then explains it. */
   readonly code: ErrorCode;
   readonly suggestion: string | undefined;
 
@@ -117,10 +117,10 @@ export class MtError extends Error {
   }
 }
 
-/** The code as a reader of that protocol version may see it. */
+/** Maps a code to one that this protocol version accepts. */
 export function codeFor(code: ErrorCode, version: number): ErrorCode {
   if (version >= ANY_CODE_SINCE || CODES_OF_VERSION_1.has(code)) return code;
-  return EXIT_OF[code] === EXIT_OF.OVERLOADED ? 'OVERLOADED' : 'FORBIDDEN'; // may be tried again, or not
+  return EXIT_OF[code] === EXIT_OF.OVERLOADED ? 'OVERLOADED' : 'FORBIDDEN'; // keeps whether it is retryable
 }
 
 /** Lenient, so that a newer program's unknown codes and fields do not lose the message. */

@@ -9,7 +9,7 @@ import {
   LARGE_CALLS_AT_WORK_BYTES_MAX,
 } from './limits.ts';
 
-/** Of synchronous work in one turn of the event loop. */
+/** The limit on synchronous work in one turn of the event loop. */
 const TURN_MS_MAX = 2;
 
 export interface Lane {
@@ -48,7 +48,7 @@ export class FairCalls {
   /** A large job is waiting for capacity, which no other large job may take first. */
   #isLargeHeld = false;
   #holding: NodeJS.Timeout | null = null;
-  /** In the order in which they were begun; those before `#oldest` are over. */
+  /** In starting order. Those before `#oldest` no longer count. */
   #begun: Begun[] = [];
   #oldest = 0;
   #atWork = 0;
@@ -57,7 +57,7 @@ export class FairCalls {
   #turnEndsAt = 0;
   #isScheduled = false;
 
-  /** Held by the jobs that wait, of all lanes. */
+  /** The bytes that the queued jobs of all lanes hold. */
   get waitingBytes(): number {
     return this.#waitingBytes;
   }
@@ -163,7 +163,7 @@ export class FairCalls {
     if (this.#holding) clearTimeout(this.#holding);
     this.#holding = null;
     this.#isLargeHeld = false;
-    // Whoever was held has waited longest.
+    // The held lanes have waited longest.
     this.#ring.unshift(...this.#held.splice(0));
     this.#schedule();
   }

@@ -22,26 +22,28 @@ export function listing<const E extends v.ObjectEntries, const R extends v.Objec
 /** For listings that may have 100,000 rows: a daemon that asks for columns gets them instead of rows. */
 const asColumns = { columns: v.optional(v.boolean()) };
 
-/** Instead of all files of a group. */
+/** Restricts a listing to these files. */
 export const fileNamesSchema = v.pipe(v.array(fileNameSchema), v.maxLength(FILES_NAMED_MAX));
 
 /** A row of a listing of files. */
 export const listedFile = {
   file_name: fileNameSchema,
   size: countSchema,
-  /** Of a directory: bytes of its tree document (codec/tree.ts), which `size` includes. */
+  /** For a directory: the size of its tree document (codec/tree.ts), which `size` includes. */
   tree_size: v.optional(countSchema),
   sha1: sha1Schema,
   piece_count: countSchema,
   seeders: countSchema,
-  /** Daemons that have all of it, online or not. Trackers of an earlier version tell nothing of this and what follows. */
+  /**
+   * The number of daemons with a complete copy, online or not. Older trackers omit this field and the following ones.
+   */
   copies: v.optional(countSchema),
   version: v.optional(countSchema),
-  /** Of version 1. */
+  /** The publisher of version 1. */
   publisher: v.optional(idSchema),
   /** When the version was published. */
   changed_at: v.optional(countSchema),
-  /** For a daemon that asks for it. */
+  /** Only sent on request. */
   manifest_hash: v.optional(sha256Schema),
 };
 
@@ -71,49 +73,49 @@ export const groupContent = {
   size: countSchema,
   tree_size: listedFile.tree_size,
   sha1: sha1Schema,
-  /** It is what the group lists under this name. */
+  /** Whether it is the current version under this name. */
   listed: v.boolean(),
   /** Unix ms: when it was replaced or removed; null while it is listed. */
   retired_at: v.nullable(countSchema),
-  /** Other daemons that have all of it, online or not; and how many of them can send it now. */
+  /** The number of other daemons with a complete copy, online or not; and how many of them can send it now. */
   copies: countSchema,
   seeders: countSchema,
-  /** How many of those keep the group, and how many of these are online. */
+  /** How many of those are keepers, and how many of these are online. */
   keepers: countSchema,
   keepers_online: countSchema,
-  /** The asking daemon has all of it. */
+  /** Whether the caller has a complete copy. */
   here: v.boolean(),
 };
 
 export const copyReads = {
   /**
-   * For a daemon that keeps the group: every content that somebody has whole, by name, of a name the oldest first. Those of removed
-   * files come before what the group lists under their name.
+   * For keepers: every content of which a complete copy exists, sorted by name and then oldest first. The contents of a
+   * removed file precede those of the current file of that name.
    */
   list_contents: listing(
     { ...ofGroup, ...asColumns, file_names: v.optional(fileNamesSchema) },
     { contents: v.array(v.strictObject(groupContent)), columns: v.optional(columnsSchema(groupContent)) },
   ),
-  /** Of what this daemon shares, the files of which no other daemon has all. */
+  /** The caller's shares of which no other daemon has a complete copy. */
   list_only_here: listing({}, { files: v.array(v.strictObject(ofFile)) }),
   /** A summary for `mt status`: files that exist only on this daemon, and pending join requests. */
   overview: {
     params: v.strictObject({ session: tokenSchema }),
     result: v.strictObject({
-      /** As list_only_here: how many there are, and the first of them (ONLY_HERE_NAMED). */
+      /** As list_only_here: their number, and the first ONLY_HERE_NAMED of them. */
       only_here: countSchema,
       files: v.array(v.strictObject(ofFile)),
-      /** People who wait for the user's decision, over all groups. */
+      /** Join requests that wait for the user, over all groups. */
       requests: countSchema,
     }),
   },
-  /** Who else has this content. */
+  /** Counts the other copies of a content. */
   count_copies: {
     params: v.strictObject({ session: tokenSchema, ...ofFile, manifest_hash: sha256Schema }),
     result: v.strictObject({
-      /** Other daemons that have all of it, online or not. */
+      /** Other daemons with a complete copy, online or not. */
       copies: countSchema,
-      /** Others that keep the group and are online, and how many of these have all of it. */
+      /** Other keepers that are online, and how many of them have a complete copy. */
       keepers: countSchema,
       kept: countSchema,
     }),
@@ -122,9 +124,9 @@ export const copyReads = {
 
 export const versionReads = {
   ...browseReads,
-  /** Removed files of which somebody still has a version: what restore_file brings back. */
+  /** Removed files that restore_file can restore, because some daemon still has a version. */
   list_removed: fileListing,
-  /** Newest first; of a removed file those that can be brought back. */
+  /** Newest first. For a removed file, only the restorable versions. */
   list_versions: {
     /** `own` (protocol 4; always so before): without the versions of a deleted file whose name the listed one took. */
     params: v.strictObject({ session: tokenSchema, ...ofFile, own: v.optional(v.boolean()) }),

@@ -1,4 +1,4 @@
-// The part of the control socket about synced folders.
+// The control API for synced folders.
 
 import * as v from 'valibot';
 import { change, pathSchema, read } from './control-method.ts';
@@ -10,12 +10,15 @@ import { ignoreRulesSchema } from './tree-rpc.ts';
 
 export const SELECTED_PATHS_MAX = 1_000;
 
-/** The guard holds once the deletions and overwrites within its window reach both this many files and a third of the folder. */
+/**
+ * The guard holds changes back once the deletions and overwrites within its window reach both this many files and a
+ * third of the folder.
+ */
 export const GUARD_FILES_MIN = 100;
 export const GUARD_SHARE_DIVISOR = 3;
 export const GUARD_WINDOW_MS = 10 * 60_000;
 
-/** What the guard holds back. */
+/** The changes that the guard holds back. */
 const holdSchema = v.strictObject({
   since: countSchema,
   deleted: countSchema,
@@ -50,7 +53,7 @@ const folderEntries = {
   ignored: countSchema,
   /** Every path that should sync and does not. `file` null: the whole folder. */
   troubles: v.array(v.strictObject({ file: v.nullable(v.string()), message: v.string() })),
-  /** Advice that needs no attention, such as a kernel limit that scanning makes up for. */
+  /** Advice that needs no action, such as a kernel limit on watches that periodic scans compensate for. */
   notes: v.array(v.string()),
 };
 const folderRowSchema = v.strictObject(folderEntries);

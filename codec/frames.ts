@@ -51,9 +51,9 @@ function writeFrameHeader(into: Buffer, type: string, payloadSize: number): void
 }
 
 /**
- * Reads the header that begins at `bytes[0]`.
- * @returns the header, or how many bytes must be there in all before it can be read further.
- * @throws MtError PROTOCOL when this is not one of our frames.
+ * Parses the header that begins at `bytes[0]`.
+ * @returns the header, or the total number of bytes that are needed to continue.
+ * @throws MtError PROTOCOL if this is not one of our frames.
  */
 export function readFrameHeader(bytes: Uint8Array): FrameHeader | number {
   checkMarker(bytes);
@@ -70,7 +70,7 @@ export function readFrameHeader(bytes: Uint8Array): FrameHeader | number {
   return { type, payloadSize, headerSize };
 }
 
-/** Types of the conversations of this process, by their length: building the same few strings again for each frame would cost more. */
+/** Interned frame types by their length, which saves building the same few strings for each frame. */
 const knownTypes: string[][] = Array.from({ length: FRAME_TYPE_BYTES_MAX + 1 }, () => []);
 
 function knownType(bytes: Uint8Array, size: number): string | null {
@@ -109,10 +109,10 @@ function checkMarker(bytes: Uint8Array): void {
 }
 
 /**
- * A push parser: takes any split of the bytes, gives whole frames. Memory is bounded by twice the bytes that arrived of one
- * allowed frame, and time is linear in them, however small the chunks are.
- * `payloadMax(type)` gives the largest payload of a type, or undefined for a type that this conversation does not have.
- * A payload handed out may alias the chunk it came in: keep a copy of what must outlive the callback.
+ * A push parser: accepts the bytes in any split, and emits whole frames. Memory is bounded by twice the received bytes
+ * of one allowed frame, and time is linear in them, however small the chunks are. `payloadMax(type)` gives the largest
+ * payload of a type, or undefined for a type that this conversation does not have. An emitted payload may alias its
+ * chunk, so copy whatever must outlive the callback.
  */
 export class FrameParser {
   readonly #payloadMax: (type: string) => number | undefined;
@@ -120,7 +120,7 @@ export class FrameParser {
   /** The first `#heldSize` bytes are those of an unfinished frame. Invariant: `#heldSize` < `#need`. */
   #held = NOTHING;
   #heldSize = 0;
-  /** Bytes of the unfinished frame that must be there before more of it can be understood. */
+  /** The bytes of the unfinished frame that are needed to continue parsing. */
   #need = FRAME_PRELUDE_SIZE;
   #dead = false;
   #frameCount = 0;
@@ -140,7 +140,7 @@ export class FrameParser {
     return this.#heldSize;
   }
 
-  /** @throws MtError PROTOCOL or TOO_LARGE; the connection must be closed then: nothing after it can be understood. */
+  /** @throws MtError PROTOCOL or TOO_LARGE. The connection must then be closed, since the framing is lost. */
   push(chunk: Buffer): void {
     if (this.#dead) return;
     try {
@@ -171,7 +171,7 @@ export class FrameParser {
     return size;
   }
 
-  /** Hands out every whole frame from `at` on, and holds what is left. */
+  /** Emits every whole frame from `start` on, and buffers the rest. */
   #parse(chunk: Buffer, start: number): void {
     let at = start;
     while (at < chunk.length) {
@@ -189,7 +189,7 @@ export class FrameParser {
     }
   }
 
-  /** The frame at `bytes[0]` when all of it is there, else how many bytes must be there to know more. */
+  /** The frame at `bytes[0]` if it is complete, else the number of bytes that are needed to continue. */
   #frameAt(bytes: Buffer): FrameHeader | number {
     const header = readFrameHeader(bytes);
     if (typeof header === 'number') return header;

@@ -1,4 +1,4 @@
-// The guard's hold in words, for the daemon's errors and for `mt`.
+// Describes the changes that a folder's guard holds back, for the daemon's errors and for `mt`.
 import type { Hold } from './folder-api.ts';
 
 /** `254 deleted, 3 overwritten, 1 new or renamed` */

@@ -25,11 +25,12 @@ async function loadX509(): Promise<typeof X509> {
 
 const ALGORITHM = { name: 'Ed25519' };
 const YEAR_MS = 365 * 24 * 3_600_000;
-/** A daemon's certificate begins years in the past: the clock that it is made by may be ahead. */
+/** A daemon's certificate is backdated by years, since the clock may be ahead when it is created. */
 const BACKDATE_MS = 5 * YEAR_MS;
 /**
- * Of a tracker's certificates, whatever the clock says: a computer without a battery starts in 1970, and its tracker keeps running once
- * the clock is set. The end is the one that RFC 5280 §4.1.2.5 gives for "no expiry". Rotating the cluster key revokes them.
+ * The validity of a tracker's certificates, independent of the clock: a computer without a battery starts in 1970, and
+ * its tracker keeps running once the clock is set. The end is the one that RFC 5280 §4.1.2.5 gives for "no expiry".
+ * Rotating the cluster key revokes them.
  */
 const ALWAYS_VALID = { notBefore: new Date(0), notAfter: new Date('9999-12-31T23:59:59Z') };
 const CLUSTER_NAME = 'CN=mini-torrent cluster';
@@ -44,7 +45,7 @@ const SPKI_SIZE = 44;
 const SIGNATURE_SIZE = 64;
 /** The value of the extension begins as a DER octet string … */
 const COMPANION_HEAD = Buffer.of(0x04, SPKI_SIZE + SIGNATURE_SIZE);
-/** … in another one, behind the OID: what to look for, so that nobody has to load a certificate parser to read it. */
+/** … inside another one, after the OID. Searching for these bytes avoids loading a certificate parser. */
 const COMPANION_MARK = Buffer.concat([
   encodeOid(COMPANION_OID),
   Buffer.of(0x04, COMPANION_HEAD.length + SPKI_SIZE + SIGNATURE_SIZE),
@@ -52,16 +53,16 @@ const COMPANION_MARK = Buffer.concat([
 ]);
 const TRACKER_NAME = /^CN=tracker-(\d{1,9})$/;
 
-/** What a TLS endpoint needs to show who it is. */
+/** The key and certificate of a TLS endpoint. */
 export interface TlsIdentity {
   readonly keyPem: string;
   /** The leaf, followed by the cluster's certificate for a tracker. */
   readonly certPem: string;
-  /** Of the leaf's public key. */
+  /** The fingerprint of the leaf's public key. */
   readonly fingerprint: string;
 }
 
-/** Who is at the other end, from its certificate alone. */
+/** The role of the other end, from its certificate alone. */
 export type PeerRole = { role: 'tracker'; number: number } | { role: 'daemon'; fingerprint: string };
 
 /** SHA-256 of the public key in SPKI DER form, in lower-case hex. */
@@ -148,7 +149,7 @@ export async function makeTrackerIdentity(
 }
 
 /**
- * Tells a tracker of this cluster from a daemon. The role comes from the certificate, never from what its holder says.
+ * Tells a tracker of this cluster from a daemon. The role comes from the certificate, never from its holder's claims.
  * @param clusterKeys public keys of the cluster that are accepted.
  */
 export function roleOf(leaf: X509Certificate, clusterKeys: readonly KeyObject[], nowMs: number): PeerRole {
@@ -160,7 +161,7 @@ export function roleOf(leaf: X509Certificate, clusterKeys: readonly KeyObject[],
 }
 
 /**
- * What a daemon checks of the tracker it dialled: the chain must end in a key that `isPinned` accepts.
+ * Verifies the tracker that a daemon dialled: the chain must end in a key that `isPinned` accepts.
  * @param chain the certificates as sent: leaf first, the cluster's second.
  * @param isPinned of the key that signed, or of its companion during a rotation.
  * @returns the cluster's public key, its companion if it shows one, and the tracker's number.
@@ -199,7 +200,7 @@ function encodeOid(oid: string): Buffer {
   return Buffer.of(0x06, digits.length + 1, 105, ...digits);
 }
 
-/** The public key in SPKI DER form, of a private one too. */
+/** The public key in SPKI DER form. Accepts a private key too. */
 function spkiOf(key: KeyObject): Buffer {
   return (key.type === 'private' ? createPublicKey(key) : key).export({ type: 'spki', format: 'der' });
 }
@@ -221,7 +222,7 @@ function companionOf(authority: X509Certificate): KeyObject | null {
     const signed = Buffer.concat([COMPANION_DOMAIN, spkiOf(authority.publicKey)]);
     return verify(null, signed, companion, value.subarray(SPKI_SIZE)) ? companion : null;
   } catch {
-    return null; // not in our form: then it vouches for nothing
+    return null; // a malformed extension vouches for nothing
   }
 }
 

@@ -14,7 +14,7 @@ import {
 const ID_PATTERN = /^[A-Za-z0-9][A-Za-z0-9._-]*$/;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what it refuses (C0, DEL, C1)
 const CONTROL = /[\u0000-\u001f\u007f-\u009f]/;
-/** What nearly all names are made of: printable ASCII without slashes. A listing may have 100,000 of them. */
+/** A fast path for nearly all names: printable ASCII without slashes. A listing may have 100,000 of them. */
 const PLAIN_NAME = /^[ -.0-[\]-~]+$/;
 const encoder = new TextEncoder();
 
@@ -35,7 +35,7 @@ export function isValidFileName(name: string): boolean {
   );
 }
 
-/** One file of one group: what names a download or a share. */
+/** One file of one group. It identifies a download or a share. */
 export interface FileRef {
   readonly groupId: string;
   readonly fileName: string;
@@ -101,13 +101,16 @@ export const addressSchema = v.strictObject({
   port: portSchema,
 });
 export type Address = v.InferOutput<typeof addressSchema>;
-/** An address without a name to look up. 45 characters: an IPv6 address with an IPv4 one in it (RFC 4291 §2.2). */
+/**
+ * An IP address, which needs no DNS lookup. 45 characters fit an IPv6 address with an embedded IPv4 one (RFC 4291
+ * §2.2).
+ */
 export const ipAddressSchema = v.strictObject({
   host: v.pipe(v.string(), v.minLength(2), v.maxLength(45), v.regex(/^[0-9A-Fa-f.:]+$/)),
   port: portSchema,
 });
 
-/** An IP address as people write it: without the prefix of IPv4 within IPv6, and without a zone. */
+/** An IP address without the IPv4-mapped prefix and without a zone. */
 export function plainHost(host: string): string {
   return host.replace(/^::ffff:(?=\d+\.)/i, '').replace(/%.*$/, '');
 }

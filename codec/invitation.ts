@@ -15,7 +15,7 @@ import { MtError } from './errors.ts';
 import { type Address, addressSchema } from './ids.ts';
 import { HOST_LENGTH_MAX } from './limits.ts';
 
-/** Leads the text; a later form has another number. */
+/** A later format gets another number. */
 const PREFIX = 'mt1';
 /** Bitcoin's alphabet. */
 const DIGITS = '123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz';
@@ -26,9 +26,9 @@ const FINGERPRINT_SIZE = 32;
 const ID_SIZE = 6;
 const SECRET_SIZE = 16;
 const CHECKSUM_SIZE = 4;
-/** A long mail with its headers. */
+/** Enough for a long mail with its headers. */
 export const INVITATION_TEXT_LENGTH_MAX = 65_536;
-/** Of a code with three of the longest host names, after the prefix. */
+/** The digits of a code with three of the longest host names, after the prefix. */
 const DIGITS_MAX = 1_140;
 /** Places in a text that are tried as the start of a code; bounds the work on hostile text. */
 const STARTS_MAX = 64;
@@ -42,7 +42,7 @@ const COPY_IT = 'Copy all of it, from "mt1" to its end, and try again. Nothing w
 export interface Invitation {
   /** One to three of them, in the order in which they are tried. */
   readonly trackers: readonly Address[];
-  /** Of the cluster's key, in hex. */
+  /** The fingerprint of the cluster key, in hex. */
   readonly fingerprint: string;
   /** 12 hexadecimal digits. Public: it identifies the invitation but does not authorise its use. */
   readonly id: string;
@@ -61,7 +61,7 @@ export function drawInvitation(): Pick<Invitation, 'id' | 'secret'> {
   return { id: randomBytes(ID_SIZE).toString('hex'), secret: Uint8Array.from(randomBytes(SECRET_SIZE)) };
 }
 
-/** What the trackers keep. The secret is random, so a plain hash is as good as a slow one. */
+/** The hash that the trackers store. The secret is random, so it needs no slow hash. */
 export function hashSecret({ id, secret }: Pick<Invitation, 'id' | 'secret'>): Uint8Array<ArrayBuffer> {
   return Uint8Array.from(createHash('sha256').update(`mini-torrent invitation ${id}`).update(secret).digest());
 }
@@ -87,7 +87,7 @@ export function decodeInvitation(typed: string): Invitation {
   if (typed.length > INVITATION_TEXT_LENGTH_MAX) {
     throw new MtError('INVALID_INVITATION', 'This text is too long to search for an invitation code', COPY_IT);
   }
-  // One blank for whatever is between two words; in quoted-printable mail `=20` is a space.
+  // Collapses whatever separates two words into one space. In quoted-printable mail, `=20` is a space.
   const text = typed.replaceAll(/(?:=20|[^0-9A-Za-z])+/g, ' ');
   const starts = [...text.matchAll(START)].slice(0, STARTS_MAX);
   const bodies = starts.flatMap(({ 0: prefix, index }) => bodyAt(text, index + prefix.length) ?? []);
@@ -150,7 +150,7 @@ function decodeTracker(take: (size: number) => Buffer): Address {
   return address;
 }
 
-/** The eight groups, whatever of them was left out. */
+/** Expands an IPv6 address to its 16 bytes. */
 function ipv6Bytes(host: string): Buffer {
   // The system's own parser writes an embedded IPv4 address with dots.
   const text = host.replace(/(\d+)\.(\d+)\.(\d+)\.(\d+)$/, (_, ...parts: string[]) => {

@@ -16,10 +16,10 @@ export interface KeepAliveTimes {
 export interface KeepAliveOwner {
   probe(): void;
   giveUp(why: string): void;
-  /** True while we do not read: silence means nothing then. */
+  /** True while this side does not read. Silence is then ignored. */
   isPaused(): boolean;
   unsentBytes(): number;
-  /** Of the frame that is not whole yet: how many frames came before it, and how many bytes of it are here. */
+  /** The incomplete frame: the number of frames before it, and how many of its bytes have arrived. */
   unfinished(): { readonly frame: number; readonly bytes: number };
 }
 
@@ -28,7 +28,7 @@ export class KeepAlive {
   readonly #times: KeepAliveTimes;
   readonly #timer: NodeJS.Timeout;
   #heardAt = performance.now();
-  /** When bytes last left for the other side, or began to wait for it. */
+  /** When output last drained, or began to queue. */
   #sentAt = performance.now();
   #probed = false;
   /** The frame that was incomplete at the last check, and since when. */
@@ -41,18 +41,18 @@ export class KeepAlive {
     this.#timer.unref();
   }
 
-  /** When something came last, on the clock of performance.now(). */
+  /** When data last arrived, on the clock of performance.now(). */
   get heardAtMs(): number {
     return this.#heardAt;
   }
 
-  /** Something came, or reading begins again. */
+  /** Called when data arrives or reading resumes. */
   heard(): void {
     this.#heardAt = performance.now();
     this.#probed = false;
   }
 
-  /** Bytes left, or the first bytes began to wait. */
+  /** Called when output drains or begins to queue. */
   sent(): void {
     this.#sentAt = performance.now();
   }

@@ -8,9 +8,9 @@ import { ofGroup } from './logged-commands.ts';
 const how = {
   /** The quota in bytes, or null for no limit. */
   room: v.nullable(countSchema),
-  /** Only files that fewer others keep; null: all. */
+  /** Keep only files that fewer than this many other keepers have; null for all. */
   copies: v.nullable(v.pipe(countSchema, v.minValue(1))),
-  /** Earlier versions of each file that are kept however old. */
+  /** The number of earlier versions of each file that are kept regardless of age. */
   versions: countSchema,
 };
 
@@ -28,7 +28,7 @@ export const keepApi = {
         v.strictObject({
           group_id: idSchema,
           directory: v.string(),
-          /** Whole and current, and their bytes. */
+          /** The complete, current files, and their bytes. */
           files: countSchema,
           bytes: countSchema,
           room: v.nullable(countSchema),
@@ -37,7 +37,7 @@ export const keepApi = {
           /** Files of the group that are not here. */
           missing: countSchema,
           state: v.picklist(['complete', 'fetching', 'full', 'waiting']),
-          /** Why it is not complete; null: it is, or it moves. */
+          /** Why it is not complete; null if it is complete or making progress. */
           reason: v.nullable(v.string()),
           /** Errors of individual files. */
           troubles: v.array(v.strictObject({ file_name: v.string(), message: v.string() })),

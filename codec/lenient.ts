@@ -4,13 +4,13 @@
 import * as v from 'valibot';
 import type { Schema } from './rpc-types.ts';
 
-/** The parts of valibot's schemas that hold others. */
+/** The fields of valibot's schemas that contain other schemas. */
 interface Parts {
   readonly type: string;
   readonly entries?: Record<string, Schema>;
   readonly item?: Schema;
   readonly items?: readonly Schema[];
-  /** Of a variant the name of its field, of a record the schema of its keys. */
+  /** For a variant, the name of its discriminator. For a record, the schema of its keys. */
   readonly key?: unknown;
   readonly value?: Schema;
   readonly options?: readonly Schema[];

@@ -6,7 +6,7 @@ const MiB = 1024 * KiB;
 
 /**
  * The protocol versions this build speaks; each conversation's hello carries them. 1: release 0.1.0, which refuses whatever it does not
- * know. 2: error codes, fields and values that only a newer program knows are passed over (codec/lenient.ts). 3: long lists are packed
+ * know. 2: error codes, fields and values that only a newer program knows are ignored (codec/lenient.ts). 3: long lists are packed
  * (codec/columns.ts). 4: groups are trees (codec/tree-rpc.ts), so a file name may stand for a long or hidden path.
  */
 export const PROTOCOL_VERSION_MIN = 1;
@@ -18,13 +18,13 @@ export const TREE_PROTOCOL_MIN = 4;
 
 /** Longest user or group id, in characters (all ASCII). */
 export const ID_LENGTH_MAX = 64;
-/** What file systems take for one name. */
+/** The limit of common file systems for one name. */
 export const FILE_NAME_BYTES_MAX = 255;
 /** Enough for any passphrase; bounds the work of hashing. */
 export const PASSWORD_BYTES_MAX = 1024;
 /** Host names: RFC 1035 §2.3.4. */
 export const HOST_LENGTH_MAX = 253;
-/** Of a path on a user's disk: Linux takes no longer one. */
+/** A path on a user's disk: Linux's PATH_MAX. */
 export const PATH_LENGTH_MAX = 4_096;
 
 /** The most uses of one invitation: enough for a lecture hall. */
@@ -37,19 +37,19 @@ export const FRAME_TYPE_BYTES_MAX = 24;
 /** Pieces of a file, so that a manifest stays small; the piece size grows for very large files. */
 export const PIECE_COUNT_MAX = 8_192;
 export const PIECE_SIZE_MIN = 64 * KiB;
-/** 8,192 pieces of 64 GiB: no file of today is larger than that. */
+/** 8,192 pieces of 64 GiB exceed any real file. */
 export const PIECE_SIZE_MAX = 64 * 1024 * MiB;
-/** One SHA-1 and one SHA-256 a piece, and a little around them. */
+/** One SHA-1 and one SHA-256 per piece, plus the header. */
 export const MANIFEST_BYTES_MAX = PIECE_COUNT_MAX * (20 + 32) + KiB;
 /** The entries of one shared directory. A downloader creates them all, and stats them all to detect changes. */
 export const TREE_ENTRIES_MAX = 50_000;
-/** The document that names them, at 160 bytes an entry: a downloader reads it whole. */
+/** The tree document, at 160 bytes per entry. A downloader reads it into memory. */
 export const TREE_BYTES_MAX = 8 * MiB;
-/** Its header, with no entry: an empty directory. */
+/** The document of an empty directory: only the header. */
 export const TREE_BYTES_MIN = 12;
 /** One path within it: leaves room for the destination in the 4,096 bytes that Linux takes. */
 export const TREE_PATH_BYTES_MAX = 2_048;
-/** Directories within directories: no tree that people made is deeper, and it bounds recursion. */
+/** The nesting depth of directories. It exceeds any real tree, and bounds recursion. */
 export const TREE_DEPTH_MAX = 64;
 /** A path as a flat file name, in which each separator takes three bytes (codec/group-path.ts). */
 export const FLAT_NAME_BYTES_MAX = TREE_PATH_BYTES_MAX + 2 * (TREE_DEPTH_MAX - 1);
@@ -110,7 +110,7 @@ export const RPC_UNSENT_STUCK_MS = 60_000;
  */
 export const FRAME_MS_MAX = 20_000;
 export const FRAME_BYTES_PER_MS_MIN = 8;
-/** Silence after which a connection is probed, and after which it is given up. */
+/** The idle time before a keepalive probe, and before the connection is closed. */
 export const KEEP_ALIVE_MS = 5_000;
 export const KEEP_ALIVE_LOST_MS = 15_000;
 /** A connection that has not finished TLS and hello by then is closed. */
@@ -135,12 +135,12 @@ export const SHORTFALLS_MAX = 1_000;
 export const PARTIALS_MAX = 250;
 /** The peers of one file that a downloader is sent. They fit a frame, and it connects to far fewer. */
 export const PEERS_TOLD_MAX = 800;
-/** A daemon's further addresses, beside the one in the log. On a machine with more networks, most are internal. */
+/** A daemon's further addresses, besides the one in the log. On a machine with more networks, most are internal. */
 export const OTHER_ADDRESSES_MAX = 6;
 /** Only the first this many peers are sent with their further addresses. */
 export const REACH_TOLD_MAX = 150;
 
-/** A ticket's life: a removed member whose seeder cannot hear any tracker is cut off after this. */
+/** A ticket's lifetime. It bounds how long a removed member can fetch from a seeder that reaches no tracker. */
 export const TICKET_LIFE_MS = 10 * 60_000;
 /** A daemon that no tracker reported for this long is offline. */
 export const LEASE_MS = 15_000;

@@ -1,4 +1,4 @@
-// File locks: what the trackers' log, their reads and the control socket say about them.
+// The schemas of file locks, for the trackers' log, their reads and the control API.
 import * as v from 'valibot';
 import { groupPathSchema } from './group-path.ts';
 import { countSchema, idSchema } from './ids.ts';
@@ -8,7 +8,7 @@ export const LOCK_HOURS_DEFAULT = 8;
 export const LOCK_HOURS_MAX = 720;
 export const HOUR_MS = 3_600_000;
 
-/** What the owner can make of a member. */
+/** The roles that an owner can assign. */
 export const roleSchema = v.picklist(['member', 'reader']);
 export const memberRoleSchema = v.picklist(['owner', 'member', 'reader']);
 

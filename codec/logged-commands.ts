@@ -26,17 +26,17 @@ export const ofMember = { group_id: idSchema, user_id: idSchema };
 export const ofFile = { group_id: idSchema, file_name: fileNameSchema };
 const ofContent = { ...ofFile, manifest_hash: sha256Schema };
 
-/** The answer of a command that has nothing to tell. */
+/** The empty result. */
 export const nothing = v.strictObject({});
 
 interface LoggedCommand<E extends v.ObjectEntries = v.ObjectEntries, R extends Schema = Schema> {
   readonly payload: v.StrictObjectSchema<E, undefined>;
   readonly result: R;
-  /** The rules (RULES_VERSION) that brought it. */
+  /** The rules version (RULES_VERSION) that introduced it. */
   readonly since: number;
 }
 
-/** @param entries what it says. Once released they never change, since logs live on; an optional one may be added. */
+/** @param entries its fields. Released ones never change, since old logs are replayed. An optional one may be added. */
 function command<const E extends v.ObjectEntries, R extends Schema = typeof nothing>(
   entries: E,
   { result, since = 1 }: { result?: R; since?: number } = {},
@@ -44,7 +44,7 @@ function command<const E extends v.ObjectEntries, R extends Schema = typeof noth
   return { payload: v.strictObject(entries), result: (result ?? nothing) as R, since };
 }
 
-/** What people say, through `mt` and their daemon. */
+/** The commands that users issue with `mt`. */
 export const userCommands = {
   remove_snapshot: command({ ...ofGroup, name: idSchema }, { since: 3 }),
   /** `team` (since rules 3): a group for a shared folder, in which every member may edit. */
@@ -55,35 +55,38 @@ export const userCommands = {
   reject_request: command(ofMember),
   remove_member: command(ofMember),
   transfer_ownership: command(ofMember),
-  /** Whether every member may replace, restore and remove the group's files, or only who looks after them. */
+  /** Whether every member may replace, restore and remove the group's files, or only their publisher and the owner. */
   allow_edits: command({ ...ofGroup, everyone: v.boolean() }, { since: 2 }),
   change_role: command({ ...ofMember, role: roleSchema }, { since: 3 }),
   remove_file: command(ofFile),
-  /** The member who looks after the file from now on: may replace, restore and remove it. */
+  /** Makes a member the file's publisher, who may replace, restore and remove it. */
   change_publisher: command({ ...ofFile, user_id: idSchema }, { since: 2 }),
   revoke_invitation: command({ invitation_id: invitationIdSchema }, { since: 2 }),
-  /** `version` null: the file comes back as it was removed, or the version before the newest is the newest again. */
+  /** With `version` null, it restores a removed file's last version, or else the version before the newest. */
   restore_file: command(
     { ...ofFile, version: v.nullable(countSchema) },
     { result: v.strictObject({ version: countSchema }), since: 2 },
   ),
 };
 
-/** What a daemon says by itself, or in its own words. */
+/** The commands that a daemon issues itself, or whose parameters it computes. */
 const daemonCommands = {
   create_snapshot: command({ ...ofGroup, name: idSchema }, { since: 3 }),
   /** One batch of a rewind. */
   revert: command(revertEntries, { since: 3, result: revertResultSchema }),
-  /** After a restart, an expired lease or a new address: online again. The epoch is the presence epoch for heartbeats. */
+  /**
+   * Marks the daemon online after a restart, an expired lease or an address change. The result is the presence epoch
+   * for heartbeats.
+   */
   resume: command({ address: addressSchema }, { result: v.strictObject({ user_id: idSchema, epoch: countSchema }) }),
   logout: command({}),
   revoke_session: command({ target: tokenSchema }),
-  /** The daemon draws the secret, so that no tracker ever sees it before it is used. */
+  /** The daemon generates the secret, so that no tracker sees it before it is used. */
   invite: command(
     {
       invitation_id: invitationIdSchema,
       secret_hash: sha256Schema,
-      /** Null: into the network only. */
+      /** Null: it creates an account and joins no group. */
       group_id: v.nullable(idSchema),
       uses: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_USES_MAX)),
       life_ms: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_LIFE_MS_MAX)),
@@ -92,20 +95,23 @@ const daemonCommands = {
     },
     { since: 2, result: v.strictObject({ expires_at: countSchema }) },
   ),
-  /** Makes this daemon a partial source: others hear of it while it downloads. */
+  /** Makes this daemon a partial source while it downloads. */
   begin_download: command(ofContent),
-  /** The download is whole: this daemon is a seeder. */
+  /** Makes this daemon a seeder after a complete download. */
   record_share: command(ofContent),
-  /** Ends a share, or a download that is given up. */
+  /** Ends a share or a cancelled download. */
   stop_share: command(ofFile),
   /** Ends the share of one content only, while the file has others. */
   drop_copy: command(ofContent, { since: 2 }),
-  /** As remove_file, but only while this is the newest version: what somebody has published since stays. */
+  /** As remove_file, but only while this is the newest version, so that a later one is not removed. */
   remove_version: command(ofContent, { since: 2 }),
-  /** This daemon keeps the group's files for everybody, until it says otherwise or its user leaves the group. */
+  /** Makes this daemon a keeper of the group, until it unregisters or its user leaves the group. */
   keep_group: command(ofGroup, { since: 2 }),
   unkeep_group: command(ofGroup, { since: 2 }),
-  /** As drop_copy, but only while at least `others` other daemons have all of it: of two that ask at once, one is refused. */
+  /**
+   * As drop_copy, but only while at least `others` other daemons have a complete copy. Of two concurrent requests, one
+   * is refused.
+   */
   give_up_copy: command({ ...ofContent, others: countSchema }, { since: 2 }),
   /** By the owner. Removes, then appends; a pattern that the group has already moves to the end. */
   change_ignore_rules: command(ignoreChangeEntries, { since: 3 }),
@@ -119,7 +125,7 @@ export const loggedCommands = { ...userCommands, ...daemonCommands };
 type Commands = Readonly<Record<string, LoggedCommand>>;
 type EntriesOf<C> = C extends LoggedCommand<infer E> ? E : never;
 
-/** A method for each of these commands: `header` comes before what the command itself says. */
+/** Derives an RPC method from each of these commands. `header` has the fields that precede the command's own. */
 export function methodsOf<C extends Commands, H extends v.ObjectEntries>(commands: C, header: H) {
   const methods = Object.entries(commands).map(([name, { payload, result }]) => [
     name,

@@ -1,4 +1,4 @@
-// What a shared file is: size, whole SHA-1, and the SHA-1 and SHA-256 of every piece. Its SHA-256 names the content everywhere.
+// A manifest: a file's size, whole SHA-1, and the SHA-1 and SHA-256 of every piece. Its SHA-256 identifies the content.
 //
 //   0      4     8        16            24       44            48
 //   ┌──────┬─────┬────────┬─────────────┬────────┬─────────────┬──────────────────────────────┐

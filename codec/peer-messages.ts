@@ -4,7 +4,7 @@
 //   dialler                                       acceptor
 //     hello {versions, group, file, manifest, ticket, have} ──▶      TLS 1.3 came before: both know the other's key
 //     ◀── hello {versions}, or refused {error} and the end      no other frame before this one
-//     ◀─▶ bitfield, have, getting, want, ping, pong             news, both ways
+//     ◀─▶ bitfield, have, getting, want, ping, pong             notifications, both ways
 //     ◀── offer, block, withdraw, alive
 //     accept, decline, got, cancel, ticket ──▶                  ticket: a fresh one before the old runs out
 //     describe, parts ──▶   ◀── outline, block                  of a piece whose older version the dialler has: codec/chunk-signatures.ts
@@ -45,9 +45,9 @@ const bitfieldBytes = v.pipe(
   v.check((bytes) => bytes.length <= PIECE_COUNT_MAX / 8, 'a bitfield'),
 );
 /**
- * The dialler's hello: what it wants, and its right to it. `have`: the pieces that it has, so that content can follow the welcome at once.
- * `link`: a number by which more connections want to join. `small_files`: of the group are wanted one by one, and this one is not to be
- * offered. Release 0.1.0 takes none of these.
+ * The dialler's hello: the wanted content and its ticket. `have`: its bitfield, so that content can follow the welcome
+ * at once. `link`: the number by which parallel streams join. `small_files`: the link is for the group's small files,
+ * and this file is not to be offered. Release 0.1.0 accepts none of these three.
  */
 export const wantHelloSchema = v.strictObject({
   versions: versionRangeSchema,
@@ -68,9 +68,9 @@ export const wantHelloSchema = v.strictObject({
  */
 export const calledSchema = v.strictObject({ call: tokenSchema, relayed: v.boolean() });
 /**
- * The acceptor's hello: the ticket is good. `describes`: it knows `describe` and `parts`. `gives`: small files of the group, since that was
- * asked for. Absent: a release before those. `link`: more connections may join, by the number that the dialler gave. `modified_at`, Unix ms, and `executable`: of the file, once
- * that is whole.
+ * The acceptor's hello, sent once the ticket is valid. `describes`: it supports `describe` and `parts`. `gives`: it
+ * serves small files, as requested. Older releases omit both. `link`: parallel streams may join, by the dialler's
+ * number. `modified_at` (Unix ms) and `executable`: the attributes of a complete file.
  */
 export const welcomeSchema = v.strictObject({
   versions: versionRangeSchema,
@@ -93,11 +93,11 @@ const signaturesSchema = v.pipe(
   byteString,
   v.check((bytes) => bytes.length <= SIGNATURES_SIZE_MAX, 'an outline'),
 );
-/** Of one piece; as many as fit the largest payload. */
+/** The most byte ranges of one piece; they fit the largest payload. */
 const PARTS_MAX = 512;
 /** Offset in the piece, and bytes. */
 const part = v.tuple([countSchema, v.pipe(countSchema, v.minValue(1))]);
-/** Offset in the new file, bytes, and offset in the older copy. */
+/** Offset in the new file, size, and offset in the basis. */
 const reused = v.tuple([countSchema, v.pipe(countSchema, v.minValue(1)), countSchema]);
 const BATCH_HASHES_BYTES_MAX = BATCH_ITEMS_MAX * HASH_SIZE;
 const batchHashes = v.pipe(
@@ -171,10 +171,13 @@ const CALLED_BYTES_MAX = 128;
 
 /** Bytes before the content in a block frame. */
 export const BLOCK_FRAME_HEADER_SIZE = FRAME_PRELUDE_SIZE + 'block'.length + 4 + 8;
-/** Of a block frame's payload, piece and offset. */
+/** The piece and offset at the start of a block frame's payload. */
 export const BLOCK_HEADER_SIZE = 8;
 
-/** The largest payload of a frame type from that side; undefined: that side never sends it. Before the hello, only that. */
+/**
+ * The largest payload of a frame type from that side; undefined if that side may not send it. Only a hello may come
+ * first.
+ */
 export function peerPayloadMax(type: string, from: 'dialler' | 'acceptor', helloSeen: boolean): number | undefined {
   if (!helloSeen) {
     if (type === 'hello') return HELLO_BYTES_MAX;

@@ -1,7 +1,7 @@
 // Fast CBOR for the short messages that peers exchange by the thousand: lists of unsigned numbers, booleans and lists of those. It
 // writes the same bytes as codec/cbor.ts at a tenth of the cost. Everything else is left to codec/cbor.ts, which also words the error.
 
-/** Nesting of the messages that come this way: a list of lists of numbers. */
+/** The deepest of these messages is a list of lists of numbers. */
 const DEPTH_MAX = 3;
 
 export type Plain = number | boolean | readonly Plain[];
@@ -37,7 +37,9 @@ function writeHead(into: Uint8Array, at: number, major: number, value: number): 
   return at + 1 + width;
 }
 
-/** Reads one list that fills the bytes; null when that is not what they are. Never longer than the bytes say. */
+/**
+ * Decodes one list that spans all the bytes; null for any other input. It allocates no more items than there are bytes.
+ */
 export function decodePlain(bytes: Uint8Array): Plain[] | null {
   const reader = { bytes, at: 0 };
   const value = readItem(reader, 0);

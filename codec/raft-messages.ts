@@ -1,4 +1,4 @@
-// What trackers' consensus cores say to each other, on the wire: frame type `raft`, one CBOR map a message. Sender and receiver
+// The wire format of Raft messages between trackers: frame type `raft`, one CBOR map a message. Sender and receiver
 // are not in it: the connection says who they are. An append's entries come behind its map, so that they are encoded once for all
 // followers; they follow `prev_index` without gaps, so they carry no index:
 //
@@ -20,7 +20,7 @@ import { RAFT_APPEND_ENTRIES_MAX, RAFT_PAYLOAD_BYTES_MAX } from './limits.ts';
 export const RAFT_FRAME = 'raft';
 export const RAFT_FRAME_BYTES_MAX = RAFT_PAYLOAD_BYTES_MAX;
 
-/** Members of a cluster of seven, and as many learners, with room. */
+/** A cluster of seven and as many learners, with a wide margin. */
 const MEMBERS_MAX = 64;
 const members = v.pipe(v.array(tokenSchema), v.maxLength(MEMBERS_MAX));
 const nodeInfo = v.record(v.pipe(v.string(), v.maxLength(64)), v.union([v.string(), countSchema]));
@@ -36,7 +36,7 @@ export const snapshotMetaSchema = v.strictObject({
   membership: membershipSchema,
 });
 
-/** By their tag in a row. */
+/** Indexed by a row's tag. */
 const KINDS = ['noop', 'command', 'config'] as const;
 /** Term, kind, data, and the attached manifest. */
 export type WireEntry = readonly [
@@ -91,7 +91,7 @@ const appendHeadSchema = v.strictObject({
   prev_index: countSchema,
   prev_term: countSchema,
   commit: countSchema,
-  /** Always 0: trackers of version 0.1.0 want one. */
+  /** Always 0. Trackers of release 0.1.0 require the field. */
   boot: countSchema,
 });
 type AppendHead = v.InferOutput<typeof appendHeadSchema>;
@@ -101,7 +101,10 @@ export type RaftMessageWire = v.InferOutput<typeof raftMessageSchema> | AppendWi
 
 const HEAD_SIZE_SIZE = 2;
 
-/** The parts of a message, to be sent one behind the other. @param entries of an append, when encodeEntries has made them already. */
+/**
+ * Encodes a message as parts that are sent in order.
+ * @param entries an append's entries, if encodeEntries has encoded them already.
+ */
 export function encodeRaftMessage(message: RaftMessageWire, entries?: Uint8Array): readonly Uint8Array[] {
   if (message.type !== 'append') return [encodeCbor(message)];
   const { entries: list, ...rest } = message;
@@ -120,8 +123,9 @@ export function encodeEntries(entries: readonly WireEntry[]): Uint8Array {
 }
 
 /**
- * The data of entries is a copy; manifests alias `payload`. An append that contradicts itself is refused here, for the core takes
- * the order of terms and indexes for granted. @throws MtError PROTOCOL
+ * The data of entries is a copy; manifests alias `payload`. An append that contradicts itself is refused here, because
+ * the core assumes ordered terms and indexes.
+ * @throws MtError PROTOCOL
  */
 export function decodeRaftMessage(payload: Uint8Array): RaftMessageWire {
   if (payload.length < HEAD_SIZE_SIZE || payload[0]! > 0x7f)

@@ -15,9 +15,9 @@ import { ofFile } from './logged-commands.ts';
 import { PASS_BYTES_MAX } from './relay.ts';
 import { TICKET_BYTES_MAX } from './ticket.ts';
 
-/** How a daemon can be reached now, beside the address in the log. Leased: each heartbeat tells it anew. */
+/** A daemon's further addresses, besides the one in the log. They are leased: each heartbeat repeats them. */
 export const reachSchema = v.strictObject({
-  /** Where it listens as well. */
+  /** Its other listening addresses. */
   addresses: v.pipe(v.array(ipAddressSchema), v.maxLength(OTHER_ADDRESSES_MAX)),
   /**
    * Whether a tracker could dial it; null or absent if unknown. If false, peers request a connection reversal at once.
@@ -29,16 +29,16 @@ export type Reach = v.InferOutput<typeof reachSchema>;
 /** A daemon that has a file, as others dial it. */
 export const peerSchema = v.strictObject({
   user_id: idSchema,
-  /** Of the daemon's TLS key. */
+  /** The fingerprint of the daemon's TLS key. */
   fingerprint: fingerprintSchema,
   address: addressSchema,
   complete: v.boolean(),
-  /** Daemons and trackers of release 0.1.0 know no such thing. */
+  /** Daemons and trackers of release 0.1.0 omit it. */
   reach: v.optional(reachSchema),
 });
 export type PeerInfo = v.InferOutput<typeof peerSchema>;
 
-/** All that the trackers know, the likeliest first. */
+/** All known addresses of a peer, the likeliest first. */
 export function addressesOf({ address, reach }: PeerInfo): Address[] {
   return [address, ...(reach?.addresses ?? [])];
 }
@@ -55,18 +55,18 @@ export type Meeting = v.InferOutput<typeof meetingSchema>;
 
 /** A connection reversal request: a peer wants a file but cannot reach this daemon, and asks to be dialled. */
 export const callSchema = v.strictObject({
-  /** Chosen by the caller: said to it first, so that it knows who comes and why. */
+  /** Chosen by the caller. It is sent back in the first frame, so that the caller can match the connection. */
   call: tokenSchema,
   ...ofFile,
-  /** Of the caller's key. */
+  /** The fingerprint of the caller's key. */
   fingerprint: fingerprintSchema,
   ticket: v.pipe(
     v.instance(Uint8Array),
     v.check((bytes) => bytes.length <= TICKET_BYTES_MAX, 'a ticket'),
   ),
-  /** Where it listens, as far as the trackers see that it is there themselves. */
+  /** The caller's listening addresses, limited to those at which the trackers see it. */
   addresses: v.pipe(v.array(ipAddressSchema), v.maxLength(OTHER_ADDRESSES_MAX + 1)),
-  /** Where its connection to its tracker comes from: it dials from there, too, at this moment. */
+  /** The source address of the caller's tracker connection, from which it attempts hole punching now. */
   seen: ipAddressSchema,
   meeting: v.nullable(meetingSchema),
 });

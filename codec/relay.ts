@@ -18,7 +18,7 @@ import { CLOCK_SKEW_MS } from './ticket.ts';
 const PASS_DOMAIN = Buffer.from('mini-torrent relay pass v1\0');
 const PROOF_DOMAIN = Buffer.from('mini-torrent relay proof v1\0');
 export const PASS_BYTES_MAX = 1_024;
-/** Both daemons are called at the same moment, so one that is later than this has given up. */
+/** Both daemons get the pass at the same time, and have given up after this long. */
 export const PASS_LIFE_MS = 60_000;
 /** Largest payload of the frames above. */
 const PAYLOAD_BYTES_MAX = PASS_BYTES_MAX + 512;
@@ -26,7 +26,7 @@ const SPKI_SIZE = 44;
 
 const passSchema = v.strictObject({
   call: tokenSchema,
-  /** Who wants the file: its share of the relay's rate counts. */
+  /** The downloader, whose rate limit applies. */
   user_id: idSchema,
   /** The two keys. */
   between: v.strictTuple([fingerprintSchema, fingerprintSchema]),
@@ -57,8 +57,8 @@ export function sayAtRelay<T extends FrameType>(
 }
 
 /**
- * Reads the one frame that is due, and not a byte more: what follows may be TLS.
- * @throws MtError PROTOCOL, or CLOSED when the stream ends first.
+ * Reads exactly one frame of the expected type, since TLS may follow it.
+ * @throws MtError PROTOCOL, or CLOSED if the stream ends first.
  */
 export async function hearAtRelay<T extends FrameType>(
   stream: Duplex,
@@ -105,7 +105,7 @@ export function signPass(pass: Pass, clusterKey: KeyObject): Uint8Array<ArrayBuf
   return Uint8Array.from(encodeCbor([body, sign(null, Buffer.concat([PASS_DOMAIN, body]), clusterKey)]));
 }
 
-/** What a daemon answers to a challenge. */
+/** A daemon's answer to the relay's challenge. */
 export function proveFor(pass: Uint8Array, nonce: Uint8Array, privateKey: KeyObject): v.InferInput<typeof meetSchema> {
   const key = createPublicKey(privateKey).export({ type: 'spki', format: 'der' });
   const proof = sign(null, Buffer.concat([PROOF_DOMAIN, nonce, pass]), privateKey);
@@ -113,8 +113,8 @@ export function proveFor(pass: Uint8Array, nonce: Uint8Array, privateKey: KeyObj
 }
 
 /**
- * Checks everything: the cluster's signature, the time, and that the one who shows the pass holds one of its two keys.
- * @returns the pass, and which of the two it is.
+ * Verifies the cluster's signature, the expiry, and that the sender holds one of the pass's two keys.
+ * @returns the pass, and which of the two keys it is.
  * @throws MtError FORBIDDEN
  */
 export function openPass(

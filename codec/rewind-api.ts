@@ -1,4 +1,4 @@
-// The part of the control socket about rewinds and named snapshots.
+// The control API for rewinds and named snapshots.
 import * as v from 'valibot';
 import { change, pathSchema, read } from './control-method.ts';
 import { groupPathSchema } from './group-path.ts';

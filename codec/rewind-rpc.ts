@@ -5,7 +5,10 @@ import { groupPathSchema } from './group-path.ts';
 import { countSchema, fileNameSchema, idSchema, sha256Schema, tokenSchema } from './ids.ts';
 import type { Api } from './rpc.ts';
 
-/** In one command. Its reply is stored, may refuse every one, and must fit a chunk of the trackers' snapshot. */
+/**
+ * The most reverts in one command. Its stored reply may refuse each one, and must fit a chunk of the trackers'
+ * snapshot.
+ */
 export const REVERTS_MAX = 500;
 
 /** An earlier state of a tree. `at` is in Unix ms. */

@@ -20,17 +20,17 @@ export interface IncomingOptions {
   readonly handlers: Handlers<Api> | undefined;
   readonly fairCalls: FairCalls | undefined;
   readonly strictParams: boolean;
-  /** Protocol version of the connection. */
+  /** The connection's protocol version. */
   readonly version: () => number;
-  /** Bytes of a reply or an event. */
+  /** The largest reply or event in bytes. */
   readonly valueMax: number;
-  /** False: the other side is slow. */
+  /** Returns false under backpressure. */
   readonly send: (type: 'reply' | 'error' | 'event', payload: Uint8Array) => boolean;
-  /** Runs what may throw because of what the other side sent: such an error ends the connection. */
+  /** Runs work that handles the peer's input. An error in it closes the connection. */
   readonly guarded: (work: () => void) => void;
   /** Called when the load has decreased. */
   readonly onLess: () => void;
-  /** A handler broke: for the log, since the other side is only told INTERNAL. */
+  /** Reports a handler's unexpected error for the log. The other side only gets INTERNAL. */
   readonly onHandlerError: (cause: unknown) => void;
 }
 
@@ -39,7 +39,7 @@ interface Call {
   readonly name: string;
   readonly raw: unknown;
   readonly timeoutMs: number;
-  /** It has ended: others may begin. */
+  /** Releases the call's place in the scheduler. */
   readonly done: () => void;
 }
 
@@ -99,7 +99,7 @@ export class IncomingCalls {
     else if (this.#lane && this.#lane.waiting > 0) this.#cancelled.add(id);
   }
 
-  /** The connection is over: handlers are told, and nothing more is begun or answered. */
+  /** Called when the connection has closed. Aborts all handlers, and starts and answers nothing more. */
   abortAll(error: MtError): void {
     this.#isOver = true;
     for (const controller of this.#serving.values()) controller.abort(error);
@@ -116,7 +116,7 @@ export class IncomingCalls {
     }
   }
 
-  /** @returns whether a handler works on it now. */
+  /** @returns whether a handler was started. */
   #tryBegin(payload: Buffer, done: () => void): boolean {
     if (this.#isOver) return false;
     const [id, name, params, timeoutMs] = decodeCbor(payload, callSchema, 'call');

@@ -1,5 +1,5 @@
-// The calls of this side that have no answer yet: their ids, deadlines, cancellation, events and answers. Sends through one function and
-// never touches the connection; the owner of the connection says when it has ended.
+// The client half of an RPC connection: ids, deadlines, cancellation, events and answers of pending calls. It sends
+// through one function and never touches the socket. The connection's owner reports when it has closed.
 import { checkSchema, decodeCbor, encodeCbor } from './cbor.ts';
 import { MtError, toMtError } from './errors.ts';
 import { lenient } from './lenient.ts';
@@ -17,7 +17,7 @@ interface PendingCall {
 
 export class OutgoingCalls {
   readonly #send: (type: 'call' | 'cancel', payload: Uint8Array) => void;
-  /** Of a decoded reply or event. */
+  /** The most CBOR items in a reply or event. */
   readonly #itemsMax: number;
   readonly #pending = new Map<number, PendingCall>();
   #nextId = 1;
@@ -108,7 +108,7 @@ export class OutgoingCalls {
     call.onEvent?.(item as never);
   }
 
-  /** The connection is over. */
+  /** Called when the connection has closed. */
   failAll(error: MtError): void {
     for (const call of [...this.#pending.values()]) call.settle(error);
   }

@@ -51,7 +51,7 @@ export interface RpcOptions<Calls extends Api, Serves extends Api, Hello extends
   calls: Calls;
   serves?: Serves;
   handlers?: Handlers<Serves>;
-  /** Own hello, in the shape that the other side expects, and the schema of the other side's. */
+  /** This side's hello, and the schema of the other side's. */
   hello: object;
   helloSchema: Hello;
   extra?: ExtraFrames;
@@ -59,8 +59,11 @@ export interface RpcOptions<Calls extends Api, Serves extends Api, Hello extends
   valueBytesMax?: number;
   /** Rejects calls with unknown fields instead of ignoring them, so that a user's option is never silently dropped. */
   strictParams?: boolean;
-  /** Turns among the connections of a server; without it, calls are served as they come. */
+  /** Fair scheduling across a server's connections. Without it, calls are served in order of arrival. */
   fairCalls?: FairCalls;
-  /** Off for the control socket, where the kernel tells at once. Default: KEEP_ALIVE_MS, KEEP_ALIVE_LOST_MS. */
+  /**
+   * Off for the control socket, where the kernel reports a dead peer at once. Default: KEEP_ALIVE_MS,
+   * KEEP_ALIVE_LOST_MS.
+   */
   keepAlive?: boolean | KeepAliveTimes;
 }

@@ -1,4 +1,4 @@
-// How the frames of codec/rpc.ts look, and how large each may be.
+// The format and size limits of the frames of codec/rpc.ts.
 //
 //   hello {versions, hello}   call [id, method, params, timeoutMs]   reply [id, result]   error [id, error]
 //   event [id, item] (any number before the reply)   cancel [id]   ping [n]   pong [n]
@@ -15,12 +15,15 @@ export const TIMER_MS_MAX = 2 ** 31 - 1;
 const HELLO_BYTES_MAX = 4096;
 const METHOD_NAME_MAX = 64;
 const ERROR_BYTES_MAX = 16_384;
-/** Of the texts of an error that leaves: two of them fit an error frame even at 3 bytes a character. */
+/** The limit on each text of an outgoing error. Two of them fit an error frame even at 3 bytes per character. */
 const ERROR_TEXT_MAX = 2_000;
 /** Just an id, or a ping's number. */
 const SMALL_BYTES_MAX = 16;
 
-/** Loose, and without the hello itself: that of another protocol version may look different, and the versions are checked first. */
+/**
+ * A loose schema without the hello itself, which may differ in another protocol version. The versions are checked
+ * first.
+ */
 export const helloEnvelope = v.looseObject({ versions: versionRangeSchema, hello: v.unknown() });
 export const idSchema = v.tuple([countSchema]);
 export const idAndValueSchema = v.tuple([countSchema, v.unknown()]);
@@ -32,7 +35,7 @@ export const callSchema = v.tuple([
 ]);
 export const errorSchema = v.tuple([countSchema, errorWireSchema]);
 
-/** The largest payload of an RPC frame, `valueMax` for replies and events; undefined: no such frame is due now. */
+/** The largest payload of an RPC frame, `valueMax` for replies and events; undefined if the type is unexpected. */
 export function rpcPayloadMax(type: string, helloSeen: boolean, serves: boolean, valueMax: number): number | undefined {
   if (!helloSeen) return type === 'hello' ? HELLO_BYTES_MAX : undefined;
   switch (type) {

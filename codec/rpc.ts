@@ -1,6 +1,6 @@
 // Request and response over any Duplex: the connection itself, with hello, keep-alive, backpressure and its end.
 // Symmetric: each side may serve an API (rpc-incoming.ts) and call the other's (rpc-outgoing.ts). Knows nothing of sockets,
-// TLS or what the methods mean. How the frames look is in rpc-wire.ts.
+// TLS or what the methods mean. rpc-wire.ts has the frame format.
 import { AssertionError } from 'node:assert';
 import type { Duplex } from 'node:stream';
 import type * as v from 'valibot';
@@ -35,13 +35,13 @@ import { closedError, helloEnvelope, rpcPayloadMax } from './rpc-wire.ts';
 
 export type * from './rpc-types.ts';
 
-/** Below it one buffer costs less than several writes. */
+/** Below this size, copying into one buffer costs less than several writes. */
 const COPIED_TOGETHER_MAX = 16 * 1024;
 const NO_EXTRA: ExtraFrames = { payloadMax: () => undefined, onFrame: () => {} };
 
 export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello extends Schema = Schema> {
   readonly duplex: Duplex;
-  /** Resolves with the other side's hello once both have spoken and agree on a version; rejects when the connection fails first. */
+  /** Resolves with the other side's hello once both agree on a version; rejects when the connection fails first. */
   readonly ready: Promise<v.InferOutput<Hello>>;
   /** Resolves (never rejects) when the connection is over, with the reason. */
   readonly closed: Promise<MtError>;
@@ -133,12 +133,12 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
     return this.#outgoing.call(method, definition, params, options) as Promise<Result<Calls, M>>;
   }
 
-  /** Sends one frame. All frames of one turn of the event loop leave together. Returns false when the other side is slow. */
+  /** Sends one frame. The frames of one event loop turn are written together. Returns false under backpressure. */
   send(type: string, payload: Uint8Array): boolean {
     return this.#write(encodeFrame(type, payload));
   }
 
-  /** One frame whose payload is in parts; large ones are not copied together, so they must not change any more. */
+  /** Sends one frame whose payload is in parts. Large parts are not copied, so they must not change afterwards. */
   sendParts(type: string, parts: readonly Uint8Array[]): boolean {
     const size = parts.reduce((sum, { length }) => sum + length, 0);
     const buffers = [encodeFrameHeader(type, size), ...parts];
@@ -147,7 +147,7 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
 
   #write(...buffers: Uint8Array[]): boolean {
     if (this.#over) return false;
-    // Whoever owns the socket may have uncorked it: what had to leave before the turn's end has left.
+    // The socket's owner may have uncorked it to flush before the end of the turn.
     if (this.duplex.writableCorked === 0) this.duplex.cork();
     if (!this.#corked) {
       this.#corked = true;
@@ -175,7 +175,7 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
     this.#incoming.abortAll(error);
     this.#rejectReady(error);
     this.duplex.end();
-    // An answer that is still queued (a clear refusal, say) may leave; a reader that never reads may not hold us.
+    // Lets a queued answer, such as a refusal, drain. A peer that never reads cannot keep the socket open.
     setTimeout(() => this.duplex.destroy(), 500).unref();
     this.#resolveClosed(error);
   }

@@ -1,4 +1,4 @@
-// Which earlier versions are worth most. Trackers and archives thin by the same rule. It is part of the log's rules.
+// Ranks earlier versions for thinning. Trackers and archives use the same rule, which is part of the log's rules.
 import { RETIRED_MS } from './limits.ts';
 
 const HOUR_MS = 3_600_000;

@@ -14,12 +14,12 @@ export const TICKET_BYTES_MAX = 3_072;
 /** Clocks of trackers and daemons may differ by this much. */
 export const CLOCK_SKEW_MS = 60_000;
 
-/** What every ticket says: who may fetch in which group, and when. */
+/** The fields of every ticket: who may fetch in which group, and when. */
 const grantEntries = {
   user_id: idSchema,
   fingerprint: fingerprintSchema,
   group_id: idSchema,
-  /** Grows when someone leaves the group or is removed; seeders refuse older ones soon after. */
+  /** Rises when a member leaves or is removed. Seeders refuse older epochs soon after. */
   epoch: countSchema,
   /** Unix ms. */
   not_before: countSchema,
@@ -42,7 +42,7 @@ export function signBatchTicket(ticket: BatchTicket, clusterKey: KeyObject): Uin
 }
 
 /**
- * Checks form, signature and time. Whether group, file and holder are the right ones is the caller's question.
+ * Checks form, signature and time. The caller checks group, file and holder.
  * @param clusterKeys the public keys that are valid now (two while a rotation is under way).
  * @throws MtError FORBIDDEN, saying which check failed.
  */

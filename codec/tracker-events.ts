@@ -6,7 +6,7 @@ import { nothing, ofFile } from './logged-commands.ts';
 import { callSchema, peerSchema } from './reach.ts';
 import type { Api } from './rpc.ts';
 
-/** `manifest_hash` names a content, that of a removed file too; else `version` does; without both it is the newest. */
+/** Selects a content: by `manifest_hash`, which works for removed files too, else by `version`, else the newest. */
 export const ofVersion = {
   ...ofFile,
   version: v.optional(countSchema),
@@ -23,7 +23,7 @@ export const eventMethods = {
       up: v.array(peerSchema),
       /** Fingerprints of daemons that stopped sharing or went offline. */
       down: v.array(fingerprintSchema),
-      /** The file left the group, and with it all who shared it; or another version took its place. */
+      /** The file was removed from the group, or another version replaced it. */
       removed: v.boolean(),
     }),
     result: nothing,
@@ -49,7 +49,7 @@ export const eventMethods = {
       ),
       /** Files that left a group of the user: stop serving them. */
       removed_files: v.array(v.strictObject(ofFile)),
-      /** Files that have a newer version now, or are back: what this daemon has of them may be out of date. */
+      /** Files that have a newer version or were restored. This daemon's copies may be outdated. */
       changed_files: v.optional(
         v.array(v.strictObject({ ...ofFile, version: countSchema, manifest_hash: sha256Schema })),
       ),

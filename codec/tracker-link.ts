@@ -21,11 +21,11 @@ export const PROPOSE_FRAME = 'propose';
 export const PROPOSED_FRAME = 'proposed';
 /** Live sessions in one report; a tracker with more daemons sends several. */
 export const LEASES_PER_REPORT_MAX = 2_000;
-/** The size that earlier releases sent. With a thousand long names beside it, such a report exceeded a frame. */
+/** The limit of earlier releases. With a thousand long names added, such a report exceeded a frame. */
 const LEASES_ACCEPTED_MAX = 5_000;
 /** Rows about files in one report, so that it fits a frame; those of one daemon stay together. */
 export const PROGRESS_PER_REPORT_MAX = 1_000;
-/** At most some 400 bytes each. */
+/** Each takes at most about 400 bytes. */
 export const REACHES_PER_REPORT_MAX = 1_000;
 
 const bytes = v.custom<Uint8Array>((value) => value instanceof Uint8Array, 'bytes');
@@ -102,13 +102,13 @@ export const linkApi = {
     params: v.strictObject({
       sessions: v.pipe(v.array(v.tuple([tokenSchema, countSchema])), v.maxLength(LEASES_ACCEPTED_MAX)),
       downloads: progressSchema,
-      /** As in a heartbeat; a tracker of an earlier version does not say it. */
+      /** As in a heartbeat. Older trackers omit it. */
       shortfalls: v.optional(progressSchema, []),
     }),
     result: nothing,
   },
 
-  /** How daemons can be reached: what changed since the last report, and now and then what did not. */
+  /** The daemons' further addresses: changed ones, and a periodic refresh of the others. */
   report_reach: {
     params: v.strictObject({
       reaches: v.pipe(v.array(v.tuple([tokenSchema, reachSchema])), v.maxLength(REACHES_PER_REPORT_MAX)),
@@ -116,7 +116,9 @@ export const linkApi = {
     result: nothing,
   },
 
-  /** To the tracker that the called daemon may be connected to. Null: it is not, or does not understand calls. */
+  /**
+   * Forwards a connection reversal request. Null if the called daemon is not connected there, or does not support it.
+   */
   pass_call: {
     params: v.strictObject({ to: fingerprintSchema, call: callSchema }),
     result: v.strictObject({
@@ -124,7 +126,7 @@ export const linkApi = {
     }),
   },
 
-  /** A snapshot for a follower: header, chunks in order, end. A new header forgets an unfinished one. */
+  /** A snapshot for a follower: header, chunks in order, end. A new header discards an unfinished snapshot. */
   snapshot_begin: { params: snapshotHeaderSchema, result: nothing },
   snapshot_chunk: {
     params: v.strictObject({ index: countSchema, position: countSchema, data: bytes }),
@@ -145,7 +147,7 @@ export const linkApi = {
   /** From the leader: most voters had this hash at that index. A tracker with another hash must not go on with its state. */
   majority_hash: { params: v.strictObject({ index: countSchema, hash: sha256Schema }), result: nothing },
 
-  /** Rows of the log from `from` on, in order, for a history that is missing; none when they are not there any more. */
+  /** Log rows from `from` on, in order, to backfill missing history. Empty if they were deleted. */
   get_history: {
     params: v.strictObject({ from: countSchema, to: countSchema }),
     result: v.strictObject({ rows: v.array(historyRowSchema) }),
@@ -153,7 +155,7 @@ export const linkApi = {
 } as const satisfies Api;
 export type LinkApi = typeof linkApi;
 
-/** What became of a forwarded command: applied with that reply, refused for that reason, or fate unknown. */
+/** The outcome of a forwarded command: applied with a reply, refused with a reason, or unknown. */
 const replySchema = v.variant('ok', [
   v.strictObject({ ok: v.literal(true), result: v.record(v.string(), v.unknown()) }),
   v.strictObject({ ok: v.literal(false), error: errorWireSchema }),
@@ -165,10 +167,10 @@ const outcomeSchema = v.variant('outcome', [
 ]);
 export type Outcome = v.InferOutput<typeof outcomeSchema>;
 export type ForwardedProposal = readonly [ref: number, data: Uint8Array, manifest: Uint8Array | null];
-/** Of one frame: as many as one tracker may have waiting, and its size is limited as well. */
+/** The most commands in one frame: as many as one tracker may have pending. The frame's size is limited too. */
 const PROPOSALS_MAX = 32_768;
 
-/** Of one frame: some 15 items of CBOR each, and 4 KiB with the longest error. */
+/** The most outcomes in one frame. Each has about 15 CBOR items, and 4 KiB with the longest error. */
 const OUTCOMES_MAX = 2_000;
 
 const outcomesSchema = v.array(outcomeSchema);
@@ -184,8 +186,9 @@ export function decodeProposals(payload: Uint8Array): ForwardedProposal[] {
 }
 
 /**
- * Payloads of `proposed` frames, none larger than the other side reads: after a pause, all that waited is answered at once.
- * @param version protocol version of the other side.
+ * Splits outcomes into payloads of `proposed` frames within the size limit. After a pause, all pending commands are
+ * answered at once.
+ * @param version the other side's protocol version.
  */
 export function* encodeOutcomes(outcomes: readonly Outcome[], version: number): Generator<Uint8Array> {
   for (let at = 0; at < outcomes.length; at += OUTCOMES_MAX) {
@@ -193,7 +196,7 @@ export function* encodeOutcomes(outcomes: readonly Outcome[], version: number): 
   }
 }
 
-/** With an error that the other tracker's program knows. */
+/** Maps the error to a code that the other tracker knows. */
 function readable(outcome: Outcome, version: number): Outcome {
   if (outcome.outcome !== 'applied' || outcome.reply.ok) return outcome;
   const { error } = outcome.reply;

@@ -27,11 +27,11 @@ import type { Api } from './rpc.ts';
 import { eventMethods, ofVersion } from './tracker-events.ts';
 import { commitEntries, commitResultSchema, treeReads } from './tree-rpc.ts';
 
-/** What each side says of itself. A tracker that has not joined a cluster yet has no cluster id. */
+/** A tracker's hello. One that has not joined a cluster yet has no cluster id. */
 export const trackerHelloSchema = v.strictObject({
   role: v.literal('tracker'),
   number: countSchema,
-  /** New for every data directory: tells a wiped disk from the tracker that had this number. */
+  /** Unique to each data directory. It distinguishes a wiped tracker from its predecessor of the same number. */
   incarnation: tokenSchema,
   cluster_id: v.nullable(tokenSchema),
 });
@@ -49,7 +49,7 @@ export const fileInfoSchema = v.strictObject({
   piece_size: countSchema,
   piece_count: countSchema,
   manifest_hash: sha256Schema,
-  /** Of this version. */
+  /** The publisher of this version. */
   publisher: idSchema,
   published_at: countSchema,
   /** Absent: 1. */
@@ -96,7 +96,7 @@ const ofSession = { request: requestIdSchema, session: tokenSchema };
 export const invitationRowSchema = v.strictObject({
   invitation_id: invitationIdSchema,
   group_id: v.nullable(idSchema),
-  /** Who made it. */
+  /** Its author. */
   user_id: idSchema,
   uses_left: countSchema,
   expires_at: countSchema,
@@ -163,8 +163,9 @@ export const trackerApi = {
     result: v.strictObject({ new_file: v.boolean() }),
   },
   /**
-   * Publishes a new version. `replaces`: manifest hash of the one that this daemon knows, so that nobody overwrites what they have not
-   * seen; null: whatever is there. `new_file`: the group had no file of that name. Of the same content it is one more seeder.
+   * Publishes a new version. `replaces` is the manifest hash of the version that this daemon knows, so that nobody
+   * overwrites an unseen one; null replaces any. `new_file`: the group had no file of that name. With unchanged
+   * content, the daemon only becomes a seeder.
    */
   replace_file: {
     params: v.strictObject({
@@ -191,7 +192,7 @@ export const trackerApi = {
     members: v.array(
       v.strictObject({ user_id: idSchema, owner: v.boolean(), online: v.boolean(), reader: v.optional(v.boolean()) }),
     ),
-    /** Of the group, Unix ms: tells it from another one that had this name before. */
+    /** When the group was created, in Unix ms. It distinguishes the group from an earlier one of the same name. */
     created_at: v.optional(countSchema),
     /** Every member may replace, restore and remove its files. */
     everyone_edits: v.optional(v.boolean()),
@@ -205,7 +206,7 @@ export const trackerApi = {
       requests: v.array(v.strictObject({ group_id: idSchema, user_id: idSchema, at: countSchema })),
     },
   ),
-  /** The user's own that can still be used; of one group, or all. */
+  /** The user's own invitations that are still valid, for one group or for all. */
   list_invitations: listing({ group_id: v.nullable(idSchema) }, { invitations: v.array(invitationRowSchema) }),
   list_files: fileListing,
   ...versionReads,
@@ -261,8 +262,8 @@ export const trackerApi = {
     result: v.strictObject({ standings: v.array(v.picklist(['valid', 'logged_out', 'left'])) }),
   },
   /**
-   * A source was banned by this daemon for a file. Written into the tracker's log, for people to judge; changes nothing: a reporter who
-   * lies harms nobody. Only members of the group are heard, and each report once.
+   * Reports a source that this daemon banned for a file. It is only written to the tracker's log for operators, so a
+   * false report harms nobody. Only members of the group may report, and duplicates are ignored.
    */
   report_peer: {
     params: v.strictObject({
@@ -290,7 +291,7 @@ export const trackerApi = {
       ticket: callSchema.entries.ticket,
     }),
     result: v.strictObject({
-      /** Where the sharer's own connection to its tracker comes from: it dials from there now. */
+      /** The source address of the seeder's tracker connection, from which it attempts hole punching now. */
       seen: ipAddressSchema,
       meeting: v.nullable(meetingSchema),
     }),
@@ -304,8 +305,8 @@ export const trackerApi = {
       /** Verified pieces of the downloads under way. */
       downloads: v.pipe(v.array(v.strictObject(piecesOfFile)), v.maxLength(PARTIALS_MAX)),
       /**
-       * Files that this daemon shares and cannot serve whole now, with the pieces it can: 0 when the file is gone or changed. Absent:
-       * none.
+       * Shares that this daemon cannot serve completely, with the number of pieces that it can: 0 if the file is
+       * missing or changed. Absent if there are none.
        */
       shortfalls: v.optional(v.pipe(v.array(v.strictObject(piecesOfFile)), v.maxLength(SHORTFALLS_MAX))),
       reach: v.optional(reachSchema),
@@ -314,7 +315,10 @@ export const trackerApi = {
       online: v.boolean(),
       /** Unix ms at the trackers. */
       now: v.optional(countSchema),
-      /** Where the tracker sees the daemon come from: behind a router, the router's address. Told to those who say their `reach`. */
+      /**
+       * The daemon's address as the tracker sees it: behind NAT, the router's. Sent only to daemons that report their
+       * `reach`.
+       */
       seen: v.optional(ipAddressSchema),
       /** Another daemon with this identity has resumed the session since, and is online. Since protocol 4. */
       superseded: v.optional(v.literal(true)),
@@ -332,15 +336,15 @@ export const trackerApi = {
   read_clocks: {
     params: nothing,
     result: v.strictObject({
-      /** Unix ms, read as the answer left. */
+      /** Unix ms when the answer was sent. */
       now: countSchema,
       /** How far the clock of another tracker is ahead of this one's, in ms. */
       others: v.array(v.strictObject({ number: countSchema, ahead_ms: v.pipe(v.number(), v.safeInteger()) })),
     }),
   },
   /**
-   * Dials the address that the calling daemon's own session announces, as a peer would. Not a scanner: only an address of the caller's own
-   * end of this connection is dialled, seldom, and all that is said is whether the caller's own key answered there.
+   * Dials the address that the caller's session announces, as a peer would. It cannot serve as a port scanner: it dials
+   * only the caller's own host, at a limited rate, and reports only whether the caller's key answered.
    */
   dial_back: {
     params: v.strictObject({

@@ -53,7 +53,7 @@ export function stepBytes(step: CommitStep): number {
 export const folderModeSchema = v.picklist(['two-way', 'send', 'receive', 'off']);
 export type FolderMode = v.InferOutput<typeof folderModeSchema>;
 
-/** What a commit says about the folder that sends it. The trackers keep one record for each group, daemon and folder id. */
+/** A commit's report on the folder that sends it. The trackers keep one record for each group, daemon and folder id. */
 export const folderReportSchema = v.strictObject({
   id: tokenSchema,
   mode: folderModeSchema,
@@ -105,7 +105,7 @@ export const commitResultSchema = v.variant('outcome', [
     is_new: v.boolean(),
     kept: v.array(countSchema),
   }),
-  /** Nothing changed, the token neither. At least the first refused step is named. */
+  /** Nothing changed, not even the token. At least the first refused step is named. */
   v.strictObject({ outcome: v.literal('refused'), refusals: v.array(refusalSchema) }),
   /** Nothing changed: the record's token is not `previous`. `revision` is that of the commit that set `token`. */
   v.strictObject({ outcome: v.literal('other_token'), token: countSchema, revision: countSchema }),

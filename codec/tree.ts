@@ -18,7 +18,7 @@ const KINDS = ['directory', 'file', 'executable'] as const;
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 export interface TreeEntry {
-  /** From the shared directory, parts joined by `/`, in NFC. */
+  /** Relative to the shared directory, joined by `/`, in NFC. */
   readonly path: string;
   /** `executable`: a file that its owner may run. Other permissions, owners and times are not shared. */
   readonly kind: (typeof KINDS)[number];
@@ -80,7 +80,7 @@ export function decodeTree(input: Uint8Array): Tree {
   const same = known.map((one) => one.deref()).find((one) => one?.document.equals(bytes));
   if (same) return same.tree;
   const tree = readTree(bytes);
-  // A copy: the caller may use its memory for something else.
+  // Copied, since the caller may reuse its buffer.
   known = [new WeakRef({ document: Buffer.from(bytes), tree }), ...known.slice(0, 1)];
   return tree;
 }

@@ -10,7 +10,7 @@ const NUMBER_AND_UNIT = /^([\d.,](?:[\d.,_'’ ]*\d)?)\s*(\D*)$/;
 /** `1,500`: one and a half in German, fifteen hundred in English. */
 const AMBIGUOUS_NUMBER = /^[1-9]\d{0,2},\d{3}$/;
 const NO_LIMIT = /^(none|off|unlimited|no limit)$/i;
-/** Nobody means fewer bytes than this, so a letter after such a number is its unit, not a group or a directory. */
+/** Nobody means fewer bytes than this, so a letter after a smaller number is its unit, not a group or a directory. */
 const BARE_BYTES_MIN = 10_000;
 
 /**
@@ -66,7 +66,7 @@ function parse({ name, typed, isRate }: { name: string; typed: string; isRate: b
       `Units are K, M, G and T (×1024)${isRate ? ', or Kbit, Mbit and Gbit for bits' : ''}.`,
     );
   }
-  // Whoever writes `500gb` for a disk means bytes.
+  // `500gb` for a disk means bytes, not bits.
   if (base === 'b' && !isBits && prefix !== '' && (isRate || prefix === prefix.toUpperCase())) {
     const [inBytes, inBits] = ['B', 'bit'].map((name) => `${number}${prefix.toUpperCase()}${name}`);
     warn(`${name} ${shown} means bytes, not bits. Write ${inBytes} for bytes, or ${inBits} for bits.`);

@@ -10,7 +10,7 @@ interface Encoding {
   readonly isBigEndian: boolean;
 }
 
-/** Of the longest byte order mark. */
+/** The size of the longest byte order mark. */
 const MARK_SIZE_MAX = 4;
 /** Text has no byte below a tab, but in UTF-16 that is the high byte of every Latin, Greek, Cyrillic, Hebrew and Arabic letter. */
 const TAB = 0x09;

@@ -1,5 +1,5 @@
-// Release 0.1.0 speaks protocol version 1 and refuses an answer that has a field it does not know. So it is answered without those that
-// came later.
+// Compatibility with release 0.1.0, which speaks protocol version 1 and rejects answers with unknown fields. Fields
+// that were added later are stripped from its answers.
 
 /** By method: fields that later releases added to its answers, at any depth. A new field of an old method belongs here. */
 const ADDED: Readonly<Record<string, readonly string[]>> = {
@@ -14,7 +14,7 @@ const ADDED: Readonly<Record<string, readonly string[]>> = {
   status: ['outdated', 'only_here', 'only_here_files'],
 };
 
-/** An answer of this method, or an event, as release 0.1.0 takes it. */
+/** Strips the later fields from an answer or event of this method. */
 export function forVersion1(method: string, answer: unknown): unknown {
   const added = Object.hasOwn(ADDED, method) ? ADDED[method]! : [];
   return added.length === 0 ? answer : without(answer, added);

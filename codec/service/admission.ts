@@ -73,7 +73,7 @@ export class Admission {
     return true;
   }
 
-  /** It has ended. Safe to call again. */
+  /** Called when a connection has closed. Idempotent. */
   leave(name: string): void {
     const guest = this.#guests.get(name);
     if (!guest) return;

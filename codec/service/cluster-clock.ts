@@ -3,13 +3,13 @@
 // between it advances monotonically, since the wall clock may be set.
 import { uptime } from 'node:os';
 
-/** How coarse `uptime` is on some systems. */
+/** The resolution of `uptime` on some systems. */
 const UPTIME_STEP_MS = 1_000;
 
 export class ClusterClock {
   #heard: { readonly trackerMs: number; readonly atMs: number; readonly uptimeMs: number } | null = null;
 
-  /** @param trackerMs Unix ms at the tracker when it answered; a tracker of an earlier release does not say it. */
+  /** @param trackerMs Unix ms at the tracker when it answered. Older trackers omit it. */
   heard(trackerMs: number | undefined): void {
     if (trackerMs !== undefined)
       this.#heard = { trackerMs, atMs: performance.now(), uptimeMs: uptime() * 1_000 + UPTIME_STEP_MS };

@@ -54,7 +54,7 @@ function readText(path: string): string | null {
   }
 }
 
-/** TOML takes no lone carriage return, and outside strings and comments no no-break space, which lines copied from a page have. */
+/** Replaces lone carriage returns and no-break spaces, which TOML rejects and text copied from a web page contains. */
 function withPlainBlanks(text: string): string {
   const lines = text.split(LINE_BREAK).join('\n');
   return lines.replaceAll(/("(?:[^"\\\n]|\\.)*"|'[^'\n]*'|#.*)|[\p{Zs}\p{Cf}]/gu, (_, kept?: string) => kept ?? ' ');

@@ -4,14 +4,14 @@ import type { Gauge, Registry } from 'prom-client';
 
 type GaugeRow = readonly [labels: Readonly<Record<string, string>>, value: number];
 
-/** A family of numbers, read when someone asks. */
+/** A metric family, read at each scrape. */
 export interface GaugeSpec {
   readonly name: string;
   readonly help: string;
   /** With labels: one row each. */
   readonly rows: () => readonly GaugeRow[] | Promise<readonly GaugeRow[]>;
   readonly labels?: readonly string[];
-  /** It only grows. */
+  /** Whether it is a monotonic counter. */
   readonly isCounter?: boolean;
 }
 

@@ -11,7 +11,7 @@ const ANSWER_MS_MAX = 2_000;
 export const LARGE_LOST = 'large packets get lost on the way, as in some VPNs';
 export const LARGE_LOST_ADVICE = 'Give the VPN a smaller MTU, at either end: 1280 passes everywhere.';
 
-/** Whether somebody answers there when all packets are small. Asked after the usual way has failed. */
+/** Whether the address answers when all packets are small. Called after an ordinary handshake has failed. */
 export function answersSmallPackets({ host, port }: Address, timeoutMs = ANSWER_MS_MAX): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ host, port, minVersion: 'TLSv1.3', ecdhCurve: 'X25519', rejectUnauthorized: false });

@@ -18,14 +18,14 @@ export class LogOutput {
   readonly #base: Readonly<Record<string, unknown>>;
   readonly #format: (line: string) => string;
   #linesLost = 0;
-  /** Why the last of them was lost: a code of the operating system. */
+  /** The system's error code for the last lost line. */
   #why = '';
   /** The last write ended in the middle of a line. */
   #isTorn = false;
 
   /**
-   * @param base fields of every line, for the one that tells of missing ones.
-   * @param format what is written of a line of JSON; absent: the line itself.
+   * @param base the fields of every line, for the line that reports the lost ones.
+   * @param format converts a JSON line for output. Default: unchanged.
    */
   constructor(fd: number, base: Readonly<Record<string, unknown>>, format = (line: string) => line) {
     this.#fd = fd;

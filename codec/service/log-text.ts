@@ -1,4 +1,4 @@
-// A line of the log as a person reads it at a terminal: `19:40:07 warning: the disk is full  path=/data`. Programs get the JSON.
+// Formats a log line for a terminal: `19:40:07 warning: the disk is full  path=/data`. Other outputs get the JSON.
 import pc from 'picocolors';
 import { maskBidi } from '../bidi.ts';
 
@@ -28,7 +28,7 @@ export function readableLine(line: string, known: Readonly<Record<string, unknow
   const why = err?.message ? `: ${err.message}` : '';
   const sentence = colour(harmless(`${mark}${msg}${why}`));
   const details = more.length === 0 ? '' : `  ${colours.dim(harmless(more.join(' ')))}`;
-  // Of an error that nobody expected, the stack is what a bug report needs.
+  // A bug report needs the stack of an unexpected error.
   const stack = level >= 50 && err?.type !== 'MtError' ? (err?.stack?.split('\n').slice(1) ?? []) : [];
   return `${[`${colours.dim(clock(time))} ${sentence}${details}`, ...stack.map(harmless)].join('\n')}\n`;
 }

@@ -39,7 +39,7 @@ function openLock(path: string): Database.Database {
   }
 }
 
-/** Its mode is right before anything is written to it. */
+/** Creates the file with its private mode, before anything is written to it. */
 function touchPrivate(path: string): void {
   closeSync(openSync(path, 'a', 0o600));
   if (isOpenToOthers(path)) makePrivateFile(path);

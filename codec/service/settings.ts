@@ -7,12 +7,15 @@ import { printable } from '../ids.ts';
 import { resolveTypedPath } from '../system/typed-path.ts';
 import { environmentName, readConfigFile } from './config-file.ts';
 
-/** `path`: a relative one counts from the user's working directory, or, in a configuration file, from where that file is. `switch`: true or false. */
+/**
+ * The option's type. A relative `path` is resolved against the working directory or, in a configuration file, against
+ * that file's directory. A `switch` is true or false.
+ */
 export type OptionKind = 'text' | 'path' | 'switch';
 
 export interface OptionSpec {
   readonly kind: OptionKind;
-  /** An older name in the environment, beside MT_<PROGRAM>_<NAME>. */
+  /** An older environment variable, accepted besides MT_<PROGRAM>_<NAME>. */
   readonly env?: string;
   /** Set by position on the command line, not by a flag. */
   readonly positional?: true;
@@ -61,7 +64,7 @@ export class Settings<Name extends string = string> {
 }
 
 /**
- * Reads every option from where it is set with the highest rank.
+ * Reads every option from the source with the highest precedence.
  * @throws MtError PATH_NOT_FOUND, PERMISSION or INVALID_ARGUMENT about the file, INVALID_ARGUMENT about a switch.
  */
 export function loadSettings<T extends OptionTable>(request: SettingsRequest<T>): Settings<keyof T & string> {
@@ -93,8 +96,8 @@ function ofKind(kind: 'text' | 'switch', text: string, name: string): string {
 }
 
 /**
- * What holds now, as a configuration file that would set the same. Each line says where its value comes from.
- * @param values by option name; null: not set.
+ * Prints the effective settings as a configuration file. Each line names the source of its value.
+ * @param values by option name; null if not set.
  */
 export function printConfig(
   settings: Settings,

@@ -1,7 +1,7 @@
 // An autostart entry in the format of each system: a systemd user unit, a launchd agent, a command line for the Run key. Pure.
 
 export interface AutostartEntry {
-  /** Of the unit, the agent or the registry value. */
+  /** The name of the unit, agent or registry value. */
   readonly name: string;
   readonly description: string;
   /** Absolute paths of the executable and, unless it is the single executable, of its script. No shell and no PATH are involved. */
@@ -9,9 +9,9 @@ export interface AutostartEntry {
   readonly args: readonly string[];
   /** Variables that the user may have set in a shell's start-up file, which a service manager does not read. */
   readonly env: Readonly<Record<string, string>>;
-  /** Whether the command ends once the process that it started runs in the background. */
+  /** Whether the command exits after starting a background process. */
   readonly forks: boolean;
-  /** For what the command prints, where the system has no journal. */
+  /** The file for the command's output, where the system has no journal. */
   readonly log: string;
 }
 

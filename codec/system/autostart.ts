@@ -20,7 +20,7 @@ const CARRIED_VARIABLES = ['XDG_STATE_HOME', 'XDG_CONFIG_HOME', 'MT_PEERD_CONFIG
 
 type Env = NodeJS.ProcessEnv;
 
-/** Where one system keeps the entries. */
+/** One system's store of autostart entries. */
 interface Registry {
   /** The file or registry value, to show to people. */
   place(name: string, env: Env): string;
@@ -85,7 +85,9 @@ const runKey: Registry = {
 
 const REGISTRY = { linux: systemd, macos: launchd, windows: runKey }[SYSTEM];
 
-/** @param instance the path that tells this daemon or tracker from the user's usual one; null: it is the usual one. */
+/**
+ * @param instance the path that distinguishes this daemon or tracker from the user's default one; null for the default.
+ */
 export function autostartName(base: string, instance: string | null): string {
   return instance === null ? base : `${base}-${hash('sha256', instance).slice(0, 8)}`;
 }
@@ -121,7 +123,7 @@ export function removeAutostart(name: string, env: Env): boolean {
   return true;
 }
 
-/** How an entry comes to run from boot on, without a login; null: this system has no such command. */
+/** The command that makes an entry run at boot, without a login; null if this system has none. */
 export const BEFORE_LOGIN_COMMAND: string | null = SYSTEM === 'linux' ? 'loginctl enable-linger' : null;
 
 function thisProgram(): string[] {

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { SYSTEM } from './kind.ts';
 
-/** No computer boots twice within it. */
+/** No computer boots twice within this time. */
 const BOOT_MS_MIN = 10_000;
 
 let known: Buffer | undefined;
@@ -26,14 +26,14 @@ function readBootId(): Buffer {
     );
     if (id.length === 16) return id;
   } catch {
-    // It does not say.
+    // Not available on this system.
   }
-  // The time of the boot. A clock that is set meanwhile only makes pieces be hashed again.
+  // Fall back to the boot time. Setting the clock then only causes pieces to be hashed again.
   const bootedAt = Math.round((Date.now() - uptime() * 1_000) / BOOT_MS_MIN);
   return Buffer.from(hash('sha256', String(bootedAt), 'buffer').subarray(0, 16));
 }
 
-/** What the system calls this boot; '': Windows has no name for it. */
+/** The system's boot id; '' on Windows, which has none. */
 function ask(): string {
   if (SYSTEM === 'linux') return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8');
   if (SYSTEM === 'windows') return '';

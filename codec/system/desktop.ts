@@ -9,7 +9,7 @@ const OPENERS = {
   windows: ['rundll32', 'url.dll,FileProtocolHandler'],
 } as const;
 
-/** How a clock is set, and kept right. */
+/** Advice on enabling time synchronisation. */
 export const CLOCK_ADVICE = {
   linux: 'timedatectl set-ntp true',
   macos: 'System Settings, General, Date & Time, "Set time and date automatically"',

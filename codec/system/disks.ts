@@ -1,4 +1,4 @@
-// What the operating system tells about the file system that holds a path.
+// Queries the file system that holds a path: whether it is remote, and its free space.
 import { type StatsFs, statfsSync } from 'node:fs';
 import { SYSTEM } from './kind.ts';
 

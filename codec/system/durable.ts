@@ -6,7 +6,7 @@ import { dirname } from 'node:path';
 import { promisify } from 'node:util';
 import { SYSTEM } from './kind.ts';
 
-/** Windows flushes only what was opened for writing. */
+/** Windows flushes only files that are open for writing. */
 export const FOR_SYNC = SYSTEM === 'windows' ? constants.O_RDWR : constants.O_RDONLY;
 /** Whether a directory can be flushed. NTFS keeps a journal of its names. */
 export const HAS_DIRECTORY_SYNC = SYSTEM !== 'windows';

@@ -1,4 +1,4 @@
-// What a synced folder needs to know of the operating system: mount points, open files, how to watch, and how to hide a directory.
+// The platform differences of synced folders: mount points, open files, file watching, and hiding a directory.
 import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { SYSTEM } from './kind.ts';
@@ -10,7 +10,7 @@ export const HAS_RECURSIVE_WATCH = SYSTEM !== 'linux';
 /** What to do when the kernel refuses another watch. */
 export const WATCH_LIMIT_ADVICE = 'Raise the limit with: sysctl fs.inotify.max_user_watches=1048576';
 
-/** The absolute paths of all mount points, bind mounts included. Empty where only device numbers tell. */
+/** The absolute paths of all mount points, bind mounts included. Empty where only device numbers reveal them. */
 export function mountPoints(): Set<string> {
   if (!CAN_HOLD) return new Set();
   // proc(5): the fifth field, with space, tab, newline and backslash as octal escapes.
@@ -20,7 +20,7 @@ export function mountPoints(): Set<string> {
   return new Set(lines.map((line) => unescaped(line.split(' ')[4] ?? '')));
 }
 
-/** Whether another process of this user has the file open. null: this system does not tell. @param path absolute, without links */
+/** Whether another process of this user has the file open. null if this system cannot tell. @param path absolute, without links */
 export function isOpenElsewhere(path: string): boolean | null {
   if (!CAN_HOLD) return null;
   const others = readdirSync('/proc').filter((name) => /^\d+$/.test(name) && name !== String(process.pid));

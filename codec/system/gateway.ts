@@ -5,10 +5,10 @@ import { promisify } from 'node:util';
 import { SYSTEM } from './kind.ts';
 
 const run = promisify(execFile);
-/** RTF_GATEWAY in a line of /proc/net/route: it leads to a router. */
+/** The flag RTF_GATEWAY in /proc/net/route: the route uses a gateway. */
 const TO_ROUTER = 2;
 
-/** Its IPv4 address; null: there is none, or the system does not say. */
+/** The gateway's IPv4 address; null if there is none or it is unknown. */
 export async function defaultGateway(): Promise<string | null> {
   try {
     if (SYSTEM === 'linux') return inRoutes(readFileSync('/proc/net/route', 'utf8'));
@@ -23,7 +23,7 @@ export async function defaultGateway(): Promise<string | null> {
   }
 }
 
-/** Columns: interface, destination, gateway, flags, two counts, metric, mask. Addresses are in hex, in the order of the machine. */
+/** Columns: interface, destination, gateway, flags, two counts, metric, mask. Addresses are in hex, in host byte order. */
 export function inRoutes(table: string): string | null {
   const routers = table.split('\n').flatMap((line) => {
     const [, destination, gateway, flags, , , metric, mask] = line.trim().split(/\s+/);

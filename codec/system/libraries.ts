@@ -10,7 +10,7 @@ export function explainOldSystem(error: unknown): MtError | null {
   const missing = /version `((?:GLIBC|GLIBCXX|CXXABI)_[\d.]+)' not found/.exec(String(error))?.[1];
   if (!missing) return null;
   return new MtError(
-    'PERMISSION', // what scripts have always got for it
+    'PERMISSION', // the released code of this error
     `This system is too old: mini-torrent needs glibc ${GLIBC_MIN} and libstdc++ ${LIBSTDCXX_MIN.gcc}, and ${missing} is missing`,
     'Use Debian 12, Ubuntu 22.04, RHEL 9 or a later system, or run mini-torrent in a container.',
   );

@@ -16,9 +16,9 @@ export function readOwnFile(asset: string, path: string | URL): Buffer {
 }
 
 /**
- * What follows `process.execPath` in the command line of another program of ours.
- * @param word that names it in the single executable.
- * @param path of its script elsewhere.
+ * The arguments after `process.execPath` that start another of our programs.
+ * @param word its name in the single executable.
+ * @param path its script in an npm installation.
  */
 export function ownProgram(word: string, path: () => string): string {
   return IS_SINGLE ? word : path();

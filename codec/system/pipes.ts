@@ -18,12 +18,12 @@ const PIPE = /^\\\\[.?]\\pipe\\/i;
 const pipeSchema = v.object({
   name: v.pipe(v.string(), v.regex(PIPE)),
   key: v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/)),
-  /** Of the daemon. */
+  /** The daemon's process id. */
   pid: v.pipe(v.number(), v.safeInteger()),
 });
 export type Pipe = v.InferOutput<typeof pipeSchema>;
 
-/** A pipe for a daemon of this process. A socket that is the name of a pipe itself keeps it. */
+/** Chooses a random pipe for this daemon. If the socket's path is already a pipe name, that name is kept. */
 export function drawPipe(socket: string): Pipe {
   const name = PIPE.test(socket) ? socket : `\\\\.\\pipe\\mini-torrent-${randomBytes(16).toString('hex')}`;
   return { name, key: randomBytes(32).toString('hex'), pid: process.pid };
@@ -46,7 +46,7 @@ export function readPipe(socket: string): Pipe {
   }
 }
 
-/** Whether the process that noted this pipe may still be there. One of another user never counts. */
+/** Whether the process that recorded this pipe may still be running. Another user's process never counts. */
 export function isPipeInUse(pipe: Pipe): boolean {
   return pipe.pid !== process.pid && isRunning(pipe.pid, '');
 }

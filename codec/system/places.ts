@@ -1,5 +1,5 @@
-// The default places of the three programs: where they keep their files and find each other. All of them use the same rules. Changes
-// nothing on the disk.
+// The default paths of the three programs: where they store their files and find each other. All of them use the same
+// rules. It changes nothing on the disk.
 import { readFileSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { isAbsolute, join, resolve } from 'node:path';
@@ -20,7 +20,7 @@ export function configDir(env: NodeJS.ProcessEnv): string {
   return join(xdgFolder(env, 'XDG_CONFIG_HOME', '.config'), 'mini-torrent');
 }
 
-/** Where this user's browser puts what it fetches: as the desktop calls it (xdg-user-dirs), in the user's own language. */
+/** The user's download directory, with its localised name from xdg-user-dirs. */
 export function downloadsDir(env: NodeJS.ProcessEnv): string {
   const home = homeDir(env);
   try {
@@ -28,7 +28,7 @@ export function downloadsDir(env: NodeJS.ProcessEnv): string {
     const named = /^XDG_DOWNLOAD_DIR="(.+)"$/m.exec(names)?.[1];
     if (named) return resolve(named.replace('$HOME', home));
   } catch {
-    // No such desktop: the usual name.
+    // No xdg-user-dirs: use the default name.
   }
   return join(home, 'Downloads');
 }
@@ -59,7 +59,7 @@ export function ownTrackerInfo(dataDir: string): string {
   return `${dataDir}.txt`;
 }
 
-/** Where daemons of this user find the trackers when nobody says it: written by a tracker that was started here without arguments. */
+/** The default tracker info file of this user's daemons. A tracker that is started here without arguments writes it. */
 export function knownTrackers(env: NodeJS.ProcessEnv): string {
   return join(stateDir(env), 'trackers.txt');
 }
@@ -85,7 +85,7 @@ export function lastingSocket(env: NodeJS.ProcessEnv): string {
   return join(defaultPeerDir(env), 'peerd.sock');
 }
 
-/** `su` leaves the variable as it was, so it names the directory of another user, which the specification forbids to use. */
+/** Whether it is another user's directory, as after `su`. The specification forbids using that. */
 function isForeign(folder: string): boolean {
   try {
     return HAS_MODES && statSync(folder).uid !== ownUid();

@@ -6,7 +6,7 @@ import { closeOnWindows, closingCommand, isOpenOnWindows } from './windows-right
 
 const OTHERS = 0o077;
 
-/** Makes the directory if need be, and closes it to others. @throws what the operating system said. */
+/** Creates the directory if needed, and makes it private. @throws the system's error. */
 export function makePrivateDirectory(path: string): void {
   const made = mkdirSync(path, { recursive: true, mode: 0o700 });
   if (HAS_MODES) closeMode(path);
@@ -19,19 +19,19 @@ export function makePrivateFile(path: string): void {
   else closeOnWindows(path, false);
 }
 
-/** Whether its mode lets other users in. On Windows there is none, and a file has the rights of its directory. */
+/** Whether its mode gives other users access. On Windows there is no mode, and a file inherits its directory's ACL. */
 export function isOpenToOthers(path: string): boolean {
   return HAS_MODES && (statSync(path).mode & OTHERS) !== 0;
 }
 
-/** Whether others may read a key, whatever it takes to find out. @throws NodeJS.ErrnoException: ENOENT … */
+/** Whether other users can read a key, by its mode or, on Windows, its ACL. @throws NodeJS.ErrnoException: ENOENT … */
 export function isKeyOpenToOthers(path: string): boolean {
   if (HAS_MODES) return isOpenToOthers(path);
   statSync(path);
   return isOpenOnWindows(path);
 }
 
-/** The command that closes a file or directory to others. */
+/** The shell command that makes a file or directory private. */
 export function howToClose(path: string): string {
   const isDirectory = statSync(path).isDirectory();
   return HAS_MODES ? `chmod ${isDirectory ? 700 : 600} ${shellWord(path)}` : closingCommand(path, isDirectory);

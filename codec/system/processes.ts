@@ -4,7 +4,7 @@ import { setPriority } from 'node:os';
 import { basename } from 'node:path';
 import { SYSTEM } from './kind.ts';
 
-/** A third of a normal share; whole cores when nobody else wants them. */
+/** A third of the normal CPU share under contention, and whole cores otherwise. */
 const NICENESS = 5;
 
 /** Whether this process runs and has `word` in its command line. Elsewhere than on Linux, whether it runs. */
@@ -17,7 +17,7 @@ export function isRunning(pid: number, word: string): boolean {
   }
 }
 
-/** How many files this process may open; `Infinity`: as many as it likes; null: this system does not say. */
+/** The process's limit on open files: `Infinity` for none, null if unknown. */
 export function openFilesLimit(pid: number): number | null {
   if (SYSTEM !== 'linux') return null;
   try {
@@ -52,6 +52,6 @@ export function yieldToMain(): void {
   try {
     setPriority(Number(basename(readlinkSync('/proc/thread-self'))), NICENESS);
   } catch {
-    // A container without /proc, or that forbids it: the threads share as they did.
+    // A container without /proc, or one that forbids it. The priority stays unchanged.
   }
 }

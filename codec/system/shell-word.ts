@@ -1,9 +1,9 @@
-// How a shell of this system takes a word as it is: for commands in messages, and for the lines of `mt shell`. Other members choose the
-// names in those commands, so no shell that a command may be pasted into must evaluate any part of one.
+// Shell quoting for this system, for commands in messages and for the lines of `mt shell`. Other members choose the
+// names in those commands, so no shell into which a command is pasted may evaluate any part of a name.
 import { escapeBidi } from '../bidi.ts';
 import { SYSTEM } from './kind.ts';
 
-/** What takes the next character literally. On Windows nothing does: a backslash stands in paths. */
+/** The escape character. Windows has none, since a backslash is its path separator. */
 export const ESCAPE: string | null = SYSTEM === 'windows' ? null : '\\';
 
 /** A file name or argument as one word: plain where that is safe, in quotes otherwise. */

@@ -8,7 +8,7 @@ export function onStopSignal(stop: () => void): void {
   for (const signal of STOP) process.on(signal, stop);
 }
 
-/** Windows has none that means this: there, settings hold from the next start on. */
+/** Windows has no reload signal, so changed settings apply from the next start. */
 export function onReloadSignal(reload: () => void): void {
   if (SYSTEM !== 'windows') process.on('SIGHUP', reload);
 }

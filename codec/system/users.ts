@@ -5,7 +5,7 @@ import { SYSTEM } from './kind.ts';
 /** Whether owner and mode of a file say who may use it. */
 export const HAS_MODES = SYSTEM !== 'windows';
 
-/** The owner of what this user makes, as `stat` tells it. */
+/** The uid that `stat` reports for this user's files. */
 export function ownUid(): number {
   return process.getuid?.() ?? 0;
 }

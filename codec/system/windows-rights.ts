@@ -18,14 +18,14 @@ export function closeOnWindows(path: string, isDirectory: boolean): void {
   if (!isInProfile) icacls(closingWords(path, isDirectory));
 }
 
-/** The command that does it, for a person to type. */
+/** The equivalent command, for error messages. */
 export function closingCommand(path: string, isDirectory: boolean): string {
   return `icacls ${closingWords(path, isDirectory)
     .map((word) => `"${word}"`)
     .join(' ')}`;
 }
 
-/** Whether groups with every user of the computer have rights to it; false as well where that cannot be found out. */
+/** Whether the ACL grants access to a group that contains all users. Also false if it cannot be read. */
 export function isOpenOnWindows(path: string): boolean {
   const directory = mkdtempSync(join(tmpdir(), 'mt-rights-'));
   const list = join(directory, 'list');
@@ -43,7 +43,7 @@ export function isOpenOnWindows(path: string): boolean {
 /** @param rights in SDDL, such as `D:AI(A;ID;FA;;;SY)(A;ID;0x1200a9;;;BU)`: who is allowed what, each in parentheses. */
 export function isForAll(rights: string): boolean {
   const allowed = rights.matchAll(/\(A;([^;)]*);[^;)]*;[^;)]*;[^;)]*;([^;)]+)\)/g);
-  // IO: for what will be made in it, not for itself.
+  // IO (inherit only) applies to the directory's children, not to itself.
   return [...allowed].some(([, flags, who]) => !flags!.includes('IO') && GROUPS_OF_ALL.has(who!));
 }
 

@@ -1,5 +1,6 @@
-// The file manager's changes to a two-way folder. Each one changes the disk between two rounds, as a user would, and the engine then
-// publishes it. A file that is deleted or replaced moves to the archive, so that the trash works even if no other computer has it.
+// The file manager's changes to a two-way folder. Each one changes the disk between two rounds of the engine, as a user
+// would, and the engine then publishes it. A file that is deleted or replaced moves to the archive, so that the trash
+// works even if no other computer has it.
 import { randomBytes } from 'node:crypto';
 import { cp, rename, rm } from 'node:fs/promises';
 import { join as joinPath } from 'node:path';

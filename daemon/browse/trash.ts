@@ -1,4 +1,4 @@
-// The trash: the group's deleted files, with one row for all that went with a directory.
+// The trash view: the group's deleted files. The files of a deleted directory are merged into one row.
 import type { TrashRow } from '../../codec/browse-api.ts';
 import type { DeletedFile } from '../../codec/browse-rpc.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';

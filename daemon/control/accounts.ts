@@ -15,7 +15,10 @@ type Methods =
   | 'list_sessions'
   | 'revoke_session';
 
-/** The answer only adds a warning. `mt` waits 3 s beyond its --timeout, and must hear by then that the account was made. */
+/**
+ * The lookup only adds a warning. `mt` waits 3 s beyond its --timeout, and must learn by then that the account was
+ * created.
+ */
 const SIMILAR_MS_MAX = 2_000;
 
 export function accountHandlers(context: ControlContext): Pick<Handlers<ControlApi>, Methods> {
@@ -23,7 +26,7 @@ export function accountHandlers(context: ControlContext): Pick<Handlers<ControlA
   return {
     create_user: async ({ user_id, password, ...rest }) => {
       await client.command('create_user', { user_id, password }, waitOf(rest));
-      // The account exists now, whatever becomes of this question: older trackers cannot answer it.
+      // The account exists now, even if this lookup fails, as it does with older trackers.
       const found = await client
         .read('find_user', { user_id }, { signal: AbortSignal.timeout(SIMILAR_MS_MAX) })
         .catch(() => null);

@@ -18,14 +18,14 @@ import { listenInPrivateDirectory } from './listen.ts';
 const CHECK_MS = 1_000;
 
 interface Sockets {
-  /** Listens at `socket` already. */
+  /** The server that already listens at `socket`. */
   readonly main: Server;
   readonly second: Server;
   readonly socket: string;
   readonly dataDir: string;
 }
 
-/** @returns stops the checks; closing the servers is the caller's job. */
+/** @returns a function that stops the checks. The caller closes the servers. */
 export async function outliveLogout(sockets: Sockets, env: NodeJS.ProcessEnv, log: Logger): Promise<() => void> {
   const { main, second, socket, dataDir } = sockets;
   const runtime = runtimeDir(env);
@@ -43,7 +43,7 @@ export async function outliveLogout(sockets: Sockets, env: NodeJS.ProcessEnv, lo
   if (socket === runtimeSocket(env) && dataDir === defaultPeerDir(env)) await listen(second, lastingSocket(env));
 
   const check = async (): Promise<void> => {
-    // Closing unlinks the path, so it must happen before anything is there again.
+    // Closing unlinks the path, so it must happen before a new socket is bound there.
     if (main.listening && !existsSync(socket)) main.close();
     if (!main.listening && existsSync(runtime)) await listen(main, socket);
   };

@@ -35,7 +35,7 @@ export function fileHandlers({
       const files: ReturnType<typeof filesIn> = [];
       let count = 0;
       const method = removed ? 'list_removed' : 'list_files';
-      // There may be 100,000: what the trackers said of them is not held as well.
+      // There may be 100,000 files, so each page is converted and dropped before the next is read.
       for await (const page of client.pages(method, { group_id }, waitOf(rest, signal))) {
         const told = columnsIn(listedFile, page);
         const table = tableOf(told, isOutdated);
@@ -112,7 +112,7 @@ function tableOf(
   };
 }
 
-/** The rest of it. @param pathOf where this daemon has what is listed under a name */
+/** The columns that a brief listing omits. @param pathOf the local path of a listed file */
 function beyondTable(told: Told, pathOf: (name: string) => string | undefined): Partial<FilesPage> {
   const path = told.file_name.map(pathOf);
   return {

@@ -14,7 +14,7 @@ import { type ControlContext, waitOf } from './context.ts';
 type Methods = 'sync' | 'unsync' | 'list_folders' | 'show_folder' | 'wait_for_folder';
 type Devices = Result<TrackerApi, 'list_devices'>;
 
-/** A status is about now, so it asks the trackers and lets the folder prove its root, but it waits for neither for long. */
+/** A status must be current, so it asks the trackers and has the folder check its marker. This bounds each wait. */
 const PROBE_MS_MAX = 2_000;
 const ROUND_MS_MAX = 300;
 

@@ -3,7 +3,7 @@ import type { ControlApi } from '../../codec/control-api.ts';
 import type { Handlers } from '../../codec/rpc.ts';
 import { type ControlContext, waitOf } from './context.ts';
 
-/** The closest first. */
+/** In the order of the listing. */
 const STANDINGS = ['owner', 'member', 'requested', 'none'];
 
 type Listings = 'list_groups' | 'list_members' | 'list_requests';
@@ -13,7 +13,7 @@ export function groupHandlers({ client }: ControlContext): Pick<Handlers<Control
     list_groups: async ({ part = '', ...rest }, { signal }) => {
       const groups = await client.listAll('list_groups', {}, waitOf(rest, signal));
       const wanted = groups.filter(({ group_id }) => group_id.toLowerCase().includes(part.toLowerCase()));
-      // Stable: within a standing they stay in the order of their names.
+      // The sort is stable, so groups of equal standing stay sorted by name.
       return { groups: wanted.sort((a, b) => STANDINGS.indexOf(a.standing) - STANDINGS.indexOf(b.standing)) };
     },
     list_members: async ({ group_id, ...rest }, { signal }) => {

@@ -1,4 +1,5 @@
-// The control method `guard`: turns a folder's guard on or off, and confirms or undoes what it holds.
+// The control method `guard`: turns a folder's guard against mass changes on or off, and confirms or undoes the changes
+// that it holds back.
 import type { ControlApi } from '../../codec/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import type { Handlers } from '../../codec/rpc.ts';

@@ -24,7 +24,7 @@ export function ignoreHandlers({
     const active = (await folders.active()).filter(({ record }) => record.groupId === groupId);
     return active.toSorted((a, b) => Number(a.record.mode === 'send') - Number(b.record.mode === 'send'));
   };
-  /** Without trackers, the rules that the folder last heard of. */
+  /** If no tracker answers, the folder's cached rules. */
   const rulesFor = async (groupId: string, folder: Folder | undefined, wait: CallSettings): Promise<IgnoreRules> => {
     const known = folder?.engine.space.db.progress.settings;
     const fallBack = (error: MtError): GroupSettings => {

@@ -18,7 +18,7 @@ import { isLoopback } from '../../codec/tracker-info.ts';
 import { dialTracker } from '../trackers/dial-tracker.ts';
 import { type ControlContext, waitOf } from './context.ts';
 
-/** A tracker on another continent has finished TLS and hello by then. */
+/** Enough for TLS and hello with a tracker on another continent. */
 const PROBE_MS_MAX = 2_500;
 
 type Method = 'invite' | 'open_invitation' | 'join' | 'list_invitations';
@@ -76,14 +76,17 @@ export function invitationHandlers(context: ControlContext): Pick<Handlers<Contr
   };
 }
 
-/** The trackers, those that others can reach first, and the key by which they are known. */
+/** The trackers' addresses, with loopback ones last, and the fingerprint of the cluster key. */
 function ownCluster({ client, trust }: ControlContext): Pick<Invitation, 'trackers' | 'fingerprint'> {
   const trackers = client.members().map(({ address }) => address);
   const rank = ({ host }: { host: string }) => (isLoopback(host) ? 1 : 0);
   return { trackers: trackers.sort((a, b) => rank(a) - rank(b)), fingerprint: fingerprintOf(trust.keys[0]!) };
 }
 
-/** Whether a tracker of this cluster is at one of these addresses. This daemon itself may know another way, such as loopback. */
+/**
+ * Whether a tracker of this cluster answers at one of these addresses. This daemon itself may use another, such as
+ * loopback.
+ */
 async function isAnyAnswering({ client, trust }: ControlContext, addresses: readonly Address[]): Promise<boolean> {
   const connected = client.tracker && formatAddress(client.tracker.address);
   if (addresses.some((address) => formatAddress(address) === connected)) return true;

@@ -1,4 +1,4 @@
-// Control methods about folders that receive a group's files.
+// Control methods of `mt keep`: receive-only folders.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ControlApi } from '../../codec/control-api.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';

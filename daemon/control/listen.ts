@@ -20,8 +20,9 @@ import { prepareSocketDirectory } from './socket-dir.ts';
 const PROBE_MS_MAX = 2_000;
 
 /**
- * @returns the pipe that the socket is on Windows; null elsewhere.
- * @throws MtError ADDRESS_IN_USE when a living daemon answers there, PERMISSION when the directory is open to others.
+ * @returns the named pipe on Windows; null elsewhere.
+ * @throws MtError ADDRESS_IN_USE if a running daemon answers there, PERMISSION if other users can write to the
+ * directory.
  */
 export async function listenPrivately(server: Server, socket: string, log: Logger): Promise<Pipe | null> {
   if (HAS_PIPES) return await listenOnPipe(server, socket);
@@ -36,7 +37,10 @@ export async function listenPrivately(server: Server, socket: string, log: Logge
   return null;
 }
 
-/** The same below a directory that only this user can enter. It leaves the umask alone, which other threads of a running daemon use. */
+/**
+ * Like `listenPrivately`, below a directory that only this user can enter. It does not change the umask, which the
+ * other threads of a running daemon use.
+ */
 export async function listenInPrivateDirectory(server: Server, socket: string): Promise<void> {
   await prepareSocketDirectory(socket);
   await removeStale(socket);

@@ -29,7 +29,7 @@ import { transferHandlers } from './transfers.ts';
 import { treeHandlers } from './tree.ts';
 import { watchHandlers } from './watches.ts';
 
-/** Commands at once; a user's scripts stay far below. */
+/** Concurrent clients. A user's scripts stay far below this. */
 const CONNECTIONS_MAX = 1_000;
 
 type Connection = RpcConnection<Record<never, never>, ControlApi, typeof controlHelloSchema>;
@@ -44,7 +44,7 @@ export class ControlServer {
   readonly #connections = new Set<Connection>();
   readonly #log: Logger;
   readonly #onStopAsked: () => void;
-  /** What the socket is on Windows. */
+  /** The named pipe behind the socket on Windows. */
   #pipe: Pipe | null = null;
   #isEnding = false;
 
@@ -114,7 +114,7 @@ export class ControlServer {
   }
 
   #serve(socket: Socket): void {
-    // The log gets what an unexpected error was; the user only that there was one.
+    // The details of an unexpected error go to the log. The user only gets INTERNAL.
     socket.on('handlerError', (error: unknown) => this.#log.error({ err: error }, 'a command failed unexpectedly'));
     const connection: Connection = new RpcConnection(socket, {
       calls: {},

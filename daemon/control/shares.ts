@@ -31,7 +31,7 @@ export function shareHandlers(context: ControlContext): Pick<Handlers<ControlApi
       const endMs = performance.now() + timeout_ms;
       let fewest: Copies | null = null;
       for (const content of contentsOf(context, fileOf(params))) {
-        // The count of each further file is asked for even when the time is over.
+        // Each further file is still counted once after the deadline.
         const timeoutMs = fewest ? Math.max(COUNT_MS_MIN, Math.ceil(endMs - performance.now())) : timeout_ms;
         const found = await waitForCopies(client, content, { copies, timeoutMs, signal, onCount: emit });
         if (!fewest || found.copies < fewest.copies) fewest = found;

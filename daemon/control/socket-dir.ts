@@ -53,7 +53,7 @@ export async function prepareSocketDirectory(socket: string): Promise<string | n
   }
 }
 
-/** Below one that only this user, or root, can enter. */
+/** Whether an ancestor can be entered only by its owner, who is this user or root. */
 function isHidden(directory: string): boolean {
   for (let path = dirname(directory); path !== dirname(path); path = dirname(path)) {
     const { mode, uid } = statSync(path);
@@ -62,7 +62,7 @@ function isHidden(directory: string): boolean {
   return false;
 }
 
-/** Not the home itself, nor (for root) a directory of the system: those are not ours to close. */
+/** Whether we may tighten its mode: not the home directory itself, nor (for root) a system directory. */
 function isOfUser(directory: string): boolean {
   const home = homedir();
   if (directory === home || (statSync(directory).mode & STICKY) !== 0) return false;

@@ -10,7 +10,7 @@ import { type ControlContext, waitOf } from './context.ts';
 
 /** `status` is about this daemon, so it waits only briefly for the leader and the join requests. */
 const LEADER_MS_MAX = 500;
-/** A living tracker answers in milliseconds, also without a quorum. */
+/** A running tracker answers in milliseconds, even without a quorum. */
 const TRACKERS_MS_MAX = 3_000;
 
 type StatusMethod = 'status' | 'tracker_status' | 'check_clocks' | 'check_port';
@@ -69,7 +69,7 @@ export function statusHandlers(context: ControlContext): Pick<Handlers<ControlAp
       });
     },
     check_clocks: async (params, { signal }) => {
-      await client.read('read_clocks', {}, waitOf(params, signal)); // a link that had to be made first is not measured
+      await client.read('read_clocks', {}, waitOf(params, signal)); // connects first, so that the handshake is not measured
       const askedAtMs = performance.now();
       const { now, others } = await client.read('read_clocks', {}, waitOf(params, signal));
       const ahead_ms = now - Date.now();
@@ -117,7 +117,7 @@ function allUnreachable(client: ControlContext['client']): TrackerStatus {
   return { trackers, leader: null };
 }
 
-/** How many people wait for this user's decision; 0 as well when no tracker says so soon. */
+/** The number of join requests that wait for this user; 0 if no tracker answers in time. */
 export async function requestsFor({ client, session }: ControlContext, signal: AbortSignal): Promise<number> {
   if (session.userId === null) return 0;
   try {

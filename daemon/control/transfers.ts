@@ -15,7 +15,7 @@ type Methods =
   | 'cancel_download'
   | 'limits';
 
-/** Bytes a second; null: not said now. */
+/** Bytes per second; null leaves a limit unchanged. */
 interface LimitChange {
   readonly up: number | null;
   readonly down: number | null;

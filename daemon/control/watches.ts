@@ -1,4 +1,4 @@
-// Control methods about folders that publish their changes.
+// Control methods of `mt watch`: send-only folders.
 import type { ControlApi } from '../../codec/control-api.ts';
 import type { Handlers } from '../../codec/rpc.ts';
 import { sentenceOf } from '../folder/failures.ts';

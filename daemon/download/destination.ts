@@ -157,7 +157,10 @@ async function statOrNull(path: string, how: (path: string) => Promise<Stats>): 
   }
 }
 
-/** What a file is called without its directory. A hidden one keeps its flat name, so that no member places settings on another's disk. */
+/**
+ * A file's name without its directory. A hidden file keeps its flat name, so that no member can plant a dotfile on
+ * another's disk.
+ */
 function lastNameOf(fileName: string): string {
   const names = pathOfFileName(fileName).split('/');
   return names.some((name) => name.startsWith('.')) ? fileName : names.at(-1)!;

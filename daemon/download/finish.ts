@@ -67,7 +67,7 @@ export async function finishWhole(
     await state.surelyNoted();
     if (unpacked) await requireUnwritten(state.record, unpacked);
     const last = await earlier();
-    // Of a directory, replace.ts keeps the files that were written since.
+    // For a directory, replace.ts keeps the files that were written since.
     const differs = found === 'differing' || (!unpacked && ctimeNs !== (await ctimeOf(state.record.destination)));
     const old = last === 'untouched' && differs ? 'differing' : last;
     const keptAs = await giveFinalName(state.record, old, Boolean(unpacked?.linked.paths.length));
@@ -79,7 +79,7 @@ export async function finishWhole(
   }
 }
 
-/** Whether the destination still has the content of a version that was noted there. */
+/** Whether the destination still has the content of a version that was recorded at that path. */
 async function isOldContent(record: DownloadRecord, shares: SharePort, isCancelled: () => boolean): Promise<boolean> {
   for (const copy of shares.copiesAt(record, record.destination))
     if (await hasOwnContent(copy, isCancelled)) return true;
@@ -155,9 +155,11 @@ async function requireFreeName(record: DownloadRecord, earlier: Earlier): Promis
 }
 
 /**
- * @param earlier as above. @param isLinked a directory has files in common with the basis, which must go then.
+ * @param earlier as in `requireFreeName`.
+ * @param isLinked a directory shares hard links with its basis, which must then be removed.
  * @returns as `takePlace`.
- * @throws MtError DESTINATION_EXISTS, PERMISSION, DISK_FULL, PATH_NOT_FOUND; BasisChanged when its user has moved the basis away to keep it.
+ * @throws MtError DESTINATION_EXISTS, PERMISSION, DISK_FULL, PATH_NOT_FOUND; BasisChanged when the user has moved the
+ * basis away to keep it.
  */
 export async function giveFinalName(
   record: DownloadRecord,

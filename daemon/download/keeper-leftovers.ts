@@ -1,6 +1,6 @@
-// Deletes the downloads that keepers of release 0.2.0 left in the database, with their part files. Those are stored
-// among the folder's own files, so this runs before any folder starts. The folder then fetches what it lacks into its
-// staging area.
+// An upgrade step: deletes the downloads that keepers of release 0.2.0 left in the database, with their part files. The
+// part files are stored among the folder's own files, so this runs before any folder starts. The folder then fetches
+// what it lacks into its staging area.
 import { rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { RETIRED_MS } from '../../codec/limits.ts';
@@ -30,7 +30,7 @@ export async function removeKeeperLeftovers(context: Context): Promise<void> {
 }
 
 async function removeFiles(record: DownloadRecord, { log }: Context): Promise<void> {
-  // The old version was moved aside, and the new one either has its name or never got it.
+  // The old version was moved aside. The new one was either renamed into place or not.
   if (await isInPlace(record)) await tidyUp(record, log);
   else if (record.phase === 'finishing') await putBack(record);
   // Otherwise the name of the part file may belong to another file by now.

@@ -23,7 +23,7 @@ export interface Choice {
   /** null if the trackers did not have to be asked. */
   readonly wanted: Found | null;
   readonly standing: VersionStanding;
-  /** This daemon may have it already. */
+  /** Whether this daemon may have it already. */
   readonly isHere: boolean;
   /** A local earlier version, which the wanted one may replace. */
   readonly earlier: EarlierCopy | null;

@@ -81,7 +81,7 @@ export function joining(swarm: Swarm): LinkTaker {
 export interface SourcesOptions extends LinkTaker {
   readonly file: VersionRef;
   readonly manifestHash: Uint8Array;
-  /** Only this user's daemons. */
+  /** If set, only this user's daemons are sources. */
   readonly onlyUser: string | null;
   /** Called if the file has a newer version. Without it, that is an error. */
   readonly onReplaced?: (located: LocatedFile) => void;
@@ -266,7 +266,7 @@ export class Sources {
     const { file, manifestHash, onLink, isBulk = false, have } = this.#options;
     const { dialler } = this.#context;
     const peer = source.info;
-    // An open link goes on while a direct route is tried.
+    // An open link stays in use while a direct route is tried.
     const mayRelay = source.state !== 'linked' || (source.isLinkInDoubt && source.link?.isRelayed === true);
     if (source.state !== 'linked') source.state = 'dialling';
     source.isLinkInDoubt = false;

@@ -84,7 +84,7 @@ export class DownloadState {
     return [this.#oldCopyWarning, warning].filter(Boolean).join(' ') || null;
   }
 
-  /** The replaced copy differed from its version, and has this path now. */
+  /** Records the path at which the replaced copy was kept, because it differed from its version. */
   noteOldCopy(path: string): void {
     const { groupId, fileName, destination } = this.#record;
     this.#oldCopyWarning = `"${destination}" had been changed without a new modification time. It is kept as "${path}".`;

@@ -1,5 +1,5 @@
-// Presents folder files to downloads as single shares. They are then not fetched twice, can be replaced by a newer
-// version while unedited, and serve as a delta basis.
+// An adapter that presents the files of synced folders to downloads as if they were single shares. Such a file is then
+// not fetched twice, can be replaced by a newer version while unedited, and serves as a delta basis.
 import { sameBytes } from '../system/same-bytes.ts';
 import type { DataPlanePorts, SharePort } from '../transfer/ports.ts';
 

@@ -1,4 +1,4 @@
-// Explains why a whole folder cannot go on, and what its user can do.
+// Turns an error that stops a whole folder into a message, with what the user can do about it.
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
 import { shellWord } from '../../codec/system/shell-word.ts';
 import { fileError, isDiskFull, isErrno } from '../system/disk-error.ts';

@@ -1,4 +1,5 @@
-// A folder's files as the commands for single files see them: by their name in the group. Every answer is read from the trees.
+// A folder's files by their name in the group, for the commands about single files. Every answer is read from the
+// folder's trees.
 import { join } from 'node:path';
 import type { ShareRow } from '../../codec/control-api.ts';
 import { isMtError } from '../../codec/errors.ts';

@@ -1,4 +1,4 @@
-// The folder's part of `mt lock` and `mt unlock`: waits until one file is the same on this disk and in the group.
+// The folder's part of `mt lock` and `mt unlock`: waits until one file is in sync with the group.
 import { MtError } from '../../codec/errors.ts';
 import type { Folder } from './folder.ts';
 import { isTemporary, needsPerson } from './status.ts';

@@ -1,4 +1,4 @@
-// What a folder reports: `mt sync`, `mt status`, `mt doctor`, `mt wait` and the page all read it from here.
+// Computes a folder's status, for `mt sync`, `mt status`, `mt doctor`, `mt wait` and the page.
 import { isMtError, type MtError } from '../../codec/errors.ts';
 import type { FolderRow } from '../../codec/folder-api.ts';
 import { parentOf } from '../../codec/group-path.ts';

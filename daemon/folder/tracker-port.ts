@@ -1,4 +1,4 @@
-// What the engine needs of the trackers, for one group. All calls throw MtError.
+// The interface through which the engine calls the trackers, for one group. All calls throw MtError.
 import type { Result } from '../../codec/rpc.ts';
 import type { Commit, CommitResult, treeReads } from '../../codec/tree-rpc.ts';
 

@@ -1,4 +1,4 @@
-// What the parts of one folder's engine share: the stores, the disk, the clock and the current policy.
+// The state that the parts of one folder's engine share: the stores, the disk, the clock and the current policy.
 
 import { parentOf } from '../../codec/group-path.ts';
 import { localDate } from '../system/local-date.ts';

@@ -34,7 +34,7 @@ export class BatchReader {
   #next = 0;
   /** The file whose header was written and whose content is not complete. */
   #file: OpenFile | null = null;
-  /** Open during one slice only, so that a directory that left the folder is not read on. */
+  /** Open during one slice only, so that reading stops when a directory is moved out of the folder. */
   #root: { readonly path: string; readonly fd: number; readonly descent: Descent } | null = null;
 
   constructor(sources: BatchSources, groupId: string, hashes: readonly Uint8Array[]) {
@@ -82,7 +82,8 @@ export class BatchReader {
     } catch (error) {
       if (!isErrno(error)) throw error;
     }
-    // The size was promised. Zeros fail the receiver's hash check, and hide what the pooled buffer held before.
+    // The header has announced the size. Zeros fail the receiver's hash check, and overwrite the pooled buffer's old
+    // content.
     if (done < size) into.fill(0, done, size);
     file.position += size;
     if (file.position === file.header.sizeBytes) this.#closeFile();
@@ -134,7 +135,7 @@ export class BatchReader {
   }
 }
 
-/** @returns `skipped` if the file is not sent although nothing is known against it. */
+/** @returns `skipped` if the file is not sent, but is not known to be missing or changed either. */
 function openSmall(pathOf: () => string | null, expected: FileIdentity): OpenFile | 'missing' | 'changed' | 'skipped' {
   const { sizeBytes } = expected;
   if (sizeBytes === 0 || sizeBytes > SMALL_FILE_BYTES_MAX) return 'skipped';

@@ -19,7 +19,7 @@ export type Detail =
       readonly signatures: Uint8Array;
       readonly basisSize: number;
     }
-  // See codec/batch.ts. Its number stands for the piece's.
+  // See codec/batch.ts. The batch number takes the place of the piece index.
   | {
       readonly type: 'batch';
       readonly piece: number;

@@ -54,7 +54,7 @@ export class LocalContents {
     return null;
   }
 
-  /** The same file as its owner describes it now: a folder may have renamed it. null if it is no longer offered. */
+  /** The owner's current record of the file, which a folder may have renamed. null if it is no longer served. */
   current({ share, isInFolder }: LocalContent): LocalContent | null {
     const { shares, folders } = this.#ports;
     const now = isInFolder

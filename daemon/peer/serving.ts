@@ -45,7 +45,7 @@ export class Serving implements Gate {
   readonly #resources: SwarmResources;
   readonly #log: Logger;
   readonly #contents: LocalContents;
-  /** By `keyOf`. A person and a folder may download the same version at once: a finished copy answers, else the first one. */
+  /** By `keyOf`. A user and a folder may download the same version at once: a finished copy answers, else the first one. */
   readonly #served = new Map<string, Served[]>();
   /** Shares being opened, so that concurrent requests open one only once. */
   readonly #opening = new Map<string, Promise<Served>>();
@@ -255,7 +255,7 @@ export class Serving implements Gate {
     const tookMs = performance.now() - beganMs;
     served.checkAtMs = beganMs + tookMs / CHECK_TIME_FRACTION;
     if (!this.#isServed(served)) return;
-    // A folder renames and releases files without telling. The descriptor follows a rename, and the next check uses the new path.
+    // A folder renames and releases files without notice. The descriptor follows a rename, and the next check uses the new path.
     const current = content.isInFolder ? this.#contents.current(content) : content;
     if (current && (found === 'intact' || current.share.path !== content.share.path)) {
       served.content = current;

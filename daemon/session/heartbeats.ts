@@ -39,7 +39,7 @@ export class Heartbeats {
     this.#early.abort();
   }
 
-  /** Waits until the next one is due, or `signal` aborts. */
+  /** Waits until the next heartbeat is due, or `signal` aborts. */
   async due(signal: AbortSignal): Promise<void> {
     const either = AbortSignal.any([signal, this.#early.signal]);
     await sleep(HEARTBEAT_MS, null, { signal: either, ref: false }).catch(() => {});

@@ -104,7 +104,7 @@ interface Listed {
 }
 
 /**
- * Notes which of the versions that are here is the newest. A removed file may be back, and an earlier version be the newest again.
+ * Records which local version is the newest. A removed file or an earlier version may have been restored.
  * @returns whether `share` is still a version of the listed file.
  */
 async function compareVersions(

@@ -26,7 +26,7 @@ export class ShareFiles {
   readonly #goneAtMs = new Map<string, number>();
   /** A note on what is being done about each damaged share. */
   readonly #notes = new Map<string, string>();
-  /** What the last repair of a share left behind. */
+  /** A note on the result of each share's last repair. */
   readonly #repairs = new Map<string, string>();
   /** Shares that a repair is writing. Their timestamps are ignored meanwhile. */
   readonly #held = new Set<string>();
@@ -87,7 +87,7 @@ export class ShareFiles {
     else this.#notes.set(key, note);
   }
 
-  /** Shown from now on, while the share is whole. */
+  /** Sets the note that is shown while the share is intact. */
   noteRepair(record: ShareRecord, note: string): void {
     this.#repairs.set(keyOf(record.userId, record), note);
   }
@@ -138,7 +138,7 @@ export class ShareFiles {
     return rows;
   }
 
-  /** The row of show_shares; `usual` is its state when the file is all right. */
+  /** The row of show_shares. `usual` is its state when the file is intact. */
   row(record: ShareRecord, usual: ShareRow['state']): ShareRow {
     const { groupId: group_id, fileName: file_name, path } = record;
     const problem = this.problemOf(record);

@@ -1,5 +1,5 @@
-// The interface through which the share registry queries the user's folders. The trackers count one holding per daemon,
-// whichever of the two has the file.
+// The interface through which the share registry queries the user's folders. The trackers count one copy per daemon,
+// whether the registry or a folder has the file.
 import type { FileRef } from '../../codec/ids.ts';
 
 export interface FolderPort {

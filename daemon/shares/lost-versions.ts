@@ -116,7 +116,7 @@ export class LostVersions {
     return isEdited || shares.versions.find(file, manifest_hash) !== null;
   }
 
-  /** Whether another content is listed than that which was published from here. */
+  /** Whether the listed content differs from the one that was published from here. */
   #isOtherThan(file: FileRef, manifestHash: Uint8Array): boolean {
     const record = this.#parts.shares.record(file);
     return Boolean(record?.published && record.groupMadeAt) && !sameBytes(record!.manifestHash, manifestHash);
@@ -136,7 +136,7 @@ export class LostVersions {
     log.warn({ group: file.groupId, file: file.fileName }, 'the trackers had lost this version, and have another one');
   }
 
-  /** @returns false: another member's is newer, or nobody may change the file from here. */
+  /** @returns false if another member's version is newer, or this user may not change the file. */
   async #publishOne(file: FileRef): Promise<boolean> {
     const { client, shares } = this.#parts;
     const ofFile = { group_id: file.groupId, file_name: file.fileName };

@@ -34,11 +34,11 @@ export interface SharesParts {
 export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   readonly #parts: SharesParts;
   readonly #records: ShareRecords;
-  /** What is known of the files behind shares. */
+  /** The state of each share's file. */
   readonly files: ShareFiles;
   /** Earlier versions, and copies of removed files. */
   readonly versions: ShareVersions;
-  /** Who is logged in; null: nothing is served. */
+  /** The current session. With null, nothing is served. */
   session: StoredSession | null = null;
   /** Set once the folders exist, which need the registry. */
   folders: FolderPort = NO_FOLDERS;
@@ -50,7 +50,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     this.#records = new ShareRecords(parts.store.all());
   }
 
-  /** What may be served now: the logged-in user's share of that name, unless its file is known to be gone or changed. */
+  /** The logged-in user's share of that name, unless its file is known to be missing or changed. */
   find(file: FileRef, manifestHash?: Uint8Array): ServableShare | null {
     const record = this.record(file);
     if (manifestHash && !(record && sameBytes(record.manifestHash, manifestHash))) {
@@ -215,7 +215,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     }
   }
 
-  /** The same file at another place, or touched without another content: served from there from now on. */
+  /** Serves the share from a new path, or with new stat data, after its content was verified. */
   relocate(file: FileRef, path: string, identity: FileIdentity, tree: Uint8Array | null = null): void {
     const record = this.record(file);
     if (!record) return;
@@ -311,7 +311,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     return this.#parts.store.manifest(record.userId, record) as Uint8Array<ArrayBuffer> | null;
   }
 
-  /** The trackers know this share under that session. */
+  /** Records that the share was announced in this session. */
   markAnnounced(record: FileRef & { userId: string }, session: string): void {
     const known = this.#records.get(record.userId, record);
     if (!known) return;

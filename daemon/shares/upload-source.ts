@@ -32,7 +32,7 @@ export interface UploadSource {
 }
 
 /**
- * Opens what the path leads to; a FIFO or device never blocks us.
+ * Opens the path, following links. A FIFO or device never blocks the call.
  * @param typed absolute.
  * @throws MtError PATH_NOT_FOUND, PERMISSION, INVALID_ARGUMENT, INVALID_NAME, TOO_LARGE, CANCELLED
  */
@@ -126,7 +126,7 @@ function pathError(path: string, cause: NodeJS.ErrnoException): MtError {
     case 'EACCES':
     case 'EPERM':
       return new MtError('PERMISSION', `You are not allowed to read ${path}`);
-    // What open() answers for a socket.
+    // open() returns this for a socket.
     case 'ENXIO':
       return neitherFileNorDirectory(path);
     default:

@@ -22,9 +22,9 @@ export interface UploadRequest {
   /** Absolute, with links unresolved. */
   readonly path: string;
   readonly groupId: string;
-  /** Its name in the group; absent: the one that it has on the disk. */
+  /** Its name in the group. Default: its name on disk. */
   readonly fileName?: string;
-  /** `replace`: as the new version of the listed file; `force`: even when that is one that this daemon has not had. */
+  /** `replace`: publish it as a new version. `force`: even over a version that this daemon never had. */
   readonly mode: 'add' | 'replace' | 'force';
   /** The version that a folder has under that name. */
   readonly inFolder?: LocalVersion | undefined;
@@ -51,7 +51,7 @@ export class Uploads {
   readonly #shares: Shares;
   readonly #hasher: FileHasher;
   readonly #client: TrackerClient;
-  /** One upload of a name at a time: the second sees what the first did. */
+  /** Serialises the uploads of each name, so that the second sees the result of the first. */
   readonly #underWay = new Map<string, Promise<unknown>>();
   /**
    * The last manifest hashed here, by name. Downloaded ones are not used, since their piece SHA-1s were never verified.
@@ -64,7 +64,7 @@ export class Uploads {
     this.#client = parts.client;
   }
 
-  /** Uploads that are being hashed or told to the trackers, or wait for that. */
+  /** The number of uploads that are queued, being hashed or being published. */
   get underWay(): number {
     return this.#underWay.size;
   }
@@ -148,7 +148,7 @@ export class Uploads {
     }
   }
 
-  /** What the group has under this name; null: nothing. */
+  /** The group's file of this name, or null. */
   async #askGroup({ groupId, fileName }: FileRef, request: UploadRequest): Promise<FileInfo | null> {
     const wait = request.timeoutMs === undefined ? {} : { timeoutMs: request.timeoutMs };
     const ofFile = { group_id: groupId, file_name: fileName };
@@ -223,7 +223,7 @@ export class Uploads {
   }
 }
 
-/** Shared from here already, and not touched since. */
+/** Whether it is already shared from here and unchanged since. */
 function isSameSource(known: LocalVersion, { path, identity, tree }: UploadSource): boolean {
   if (known.path !== path || !sameFile(known, identity)) return false;
   return tree && known.tree ? sameBytes(known.tree, tree) : !tree && !known.tree;

@@ -53,7 +53,7 @@ export class ShareVersions {
     for (const copy of store.all()) this.#copies.set(copyKey(copy.userId, copy, copy.manifestHash), copy);
   }
 
-  /** The group has this version now. */
+  /** Records the group's current version of a file. */
   note(file: FileRef, version: number, manifestHash: Uint8Array): void {
     const session = this.#owner.session;
     if (!session) return;

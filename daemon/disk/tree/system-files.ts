@@ -1,2 +1,2 @@
-/** Metadata files that file managers create in directories. They are ignored. */
+/** The metadata files that file managers create, such as `.DS_Store`. A shared directory ignores them. */
 export const SYSTEM_FILES: ReadonlySet<string> = new Set(['.DS_Store', 'Thumbs.db', 'desktop.ini', '.directory']);

@@ -47,7 +47,9 @@ type Opener = VersionRef & { readonly manifestHash: Uint8Array };
 export class BatchLink implements LinkOwner {
   /** null while it is usable. */
   failure: LinkFailure | null = null;
-  /** Time spent waiting for content, counted in checks, so that a suspended process blames no source. */
+  /**
+   * Time spent waiting for content. It is counted in checks, so that a suspended process does not blame its sources.
+   */
   owedMs = 0;
   readonly #context: FetchContext;
   readonly #budget: DownloadBudget;
@@ -74,7 +76,7 @@ export class BatchLink implements LinkOwner {
     return this.#link !== null && this.failure === null;
   }
 
-  /** This daemon's own download limit holds it back. */
+  /** Whether this daemon's own download limit throttles the link. */
   get isLimited(): boolean {
     return this.#link?.isPaused === true;
   }

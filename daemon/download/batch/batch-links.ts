@@ -62,7 +62,7 @@ export class BatchLinks {
   }
 }
 
-/** A peer is skipped for as long as it kept us waiting: a refused connection costs nothing, and is tried again at once. */
+/** A peer is skipped for as long as its failure took. A refused connection fails at once, and so is retried at once. */
 function isOver(entry: Entry): boolean {
   const { failure, owedMs } = entry.link;
   const pauseMs = { older: OLDER_MS, unresponsive: owedMs, interrupted: 0 }[failure!.kind];

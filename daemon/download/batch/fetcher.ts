@@ -20,7 +20,7 @@ import { type BatchItem, type Missed, Round } from './round.ts';
 const WHOLE_BYTES_MAX = 64 * 1024;
 /** Files that are fetched one by one at the same time. Each holds up to 2 MiB. */
 const SINGLES_AT_ONCE = 16;
-/** Of the items in one tracker read, so that long paths fit its frame. */
+/** The most bytes of items in one tracker read, so that long paths fit its frame. */
 const LOCATE_BYTES_MAX = 384 * 1024;
 
 interface Ways {
@@ -139,7 +139,7 @@ export class BatchFetcher {
       if (content.share.tree || content.share.sizeBytes > SMALL_FILE_BYTES_MAX) return null;
       const bytes = Buffer.allocUnsafe(content.share.sizeBytes);
       const read = await pieceFile.readAll(bytes, 0).then(() => bytes, nullIfExpected);
-      // Its chunk signatures go to the peer, and must not tell of an edit that was never published.
+      // The peer receives the basis's chunk signatures, which must not reveal an unpublished edit.
       return read && isContentOf(pieceFile.content.manifest, read) ? read : null;
     } finally {
       await pieceFile.close();

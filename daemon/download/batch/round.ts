@@ -18,7 +18,7 @@ const HEDGE_MS = 1_000;
 const HEDGE_BYTES_MIN = 64 * 1024;
 
 export interface BatchItem extends WantedContent {
-  /** In the caller's list. */
+  /** Its index in the caller's list. */
   readonly index: number;
   readonly manifestHash: Uint8Array;
 }
@@ -43,12 +43,12 @@ export interface RoundOptions {
 
 interface Wanted {
   readonly item: BatchItem;
-  /** Among the contents of the ticket. */
+  /** Its position among the contents of the ticket. */
   readonly position: number;
   readonly pieceSize: number;
   /** Not asked yet, the preferred one first. */
   sources: PeerInfo[];
-  /** Requests that may still bring it. */
+  /** The number of pending requests that include it. */
   askedCount: number;
   isDone: boolean;
   reason: string | undefined;
@@ -61,7 +61,7 @@ interface Running {
   readonly request: SourceRequest;
   readonly wanted: readonly Wanted[];
   answeredCount: number;
-  /** Since the last check for slow sources. */
+  /** Bytes received since the last check for slow sources. */
   recentBytes: number;
 }
 
@@ -164,7 +164,7 @@ export class Round {
       if (!plans.has(peer)) {
         const link = links.find(groupId, peer);
         const isPrompt = link?.isConnected === true && link.owedMs < HEDGE_MS;
-        // A prompt link comes first, then a new one, then one that keeps us waiting.
+        // Prefer a responsive link, then a new one, then a stalled one.
         const loadBytes = (link?.pendingBytes ?? 0) + (isPrompt ? 0 : link?.owedMs ? 4 : 1) * SPLIT_BYTES;
         plans.set(peer, { wanted: [], loadBytes, failure: links.recentFailure(groupId, peer) });
       }

@@ -1,5 +1,5 @@
-// One attempt to fetch an exact content into a folder's staging area, by the ordinary swarm. Unlike a person's download it has no row in the
-// database, follows no newer version and does not retry: its caller decides what happens after an error.
+// One attempt to fetch a specific content from the swarm into a folder's staging area. Unlike a user's download, it has
+// no row in the database, follows no newer version and does not retry: its caller handles errors.
 import { rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DownloadRow } from '../../../codec/control-api.ts';
@@ -27,7 +27,7 @@ import { PART_SUFFIX, type StagingFiles } from './staging-files.ts';
 const CHECK_MS = 250;
 /** Without a useful source for this long, the download fails. A source that restarts is back by then. */
 const SOURCELESS_MS_MAX = 3_000;
-/** The same while a first connection attempt runs, which may need a relay. */
+/** The same limit while the first connection attempt runs, which may need a relay. */
 const CONNECTING_MS_MAX = 20_000;
 /** A download that ends sooner helps no other peer, and saves the trackers a log entry. */
 const ANNOUNCE_AFTER_MS = 1_000;
@@ -53,7 +53,7 @@ export class StagedDownload {
   /** Ends the current wait of the transfer loop. */
   #wake: () => void = () => {};
 
-  /** @param after settles when nothing else works on the destination. */
+  /** @param after settles when no other download uses the destination. */
   constructor(
     context: OpenContext,
     files: StagingFiles,
@@ -76,7 +76,7 @@ export class StagedDownload {
     this.#wake();
   }
 
-  /** The user's command: it deletes what was fetched. */
+  /** Cancels it on the user's command, and deletes what was fetched. */
   async cancel(): Promise<void> {
     this.#isCancelled = true;
     this.stop(new MtError('CANCELLED', 'The download was cancelled'));
@@ -217,7 +217,9 @@ export class StagedDownload {
     };
   }
 
-  /** The content itself if it is here; else the similar one, which is of no use without a peer. */
+  /**
+   * A local copy of the same content if there is one. Otherwise a similar content, which is useful only with a peer.
+   */
   #findBasis(record: DownloadRecord, hasPeers: boolean): ServableShare | null {
     const { basis } = this.request;
     const same = this.#contents.find(record, record.manifestHash);
@@ -225,7 +227,9 @@ export class StagedDownload {
     return (same ?? similar)?.share ?? null;
   }
 
-  /** Tells the trackers that this daemon is no partial source any more. If they do not hear it, peers are refused when they dial. */
+  /**
+   * Tells the trackers that this daemon is no longer a partial source. If that fails, peers are refused when they dial.
+   */
   async #retract(manifestHash: Uint8Array): Promise<void> {
     const { groupId, fileName } = this.request;
     const file = { groupId, fileName };
@@ -234,7 +238,7 @@ export class StagedDownload {
   }
 }
 
-/** `isKept` and `isEarlier` make the shared code yield to people's downloads and name the content by its hash. */
+/** `isKept` and `isEarlier` make the shared code yield to users' downloads and name the content by its hash. */
 function recordOf(userId: string, request: StagingRequest, { located: { file }, manifest }: Found): DownloadRecord {
   const { groupId, fileName, destination } = request;
   return {

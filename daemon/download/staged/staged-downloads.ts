@@ -1,5 +1,5 @@
-// The running downloads of synced folders. Each has its own destination, so several versions of one file may run at once, and beside a
-// person's download of it.
+// The running downloads of synced folders. Each has its own destination, so several versions of one file can be fetched
+// at once, even beside a user's download of that file.
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, realpathSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
@@ -19,11 +19,13 @@ export class StagedDownloads {
   readonly #directory: string;
   readonly #files: StagingFiles;
   readonly #running = new Set<StagedDownload>();
-  /** The last cleanup. Downloads start after it, so it never deletes the files of one that it has not seen. */
+  /**
+   * The latest cleanup. Downloads start after it, so it never deletes the files of a download that it does not know.
+   */
   #cleanup: Promise<unknown>;
   #isClosed = false;
 
-  /** @param directory private: for maps, and for files on their way into memory. */
+  /** @param directory a private directory for resume maps, and for the temporary files of `fetchToMemory`. */
   constructor(context: Omit<OpenContext, 'mapPath'>, directory: string) {
     mkdirSync(directory, { recursive: true, mode: 0o700 });
     this.#directory = realpathSync(directory);
@@ -56,7 +58,7 @@ export class StagedDownloads {
     }
   }
 
-  /** As FolderTransfers.discardStaging. Running downloads to other than `wanted` destinations end with CANCELLED. */
+  /** As FolderTransfers.discardStaging. Running downloads whose destination is not in `wanted` end with CANCELLED. */
   async discard(directory: string, wanted: ReadonlySet<string>): Promise<void> {
     const inside = [...this.#running].filter(({ request }) => dirname(request.destination) === directory);
     const unwanted = inside.filter(({ request }) => !wanted.has(request.destination));

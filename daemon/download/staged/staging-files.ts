@@ -15,7 +15,7 @@ import { DirectoryHandle } from '../../system/directory-handle.ts';
 
 export const PART_SUFFIX = '.mt-part';
 export const UNPACK_SUFFIX = '.mt-unpack';
-/** An older map belongs to a staging area that no longer exists, most likely. */
+/** An older resume map most likely belongs to a staging area that no longer exists. */
 const MAP_AGE_MS_MAX = 30 * 24 * 60 * 60_000;
 
 export class StagingFiles {
@@ -30,7 +30,7 @@ export class StagingFiles {
     return join(this.#maps, `${digest(dirname(destination))}-${digest(basename(destination))}.map`);
   }
 
-  /** Deletes everything in the directory of the maps but recent maps. */
+  /** Deletes everything in the map directory except recent maps. */
   async tidy(): Promise<void> {
     for (const name of await readdir(this.#maps)) {
       const path = join(this.#maps, name);
@@ -60,7 +60,7 @@ export class StagingFiles {
         await rename(place.at(name), part);
       } else await removeEntry(place, name);
       const found = await statOf(part);
-      // A file with a second name may be the user's by now: it is never written.
+      // A file with a second hard link may belong to the user by now, so it is never written.
       if (found?.isFile() && found.size === BigInt(size) && found.nlink === 1n) return;
       await removeEntry(place, name + PART_SUFFIX);
       await rm(this.mapPath(destination), { force: true });
@@ -98,7 +98,7 @@ function ignoreMissing(error: unknown): void {
   if ((error as NodeJS.ErrnoException).code !== 'ENOENT' && !isMtError(error, 'PATH_NOT_FOUND')) throw error;
 }
 
-/** Holds the staging area, to which no link may lead. */
+/** Runs `work` with a handle on the staging area. Its path must contain no symbolic link. */
 export async function inStaging<T>(directory: string, work: (place: DirectoryHandle) => Promise<T>): Promise<T> {
   const place = await DirectoryHandle.again({ path: directory, inode: null });
   return await work(place).finally(() => place.close());

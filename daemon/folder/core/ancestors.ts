@@ -1,4 +1,4 @@
-// What the directories above a path allow.
+// Checks the ancestors of a path for the reconciler: whether the state of a parent directory blocks a step.
 import { parentOf } from '../../../codec/group-path.ts';
 import type { Row, TreeView } from './entries.ts';
 

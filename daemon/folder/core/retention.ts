@@ -1,4 +1,4 @@
-// Decides what the archive keeps.
+// The retention policy of a folder's archive: decides which archived files are kept. It is pure.
 import { RETIRED_MS } from '../../../codec/limits.ts';
 import { type Lifetime, worthOf } from '../../../codec/thinning.ts';
 

@@ -1,4 +1,5 @@
-// Orders the differences between a group's tree and an earlier one into reverts that the trackers can apply one after the other.
+// Plans a rewind: turns the differences between a group's tree and an earlier one into reverts, in an order that the
+// trackers can apply.
 import { parentOf } from '../../../codec/group-path.ts';
 import type { Difference, Revert } from '../../../codec/rewind-rpc.ts';
 

@@ -1,4 +1,4 @@
-// The numbers of `mt show_kept` and of the keeper's metrics.
+// Computes the figures of `mt show_kept` and of the keeper's metrics.
 import type { Folder } from '../folder.ts';
 import type { FolderStatus } from '../status.ts';
 import { isBehind } from '../store/row-codec.ts';

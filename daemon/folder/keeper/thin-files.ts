@@ -1,4 +1,4 @@
-// Counts the files of a group that have too few copies, for the metrics. The group is listed only when somebody asks.
+// Counts the files of a group that have too few copies, for the metrics. The group is listed only on a scrape.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { TrackerClient } from '../../trackers/client.ts';
 import { listVersions, PAUSE_MS_PER_VERSION } from './listing.ts';

@@ -90,7 +90,10 @@ export class PortMapping {
     await this.#withRouter((socket) => request(socket, giveBack, { tries: GIVE_BACK_TRIES })).catch(() => {});
   }
 
-  /** The router may have lost the mapping. It repeats its announcement ten times; asking for what it still has does no harm. */
+  /**
+   * The router may have lost the mapping. It repeats its announcement ten times; renewing an existing mapping is
+   * harmless.
+   */
   #onAnnounced(from: string): void {
     if (from !== this.#gateway) return;
     this.#renewTimer ??= setTimeout(() => {

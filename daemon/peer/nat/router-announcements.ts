@@ -9,9 +9,9 @@ const ANNOUNCEMENT_SIZE = 12;
 const ADDRESS_ANSWER = 128;
 
 /**
- * Where the port cannot be had, nothing is heard, and mappings are renewed at their usual time.
- * @param onAnnounced gets the address of the sender, which may be anybody on the local network.
- * @returns stops listening.
+ * If the port cannot be bound, no announcements arrive, and mappings are renewed on their usual schedule.
+ * @param onAnnounced receives the sender's address, which may be any host on the local network.
+ * @returns a function that stops listening.
  */
 export function onRouterAnnouncement(onAnnounced: (from: string) => void): () => void {
   // Other NAT-PMP clients on this computer listen there too.

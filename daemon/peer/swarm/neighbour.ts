@@ -9,7 +9,7 @@ export interface SwarmNeighbour {
   download: PeerLink | null;
   upload: PeerLink | null;
   aliveReportedAtMs: number;
-  /** When content came from it last. */
+  /** When it last sent content. */
   contentAtMs: number;
 }
 export const UNLINKED = { download: null, upload: null, aliveReportedAtMs: 0, contentAtMs: -Infinity };

@@ -20,11 +20,12 @@ interface Doomed {
 }
 
 /**
- * Makes sure that a durable copy of the file has these bytes. One from the same day is enough, so that a file whose pieces are repaired one
- * after the other is copied once. Copies lie beside the share: inside a shared directory they would count as an edit of it. Only the user
- * may read them.
+ * Makes sure that a durable copy of the file has these bytes. One from the same day is enough, so that a file whose
+ * pieces are repaired one after the other is copied once. Copies are stored beside the share: inside a shared directory
+ * they would count as an edit of it. Only the user may read them.
  * @param file `path` is the share's own, or that of a file inside it.
- * @returns such as `~/plan (damaged 2026-12-24).txt` @throws MtError DISK_FULL, PERMISSION …
+ * @returns such as `~/plan (damaged 2026-12-24).txt`
+ * @throws MtError DISK_FULL, PERMISSION …
  */
 export async function saveDamagedCopy(
   { handle, path }: { readonly handle: FileHandle; readonly path: string },

@@ -40,7 +40,7 @@ export class InPlaceWriter {
   /** A write changes the share's identity. That must be stored at once, or after a crash it would count as an edit. */
   readonly #onWritten: (change: ShareChange) => void;
   #tree: Uint8Array | null;
-  /** Pieces come in ascending order: one file at a time is enough. */
+  /** Pieces are written in ascending order, so one open file is enough. */
   #open: OpenPlace | null = null;
 
   constructor(record: ShareRecord, onWritten: (change: ShareChange) => void) {
@@ -56,7 +56,7 @@ export class InPlaceWriter {
 
   /**
    * Overwrites this range of the content with the correct bytes.
-   * @throws MtError INVALID_ARGUMENT when somebody else wrote to a file, or put another in its place; PERMISSION, DISK_FULL …
+   * @throws MtError INVALID_ARGUMENT if another program edited or replaced a file; PERMISSION, DISK_FULL …
    */
   async write(bytes: Buffer, position: number): Promise<void> {
     let done = Math.min(bytes.length, Math.max(0, this.#listSize - position));
@@ -140,7 +140,7 @@ async function requireSame({ handle, path, identity }: OpenPlace): Promise<void>
   if (!isSame(opened) || !atPath || !isSame(atPath)) throw editedMeanwhile(path);
 }
 
-/** Empty if the disk cannot give all of it back. */
+/** Empty if the range cannot be read completely. */
 async function readOrEmpty(handle: FileHandle, size: number, position: number): Promise<Buffer> {
   const found = Buffer.alloc(size);
   for (let done = 0; done < found.length; ) {

@@ -8,7 +8,7 @@ import type { Candidate } from './search-plan.ts';
 
 /** Entries per search: a second or two of disk time. */
 const ENTRIES_MAX = 20_000;
-/** How far below a directory. */
+/** The most levels that the walk descends. */
 const DEPTH_MAX = 3;
 const OTHERS_WRITE = 0o002;
 

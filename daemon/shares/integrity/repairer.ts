@@ -45,7 +45,7 @@ export class Repairer {
   readonly #running = new Map<string, Promise<void>>();
   readonly #timer: NodeJS.Timeout;
   #number = 0;
-  /** Since the start. */
+  /** A counter since the daemon started. */
   piecesRepaired = 0;
 
   constructor(parts: RepairerParts) {
@@ -70,7 +70,7 @@ export class Repairer {
         key,
         this.#attempt(record, key).finally(() => {
           this.#running.delete(key);
-          // More may have been found meanwhile.
+          // More damage may have been found meanwhile.
           this.kick();
         }),
       );

@@ -11,7 +11,7 @@ const QUIET_BYTES_PER_S = 16 * 1024;
 const WAIT_MS_MAX = 250;
 
 export interface ScrubSettings {
-  /** Bytes a second at most; 0: no limit. */
+  /** The rate limit in bytes per second; 0 for none. */
   readonly bytesPerS: number;
   /** The scrub interval of each share; 0: only on request. */
   readonly intervalMs: number;
@@ -24,7 +24,7 @@ export interface Scrubbable {
   readonly scrubNext: number;
 }
 
-/** Whether to read this share now. `isAsked`: its user wants it. */
+/** Whether to scrub this share now. `isAsked`: the user requested it. */
 export function isDue(share: Scrubbable, isAsked: boolean, { intervalMs }: ScrubSettings, nowMs: number): boolean {
   if (isAsked) return true;
   // A future timestamp was recorded while the clock was wrong.
@@ -43,7 +43,9 @@ export function nextToScrub<T extends Scrubbable>(
   return due.sort((a, b) => rank(a) - rank(b) || a.scrubbedAtMs - b.scrubbedAtMs).slice(0, countMax);
 }
 
-/** How fast to read now; bytes a second, Infinity: no limit. `movingBytesPerS`: content of transfers, both ways. */
+/**
+ * The current scrub rate in bytes per second, or Infinity. `movingBytesPerS` is the transfer rate in both directions.
+ */
 export function rateNow({ bytesPerS }: ScrubSettings, movingBytesPerS: number): number {
   const most = bytesPerS === 0 ? Number.POSITIVE_INFINITY : bytesPerS;
   if (movingBytesPerS <= QUIET_BYTES_PER_S) return most;
@@ -57,7 +59,7 @@ export class Pacer {
   #debtBytes = 0;
   #paidAtMs = Number.NEGATIVE_INFINITY;
 
-  /** How long to wait before asking again; 0: read now, and call `spend`. `nowMs` is monotonic. */
+  /** The time to wait before asking again. With 0, read now and call `spend`. `nowMs` is monotonic. */
   waitMs(bytesPerS: number, nowMs: number): number {
     const isFree = this.#debtBytes === 0 || bytesPerS === Number.POSITIVE_INFINITY;
     const paid = isFree ? this.#debtBytes : ((nowMs - this.#paidAtMs) * bytesPerS) / 1000;

@@ -77,7 +77,7 @@ export class Scrubber {
     return this.#settings;
   }
 
-  /** What is read now in the background. */
+  /** The background scrub in progress. */
   get running() {
     return this.#running;
   }
@@ -87,13 +87,13 @@ export class Scrubber {
     return this.#asked.size;
   }
 
-  /** Holds from the next read on. */
+  /** Applies from the next read on. */
   configure(settings: ScrubSettings): void {
     this.#settings = settings;
     this.#reschedule();
   }
 
-  /** All shares of the user are due now. */
+  /** Makes all of the user's shares due. */
   askForAll(): void {
     this.#reschedule();
     for (const record of this.#parts.shares.records()) this.#asked.add(keyOf(record.userId, record));
@@ -236,7 +236,7 @@ export class Scrubber {
         savedAtMs = performance.now();
         shares.change(record, { scrubNext: piece + 1 });
       }
-      // It may have been written to after its last piece was read: then that is seen next time.
+      // A write after the last piece was read is detected next time.
       shares.change(record, { scrubbedAtMs: Date.now(), scrubNext: 0 });
       return null;
     } finally {
@@ -256,7 +256,7 @@ export class Scrubber {
     }
   }
 
-  /** @returns false when the share has ended, or its file is another than was opened. */
+  /** @returns false if the share has ended, or its file was replaced since it was opened. */
   async #note(
     opened: ShareRecord,
     file: PieceFile,
@@ -271,7 +271,7 @@ export class Scrubber {
     // A changed mtime means an edit, not corruption.
     if (await shares.checkFile(record)) return false;
     const edit = isRight ? null : await findHiddenEdit(record, file.place(piece));
-    // Meanwhile the share may have got another content, or another scrub may have noted the piece.
+    // Meanwhile the share's content may have changed, or another scrub may have recorded the piece.
     const now = shares.record(opened);
     if (!now || !isSameShare(now, opened)) return false;
     if (isNoted(shares, now, piece, isRight)) return true;

@@ -28,8 +28,8 @@ export function isSearchDue(state: SearchState | undefined, nowMs: number): bool
 }
 
 /**
- * Which files of the right size are worth reading, the likeliest first: the same name (moved to another directory), the same time
- * (moved to another file system by mv, cp -p or rsync), then in the order in which they were met.
+ * Selects the candidates to hash, the likeliest first: the same name (moved to another directory), the same mtime
+ * (moved to another file system by mv, cp -p or rsync), then the order of the walk.
  */
 export function likeliest(
   candidates: readonly Candidate[],

@@ -52,7 +52,7 @@ export class ShareMaintenance {
     this.#scrubber = new Scrubber({ shares, checker, movingBytesPerS, onCorrupt, log }, settings);
   }
 
-  /** The user says where a shared file is now. */
+  /** Points a share at the path that the user gave. */
   relocate(request: RelocateRequest): Promise<string> {
     return relocate({ shares: this.#shares, hasher: this.#hasher }, request);
   }
