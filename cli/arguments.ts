@@ -27,7 +27,10 @@ export function requireOrder(command: string, [path, groupId]: readonly [string,
   );
 }
 
-/** @returns where a path really leads. @throws MtError INVALID_ARGUMENT when that holds everything that somebody has */
+/**
+ * @returns the path with its links resolved.
+ * @throws MtError INVALID_ARGUMENT if it is the home directory or the root.
+ */
 export async function requireNotEverything(path: string): Promise<string> {
   const real = await realpath(path).catch(() => path);
   if (real !== homeDir(process.env) && real !== dirname(real)) return real;
@@ -38,9 +41,12 @@ const required = { required: true, ignoreStdin: true } as const;
 
 export const groupArg = Args.string({ ...required, description: 'The group' });
 export const userArg = Args.string({ ...required, description: 'The user' });
-/** People type `notes/plan.txt` for what the group calls `notes∕plan.txt`. What no file can be called is refused later, as it was typed. */
+/**
+ * Converts a typed `notes/plan.txt` to the flat name `notes∕plan.txt`. An invalid name is returned as typed, and
+ * refused later.
+ */
 export function nameInGroup(typed: string): string {
-  // Without the slash that lists show behind a directory.
+  // Listings show a trailing slash after a directory.
   const path = unescapeBidi(typed).replace(/(?<=[^/])\/$/, '');
   return pathProblem(path.normalize()) === null ? fileNameOfPath(path.normalize()) : path;
 }

@@ -10,7 +10,7 @@ import { shellWord } from '../codec/system/shell-word.ts';
 import { askLine } from './passwords.ts';
 import { print } from './render/screen.ts';
 
-/** The unit that the package brings along, for those who enable it by hand. */
+/** The systemd unit of the Debian package, for users who enable it by hand. */
 const PACKAGED_UNIT = 'mt-peerd';
 
 interface DaemonPlaces {
@@ -24,7 +24,7 @@ export function startAtLogin({ socket, data_dir }: DaemonPlaces): { text: string
   if (isUsual(socket) && hasAutostart(PACKAGED_UNIT, env)) {
     return { text: `It starts when you log in: ${PACKAGED_UNIT}.service is enabled.`, warning: null };
   }
-  // A usual socket is left out: it differs between sessions with and without a runtime directory.
+  // The default socket is omitted, since it differs between sessions with and without a runtime directory.
   const places = [
     ...(isUsual(socket) && data_dir === defaultPeerDir(env) ? [] : ['--data-dir', data_dir]),
     ...(isUsual(socket) ? [] : ['--socket', socket]),

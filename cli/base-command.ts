@@ -27,10 +27,10 @@ export interface BaseFlags {
   'no-input': boolean;
 }
 
-/** What a command is about: where the help lists it. */
+/** The section of the help that lists a command. */
 export type Subject = 'ACCOUNT' | 'GROUPS' | 'FOLDERS' | 'FILES' | 'DOWNLOADS' | 'STATE' | 'TERMINAL';
 
-/** An oclif command class of ours, with what the help and the shell read from it. */
+/** One of our oclif command classes, with the fields that the help and the shell read. */
 export interface MtCommandClass {
   new (argv: string[], config: Config): BaseCommand;
   description?: string;
@@ -40,7 +40,7 @@ export interface MtCommandClass {
   aliases: string[];
   subject: Subject;
   hidden: boolean;
-  /** Codes that this command in particular gives; those that any command gives are added by the help. */
+  /** The error codes specific to this command. The help adds the common ones. */
   errors: readonly ErrorCode[];
 }
 
@@ -75,12 +75,12 @@ export abstract class BaseCommand extends Command {
   static subject: Subject;
   static errors: readonly ErrorCode[] = [];
 
-  /** What the process ends with after a run without an error: the shell passes on that of its last line. */
+  /** The exit number of a run without an error. The shell passes on that of its last line. */
   exitNumber = 0;
   /** Aborted by Ctrl-C. Set by the runner before `execute`. */
   signal: AbortSignal = new AbortController().signal;
   #globals: BaseFlags | null = null;
-  /** One for all requests, also for those that are made at once. */
+  /** One connection for all requests, concurrent ones included. */
   #client: Promise<ControlClient> | null = null;
 
   /** Runs the command and closes its connection, whatever happens. Errors are the runner's to report. */
@@ -92,7 +92,7 @@ export abstract class BaseCommand extends Command {
     }
   }
 
-  /** Of the daemon that is asked; null before the line was understood. */
+  /** The daemon's socket; null until the command line is parsed. */
   get socket(): string | null {
     return this.#globals && socketPath(this.#globals.socket, process.env);
   }
@@ -104,12 +104,12 @@ export abstract class BaseCommand extends Command {
     args: Interfaces.InferredArgs<T['args']>;
     flags: Interfaces.InferredFlags<T['flags']> & BaseFlags;
   }> {
-    // Not Command.parse: that asks the plugins for their hooks first, and we have none.
+    // Command.parse would run plugin hooks first, and there are no plugins.
     const input = { context: this, args: command.args, flags: { ...command.flags, ...BaseCommand.baseFlags } };
     const argv = joinUnits(this.argv, (name) => takesSize(command.flags[name]));
     const { args, flags } = await Parser.parse(argv, input as unknown as Parameters<typeof Parser.parse>[1]);
     for (const [name, flag] of Object.entries({ ...command.flags, ...BaseCommand.baseFlags })) {
-      // oclif leaves it undefined, whatever its types say. Where `--no-…` exists, that means "as before".
+      // oclif leaves it undefined, despite its types. Where `--no-…` exists, undefined means "unchanged".
       if (flag.type === 'boolean' && !flag.allowNo) flags[name] ??= false;
     }
     this.#globals = flags as unknown as BaseFlags;
@@ -127,7 +127,7 @@ export abstract class BaseCommand extends Command {
     return nameInGroup((isDiskPath(typed) && (await this.pathInGroup(groupId, typed))) || typed);
   }
 
-  /** What the group calls a path on this disk; '' is its whole folder. Null: the path does not belong to the group. */
+  /** The group's path for a path on this disk: '' for the folder's root, null if it does not belong to the group. */
   protected async pathInGroup(groupId: string, typed: string): Promise<string | null> {
     const { pathInGroup } = await import('./group-paths.ts');
     return pathInGroup(groupId, resolveTypedPath(typed, process.env), (method, params) => this.ask(method, params));
@@ -163,14 +163,14 @@ export abstract class BaseCommand extends Command {
     );
   }
 
-  /** Resolves when its process has ended; the next request goes to the daemon that is started then. */
+  /** Resolves when the daemon's process has exited. The next request connects again. */
   protected async stopDaemon(): Promise<void> {
     const client = await this.client();
     await client.stopDaemon({ signal: this.signal, timeoutMs: this.timeoutMs });
     await this.#closeClient();
   }
 
-  /** One request to the daemon; `unbounded` for work that takes as long as it takes. */
+  /** Sends one request to the daemon. `unbounded` disables the client's deadline. */
   protected async ask<M extends ControlMethod>(
     method: M,
     params: Params<ControlApi, M>,
@@ -180,7 +180,7 @@ export abstract class BaseCommand extends Command {
     return client.call(method, params, { signal: this.signal, timeoutMs: this.timeoutMs, ...options });
   }
 
-  /** The answer: `json` as one document with --json, else the lines that `text` makes of it. */
+  /** Prints the answer: `json` with --json, otherwise the result of `text`. */
   protected answer(json: object, text: () => string): void {
     if (this.globals.json) process.stdout.write(`${JSON.stringify(json)}\n`);
     else {
@@ -189,12 +189,12 @@ export abstract class BaseCommand extends Command {
     }
   }
 
-  /** The same of something that people copy: never cut, whatever the terminal's width. */
+  /** Like `answer`, for text that users copy. It is never truncated to the terminal's width. */
   protected answerWhole(json: object, text: string): void {
     process.stdout.write(`${this.globals.json ? JSON.stringify(json) : text}\n`);
   }
 
-  /** That a command did what it says: the answer of those that have no other. Silent with --quiet. */
+  /** Prints the confirmation of a command that has no other answer. Silent with --quiet. */
   protected done(json: object, sentence: string): void {
     this.answer(json, () => (this.globals.quiet ? '' : sentence));
   }
@@ -204,14 +204,14 @@ export abstract class BaseCommand extends Command {
     if (!this.globals.json && !this.globals.quiet) print(process.stderr, sentence);
   }
 
-  /** A warning is never part of the answer, but matters to programs too: on stderr in both forms. */
+  /** Prints a warning on stderr, with --json too. */
   protected warning(sentence: string): void {
     if (!this.globals.quiet) print(process.stderr, WARNING_PREFIX + sentence);
   }
 
-  /** A path as the user typed it, in the user's own working directory. A closing slash (a directory is meant) stays. */
+  /** Resolves a typed path against the working directory. A trailing slash, which means a directory, is kept. */
   protected absolutePath(typed: string): string {
-    // A script's variable that is not set would mean the working directory, and share all that is in it.
+    // An unset variable in a script would otherwise mean the working directory, and share all of it.
     if (typed === '') {
       throw new MtError('INVALID_ARGUMENT', 'The path is empty', 'The directory that you are in is called "." here.');
     }

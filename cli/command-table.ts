@@ -4,7 +4,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { MtCommandClass, Subject } from './base-command.ts';
 
-/** The names of the files, written into the bundle by esbuild.config.ts. From the source, the folder is read. */
+/** The command files, which esbuild.config.ts writes into the bundle. When run from source, the directory is read. */
 declare const COMMAND_FILES: readonly string[] | undefined;
 
 export const COMMAND_NAMES: readonly string[] = (

@@ -13,14 +13,14 @@ export type ControlMethod = keyof ControlApi & string;
 
 export interface ControlCallOptions<M extends ControlMethod> {
   signal: AbortSignal;
-  /** The daemon's time for a quorum, in ms; passed on to it. */
+  /** How long the daemon may wait for a quorum, in ms. */
   timeoutMs: number;
-  /** Work that takes as long as it takes (hashing, transfers): no deadline on this side. */
+  /** Disables the client's deadline, for long work such as hashing and transfers. */
   unbounded?: boolean;
   onEvent?: (item: EventOf<ControlApi, M>) => void;
 }
 
-/** What the daemon may take beyond --timeout to say that it ran out: only a hung daemon is slower. */
+/** The extra time in which the daemon may report its own timeout. Only a hung daemon is slower. */
 const ANSWER_GRACE_MS = 3_000;
 
 export class ControlClient {
@@ -70,12 +70,12 @@ export class ControlClient {
     return this.#connection.isOpen;
   }
 
-  /** What both sides speak: 1 with a daemon of release 0.1.0. */
+  /** The agreed protocol version: 1 with a daemon of release 0.1.0. */
   get protocolVersion(): number {
     return this.#connection.version;
   }
 
-  /** Package version that the daemon says of itself. */
+  /** The daemon's package version. */
   get daemonVersion(): string | null {
     return this.#daemonVersion;
   }
@@ -106,7 +106,7 @@ export class ControlClient {
 
   /**
    * Asks the daemon to end, and waits until its process has.
-   * @throws MtError TIMEOUT, INTERRUPTED; PROTOCOL: release 0.1.0 does not know how.
+   * @throws MtError TIMEOUT, INTERRUPTED; PROTOCOL: release 0.1.0 lacks the method.
    */
   async stopDaemon({ signal, timeoutMs }: { signal: AbortSignal; timeoutMs: number }): Promise<void> {
     try {

@@ -1,4 +1,4 @@
-// Starts the daemon as a process in the background. Knows nothing of what the daemon does.
+// Starts the daemon as a background process, and stops one of release 0.1.0.
 import { spawn } from 'node:child_process';
 import { realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -14,7 +14,7 @@ const LOOK_MS = 20;
 export interface StartedDaemon {
   readonly pid: number | null;
   readonly socket: string | null;
-  /** What mt-peerd said, in words. */
+  /** The text output of mt-peerd. */
   readonly text: string;
 }
 
@@ -52,7 +52,7 @@ export async function startDaemon(words: readonly string[], firstTrackers?: stri
 
 /** Ends a daemon of release 0.1.0, which only a signal stops. @throws MtError PERMISSION, TIMEOUT, INVALID_ARGUMENT */
 export async function endOldDaemon(pid: number, timeoutMs: number): Promise<void> {
-  // A socket may come from a container: then the number means another process here.
+  // If the socket belongs to a container, the pid names another process here.
   if (!isRunning(pid, 'mt-peerd')) {
     throw new MtError(
       'INVALID_ARGUMENT',

@@ -180,7 +180,7 @@ function makeLink(path: string, target: string): void {
   });
 }
 
-/** Whoever may read it may run it. */
+/** Adds an execute bit for each read bit. */
 function makeExecutable(path: string): void {
   onDisk(path, () => {
     const { mode } = statSync(path);

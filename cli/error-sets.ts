@@ -3,7 +3,7 @@ import { type ErrorCode, EXIT_OF } from '../codec/errors.ts';
 
 /** Any command that talks to the daemon. */
 export const DAEMON_ERRORS: readonly ErrorCode[] = ['USAGE', 'DAEMON_UNREACHABLE', 'DAEMON_VERSION', 'INTERRUPTED'];
-/** Asks the trackers, as somebody. */
+/** Commands that read from the trackers as the logged-in user. */
 export const READ_ERRORS: readonly ErrorCode[] = [
   ...DAEMON_ERRORS,
   'NOT_LOGGED_IN',
@@ -11,7 +11,7 @@ export const READ_ERRORS: readonly ErrorCode[] = [
   'NO_QUORUM',
   'TIMEOUT',
 ];
-/** Changes something at the trackers, as somebody. */
+/** Commands that change the trackers' state as the logged-in user. */
 export const CHANGE_ERRORS: readonly ErrorCode[] = [
   ...DAEMON_ERRORS,
   'NOT_LOGGED_IN',
@@ -20,7 +20,7 @@ export const CHANGE_ERRORS: readonly ErrorCode[] = [
   'OUTCOME_UNKNOWN',
 ];
 
-/** Gives a directory of this computer to a group. */
+/** Commands that attach a local directory to a group. */
 export const DIRECTORY_ERRORS: readonly ErrorCode[] = [
   ...CHANGE_ERRORS,
   'INVALID_NAME',

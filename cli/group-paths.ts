@@ -13,7 +13,8 @@ type Listing = 'show_kept' | 'list_watches' | 'show_shares';
 type AskDaemon = <M extends Listing>(method: M, params: Params<ControlApi, M>) => Promise<Result<ControlApi, M>>;
 
 /**
- * What a group calls a path on this disk, so that people can name a file as their file manager or shell completes it.
+ * Maps a path on this disk to its path in the group, so that users can name a file as their file manager or shell
+ * completes it.
  * @param path absolute; it need not exist any more.
  * @returns '' for the group's folder itself, null when it is neither in a folder of the group nor shared with it.
  */

@@ -125,13 +125,13 @@ function listing(body: readonly string[]): string {
   ].join('\n');
 }
 
-/** A name, and beside it what it is, on as many lines as that takes. */
+/** A name and its description, wrapped in a second column. */
 function row(name: string, text: string): string[] {
   const room = columnsOf(process.stdout) - NAME_COLUMNS - 2;
   return wrap(text, room).map((line, at) => `  ${(at === 0 ? name : '').padEnd(NAME_COLUMNS)}${line}`);
 }
 
-/** What a command does, in a few words: its description up to the first stop. */
+/** A command's description up to its first punctuation mark. */
 export function summaryOf(description: string | undefined): string {
   return (description ?? '').split(/[.:;,](?:\s|$)/)[0]!;
 }

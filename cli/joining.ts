@@ -1,5 +1,5 @@
-// Gets a daemon for `mt join` that belongs to the network of the code: the one that runs, the one that ran last, or a new one, with a
-// tracker info file made from the code. A daemon of another network that nobody uses yet goes over to this one.
+// Provides `mt join` with a daemon of the invitation's cluster: the running one, the one that ran last, or a new one
+// with a tracker info file made from the code. An unused daemon of another cluster is switched to this one.
 import { once } from 'node:events';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -22,7 +22,7 @@ export type Cluster = Pick<Invitation, 'trackers' | 'fingerprint'>;
 
 /**
  * Starts the daemon that ran last, else a new one.
- * @param cluster of the code; null: the one that this computer knows.
+ * @param cluster from the code; null for the one that this computer knows.
  * @param words options of mt-peerd, its socket among them.
  * @throws MtError as mt-peerd failed.
  */
@@ -52,7 +52,7 @@ export async function ownCluster(env: NodeJS.ProcessEnv): Promise<Cluster | null
   }
 }
 
-/** Whether the daemon belongs to another network, and can change it without a loss. */
+/** Whether the daemon belongs to another cluster, and can switch without losing anything. */
 export function shouldMove(
   { can_move, cluster_keys = [] }: Result<ControlApi, 'status'>,
   { fingerprint }: Cluster,
@@ -60,7 +60,7 @@ export function shouldMove(
   return can_move === true && cluster_keys.length > 0 && !cluster_keys.includes(fingerprint);
 }
 
-/** Starts a daemon that was just stopped in the network of the code. */
+/** Restarts a stopped daemon in the code's cluster. */
 export async function startElsewhere(
   cluster: Cluster,
   { data_dir, socket }: Result<ControlApi, 'status'>,
@@ -76,7 +76,7 @@ function codeNeeded(): MtError {
   );
 }
 
-/** One file for each cluster, named after its key; beside a tracker of that cluster, the file that it wrote itself. */
+/** Writes one file per cluster, named after its key. If a tracker of that cluster runs here, its own file is used. */
 function writeTrackerInfo({ trackers, fingerprint }: Cluster, env: NodeJS.ProcessEnv): string {
   if (isIn(knownTrackers(env), fingerprint)) return knownTrackers(env);
   const folder = stateDir(env);

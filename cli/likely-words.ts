@@ -1,4 +1,4 @@
-// Words that people try, and the command that each means. Never run by themselves: they only lead to a suggestion.
+// Synonyms that users may type, with the command that each means. They are never run, only suggested.
 
 const MEANT: Readonly<Record<string, readonly string[]>> = {
   create_user: ['register', 'signup', 'sign_up', 'adduser', 'useradd', 'new_user', 'add_user', 'user'],

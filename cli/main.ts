@@ -4,7 +4,8 @@ import { runWords } from './run.ts';
 
 const interrupt = new AbortController();
 process.once('SIGINT', () => interrupt.abort());
-// Ends as after Ctrl-C, with the terminal as it was (a progress bar hides the cursor), and then of the signal, as the sender expects.
+// On a signal, cleans up as after Ctrl-C (a progress bar hides the cursor), and then dies of that signal, as its sender
+// expects.
 let endedBy: NodeJS.Signals | null = null;
 for (const signal of ['SIGTERM', 'SIGHUP'] as const) {
   process.once(signal, () => {
@@ -12,9 +13,9 @@ for (const signal of ['SIGTERM', 'SIGHUP'] as const) {
     interrupt.abort();
   });
 }
-// Nobody reads on (`mt list_files lab | head -1`): that is no error of ours.
+// A closed pipe (`mt list_files lab | head -1`) is not an error.
 for (const stream of [process.stdout, process.stderr]) {
-  // Before oclif hears of it, which throws.
+  // Runs before oclif's listener, which throws.
   stream.prependListener('error', ({ code }: NodeJS.ErrnoException) => {
     if (code === 'EPIPE') process.exit();
     const why = code === 'ENOSPC' || code === 'EDQUOT' ? 'its disk is full' : code;

@@ -16,7 +16,7 @@ const ARGUMENT_OF: Partial<Record<ErrorCode, string>> = {
   NO_SUCH_REQUEST: 'user_id',
 };
 
-/** Flags that change nothing but what is shown. */
+/** Flags that only change the output. */
 const FOR_READERS: ReadonlySet<string> = new Set(['--json', '--quiet', '--full', '--no-input']);
 
 /** What was typed: `argv` comes after the command. */
@@ -27,8 +27,8 @@ export interface Line {
 }
 
 /**
- * @returns the same error, with the line as it was probably meant where one name is near. Only errors about a name ask the daemon. A path
- * that names no file of the group can be the name of none.
+ * @returns the same error, with a corrected command line if a similar name exists. Only errors about a name query the
+ * daemon.
  */
 export async function withNearName(
   error: MtError,

@@ -22,7 +22,10 @@ export function connectOwn(path: string): { socket: Socket; pipe: Pipe | null } 
   return { socket: connect(pipe.name), pipe };
 }
 
-/** The default socket goes with the runtime directory at a logout. A daemon that has outlived it still listens in its data directory. */
+/**
+ * A logout removes the runtime directory with the default socket. A daemon that outlives it still listens in its data
+ * directory.
+ */
 function afterLogout(path: string): string {
   if (existsSync(path) || path !== runtimeSocket(process.env)) return path;
   return existsSync(lastingSocket(process.env)) ? lastingSocket(process.env) : path;
@@ -36,7 +39,7 @@ function connectHeld(path: string): Socket {
     const held = `${rootOf(directory, dirname(path))}/${basename(path)}`;
     const isOwn = lstatSync(held).uid === uid && !mayOthersReplace(fstatSync(directory), uid);
     if (!isOwn) throw Object.assign(new Error('others can put a socket there'), { code: 'EACCES' });
-    // The system is asked within this call, not later.
+    // connect(2) is called synchronously, while the directory is still open.
     return connect(held);
   } finally {
     closeSync(directory);

@@ -13,7 +13,7 @@ const PASS_IT = 'In a script, add --password-stdin and write the password to std
 
 export interface Password {
   readonly text: string;
-  /** What releases up to 0.2.0 read from the same bytes, such as a byte order mark too. An account made then has this password. */
+  /** How releases up to 0.2.0 read the same bytes, byte order mark included. An account from then has this password. */
   readonly former: string;
 }
 
@@ -22,7 +22,7 @@ export interface PasswordSource {
   fromStdin: boolean;
   /** --no-input: never ask. */
   noInput: boolean;
-  /** Ask twice, because nothing but the memory of the user can check a new password. */
+  /** Ask twice, to catch a typo in a new password. */
   twice?: boolean;
   signal: AbortSignal;
   /** Awaited before the user is asked, so that nobody types a password for a daemon that is not there. */
@@ -100,7 +100,7 @@ function twoLinesNeeded(what: string): MtError {
   return new MtError('USAGE', `Two lines are needed on stdin: ${what}`);
 }
 
-/** @param what is needed, and `instead` of asking. @throws MtError USAGE when nobody can be asked. */
+/** @param what and `instead` complete the error message. @throws MtError USAGE if the user cannot be prompted. */
 export function requireTerminal(what: string, noInput: boolean, instead: string): void {
   if (!noInput && process.stdin.isTTY) return;
   const why = noInput ? '--no-input forbids asking for it' : 'there is no terminal to ask for it';

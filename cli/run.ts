@@ -68,7 +68,7 @@ async function withNearName(error: MtError, line: Line, socket: string): Promise
   return near.withNearName(error, line, () => daemonLists(socket));
 }
 
-/** Whether a flag stands among the words before `--`, as a word or with its value behind `=`. */
+/** Whether a flag occurs before `--`, alone or as `--flag=value`. */
 export function hasFlag(words: readonly string[], flag: string): boolean {
   const end = words.indexOf('--');
   return (end === -1 ? words : words.slice(0, end)).some((word) => word === flag || word.startsWith(`${flag}=`));
@@ -78,13 +78,13 @@ function reportError(thrown: unknown, { json, inShell = false }: RunOptions & { 
   const error = isMtError(thrown) ? thrown : toMtError(thrown);
   if (json) process.stdout.write(`${JSON.stringify({ error: error.toWire() })}\n`);
   else print(process.stderr, inShell ? sentence(error).replaceAll(/\bmt (\w+)/g, asInShell) : sentence(error));
-  // A fault of our own: the stack is what a bug report needs.
+  // Our own bug: a report needs the stack.
   if (error.code === 'INTERNAL' && !isMtError(thrown))
     process.stderr.write(`${thrown instanceof Error ? thrown.stack : String(thrown)}\n`);
   return error.exit;
 }
 
-/** Message and suggestion, made safe for the terminal line by line: the daemon may pass on what peers named. */
+/** Message and suggestion, escaped line by line, since they may contain names that peers chose. */
 function sentence(error: MtError): string {
   const shown = /[.!?]$/.test(error.message) ? error.message : `${error.message}.`;
   return error.suggestion ? `${harmless(shown)}\n${harmless(error.suggestion)}` : harmless(shown);

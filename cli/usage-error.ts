@@ -1,4 +1,4 @@
-// Turns oclif's complaints about a line into our form: the code USAGE, one sentence, and a suggestion.
+// Converts oclif's parse errors to ours: the code USAGE, one sentence, and a suggestion.
 import type { CLIError } from '@oclif/core/errors';
 import { MtError } from '../codec/errors.ts';
 import { printable } from '../codec/ids.ts';
@@ -14,7 +14,7 @@ interface ParseErrorFields {
 export function usageError(error: CLIError, name: string, command: MtCommandClass): MtError {
   const { args, flags } = error as CLIError & ParseErrorFields;
   const help = `See how to use it with: mt help ${name}`;
-  // What does not fit may be a password (one that begins with a dash, or has a space in it): it is not repeated.
+  // A surplus word may be part of a password (with a leading dash or a space), so it is not echoed.
   const isSecret = 'password-stdin' in (command.flags ?? {});
   if (flags?.length) {
     const known = Object.keys({ ...BaseCommand.baseFlags, ...command.flags }).map((flag) => `--${flag}`);

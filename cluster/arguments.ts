@@ -15,7 +15,7 @@ import { CONNECTIONS_DEFAULT } from './node/settings.ts';
 import { clusterKeyPath, defaultDataDir } from './paths.ts';
 import type { TrackerRelaySettings } from './relay/start.ts';
 
-/** What environment and configuration file may set too. */
+/** The options that the environment and the configuration file may set too. */
 const OPTIONS = {
   'tracker-info': { kind: 'path', positional: true },
   'tracker-number': { kind: 'text', positional: true },
@@ -32,7 +32,7 @@ const OPTIONS = {
   'relay-rate': { kind: 'text' },
 } as const;
 
-/** Of the tracker and all its subcommands. */
+/** The options that take a size, over the tracker and all its subcommands. */
 const SIZE_OPTIONS: ReadonlySet<string> = new Set(['rate', 'relay-rate', 'user-rate', 'metadata-per-user']);
 
 export interface TrackerArguments {

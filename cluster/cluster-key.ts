@@ -14,7 +14,7 @@ import { type ClusterKey, clusterKeyOf } from './node/tls.ts';
 /**
  * The key of the cluster that `info` describes.
  * @throws MtError PERMISSION when others may read it, PATH_NOT_FOUND when there is none off loopback, UNTRUSTED_CLUSTER when the
- * tracker file pins another one, INVALID_ARGUMENT when it is no key or lies in the data directory.
+ * tracker file pins another one, INVALID_ARGUMENT when it is no key or is inside the data directory.
  */
 export function loadClusterKey(path: string, info: TrackerInfo, dataDir: string): ClusterKey {
   if (!relative(dataDir, path).startsWith('..')) {
@@ -39,7 +39,7 @@ export function loadClusterKey(path: string, info: TrackerInfo, dataDir: string)
   return trustedKey(path, pem, info);
 }
 
-/** The key for administering a cluster that exists: never made here. @throws MtError as above. */
+/** Loads the key for administering an existing cluster, and never creates one. @throws MtError as `loadClusterKey`. */
 export function openClusterKey(path: string, info: TrackerInfo): ClusterKey {
   const pem = readKeyFile(path);
   if (pem !== null) return trustedKey(path, pem, info);
@@ -114,7 +114,7 @@ export function readKeyFile(path: string): string | null {
   }
 }
 
-/** What the operating system said, as an error of ours. */
+/** Converts a system error to an MtError. */
 export function fileError(what: string, cause: unknown): unknown {
   if (cause instanceof MtError) return cause;
   const code = (cause as NodeJS.ErrnoException).code ?? 'unknown error';

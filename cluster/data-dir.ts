@@ -15,7 +15,7 @@ const LOCK_FILE = 'lock.sqlite';
 /**
  * Makes the directory (0700) if need be and takes its lock.
  * @param trackerCount of the tracker file, to name another tracker's command.
- * @returns gives the lock back.
+ * @returns a function that releases the lock.
  * @throws MtError DATA_DIR_LOCKED with the command that starts another tracker, PERMISSION, DISK_FULL.
  */
 export function lockDataDir(args: Place, trackerCount: number): () => void {

@@ -20,7 +20,7 @@ import { Supervisor } from './supervisor.ts';
 import { readTrackerInfo } from './tracker-info-file.ts';
 import { helpText, subcommandHelp, VERSION } from './usage.ts';
 
-/** A stop that takes longer than this is not clean any more, but it ends. */
+/** After this long, the process exits without finishing a clean stop. */
 const STOP_MS_MAX = 5_000;
 
 async function main(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<void> {
@@ -35,7 +35,7 @@ async function main(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<vo
   else await runOrShow(parseTrackerArguments(argv, env));
 }
 
-/** `mt-trackerd events | head`: the reader has seen enough. */
+/** Exits quietly when the pipe closes, as in `mt-trackerd events | head`. */
 function endWithReader(): void {
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code === 'EPIPE') process.exit();
@@ -106,7 +106,7 @@ async function runTracker(args: TrackerArguments): Promise<void> {
   await notifySystemd(log, 'READY=1');
 }
 
-/** The log level holds from now on; what else changed needs a restart. */
+/** Applies the new log level. Other changes need a restart. */
 function reload(log: Logger): void {
   try {
     const { logLevel } = parseTrackerArguments(process.argv.slice(2), process.env);
@@ -120,7 +120,7 @@ function reload(log: Logger): void {
 
 /**
  * SIGTERM, SIGINT, or the line `quit` at the terminal. End of file on stdin means nothing.
- * @returns what stops it as if asked.
+ * @returns a function that stops it too.
  */
 function stopWhenAsked(stop: () => Promise<void>): () => void {
   let stopping = false;

@@ -40,12 +40,12 @@ function writeInfo(path: string, addresses: readonly Address[], fingerprint: str
   }
 }
 
-/** On every address of this computer: it may get another one, and daemons beside the tracker use loopback. */
+/** Listens on all interfaces, since this computer's address may change, and local daemons use loopback. */
 export function everywhere({ addresses }: TrackerInfo): Address {
   return { host: ANY_HOST, port: addresses[0]!.port };
 }
 
-/** What to do with a tracker that has just been made, and how two more come to it. */
+/** The instructions for a new tracker: the next steps, and how to add two more. */
 export function whatNext(
   { trackerInfoFile, clusterKey, atLogin }: TrackerArguments,
   { addresses }: TrackerInfo,

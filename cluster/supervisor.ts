@@ -13,11 +13,11 @@ export class Supervisor {
   readonly #config: TrackerConfig;
   #tracker: Tracker | null = null;
   #stopped = false;
-  /** Why the data was set aside. */
+  /** Why the data was quarantined. */
   #note: string | undefined;
   #onCommit: (elapsedMs: number) => void = () => {};
 
-  /** @param config its `onFatal` is told of what cannot be repaired. */
+  /** @param config its `onFatal` receives the errors that cannot be repaired. */
   constructor(config: TrackerConfig) {
     this.#config = config;
   }
@@ -58,7 +58,7 @@ export class Supervisor {
     return tracker;
   }
 
-  /** While it was running. */
+  /** Handles a fatal error of the running tracker. */
   #onFatal(tracker: Tracker, error: unknown): void {
     if (this.#stopped || tracker !== this.#tracker) return;
     if (!isDamage(error) || this.#config.addresses.length === 1) {
@@ -76,7 +76,7 @@ export class Supervisor {
       .catch((again: unknown) => this.#config.onFatal(again));
   }
 
-  /** @throws the error itself when it is no damage, or when nobody could refill us. */
+  /** @throws the error itself if it is not damage, or if no other tracker could refill this one. */
   #setAside(error: unknown): void {
     if (!isDamage(error)) throw error;
     const { dataDir, addresses, log } = this.#config;

@@ -301,8 +301,8 @@ export const controlApi = {
       /** Members who sent something. */
       users: v.array(idSchema),
       /**
-       * The file in at most PIECE_CELLS_MAX equal parts: -1 missing, 0 present from the start, n sent by `users[n -
-       * 1]`.
+       * The file in at most PIECE_CELLS_MAX equal parts: -1 missing, 0 present from the start, n sent by
+       * `users[n - 1]`.
        */
       cells: v.array(v.pipe(v.number(), v.safeInteger())),
     }),

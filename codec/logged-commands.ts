@@ -62,7 +62,7 @@ export const userCommands = {
   /** Makes a member the file's publisher, who may replace, restore and remove it. */
   change_publisher: command({ ...ofFile, user_id: idSchema }, { since: 2 }),
   revoke_invitation: command({ invitation_id: invitationIdSchema }, { since: 2 }),
-  /** With `version` null, it restores a removed file's last version, or else the version before the newest. */
+  /** With `version` null, it restores the last version of a removed file, and the previous version of any other. */
   restore_file: command(
     { ...ofFile, version: v.nullable(countSchema) },
     { result: v.strictObject({ version: countSchema }), since: 2 },

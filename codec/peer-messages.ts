@@ -20,7 +20,7 @@
 //   │frame header│ piece, u32  │ offset, u32 │ 1 to BLOCK_SIZE bytes     │   offset: within the piece, in bytes
 //   └────────────┴─────────────┴─────────────┴───────────────────────────┘
 //
-// A block (BLOCK_SIZE bytes of a piece) may come in several consecutive frames, so that a slow line has room for news between.
+// A block (BLOCK_SIZE bytes of a piece) may come in several consecutive frames, so that notifications can interleave.
 import * as v from 'valibot';
 import { HASH_SIZE } from './batch.ts';
 import { decodeCbor, encodeCbor } from './cbor.ts';

@@ -89,7 +89,7 @@ start returns as soon as the daemon is ready. Without arguments, it starts the d
     this.done({ pid: started.pid, socket: started.socket, ...more }, lines.join('\n'));
   }
 
-  /** @param socket of the running daemon, which a configuration file may have put elsewhere than this command looked. */
+  /** @param socket the running daemon's, which a configuration file may have changed. */
   async #startAtLogin(socket: string): Promise<string> {
     const options = { signal: this.signal, timeoutMs: this.timeoutMs };
     const client = await ControlClient.open(socket, options);
@@ -98,7 +98,7 @@ start returns as soon as the daemon is ready. Without arguments, it starts the d
     return text;
   }
 
-  /** @param wanted undefined: as the last time. @returns its address; null: none is wanted. */
+  /** @param wanted undefined keeps the last choice. @returns the page's address, or null if none is wanted. */
   async #startPage(socket: string, wanted: boolean | undefined): Promise<string | null> {
     const { forget, readKept, startWithDaemon } = await import('../web/always.ts');
     if (wanted ?? readKept(socket)?.withDaemon) return startWithDaemon(socket);

@@ -10,7 +10,7 @@ import { wrap } from '../render/text.ts';
 import { plural } from '../render/units.ts';
 import { socketPath } from '../socket-path.ts';
 
-/** Where what was found begins, after its level and its name. */
+/** The column at which a finding's text begins, after its level and name. */
 const TEXT_COLUMN = 23;
 const LEVEL_COLUMNS = 9;
 
@@ -71,11 +71,11 @@ It looks at the daemon, your login, the trackers, the clocks, the port that othe
     ];
   }
 
-  /** What only another computer can see. */
+  /** The checks that need a tracker. */
   async #askTracker({ user_id }: checks.DaemonStatus): Promise<checks.Finding[]> {
     return [
       ...(user_id === null
-        ? [] // the tracker knows the address of those only who are logged in
+        ? [] // the tracker knows only the addresses of logged-in daemons
         : [await attempt('from outside', async () => checks.checkOutside(await this.ask('check_port', {})))]),
       await attempt('clock', async () => checks.checkClocks(await this.ask('check_clocks', {}))),
     ];
@@ -96,7 +96,7 @@ async function attempt(check: string, look: () => checks.Finding | Promise<check
   }
 }
 
-/** @throws what is no finding: Ctrl-C, and faults of our own */
+/** @throws errors that are not findings: Ctrl-C, and our own bugs. */
 function failed(check: string, error: unknown): checks.Finding {
   if (isMtError(error) && error.code !== 'INTERRUPTED') return ofError(check, error);
   const { code, path } = error as NodeJS.ErrnoException;

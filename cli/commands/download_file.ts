@@ -114,7 +114,7 @@ A path that ends with a slash fetches that subdirectory of a synced folder once,
   }
 }
 
-/** How much of it was here already. */
+/** Describes how much was reused from a local copy. */
 function savedOf({ size, bytes_fetched = size }: { size: number; bytes_fetched?: number | undefined }): string {
   return bytes_fetched < size ? `, of which ${formatSize(bytes_fetched)} were fetched` : '';
 }

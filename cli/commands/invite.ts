@@ -56,7 +56,7 @@ They type mt join <code> on their computer and need nothing else. If you name a 
     this.answerWhole(invitation, code);
     if (flags.qr && !flags.json) {
       const { renderUnicodeCompact } = await import('uqr');
-      // Dark on light, whatever the terminal's own colours are: not every camera reads the reverse.
+      // Dark on light, whatever the terminal's colours, since not every camera reads an inverted QR code.
       const { bgBlack, whiteBright } = paint(process.stdout);
       const lines = renderUnicodeCompact(code, { border: 2 }).split('\n');
       process.stdout.write(`${lines.map((line) => bgBlack(whiteBright(line))).join('\n')}\n`);
@@ -75,7 +75,7 @@ They type mt join <code> on their computer and need nothing else. If you name a 
   }
 }
 
-/** @throws MtError INVALID_ARGUMENT unless `read` makes at least 1 of it. */
+/** @throws MtError INVALID_ARGUMENT unless `read` returns at least 1. */
 function parseNumber(flag: string, text: string, max: number, read: (value: number) => number): number {
   const value = /^\d*\.?\d+$/.test(text) ? Number(text) : 0;
   if (value <= max && read(value) >= 1) return read(value);

@@ -98,7 +98,7 @@ It starts the daemon, creates your account and makes you a member of the group. 
     await offerAtLogin({ after: 'join', flags, status: () => this.ask('status', {}), signal: this.signal });
   }
 
-  /** Makes the account, or logs in to the one that exists. */
+  /** Creates the account, or logs in to the existing one. */
   async #enter(user: { user_id: string; password: string } | null, here: string | null) {
     if (user === null) return { user_id: here!, group_id: null };
     await this.ask('create_user', user).catch((error: unknown) => {
@@ -108,7 +108,7 @@ It starts the daemon, creates your account and makes you a member of the group. 
     return { user_id: user.user_id, group_id: null };
   }
 
-  /** Who invites into what. @throws MtError INVALID_INVITATION before a newcomer is asked anything in vain. */
+  /** Prints the invitation's author and group. @throws MtError INVALID_INVITATION before the user is prompted. */
   async #announce(code: string, isNamed: boolean): Promise<void> {
     const { user_id, group_id, is_over } = await this.ask('open_invitation', { code });
     if (is_over && !isNamed) throw overError();
@@ -125,7 +125,7 @@ It starts the daemon, creates your account and makes you a member of the group. 
     return withPassword ? readCodeAndPassword() : { code: (await readStdin(INVITATION_TEXT_LENGTH_MAX)).text };
   }
 
-  /** Starts the daemon when none runs; one that nobody uses yet changes its network. Null: nobody is logged in. */
+  /** The logged-in user, or null. Starts the daemon if none runs, and switches an unused one to the code's cluster. */
   async #userHere(cluster: Cluster | null, flags: { socket?: string | undefined; 'data-dir'?: string | undefined }) {
     const dataDir = flags['data-dir'] === undefined ? [] : ['--data-dir', flags['data-dir']];
     const status = await this.ask('status', {}).catch(async (error: unknown) => {
@@ -148,7 +148,7 @@ It starts the daemon, creates your account and makes you a member of the group. 
   ) {
     const user_id = name ?? requireId('user', await askLine('Your name here', suggestedName(), this.signal));
     const found = await this.ask('find_user', { user_id }).catch((error: unknown) => {
-      if (isMtError(error, 'PROTOCOL', 'PROTOCOL_VERSION', 'DAEMON_VERSION')) return null; // older programs cannot say
+      if (isMtError(error, 'PROTOCOL', 'PROTOCOL_VERSION', 'DAEMON_VERSION')) return null; // older releases lack this method
       throw error;
     });
     if (found?.user_id === null && found.similar !== null) throw similarUserExists(user_id, found.similar);
@@ -161,7 +161,7 @@ It starts the daemon, creates your account and makes you a member of the group. 
   }
 }
 
-/** The name at this computer, where it can be one here. */
+/** The system's user name, if it is a valid user id. */
 function suggestedName(): string | undefined {
   const username = process.env.USER;
   return username !== 'root' && v.is(idSchema, username) ? username : undefined;

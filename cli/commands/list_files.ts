@@ -66,7 +66,7 @@ A name that ends with a slash is a directory; its size is that of all files in i
     return new Map(events.filter(({ type }) => type === 'removed').map((event) => [event.file_name, event]));
   }
 
-  /** Page after page, so that a list of 100,000 is read here while the daemon still makes it. */
+  /** Reads page by page, so that a list of 100,000 is processed while the daemon still produces it. */
   async #read(
     which: { group_id: string; removed?: true },
     isBrief: boolean,
@@ -84,7 +84,7 @@ A name that ends with a slash is a directory; its size is that of all files in i
   }
 }
 
-/** As COLUMNS has them. Without an object for each of 100,000 files. */
+/** The cells in the order of COLUMNS. It avoids an object for each of 100,000 files. */
 function cellsOf({ file_name, kind, size, content_size, seeders, version, outdated, sha1 }: FilesPage): string[][] {
   const hashes = Buffer.from(sha1).toString('hex');
   return [
@@ -101,7 +101,7 @@ function removalCells({ file_name }: FilesPage, removals: Removals): string[][] 
   return [found.map((one) => one?.user_id ?? '-'), found.map((one) => (one ? formatTime(one.at) : '-'))];
 }
 
-/** A kind that this version does not know is named, so that nobody takes it for a file. */
+/** An unknown kind is shown by name, so that it is not mistaken for a file. */
 function markOf(kind: string | undefined): string {
   if (kind === undefined) return '';
   return kind === 'directory' ? '/' : ` (${kind})`;

@@ -13,9 +13,9 @@ import { parseVersion, plural } from '../render/units.ts';
 
 type Row = Result<ControlApi, 'list_files'>['files'][number];
 
-/** Each waits for the trackers, and these take several together. */
+/** Each restore waits for the trackers, which commit concurrent commands together. */
 const RESTORED_AT_ONCE = 8;
-/** So soon after the new name of a file came, its old one is removed. What people delete in a folder goes later. */
+/** A removal this soon after the same content appeared under another name counts as a rename. */
 const RENAMED_MS_MAX = 3_000;
 
 export default class RestoreFile extends BaseCommand {
@@ -65,7 +65,7 @@ The publisher of the file and the owner of the group can do this, as long as som
     await this.#restore(group_id, path === '' || /[/\\]$/.test(typed) ? `${path}/` : path, version);
   }
 
-  /** @param path in the group: of a file, else of a directory. With a slash at its end it is a directory. */
+  /** @param path of a file in the group, else of a directory. With a trailing slash it is always a directory. */
   async #restore(group_id: string, path: string, version: number | null): Promise<void> {
     if (path.endsWith('/')) {
       if (version === null) return await this.#restoreAll(group_id, path.replace(/^\/$/, ''));
@@ -83,18 +83,18 @@ The publisher of the file and the owner of the group can do this, as long as som
 
   async #restoreOne(group_id: string, file_name: string, wanted: number | null): Promise<void> {
     const { version } = await this.ask('restore_file', { group_id, file_name, version: wanted });
-    const isSame = version === wanted; // perhaps it was the newest anyhow
+    const isSame = version === wanted; // it may have been the newest already
     const text = isSame ? `Version ${version} is the newest` : `Restored: it is version ${version}`;
     this.done({ group_id, file_name, version }, `${text} in ${group_id} now.`);
   }
 
-  /** @param directory with a slash at its end; '' is the whole group. */
+  /** @param directory with a trailing slash; '' is the whole group. */
   async #restoreAll(group_id: string, directory: string): Promise<void> {
     const [removed, listed] = await Promise.all([
       this.ask('list_files', { group_id, removed: true }),
       this.ask('list_files', { group_id }),
     ]);
-    // The old name of a renamed file is not to come back beside the new one.
+    // The old name of a renamed file must not be restored beside the new one.
     const isOldName = async (file: Row) => {
       const after = [...listed.files, ...removed.files].flatMap(({ sha1, changed_at }) =>
         sha1 === file.sha1 && (changed_at ?? 0) > (file.changed_at ?? 0) ? changed_at! : [],

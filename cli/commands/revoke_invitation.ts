@@ -20,7 +20,7 @@ export default class RevokeInvitation extends BaseCommand {
     const { args } = await this.parseLine(RevokeInvitation);
     const { invitation_id } = args;
     if (!v.safeParse(invitationIdSchema, invitation_id).success) {
-      // It may be the code itself, which is never repeated.
+      // The argument may be the secret code itself, which must not be echoed.
       const shown = invitation_id.length > 20 ? 'This' : `"${printable(invitation_id)}"`;
       throw new MtError('INVALID_ARGUMENT', `${shown} is not the id of an invitation`, 'See the ids: mt invitations');
     }

@@ -85,7 +85,7 @@ It shows what it will do and asks first. It adds new versions and erases no hist
     this.#report(group_id, await ask(false, preview.undo), false);
   }
 
-  /** A snapshot may be named like a date, and then it is meant. */
+  /** A snapshot's name takes precedence over a date that is spelled the same. */
   async #momentOf(group_id: string, text: string): Promise<Moment> {
     if (/^\d[\d.-]+$/.test(text) && v.is(idSchema, text)) {
       const { snapshots } = await this.ask('list_snapshots', { group_id }, { unbounded: true });

@@ -27,7 +27,7 @@ A q at the end of a line only ends it, unless the command needs it as an argumen
     this.exitNumber = await runShell({ lists, inherited, greet: !flags.quiet });
   }
 
-  /** Without a daemon the prompt opens all the same. */
+  /** The prompt opens even without a daemon. */
   async #greet(): Promise<void> {
     const status = await this.ask('status', {}).catch(() => null);
     if (status === null) return;

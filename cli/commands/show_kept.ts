@@ -34,7 +34,7 @@ complete: everything is here. fetching: files are being transferred. full: there
   }
 }
 
-/** `12.3 of 500.0 GB`: the unit is said once where both have the same. */
+/** `12.3 of 500.0 GB`: a common unit is shown once. */
 function roomOf({ used, room }: Kept): string {
   if (room === null) return formatSize(used);
   const [taken, all] = [formatSize(used), formatSize(room)];

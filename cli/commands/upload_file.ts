@@ -13,7 +13,7 @@ import { formatSize, parseCount, shortHash, whoHasIt } from '../render/units.ts'
 
 type Shared = Result<ControlApi, 'upload_file'>;
 
-/** What a keeper takes to hear of a small file and to fetch it. */
+/** Enough for a keeper to be notified of a small file and to fetch it. */
 const KEEPERS_MS_MAX = 2_500;
 
 export default class UploadFile extends BaseCommand {
@@ -79,7 +79,7 @@ In the end it says how many others have all of it, so you know when you can clos
     const isNewer = flags.replace || flags.force;
     const shared = await this.#share({
       ...{ path, group_id, ...(isNewer && { replace: true, force: flags.force }) },
-      // Whoever waited in vain waits again with the same line.
+      // Lets the user repeat the same command after a timeout.
       ...(copies !== null && { or_known: true }),
     });
     if (this.globals.json) {
@@ -101,7 +101,7 @@ In the end it says how many others have all of it, so you know when you can clos
     }
   }
 
-  /** Keepers of the group are quick; else the file spreads while nobody waits. Without an answer nothing is claimed. */
+  /** Reports who else has the file, after a short wait for keepers. Prints nothing if the daemon does not answer. */
   async #sayWhoHasIt(shared: Shared): Promise<void> {
     const found = await this.#wait(shared, null, Math.min(this.timeoutMs, KEEPERS_MS_MAX)).catch((error: unknown) => {
       if (isMtError(error, 'INTERRUPTED')) throw error;

@@ -41,7 +41,7 @@ Watching continues across restarts until mt unwatch. For both directions, use mt
     const params = { path: this.absolutePath(args.path), group_id: requireId('group', args.group_id) };
     const { subdirectories } = flags;
     if (subdirectories) await requireNotEverything(params.path);
-    // It counts them first: on a slow disk that takes a while.
+    // The daemon counts the files first, which takes a while on a slow disk.
     const watch = await this.ask('watch', { ...params, subdirectories }, { unbounded: true });
     const how = watch.new_watch ? 'Watching' : 'Already watching';
     const what = `${harmless(watch.path)}${withSubdirectories(watch.subdirectories)}`;

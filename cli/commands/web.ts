@@ -86,12 +86,12 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
     const daemon = new DaemonLine(socket, this.timeoutMs);
     const open = (port: number) => startPage({ daemon, port, host: flags.host, files: builtFiles(), key, onClose });
     const wanted = flags.port === undefined ? (kept?.port ?? 0) : parsePort(flags.port);
-    // Another port has another key: who listens at the old one now may be shown the old key.
+    // A new port gets a new key, since another program at the old port may have been sent the old one.
     let key = kept?.port === wanted ? kept.key : newKey();
     const page = await open(wanted).catch((error) => {
       if (flags.port !== undefined || wanted === 0 || !isMtError(error, 'ADDRESS_IN_USE')) throw error;
-      // Another program took the port meanwhile: a page at a new address is better than none. Its key is new, for somebody may have opened the
-      // old address and shown the old key to that program.
+      // Another program has taken the port, so use a new one. The key is new too, since a browser may have sent the old
+      // key to that program.
       key = newKey();
       return open(0);
     });
@@ -107,7 +107,7 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
   }
 }
 
-/** Where the build puts the page, seen from this program's file. The single executable has it inside, and no path. */
+/** The directory of the built page, relative to this program. The single executable embeds the page instead. */
 function builtFiles(): string {
   if (IS_SINGLE) return '';
   return join(dirname(realpathSync(process.argv[1]!)), '..', '..', 'dist', 'web');

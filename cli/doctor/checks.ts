@@ -23,7 +23,7 @@ export type Clocks = Result<ControlApi, 'check_clocks'>;
 export type PortCheck = Result<ControlApi, 'check_port'>;
 export type Shares = Result<ControlApi, 'show_shares'>['shares'];
 
-/** `warning`: everything still works, and something needs care; `broken`: something does not work. */
+/** `warning`: it works, but needs attention. `broken`: it does not work. */
 export type Level = 'good' | 'warning' | 'broken';
 
 export interface Finding {
@@ -42,18 +42,18 @@ export interface Finding {
 const FREE_BYTES_GOOD = 1024 ** 3;
 /** … and below this one not even the daemon's own database. */
 const FREE_BYTES_MIN = 16 * 1024 ** 2;
-/** A daemon holds a socket or two a peer, and a file a transfer. */
+/** A daemon holds one or two sockets per peer, and one file per transfer. */
 const OPEN_FILES_MIN = 4_096;
 const CONNECT_MS_MAX = 3_000;
 /** The daemon keeps everything else as it was started last. */
 const WITH_ADDRESS = 'tell the daemon its outside address: mt daemon stop, then mt peerd --announce HOST:PORT --detach';
-/** Addresses of documentation (RFC 5737, RFC 3849): nobody has them, and the way to them is the way to everybody. */
+/** Documentation addresses (RFC 5737, RFC 3849). No host has them, so they take the default route. */
 const ELSEWHERE = [
   { family: 'udp4', host: '192.0.2.1' },
   { family: 'udp6', host: '2001:db8::1' },
 ] as const;
 const DISCARD_PORT = 9;
-/** Half of what tickets bear. */
+/** Half of the clock skew that tickets tolerate. */
 const CLOCK_AHEAD_MS_GOOD = CLOCK_SKEW_MS / 2;
 
 export function good(check: string, detail: string): Finding {
@@ -92,7 +92,7 @@ export function checkTracker({ tracker }: DaemonStatus): Finding {
   if (tracker.connected) return good('tracker', `connected to ${tracker.address}`);
   const detail = tracker.error?.message ?? 'no tracker answers';
   const told = tracker.error?.suggestion;
-  // Elsewhere, the doctor is the advice.
+  // Other commands suggest `mt doctor` here, which would be circular.
   const advice =
     told && !told.includes('mt doctor') ? told : 'Ask the person who runs the trackers whether they are up.';
   return bad('tracker', tracker.error?.code ?? 'TRACKER_UNREACHABLE', detail, advice);
@@ -118,8 +118,8 @@ export function checkQuorum({ trackers, leader }: TrackerStatus): Finding {
 }
 
 /**
- * Whether this computer has any way out, found without sending anything: connecting a UDP socket only looks for a route.
- * @param isTalking the daemon talks to a tracker, wherever that is: then nothing is said
+ * Checks for a default route without sending anything: connecting a UDP socket only looks the route up.
+ * @param isTalking the daemon is connected to a tracker, so there is nothing to report.
  */
 export async function checkNetwork(isTalking: boolean): Promise<Finding | null> {
   const hasAddress = Object.values(networkInterfaces()).some((rows) => rows?.some(({ internal }) => !internal));
@@ -164,14 +164,17 @@ export async function checkPort({ address, listening }: DaemonStatus): Promise<F
   return bad('peer port', 'ADDRESS_IN_USE', `${address} does not answer from this computer (${failure})`, advice);
 }
 
-/** It was asked to pass the port on (--map-port). */
+/** Checks the port mapping (--map-port). */
 export function checkRouter(router: NonNullable<DaemonStatus['router']>): Finding {
   if (router.problem === null) return good('router', routerSays(router));
   const advice = `Others still get your files. Switch NAT-PMP on in the router, or forward the port there and ${WITH_ADDRESS}`;
   return warn('router', 'NO_SEEDERS', routerSays(router), advice);
 }
 
-/** Rights to fetch are tickets that hold for minutes by the trackers' clocks. A wrong one here only spoils what people read, and release 0.1.0. */
+/**
+ * Tickets expire by the trackers' clocks. A wrong local clock only affects displayed times, and daemons of release
+ * 0.1.0.
+ */
 export function checkClocks({ trackers, within_ms }: Clocks): Finding {
   const worst = trackers.reduce((a, b) => (Math.abs(b.ahead_ms) > Math.abs(a.ahead_ms) ? b : a));
   const off = formatDuration(Math.abs(worst.ahead_ms));
@@ -212,7 +215,7 @@ export function checkDisk({ data_dir }: DaemonStatus): Finding {
   return (free >= FREE_BYTES_MIN ? warn : bad)('disk', 'DISK_FULL', detail, advice);
 }
 
-/** The daemon's own limit, as Linux tells it; elsewhere this check says that it cannot know. */
+/** Checks the daemon's limit on open files. Only Linux reports it. */
 export function checkOpenFiles({ pid }: DaemonStatus): Finding {
   const limit = openFilesLimit(pid);
   if (limit === null) return good('open files', 'not known on this system');
@@ -222,7 +225,7 @@ export function checkOpenFiles({ pid }: DaemonStatus): Finding {
   return warn('open files', 'PERMISSION', detail, advice);
 }
 
-/** The key is who this daemon is: nobody else may read it. */
+/** The key is the daemon's identity, so no other user may read it. */
 export function checkKeys({ data_dir }: DaemonStatus): Finding {
   const key = join(data_dir, 'identity.pem');
   const open = [data_dir, key].find(isKeyOpenToOthers);

@@ -1,5 +1,5 @@
-// npm run man: writes the manual pages into dist/man/, with the help that the built daemons print, and lists them in package.json: npm
-// installs only what stands there.
+// npm run man: writes the manual pages into dist/man/, with the help that the built daemons print, and lists them in
+// package.json: npm installs only the listed ones.
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -151,7 +151,7 @@ function seeAlso(pages: readonly string[], own = ''): string {
     .join('\n');
 }
 
-/** Text as roff shows it: no character commands, no line commands, real minus signs, one line. */
+/** Escapes text for roff: no escape sequences, no requests, real minus signs, one line. */
 function roff(text: string): string {
   return text
     .replaceAll('\\', '\\e')

@@ -1,4 +1,4 @@
-// Archives as others read them: tar and ar for Debian packages, zip for Windows. Everything in them belongs to root, without being root.
+// Writes archives: tar and ar for Debian packages, zip for Windows. All entries belong to root, without needing root.
 import { crc32, deflateRawSync } from 'node:zlib';
 
 export interface Entry {
@@ -18,7 +18,7 @@ const ZIP_VERSION = 20;
 /** 1 January 1980, the first day that a zip archive knows. */
 const ZIP_DAY = 0x21;
 
-/** @param seconds when everything in it was changed last (Unix time). */
+/** @param seconds the mtime of all entries, in Unix time. */
 export function tar(entries: readonly Entry[], seconds: number): Buffer {
   const parts = entries.flatMap(({ path, content, mode }) => {
     const name = `./${path}`;
@@ -46,7 +46,7 @@ function octal(value: number, digits: number): string {
   return value.toString(8).padStart(digits, '0');
 }
 
-/** As dpkg wants it: short names, in this order. */
+/** The ar format of dpkg: short names, in the given order. */
 export function ar(files: readonly (readonly [name: string, content: Buffer])[], seconds: number): Buffer {
   const parts = files.flatMap(([name, content]) => {
     const fields = [

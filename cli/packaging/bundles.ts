@@ -1,4 +1,4 @@
-// The three programs and their threads as texts that need no file beside them, for the single executable.
+// Bundles the three programs and their worker threads into self-contained scripts, for the single executable.
 import { execFileSync } from 'node:child_process';
 import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -16,10 +16,10 @@ const FILES = {
   'cluster/schema.sql': 'cluster/store/schema.sql',
   ...Object.fromEntries(['index.html', 'icon.svg', 'page.js', 'page.css'].map((n) => [`web/${n}`, `dist/web/${n}`])),
 };
-/** What each program does while V8 notes what to keep: as much as it can do alone. */
+/** The arguments with which each program runs to fill V8's code cache. */
 const WARM_UP = { mt: ['list_groups'], peerd: ['--help'], trackerd: ['--help'] };
 
-/** better-sqlite3 has an entry for bundlers, which asks for its machine code by name. */
+/** better-sqlite3 has an entry point for bundlers, which requires its native addon by name. */
 const addon: Plugin = {
   name: 'addon',
   setup({ onResolve, onLoad }) {
@@ -42,14 +42,14 @@ const OPTIONS: BuildOptions = {
   minifyWhitespace: true,
   lineLimit: 120,
   logLevel: 'warning',
-  // Without its native helper: a second addon for what small messages do not notice.
+  // Without its native addon, which makes no difference for small messages.
   alias: { 'better-sqlite3': 'better-sqlite3/linux-x64', 'cbor-x': join(ROOT, 'node_modules/cbor-x/index.js') },
   define: { 'import.meta.url': '"file:///"' },
   supported: { 'dynamic-import': false },
   plugins: [addon],
 };
 
-/** Everything that the executable for any system holds, by name, and what it runs first under `main.cjs`. */
+/** The platform-independent assets of the executable, by name. `main.cjs` is the entry point. */
 export async function bundlePrograms(): Promise<Map<string, Buffer>> {
   const workers = globSync('{daemon,cluster}/**/*-worker.ts', { cwd: ROOT });
   const threads = Object.fromEntries(workers.map((file) => [basename(file, '.ts'), file]));
@@ -73,7 +73,7 @@ function asFunction(text: Buffer): Buffer {
   return Buffer.from(`(function(exports,require,module,__filename,__dirname){${body}\n})`, 'ascii');
 }
 
-/** What V8 keeps from a run, so that the next one starts sooner. Only for the system and processor that this runs on. */
+/** Builds V8's code cache, for a faster start. It is valid only for this system and processor. */
 export function keepCompiled(assets: ReadonlyMap<string, Buffer>): Map<string, Buffer> {
   const folder = mkdtempSync(join(tmpdir(), 'mt-warm-'));
   try {

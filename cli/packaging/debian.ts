@@ -132,7 +132,7 @@ function changelog(version: string, seconds: number): string {
   return `mini-torrent (${version}) unstable; urgency=medium\n\n  * Release ${version}. NEWS.gz lists the changes.\n\n -- ${MAINTAINER}  ${date}\n`;
 }
 
-/** Every directory on the way to them, each before what is in it. */
+/** All ancestor directories of the files, parents first. */
 function foldersOf(files: readonly Entry[]): Entry[] {
   const folders = new Set(['', 'etc/', 'etc/mini-torrent/']);
   for (const { path } of files) {

@@ -4,13 +4,13 @@ import { chmodSync, copyFileSync, mkdirSync, readFileSync, writeFileSync } from 
 import { dirname, join } from 'node:path';
 import { inject } from 'postject';
 
-/** Node looks for this text in itself, and for the programs only where it has been changed. */
+/** Node's sentinel fuse: it looks for embedded programs only if this text was changed. */
 const FUSE = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
 
 /**
  * @param node the executable of Node for that system, in the version that runs here.
  * @param assets by name; `main.cjs` is what runs first.
- * @param folder that is the caller's alone.
+ * @param folder a private working directory.
  * @param output is replaced.
  */
 export async function makeExecutable(

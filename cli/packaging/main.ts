@@ -16,7 +16,7 @@ import { fetchNode, nodeLicence, TARGETS, type Target } from './targets.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 const OUTPUT = join(ROOT, 'dist', 'packages');
-/** More would be a burden to download. */
+/** The size budget of a download. */
 const DOWNLOAD_BYTES_MAX = 50_000_000;
 
 const chosen = process.argv.slice(2);

@@ -1,4 +1,4 @@
-// Lines that stay on the terminal and are drawn again in place: a progress bar, a table that moves.
+// Lines that are redrawn in place on a terminal: a progress bar, or a live table.
 import { rowLength } from './screen.ts';
 import { cut, widthOf } from './text.ts';
 
@@ -34,7 +34,10 @@ export class LiveLines {
     this.#drawn = [];
   }
 
-  /** To the first line, with all below it gone. A terminal that became narrower has wrapped the lines: they take more rows now. */
+  /**
+   * Moves the cursor to the first line and clears all below. If the terminal became narrower, wrapped lines take more
+   * rows.
+   */
   #back(): string {
     const columns = rowLength(this.#screen);
     const rows = this.#drawn.reduce((sum, line) => sum + Math.max(1, Math.ceil(widthOf(line) / columns)), 0);

@@ -18,7 +18,7 @@ export interface TransferProgress {
 
 const BAR_COLUMNS_MIN = 8;
 const BAR_COLUMNS_MAX = 24;
-/** A name is not cut below this width to make room for the rate and the like. */
+/** A name is not cut below this width to make room for the other fields. */
 const NAME_COLUMNS_MIN = 24;
 const GAP = '  ';
 const FULL = '█';
@@ -68,7 +68,7 @@ export function bar(done: number, size: number, columns: number): string {
 
 /**
  * `node.tar  ████░░░░  42%  12 s left  18.1 MB/s  4 peers  50.4 MB of 120.0 MB`, and the reason of a standstill on lines of its own.
- * Where there is no room for all of it, what stands last goes first; the name, the per cent and the time left stay.
+ * If it does not fit, the last fields are dropped first; the name, the per cent and the time left stay.
  */
 export function progressLines(title: string, progress: TransferProgress, columns: number): string[] {
   const { percent, left, rate, peers, amount } = partsOf(progress);
@@ -81,7 +81,7 @@ export function progressLines(title: string, progress: TransferProgress, columns
   }
   const name = cut(title, columns - used(), 'middle');
   const barRoom = Math.min(BAR_COLUMNS_MAX, columns - widthOf(name) - used() - GAP.length);
-  // In steps, so that it does not change its length with every digit beside it.
+  // Rounded to steps, so that the bar's length does not change with every digit beside it.
   const barColumns = barRoom - (barRoom % BAR_COLUMNS_MIN);
   const drawn = barColumns < BAR_COLUMNS_MIN ? [] : [bar(progress.bytes_done, progress.size, barColumns)];
   const reason = progress.reason ? wrap(`${GAP}${harmless(progress.reason)}`, columns) : [];

@@ -1,4 +1,4 @@
-// How wide the terminal is, and text that fits it. Off a terminal nothing is ever cut or wrapped: programs and files get whole lines.
+// Fits text to the terminal's width. Without a terminal, lines are never truncated or wrapped.
 import { widthOf, wrap } from './text.ts';
 
 type Stream = NodeJS.WriteStream;
@@ -25,7 +25,7 @@ export function columnsOf(stream: Stream): number {
     : Number.POSITIVE_INFINITY;
 }
 
-/** The same, whatever --full says: what is drawn again in place must know its rows. */
+/** The same regardless of --full, since redrawing in place must know how lines wrap. */
 export function rowLength(stream: Stream): number {
   return stream.columns > 0 ? Math.max(COLUMNS_MIN, stream.columns) : Number.POSITIVE_INFINITY;
 }
@@ -38,7 +38,7 @@ export function print(stream: Stream, text: string): void {
   stream.write(`${lines.join('\n')}\n`);
 }
 
-/** A command at the end of a line that is too long gets a line of its own where it fits one: people copy it. */
+/** If a line is too long, a command at its end gets its own line, so that users can copy it. */
 function fitting(line: string, columns: number): string[] {
   const [sentence, command] = widthOf(line) > columns ? line.split(/(?<=:) (?=mt [^:]+$)/) : [line];
   const isWhole = command !== undefined && widthOf(command) <= columns;

@@ -1,4 +1,4 @@
-// Listings for people: columns without borders that fit the terminal. Text that others chose is made harmless here, in one place.
+// Listings for people: columns without borders that fit the terminal. Untrusted text is escaped here, in one place.
 // Linear in the rows, because listings have no cap (cli-table3 took ten seconds for 10,000 files).
 import { harmless, isPlain } from './harmless.ts';
 import { paint } from './paint.ts';
@@ -10,7 +10,7 @@ const GAP = '  ';
 const COMFORTABLE = 20;
 /** … and to this one when none can be left out any more. */
 const NARROWEST = 8;
-/** Off a terminal a longer cell runs on, and does not push the next column away in all other rows. */
+/** Without a terminal, a longer cell overflows instead of widening the column in all rows. */
 const PADDED_MAX = 40;
 
 /**
@@ -30,7 +30,7 @@ interface Laid {
   readonly canShrink: boolean;
   readonly spare: number;
   readonly cells: string[];
-  /** Columns of the terminal that each cell needs, and that the widest does. */
+  /** The display width of each cell, and the largest of them. */
   readonly sizes: number[];
   needs: number;
 }
@@ -42,7 +42,7 @@ export function table(columns: readonly Column[], rows: readonly (readonly strin
   return listing.text();
 }
 
-/** A table whose rows come little by little: most of the work is done while the others are on their way. */
+/** A table that is built incrementally, so that most of the work overlaps with receiving the rows. */
 export class Listing {
   readonly #columns: readonly Laid[];
   #count = 0;
@@ -85,7 +85,7 @@ export class Listing {
       const width = widths[column]!;
       const isWhole = isFree || size <= width;
       const fitting = isWhole ? text : cut(text, width, 'middle');
-      // Padding counts characters: of some letters there are more or fewer than columns.
+      // padEnd counts characters, which may differ from display columns.
       const length = width + fitting.length - (isWhole ? size : widthOf(fitting));
       return shown[column]!.isRight ? fitting.padStart(length) : fitting.padEnd(length);
     };
@@ -123,7 +123,7 @@ function fit(all: readonly Laid[], room: number): { shown: readonly Laid[]; widt
   }
 }
 
-/** Takes from the widest texts until the line fits, and from none below `floor`. @returns null when it cannot fit */
+/** Shrinks the widest text columns until the line fits, none below `floor`. @returns null if it cannot fit. */
 function shrink(columns: readonly Laid[], room: number, floor: number): number[] | null {
   const widths = columns.map(({ needs }) => needs);
   let over = widths.reduce((sum, width) => sum + width, GAP.length * (columns.length - 1)) - room;
@@ -136,7 +136,7 @@ function shrink(columns: readonly Laid[], room: number, floor: number): number[]
   return widths;
 }
 
-/** `name  value` lines, names aligned, long values wrapped below themselves. Values are made harmless. */
+/** `name  value` lines, names aligned, long values wrapped below themselves. Values are escaped. */
 export function facts(rows: readonly (readonly [name: string, value: string])[]): string {
   const width = Math.max(...rows.map(([name]) => name.length)) + GAP.length;
   const room = columnsOf(process.stdout) - width;

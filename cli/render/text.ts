@@ -4,7 +4,7 @@ import stringWidth from 'string-width';
 import { isPlain } from './harmless.ts';
 
 const ELLIPSIS = '…';
-/** Made when it is needed: it costs a short command a quarter of its CPU. */
+/** Created lazily, since it costs a short command a quarter of its CPU time. */
 let segmenter: Intl.Segmenter | undefined;
 
 /** Columns that a terminal needs for this text. Colours take none. */

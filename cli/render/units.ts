@@ -1,5 +1,5 @@
-// What the terminal shows beside plain numbers (numbers.ts), and sizes and times as people type them.
-// Steps are powers of two both ways, so that what `mt limits --up 20M` sets is shown as 20.0 MB/s.
+// Formats and parses the terminal's units, beyond the plain numbers of numbers.ts. Steps are powers of two both ways,
+// so that `mt limits --up 20M` is shown as 20.0 MB/s.
 import type { ControlApi, Copies } from '../../codec/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
@@ -32,17 +32,17 @@ export function formatTime(unixMs: number): string {
   return `${day} ${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`;
 }
 
-/** What the daemon still has to tell the trackers. */
+/** Describes the commands in the daemon's outbox. */
 export function waitingUpdates(count: number): string {
   return `${plural(count, 'update is', 'updates are')} still being sent to the trackers`;
 }
 
-/** Who waits for this user's decision. */
+/** Describes the pending join requests. */
 export function waitingRequests(count: number): string {
   return `${plural(count, 'person asks', 'people ask')} to join your groups. See who: mt list_requests`;
 }
 
-/** Files of which no other computer has all, the first by name. Null: there are none, or nobody can say. */
+/** Describes the files of which no other computer has a complete copy. Null if there are none, or it is unknown. */
 export function onlyHere({ only_here = 0, only_here_files = [] }: Result<ControlApi, 'status'>): string | null {
   if (only_here_files.length === 0) return null;
   const shown = only_here_files.slice(0, ONLY_HERE_SHOWN);
@@ -53,7 +53,7 @@ export function onlyHere({ only_here = 0, only_here_files = [] }: Result<Control
   return `${plural(only_here, 'file exists', 'files exist')} only on this computer: ${names}${more}`;
 }
 
-/** Who else has a file that was shared here just now, and so whether this computer may be closed. */
+/** Describes who else has a newly shared file, and so whether this computer may be switched off. */
 export function whoHasIt({ copies, keepers, kept }: Copies): string {
   const others = plural(copies, 'other has', 'others have');
   if (kept > 0) return `${others} it now, so you can close this computer.`;
@@ -63,7 +63,7 @@ export function whoHasIt({ copies, keepers, kept }: Copies): string {
     : 'Nobody else has it yet. Members can fetch it while this computer is on.';
 }
 
-/** A SHA-1 as people compare it at a glance; whole with --full and off a terminal. */
+/** An abbreviated SHA-1; complete with --full or without a terminal. */
 export function shortHash(hash: string): string {
   return showsWhole() ? hash : `${hash.slice(0, HASH_DIGITS)}…`;
 }
@@ -100,7 +100,7 @@ export function parseVersion(text: string): number {
   );
 }
 
-/** What the router said when it was asked to pass the peer port on. */
+/** Describes the router's answer to the port mapping request. */
 export function routerSays({ address, problem }: { address: string | null; problem: string | null }): string {
   if (address !== null)
     return `passes ${address} on to this computer${problem === null ? '' : ` until its time is over: ${problem}`}`;

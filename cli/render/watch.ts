@@ -19,8 +19,8 @@ const BAR_COLUMNS = 16;
 const REASON_INDENT = '    ';
 
 /**
- * Shows what `read` returns, again and again.
- * @throws MtError INTERRUPTED at Ctrl-C: its only end, beside an error of `read`
+ * Polls `read` and shows its result.
+ * @throws MtError INTERRUPTED on Ctrl-C, or the error of `read`. It never returns.
  */
 export async function watchDownloads(read: () => Promise<readonly DownloadRow[]>, signal: AbortSignal): Promise<void> {
   const screen = process.stdout;
@@ -52,7 +52,7 @@ async function pause(ms: number, signal: AbortSignal): Promise<void> {
   });
 }
 
-/** A row for each download, and the reason of a standstill below it. Where not all fit, those that are complete go first. */
+/** One row per download, with the reason of a stall below it. If they do not fit, complete ones are dropped first. */
 function liveTable(rows: readonly DownloadRow[], height: number, columns: number): string[] {
   if (rows.length === 0) return ['There are no downloads.'];
   const byNeed = rows.toSorted((a, b) => Number(a.state === 'complete') - Number(b.state === 'complete'));

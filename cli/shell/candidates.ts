@@ -8,7 +8,7 @@ import type { MtCommandClass } from '../base-command.ts';
 import { BaseCommand } from '../base-command.ts';
 import { COMMAND_NAMES, commandNamed, loadCommand } from '../command-table.ts';
 
-/** What the daemon is asked; each answer may be empty, when it knows nothing or nobody is logged in. */
+/** The daemon's lists. Each is empty if it is unavailable, or nobody is logged in. */
 export interface Lists {
   groups(): Promise<readonly string[]>;
   members(group: string): Promise<readonly string[]>;

@@ -6,7 +6,7 @@ import type { Params, Result } from '../../codec/rpc.ts';
 import { ControlClient, type ControlMethod } from '../control-client.ts';
 import type { Lists } from './candidates.ts';
 
-/** Longer, and the user has typed the word. */
+/** After this long, the user has typed the word anyway. */
 const ANSWER_MS = 1_500;
 
 export function daemonLists(socket: string): Lists {

@@ -41,8 +41,8 @@ export class History {
 }
 
 /**
- * The words up to the user id, for commands that take a password after it, and no code of an invitation; none for a word that is no command: it may be such a
- * command mistyped, or `mt` before one.
+ * Strips passwords and invitation codes from a line. A line with an unknown command is dropped, since it may be a
+ * mistyped one that takes a password.
  */
 export function withoutPassword(words: readonly string[]): string[] {
   const command = commandNamed(words[0] ?? '');

@@ -17,10 +17,10 @@ import { splitLine, splitWords, unfinished } from './words.ts';
 
 const PROMPT = 'mt> ';
 const LEAVE = new Set(['quit', 'exit', 'q']);
-/** End the shell, and the command that it runs; the terminal is put right first. */
+/** Signals that end the shell and its running command, after the terminal is restored. */
 const ENDS = ['SIGTERM', 'SIGHUP'] as const;
 
-/** Flags of the shell's own line, such as --socket PATH: each command has them, unless its line says something else. */
+/** The shell's own flags, such as --socket PATH. Each command inherits them unless it overrides them. */
 type Inherited = readonly (readonly string[])[];
 
 export interface ShellOptions {
@@ -66,7 +66,7 @@ async function runPiped({ inherited }: ShellOptions): Promise<number> {
     if (words === null || words.length === 0) continue;
     if (LEAVE.has(words[0]!)) break;
     exit = await runOne(words, [...inherited, ['--no-input']]);
-    // Who stops a list of commands does not want the next one.
+    // An interrupt stops the remaining commands too.
     if (end.signal.aborted) break;
   }
   for (const signal of ['SIGINT', ...ENDS]) process.off(signal, onEnd);
@@ -159,6 +159,7 @@ export async function completeLine(line: string, lists: Lists): Promise<[string[
   const typed = open ? line.slice(open.start) : '';
   const [only] = shown;
   if (shown.length === 1 && !only!.endsWith('/')) return [[`${quoted(only!)} `], typed];
-  // Several, or a directory to go on in: each in the quotes that are open, without an end, so that readline can add what all have in common.
+  // Several candidates, or a directory: each keeps the open quote unclosed, so that readline can insert their common
+  // prefix.
   return [shown.map((word) => unfinished(word, quote)), typed];
 }

@@ -55,7 +55,7 @@ export function forget(socket: string): void {
   rmSync(fileFor(socket), { force: true });
 }
 
-/** Whether the page itself answers there: another program does not know its key. */
+/** Whether our page answers at that address. Another program would not know its key. */
 export async function isOpen(page: KeptPage): Promise<boolean> {
   return (await meet(page)) !== null;
 }
@@ -107,7 +107,7 @@ function fileFor(socket: string): string {
   return join(stateDir(process.env), `page-${hash('sha256', socket).slice(0, 16)}.json`);
 }
 
-/** @returns what opens this page as long as it runs; null: none runs there, or another program does. */
+/** @returns the bearer token of the running page; null if none runs there, or another program does. */
 async function meet({ port, key }: Place): Promise<string | null> {
   const challenge = newKey();
   try {

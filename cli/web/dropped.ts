@@ -16,12 +16,12 @@ const INCOMING = '.incoming-';
 const IDLE_MS_MAX = 10 * 60_000;
 const OLD_MS = 24 * 60 * 60_000;
 const batchSchema = v.pipe(v.string(), v.regex(/^[0-9a-f]{16}$/));
-/** A folder with a name that the page made up: hidden until everything is there. */
+/** The hidden directory of an incoming batch, named by the page. */
 const incoming = (batch: string) => join(homedir(), HOME_FOLDER, INCOMING + v.parse(batchSchema, batch));
 
 export interface DroppedPart {
   readonly batch: string;
-  /** Within what was dropped, with `/` between its parts. */
+  /** Relative to the dropped item, joined by `/`. */
   readonly path: string;
   /** Where this part begins in the file. */
   readonly offset: number;
@@ -62,14 +62,14 @@ interface Batch {
 }
 const batches = new Map<string, Batch>();
 
-/** The page goes on with it soon, or asks its person something. Else its tab was closed, and the copy is for nothing. */
+/** Discards the copy unless the page continues soon, since its tab may have been closed. */
 function expect(batch: string, path: string, daemon: DaemonLine): void {
   clearTimeout(batches.get(batch)?.timer);
   const timer = setTimeout(() => void discard(batch, daemon).catch(() => {}), IDLE_MS_MAX).unref();
   batches.set(batch, { path, timer });
 }
 
-/** Removes what was copied, unless it is shared after all: the daemon may have been quicker than the person who stopped it. */
+/** Removes the copy, unless the daemon shared it before the user cancelled. */
 export async function discard(batch: string, daemon: DaemonLine): Promise<void> {
   const found = batches.get(batch);
   if (!found) return;
@@ -82,7 +82,7 @@ export async function discard(batch: string, daemon: DaemonLine): Promise<void> 
   await rm(found.path, { recursive: true, force: true });
 }
 
-/** What is left of servers that were killed. */
+/** Removes the leftovers of killed servers. */
 async function removeOld(): Promise<void> {
   const folder = join(homedir(), HOME_FOLDER);
   for (const name of await readdir(folder).catch(() => [])) {

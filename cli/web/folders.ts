@@ -10,10 +10,10 @@ import type { Computer, Folder, FolderEntry, FolderSize } from './answers.ts';
 
 /** The most rows that are listed. The rest is only counted. */
 const ENTRIES_MAX = 2_000;
-/** Counting more would keep the person waiting, who has seen by then that it is a lot. */
+/** Counting stops here, so that the user is not kept waiting. */
 const COUNTED_MAX = 100_000;
 
-/** The folder for downloads is made when it is missing: a download there would otherwise be a file of its name. */
+/** Creates the download directory if it is missing. A download would otherwise become a file of that name. */
 export async function aboutComputer(env: NodeJS.ProcessEnv): Promise<Computer> {
   const downloads = downloadsDir(env);
   await mkdir(downloads, { recursive: true }).catch(() => {});
@@ -21,8 +21,8 @@ export async function aboutComputer(env: NodeJS.ProcessEnv): Promise<Computer> {
 }
 
 /**
- * What is in a folder, folders first, hidden files left out.
- * @param asked a folder, or a path whose last name is only begun: then what begins like it.
+ * Lists a directory, subdirectories first, without hidden files.
+ * @param asked a directory, or a path with an incomplete last name, which then filters by prefix.
  * @throws MtError PATH_NOT_FOUND, PERMISSION
  */
 export async function listFolder(asked: string): Promise<Folder> {

@@ -7,7 +7,7 @@ import { isFromOwnUser } from '../../codec/system/connections.ts';
 const LIFE_MS = 60_000;
 
 export class OneTimeLinks {
-  /** When each ends, on the clock of performance.now(). */
+  /** The expiry of each, on the clock of performance.now(). */
   readonly #ends = new Map<string, number>();
 
   make(): string {
@@ -16,7 +16,7 @@ export class OneTimeLinks {
     return word;
   }
 
-  /** Whether it opens the page now. Others who have read it can neither use it nor use it up. */
+  /** Consumes a link. @returns whether it was valid. Another user who has read it can neither use nor consume it. */
   take(word: string, from: Socket): boolean {
     const end = this.#ends.get(word);
     if (end === undefined || !isFromOwnUser(from)) return false;

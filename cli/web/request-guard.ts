@@ -4,9 +4,9 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 
 export interface Allowed {
-  /** What `Host` may say, with the port where it is not the scheme's own. */
+  /** The allowed values of `Host`, with the port unless it is the scheme's default. */
   readonly hosts: ReadonlySet<string>;
-  /** The page's key, and what is made of it for as long as this server runs (sign.ts). */
+  /** The page's key, and the token derived from it for this run of the server (sign.ts). */
   readonly tokens: readonly string[];
 }
 
@@ -14,7 +14,7 @@ export interface RequestFacts {
   readonly host: string | undefined;
   readonly origin: string | undefined;
   readonly authorization: string | undefined;
-  /** Programs and styles of the page are no secret, and a browser asks for them before the page can show its key. */
+  /** The page's scripts and styles are public: a browser loads them before it can present the key. */
   readonly isPublic: boolean;
 }
 
@@ -27,7 +27,7 @@ export function hostsOf(port: number, proxied: string | undefined): ReadonlySet<
   return new Set(proxied === undefined ? own : [...own, proxied.toLowerCase(), `${proxied.toLowerCase()}:${port}`]);
 }
 
-/** @returns the status to refuse it with, or null: it may come in. */
+/** @returns the HTTP status with which to refuse the request, or null to accept it. */
 export function refusal(
   { hosts, tokens }: Allowed,
   { host, origin, authorization, isPublic }: RequestFacts,
@@ -43,7 +43,7 @@ function hostOf(origin: string): string {
   return /^https?:\/\/(.+)$/.exec(origin.toLowerCase())?.[1] ?? '';
 }
 
-/** Takes the same time however much is right. */
+/** A constant-time comparison. */
 function isSame(a: string, b: string): boolean {
   const hash = (text: string) => createHash('sha256').update(text).digest();
   return timingSafeEqual(hash(a), hash(b));

@@ -81,7 +81,7 @@ const ROUTES: Readonly<Record<string, Route>> = {
   },
 };
 
-/** Whatever a stranger sends has one: an address that cannot be parsed (`//`) is one that nobody knows. */
+/** Never throws: an unparsable URL (`//`) yields a path that matches no route. */
 export function pathOf({ url = '/' }: IncomingMessage): string {
   return url.split('?', 1)[0]!;
 }
@@ -90,7 +90,7 @@ export function queryOf({ url = '/' }: IncomingMessage, name: string): string {
   return new URLSearchParams(url.slice(url.indexOf('?') + 1)).get(name) ?? '';
 }
 
-/** @throws MtError USAGE when there is no such thing to ask. */
+/** @throws MtError USAGE if there is no such route. */
 export function routeFor(request: IncomingMessage): Route {
   const pathname = pathOf(request);
   const asked = /^\/ask\/(\w+)$/.exec(pathname)?.[1];
@@ -102,7 +102,7 @@ export function routeFor(request: IncomingMessage): Route {
   throw new MtError('USAGE', 'The page asked for something that its server does not know', 'Reload the page.');
 }
 
-/** A daemon that runs changes its network, if nobody uses it yet. */
+/** A running daemon switches to the code's cluster if it is unused. */
 async function startForCode(code: string, daemon: DaemonLine, signal: AbortSignal): Promise<void> {
   const cluster = decodeInvitation(code);
   const status = await daemon.ask('status', {}, { signal }).catch(() => null);
@@ -119,7 +119,7 @@ async function askDaemon(
   { daemon, signal }: RouteContext,
 ): Promise<void> {
   const params = await readJson(request);
-  // A list comes whole unless pages are asked for: it has a deadline, as every quick answer.
+  // A listing that is not paged has the ordinary deadline.
   const streams = 'event' in controlApi[method] && method !== 'list_files';
   const options = streams ? { signal, onEvent: emitter(response) } : { signal };
   finish(response, (await daemon.ask(method, params as never, options)) as object);

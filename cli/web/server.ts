@@ -21,9 +21,9 @@ export interface PageOptions {
   readonly host: string | undefined;
   /** Where the page's files are, built by esbuild.config.ts. */
   readonly files: string;
-  /** What opens the page; without one it gets a new one. */
+  /** The page's key. Default: a new random one. */
   readonly key?: string | undefined;
-  /** Somebody with the key asks it to end. */
+  /** Called when an authorised client asks the server to stop. */
   readonly onClose: () => void;
 }
 
@@ -52,9 +52,9 @@ const HEADERS = {
   'cache-control': 'no-store',
 };
 
-/** Tells who listens here, to those who know the key (sign.ts). Anybody may ask. */
+/** The route that proves the server's identity to holders of the key (sign.ts). It needs no authorisation. */
 const WHO = '/who';
-/** Leads a browser to the page that was started with a link for this once. */
+/** The route that redeems a single-use link (links.ts). */
 const OPEN = '/open';
 
 /** @throws MtError ADDRESS_IN_USE, PERMISSION */

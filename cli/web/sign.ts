@@ -1,12 +1,15 @@
 // Derives proofs from the page's key. The key itself travels only in the URL: another local user may listen at a former
 // page's address, and learns nothing from a proof. Runs in Node and in browsers.
 
-/** The server answers a challenge with it. The port is in it, so that nobody can pass the challenge on to the page at another port. */
+/**
+ * The server's answer to a challenge. It includes the port, so that nobody can relay the challenge to a page at another
+ * port.
+ */
 export function signAsServer(key: string, port: number, challenge: string): Promise<string> {
   return sign(key, `server ${port} ${challenge}`);
 }
 
-/** The bearer token for a server as long as it runs. @param life what that server calls this time. */
+/** The bearer token for one run of a server. @param life that run's identifier. */
 export function signAsGuest(key: string, life: string): Promise<string> {
   return sign(key, `guest ${life}`);
 }

@@ -18,7 +18,7 @@ import { readTrackerInfo } from '../tracker-info-file.ts';
 /** From the first dial to the last answer. A membership change may wait for another one. */
 export const ADMIN_MS = 15_000;
 
-/** What finds the cluster: options that these subcommands share. */
+/** The options that locate the cluster, shared by these subcommands. */
 export const CLUSTER_OPTIONS = {
   'tracker-info': { type: 'string' },
   'cluster-key': { type: 'string' },
@@ -75,7 +75,7 @@ async function withTrackersOf<T>(
       isAsked = true;
       return await work(connection);
     } catch (error) {
-      // What the cluster answered is the answer; a tracker that is away, frozen or alone leaves it to the next.
+      // The cluster's answer is final. If a tracker is down, frozen or without a quorum, the next one is tried.
       const isNextOne = isMtError(error, 'TRACKER_UNREACHABLE', 'CLOSED', 'NO_QUORUM', 'UNTRUSTED_CLUSTER');
       if (!isNextOne && (isAsked || !isMtError(error, 'TIMEOUT'))) throw error;
       if (refusal === null || isMtError(error, 'NO_QUORUM')) refusal = error;
@@ -87,7 +87,7 @@ async function withTrackersOf<T>(
   throw unreachable(info);
 }
 
-/** Where one works, and that of a tracker that was started here without arguments. */
+/** The default tracker files: in the working directory, and that of a tracker started here without arguments. */
 function usualInfoFiles(env: NodeJS.ProcessEnv): string[] {
   const own = ownTrackerInfo(ownTrackerDir(env));
   const there = [INFO_DEFAULT, own].filter((path) => existsSync(path));

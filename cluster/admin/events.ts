@@ -58,7 +58,7 @@ function print({ row, applied }: Replayed, nowMs: number, { since, user, group, 
   if (row.log_index <= since) return;
   const events = applied ? applied.events.map(shown) : membersIn(row);
   const by = applied?.by ?? null;
-  const at = applied?.at ?? nowMs; // a change of members carries no time: that of the command before it
+  const at = applied?.at ?? nowMs; // a membership change has no timestamp, so use the previous one
   for (const [n, fields] of events.entries()) {
     if (user !== undefined && by !== user && fields.user_id !== user) continue;
     if (group !== undefined && fields.group_id !== group) continue;
@@ -70,7 +70,7 @@ function print({ row, applied }: Replayed, nowMs: number, { since, user, group, 
   }
 }
 
-/** A change of the cluster's members, as an event; nothing for the entry that a new leader begins with. */
+/** A membership change as an event. A new leader's no-op entry yields none. */
 function membersIn(row: EntryRow): Record<string, unknown>[] {
   if (KIND_NAME[row.kind] !== 'config') return [];
   const membership = decodeMembership(row.data);

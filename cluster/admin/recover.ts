@@ -61,7 +61,7 @@ export const recover: Subcommand = {
   },
 };
 
-/** Verified first: damaged data founds nothing. */
+/** Verifies the data first, since a cluster must not be founded on damaged data. */
 function look(archive: Archive, dataDir: string): Found {
   verifyArchive(archive);
   const clusterId = archive.identity?.cluster_id ?? archive.origin?.cluster_id;

@@ -32,7 +32,10 @@ export const replayCommand: Subcommand = {
   },
 };
 
-/** The state after entry `until`; null: as far as the log is decided. @throws MtError INVALID_ARGUMENT when it cannot be had here. */
+/**
+ * The state after entry `until`; with null, after the last committed one.
+ * @throws MtError INVALID_ARGUMENT if the log here does not cover it.
+ */
 function replayed(archive: Archive, until: number | null): Dump {
   const { anchor, state, more } = replay(archive, sha256);
   if (until !== null && until < anchor) {

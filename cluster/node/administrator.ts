@@ -10,7 +10,7 @@ import type { RaftEngine } from './raft-engine.ts';
 import { currentMembers, nextNumber, type RosterEntry, removedNote, rosterOf } from './roster.ts';
 import { randomToken } from './server/tokens.ts';
 
-/** One change at a time, and a new leader's first commit: both are over in milliseconds. */
+/** How long to wait for an earlier change or a new leader's first commit. Both take milliseconds. */
 const PATIENCE_MS = 5_000;
 const AGAIN_MS = 20;
 /** An election is over by then. */
@@ -71,7 +71,8 @@ export class Administrator {
   async #remove(number: number): Promise<AdminResult> {
     const entry = this.#require(number);
     const { info } = this.#engine.membership;
-    // A tracker that is being replaced has two incarnations: its voter goes last, and leaves the note.
+    // A tracker that is being replaced has two incarnations. Its voter is removed last, and leaves the note
+    // (roster.ts).
     const others = Object.keys(info).filter((node) => node !== entry.node && info[node]!.number === number);
     for (const node of others) await this.#change({ op: 'remove', node }, number);
     const note = removedNote(info[entry.node]!);

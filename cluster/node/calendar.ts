@@ -17,7 +17,7 @@ export class Calendar {
     this.#askOthers = askOthers;
   }
 
-  /** Unix ms by the middle clock, or by the own one where they agree. */
+  /** Unix ms by the median clock, or by the local one if they agree. */
   nowMs(): number {
     return Math.abs(this.#aheadMs) < AGREES_MS ? Date.now() : Date.now() - this.#aheadMs;
   }
@@ -38,8 +38,8 @@ export class Calendar {
 }
 
 /**
- * How far this clock is ahead of the middle one of all, this one included. Of an even number, that is the earlier of the middle two: which
- * one is right cannot be known, but all trackers choose the same.
+ * How far this clock is ahead of the median of all clocks, its own included. With an even number, the median is the
+ * earlier of the middle two, so that all trackers choose the same.
  */
 export function aheadOfMiddle(others: readonly number[]): number {
   const all = [0, ...others].sort((a, b) => a - b);

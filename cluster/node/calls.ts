@@ -7,14 +7,14 @@ import type { Address } from '../../codec/ids.ts';
 import type { PeerCall } from '../../codec/reach.ts';
 import type { Links } from './links.ts';
 
-/** Another tracker answers in milliseconds, or the caller goes on without. */
+/** Another tracker answers in milliseconds. After this, the call proceeds without it. */
 const PASS_MS_MAX = 2_000;
 /** How long to wait for the other trackers once one has reached the daemon. */
 const OTHERS_MS_MAX = 300;
-/** Daemons of release 0.1.0 end a stream that says what they do not know. */
+/** Daemons of release 0.1.0 close a stream that has unknown fields. */
 const VERSION_MIN = 2;
 
-/** Where a daemon is seen, and for how long its stream has been open. */
+/** A daemon's observed address, and the age of its stream. */
 export interface Heard {
   readonly seen: Address;
   readonly age_ms: number;
@@ -48,7 +48,7 @@ export class Calls {
     };
   }
 
-  /** Rings a daemon of this tracker. @returns null when it is not here. */
+  /** Delivers a call to a daemon of this tracker. @returns null if it is not connected here. */
   ring(to: string, call: PeerCall): Heard | null {
     const listener = this.#listeners.get(to);
     if (!listener) return null;
@@ -58,8 +58,8 @@ export class Calls {
   }
 
   /**
-   * Rings a daemon at every tracker: one that it left, with a change of network say, may take a while to notice.
-   * @returns where it is seen by the one that it came to last; null when no tracker has it.
+   * Delivers a call through every tracker, since one that the daemon has left may not have noticed yet.
+   * @returns its address at the tracker to which it connected last; null if no tracker has it.
    */
   async call(to: string, call: PeerCall): Promise<Address | null> {
     const here = this.ring(to, call);
@@ -87,8 +87,9 @@ for (const [net, bits] of [
 INNER.addSubnet('fc00::', 7, 'ipv6');
 
 /**
- * Where the caller is seen itself, and addresses of a home when both are in it: whoever is there could dial them as well.
- * @param host of an address that the caller says it has.
+ * Whether the called daemon may dial this host: the caller's observed address, or a private one if both daemons are
+ * behind the same router.
+ * @param host of an address that the caller claims.
  */
 function mayBeDialled(host: string, caller: Address, called: Address): boolean {
   if (host === caller.host) return true;

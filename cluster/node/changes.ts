@@ -23,7 +23,7 @@ export class Changes {
     });
   }
 
-  /** Each of these: whether the ref is one of ours. */
+  /** This method and the following ones return whether the ref belongs to a change. */
   accepted(ref: Ref, index: Index): boolean {
     if (!this.#asked.has(ref)) return false;
     this.#indexOf.set(ref, index);

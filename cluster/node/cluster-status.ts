@@ -4,7 +4,7 @@ import type { TrackerStatus } from '../../codec/tracker-rpc.ts';
 import type { Engine, EngineStatus } from './engine.ts';
 import type { Links } from './links.ts';
 
-/** A living tracker answers in a few ms. */
+/** A running tracker answers in a few ms. */
 const ASK_MS = 500;
 const UNKNOWN = { term: null, last_index: null, commit_index: null, applied_index: null } as const;
 
@@ -29,7 +29,7 @@ export async function clusterStatus(own: StatusRow, engine: Engine, links: Links
   };
 }
 
-/** This tracker's own row. @param note what is out of the ordinary with it. */
+/** This tracker's own row. @param note anything unusual about it. */
 export function ownRow(number: number, engine: Engine, note: string | null): StatusRow {
   const { role, term, lastIndex, commitIndex, appliedIndex, members } = engine.status();
   const own = members.find((member) => member.number === number);
@@ -52,7 +52,7 @@ export function waitingRow(number: number, note: string): StatusRow {
 
 export interface OtherClock {
   readonly number: number;
-  /** How far it is ahead of this tracker's clock, in ms; half the way there and back is taken off. */
+  /** How far it is ahead of this tracker's clock in ms, corrected by half the round trip. */
   readonly ahead_ms: number;
 }
 
@@ -63,7 +63,7 @@ export async function otherClocks(own: number, engine: Engine, links: Links): Pr
   return clocks.filter((clock) => clock !== null);
 }
 
-/** Its answer tells how far it is, too. */
+/** The answer also measures the round trip. */
 export async function clockOf(number: number, links: Links): Promise<OtherClock | null> {
   const link = links.byNumber(number);
   if (!link?.rpc) return null;
@@ -74,7 +74,7 @@ export async function clockOf(number: number, links: Links): Promise<OtherClock 
     link.noteRoundTrip(performance.now() - from);
     return { number, ahead_ms: Math.round(now - (askedAtMs + Date.now()) / 2) };
   } catch {
-    return null; // it is away, or of an earlier version
+    return null; // it is unreachable, or of an older release
   }
 }
 

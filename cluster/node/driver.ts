@@ -17,19 +17,19 @@ import { APPLY_BYTES_MAX, TICK_MS, TICKS_AT_ONCE_MAX } from './settings.ts';
 /** What the driver needs from the rest of the tracker. */
 export interface DriverHost {
   send(message: Message): void;
-  /** Everything sent so far leaves now. */
+  /** Flushes all queued messages. */
   flush(): void;
-  /** Called before each step: hands over commands and reads that wait. */
+  /** Called before each step: returns the pending commands and reads. */
   collect(): readonly Input[];
-  /** What the core said, but for what the driver does itself. */
+  /** Receives the core's output, except the parts that the driver handles itself. */
   onOutput(output: Output): void;
   onApplied(applied: Applied): void;
-  /** A snapshot from the leader took the place of the state. */
+  /** A snapshot from the leader has replaced the state. */
   onStateReplaced(): void;
   /** Every turn, after all of its steps. */
   onTurnEnd(): void;
   onTick(ticks: number): void;
-  /** Something that must not be: the process ends. */
+  /** An unrecoverable error. The process exits. */
   onFatal(error: unknown): void;
 }
 
@@ -53,7 +53,10 @@ export class Driver {
   #afterDurable: Message[] = [];
   #diskFull = false;
   #appliedMembership: Membership;
-  /** Offered ones by index: a write that waits for room names the one it was made for, also when a newer one has come. */
+  /**
+   * Received snapshots by index. A write that waits for disk space refers to its own, even after a newer one has
+   * arrived.
+   */
   readonly #received = new Map<Index, ReceivedSnapshot>();
   /** Known to be committed and durable here. */
   #commit: Index;
@@ -108,7 +111,7 @@ export class Driver {
     clearInterval(this.#ticker);
   }
 
-  /** Called once a second. The commit index goes to disk with the next write anyway; this is for when none came since. */
+  /** Called once a second. Writes store the commit index anyway, so this stores it only once it stops advancing. */
   noteCommitWhenIdle(): void {
     if (this.#noted === this.#commit) this.noteCommit();
     this.#noted = this.#commit;
@@ -124,14 +127,14 @@ export class Driver {
     this.wake();
   }
 
-  /** Something waits in the host. The step comes after all I/O of this turn of the event loop. */
+  /** Schedules a step for the host's pending work, after all I/O of this event loop turn. */
   wake(): void {
     if (this.#scheduled || this.#stopped) return;
     this.#scheduled = true;
     setImmediate(this.#run);
   }
 
-  /** A snapshot whose every byte is here and verified; kept until it is installed, or the log has passed it. */
+  /** Takes a complete, verified snapshot. It is kept until it is installed, or the log has passed it. */
   offerSnapshot(received: ReceivedSnapshot, message: Message): void {
     this.#received.set(received.snapshot.meta.index, received);
     this.input({ type: 'message', message });
@@ -160,7 +163,7 @@ export class Driver {
     this.#host.onTurnEnd();
   }
 
-  /** @returns what the core must hear of it. */
+  /** @returns the resulting inputs for the core. */
   #carryOut(output: Output): Input[] {
     for (const message of output.sendNow) this.#host.send(message);
     if (output.write) this.#writes.push(output.write);
@@ -198,7 +201,7 @@ export class Driver {
     this.#host.flush();
   }
 
-  /** The received snapshot is the state now. */
+  /** Replaces the state with the received snapshot. */
   #install({ snapshot, state }: ReceivedSnapshot): void {
     assert.equal(state.index, snapshot.meta.index);
     this.#state = state;
@@ -222,7 +225,10 @@ export class Driver {
     }
   }
 
-  /** Ticks are due by the monotonic clock; after a pause only a few are given, so that what piled up is heard first. */
+  /**
+   * Ticks follow the monotonic clock. After a pause only a few are delivered, so that queued messages are handled
+   * first.
+   */
   #tick(): void {
     const nowMs = performance.now();
     let ticks = Math.floor((nowMs - this.#ticksDueMs) / TICK_MS) + 1;
@@ -235,7 +241,7 @@ export class Driver {
     this.wake();
   }
 
-  /** Writes that found no room are tried again, in order, until there is some. */
+  /** Retries, in order, the writes that failed on a full disk. */
   #retryDisk(): void {
     const inputs: Input[] = [];
     this.#diskFull = false;

@@ -8,7 +8,7 @@ import type { MemberStanding } from './roster.ts';
 export type Proposed = Command extends infer C ? (C extends Command ? Omit<C, 'at'> : never) : never;
 
 export interface ProposeOptions {
-  /** From now to the answer, in ms; 0: COMMAND_MS_DEFAULT. */
+  /** The deadline in ms from now; 0 for COMMAND_MS_DEFAULT. */
   readonly timeoutMs: number;
   /** The manifest that share_file names, or the pack of those that a commit names. */
   readonly manifest?: { readonly hash: Uint8Array; readonly bytes: Uint8Array };
@@ -25,7 +25,7 @@ export interface Engine {
    * @throws MtError NO_QUORUM when that cannot be known in time.
    */
   readBarrier(timeoutMs: number): Promise<void>;
-  /** Told of every applied command in order, once; and with null when the state was replaced by a snapshot. */
+  /** The listener receives every applied command once, in order, and null when a snapshot has replaced the state. */
   watch(listener: (applied: Applied | null) => void): () => void;
   status(): EngineStatus;
 }

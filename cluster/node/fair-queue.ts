@@ -10,7 +10,7 @@ interface Waiting {
 export class FairQueue {
   readonly #atOnce: number;
   readonly #waitingMax: number;
-  /** By asker, whose turn it is next first. */
+  /** The queues by requester, in round-robin order. */
   readonly #lanes = new Map<string, Waiting[]>();
   #waiting = 0;
   #running = 0;
@@ -64,7 +64,7 @@ export class FairQueue {
     this.#lanes.delete(asker);
     const { start } = lane.shift()!;
     this.#waiting--;
-    // Last in turn from now on.
+    // Moves it to the end of the round.
     if (lane.length > 0) this.#lanes.set(asker, lane);
     start();
   }

@@ -19,10 +19,10 @@ export interface FormationOptions {
   /** From the tracker file: tracker N is addresses[N - 1]. */
   readonly addresses: readonly Address[];
   readonly links: Links;
-  /** Why this tracker must not found a cluster, but only be taken in; null when it may. */
+  /** Why this tracker may only join a cluster, not found one; null if it may found one. */
   readonly onlyJoins: string | null;
   readonly log: Logger;
-  /** This tracker is a founder from now on: durable before it returns. */
+  /** Makes this tracker a founder, durably before it returns. */
   readonly onFounded: (clusterId: string, founders: readonly Founder[]) => void;
 }
 
@@ -49,7 +49,10 @@ export class Formation {
     clearInterval(this.#timer);
   }
 
-  /** The first tracker asks: are you new, and are these the founders? @throws MtError saying why not. */
+  /**
+   * Confirms to the first tracker that this one is new and agrees on the founders.
+   * @throws MtError with the reason if not.
+   */
   confirm(founders: readonly Founder[]): void {
     const { number, incarnation, addresses, onlyJoins } = this.#options;
     if (onlyJoins !== null) throw new MtError('FORBIDDEN', `Tracker ${number} ${onlyJoins}`);
@@ -63,7 +66,7 @@ export class Formation {
     }
   }
 
-  /** Someone says that the cluster is founded. @throws MtError when this tracker is not one of the founders. */
+  /** Called when another tracker reports the founding. @throws MtError if this tracker is not a founder. */
   founded(clusterId: string, founders: readonly Founder[]): void {
     const { number, incarnation } = this.#options;
     const isFounder = founders.some((founder) => founder.number === number && founder.incarnation === incarnation);

@@ -19,7 +19,7 @@ export class HistoryKeeper {
   readonly #links: Links;
   readonly #log: Logger;
   readonly #retainEvents: number | null;
-  /** What is missing; undefined: to be looked up, at start and after each snapshot that took the place of rows. */
+  /** The missing rows. undefined until they are looked up, at the start and after each installed snapshot. */
   #gap: Gap | null | undefined;
   #filled = 0;
   #backoffPolls = 0;

@@ -10,7 +10,7 @@ export type Lease = readonly [session: string, epoch: number];
 /** Session, group, file, verified pieces. */
 export type DownloadProgress = readonly [session: string, group: string, file: string, pieces: number];
 
-/** What heartbeats tell beside "I live": the verified pieces of downloads, and what is left of shares that are not whole. */
+/** The details of a heartbeat: the verified pieces of downloads, and the servable pieces of incomplete shares. */
 export interface Told<Row> {
   readonly progress: readonly Row[];
   readonly shortfalls: readonly Row[];
@@ -36,19 +36,19 @@ export class Leases {
   readonly #heard = new Map<string, Heard>();
   /** Replaced by each heartbeat, so an entry ends with its download. */
   readonly #progress: Pieces = new Map();
-  /** Likewise: it ends when the share is whole again. */
+  /** Likewise: an entry ends when the share is complete again. */
   readonly #shortfalls: Pieces = new Map();
   readonly #onAvailability: (session: string, group: string, file: string) => void;
-  /** Heard here since the last report. */
+  /** The leases renewed here since the last report. */
   #news = new Map<string, number>();
   #leaderSinceMs = 0;
 
-  /** @param onAvailability a daemon has more or less of a file that it shares than before. */
+  /** @param onAvailability called when the servable part of a daemon's share has changed. */
   constructor(onAvailability: (session: string, group: string, file: string) => void = () => {}) {
     this.#onAvailability = onAvailability;
   }
 
-  /** A daemon of this tracker lives. */
+  /** Records a heartbeat from a daemon of this tracker. */
   heartbeat(
     session: string,
     epoch: number,
@@ -63,7 +63,7 @@ export class Leases {
     this.#setShortfalls(session, byFile(told.shortfalls));
   }
 
-  /** The daemon has just read all of this file: what it told of an earlier content is over. */
+  /** The daemon has just read the whole file, so its shortfall for an earlier content no longer applies. */
   noteWhole(session: string, group: string, file: string): void {
     const files = this.#shortfalls.get(session);
     if (!files?.has(keyOf(group, file))) return;
@@ -73,7 +73,7 @@ export class Leases {
     if (heard) this.#news.set(session, heard.epoch);
   }
 
-  /** Another tracker heard them. */
+  /** Records the leases that another tracker reported. */
   reported(leases: readonly Lease[], told: Told<DownloadProgress>, nowMs: number): void {
     const progress = bySession(told.progress);
     const shortfalls = bySession(told.shortfalls);
@@ -85,8 +85,8 @@ export class Leases {
   }
 
   /**
-   * What the other trackers must hear, in parts that each fit a message.
-   * @param leasesMax, rowsMax of one part; the rows of one session are never split.
+   * The reports for the other trackers, split to fit a message.
+   * @param leasesMax, rowsMax the limits of one part. The rows of one session are never split.
    */
   takeReports(leasesMax: number, rowsMax: number): Report[] {
     const reports: { leases: Lease[]; progress: DownloadProgress[]; shortfalls: DownloadProgress[] }[] = [];
@@ -116,12 +116,12 @@ export class Leases {
     return this.#progress.get(session)?.get(keyOf(group, file)) ?? 0;
   }
 
-  /** No daemon that lives lacks anything of what it shares. */
+  /** Whether no online daemon reports a shortfall. */
   get areSharesWhole(): boolean {
     return this.#shortfalls.size === 0;
   }
 
-  /** What is left of a file that the daemon shares whole; null: all of it. As `ShortfallOf` of the queries. */
+  /** The servable pieces of a daemon's share; null if all. See `ShortfallOf` in the queries. */
   readonly shortfallOf = (session: string, group: string, file: string): number | null => {
     return this.#shortfalls.get(session)?.get(keyOf(group, file)) ?? null;
   };
@@ -147,7 +147,7 @@ export class Leases {
     return expired;
   }
 
-  /** On a follower, nobody else forgets what is long gone. */
+  /** Drops long-expired leases on a follower, where `expired` does not run. */
   prune(nowMs: number): void {
     for (const [session, { atMs }] of this.#heard) if (nowMs - atMs > 2 * LEASE_MS) this.#forget(session);
   }

@@ -18,10 +18,10 @@ export interface LinkServerContext {
   readonly manifests: ManifestTable;
   readonly history: History;
   readonly join: (clusterId: string) => void;
-  /** Whom to be connected to until the log tells. */
+  /** Sets the trackers to connect to until the log has the membership. */
   readonly meet: (members: readonly TrackerAt[]) => void;
   readonly onRemoved: () => void;
-  /** What is out of the ordinary with this tracker; null when nothing is. */
+  /** Anything unusual about this tracker, or null. */
   readonly note: () => string | null;
 }
 
@@ -100,7 +100,7 @@ export function makeLinkHandlers(from: TrackerHello, context: LinkServerContext)
   };
 }
 
-/** What other trackers heard of daemons. */
+/** The handlers for other trackers' reports about daemons. */
 function presenceHandlers(
   requireMember: () => Member,
 ): Pick<Handlers<LinkApi>, 'report_leases' | 'report_reach' | 'pass_call'> {

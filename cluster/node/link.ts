@@ -16,7 +16,7 @@ export interface LinkOptions {
   readonly identity: TlsIdentity;
   readonly key: ClusterKey;
   readonly log: Logger;
-  /** Own hello at this moment. */
+  /** This tracker's current hello. */
   readonly hello: () => TrackerHello;
   readonly onUp: (link: Link) => void;
   readonly onDown: (link: Link, hello: TrackerHello) => void;
@@ -32,7 +32,10 @@ export class Link {
   #hello: TrackerHello | null = null;
   #closed = false;
   #timer: NodeJS.Timeout | undefined;
-  /** The quickest answer since the connection is up: later ones may have waited in a busy event loop. 0: none yet. */
+  /**
+   * The smallest round trip on this connection, since other samples may include event loop delay. 0 if there is none
+   * yet.
+   */
   #roundTripMs = 0;
   #failures = 0;
   #lastProblem = '';
@@ -44,7 +47,7 @@ export class Link {
     void this.#dial();
   }
 
-  /** What the other tracker said of itself; null while there is no connection. */
+  /** The other tracker's hello; null without a connection. */
   get hello(): TrackerHello | null {
     return this.#hello;
   }
@@ -67,12 +70,12 @@ export class Link {
     this.#roundTripMs = this.#roundTripMs === 0 ? ms : Math.min(ms, this.#roundTripMs);
   }
 
-  /** Says hello afresh: ours has changed. */
+  /** Reconnects, because our hello has changed. */
   redial(): void {
     this.#connection?.close();
   }
 
-  /** The other tracker has dialled us, so it is there: what is left of a backoff is not waited out. */
+  /** Skips the backoff, because the other tracker has just dialled us. */
   dialNow(): void {
     this.#failures = 0;
     if (this.#timer === undefined || this.#closed) return; // up, or dialling
@@ -131,7 +134,7 @@ export class Link {
     if (theirs.cluster_id && ours.cluster_id && theirs.cluster_id !== ours.cluster_id) throw otherCluster(this.number);
   }
 
-  /** Each new kind of problem once: a tracker may be away for days. */
+  /** Logs each kind of problem once, since a tracker may be down for days. */
   #note(error: unknown): void {
     const { code, message } = toMtError(error);
     if (message === this.#lastProblem) return;

@@ -42,7 +42,7 @@ export interface LinksHost {
   /** What other trackers may call. */
   linkHandlers(from: TrackerHello): Handlers<LinkApi>;
   attachment(entry: Entry): Uint8Array | null;
-  /** A handler threw what is nobody's mistake but ours, or the disk's. */
+  /** A handler threw an unexpected error: our own bug, or a disk failure. */
   onInternalError(error: unknown): void;
 }
 
@@ -54,7 +54,7 @@ export class Links {
   readonly #links = new Map<number, Link>();
   readonly #byNode = new Map<NodeId, Link>();
   readonly #accepted = new Set<Accepted>();
-  /** Links with frames of this turn that have not left yet. */
+  /** Links with unflushed frames of this turn. */
   readonly #corked = new Set<LinkConnection>();
   #lastEntries: { readonly list: readonly Entry[]; readonly bytes: Uint8Array } | null = null;
 
@@ -71,17 +71,17 @@ export class Links {
     return this.#links.get(number) ?? null;
   }
 
-  /** The link to that very incarnation, while it is up. */
+  /** The link to that incarnation, while it is up. */
   byNode(node: NodeId): Link | null {
     return this.#byNode.get(node) ?? null;
   }
 
-  /** To the farthest tracker that there is a connection to. */
+  /** The round trip to the farthest connected tracker. */
   get roundTripMs(): number {
     return Math.max(0, ...[...this.#links.values()].map((link) => link.roundTripMs));
   }
 
-  /** Whom to be connected to; own number excluded by the caller. Links that stay are left alone. */
+  /** Sets the trackers to connect to, without this one. Unchanged links stay open. */
   setPeers(peers: ReadonlyMap<number, Address>): void {
     for (const [number, link] of this.#links) {
       const address = peers.get(number);
@@ -119,10 +119,10 @@ export class Links {
     this.#corked.add(rpc);
   }
 
-  /** Followers that are level get the same entries in the same turn: encoded once. */
+  /** Followers that are up to date get the same entries in the same turn, so they are encoded once. */
   #encoded(entries: readonly Entry[]): Uint8Array {
     const last = this.#lastEntries;
-    // An entry is never replaced by another object of the same place: equal ends mean equal lists.
+    // Entries are immutable and compared by identity, so equal first and last entries mean equal lists.
     const isSame =
       last?.list.length === entries.length && last.list[0] === entries[0] && last.list.at(-1) === entries.at(-1);
     if (last && isSame) return last.bytes;
@@ -131,7 +131,7 @@ export class Links {
     return bytes;
   }
 
-  /** Lets everything queued in this turn leave now: before a write to the disk blocks the loop. */
+  /** Flushes everything queued in this turn, before a disk write blocks the loop. */
   flush(): void {
     for (const rpc of this.#corked) rpc.duplex.uncork();
     this.#corked.clear();
@@ -142,7 +142,7 @@ export class Links {
   accept(socket: TLSSocket, number: number): void {
     socket.on('handlerError', this.#host.onInternalError);
     let peer: AcceptedLink | null = null;
-    /** Frames of the chunk that brought the hello: they come before the promise below has told us. */
+    /** Frames in the same chunk as the hello arrive before the promise below resolves. */
     let early: [string, Buffer][] = [];
     const connection: Accepted = new RpcConnection(socket, {
       calls: {},
@@ -188,7 +188,7 @@ export class Links {
     );
   }
 
-  /** Hello has changed (a cluster was joined): everyone is told by fresh connections. */
+  /** Reconnects all links to send a new hello, after this tracker has joined a cluster. */
   redial(): void {
     for (const link of this.#links.values()) link.redial();
     for (const connection of this.#accepted) connection.close();

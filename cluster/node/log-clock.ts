@@ -5,7 +5,7 @@ import type { Calendar } from './calendar.ts';
 import type { Engine } from './engine.ts';
 import type { RaftEngine } from './raft-engine.ts';
 
-/** Less than the log's clock takes for one step. */
+/** Less than the largest step that the log's clock accepts. */
 const QUIET_MS_MAX = 30 * 60_000;
 /** More than a leader's wall clock and monotonic clock drift apart in that time. */
 const JUMP_MS_MAX = 10_000;

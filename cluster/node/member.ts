@@ -54,7 +54,7 @@ export interface MemberOptions {
   /** This tracker has just founded the cluster as the first of it. */
   readonly isFirst: boolean;
   readonly retainEvents: number | null;
-  /** What is out of the ordinary with this tracker; null when nothing is. */
+  /** Anything unusual about this tracker, or null. */
   readonly note: () => string | null;
   readonly onFatal: (error: unknown) => void;
   readonly onMembership: (membership: Membership) => void;
@@ -172,7 +172,7 @@ export class Member {
     this.engine.stop();
   }
 
-  /** True while the disk keeps this tracker behind the others: its daemons are better off with them. */
+  /** Whether a full disk keeps this tracker behind the others. Its daemons should then use those. */
   get isStale(): boolean {
     return this.engine.isStale || this.receiver.hasNoRoom;
   }
@@ -186,7 +186,7 @@ export class Member {
     void this.#upgrade.poll();
   }
 
-  /** Elections are as patient as the farthest tracker needs. */
+  /** Measures the round trip, since the election timeout adapts to the farthest tracker. */
   async #measure(node: NodeId): Promise<void> {
     const { links } = this.#options;
     const link = links.byNode(node);
@@ -235,7 +235,7 @@ export class Member {
       const report = {
         sessions: leases.map(([session, epoch]): [string, number] => [session, epoch]),
         downloads: progress.map(writable),
-        // A tracker of an earlier version knows no such field.
+        // Older trackers do not know this field.
         ...(shortfalls.length > 0 && { shortfalls: shortfalls.map(writable) }),
       };
       for (const { rpc } of this.#options.links.all) {
@@ -244,7 +244,7 @@ export class Member {
     }
   }
 
-  /** A tracker of an earlier version knows no such call, and tells peers the address in the log. */
+  /** Older trackers lack this call, and give peers only the address in the log. */
   #reportReaches(): void {
     for (const reaches of this.reaches.takeReports(REACHES_PER_REPORT_MAX)) {
       for (const { rpc } of this.#options.links.all) {

@@ -12,7 +12,7 @@ type Method = 'limits' | 'users' | 'groups' | 'remove_user' | 'reset_password' |
 type ClusterCommand = 'set_limits' | 'remove_user' | 'reset_password' | 'remove_group';
 type Call = Pick<CallContext, 'timeoutMs'>;
 
-/** The queue of password hashing is shared by address; operators have a place of their own. */
+/** The password hashing queue has a lane per address, and this one for operators. */
 const OPERATOR = 'operator';
 
 export function operatorHandlers(context: () => ServerContext): Pick<Handlers<AdminApi>, Method> {

@@ -22,7 +22,7 @@ interface Job {
 
 export class Passwords {
   readonly #queue = new FairQueue({ atOnce: AT_ONCE, waitingMax: WAITING_MAX });
-  /** What a password of an unknown user is compared with; nothing matches it. */
+  /** The dummy hash for an unknown user. No password matches it. */
   readonly #nobody: PasswordHash = { ...COST, salt: randomBytes(SALT_SIZE), hash: randomBytes(HASH_SIZE) };
 
   /** @param asker the address or the known device that asks. @throws MtError OVERLOADED when too many wait. */

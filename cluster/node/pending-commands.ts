@@ -38,7 +38,7 @@ interface Forwarded {
 
 export class PendingCommands {
   readonly #byRef = new Map<Ref, Own | Forwarded>();
-  /** Own ones that have not left, or must leave again. */
+  /** This tracker's own commands that are not sent yet, or must be sent again. */
   #waiting: Ref[] = [];
   /** This tracker's own commands that were forwarded to another one. */
   readonly #away = new Set<Ref>();
@@ -46,7 +46,7 @@ export class PendingCommands {
   /** Outcomes for other trackers, sent once a turn. */
   #answers = new Map<AcceptedLink, Outcome[]>();
 
-  /** Commands of anyone that have no answer yet. */
+  /** The number of unanswered commands, forwarded ones included. */
   get size(): number {
     return this.#byRef.size;
   }
@@ -59,7 +59,7 @@ export class PendingCommands {
     return this.#nextRef++;
   }
 
-  /** A command of a daemon here. */
+  /** Adds a command from a daemon of this tracker. */
   add(data: Uint8Array, attachment: Attachment | null, timeoutMs: number): Promise<Reply> {
     if (this.#byRef.size >= PENDING_COMMANDS_MAX) {
       return Promise.reject(new MtError('OVERLOADED', 'This tracker has too many commands waiting', 'Try again soon.'));
@@ -90,12 +90,12 @@ export class PendingCommands {
     return ref;
   }
 
-  /** What waits leaves now: to this node's own core, or (`forward`) to another tracker. */
+  /** Takes the waiting commands, for this node's core or, with `forward`, for another tracker. */
   takeWaiting(forward: boolean): Outgoing[] {
     const outgoing: Outgoing[] = [];
     for (const ref of this.#waiting) {
       const own = this.#byRef.get(ref);
-      if (own?.kind !== 'own' || own.place !== 'waiting') continue; // gave up, or left, meanwhile
+      if (own?.kind !== 'own' || own.place !== 'waiting') continue; // cancelled or sent meanwhile
       own.place = forward ? 'away' : 'log';
       if (forward) this.#away.add(ref);
       outgoing.push({ ref, data: own.data, attachment: own.attachment });
@@ -138,8 +138,8 @@ export class PendingCommands {
   }
 
   /**
-   * What the tracker that a command was forwarded to says of it. That one may lead no more, and the command may be elsewhere by
-   * now, in this tracker's own log even: then only that it was applied still counts.
+   * Handles the outcome of a forwarded command. The leader may have changed and the command been sent elsewhere since;
+   * then only the outcome "applied" counts.
    */
   outcome(outcome: Outcome): void {
     if (outcome.outcome === 'applied') this.applied(outcome.ref, outcome.reply as Reply);
@@ -148,12 +148,15 @@ export class PendingCommands {
     else this.unknown(outcome.ref);
   }
 
-  /** The link to the leader broke: whatever was on its way is unclear. */
+  /** The link to the leader broke, so the outcome of every forwarded command is unknown. */
   lostLeader(): void {
     for (const ref of [...this.#away]) this.unknown(ref);
   }
 
-  /** Gives up what has waited to its deadline. @param diskFull this tracker's own disk: why nobody may lead. */
+  /**
+   * Fails the commands whose deadline has passed.
+   * @param diskFull this tracker's disk is full, which may be why there is no leader.
+   */
   sweep(nowMs: number, diskFull: boolean): void {
     for (const [ref, pending] of this.#byRef) {
       if (pending.kind !== 'own' || pending.deadlineMs > nowMs) continue;
@@ -194,7 +197,7 @@ export class PendingCommands {
   }
 }
 
-/** What will be no better when it is sent again; null: it may be. */
+/** The error for a refusal that a retry cannot fix; null if a retry may succeed. */
 function finalError(reason: string): MtError | null {
   if (reason === 'too_large') return new MtError('TOO_LARGE', 'The command is larger than the log takes');
   if (reason === 'malformed') {

@@ -92,12 +92,12 @@ export class RaftEngine implements Engine, DriverHost {
     return this.#role === 'leader';
   }
 
-  /** Commands of anyone that have no answer yet. */
+  /** The number of unanswered commands, forwarded ones included. */
   get pendingCount(): number {
     return this.#commands.size;
   }
 
-  /** A full disk keeps entries from being taken, while another tracker leads on. */
+  /** Whether a full disk keeps this tracker from appending, while another one leads. */
   get isStale(): boolean {
     return this.driver.isDiskFull && this.#leader !== null && !this.isLeader;
   }
@@ -158,7 +158,7 @@ export class RaftEngine implements Engine, DriverHost {
   }
 
   /**
-   * Before a planned stop: another voter leads, heard to do so, and what waits for an answer here gets it. Takes no longer than
+   * Before a planned stop: transfers the leadership, and waits for the new leader and for pending answers, at most
    * `maxMs`.
    */
   async handOver(maxMs: number): Promise<void> {
@@ -171,7 +171,7 @@ export class RaftEngine implements Engine, DriverHost {
     while (!isOver() && performance.now() < deadlineMs) await sleep(DRAIN_POLL_MS);
   }
 
-  // What links bring.
+  // Events from the links.
 
   onMessage(message: Message): void {
     this.driver.input({ type: 'message', message });
@@ -199,7 +199,7 @@ export class RaftEngine implements Engine, DriverHost {
     this.driver.wake();
   }
 
-  /** To the farthest tracker. */
+  /** Records the round trip to the farthest tracker. */
   noteRoundTrip(ms: number): void {
     const ticks = Math.ceil(ms / TICK_MS);
     if (ticks === this.#roundTripTicks) return;
@@ -207,7 +207,7 @@ export class RaftEngine implements Engine, DriverHost {
     this.driver.input({ type: 'round_trip', ticks });
   }
 
-  // What the driver asks and tells.
+  // The DriverHost interface.
 
   send(message: Message): void {
     this.#options.links.send(message);
@@ -300,7 +300,7 @@ export class RaftEngine implements Engine, DriverHost {
     this.#options.onFatal(error);
   }
 
-  /** To the leader, when we know one and have a link to it; otherwise they go on waiting. */
+  /** Forwards waiting commands to the leader, if it is known and connected. */
   #forward(): void {
     const rpc = this.#leader === null ? null : this.#options.links.byNode(this.#leader)?.rpc;
     if (!rpc) return;

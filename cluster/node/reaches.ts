@@ -21,7 +21,7 @@ interface Known {
 export class Reaches {
   readonly #known = new Map<string, Known>();
   readonly #onChange: (session: string) => void;
-  /** Sessions that the other trackers must hear of. */
+  /** The sessions to report to the other trackers. */
   #news = new Set<string>();
 
   constructor(onChange: (session: string) => void = () => {}) {
@@ -41,12 +41,12 @@ export class Reaches {
     this.#news.add(session);
   }
 
-  /** Another tracker was told. */
+  /** Records the addresses that another tracker reported. */
   reported(rows: readonly ReachRow[], nowMs: number): void {
     for (const [session, reach] of rows) this.#note(session, reach, nowMs);
   }
 
-  /** What the other trackers must hear, in parts that each fit a message. */
+  /** The reports for the other trackers, split to fit a message. */
   takeReports(rowsMax: number): ReachRow[][] {
     const rows = [...this.#news].flatMap((session): ReachRow[] => {
       const reach = this.of(session);

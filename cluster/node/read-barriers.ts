@@ -1,6 +1,6 @@
-// Makes sure that a read sees everything that was acknowledged before it. All reads of one turn share one question to the core, and each
-// has its own deadline. Knows neither the core nor the state: `take` returns a question, and `answered` and `appliedTo` bring the
-// answers.
+// Read barriers: they make sure that a read sees everything that was acknowledged before it. All reads of one turn
+// share one ReadIndex request to the core, and each has its own deadline. This file knows neither the core nor the
+// state: `take` starts a request, and `answered` and `appliedTo` complete it.
 import type { MtError } from '../../codec/errors.ts';
 import type { Index, Ref } from '../raft/types.ts';
 import { noQuorum } from './pending-commands.ts';
@@ -18,7 +18,7 @@ export class ReadBarriers {
   #waiting: Reader[] = [];
   /** Asked, by ref. */
   readonly #asked = new Map<Ref, Reader[]>();
-  /** Answered, until the state machine gets there. Indexes rise only roughly, so it is searched; it is short. */
+  /** Answered, and waiting for the state machine to apply the index. The list is short and only roughly sorted. */
   #until: { index: Index; readers: Reader[] }[] = [];
   /** Refused a moment ago: asked again at the next tick, or when there is a leader. */
   #later: Reader[] = [];
@@ -34,13 +34,13 @@ export class ReadBarriers {
     });
   }
 
-  /** The readers of this turn become one question. */
+  /** Groups the readers of this turn into one request. */
   take(ref: Ref): void {
     this.#asked.set(ref, this.#waiting);
     this.#waiting = [];
   }
 
-  /** @param index null when the question was refused. @param appliedIndex how far the state is. */
+  /** @param index null if the request was refused. @param appliedIndex the state's index. */
   answered(ref: Ref, index: Index | null, appliedIndex: Index): void {
     const readers = this.#asked.get(ref);
     if (!readers) return;
@@ -69,7 +69,7 @@ export class ReadBarriers {
     return this.#waiting.length > 0;
   }
 
-  /** Gives up what has waited to its deadline. */
+  /** Fails the readers whose deadline has passed. */
   sweep(nowMs: number): void {
     for (const readers of this.#groups()) {
       for (const reader of readers) {

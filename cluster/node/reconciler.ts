@@ -19,11 +19,11 @@ export interface ReconcilerOptions {
   readonly links: Links;
   readonly log: Logger;
   readonly clusterId: string;
-  /** Null on a tracker that joined later: others tell. */
+  /** Null on a tracker that joined later. The founders notify each other. */
   readonly founders: readonly Founder[] | null;
 }
 
-/** A tracker that is away or busy says nothing about itself. */
+/** Transient errors of a tracker that is down or busy, which are not refusals. */
 const PASSING: ReadonlySet<ErrorCode> = new Set([
   'TRACKER_UNREACHABLE',
   'TIMEOUT',
@@ -37,7 +37,7 @@ export class Reconciler {
   #busy = false;
   #leaderlessPolls = 0;
   #said = '';
-  /** What each tracker said last when it did not do as it was told. */
+  /** The last refusal of each tracker. */
   readonly #refusals = new Map<number, string>();
 
   constructor(options: ReconcilerOptions) {
@@ -49,7 +49,7 @@ export class Reconciler {
     this.#busy = true;
     try {
       this.#explainNoLeader();
-      // One that refuses keeps nobody from the others.
+      // One tracker's refusal must not block the others.
       for (const link of this.#options.links.all)
         if (await this.#reconcileMember(link).catch(this.#onRefused(link))) break;
     } finally {
@@ -75,7 +75,7 @@ export class Reconciler {
     };
   }
 
-  /** Any founder tells one that crashed before it heard. */
+  /** Notifies a founder that crashed before it learned of the founding. */
   async #tellFounder({ hello, rpc }: Link): Promise<boolean> {
     const { founders, clusterId } = this.#options;
     if (!hello || !rpc || hello.cluster_id !== null) return false;
@@ -108,7 +108,7 @@ export class Reconciler {
       const what = wasMember ? 'came back with a new disk: a learner' : 'has come: a learner';
       return this.#change({ op: 'add_learner', node, info: info[former]! }, number, what);
     }
-    // Each time: it may have been restarted before its log told it where the others are.
+    // Sent each time, since it may have restarted before its log had the members' addresses.
     const members = currentMembers(engine.membership).map(({ number: n, host, port }) => ({ number: n, host, port }));
     await rpc.call('join', { cluster_id: clusterId, members }, { timeoutMs: CALL_MS });
     if (hello.cluster_id === null) return true;

@@ -22,7 +22,10 @@ export class Relays {
     return [...this.#offered.values()].map(({ address }) => address);
   }
 
-  /** Where two daemons may meet, any relay as good as another; null: there is none. @param nowMs Unix ms at the cluster. */
+  /**
+   * Chooses any relay for two daemons, and signs their pass; null if there is none.
+   * @param nowMs the cluster's time in Unix ms.
+   */
   meet(between: Omit<Pass, 'expires_at'>, clusterKey: KeyObject, nowMs: number): Meeting | null {
     const living = this.living(performance.now());
     const address = living[Math.floor(Math.random() * living.length)];

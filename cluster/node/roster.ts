@@ -14,7 +14,7 @@ export interface RosterEntry extends Address {
 
 const RANK: Readonly<Record<MemberStanding, number>> = { voter: 0, learner: 1, awaited: 2, removed: 3 };
 
-/** One entry a number, in order. A number that two incarnations have for a moment is that of the voter. */
+/** One entry per number, in order. If two incarnations briefly share a number, the voter counts. */
 export function rosterOf({ voters, learners, info }: Membership): RosterEntry[] {
   const byNumber = new Map<number, RosterEntry>();
   for (const [node, { number, host, port, removed }] of Object.entries(info)) {

@@ -10,7 +10,10 @@ const MiB = 1024 * KiB;
 
 /** The consensus clock. */
 export const TICK_MS = 20;
-/** A pause (garbage, a stopped process) is made up for by this many ticks at most: what piled up meanwhile is heard first. */
+/**
+ * The most ticks delivered after a pause (garbage collection, a stopped process), so that queued messages are handled
+ * first.
+ */
 export const TICKS_AT_ONCE_MAX = 2;
 export const HEARTBEAT_TICKS = 3;
 /** Round trip between trackers, a busy event loop and an fsync included. */
@@ -33,7 +36,7 @@ export const UNCOMMITTED_BYTES_MAX = 16 * MiB;
 export const ENTRY_CACHE_BYTES_MAX = 4 * MiB;
 export const PENDING_READS_MAX = 10_000;
 
-/** The core's settings, but for what differs from node to node. */
+/** The core's settings, except those that differ between nodes. */
 export const RAFT_SETTINGS = {
   electionTicks: ELECTION_TICKS,
   heartbeatTicks: HEARTBEAT_TICKS,
@@ -82,8 +85,8 @@ export const CONNECTIONS_DEFAULT: AdmissionLimits = {
 };
 
 /**
- * What one address may begin that every tracker remembers: accounts and exactly-once clients. Setting up a lab makes hundreds
- * at once; beyond the burst it is a trickle, so that no address can crowd the others out of the clients' table (65,536).
+ * Per-address limits on creating accounts and exactly-once clients, which every tracker stores. The burst allows
+ * setting up a lab with hundreds at once. The low rate keeps one address from filling the table of clients (65,536).
  */
 export const ACCOUNTS_PER_ADDRESS = { burst: 500, perSecond: 1 } as const;
 export const CLIENTS_PER_ADDRESS = { burst: 4_096, perSecond: 4 } as const;
@@ -99,9 +102,11 @@ export const STREAMS = { total: 65_536, perAddress: 16_384 } as const;
 export const EVENT_ROWS_MAX = 4_000;
 /** The time spent delivering events in one event loop turn. */
 export const DELIVERY_MS_MAX = 5;
-/** Reports of banned sources that a tracker writes down: a download from a crowd of liars, then one in a minute. */
+/** Logged reports of banned sources: a burst for one download with many bad sources, then one a minute. */
 export const REPORTS_PER_USER = { burst: 30, perSecond: 1 / 60 } as const;
-/** Sharers that one user's daemons ask to be called by: each file of somebody behind a router needs a call, and a keeper fetches thousands. */
+/**
+ * Connection reversal requests per user. Each file from a peer behind NAT needs one, and a keeper fetches thousands.
+ */
 export const CALLS_PER_USER = { burst: 1_000, perSecond: 50 } as const;
 /** `mt doctor` asks to be dialled; somebody who fixes a firewall asks a few times in a row. */
 export const DIAL_BACKS_PER_ADDRESS = { burst: 10, perSecond: 0.2 } as const;

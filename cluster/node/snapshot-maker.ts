@@ -1,4 +1,4 @@
-// Takes a snapshot of the state after every so many entries, in small steps so that the event loop stays free. Then the log can begin
+// Takes a snapshot of the state at intervals of log entries, in small steps so that the event loop stays free. Then the log can begin
 // later. The history stays in the database for audits.
 import { createHash } from 'node:crypto';
 import type { Logger } from 'pino';
@@ -77,7 +77,7 @@ export class SnapshotMaker {
     this.#next();
   }
 
-  /** The state was replaced, or the tracker stops: what is half done is of no use. */
+  /** Discards an unfinished snapshot, because the state was replaced or the tracker stops. */
   abandon(): void {
     clearTimeout(this.#timer);
     this.#making?.snapshot.close();
@@ -108,12 +108,12 @@ export class SnapshotMaker {
     this.#timer = setTimeout(() => this.#next(), SNAPSHOT_CHUNK_PAUSE_MS);
   }
 
-  /** No room for a snapshot is no harm yet: the log is still there. Anything else is the end. */
+  /** A full disk only postpones the snapshot, since the log is still there. Any other error is fatal. */
   #giveUp(index: Index, error: unknown): void {
     this.abandon();
     if (!isDiskFull(error)) throw error;
     try {
-      // The log needs the room that its parts took.
+      // Free its chunks' space for the log.
       this.#store.transaction(() => this.#store.snapshots.dropChunks(index));
     } catch (again) {
       if (!isDiskFull(again)) throw again;
@@ -129,7 +129,7 @@ export class SnapshotMaker {
     let dropped = 0;
     try {
       const made = { meta, chain, chunkCount, size, hash: hash.digest() };
-      // What is in use again, or was fetched for a snapshot on its way to us, stays.
+      // Keep manifests that are in use again, or were fetched for an incoming snapshot.
       const { state } = this.#driver;
       const gone = this.#isReceiving() ? [] : unused.filter((manifest) => !manifestInUse(state, manifest));
       dropped = this.#store.completeSnapshot(made, this.#settings.entriesKept, gone);

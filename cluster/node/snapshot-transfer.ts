@@ -25,7 +25,7 @@ import type { Links } from './links.ts';
 const CALL_MS = 30_000;
 /** Manifests are fetched this many at a time and written in one transaction. */
 const MANIFESTS_AT_ONCE = 32;
-/** After the last sign of a stream: the end fetches manifests, and installing takes a moment. */
+/** How long a stream counts as active after its last call, since fetching manifests and installing take time. */
 const BUSY_MS = 2 * CALL_MS;
 
 /** Between two tries with one receiver: doubled each time, since a disk may be full for days. */
@@ -48,7 +48,7 @@ export class SnapshotSender {
   readonly #streams = new Map<NodeId, symbol>();
   readonly #tries = new Map<NodeId, Tries>();
 
-  /** @param onDamage what is stored of the snapshot is not what was written: this node's data cannot be trusted. */
+  /** @param onDamage called if the stored snapshot is corrupt, so that this node's data cannot be trusted. */
   constructor(store: Store, links: Links, log: Logger, onDamage: (error: Error) => void) {
     this.#store = store;
     this.#links = links;
@@ -95,12 +95,12 @@ export class SnapshotSender {
     }
   }
 
-  /** That member has started, or can be reached again: no reason to wait any more. */
+  /** Resets the backoff of a member that has restarted or is reachable again. */
   forget(receiver: NodeId): void {
     this.#tries.delete(receiver);
   }
 
-  /** This tracker does not lead any more: another one sends. */
+  /** Stops all streams, because this tracker is no longer the leader. */
   stop(): void {
     this.#streams.clear();
     this.#tries.clear();
@@ -246,7 +246,7 @@ export class SnapshotReceiver {
     });
   }
 
-  /** @throws MtError DISK_FULL, which is said once and is no reason to end: the leader tries again. */
+  /** @throws MtError DISK_FULL, which is logged once and is not fatal: the leader retries. */
   #write(index: number, work: () => void): void {
     try {
       this.#store.transaction(work);

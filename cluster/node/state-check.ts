@@ -1,7 +1,7 @@
-// Compares the states of the trackers while they work. Every tracker remembers the hash of its state at certain entries, and once a
-// second the leader asks all voters for the same one. A tracker that differs from the majority, even the leader, cannot trust its state:
-// it puts it aside and gets a new copy. This finds bad memory, and an `apply` that is not deterministic, before a second tracker is
-// affected.
+// Compares the states of the trackers while they work. Every tracker remembers the hash of its state at certain
+// entries, and once a second the leader asks all voters for the same one. A tracker that differs from the majority,
+// even the leader, cannot trust its state: it quarantines its data and refills from the others. This finds bad memory,
+// and an `apply` that is not deterministic, before a second tracker is affected.
 import type { Logger } from 'pino';
 import { toMtError } from '../../codec/errors.ts';
 import type { NodeId } from '../raft/types.ts';
@@ -43,7 +43,7 @@ export class StateCheck {
     });
   }
 
-  /** Null when it is not known: not there yet, too long ago, or before a snapshot. */
+  /** Null if it is unknown: not applied yet, too old, or before a snapshot. */
   hashAt(index: number): Uint8Array | null {
     return this.#hashes.get(index) ?? null;
   }
@@ -68,7 +68,7 @@ export class StateCheck {
     }
   }
 
-  /** Under rules 1, a tracker of release 0.1.0 may be about: it words errors in another way, which counted there. */
+  /** Under rules 1, a tracker of release 0.1.0 may be a member. Its error texts differ, and were part of its hash. */
   #remember(index: number): void {
     if (this.#options.engine.state.version < 2) return;
     this.#newest = index;

@@ -35,13 +35,13 @@ export function makeIdentity(key: ClusterKey, number: number): Promise<TlsIdenti
 /** The open port. */
 export interface Listener {
   readonly port: number;
-  /** Takes nobody any more, and resolves when all connections have ended; those that linger are cut. */
+  /** Stops accepting, and resolves when all connections have closed. Lingering ones are destroyed. */
   close(): Promise<void>;
 }
 
 /** Every daemon of a cluster may come at once, after a tracker died. */
 const BACKLOG = 4_096;
-/** Connections say goodbye within half a second; what is still there has not even finished its handshake. */
+/** Connections close within half a second. Any that remain have not finished their handshake. */
 const CLOSE_MS_MAX = 700;
 
 /**
@@ -63,7 +63,7 @@ export async function listen(
     cert: identity.certPem,
     minVersion: 'TLSv1.3',
     requestCert: true,
-    rejectUnauthorized: false, // daemons sign their own; roleOf decides who is what
+    rejectUnauthorized: false, // daemons use self-signed certificates; roleOf checks the role
     handshakeTimeout: HANDSHAKE_MS_MAX,
     noDelay: true,
   });

@@ -41,11 +41,11 @@ export interface TrackerConfig {
   /** How many events of the past to keep at least; null or absent: all. */
   readonly retainEvents?: number | null;
   readonly connections?: AdmissionLimits;
-  /** Why it starts afresh, when its data was set aside: shown until it is a voter again. */
+  /** Why its data was quarantined. It is shown until the tracker is a voter again. */
   readonly note?: string;
   /** The cluster removed this tracker: it must stop. */
   readonly onRemoved?: () => void;
-  /** Something that must not be: the process cannot go on. */
+  /** An unrecoverable error. */
   readonly onFatal: (error: unknown) => void;
   /** Receives the duration of each durable commit, in ms. */
   readonly onCommit?: (elapsedMs: number) => void;
@@ -60,7 +60,10 @@ export class Tracker {
   #server: Listener | null = null;
   #formation: Formation | null = null;
   #member: Member | null = null;
-  /** Where the members are, as the leader told: for a learner whose log does not say it yet, and whose file may name nobody that is left. */
+  /**
+   * The members' addresses as the leader sent them, for a learner whose log lacks them and whose tracker file may be
+   * outdated.
+   */
   #told: readonly TrackerAt[] = [];
   #becameMember!: () => void;
   /** Resolves when this tracker belongs to a cluster and its data is loaded. */
@@ -142,13 +145,13 @@ export class Tracker {
     return { daemons: this.#daemons.connectionCount, trackers };
   }
 
-  /** A clean stop: nobody is served any more, everything is on disk. */
+  /** A clean stop: closes all connections and flushes the data. */
   async stop(): Promise<void> {
     await this.#member?.sayGoodbye();
     await this.abort();
   }
 
-  /** A stop without goodbye: where the data cannot be trusted, nothing more is said or written. */
+  /** Stops at once, sending and writing nothing more, because the data cannot be trusted. */
   async abort(): Promise<void> {
     this.#formation?.stop();
     this.#member?.stop();
@@ -190,7 +193,7 @@ export class Tracker {
     return this.#config.addresses[this.#config.number - 1] ? null : 'is not in the tracker file';
   }
 
-  /** What is out of the ordinary with this tracker. */
+  /** Anything unusual about this tracker, or null. */
   #note(): string | null {
     if (this.#member?.engine.driver.isDiskFull) return 'its disk is full: it only reads';
     if (this.#member?.receiver.hasNoRoom) return 'its disk is full: it cannot catch up';
@@ -209,7 +212,7 @@ export class Tracker {
     } else this.#config.log.warn(`the cluster has removed tracker ${this.#config.number}: a new one gets a new number`);
   }
 
-  /** A failed request is logged; a disk that cannot be trusted ends it all. */
+  /** A failed request is logged. A failing disk is fatal. */
   #onInternalError(error: unknown): void {
     if (isDamage(error) || isBrokenDisk(error)) this.#config.onFatal(error);
     else this.#config.log.error({ err: error }, 'a request failed');
@@ -217,12 +220,12 @@ export class Tracker {
 
   /** This tracker belongs to a cluster from now on. */
   #join(clusterId: string, founders: readonly Founder[] | null): void {
-    this.#store.joinCluster(clusterId, founders); // without room for that, it is asked again
+    this.#store.joinCluster(clusterId, founders); // on a full disk this throws, and the request is repeated
     this.#formation?.stop();
     this.#formation = null;
     this.#startMember(founders !== null && this.#config.number === 1);
     this.#config.log.info({ cluster: clusterId }, founders ? 'the cluster has formed' : 'taken in as a learner');
-    // Others must hear of it; those who asked get their answer first.
+    // Send the new hello, after the pending answer.
     setTimeout(() => this.#links.redial(), 50);
   }
 
@@ -253,7 +256,7 @@ export class Tracker {
     this.#becameMember();
   }
 
-  /** The log says who the members are; the file knows the rest, such as a tracker that waits to be let in. */
+  /** The log has the members. The tracker file adds the rest, such as a tracker that waits to be added. */
   #peersIn(membership: Membership, addresses: readonly Address[], number: number): Map<number, Address> {
     const peers = peersOf(addresses, number);
     const roster = rosterOf(membership);

@@ -39,7 +39,7 @@ export function tickTransfer(s: RaftState): void {
   if (s.transfer !== null && s.now - s.transfer.startTick >= s.electionTicks) abortTransfer(s, 'timeout');
 }
 
-/** Tells the heir to campaign as soon as it holds the whole log and nothing is left to commit. */
+/** Tells the successor to campaign as soon as it holds the whole log and nothing is left to commit. */
 export function runTransfer(s: RaftState): void {
   const transfer = s.transfer;
   if (transfer === null || transfer.told) return;

@@ -158,7 +158,7 @@ export type Input =
   | { readonly type: 'disk'; readonly state: 'ok' | 'full' }
   /** As if the election timeout had passed. For tests and for a node that knows it is alone. */
   | { readonly type: 'campaign' }
-  /** The slowest round trip to another member now. Where it is long, so is the patience of everyone. */
+  /** The current slowest round trip to another member. The election timeout grows with it. */
   | { readonly type: 'round_trip'; readonly ticks: number };
 
 /**
@@ -278,7 +278,7 @@ export interface Raft {
   status(): Status;
 }
 
-/** A picture for people and metrics; peers are known to a leader only. */
+/** The node's status for operators and metrics. Only a leader knows its peers. */
 export interface Status {
   readonly id: NodeId;
   readonly role: Role;

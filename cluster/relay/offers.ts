@@ -45,7 +45,7 @@ export async function offerRelay({ trackers, key, at, clock, log, signal }: Offe
         }
       } catch (error) {
         const { code, message } = toMtError(error);
-        // Each new kind of problem once: a tracker may be away for days.
+        // Each kind of problem is logged once, since a tracker may be down for days.
         if (!signal.aborted && message !== problem) log.warn({ tracker: number, code }, message);
         problem = message;
       }

@@ -1,7 +1,6 @@
-// Limits how fast a relay passes bytes on, in all and for each user. Users take turns: each waiting one is served before anybody gets
-// a second turn.
+// The relay's rate limits, in total and per user. Waiting users are served round-robin.
 
-/** While a bucket is empty, turns are given out so often; a bucket holds what two of them may take. */
+/** The interval between rounds while a bucket is empty. A bucket holds the tokens of two rounds. */
 const TURN_MS = 20;
 
 interface Waiting {
@@ -53,7 +52,8 @@ export class Rates {
     this.#users.set(user, waiting);
     waiting.queue.push({ bytes, go });
     this.#timer ??= setInterval(() => this.#turn(), TURN_MS);
-    // A connection brings one chunk at a time, far less than a turn may take. Not at once: the others are to have brought theirs, too.
+    // A connection delivers one chunk at a time, far less than a round allows. Deferred, so that other connections can
+    // queue theirs.
     this.#soon ??= setImmediate(() => {
       this.#soon = null;
       this.#turn();
@@ -71,7 +71,7 @@ export class Rates {
         queue.shift();
         bucket.take(next.bytes);
         this.#all.take(next.bytes);
-        // Behind the others: the next turn may end before everyone had one.
+        // Moves the user to the end, since the next round may end before everyone was served.
         this.#users.delete(user);
         this.#users.set(user, { bucket, queue });
         gone = true;

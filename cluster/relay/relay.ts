@@ -10,11 +10,11 @@ import { Admission, type AdmissionLimits } from '../../codec/service/admission.t
 import type { ClusterClock } from '../../codec/service/cluster-clock.ts';
 import type { Rates } from './rates.ts';
 
-/** From the connection to a pass that is good. */
+/** The time allowed for presenting a valid pass. */
 const HELLO_MS_MAX = 5_000;
 /** How long the first daemon waits for the second. */
 const WAIT_MS_MAX = 10_000;
-/** Daemons say something each second. */
+/** Daemons send a keepalive every second. */
 const SILENT_MS_MAX = 30_000;
 const LIMITS: AdmissionLimits = { total: 4_096, perAddress: 1_024, strangers: 1_024, strangersPerAddress: 256 };
 
@@ -27,7 +27,7 @@ export interface RelayOptions {
   readonly clusterKeys: readonly KeyObject[];
   readonly rates: Rates;
   readonly clock: Pick<ClusterClock, 'nowMs'>;
-  /** Two have met, or parted. */
+  /** Called when the number of connected pairs changes. */
   readonly onPairs?: (count: number) => void;
 }
 
@@ -36,7 +36,7 @@ export class Relay {
   readonly #server = createServer({ noDelay: true }, (socket) => void this.#welcome(socket));
   readonly #admission = new Admission(LIMITS);
   readonly #sockets = new Set<Socket>();
-  /** First comers, by call. */
+  /** The daemons that wait for their peer, by call. */
   readonly #waiting = new Map<string, Guest>();
   #pairs = 0;
 
@@ -136,7 +136,7 @@ export class Relay {
         else to.once('drain', () => from.resume());
       });
     });
-    // A socket tells its end although it is paused: the last chunk may still wait for its turn.
+    // A paused socket still reports its end, while its last chunk may be waiting for the rate limit.
     from.on('close', (hadError) => {
       if (hadError) to.destroy();
       else if (!isWaiting) to.end();

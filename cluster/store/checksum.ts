@@ -60,7 +60,7 @@ export function chainRow(row: RowContent, previousChain: Uint8Array): Uint8Array
   return digest(layOut(row, previousChain));
 }
 
-/** By way of a string: a digest as a buffer is a piece of memory of its own, which takes three times as long to make and free. */
+/** Via a string: a digest as a Buffer has its own allocation, which takes three times as long to create and free. */
 function digest(end: number): Uint8Array {
   return Buffer.from(hash('sha256', scratch.subarray(0, end), 'binary'), 'binary');
 }

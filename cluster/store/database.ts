@@ -77,7 +77,7 @@ function proveDurable(db: Db): void {
   assert.equal(db.pragma('synchronous', { simple: true }), SYNCHRONOUS_FULL);
 }
 
-/** Something on this disk is not what was written: never serve it, never vote by it (scenario 35). */
+/** The stored data is corrupt. It must never be served or voted with (scenario 35). */
 export class DamageError extends Error {
   constructor(what: string, options?: ErrorOptions) {
     super(`Damaged data: ${what}`, options);
@@ -89,7 +89,9 @@ export class DamageError extends Error {
 const NOT_OUR_SCHEMA =
   /no such|has no column|no column named|unknown function|no query solution|unsupported file format|malformed|syntax error|unrecognized token/;
 
-/** Found by us, or by SQLite itself: also where a flipped byte changed the name of a table, or the file's idea of its own format. */
+/**
+ * Whether we or SQLite detected corruption, including a flipped byte in a table's name or in the file's format fields.
+ */
 export function isDamage(error: unknown): error is Error {
   if (error instanceof DamageError) return true;
   if (!(error instanceof Database.SqliteError)) return false;
@@ -97,7 +99,7 @@ export function isDamage(error: unknown): error is Error {
   return error.code === 'SQLITE_ERROR' && NOT_OUR_SCHEMA.test(error.message);
 }
 
-/** SQLite keeps the type of a value in the row: a flipped byte there makes a blob a text, or nothing. */
+/** SQLite stores a value's type in the row, so a flipped byte can turn a blob into text or NULL. */
 export function isBlob(value: unknown): value is Buffer {
   return value instanceof Uint8Array;
 }
@@ -111,7 +113,7 @@ export function isBrokenDisk(error: unknown): boolean {
   );
 }
 
-/** No room: the one SQLite error that a tracker lives through. Every other write error ends the process (scenario 37). */
+/** The only SQLite error that a tracker survives. Every other write error ends the process (scenario 37). */
 export function isDiskFull(error: unknown): boolean {
   return error instanceof Database.SqliteError && error.code === 'SQLITE_FULL';
 }

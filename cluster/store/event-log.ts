@@ -26,7 +26,7 @@ interface LogStart {
   purged_term: number;
 }
 
-/** No statement stays open between two rows of a reader that takes its time. */
+/** Rows are read in batches, so that no statement stays open during a slow iteration. */
 const ROWS_AT_ONCE = 256;
 const COLUMNS = 'log_index, term, kind, data, manifest_hash, attachment_size, checksum, chain';
 
@@ -202,7 +202,7 @@ export class EventLog implements LogReader {
     this.#start = { purged_index: index, purged_term: term };
     this.#records.write('log_start', this.#start);
     if (matches) return;
-    this.#delete.run(index); // of another term, or beyond: nothing after it can be right
+    this.#delete.run(index); // of another term, or beyond the log, so later rows are invalid
     this.#last = index;
     this.#lastTerm = term;
     this.#lastChain = chain;

@@ -37,7 +37,7 @@ export class ManifestTable {
       'SELECT manifest_hash AS hash FROM entries WHERE log_index > ? AND manifest_hash IS NOT NULL',
     );
     this.#exists = db.prepare('SELECT 1 FROM manifests WHERE hash = ?');
-    // The words of the index tree_manifests: answered from it alone, without reading the manifests of plain files.
+    // The condition matches the partial index tree_manifests, so the manifests of plain files are not read.
     this.#trees = db.prepare(`SELECT hash FROM manifests INDEXED BY tree_manifests WHERE substr(data, 8, 1) = x'02'`);
   }
 
@@ -49,7 +49,7 @@ export class ManifestTable {
 
   #putOne(manifest: Attachment): void {
     this.#insert.run(manifest.hash, manifest.bytes);
-    // Should the transaction fail, its manifest is not found later, and that is all.
+    // If the transaction fails, this entry only causes a lookup that finds nothing.
     if (manifest.bytes[VERSION_AT] === TREE_VERSION) this.#directories?.add(Buffer.from(manifest.hash).toString('hex'));
   }
 

@@ -29,7 +29,7 @@ export function foundAnew(dataDir: string, { number, incarnation, clusterId, mem
     const index = log.lastIndex() + 1;
     const term = Math.max(records.read('hard_state')?.term ?? 0, log.term(index - 1) ?? 0) + 1;
     const data = encodeMembership(membership);
-    // What was promised is promised to a cluster that is no more.
+    // The mark's promises were made to the old cluster.
     rmSync(join(dataDir, MARK_FILE), { force: true });
     db.transaction(() => {
       const boot = (records.read('identity')?.boot ?? 0) + 1;

@@ -11,7 +11,10 @@ import { DamageError, type Db, isBlob } from './database.ts';
 
 /** The newest is served; the one before it is kept until the next, for whoever is in the middle of reading it. */
 const NEWEST_KEPT = 2;
-/** The oldest is where replaying starts once history has no beginning; the one after it is its successor when that grows too long. */
+/**
+ * The oldest is where a replay starts once the history is truncated. The second replaces it when the history grows too
+ * long.
+ */
 const OLDEST_KEPT = 2;
 
 export interface Snapshot {
@@ -79,7 +82,7 @@ export class SnapshotTable {
     return this.#newest;
   }
 
-  /** One piece of a snapshot in the making; nobody sees it before `complete`. */
+  /** Stores one chunk of an unfinished snapshot. It is invisible until `complete`. */
   putChunk(index: number, position: number, data: Uint8Array): void {
     this.#insertChunk.run(index, position, data);
   }
@@ -101,7 +104,7 @@ export class SnapshotTable {
     this.#deleteOrphans.run(meta.index);
   }
 
-  /** History is going to begin at a snapshot: the oldest ones are kept, as they are where it begins at one already. */
+  /** Keeps the oldest snapshots, because the history will be truncated to one of them. */
   set keepOldest(keepOldest: boolean) {
     this.#keepOldest = keepOldest;
   }
@@ -129,7 +132,7 @@ export class SnapshotTable {
     return row.data;
   }
 
-  /** The chunks of a snapshot, verified as a whole: whoever takes them all knows at the end. None for the founding one. */
+  /** Yields a snapshot's chunks, and verifies their hash after the last one. The founding snapshot has none. */
   *chunks({ meta, chunkCount, hash }: Snapshot): Generator<Buffer> {
     const sum = createHash('sha256');
     for (let position = 0; position < chunkCount; position++) {

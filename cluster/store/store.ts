@@ -16,12 +16,12 @@ import { type Snapshot, SnapshotTable } from './snapshot-table.ts';
 
 export const DATABASE_FILE = 'tracker.sqlite';
 export const MARK_FILE = 'promised';
-/** The commit index is only a hint of how far a restart may apply at once: it need not cost every batch a page. */
+/** The commit index is only a hint for a restart, so it is not written with every batch. */
 const COMMIT_NOTED_EVERY = 500;
 
 export interface Batch {
   readonly writes: readonly Write[];
-  /** What is known to be committed; stored along now and then, so that a restart need not ask before it applies. */
+  /** The commit index. It is stored occasionally, so that a restart can apply entries without asking. */
   readonly commit: Index;
   /** The received snapshot at that index, which one of the writes installs. */
   readonly received: (index: Index) => Snapshot | null;
@@ -118,7 +118,7 @@ export class Store {
       if (!isDiskFull(error)) throw error;
       if (this.#db.inTransaction) this.#db.exec('ROLLBACK');
       this.#hardState = this.#records.read('hard_state') ?? { term: 0, vote: null, commit: 0 };
-      this.#reload(); // what is remembered of the batch is not so
+      this.#reload(); // the cached state includes the rolled-back batch
       return false;
     }
   }
@@ -176,7 +176,7 @@ export class Store {
     }
   }
 
-  /** For good: a later start is refused. */
+  /** Records the removal permanently. A later start is refused. */
   noteRemoved(): void {
     const { cluster_id } = this.#identity;
     assert(cluster_id !== null);
@@ -207,14 +207,14 @@ export class Store {
   }
 
   /**
-   * A log that is cut promises less. That is durable before the cut is: else a crash or a power cut in between would leave a shorter log
-   * than was promised, which looks like damage.
+   * Truncation lowers the durable mark, which must be flushed first. A crash in between would otherwise leave a log
+   * that is shorter than the mark, which looks like damage.
    */
   #promiseLess(writes: readonly Write[]): void {
     let end = this.log.lastIndex();
     for (const { truncateFrom, snapshot } of writes) {
       if (truncateFrom !== null) end = Math.min(end, truncateFrom - 1);
-      if (snapshot) end = Math.min(end, snapshot.index); // where the log went another way, it ends there
+      if (snapshot) end = Math.min(end, snapshot.index); // a diverging log ends at the snapshot
     }
     if (end === this.log.lastIndex()) return;
     this.#promise(end);

@@ -30,7 +30,7 @@ export async function removeKeeperLeftovers(context: Context): Promise<void> {
 }
 
 async function removeFiles(record: DownloadRecord, { log }: Context): Promise<void> {
-  // The old version was moved aside. The new one was either renamed into place or not.
+  // The old version was moved aside: remove it if the new one is in place, and otherwise restore it.
   if (await isInPlace(record)) await tidyUp(record, log);
   else if (record.phase === 'finishing') await putBack(record);
   // Otherwise the name of the part file may belong to another file by now.

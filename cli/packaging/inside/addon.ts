@@ -11,13 +11,13 @@ import { CAN_HOLD, rootOf } from '../../../codec/system/open-files.ts';
 import { stateDir } from '../../../codec/system/places.ts';
 import { makePrivateDirectory } from '../../../codec/system/private.ts';
 
-/** @throws what the operating system said last, when no directory lets code be loaded from it. */
+/** @throws the system's last error, if code cannot be loaded from any of the directories. */
 export function loadAddon(): unknown {
   const code = Buffer.from(getRawAsset('better-sqlite3.node'));
   if (SYSTEM === 'windows') return load(keptFile(code));
   const folders = [tmpdir(), process.env.XDG_RUNTIME_DIR, stateDir(process.env)];
   let refusal: unknown;
-  // A careful administrator forbids code in the first one, or in the last.
+  // Any of them may be mounted noexec.
   for (const folder of folders) {
     try {
       if (folder) return loadUnnamed(code, folder);
@@ -29,7 +29,7 @@ export function loadAddon(): unknown {
   throw refusal;
 }
 
-/** The file has lost its name before it is loaded: nobody can put another one there, and nothing is left behind. */
+/** The file is unlinked before it is loaded, so nobody can replace it and nothing is left behind. */
 function loadUnnamed(code: Buffer, folder: string): unknown {
   const path = join(folder, `mt-${randomUUID()}.node`);
   const fd = openSync(path, 'wx', 0o600);
@@ -43,7 +43,7 @@ function loadUnnamed(code: Buffer, folder: string): unknown {
   }
 }
 
-/** Windows deletes no code that is in use: there it stays in the user's own profile, and is compared before each use. */
+/** Windows cannot delete a loaded library, so the file stays in the user's profile and is compared before each use. */
 function keptFile(code: Buffer): string {
   const folder = join(stateDir(process.env), 'code');
   makePrivateDirectory(folder);

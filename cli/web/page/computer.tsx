@@ -108,7 +108,7 @@ function Shares() {
   );
 }
 
-/** The person says where a file went that is no longer at its place. */
+/** Lets the user locate a shared file that was moved. */
 function FindButton({ file, onFound }: { file: ShareRow; onFound: () => Promise<void> }) {
   const [isOpen, setIsOpen] = useState(false);
   const { group_id, file_name } = file;
@@ -172,7 +172,7 @@ function LimitField({ text, value, onSet }: { text: string; value: number; onSet
           placeholder="none"
           value={value === 0 ? '' : String(value / MB)}
           onChange={({ currentTarget }) =>
-            // What is no number reads as an empty field, and that means no limit.
+            // Invalid input reads as an empty field, which would mean no limit.
             currentTarget.reportValidity() && onSet(Math.round(Number(currentTarget.value) * MB))
           }
         />

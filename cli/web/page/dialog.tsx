@@ -43,14 +43,14 @@ export function Dialog({ title, onClose, children }: DialogProps) {
 
 interface ConfirmProps {
   readonly action: string;
-  /** What it is done to, for those who hear the buttons one by one. */
+  /** The action's object, for screen readers. */
   readonly of?: string;
-  /** What cannot be undone, as a question. */
+  /** The confirmation question. */
   readonly question: string;
   readonly onYes: () => void;
 }
 
-/** A button that asks before it does what cannot be undone. */
+/** A button that asks for confirmation before an irreversible action. */
 export function ConfirmButton({ action, of, question, onYes }: ConfirmProps) {
   const [asks, setAsks] = useState(false);
   const name = of === undefined ? action : `${action} ${of}`;

@@ -1,4 +1,4 @@
-// Files and folders as a browser hands them over, and their way to the page's server.
+// Reads dropped files and directories, and sends them to the page's server.
 import { childOf } from '../../render/paths.ts';
 import { publish } from './publish.ts';
 import { choose } from './question.tsx';
@@ -23,7 +23,7 @@ export function readPicked(files: FileList): Dropped[] {
 }
 
 export async function readDropped({ items }: DataTransfer): Promise<Dropped[]> {
-  // All entries are taken first: the browser forgets them at the end of this turn.
+  // All entries are taken first, since the browser invalidates them after this event.
   const entries = [...items].map((item) => item.webkitGetAsEntry()).filter((entry) => entry !== null);
   return Promise.all(entries.map(async (entry) => ({ name: entry.name, files: await filesIn(entry, entry.name) })));
 }
@@ -36,14 +36,14 @@ async function filesIn(entry: FileSystemEntry, path: string): Promise<{ path: st
   const reader = (entry as FileSystemDirectoryEntry).createReader();
   const found: { path: string; content: File }[] = [];
   for (;;) {
-    // A reader answers a hundred at a time, and nothing at the end.
+    // readEntries returns 100 entries at a time, and an empty list at the end.
     const some = await new Promise<FileSystemEntry[]>((resolve, reject) => reader.readEntries(resolve, reject));
     if (some.length === 0) return found;
     for (const child of some) found.push(...(await filesIn(child, `${path}/${child.name}`)));
   }
 }
 
-/** One request carries so much: the page can tell how far it is, and a closed tab is noticed soon. */
+/** The bytes per request: small enough to show progress, and to notice a closed tab soon. */
 const STEP_BYTES = 16 * 2 ** 20;
 
 /** @returns false: it would have replaced a file, and the user said no. @throws AnswerError */

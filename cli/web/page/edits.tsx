@@ -1,4 +1,4 @@
-// Who may change the files of a group: who looks after them, or everyone.
+// The setting for who may change a group's files: their publishers, or every member.
 import { useAnswer } from './live.tsx';
 import { attempt } from './notices.tsx';
 import { ask } from './server.ts';
@@ -6,7 +6,7 @@ import { groups, userId } from './store.ts';
 
 const LOOK_MS = 5_000;
 
-/** @returns whether the person at the page may replace, restore and remove what this publisher looks after. */
+/** @returns whether the user may replace, restore and remove this publisher's files. */
 export function useMayChange(groupId: string): (publisher: string | null | undefined) => boolean {
   const { answer } = useAnswer('list_members', { group_id: groupId }, LOOK_MS);
   const isOwner = groups.value?.some(({ group_id, standing }) => group_id === groupId && standing === 'owner');

@@ -1,4 +1,4 @@
-// Starts downloads for the page, and goes on to the newest version of what is here.
+// Starts downloads for the page, and updates local copies to the newest version.
 import type { EntryRow } from '../../../codec/browse-api.ts';
 import { fileNameOf, lastNameOf } from '../../render/paths.ts';
 import { attempt, tell } from './notices.tsx';
@@ -6,7 +6,7 @@ import { choose } from './question.tsx';
 import { AnswerError, ask } from './server.ts';
 import { computer, lookAtDaemon } from './store.ts';
 
-/** Copies of one name that a person keeps side by side. */
+/** The most numbered copies of one name. */
 const COPIES_MAX = 99;
 
 interface Wanted {

@@ -86,7 +86,7 @@ interface TabProps {
   readonly name: string;
   readonly text: string;
   readonly here: string;
-  /** People who wait behind it. */
+  /** The number of pending join requests, shown as a badge. */
   readonly count?: number | undefined;
 }
 

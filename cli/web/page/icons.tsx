@@ -1,4 +1,4 @@
-// Drawings of 20 × 20, one line thick. They decorate: the words beside them say what they mean.
+// Line icons of 20 × 20. They are decorative: the text beside them carries the meaning.
 import type { JSX } from 'preact';
 
 const PATHS = {

@@ -1,4 +1,4 @@
-// An invitation into a group: a code to send, and the same code for a camera.
+// An invitation to a group, as text and as a QR code.
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { encode } from 'uqr';
 import type { ControlApi } from '../../../codec/control-api.ts';
@@ -27,10 +27,10 @@ function InviteDialog({ groupId, onClose }: { groupId: string; onClose: () => vo
   useEffect(() => {
     void attempt(async () => {
       setMade(await ask('invite', { group_id: groupId, uses: 1, life_ms: WEEK_MS }));
-    }).then((isMade) => setIsRefused(!isMade)); // why, the dialog says
+    }).then((isMade) => setIsRefused(!isMade)); // the dialog shows the reason
   }, []);
   const field = useRef<HTMLTextAreaElement>(null);
-  // Through a proxy without TLS, browsers give no clipboard: the code is marked, and the person copies it.
+  // Behind a proxy without TLS there is no clipboard API, so the code is selected for the user to copy.
   const copy = async () => {
     field.current!.select();
     await navigator.clipboard?.writeText(made!.code);

@@ -27,7 +27,7 @@ export function JoinForm({ onJoined, isFirstRun = false }: { onJoined?: () => vo
     try {
       return await ask('open_invitation', { code });
     } catch (error) {
-      // None runs, or one of another network, which may change if nobody uses it yet.
+      // No daemon runs, or it belongs to another cluster, and can switch if it is unused.
       const isElsewhere = error instanceof AnswerError && /^(DAEMON_UNREACHABLE|UNTRUSTED_CLUSTER)$/.test(error.code);
       if (!isElsewhere) throw error;
       await request('POST', '/start', { body: JSON.stringify({ code }) });
@@ -38,7 +38,7 @@ export function JoinForm({ onJoined, isFirstRun = false }: { onJoined?: () => vo
     attempt(async () => {
       if (isNew && host === null) {
         const opened = await open();
-        // Nobody is to make up a name and a password in vain.
+        // Fail before the user is asked for a name and a password.
         if (opened.is_over) throw new AnswerError(OVER);
         return setHost(opened);
       }

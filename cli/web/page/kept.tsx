@@ -1,4 +1,4 @@
-// The groups whose files this computer keeps for everybody, and how far it is.
+// The groups that this computer keeps, with the progress of each.
 import { formatSize, plural } from '../../render/numbers.ts';
 import { ConfirmButton } from './dialog.tsx';
 import { Icon } from './icons.tsx';

@@ -7,16 +7,16 @@ import { AnswerError, repeatedly } from './server.ts';
 import { keepFresh } from './store.ts';
 import { adviceOf } from './words.ts';
 
-/** What takes long to answer, such as ten thousand files, is asked for less often: a tenth of the time at most. */
+/** Slow queries are repeated less often, so that they take at most a tenth of the time. */
 const REST_FACTOR = 10;
 const REST_MS_MAX = 20_000;
 
 interface Live<R> {
   /** Null: none came yet. */
   readonly answer: R | null;
-  /** Why the last one did not come. */
+  /** The error of the last request. */
   readonly problem: AnswerError | null;
-  /** Asks at once: something was just changed. */
+  /** Refreshes at once, after a change. */
   readonly look: () => Promise<void>;
 }
 
@@ -53,7 +53,7 @@ export function useAnswer<M extends keyof ControlApi & string>(
   return { answer: answer.value, problem: problem.value, look };
 }
 
-/** In the place of an answer that has not come. */
+/** The placeholder for a pending answer. */
 export function Loading({ problem }: { problem: AnswerError | null }) {
   if (problem === null) return <p class="quiet loading">Loading …</p>;
   const advice = adviceOf(problem);

@@ -71,7 +71,9 @@ function BarLink(link: { to: string; icon: IconName; text: string; isHere: boole
   );
 }
 
-/** On a phone the groups are all that is here. Wide screens have them at the side, and room for the first one. */
+/**
+ * On a phone, the home view is the list of groups. Wide screens show that list at the side, and open the first group.
+ */
 function Home() {
   const first = groups.value?.find(({ standing }) => standing === 'owner' || standing === 'member');
   useEffect(() => {

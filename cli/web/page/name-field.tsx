@@ -7,7 +7,7 @@ interface NameProps {
   readonly autofocus?: boolean;
 }
 
-/** The browser says what a name may have. Phones put a space behind a word that they complete: it does not count. */
+/** The browser validates the name. It is trimmed, since phones append a space to a completed word. */
 export function NameField({ value, onInput, ...more }: NameProps) {
   return (
     <label>

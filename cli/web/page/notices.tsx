@@ -9,16 +9,16 @@ interface Notice {
   readonly text: string;
   readonly advice: string | null;
   readonly isError: boolean;
-  /** Where it belongs; null: to the page. */
+  /** Its dialog; null for the page. */
   readonly dialog: string | null;
 }
 
 const SHOWN_MS = 5_000;
-/** More hide what they are about. */
+/** More would cover the content. */
 const NOTICES_MAX = 4;
 
 const notices = signal<readonly Notice[]>([]);
-/** Open dialogs, the uppermost last. All that is outside it is dimmed, and is not read out. */
+/** The open dialogs, the topmost last. Everything outside that one is dimmed and hidden from screen readers. */
 export const dialogs = signal<readonly string[]>([]);
 
 export function tell(text: string): void {
@@ -26,7 +26,7 @@ export function tell(text: string): void {
   setTimeout(() => remove(shown), SHOWN_MS);
 }
 
-/** Does what a button says; shows why when it fails. @returns whether it worked. */
+/** Runs a button's action, and shows its error. @returns whether it succeeded. */
 export async function attempt(work: () => Promise<unknown>, done?: string): Promise<boolean> {
   const dialog = dialogs.value.at(-1) ?? null;
   if (dialog !== null) forgetErrors(dialog);
@@ -57,7 +57,7 @@ function remove(notice: Notice): void {
   notices.value = notices.value.filter((other) => other !== notice);
 }
 
-/** @param dialog that they stand in; null: the page. */
+/** @param dialog the dialog that shows them; null for the page. */
 export function Notices({ dialog }: { dialog: string | null }) {
   const isSeen = (dialogs.value.at(-1) ?? null) === dialog;
   return (

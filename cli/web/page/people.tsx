@@ -98,7 +98,7 @@ function Requests({ groupId, onDecided }: { groupId: string; onDecided: () => Pr
   );
 }
 
-/** What an owner can do to a member cannot be undone by a click, so it stands behind one. */
+/** An owner's actions on a member are hard to undo, so they take a second click. */
 function ManageButton({ groupId, member, onDone }: { groupId: string; member: Member; onDone: () => Promise<void> }) {
   const [isOpen, setIsOpen] = useState(false);
   const { user_id } = member;

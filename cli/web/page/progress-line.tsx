@@ -15,7 +15,7 @@ export function ProgressLine({ transfer }: { transfer: DownloadRow }) {
   );
 }
 
-/** Time left and rate while it moves; else why it does not. */
+/** The time left and the rate, or the reason for a stall. */
 function pace(row: DownloadRow): string {
   const { state, rate, bytes_done, size } = row;
   if (state === 'paused') return whyOf(row) ?? 'Paused';

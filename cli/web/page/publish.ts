@@ -1,4 +1,5 @@
-// Publishing a file under a name that the group has already: a question, and then a new version. Nobody overwrites what they have not seen.
+// Publishes a file under a name that the group already has, as a new version. It asks first, so that nobody overwrites
+// an unseen version.
 import { choose } from './question.tsx';
 import { AnswerError } from './server.ts';
 

@@ -5,7 +5,7 @@ import { Dialog } from './dialog.tsx';
 interface Question {
   readonly title: string;
   readonly text: string;
-  /** Buttons; the last one is what most people want. */
+  /** The buttons; the last one is the default. */
   readonly choices: readonly string[];
   readonly onAnswer: (choice: string | null) => void;
 }
@@ -13,7 +13,7 @@ interface Question {
 const question = signal<Question | null>(null);
 let last: Promise<unknown> = Promise.resolve();
 
-/** Asks when the questions before it have their answers. @returns the choice; null: the dialog was closed. */
+/** Queues the question behind earlier ones. @returns the choice, or null if the dialog was closed. */
 export function choose(title: string, text: string, choices: readonly string[]): Promise<string | null> {
   const answer = last.then(() => show(title, text, choices));
   last = answer;

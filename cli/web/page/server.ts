@@ -28,8 +28,8 @@ const PAGE_CLOSED = {
 };
 
 /**
- * Takes the key out of the address, so that it is in no picture of the screen and in no link that is passed on. This browser remembers it for
- * this address, once the server has taken it: bookmarks and new tabs open the page. Any other page may have made the address, with any key.
+ * Removes the key from the address bar, so that screenshots and shared links do not leak it. It is stored for bookmarks
+ * and new tabs only once the server has accepted it, since any other page may link here with any key.
  */
 export function takeKey(): boolean {
   untried = /^#key=([\w-]+)/.exec(location.hash)?.[1] ?? null;
@@ -43,7 +43,7 @@ let token: Promise<string> | null = null;
 
 async function makeToken(): Promise<string> {
   const key = untried ?? localStorage.getItem(KEY_NAME) ?? '';
-  // A proxy without TLS: browsers sign nothing there.
+  // Behind a proxy without TLS, browsers provide no Web Crypto.
   if (!isSecureContext) return key;
   const { life } = await (await fetch('/who')).json();
   return signAsGuest(key, life);
@@ -52,7 +52,7 @@ async function makeToken(): Promise<string> {
 interface RequestOptions<E = never> {
   readonly body?: BodyInit;
   readonly onEvent?: (event: E) => void;
-  /** Ends it, on the server too. */
+  /** Cancels the request, on the server too. */
   readonly signal?: AbortSignal;
 }
 
@@ -66,8 +66,8 @@ export async function ask<M extends keyof ControlApi & string>(
 }
 
 /**
- * For asking again and again.
- * @returns what asks: it answers null while nothing has changed, without reading ten thousand files again.
+ * Prepares a request for polling.
+ * @returns a function that resolves to null if the answer is unchanged, which saves parsing a long listing again.
  */
 export function repeatedly<M extends keyof ControlApi & string>(method: M) {
   let before = '';
@@ -103,7 +103,7 @@ async function answerTo<E>(method: string, path: string, options: RequestOptions
   throw new AnswerError(PAGE_CLOSED);
 }
 
-/** A server that was started again wants another token. */
+/** A restarted server needs a new token. */
 async function send(path: string, request: RequestInit): Promise<Response> {
   const isFirst = token === null;
   token ??= makeToken();

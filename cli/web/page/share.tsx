@@ -52,7 +52,7 @@ export function ShareDialog({ groupId, onClose, onShared }: ShareProps) {
   );
 }
 
-/** A folder may hold more than its name says, and what others have fetched cannot be taken back. */
+/** Asks for confirmation: a folder may contain more than expected, and sharing cannot be undone. */
 async function askAboutFolder(groupId: string, path: string): Promise<boolean> {
   const { text: found } = await describeFolder(path);
   const text = `${found}, hidden ones too, can then be downloaded by everybody in ${groupId}.`;

@@ -22,11 +22,11 @@ export const downloads = signal<readonly DownloadRow[]>([]);
 export const trouble = signal<AnswerError | null>(null);
 export const userId = computed(() => status.value?.user_id ?? null);
 export const isLoading = computed(() => status.value === null && trouble.value === null);
-/** Answers in a row that knew no leader. One or two are an election. */
+/** Consecutive answers without a leader. One or two are just an election. */
 const leaderless = signal(0);
 export const hasNoLeader = computed(() => leaderless.value >= LEADERLESS_MIN);
 
-/** Where the page is: `#/group/lab/people` is ['group', 'lab', 'people']. */
+/** The current route: `#/group/lab/people` is ['group', 'lab', 'people']. */
 export const place = signal(readPlace());
 addEventListener('hashchange', () => {
   // The whole address was pasted into a page that is open.
@@ -81,7 +81,7 @@ export function setIfNew<T>(target: { value: T }, value: T): void {
 
 const askDownloads = repeatedly('show_downloads');
 
-/** A download that ends while the page is open is told, wherever on the page its person is. */
+/** Shows a notice for each download that ends while the page is open, in any view. */
 function takeDownloads(rows: readonly DownloadRow[]): void {
   const idOf = ({ group_id, file_name }: DownloadRow) => `${group_id}/${file_name}`;
   const moving = new Set(downloads.value.filter(({ state }) => state === 'downloading').map(idOf));
@@ -118,7 +118,7 @@ export async function lookAtGroups(): Promise<void> {
 export async function start(): Promise<void> {
   keepFresh(lookAtDaemon, FAST_MS);
   keepFresh(lookAtGroups, SLOW_MS);
-  // Whoever logs in, or has just opened the page, does not wait for the next turn.
+  // Refresh at once after a login or on opening the page, without waiting for the next poll.
   userId.subscribe(() => void lookAtGroups());
   computer.value = await request<Computer>('GET', '/computer').catch(() => null);
 }

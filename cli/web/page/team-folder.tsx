@@ -197,7 +197,7 @@ function Troubles({ of: { troubles } }: { of: SyncedFolder }) {
   );
 }
 
-/** What is there already is shared too, and what others have fetched cannot be taken back. */
+/** Asks for confirmation: the existing files are shared too, which cannot be undone. */
 async function isSure(groupId: string, path: string): Promise<boolean> {
   let isSure = false;
   await attempt(async () => {

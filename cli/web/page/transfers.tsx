@@ -1,4 +1,4 @@
-// One's downloads: what moves with its map of pieces, then what waits, then what is done.
+// The user's downloads: running ones with their piece maps, then waiting ones, then finished ones.
 import type { DownloadRow } from '../../../codec/control-api.ts';
 import { formatRate, formatSize, plural } from '../../render/numbers.ts';
 import { ConfirmButton } from './dialog.tsx';

@@ -1,4 +1,4 @@
-// For somebody who is not logged in here: come in with a code, log in, or create an account.
+// The view for a user who is not logged in: join with a code, log in, or create an account.
 import { useRef, useState } from 'preact/hooks';
 import { FirstRunStep, firstRun } from './first-run.tsx';
 import { JoinForm, UserFields } from './join.tsx';
@@ -53,7 +53,7 @@ function WayButton({ text, onClick }: { text: string; onClick: () => void }) {
 function EnterForm({ isNew }: { isNew: boolean }) {
   const [name, setName] = useState('');
   const [password, setPassword] = useState('');
-  /** The account that is there since an attempt that got no further. */
+  /** The account that an earlier attempt created before its login failed. */
   const made = useRef('');
   const { isBusy, submit } = useSubmit(async () => {
     const user = { user_id: name, password };
@@ -80,7 +80,7 @@ function EnterForm({ isNew }: { isNew: boolean }) {
 }
 
 async function refuseSimilarName(name: string): Promise<void> {
-  const found = await ask('find_user', { user_id: name }).catch(() => null); // older programs cannot say
+  const found = await ask('find_user', { user_id: name }).catch(() => null); // older releases lack this method
   if (!found?.similar || found.user_id !== null) return;
   const message = `There is already an account "${found.similar}"`;
   throw new AnswerError({

@@ -1,4 +1,4 @@
-// A moment as people say it: today with its hour, else the day.
+// Formats a time: the hour if it is today, otherwise the day.
 const HOUR = new Intl.DateTimeFormat(undefined, { hour: '2-digit', minute: '2-digit' });
 const DAY = new Intl.DateTimeFormat(undefined, { day: 'numeric', month: 'short', year: 'numeric' });
 

@@ -1,4 +1,5 @@
-// What the daemon says, for people without a terminal: sentences that name a command are left out. The page has buttons for them.
+// Adapts the daemon's messages to the page. Sentences that name a command are dropped, since the page has buttons
+// instead.
 import type { AnswerError } from './server.ts';
 
 const COMMAND = /\bmt(-\w+)? \w|\s--\w/;

@@ -75,7 +75,7 @@ export async function verify(
   const waitMs = loginWaitMs(state(), attempt, clock.elapsedMs);
   if (waitMs > 0) throw tooManyAttempts(waitMs);
   const stored = credentials(state(), userId);
-  // A known device has a turn of its own, also beside strangers who share its address.
+  // A known device has its own lane, even if unknown ones share its address.
   const asker = isKnownDevice(state(), attempt) ? fingerprint : remote;
   if (await passwords.verify(password, stored, asker)) return stored!.version;
   // Logged, so that the count survives a failover; the state machine answers with the right error.

@@ -1,6 +1,5 @@
-// Limits how often one address may ask this tracker for something new: a burst, then so many per second (a token bucket). Beyond the
-// limit the request is refused before any work is done. Each tracker counts for itself, which is enough to stop one address from
-// crowding out the others.
+// Per-address rate limits (token buckets) and concurrency limits. A request beyond the limit is refused before any work
+// is done. Each tracker counts for itself, which is enough to stop one address from crowding out the others.
 import { MtError } from '../../../codec/errors.ts';
 import {
   ACCOUNTS_PER_ADDRESS,
@@ -10,7 +9,7 @@ import {
   STREAMS,
 } from '../settings.ts';
 
-/** Addresses remembered; a full bucket needs no memory, and the least recently used makes room. */
+/** The most addresses tracked. A full bucket needs no entry, and the least recently used one is evicted. */
 const ADDRESSES_MAX = 65_536;
 
 export class Budget {
@@ -38,7 +37,7 @@ export class Budget {
   }
 }
 
-/** What one address, and all together, may have at once. */
+/** Limits concurrent use, per address and in total. */
 export class Places {
   readonly #what: string;
   readonly #total: number;
@@ -52,7 +51,7 @@ export class Places {
     this.#perAddress = perAddress;
   }
 
-  /** @returns gives the place back; to be called once. @throws MtError OVERLOADED when there is none. */
+  /** @returns a function that releases the slot; call it once. @throws MtError OVERLOADED if none is free. */
   enter(address: string): () => void {
     const own = this.#taken.get(address) ?? 0;
     if (own >= this.#perAddress || this.#all >= this.#total) {

@@ -1,4 +1,5 @@
-// The reads of a file manager (codec/browse-rpc.ts). The state decides; this file adds the manifests and what heartbeats tell.
+// The reads of a file manager (codec/browse-rpc.ts). The state decides; this file adds the manifests and the data from
+// heartbeats.
 import type { browseReads } from '../../../codec/browse-rpc.ts';
 import { browse, listDeleted } from '../../state/browse-queries.ts';
 import { TREE_SINCE } from '../../state/tree-records.ts';

@@ -13,7 +13,7 @@ export const callPeer: Handler<'call_peer'> = async (context, caller, params, { 
   await engine.readBarrier(timeoutMs);
   const state = context.state();
   const actor = { fingerprint: caller.fingerprint, session };
-  // Refuses who is no member; names the same daemons as the caller was told of.
+  // Refuses non-members, and yields the same peers that the caller was sent.
   const { peers } = locateFile(state, actor, { group_id, file_name, version, manifest_hash });
   const { user_id, address } = sessionInfo(state, actor)!;
   budgets.calls.take(user_id, performance.now());

@@ -130,7 +130,7 @@ const registerClient: Handler<'register_client'> = async (
   return resultOf(await engine.propose(command, { timeoutMs })) as ResultOf<'register_client'>;
 };
 
-/** The end of a lease, brought forward by its holder. */
+/** Ends the caller's lease early. */
 const goodbye: Handler<'goodbye'> = async ({ engine, state }, { fingerprint }, { session, epoch }, { timeoutMs }) => {
   const info = sessionInfo(state(), { fingerprint, session });
   const isOver = !info || (!info.online && info.epoch >= epoch);
@@ -141,7 +141,7 @@ const goodbye: Handler<'goodbye'> = async ({ engine, state }, { fingerprint }, {
   return resultOf(await engine.propose(command, { timeoutMs })) as ResultOf<'expire'>;
 };
 
-/** The manifest is read here, once: the command says what it says, and carries it as an attachment. */
+/** The manifest is decoded here, once. The command repeats its fields, and carries it as an attachment. */
 const shareFile: Handler<'share_file'> = (context, caller, params, { timeoutMs }) =>
   proposeManifest(context, caller, params, { type: 'share_file', timeoutMs, more: {} });
 
@@ -153,7 +153,7 @@ const replaceFile: Handler<'replace_file'> = async (context, caller, { replaces,
 interface WithManifest<T extends CommandType> {
   readonly type: T;
   readonly timeoutMs: number;
-  /** What the payload has beside the file and what the manifest says. */
+  /** The payload's fields besides the file and those of the manifest. */
   readonly more: Omit<Payloads[T], keyof Payloads['share_file']>;
 }
 
@@ -185,8 +185,8 @@ async function proposeManifest<T extends 'share_file' | 'replace_file'>(
 }
 
 /**
- * Keeps strangers from filling the log with manifests. The state machine decides anyway; here a refusal only needs to be right, so
- * it is checked again behind a read barrier before it is given.
+ * Keeps non-members from filling the log with manifests. The state machine decides anyway, so only a refusal must be
+ * exact: it is confirmed behind a read barrier.
  */
 export async function requireMember(
   { engine, state }: ServerContext,
@@ -205,7 +205,7 @@ export async function requireMember(
   requireMemberOf(requireGroup(state(), groupId), user);
 }
 
-/** Whether a daemon really has what the state says is known here alone (leases.ts). */
+/** Shortfalls are not in the state (leases.ts), so availability is checked here. */
 const restoreFile: Handler<'restore_file'> = async (context, caller, params, call) => {
   await requireRules(context, VERSIONS_SINCE, 'restore_file', call.timeoutMs);
   await context.engine.readBarrier(call.timeoutMs);

@@ -55,7 +55,7 @@ export interface ServerContext {
 export interface Caller {
   /** The fingerprint of its TLS key, which is its authenticated identity. */
   readonly fingerprint: string;
-  /** IP address of the connection, or its network (codec/service/admission.ts): whom limits count. */
+  /** The connection's IP address or network (codec/service/admission.ts), by which limits are counted. */
   readonly remote: string;
   /** Where the connection comes from: behind a router, the router's address. */
   readonly seen: Address;

@@ -45,12 +45,12 @@ const UNSENT_LOOK_MS = 500;
 
 export interface DaemonServerOptions {
   readonly hello: () => TrackerHello;
-  /** A handler threw what is nobody's mistake but ours, or the disk's. */
+  /** A handler threw an unexpected error: our own bug, or a disk failure. */
   readonly onInternalError: (error: unknown) => void;
   /** Null until the cluster has formed: then nothing can be answered, and `whyNot` says what is missing. */
   readonly context: () => ServerContext | null;
   readonly whyNot: () => string;
-  /** This tracker falls behind, and others do not: its daemons are better off with them. */
+  /** Whether this tracker lags behind the others. Its daemons should then use those. */
   readonly isStale: () => boolean;
 }
 
@@ -104,7 +104,7 @@ export class DaemonServer {
     }
   }
 
-  /** Answers that nobody reads may fill so much memory and no more: the connection with the most unread answers is closed. */
+  /** Bounds the memory of unsent answers by closing the connection that has the most. */
   #boundUnsent(): void {
     const unsent = [...this.#connections].map((connection) => ({
       connection,

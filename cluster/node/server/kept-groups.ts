@@ -8,13 +8,13 @@ import type { StateEvent } from '../../state/types.ts';
 import type { Engine } from '../engine.ts';
 
 const QUIET_MS = 250;
-/** What one command or a batch of them changes is told at once. */
+/** The changes of one command or batch are gathered into one notification. */
 const GATHER_MS = 2;
 
 export type ChangedGroup = NonNullable<EventOf<TrackerApi, 'watch_session'>['changed_groups']>[number];
 type Hear = (groups: ChangedGroup[]) => void;
 
-/** A file came, changed or went, or fewer daemons have one than before. */
+/** The events in which a file was added, changed or removed, or lost a copy. */
 const CHANGES: ReadonlySet<StateEvent['type']> = new Set([
   'file_added',
   'file_replaced',
@@ -28,7 +28,7 @@ const CHANGES: ReadonlySet<StateEvent['type']> = new Set([
 export class KeptGroups {
   readonly #state: () => State;
   readonly #listeners = new Map<string, Hear>();
-  /** By group: the names of the files; null: more than can be named, or daemons. */
+  /** The changed file names by group; null if any file may be affected. */
   #changed = new Map<string, Set<string> | null>();
   #timer: NodeJS.Timeout | null = null;
   #toldAtMs = Number.NEGATIVE_INFINITY;
@@ -40,7 +40,7 @@ export class KeptGroups {
     });
   }
 
-  /** @returns ends it. */
+  /** @returns a function that unsubscribes. */
   listen(fingerprint: string, hear: Hear): () => void {
     this.#listeners.set(fingerprint, hear);
     return () => {

@@ -3,7 +3,7 @@
 import { REPORTS_PER_USER } from '../settings.ts';
 import { Budget } from './address-budgets.ts';
 
-/** Remembered, so that a daemon which repeats itself is heard once; the oldest makes room. */
+/** Reports remembered for deduplication. The oldest is evicted. */
 const REMEMBERED_MAX = 10_000;
 
 export class PeerReports {
@@ -16,7 +16,7 @@ export class PeerReports {
     return this.#count;
   }
 
-  /** Whether this one is new. @throws MtError OVERLOADED when its reporter has said too much. */
+  /** Whether the report is new. @throws MtError OVERLOADED if its reporter exceeds the rate limit. */
   take(reporter: string, about: string, nowMs: number): boolean {
     const key = `${reporter} ${about}`;
     if (this.#seen.has(key)) return false;

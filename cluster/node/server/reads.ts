@@ -86,7 +86,7 @@ type Read<P, R> = (
   call: Pick<CallContext, 'timeoutMs'>,
 ) => Promise<R>;
 
-/** A listing in columns, which leaves as rows unless the daemon asks for columns. */
+/** Converts a listing from columns to rows, unless the daemon asked for columns. */
 function asAsked<F extends string, P, R extends object>(
   field: F,
   list: Read<P, { columns: Columns<R>; next: string | null }>,

@@ -17,14 +17,14 @@ import { requireSessionInfo } from '../../state/lookups.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
 import { REACH_VERSION_MIN } from './with-reach.ts';
 
-/** A peer gives up about then, too. */
+/** About the timeout of a peer's own dial. */
 const DIAL_MS_MAX = 3_000;
 const LOOKUP_MS_MAX = 1_000;
 /** Over all callers. */
 const DIALS_AT_ONCE_MAX = 16;
 
 let dialsUnderWay = 0;
-/** A name server that is somebody's own may let one of them hang for long, and each holds one of libuv's four threads. */
+/** One DNS lookup at a time: a hostile name server can stall it, and each holds one of libuv's four threads. */
 let isLookingUp = false;
 
 interface Verdict {
@@ -94,7 +94,7 @@ async function resolve(host: string): Promise<string[] | null> {
   return Promise.race([found.catch(() => null), sleep(LOOKUP_MS_MAX, null, { ref: false })]);
 }
 
-/** TLS as far as the other side's certificate: its key is the caller's, or it is not the caller. */
+/** Runs the TLS handshake, and checks that the certificate has the caller's key. */
 function dial({ host, port }: Address, fingerprint: string): Promise<Verdict> {
   return new Promise((resolve) => {
     const socket = connect({ host, port, minVersion: 'TLSv1.3', rejectUnauthorized: false });

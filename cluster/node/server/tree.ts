@@ -1,5 +1,5 @@
 // The methods of a synced folder (codec/tree-rpc.ts): its commits and its reads. The state decides; this file adds the epoch, the
-// manifests and what heartbeats tell.
+// manifests and the data from heartbeats.
 import { MtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import type { CallContext } from '../../../codec/rpc.ts';

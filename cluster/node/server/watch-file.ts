@@ -118,8 +118,8 @@ class FileStream implements FileWatcher {
     if (!isMember(state, this.group_id, own.user_id)) {
       throw new MtError('NOT_MEMBER', `You are no longer a member of "${this.group_id}"`);
     }
-    // A crowd that comes or goes at once would not fit a frame, and is told of like the crowd that was there first.
-    // So are those of an earlier version, which are few.
+    // Too many changes would not fit a frame, so the list is sent from scratch. The same applies to an earlier version,
+    // which has few peers.
     if (this.#changed.size > PEERS_TOLD_MAX || (!this.#isNewest && this.#changed.size > 0)) {
       return this.#sendAll();
     }

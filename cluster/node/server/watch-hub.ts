@@ -7,7 +7,7 @@ import { DELIVERY_MS_MAX, EVENT_ROWS_MAX } from '../settings.ts';
 export interface FileWatcher {
   readonly group_id: string;
   readonly file_name: string;
-  /** A daemon came, went or changed; or (null) everything may have. */
+  /** A daemon came online, went offline or changed. */
   daemonChanged(fingerprint: string, userId: string): void;
   /** This user is no member of the group any more. */
   memberLeft(userId: string): void;
@@ -66,7 +66,7 @@ export class WatchHub {
     }
   }
 
-  /** What a daemon has of a file that it shares is more or less than before. */
+  /** The servable part of a daemon's share has changed. */
   availabilityChanged(groupId: string, fileName: string, daemon: { fingerprint: string; user: { id: string } }): void {
     for (const watcher of this.#files.get(fileKey(groupId, fileName)) ?? []) {
       watcher.daemonChanged(daemon.fingerprint, daemon.user.id);
@@ -74,7 +74,7 @@ export class WatchHub {
     }
   }
 
-  /** A daemon can be reached at other addresses than before. */
+  /** A daemon's addresses have changed. */
   reachChanged(daemon: { fingerprint: string; user: { id: string } }): void {
     for (const watcher of this.#fileWatchers()) {
       watcher.daemonChanged(daemon.fingerprint, daemon.user.id);
@@ -97,7 +97,7 @@ export class WatchHub {
     for (const event of events) this.#route(event, areMany);
   }
 
-  /** Very many files left or moved: to tell every daemon of each file would take the product of both. */
+  /** Many files were removed or moved. Notifying every daemon of each would cost daemons × files. */
   #onManyRemoved(events: readonly StateEvent[]): void {
     const groups = new Set<string>();
     for (const event of events) {

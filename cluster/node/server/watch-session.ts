@@ -40,7 +40,7 @@ class SessionStream implements SessionWatcher {
   }
 
   onEvent(event: StateEvent): void {
-    if (this.#fresh) return; // everything is told anyway
+    if (this.#fresh) return; // the reset covers it
     if ('hidden' in event && this.#actor.isLegacy) return;
     switch (event.type) {
       case 'group_created':
@@ -138,7 +138,7 @@ class SessionStream implements SessionWatcher {
     else draft.changed_files.push(row);
   }
 
-  /** The leaver's transfers end; so do its own daemons' shares there. Everyone's tickets of the group are of an old epoch now. */
+  /** Revokes the leaver's transfers and shares in the group, and reports the group's new epoch to everyone. */
   #memberLeft(groupId: string, userId: string): void {
     if (userId === this.#userId) this.#draft().left_groups.push(groupId);
     else if (!this.#isIn(groupId)) return;
@@ -146,7 +146,7 @@ class SessionStream implements SessionWatcher {
     this.#draft().revoked.push({ user_id: userId, fingerprint: null, group_id: groupId });
   }
 
-  /** A login that renewed the session goes on under the same key; nothing is cut. */
+  /** A login that renewed the session keeps its key, so nothing is revoked. */
   #sessionEnded(userId: string, fingerprint: string, renewed: boolean): void {
     if (renewed || (userId !== this.#userId && !this.#sharesGroupWith(userId))) return;
     this.#draft().revoked.push({ user_id: userId, fingerprint, group_id: null });

@@ -3,17 +3,17 @@ import { MtError } from '../../../codec/errors.ts';
 import type { CallContext } from '../../../codec/rpc.ts';
 import type { Caller, ServerContext } from './context.ts';
 
-/** Ends a stream: null as it should, otherwise with the error that its caller is told. */
+/** Ends a stream: normally with null, otherwise with the error for its caller. */
 export type EndStream = (error: MtError | null) => void;
 
 interface OpenStream {
-  /** Says what there is to say, first and whenever it changed. */
+  /** Sends the pending event: once at the start, and after each change. */
   deliver(): void;
-  /** Takes the stream off the hub. */
+  /** Unregisters the stream from the hub. */
   readonly stop: () => void;
 }
 
-/** The watcher starts again, with a fresh picture. */
+/** The error after which the watcher reconnects and gets a reset. */
 export function tooSlow(): MtError {
   return new MtError('OVERLOADED', 'The news arrives faster than it is read', 'Watch again.');
 }

@@ -40,7 +40,7 @@ export class TreeWatches {
     });
   }
 
-  /** @returns ends it. */
+  /** @returns a function that unsubscribes. */
   add(groupId: string, notify: Notify): () => void {
     const watchers = this.#byGroup.get(groupId) ?? new Set();
     this.#byGroup.set(groupId, watchers.add(notify));
@@ -49,7 +49,7 @@ export class TreeWatches {
     };
   }
 
-  /** A daemon of this user can be reached at other addresses than before. */
+  /** The addresses of one of this user's daemons have changed. */
   reachChanged(userId: string): void {
     for (const { id } of this.#state().users.get(userId)?.groups ?? []) this.notify(id, true);
   }

@@ -1,4 +1,4 @@
-// Tells a daemon how its peers can be reached, beside the addresses that the state knows.
+// Adds the peers' further addresses, which come from heartbeats, to an answer.
 import { REACH_TOLD_MAX } from '../../../codec/limits.ts';
 import type { PeerInfo } from '../../../codec/reach.ts';
 import type { Caller, ServerContext } from './context.ts';
@@ -6,7 +6,7 @@ import type { Caller, ServerContext } from './context.ts';
 /** Release 0.1.0 refuses fields that it does not know. */
 export const REACH_VERSION_MIN = 2;
 
-/** The same peers, the first REACH_TOLD_MAX of them with what their heartbeats told. */
+/** The same peers, the first REACH_TOLD_MAX of them with their `reach`. */
 export function withReach({ reaches, state }: ServerContext, { version }: Caller, peers: PeerInfo[]): PeerInfo[] {
   if (version() < REACH_VERSION_MIN) return peers;
   const { sessionsByFingerprint } = state();

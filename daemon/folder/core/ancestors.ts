@@ -1,4 +1,5 @@
-// Checks the ancestors of a path for the reconciler: whether the state of a parent directory blocks a step.
+// Lists the ancestors of a path, and tells which of them hide their descendants from the reconciler, as a missing mount
+// point does.
 import { parentOf } from '../../../codec/group-path.ts';
 import type { Row, TreeView } from './entries.ts';
 
