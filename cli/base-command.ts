@@ -14,6 +14,7 @@ import { joinUnits } from '../codec/typed-size.ts';
 import { WARNING_PREFIX } from '../codec/warning.ts';
 import { fileArg, isDiskPath, nameInGroup } from './arguments.ts';
 import { ControlClient, type ControlMethod } from './control-client.ts';
+import type { TransferProgress } from './render/progress.ts';
 import { print, showWhole } from './render/screen.ts';
 import { parseTimeout } from './render/units.ts';
 import { socketPath } from './socket-path.ts';
@@ -178,6 +179,22 @@ export abstract class BaseCommand extends Command {
   ): Promise<Result<ControlApi, M>> {
     const client = await this.client();
     return client.call(method, params, { signal: this.signal, timeoutMs: this.timeoutMs, ...options });
+  }
+
+  /** Sends a request that reads a file, and shows its progress in a bar until it ends. */
+  protected async askWithProgress<M extends 'upload_file' | 'relocate' | 'scrub'>(
+    label: string,
+    method: M,
+    params: Params<ControlApi, M>,
+  ): Promise<Result<ControlApi, M>> {
+    const { ProgressBar } = await import('./render/progress.ts');
+    const bar = new ProgressBar(label, this.globals.json || this.globals.quiet);
+    const onEvent = (event: unknown): void => bar.update(event as TransferProgress);
+    try {
+      return await this.ask(method, params, { unbounded: true, onEvent });
+    } finally {
+      bar.stop();
+    }
   }
 
   /** Prints the answer: `json` with --json, otherwise the result of `text`. */

@@ -9,7 +9,7 @@ import { ownProgram } from '../codec/system/own-files.ts';
 import { isRunning } from '../codec/system/processes.ts';
 import { WARNING_PREFIX } from '../codec/warning.ts';
 
-const LOOK_MS = 20;
+const POLL_MS = 20;
 
 export interface StartedDaemon {
   readonly pid: number | null;
@@ -64,7 +64,7 @@ export async function endOldDaemon(pid: number, timeoutMs: number): Promise<void
   signal(pid, 'SIGTERM');
   while (isRunning(pid, 'mt-peerd')) {
     if (performance.now() > deadlineMs) throw new MtError('TIMEOUT', `The daemon (process ${pid}) has not stopped yet`);
-    await sleep(LOOK_MS);
+    await sleep(POLL_MS);
   }
 }
 

@@ -1,7 +1,9 @@
 // `mt download_file <group_id> <path>/`: fetches a subdirectory of a group's tree once. Each file is an ordinary download, so a second run
 // fetches only what is missing or newer, and never replaces an edited file without --force.
+
 import { chmodSync, lstatSync, mkdirSync, readlinkSync, realpathSync, statSync, symlinkSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import * as fastq from 'fastq';
 import type { ControlApi } from '../codec/control-api.ts';
 import { isMtError, MtError } from '../codec/errors.ts';
 import { fileNameOfPath, isInsideLink } from '../codec/group-path.ts';
@@ -138,17 +140,19 @@ async function downloadFiles(
     onEvent({ bytes_done: file.size, size });
   };
   const failures: MtError[] = [];
-  const queue = files.values();
-  const work = async () => {
-    for (const file of queue) {
-      await download(file).catch((error: unknown) => {
+  const queue: fastq.queueAsPromised<Entry, void> = fastq.promise(async (file: Entry): Promise<void> => {
+    try {
+      await download(file);
+    } catch (error) {
+      if (!isMtError(error, 'DESTINATION_EXISTS', 'ALREADY_DOWNLOADED', 'NO_SUCH_FILE', 'INTEGRITY')) {
         // Any other error would repeat for every file.
-        if (!isMtError(error, 'DESTINATION_EXISTS', 'ALREADY_DOWNLOADED', 'NO_SUCH_FILE', 'INTEGRITY')) throw error;
-        failures.push(error);
-      });
+        queue.kill();
+        throw error;
+      }
+      failures.push(error);
     }
-  };
-  await Promise.all(Array.from({ length: DOWNLOADS_AT_ONCE }, work));
+  }, DOWNLOADS_AT_ONCE);
+  await Promise.all(files.map((file) => queue.push(file)));
   const [first] = failures;
   if (!first) return totals;
   const message = `${failures.length} of ${plural(files.length, 'file')} could not be fetched: ${first.message}`;

@@ -20,6 +20,19 @@ export const CHANGE_ERRORS: readonly ErrorCode[] = [
   'OUTCOME_UNKNOWN',
 ];
 
+/** `mt lock` and `mt unlock`. */
+export const LOCK_ERRORS: readonly ErrorCode[] = [
+  ...CHANGE_ERRORS,
+  'TIMEOUT',
+  'INVALID_NAME',
+  'INVALID_ARGUMENT',
+  'NO_SUCH_GROUP',
+  'NO_SUCH_FILE',
+  'NOT_MEMBER',
+  'FORBIDDEN',
+  'LOCKED',
+  'NEEDS_ATTENTION',
+];
 /** Commands that attach a local directory to a group. */
 export const DIRECTORY_ERRORS: readonly ErrorCode[] = [
   ...CHANGE_ERRORS,

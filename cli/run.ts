@@ -5,7 +5,7 @@ import { isMtError, type MtError, toMtError } from '../codec/errors.ts';
 import { commandNamed, loadCommand } from './command-table.ts';
 import type { Line } from './near-names.ts';
 import { oclifConfig } from './oclif-config.ts';
-import { harmless } from './render/harmless.ts';
+import { escapeForTerminal } from './render/escape.ts';
 import { print } from './render/screen.ts';
 import { unknownCommand } from './unknown-command.ts';
 import { usageError } from './usage-error.ts';
@@ -87,7 +87,9 @@ function reportError(thrown: unknown, { json, inShell = false }: RunOptions & { 
 /** Message and suggestion, escaped line by line, since they may contain names that peers chose. */
 function sentence(error: MtError): string {
   const shown = /[.!?]$/.test(error.message) ? error.message : `${error.message}.`;
-  return error.suggestion ? `${harmless(shown)}\n${harmless(error.suggestion)}` : harmless(shown);
+  return error.suggestion
+    ? `${escapeForTerminal(shown)}\n${escapeForTerminal(error.suggestion)}`
+    : escapeForTerminal(shown);
 }
 
 function asInShell(typed: string, command: string): string {

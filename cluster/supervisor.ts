@@ -35,7 +35,7 @@ export class Supervisor {
   /** Starts the tracker and waits until it is a member. @throws MtError */
   async start(): Promise<Tracker> {
     const tracker = await this.#startOnce().catch((error: unknown) => {
-      this.#setAside(error);
+      this.#quarantine(error);
       return this.#startOnce();
     });
     await tracker.ready;
@@ -70,14 +70,14 @@ export class Supervisor {
     tracker
       .abort()
       .then(() => {
-        this.#setAside(error);
+        this.#quarantine(error);
         return this.#startOnce();
       })
       .catch((again: unknown) => this.#config.onFatal(again));
   }
 
   /** @throws the error itself if it is not damage, or if no other tracker could refill this one. */
-  #setAside(error: unknown): void {
+  #quarantine(error: unknown): void {
     if (!isDamage(error)) throw error;
     const { dataDir, addresses, log } = this.#config;
     if (addresses.length === 1) {

@@ -158,3 +158,11 @@ export function toMtError(error: unknown): MtError {
 export function notLoggedIn(): MtError {
   return new MtError('NOT_LOGGED_IN', 'You are not logged in', 'Log in with: mt login <user_id>');
 }
+
+export function noQuorum(): MtError {
+  return new MtError(
+    'NO_QUORUM',
+    'Too few trackers are running, so nothing can be changed right now',
+    'Nothing was changed. See which trackers are missing with: mt tracker_status',
+  );
+}

@@ -57,7 +57,7 @@ export const secretSchema = v.pipe(
   v.check((bytes) => bytes.length === SECRET_SIZE, `${SECRET_SIZE} bytes`),
 );
 
-export function drawInvitation(): Pick<Invitation, 'id' | 'secret'> {
+export function generateInvitation(): Pick<Invitation, 'id' | 'secret'> {
   return { id: randomBytes(ID_SIZE).toString('hex'), secret: Uint8Array.from(randomBytes(SECRET_SIZE)) };
 }
 

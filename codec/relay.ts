@@ -48,7 +48,7 @@ const frames = {
 } as const;
 type FrameType = keyof typeof frames;
 
-export function sayAtRelay<T extends FrameType>(
+export function writeRelayFrame<T extends FrameType>(
   stream: Duplex,
   type: T,
   payload: v.InferInput<(typeof frames)[T]>,
@@ -60,7 +60,7 @@ export function sayAtRelay<T extends FrameType>(
  * Reads exactly one frame of the expected type, since TLS may follow it.
  * @throws MtError PROTOCOL, or CLOSED if the stream ends first.
  */
-export async function hearAtRelay<T extends FrameType>(
+export async function readRelayFrame<T extends FrameType>(
   stream: Duplex,
   type: T,
 ): Promise<v.InferOutput<(typeof frames)[T]>> {
@@ -73,7 +73,7 @@ export async function hearAtRelay<T extends FrameType>(
 
 function readExactly(stream: Duplex, size: number): Promise<Buffer> {
   return new Promise((resolve, reject) => {
-    const look = () => {
+    const tryRead = () => {
       const bytes = stream.read(size) as Buffer | null;
       if (bytes === null) return;
       settle();
@@ -85,14 +85,14 @@ function readExactly(stream: Duplex, size: number): Promise<Buffer> {
       reject(ended());
     };
     const settle = () => {
-      stream.off('readable', look);
+      stream.off('readable', tryRead);
       stream.off('end', onEnd);
       stream.off('close', onEnd);
     };
-    stream.on('readable', look);
+    stream.on('readable', tryRead);
     stream.on('end', onEnd);
     stream.on('close', onEnd);
-    look();
+    tryRead();
   });
 }
 

@@ -2,7 +2,7 @@ import { requireFileName, requireId } from '../../codec/ids.ts';
 import { fileArg, groupArg, userArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
-import { harmless } from '../render/harmless.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 
 export default class ChangePublisher extends BaseCommand {
   static override description =
@@ -28,7 +28,7 @@ export default class ChangePublisher extends BaseCommand {
     await this.ask('change_publisher', { group_id, file_name, user_id });
     this.done(
       { group_id, file_name, user_id },
-      `${user_id} is now the publisher of ${harmless(file_name)} in ${group_id}.`,
+      `${user_id} is now the publisher of ${escapeForTerminal(file_name)} in ${group_id}.`,
     );
   }
 }

@@ -3,7 +3,7 @@ import { BaseCommand } from '../base-command.ts';
 import * as checks from '../doctor/checks.ts';
 import { checkFolders } from '../doctor/folders.ts';
 import { DAEMON_ERRORS } from '../error-sets.ts';
-import { harmless } from '../render/harmless.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 import { paint } from '../render/paint.ts';
 import { columnsOf } from '../render/screen.ts';
 import { wrap } from '../render/text.ts';
@@ -88,9 +88,9 @@ function underFormerNames(findings: readonly checks.Finding[]): checks.Finding[]
 }
 
 /** A check that cannot be made is a finding too. */
-async function attempt(check: string, look: () => checks.Finding | Promise<checks.Finding>): Promise<checks.Finding> {
+async function attempt(check: string, run: () => checks.Finding | Promise<checks.Finding>): Promise<checks.Finding> {
   try {
-    return await look();
+    return await run();
   } catch (error) {
     return failed(check, error);
   }
@@ -122,7 +122,7 @@ function lines({ check, level, detail, advice }: checks.Finding): string[] {
   const { green, yellow, red } = paint(process.stdout);
   const colour = { good: green, warning: yellow, broken: red }[level];
   const room = columnsOf(process.stdout) - TEXT_COLUMN;
-  const texts = [detail, ...(advice === null ? [] : [advice])].flatMap((text) => wrap(harmless(text), room));
+  const texts = [detail, ...(advice === null ? [] : [advice])].flatMap((text) => wrap(escapeForTerminal(text), room));
   const mark = `${colour(level.padEnd(LEVEL_COLUMNS))}${check.padEnd(TEXT_COLUMN - LEVEL_COLUMNS)}`;
   return texts.map((text, at) => `${at === 0 ? mark : ' '.repeat(TEXT_COLUMN)}${text}`);
 }

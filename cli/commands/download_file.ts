@@ -9,7 +9,7 @@ import { fileOrDirectoryArg, groupArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { downloadSubdirectory, type SubdirectoryRequest, subdirectoryText } from '../download-subdirectory.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
-import { harmless } from '../render/harmless.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 import { ProgressBar, progressText } from '../render/progress.ts';
 import { formatSize, parseVersion, shortHash } from '../render/units.ts';
 
@@ -87,10 +87,10 @@ A path that ends with a slash fetches that subdirectory of a synced folder once,
       const params = { group_id, file_name, destination, force, detach, peer, ...(version !== null && { version }) };
       const result = await this.ask('download_file', params, { unbounded: true, onEvent });
       bar.stop();
-      if (result.warning !== null) this.warning(harmless(result.warning));
+      if (result.warning !== null) this.warning(escapeForTerminal(result.warning));
       const sentence =
         result.state === 'complete'
-          ? `Fetched ${harmless(result.destination)} (${formatSize(result.size)}${savedOf(result)}, SHA-1 ${shortHash(result.sha1)}).`
+          ? `Fetched ${escapeForTerminal(result.destination)} (${formatSize(result.size)}${savedOf(result)}, SHA-1 ${shortHash(result.sha1)}).`
           : 'The download runs in the background. Watch it with: mt show_downloads --watch';
       this.done(result, sentence);
     } catch (error) {
@@ -103,8 +103,8 @@ A path that ends with a slash fetches that subdirectory of a synced folder once,
   async #fetchSubdirectory(request: SubdirectoryRequest, bar: ProgressBar): Promise<boolean> {
     const fetching = downloadSubdirectory(this.ask.bind(this), request, (progress) => bar.update(progress));
     const result = await fetching.finally(() => bar.stop());
-    if (result?.warning) this.warning(harmless(result.warning));
-    if (result) this.done(result, harmless(subdirectoryText(result)));
+    if (result?.warning) this.warning(escapeForTerminal(result.warning));
+    if (result) this.done(result, escapeForTerminal(subdirectoryText(result)));
     return result !== null;
   }
 

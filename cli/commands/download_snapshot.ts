@@ -5,7 +5,7 @@ import { groupArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { READ_ERRORS } from '../error-sets.ts';
 import { requireSnapshotName } from '../moment.ts';
-import { harmless } from '../render/harmless.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 import { formatSize, plural } from '../render/units.ts';
 
 export default class DownloadSnapshot extends BaseCommand {
@@ -44,8 +44,8 @@ export default class DownloadSnapshot extends BaseCommand {
     const { files, size } = await this.ask('download_snapshot', params, { unbounded: true });
     const contents = `${plural(files, 'file')}, ${formatSize(size)}`;
     const text = flags.check
-      ? `${harmless(directory)} equals the snapshot ${name}`
-      : `Wrote ${name} to ${harmless(directory)}`;
+      ? `${escapeForTerminal(directory)} equals the snapshot ${name}`
+      : `Wrote ${name} to ${escapeForTerminal(directory)}`;
     this.done({ group_id, name, directory, files, size }, `${text}: ${contents}.`);
   }
 }

@@ -9,7 +9,7 @@ import { BaseCommand } from '../base-command.ts';
 import { READ_ERRORS } from '../error-sets.ts';
 import { withPath } from '../group-paths.ts';
 import { type Burst, burstsOf, describeBurst } from '../render/bursts.ts';
-import { harmless } from '../render/harmless.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 import { formatTime } from '../render/units.ts';
 
 const FOLLOW_MS = 1_000;
@@ -62,5 +62,5 @@ It tells who published, replaced, renamed, restored, removed or fetched a file, 
 
 function lineOf(burst: Burst): string {
   const before = burst.rewindTo === null ? '' : `  [before: r${burst.rewindTo}]`;
-  return `${formatTime(burst.at)}  ${burst.user_id} ${harmless(describeBurst(burst))}${burst.count > 1 ? before : ''}`;
+  return `${formatTime(burst.at)}  ${burst.user_id} ${escapeForTerminal(describeBurst(burst))}${burst.count > 1 ? before : ''}`;
 }

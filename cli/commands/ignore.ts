@@ -7,7 +7,7 @@ import { groupArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
 import { groupPathOf } from '../group-paths.ts';
-import { harmless } from '../render/harmless.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 import { table } from '../render/table.ts';
 
 export default class Ignore extends BaseCommand {
@@ -62,7 +62,10 @@ A rule has one of four sources. fixed: always applies (.git, our own files, link
       return this.answer({ rules }, () => table(['pattern', { left: 'source', whole: true }], rows));
     }
     const scope = local ? 'on this computer' : 'for every member';
-    this.done({ rules }, `${remove ? 'Removed' : 'Added'} in ${group_id}, ${scope}: ${harmless(patterns.join(' '))}`);
+    this.done(
+      { rules },
+      `${remove ? 'Removed' : 'Added'} in ${group_id}, ${scope}: ${escapeForTerminal(patterns.join(' '))}`,
+    );
   }
 
   async #explain(group: string, typed: string): Promise<void> {
@@ -72,7 +75,7 @@ A rule has one of four sources. fixed: always applies (.git, our own files, link
     const answer = await this.ask('explain_ignore', { group_id: group, path });
     const verdict = `${answer.path} is ${answer.ignored ? 'ignored' : 'not ignored'}`;
     this.answer(answer, () =>
-      harmless(answer.rule === null ? `${verdict}.` : `${verdict}, by the rule: ${answer.rule}`),
+      escapeForTerminal(answer.rule === null ? `${verdict}.` : `${verdict}, by the rule: ${answer.rule}`),
     );
   }
 }

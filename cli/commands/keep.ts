@@ -6,7 +6,7 @@ import { parseSize } from '../../codec/typed-size.ts';
 import { groupArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { DIRECTORY_ERRORS } from '../error-sets.ts';
-import { harmless } from '../render/harmless.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 import { formatSize } from '../render/units.ts';
 
 export default class Keep extends BaseCommand {
@@ -58,7 +58,10 @@ Run the command again to change a limit. With another directory it moves the fol
       versions: flags.versions === undefined ? 0 : countOf('versions', flags.versions, 0),
     });
     const room = kept.room === null ? '' : `, in at most ${formatSize(kept.room)}`;
-    this.done(kept, `Keeping ${kept.group_id} in ${harmless(kept.directory)}${room}. See its status: mt show_kept`);
+    this.done(
+      kept,
+      `Keeping ${kept.group_id} in ${escapeForTerminal(kept.directory)}${room}. See its status: mt show_kept`,
+    );
   }
 }
 

@@ -1,21 +1,18 @@
 import * as Flags from '@oclif/core/flags';
 import { MtError } from '../../codec/errors.ts';
-import { printable, requireId } from '../../codec/ids.ts';
+import { printable } from '../../codec/ids.ts';
 import { HOUR_MS, LOCK_HOURS_DEFAULT, LOCK_HOURS_MAX } from '../../codec/lock-api.ts';
-import { fileOrDirectoryArg, groupArg, isDiskPath } from '../arguments.ts';
-import { BaseCommand } from '../base-command.ts';
-import { CHANGE_ERRORS } from '../error-sets.ts';
-import { groupPathOf } from '../group-paths.ts';
-import { harmless } from '../render/harmless.ts';
+import { LOCK_ERRORS } from '../error-sets.ts';
+import { LockCommand, lockArgs } from '../lock-command.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 import { formatTime } from '../render/units.ts';
-import { hasFlag } from '../run.ts';
 
-export default class Lock extends BaseCommand {
+export default class Lock extends LockCommand {
   static override description = `Locks a file, so that only you can change it.
 
 It returns once you hold the lock and the newest version is in this computer's folder. Everybody else's copy becomes read-only. Run it again to renew the lock, and mt unlock to end it.`;
   static override examples = ['mt lock lab budget.ods', 'mt lock lab drawings/floor.dwg --hours 48'];
-  static override args = { group_id: groupArg, path: fileOrDirectoryArg };
+  static override args = lockArgs;
   static override flags = {
     hours: Flags.string({
       description: 'How long it lasts; fractions too',
@@ -23,30 +20,16 @@ It returns once you hold the lock and the newest version is in this computer's f
       helpValue: 'N',
     }),
   };
-  static override errors = [
-    ...CHANGE_ERRORS,
-    'TIMEOUT',
-    'INVALID_NAME',
-    'INVALID_ARGUMENT',
-    'NO_SUCH_GROUP',
-    'NO_SUCH_FILE',
-    'NOT_MEMBER',
-    'FORBIDDEN',
-    'LOCKED',
-    'NEEDS_ATTENTION',
-  ] as const;
+  static override errors = LOCK_ERRORS;
   static override subject = 'FOLDERS' as const;
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Lock);
     const life_ms = lifeOf(flags.hours);
-    const group_id = requireId('group', args.group_id);
-    const typed = (isDiskPath(args.path) && (await this.pathInGroup(group_id, args.path))) || args.path;
-    const path = groupPathOf(typed, [], (local) => this.absolutePath(local));
-    const unbounded = !hasFlag(this.argv, '--timeout');
-    const timeout_ms = unbounded ? undefined : this.timeoutMs;
-    const { is_here, ...lock } = await this.ask('lock', { group_id, path, life_ms, timeout_ms }, { unbounded });
-    this.done(lock, `You have locked ${harmless(path)} until ${formatTime(lock.expires_at)}.`);
+    const request = await this.lockRequest(args);
+    const unbounded = request.timeout_ms === undefined;
+    const { is_here, ...lock } = await this.ask('lock', { ...request, life_ms }, { unbounded });
+    this.done(lock, `You have locked ${escapeForTerminal(request.path)} until ${formatTime(lock.expires_at)}.`);
     if (!is_here)
       this.warning('no folder on this computer syncs the file. Download its newest version before you edit it.');
   }

@@ -3,7 +3,7 @@ import { requireFileName, requireId } from '../../codec/ids.ts';
 import { fileArg, groupArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { DAEMON_ERRORS } from '../error-sets.ts';
-import { harmless } from '../render/harmless.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 
 export default class Relocate extends BaseCommand {
   static override description = `Tells the daemon where a shared file is now, after you moved or renamed it.
@@ -35,15 +35,7 @@ The daemon reads the file once. If its content is the same, it is shared from it
     const group_id = requireId('group', args.group_id);
     const file_name = requireFileName(args.file_name);
     const path = this.absolutePath(args.new_path);
-    const { ProgressBar } = await import('../render/progress.ts');
-    const bar = new ProgressBar(`Reading ${file_name}`, this.globals.json || this.globals.quiet);
-    const onEvent = (event: { bytes_done: number; size: number }) => bar.update(event);
-    try {
-      const found = await this.ask('relocate', { group_id, file_name, path }, { unbounded: true, onEvent });
-      bar.stop();
-      this.done(found, `${harmless(file_name)} is now shared from ${harmless(found.path)}.`);
-    } finally {
-      bar.stop();
-    }
+    const found = await this.askWithProgress(`Reading ${file_name}`, 'relocate', { group_id, file_name, path });
+    this.done(found, `${escapeForTerminal(file_name)} is now shared from ${escapeForTerminal(found.path)}.`);
   }
 }

@@ -3,7 +3,7 @@ import { fileArgument } from '../../codec/system/shell-word.ts';
 import { fileArg, groupArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
-import { harmless } from '../render/harmless.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 
 export default class RemoveFile extends BaseCommand {
   static override description =
@@ -27,7 +27,7 @@ export default class RemoveFile extends BaseCommand {
     await this.ask('remove_file', { group_id, file_name });
     this.done(
       { group_id, file_name },
-      `Removed ${harmless(file_name)} from ${group_id} for everyone. To bring it back: mt restore_file ${group_id} ${fileArgument(file_name)}`,
+      `Removed ${escapeForTerminal(file_name)} from ${group_id} for everyone. To bring it back: mt restore_file ${group_id} ${fileArgument(file_name)}`,
     );
   }
 }

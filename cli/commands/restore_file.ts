@@ -1,4 +1,5 @@
 import * as Flags from '@oclif/core/flags';
+import * as fastq from 'fastq';
 import { unescapeBidi } from '../../codec/bidi.ts';
 import type { ControlApi } from '../../codec/control-api.ts';
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
@@ -8,7 +9,7 @@ import type { Result } from '../../codec/rpc-types.ts';
 import { fileOrDirectoryArg, groupArg, isDiskPath, nameInGroup } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
-import { harmless } from '../render/harmless.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 import { parseVersion, plural } from '../render/units.ts';
 
 type Row = Result<ControlApi, 'list_files'>['files'][number];
@@ -106,21 +107,19 @@ The publisher of the file and the owner of the group can do this, as long as som
     };
     const restored: string[] = [];
     const errors: MtError[] = [];
-    const files = removed.files.filter((file) => placeOf(file).startsWith(directory.normalize('NFC'))).values(); // each is taken by one of them
-    const restoreNext = async () => {
-      for (const file of files) {
-        const { file_name } = file;
-        try {
-          if (await isOldName(file)) continue;
-          await this.ask('restore_file', { group_id, file_name, version: null });
-          restored.push(file_name);
-        } catch (error) {
-          errors.push(toMtError(error));
-        }
+    const files = removed.files.filter((file) => placeOf(file).startsWith(directory.normalize('NFC')));
+    const queue = fastq.promise(async (file: Row): Promise<void> => {
+      const { file_name } = file;
+      try {
+        if (await isOldName(file)) return;
+        await this.ask('restore_file', { group_id, file_name, version: null });
+        restored.push(file_name);
+      } catch (error) {
+        errors.push(toMtError(error));
       }
-    };
-    await Promise.all(Array.from({ length: RESTORED_AT_ONCE }, restoreNext));
-    const where = directory === '' ? group_id : `${harmless(directory)} in ${group_id}`;
+    }, RESTORED_AT_ONCE);
+    await Promise.all(files.map((file) => queue.push(file)));
+    const where = directory === '' ? group_id : `${escapeForTerminal(directory)} in ${group_id}`;
     const [first] = errors;
     if (first && (restored.length === 0 || this.signal.aborted)) throw first;
     if (restored.length === 0) {

@@ -12,7 +12,7 @@ import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
 import { parseMoment } from '../moment.ts';
 import { askLine } from '../passwords.ts';
-import { harmless } from '../render/harmless.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 import { print } from '../render/screen.ts';
 import { plural } from '../render/units.ts';
 
@@ -102,7 +102,7 @@ It shows what it will do and asks first. It adds new versions and erases no hist
     if (pathProblem(path) === null) return path;
     throw new MtError(
       'INVALID_NAME',
-      `"${harmless(typed)}" is not a path in ${groupId}`,
+      `"${escapeForTerminal(typed)}" is not a path in ${groupId}`,
       'Write it as in notes/plan.txt.',
     );
   }
@@ -129,7 +129,9 @@ function describe(groupId: string, result: Rewound, isPreview: boolean): string 
   const { revision, restored, removed, undo } = result;
   const section = (title: string, lines: readonly string[], count = lines.length): string[] => {
     const more = count > NAMED_MAX ? [`  and ${count - NAMED_MAX} more`] : [];
-    return count === 0 ? [] : [title, ...lines.slice(0, NAMED_MAX).map((line) => `  ${harmless(line)}`), ...more];
+    return count === 0
+      ? []
+      : [title, ...lines.slice(0, NAMED_MAX).map((line) => `  ${escapeForTerminal(line)}`), ...more];
   };
   const changes = result.examples.map(
     ({ action, path, from }) => `${action.padEnd(7)} ${path}${from ? ` (now ${from})` : ''}`,

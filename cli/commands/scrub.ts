@@ -7,7 +7,7 @@ import type { Result } from '../../codec/rpc.ts';
 import { optionalFileArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { DAEMON_ERRORS } from '../error-sets.ts';
-import { harmless } from '../render/harmless.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 import { facts, table } from '../render/table.ts';
 import { formatDuration, formatLimit, formatSize, formatTime, percentOf, plural } from '../render/units.ts';
 
@@ -53,21 +53,13 @@ The daemon does this by itself, slowly, in the background. Without arguments, th
   }
 
   async #check(group_id: string, file_name: string): Promise<void> {
-    const { ProgressBar } = await import('../render/progress.ts');
-    const bar = new ProgressBar(`Checking ${file_name}`, this.globals.json || this.globals.quiet);
-    const onEvent = (event: { bytes_done: number; size: number }) => bar.update(event);
-    try {
-      const found = await this.ask('scrub', { group_id, file_name }, { unbounded: true, onEvent });
-      bar.stop();
-      const { pieces, damaged_pieces: damaged } = found;
-      this.answer(found, () =>
-        damaged === 0
-          ? `${harmless(file_name)} is undamaged (${plural(pieces, 'piece')} checked).`
-          : `${damaged} of ${plural(pieces, 'piece')} ${damaged === 1 ? 'is' : 'are'} damaged. The daemon fetches good copies from other members. See how far it is with: mt show_shares`,
-      );
-    } finally {
-      bar.stop();
-    }
+    const found = await this.askWithProgress(`Checking ${file_name}`, 'scrub', { group_id, file_name });
+    const { pieces, damaged_pieces: damaged } = found;
+    this.answer(found, () =>
+      damaged === 0
+        ? `${escapeForTerminal(file_name)} is undamaged (${plural(pieces, 'piece')} checked).`
+        : `${damaged} of ${plural(pieces, 'piece')} ${damaged === 1 ? 'is' : 'are'} damaged. The daemon fetches good copies from other members. See how far it is with: mt show_shares`,
+    );
   }
 
   async #show(start: boolean): Promise<void> {

@@ -2,7 +2,7 @@ import type { ControlApi } from '../../codec/control-api.ts';
 import type { Result } from '../../codec/rpc.ts';
 import { BaseCommand } from '../base-command.ts';
 import { DAEMON_ERRORS } from '../error-sets.ts';
-import { harmless } from '../render/harmless.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 import { table } from '../render/table.ts';
 import { formatSize } from '../render/units.ts';
 
@@ -44,7 +44,9 @@ function roomOf({ used, room }: Kept): string {
 
 function remarksOn({ group_id, reason, troubles }: Kept): string[] {
   return [
-    ...(reason === null ? [] : [`${group_id}: ${harmless(reason)}.`.replace(/\.\.$/, '.')]),
-    ...troubles.map(({ file_name, message }) => `${group_id}, ${harmless(file_name)}: ${harmless(message)}`),
+    ...(reason === null ? [] : [`${group_id}: ${escapeForTerminal(reason)}.`.replace(/\.\.$/, '.')]),
+    ...troubles.map(
+      ({ file_name, message }) => `${group_id}, ${escapeForTerminal(file_name)}: ${escapeForTerminal(message)}`,
+    ),
   ];
 }

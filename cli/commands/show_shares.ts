@@ -2,7 +2,7 @@ import * as Flags from '@oclif/core/flags';
 import { BaseCommand } from '../base-command.ts';
 import { READ_ERRORS } from '../error-sets.ts';
 import { withGroupPath } from '../group-paths.ts';
-import { harmless } from '../render/harmless.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 import { table } from '../render/table.ts';
 
 export default class ShowShares extends BaseCommand {
@@ -27,7 +27,7 @@ shared: all is well. pending: the trackers do not know about it yet. missing or 
     if (shares.length === 0) this.note(isPart ? 'Somebody else has each of your files.' : none);
     const rows = shares.map((share) => [share.group_id, share.file_name, share.state, share.path]);
     const notes = shares.flatMap(({ file_name, note }) =>
-      note === undefined ? [] : [`${harmless(file_name)}: ${harmless(note)}`],
+      note === undefined ? [] : [`${escapeForTerminal(file_name)}: ${escapeForTerminal(note)}`],
     );
     this.answer({ shares: shares.map(withGroupPath) }, () =>
       [table(['group', 'file', { left: 'state', whole: true }, { left: 'path', spare: 1 }], rows), ...notes].join('\n'),

@@ -2,7 +2,7 @@ import { requireFileName, requireId } from '../../codec/ids.ts';
 import { fileArg, groupArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
-import { harmless } from '../render/harmless.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 
 export default class StopShare extends BaseCommand {
   static override description = `Stops sharing a file. The file stays on your disk.
@@ -20,7 +20,7 @@ If nobody else shares it, it leaves the group.`;
     await this.ask('stop_share', { group_id, file_name });
     this.done(
       { group_id, file_name },
-      `Stopped sharing ${harmless(file_name)} in ${group_id}. The file stays on your disk.`,
+      `Stopped sharing ${escapeForTerminal(file_name)} in ${group_id}. The file stays on your disk.`,
     );
   }
 }

@@ -10,9 +10,9 @@ import { BaseCommand } from '../base-command.ts';
 import { DIRECTORY_ERRORS } from '../error-sets.ts';
 import { groupPathOf } from '../group-paths.ts';
 import { askLine } from '../passwords.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 import { folderDetails, folderList, selectionText } from '../render/folders.ts';
 import { guardReport } from '../render/guard.ts';
-import { harmless } from '../render/harmless.ts';
 import { formatSize } from '../render/numbers.ts';
 
 interface SelectionFlags {
@@ -99,11 +99,11 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     const selection = selects ? await this.#selectionOf(flags, group_id, path) : null;
     const synced = await this.ask('sync', { group_id, path, selection, paused }, { unbounded: true });
     const guarded = action && (await this.ask('guard', { group_id, action }, { unbounded: true }));
-    const where = harmless(synced.path);
+    const where = escapeForTerminal(synced.path);
     const verb = synced.new_sync ? 'is now' : 'is';
     const lines = [
       ...(path === null ? [] : [`${where} ${verb} synced with ${group_id}. See its status: mt sync ${group_id}`]),
-      ...(selection === null ? [] : [`Selected in ${where}: ${harmless(selectionText(selection))}.`]),
+      ...(selection === null ? [] : [`Selected in ${where}: ${escapeForTerminal(selectionText(selection))}.`]),
       ...(paused === true ? [`${where} is paused. To continue: mt sync ${group_id} --resume`] : []),
       ...(paused === false ? [`${where} is no longer paused.`] : []),
       ...(action && guarded ? [guardReport(action, guarded)] : []),
@@ -160,7 +160,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     for (const paths of [only, skip].filter((list) => list.length > 0)) {
       const tree = await this.ask('list_tree', { group_id, paths, descendants: false }).catch(unanswered);
       const unknown = paths.filter((path) => tree?.entries.every((entry) => entry.path !== path));
-      if (unknown.length > 0) this.warning(`${group_id} has nothing at ${harmless(unknown.join(', '))} yet.`);
+      if (unknown.length > 0) this.warning(`${group_id} has nothing at ${escapeForTerminal(unknown.join(', '))} yet.`);
     }
   }
 

@@ -2,7 +2,7 @@ import { requireId } from '../../codec/ids.ts';
 import { groupArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
-import { harmless } from '../render/harmless.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 import { quoted } from '../render/quoted.ts';
 
 export default class Unkeep extends BaseCommand {
@@ -18,7 +18,7 @@ The files stay on this computer, and stay shared. mt stop_share ends that.`;
     const { args } = await this.parseLine(Unkeep);
     const ended = await this.ask('unkeep', { group_id: requireId('group', args.group_id) });
     const { group_id, directory } = ended;
-    this.done(ended, `${group_id} is no longer kept here. Its files stay in ${harmless(directory)}.`);
+    this.done(ended, `${group_id} is no longer kept here. Its files stay in ${escapeForTerminal(directory)}.`);
     if (this.globals.json || this.globals.quiet) return;
     const { watches } = await this.ask('list_watches', {});
     if (!watches.some((watch) => watch.group_id === group_id && watch.path === directory)) return;

@@ -2,7 +2,7 @@ import { requireId } from '../../codec/ids.ts';
 import { groupArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
-import { harmless } from '../render/harmless.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 
 export default class Unsync extends BaseCommand {
   static override description = `Stops syncing a group's folder. Changes are no longer sent or received.
@@ -17,6 +17,9 @@ The files stay on this computer, and stay shared. mt stop_share ends that.`;
     const { args } = await this.parseLine(Unsync);
     const group_id = requireId('group', args.group_id);
     const { path } = await this.ask('unsync', { group_id });
-    this.done({ group_id, path }, `${group_id} is no longer synced here. Its files stay in ${harmless(path)}.`);
+    this.done(
+      { group_id, path },
+      `${group_id} is no longer synced here. Its files stay in ${escapeForTerminal(path)}.`,
+    );
   }
 }

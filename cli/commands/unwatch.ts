@@ -2,7 +2,7 @@ import * as Args from '@oclif/core/args';
 import { requireId } from '../../codec/ids.ts';
 import { BaseCommand } from '../base-command.ts';
 import { DAEMON_ERRORS } from '../error-sets.ts';
-import { harmless } from '../render/harmless.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 
 export default class Unwatch extends BaseCommand {
   static override description = `Stops watching a directory. New files in it are no longer shared.
@@ -23,6 +23,6 @@ Files that were already shared stay shared. mt stop_share ends that.`;
     const { args } = await this.parseLine(Unwatch);
     const group_id = args.group_id === undefined ? null : requireId('group', args.group_id);
     const ended = await this.ask('unwatch', { path: this.absolutePath(args.path), group_id });
-    this.done(ended, `Stopped watching ${harmless(args.path)} for ${ended.group_ids.join(', ')}.`);
+    this.done(ended, `Stopped watching ${escapeForTerminal(args.path)} for ${ended.group_ids.join(', ')}.`);
   }
 }

@@ -4,11 +4,11 @@ import * as Flags from '@oclif/core/flags';
 import type { ControlApi, Copies } from '../../codec/control-api.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { requireFileName, requireId } from '../../codec/ids.ts';
-import type { Params, Result } from '../../codec/rpc.ts';
+import type { Result } from '../../codec/rpc.ts';
 import { groupArg, requireOrder } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
-import { harmless } from '../render/harmless.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 import { formatSize, parseCount, shortHash, whoHasIt } from '../render/units.ts';
 
 type Shared = Result<ControlApi, 'upload_file'>;
@@ -77,7 +77,7 @@ In the end it says how many others have all of it, so you know when you can clos
     const group_id = requireId('group', args.group_id);
     const copies = flags.copies === undefined ? null : parseCount('copies', flags.copies);
     const isNewer = flags.replace || flags.force;
-    const shared = await this.#share({
+    const shared = await this.askWithProgress(`Reading ${basename(path)}`, 'upload_file', {
       ...{ path, group_id, ...(isNewer && { replace: true, force: flags.force }) },
       // Lets the user repeat the same command after a timeout.
       ...(copies !== null && { or_known: true }),
@@ -89,16 +89,6 @@ In the end it says how many others have all of it, so you know when you can clos
     this.done(shared, sentenceOf(shared, isNewer));
     if (copies !== null) this.done({}, whoHasIt(await this.#wait(shared, copies, this.timeoutMs)));
     else if (!this.globals.quiet) await this.#sayWhoHasIt(shared);
-  }
-
-  async #share(params: Params<ControlApi, 'upload_file'>): Promise<Shared> {
-    const { ProgressBar } = await import('../render/progress.ts');
-    const bar = new ProgressBar(`Reading ${basename(params.path)}`, this.globals.json || this.globals.quiet);
-    try {
-      return await this.ask('upload_file', params, { unbounded: true, onEvent: (event) => bar.update(event) });
-    } finally {
-      bar.stop();
-    }
   }
 
   /** Reports who else has the file, after a short wait for keepers. Prints nothing if the daemon does not answer. */
@@ -117,7 +107,7 @@ In the end it says how many others have all of it, so you know when you can clos
 
 function sentenceOf(shared: Shared, isNewer: boolean): string {
   const { group_id, version = 1 } = shared;
-  const name = `${harmless(shared.file_name)}${shared.kind === 'directory' ? '/' : ''}`;
+  const name = `${escapeForTerminal(shared.file_name)}${shared.kind === 'directory' ? '/' : ''}`;
   const details = `${formatSize(shared.content_size ?? shared.size)}, SHA-1 ${shortHash(shared.sha1)}`;
   if (shared.new_file) return `Shared ${name} in ${group_id} (${details}).`;
   if (isNewer && version > 1) return `Shared ${name} in ${group_id} as version ${version} (${details}).`;

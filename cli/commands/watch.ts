@@ -5,7 +5,7 @@ import { requireId } from '../../codec/ids.ts';
 import { requireNotEverything, requireOrder } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { DIRECTORY_ERRORS } from '../error-sets.ts';
-import { harmless } from '../render/harmless.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 import { quoted } from '../render/quoted.ts';
 import { table } from '../render/table.ts';
 
@@ -44,7 +44,7 @@ Watching continues across restarts until mt unwatch. For both directions, use mt
     // The daemon counts the files first, which takes a while on a slow disk.
     const watch = await this.ask('watch', { ...params, subdirectories }, { unbounded: true });
     const how = watch.new_watch ? 'Watching' : 'Already watching';
-    const what = `${harmless(watch.path)}${withSubdirectories(watch.subdirectories)}`;
+    const what = `${escapeForTerminal(watch.path)}${withSubdirectories(watch.subdirectories)}`;
     this.done(watch, `${how} ${what} for ${watch.group_id}. See its state with: mt watch`);
   }
 
@@ -60,9 +60,9 @@ Watching continues across restarts until mt unwatch. For both directions, use mt
     ]);
     const counts = ['shared', 'waiting', 'failed'].map((right) => ({ right }));
     const problems = watches.flatMap(({ path, subdirectories, problem, failed }) => [
-      ...(subdirectories === false ? [`${harmless(path)}: without its subdirectories`] : []),
-      ...(problem === null ? [] : [`${harmless(path)}: ${harmless(problem)}`]),
-      ...failed.map(({ file, message }) => `${harmless(file)}: ${harmless(message)}`),
+      ...(subdirectories === false ? [`${escapeForTerminal(path)}: without its subdirectories`] : []),
+      ...(problem === null ? [] : [`${escapeForTerminal(path)}: ${escapeForTerminal(problem)}`]),
+      ...failed.map(({ file, message }) => `${escapeForTerminal(file)}: ${escapeForTerminal(message)}`),
     ]);
     this.answer({ watches }, () => [table(['group', ...counts, 'directory'], rows), ...problems].join('\n'));
   }

@@ -80,10 +80,10 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
   ): Promise<RunningPage> {
     const { keep, newKey, readKept } = await import('../web/always.ts');
     const { startPage } = await import('../web/server.ts');
-    const { DaemonLine } = await import('../web/daemon-line.ts');
+    const { DaemonClient } = await import('../web/daemon-client.ts');
     const socket = socketPath(this.globals.socket, process.env);
     const kept = flags.always ? readKept(socket) : null;
-    const daemon = new DaemonLine(socket, this.timeoutMs);
+    const daemon = new DaemonClient(socket, this.timeoutMs);
     const open = (port: number) => startPage({ daemon, port, host: flags.host, files: builtFiles(), key, onClose });
     const wanted = flags.port === undefined ? (kept?.port ?? 0) : parsePort(flags.port);
     // A new port gets a new key, since another program at the old port may have been sent the old one.

@@ -4,8 +4,8 @@ import type { ControlApi } from '../../codec/control-api.ts';
 import type { FolderRow, Selection } from '../../codec/folder-api.ts';
 import { holdAdvice } from '../../codec/hold-text.ts';
 import type { Result } from '../../codec/rpc.ts';
+import { escapeForTerminal } from './escape.ts';
 import { detailsCommand, STATUS_NAMES, statusSummary, troubleText } from './folder-status.ts';
-import { harmless } from './harmless.ts';
 import { lockTable } from './locks.ts';
 import { facts, table } from './table.ts';
 import { formatTime } from './units.ts';
@@ -31,7 +31,7 @@ export function folderList(folders: readonly FolderRow[]): string {
     [group_id, state, missing, path, STATUS_NAMES[status], pending, conflicts].map(String),
   );
   const remarks = folders.flatMap((folder) =>
-    remarksOn(folder, TROUBLES_LISTED_MAX).map((remark) => `${folder.group_id}: ${harmless(remark)}`),
+    remarksOn(folder, TROUBLES_LISTED_MAX).map((remark) => `${folder.group_id}: ${escapeForTerminal(remark)}`),
   );
   return [table(columns, rows), ...remarks].join('\n');
 }

@@ -2,12 +2,12 @@
 import type { ControlApi } from '../../codec/control-api.ts';
 import { heldChanges } from '../../codec/hold-text.ts';
 import type { Result } from '../../codec/rpc.ts';
-import { harmless } from './harmless.ts';
+import { escapeForTerminal } from './escape.ts';
 import { plural } from './numbers.ts';
 
 export function guardReport(action: 'on' | 'off' | 'confirm' | 'undo', answer: Result<ControlApi, 'guard'>): string {
   const { group_id, released, held } = answer;
-  const where = harmless(answer.path);
+  const where = escapeForTerminal(answer.path);
   const publishing = released ? [`Publishing the held changes (${heldChanges(released)}).`] : [];
   if (action === 'on' || action === 'off') return [`The guard of ${where} is ${action}.`, ...publishing].join('\n');
   if (!released) return `Nothing is held in ${where}.`;

@@ -1,6 +1,6 @@
 // The progress bar of a transfer, on stderr: name, per cent, time left, rate, and below it the reason when nothing moves.
 // Draws nothing off a terminal or with NO_COLOR.
-import { harmless } from './harmless.ts';
+import { escapeForTerminal } from './escape.ts';
 import { LiveLines } from './live.ts';
 import { isLively } from './paint.ts';
 import { rowLength } from './screen.ts';
@@ -33,7 +33,7 @@ export class ProgressBar {
 
   /** @param quiet draws nothing, terminal or not */
   constructor(label: string, quiet: boolean) {
-    this.#title = harmless(label);
+    this.#title = escapeForTerminal(label);
     this.#lines = quiet || !isLively(process.stderr) ? null : new LiveLines(process.stderr);
   }
 
@@ -67,7 +67,7 @@ export function bar(done: number, size: number, columns: number): string {
 }
 
 /**
- * `node.tar  ████░░░░  42%  12 s left  18.1 MB/s  4 peers  50.4 MB of 120.0 MB`, and the reason of a standstill on lines of its own.
+ * `node.tar  ████░░░░  42%  12 s left  18.1 MB/s  4 peers  50.4 MB of 120.0 MB`, and the reason of a stall on lines of its own.
  * If it does not fit, the last fields are dropped first; the name, the per cent and the time left stay.
  */
 export function progressLines(title: string, progress: TransferProgress, columns: number): string[] {
@@ -84,14 +84,14 @@ export function progressLines(title: string, progress: TransferProgress, columns
   // Rounded to steps, so that the bar's length does not change with every digit beside it.
   const barColumns = barRoom - (barRoom % BAR_COLUMNS_MIN);
   const drawn = barColumns < BAR_COLUMNS_MIN ? [] : [bar(progress.bytes_done, progress.size, barColumns)];
-  const reason = progress.reason ? wrap(`${GAP}${harmless(progress.reason)}`, columns) : [];
+  const reason = progress.reason ? wrap(`${GAP}${escapeForTerminal(progress.reason)}`, columns) : [];
   return [[name, ...drawn, ...after].join(GAP), ...reason];
 }
 
 /** One line for a log, without the name: `42%  50.4 MB of 120.0 MB  18.1 MB/s  12 s left  4 peers  no seeder online`. */
 export function progressText(progress: TransferProgress): string {
   const { percent, amount, rate, left, peers } = partsOf(progress);
-  const reason = progress.reason ? harmless(progress.reason) : null;
+  const reason = progress.reason ? escapeForTerminal(progress.reason) : null;
   return [percent, amount, rate, left, peers, reason].filter((part) => part !== null).join(GAP);
 }
 

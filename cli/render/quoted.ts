@@ -1,8 +1,8 @@
 // Quotes a word so that it can be typed in a shell again.
 import { escapeBidi } from '../../codec/bidi.ts';
 import { shellWord } from '../../codec/system/shell-word.ts';
-import { harmless } from './harmless.ts';
+import { escapeForTerminal } from './escape.ts';
 
 export function quoted(word: string): string {
-  return shellWord(harmless(escapeBidi(word)));
+  return shellWord(escapeForTerminal(escapeBidi(word)));
 }

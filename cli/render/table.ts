@@ -1,6 +1,6 @@
 // Listings for people: columns without borders that fit the terminal. Untrusted text is escaped here, in one place.
 // Linear in the rows, because listings have no cap (cli-table3 took ten seconds for 10,000 files).
-import { harmless, isPlain } from './harmless.ts';
+import { escapeForTerminal, isPlain } from './escape.ts';
 import { paint } from './paint.ts';
 import { columnsOf } from './screen.ts';
 import { cut, widthOf, wrap } from './text.ts';
@@ -64,7 +64,7 @@ export class Listing {
       const isAllEasy = isPlain(columns[at]!.join(''));
       for (const text of columns[at]!) {
         const isEasy = isAllEasy || isPlain(text);
-        const cell = isEasy ? text : harmless(text);
+        const cell = isEasy ? text : escapeForTerminal(text);
         const size = isEasy ? text.length : widthOf(cell);
         column.cells.push(cell);
         column.sizes.push(size);
@@ -142,7 +142,7 @@ export function facts(rows: readonly (readonly [name: string, value: string])[])
   const room = columnsOf(process.stdout) - width;
   return rows
     .flatMap(([name, value]) =>
-      wrap(harmless(value), room).map((line, at) => `${(at === 0 ? name : '').padEnd(width)}${line}`),
+      wrap(escapeForTerminal(value), room).map((line, at) => `${(at === 0 ? name : '').padEnd(width)}${line}`),
     )
     .join('\n');
 }

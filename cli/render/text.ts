@@ -1,7 +1,7 @@
 // Text measured and cut as a terminal shows it: in columns, not characters. Chinese, Japanese and Korean letters and emoji take two,
 // accents that join the letter before them take none.
 import stringWidth from 'string-width';
-import { isPlain } from './harmless.ts';
+import { isPlain } from './escape.ts';
 
 const ELLIPSIS = '…';
 /** Created lazily, since it costs a short command a quarter of its CPU time. */

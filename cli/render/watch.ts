@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { DownloadRow } from '../../codec/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { downloadLine } from './downloads.ts';
-import { harmless } from './harmless.ts';
+import { escapeForTerminal } from './escape.ts';
 import { LiveLines } from './live.ts';
 import { isLively } from './paint.ts';
 import { bar } from './progress.ts';
@@ -61,7 +61,7 @@ function liveTable(rows: readonly DownloadRow[], height: number, columns: number
   const [head, ...lines] = table(titles, byNeed.map(liveRow)).split('\n');
   const blocks = byNeed.map((row, at) => [
     lines[at]!,
-    ...(row.reason === null ? [] : wrap(`${REASON_INDENT}${harmless(row.reason)}`, columns)),
+    ...(row.reason === null ? [] : wrap(`${REASON_INDENT}${escapeForTerminal(row.reason)}`, columns)),
   ]);
   const shown = [head!];
   for (const [at, block] of blocks.entries()) {

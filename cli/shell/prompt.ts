@@ -6,7 +6,7 @@ import { EXIT_OF, isMtError } from '../../codec/errors.ts';
 import { expandHome } from '../../codec/system/typed-path.ts';
 import { decodeLines } from '../../codec/typed-text.ts';
 import { commandNamed } from '../command-table.ts';
-import { harmless } from '../render/harmless.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 import { quoted } from '../render/quoted.ts';
 import { hasFlag, runWords } from '../run.ts';
 import { candidatesFor, type Lists } from './candidates.ts';
@@ -155,7 +155,9 @@ export async function completeLine(line: string, lists: Lists): Promise<[string[
   const before = withoutMt(open ? words.slice(0, -1) : words);
   const current = open?.text ?? '';
   const { words: found, paths } = await candidatesFor(before, current, lists);
-  const shown = paths ? localPaths(expandHome(current, process.env)).filter((path) => harmless(path) === path) : found;
+  const shown = paths
+    ? localPaths(expandHome(current, process.env)).filter((path) => escapeForTerminal(path) === path)
+    : found;
   const typed = open ? line.slice(open.start) : '';
   const [only] = shown;
   if (shown.length === 1 && !only!.endsWith('/')) return [[`${quoted(only!)} `], typed];

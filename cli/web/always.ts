@@ -10,7 +10,7 @@ import { replaceFileSync } from '../../codec/system/durable.ts';
 import { IS_SINGLE } from '../../codec/system/own-files.ts';
 import { stateDir } from '../../codec/system/places.ts';
 import { makePrivateDirectory } from '../../codec/system/private.ts';
-import { signAsGuest, signAsServer } from './sign.ts';
+import { signAsClient, signAsServer } from './sign.ts';
 
 /** A page on this computer that does not answer by then is gone. */
 const ANSWER_MS_MAX = 2_000;
@@ -114,7 +114,7 @@ async function meet({ port, key }: Place): Promise<string | null> {
     const signal = AbortSignal.timeout(ANSWER_MS_MAX);
     const response = await fetch(`http://127.0.0.1:${port}/who?challenge=${challenge}`, { signal });
     const { life, proof } = v.parse(whoSchema, await response.json());
-    return proof === (await signAsServer(key, port, challenge)) ? signAsGuest(key, life) : null;
+    return proof === (await signAsServer(key, port, challenge)) ? signAsClient(key, life) : null;
   } catch {
     return null;
   }

@@ -9,7 +9,7 @@ import * as v from 'valibot';
 import { MtError } from '../../codec/errors.ts';
 import { idSchema } from '../../codec/ids.ts';
 import { openFile } from '../../codec/system/open-file.ts';
-import type { DaemonLine } from './daemon-line.ts';
+import type { DaemonClient } from './daemon-client.ts';
 import { isOpenable, mediaTypeOf, previewKindOf } from './file-types.ts';
 import { mayHaveScripts } from './pdf-scripts.ts';
 
@@ -25,7 +25,7 @@ const PROGRAM = /^(#!|MZ|.ELF)|\[Desktop Entry\]|<(!doctype html|html|script|svg
 const entrySchema = v.strictObject({ group_id: idSchema, path: v.string() });
 
 /** @returns the absolute path of a group's entry. @throws MtError PATH_NOT_FOUND */
-export async function locate(request: unknown, daemon: DaemonLine, signal: AbortSignal): Promise<string> {
+export async function locate(request: unknown, daemon: DaemonClient, signal: AbortSignal): Promise<string> {
   const { group_id, path } = v.parse(entrySchema, request);
   const query = { scope: 'entry', text: path, order: 'name', descending: false, after: null } as const;
   const [entry] = (await daemon.ask('list_entries', { group_id, ...query }, { signal })).entries;

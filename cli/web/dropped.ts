@@ -9,7 +9,7 @@ import { pipeline } from 'node:stream/promises';
 import * as v from 'valibot';
 import { MtError } from '../../codec/errors.ts';
 import { fileNameSchema, idSchema, isValidFileName } from '../../codec/ids.ts';
-import type { DaemonLine } from './daemon-line.ts';
+import type { DaemonClient } from './daemon-client.ts';
 
 const HOME_FOLDER = 'mini-torrent';
 const INCOMING = '.incoming-';
@@ -29,7 +29,7 @@ export interface DroppedPart {
 }
 
 /** @throws MtError INVALID_NAME, DISK_FULL, PERMISSION; what came of the batch is removed. */
-export async function receivePart({ batch, path, offset, content }: DroppedPart, daemon: DaemonLine): Promise<void> {
+export async function receivePart({ batch, path, offset, content }: DroppedPart, daemon: DaemonClient): Promise<void> {
   const parts = path.normalize('NFC').split('/');
   if (!parts.every(isValidFileName))
     throw new MtError('INVALID_NAME', 'This name cannot be shared', 'Rename the file.');
@@ -63,14 +63,14 @@ interface Batch {
 const batches = new Map<string, Batch>();
 
 /** Discards the copy unless the page continues soon, since its tab may have been closed. */
-function expect(batch: string, path: string, daemon: DaemonLine): void {
+function expect(batch: string, path: string, daemon: DaemonClient): void {
   clearTimeout(batches.get(batch)?.timer);
   const timer = setTimeout(() => void discard(batch, daemon).catch(() => {}), IDLE_MS_MAX).unref();
   batches.set(batch, { path, timer });
 }
 
 /** Removes the copy, unless the daemon shared it before the user cancelled. */
-export async function discard(batch: string, daemon: DaemonLine): Promise<void> {
+export async function discard(batch: string, daemon: DaemonClient): Promise<void> {
   const found = batches.get(batch);
   if (!found) return;
   clearTimeout(found.timer);
@@ -103,7 +103,7 @@ const shareSchema = v.strictObject({
 /** Gives what was received its final name, and shares it. The page may ask again, with `replace`. */
 export async function shareReceived(
   request: unknown,
-  { daemon, signal, onEvent }: { daemon: DaemonLine; signal: AbortSignal; onEvent: (event: object) => void },
+  { daemon, signal, onEvent }: { daemon: DaemonClient; signal: AbortSignal; onEvent: (event: object) => void },
 ) {
   const { batch, name, ...upload } = v.parse(shareSchema, request);
   const known = batches.get(batch);
@@ -132,7 +132,7 @@ const addSchema = v.strictObject({
 /** Moves what was received into the group's synced folder. After DESTINATION_EXISTS the page may ask again. */
 export async function addReceived(
   request: unknown,
-  daemon: DaemonLine,
+  daemon: DaemonClient,
   signal: AbortSignal,
 ): Promise<{ path: string }> {
   const { batch, name, ...params } = v.parse(addSchema, request);

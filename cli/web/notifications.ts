@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { FolderRow } from '../../codec/folder-api.ts';
 import { describeHold } from '../../codec/hold-text.ts';
 import { notify } from '../../codec/system/desktop.ts';
-import type { DaemonLine } from './daemon-line.ts';
+import type { DaemonClient } from './daemon-client.ts';
 
 const POLL_MS = 10_000;
 
@@ -14,7 +14,7 @@ interface Observed {
 }
 
 /** Runs until the signal aborts. */
-export async function sendNotifications(daemon: DaemonLine, signal: AbortSignal): Promise<void> {
+export async function sendNotifications(daemon: DaemonClient, signal: AbortSignal): Promise<void> {
   let before: Observed | null = null;
   while (!signal.aborted) {
     // While the daemon or the trackers do not answer, what was last seen stays.
@@ -41,7 +41,7 @@ function notificationsOf(before: Observed | null, now: Observed): string[] {
   return texts;
 }
 
-async function observe(daemon: DaemonLine, before: Observed | null, signal: AbortSignal): Promise<Observed> {
+async function observe(daemon: DaemonClient, before: Observed | null, signal: AbortSignal): Promise<Observed> {
   const { folders } = await daemon.ask('list_folders', {}, { signal });
   const listed = await daemon.ask('list_requests', {}, { signal }).catch(() => before);
   return { folders, requests: listed?.requests ?? [] };

@@ -12,13 +12,13 @@ import type { ControlMethod } from '../control-client.ts';
 import { startDaemon } from '../daemon-process.ts';
 import { shouldMove, startElsewhere, startFor } from '../joining.ts';
 import { locate, openDocument, type Previews } from './content.ts';
-import type { DaemonLine } from './daemon-line.ts';
+import type { DaemonClient } from './daemon-client.ts';
 import { addReceived, discard, receivePart, shareReceived } from './dropped.ts';
 import { aboutComputer, listFolder, measureFolder } from './folders.ts';
 import type { OneTimeLinks } from './links.ts';
 
 export interface RouteContext {
-  readonly daemon: DaemonLine;
+  readonly daemon: DaemonClient;
   readonly links: OneTimeLinks;
   readonly previews: Previews;
   /** Ends the page's server. */
@@ -103,7 +103,7 @@ export function routeFor(request: IncomingMessage): Route {
 }
 
 /** A running daemon switches to the code's cluster if it is unused. */
-async function startForCode(code: string, daemon: DaemonLine, signal: AbortSignal): Promise<void> {
+async function startForCode(code: string, daemon: DaemonClient, signal: AbortSignal): Promise<void> {
   const cluster = decodeInvitation(code);
   const status = await daemon.ask('status', {}, { signal }).catch(() => null);
   if (status === null) return startFor(cluster, ['--socket', daemon.socketPath]);

@@ -8,14 +8,14 @@ import { MtError, toMtError } from '../../codec/errors.ts';
 import { readOwnFile } from '../../codec/system/own-files.ts';
 import { newKey, urlOf } from './always.ts';
 import { Previews } from './content.ts';
-import type { DaemonLine } from './daemon-line.ts';
+import type { DaemonClient } from './daemon-client.ts';
 import { OneTimeLinks } from './links.ts';
 import { type Allowed, hostsOf, refusal } from './request-guard.ts';
 import { pathOf, queryOf, type RouteContext, routeFor } from './routes.ts';
-import { signAsGuest, signAsServer } from './sign.ts';
+import { signAsClient, signAsServer } from './sign.ts';
 
 export interface PageOptions {
-  readonly daemon: DaemonLine;
+  readonly daemon: DaemonClient;
   /** 0: any free one. */
   readonly port: number;
   readonly host: string | undefined;
@@ -89,7 +89,7 @@ export async function startPage(options: PageOptions): Promise<RunningPage> {
   });
   await listen(server, port);
   const { port: chosen } = server.address() as AddressInfo;
-  allowed = { hosts: hostsOf(chosen, host), tokens: [key, await signAsGuest(key, life)] };
+  allowed = { hosts: hostsOf(chosen, host), tokens: [key, await signAsClient(key, life)] };
   return { url: urlOf({ port: chosen, key }), port: chosen, key, close: () => close(server) };
 }
 

@@ -10,7 +10,7 @@ export function signAsServer(key: string, port: number, challenge: string): Prom
 }
 
 /** The bearer token for one run of a server. @param life that run's identifier. */
-export function signAsGuest(key: string, life: string): Promise<string> {
+export function signAsClient(key: string, life: string): Promise<string> {
   return sign(key, `guest ${life}`);
 }
 

@@ -15,7 +15,7 @@ import { defaultDataDir } from '../paths.ts';
 import { decodeMembership } from '../raft/membership.ts';
 import type { Membership, NodeInfo } from '../raft/types.ts';
 import type { Archive } from '../store/archive.ts';
-import { foundAnew, type NewCluster } from '../store/recover.ts';
+import { foundNewCluster, type NewCluster } from '../store/recover.ts';
 import { replay } from '../store/replay.ts';
 import { readTrackerInfo } from '../tracker-info-file.ts';
 import type { Subcommand } from './subcommand.ts';
@@ -44,13 +44,13 @@ export const recover: Subcommand = {
     const number = parseNumber(numberText);
     const info = readTrackerInfo(resolveTypedPath(infoFile, env), infoFile);
     const dataDir = values['data-dir'] ? resolveTypedPath(values['data-dir'], env) : defaultDataDir(env, number);
-    const found = await withArchive(dataDir, (archive) => look(archive, dataDir));
+    const found = await withArchive(dataDir, (archive) => inspect(archive, dataDir));
     const planned = plan(number, info, found);
     const unlock = lockDataDir({ dataDir, number, trackerInfoShown: infoFile }, info.addresses.length);
     try {
       process.stdout.write(inWords(dataDir, number, planned, found));
       if (!values.yes) await ask();
-      foundAnew(dataDir, planned);
+      foundNewCluster(dataDir, planned);
     } finally {
       unlock();
     }
@@ -62,7 +62,7 @@ export const recover: Subcommand = {
 };
 
 /** Verifies the data first, since a cluster must not be founded on damaged data. */
-function look(archive: Archive, dataDir: string): Found {
+function inspect(archive: Archive, dataDir: string): Found {
   verifyArchive(archive);
   const clusterId = archive.identity?.cluster_id ?? archive.origin?.cluster_id;
   if (!clusterId) throw new MtError('INVALID_ARGUMENT', `The data in ${dataDir} belongs to no cluster`);

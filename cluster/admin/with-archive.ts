@@ -3,12 +3,12 @@ import { MtError } from '../../codec/errors.ts';
 import { type Archive, openArchive } from '../store/archive.ts';
 import { isDamage } from '../store/database.ts';
 
-/** @param dataDir or a backup's file. @returns what `look` returns. @throws MtError PATH_NOT_FOUND; INTEGRITY when the data is damaged. */
-export async function withArchive<T>(dataDir: string, look: (archive: Archive) => T | Promise<T>): Promise<T> {
+/** @param dataDir or a backup's file. @returns what `read` returns. @throws MtError PATH_NOT_FOUND; INTEGRITY when the data is damaged. */
+export async function withArchive<T>(dataDir: string, read: (archive: Archive) => T | Promise<T>): Promise<T> {
   try {
     const archive = openArchive(dataDir);
     try {
-      return await look(archive);
+      return await read(archive);
     } finally {
       archive.close();
     }

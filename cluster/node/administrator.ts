@@ -11,7 +11,7 @@ import { currentMembers, nextNumber, type RosterEntry, removedNote, rosterOf } f
 import { randomToken } from './server/tokens.ts';
 
 /** How long to wait for an earlier change or a new leader's first commit. Both take milliseconds. */
-const PATIENCE_MS = 5_000;
+const WAIT_MS_MAX = 5_000;
 const AGAIN_MS = 20;
 /** An election is over by then. */
 const ELECTION_MS_MAX = 2_000;
@@ -38,7 +38,7 @@ export class Administrator {
       if (this.#engine.isLeader) return this.actAsLeader(action);
       const { leader } = this.#engine.status();
       const rpc = leader === null ? null : this.#links.byNumber(leader)?.rpc;
-      if (rpc) return rpc.call('administer', { action }, { timeoutMs: 2 * PATIENCE_MS });
+      if (rpc) return rpc.call('administer', { action }, { timeoutMs: 2 * WAIT_MS_MAX });
       if (performance.now() > deadlineMs) throw noLeader();
       await sleep(AGAIN_MS);
     }
@@ -89,7 +89,7 @@ export class Administrator {
     const outcome = await this.#engine.transfer(to?.node ?? null);
     // After a timeout the chosen tracker may still take over, and a leader that was deposed has a successor.
     const mayChange = outcome === 'done' || outcome === 'timeout' || outcome === 'aborted';
-    const leader = mayChange ? await this.#nextLeader(outcome === 'done' ? PATIENCE_MS : ELECTION_MS_MAX) : null;
+    const leader = mayChange ? await this.#nextLeader(outcome === 'done' ? WAIT_MS_MAX : ELECTION_MS_MAX) : null;
     if (leader !== null) return { number: leader };
     if (outcome !== 'done') {
       throw new MtError('NO_QUORUM', `The leader stays the same: ${WHY_NOT[outcome] ?? outcome}`);
@@ -119,7 +119,7 @@ export class Administrator {
   }
 
   async #change(change: MembershipChange, number: number): Promise<void> {
-    const deadlineMs = performance.now() + PATIENCE_MS;
+    const deadlineMs = performance.now() + WAIT_MS_MAX;
     for (;;) {
       const refusal = await this.#engine.change(change);
       if (refusal === null) return;

@@ -11,11 +11,11 @@ export type Lease = readonly [session: string, epoch: number];
 export type DownloadProgress = readonly [session: string, group: string, file: string, pieces: number];
 
 /** The details of a heartbeat: the verified pieces of downloads, and the servable pieces of incomplete shares. */
-export interface Told<Row> {
+export interface HeartbeatDetails<Row> {
   readonly progress: readonly Row[];
   readonly shortfalls: readonly Row[];
 }
-export interface Report extends Told<DownloadProgress> {
+export interface Report extends HeartbeatDetails<DownloadProgress> {
   readonly leases: Lease[];
 }
 
@@ -40,7 +40,7 @@ export class Leases {
   readonly #shortfalls: Pieces = new Map();
   readonly #onAvailability: (session: string, group: string, file: string) => void;
   /** The leases renewed here since the last report. */
-  #news = new Map<string, number>();
+  #unreported = new Map<string, number>();
   #leaderSinceMs = 0;
 
   /** @param onAvailability called when the servable part of a daemon's share has changed. */
@@ -56,7 +56,7 @@ export class Leases {
     nowMs: number,
   ): void {
     this.#note(session, epoch, nowMs);
-    this.#news.set(session, epoch);
+    this.#unreported.set(session, epoch);
     const byFile = (rows: readonly OfFile[]) =>
       new Map(rows.map((row) => [keyOf(row.group_id, row.file_name), row.pieces]));
     this.#setProgress(session, byFile(told.downloads));
@@ -70,11 +70,11 @@ export class Leases {
     const left = [...files].filter(([key]) => key !== keyOf(group, file));
     this.#setShortfalls(session, new Map(left));
     const heard = this.#heard.get(session);
-    if (heard) this.#news.set(session, heard.epoch);
+    if (heard) this.#unreported.set(session, heard.epoch);
   }
 
   /** Records the leases that another tracker reported. */
-  reported(leases: readonly Lease[], told: Told<DownloadProgress>, nowMs: number): void {
+  reported(leases: readonly Lease[], told: HeartbeatDetails<DownloadProgress>, nowMs: number): void {
     const progress = bySession(told.progress);
     const shortfalls = bySession(told.shortfalls);
     for (const [session, epoch] of leases) {
@@ -91,7 +91,7 @@ export class Leases {
   takeReports(leasesMax: number, rowsMax: number): Report[] {
     const reports: { leases: Lease[]; progress: DownloadProgress[]; shortfalls: DownloadProgress[] }[] = [];
     let rows = 0;
-    for (const lease of this.#news) {
+    for (const lease of this.#unreported) {
       const [session] = lease;
       const progress = rowsOf(session, this.#progress);
       const shortfalls = rowsOf(session, this.#shortfalls);
@@ -107,7 +107,7 @@ export class Leases {
       for (const row of progress) report.progress.push(row);
       for (const row of shortfalls) report.shortfalls.push(row);
     }
-    this.#news = new Map();
+    this.#unreported = new Map();
     return reports;
   }
 

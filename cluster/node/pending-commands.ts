@@ -1,7 +1,7 @@
 // Commands that wait for their outcome. Those of daemons connected here go to the leader. If their fate is unclear, they are sent again
 // with the same request id, until their deadline. Commands that other trackers forwarded to this leader are answered once. This file
 // owns refs, deadlines and answers, and knows neither links nor the core: `takeWaiting` returns the commands that should leave now.
-import { MtError } from '../../codec/errors.ts';
+import { MtError, noQuorum } from '../../codec/errors.ts';
 import type { Outcome } from '../../codec/tracker-link.ts';
 import type { Ref, RefusalReason } from '../raft/types.ts';
 import type { Reply } from '../state/types.ts';
@@ -227,14 +227,6 @@ function deadlineError(own: Own, diskFull: boolean): MtError {
   }
   if (own.refusal === 'overloaded') return new MtError('OVERLOADED', 'The trackers are overloaded', 'Try again soon.');
   return noQuorum();
-}
-
-export function noQuorum(): MtError {
-  return new MtError(
-    'NO_QUORUM',
-    'Too few trackers are running, so nothing can be changed right now',
-    'Nothing was changed. See which trackers are missing with: mt tracker_status',
-  );
 }
 
 /** Bytes of a command together with its manifest, if it carries one: what the limits of the log count. */

@@ -22,7 +22,7 @@ export class Reaches {
   readonly #known = new Map<string, Known>();
   readonly #onChange: (session: string) => void;
   /** The sessions to report to the other trackers. */
-  #news = new Set<string>();
+  #unreported = new Set<string>();
 
   constructor(onChange: (session: string) => void = () => {}) {
     this.#onChange = onChange;
@@ -38,7 +38,7 @@ export class Reaches {
     const known = this.#note(session, reach, nowMs);
     if (nowMs - known.passedOnAtMs < REFRESH_MS) return;
     known.passedOnAtMs = nowMs;
-    this.#news.add(session);
+    this.#unreported.add(session);
   }
 
   /** Records the addresses that another tracker reported. */
@@ -48,11 +48,11 @@ export class Reaches {
 
   /** The reports for the other trackers, split to fit a message. */
   takeReports(rowsMax: number): ReachRow[][] {
-    const rows = [...this.#news].flatMap((session): ReachRow[] => {
+    const rows = [...this.#unreported].flatMap((session): ReachRow[] => {
       const reach = this.of(session);
       return reach ? [[session, reach]] : [];
     });
-    this.#news = new Set();
+    this.#unreported = new Set();
     return Array.from({ length: Math.ceil(rows.length / rowsMax) }, (_, part) =>
       rows.slice(part * rowsMax, (part + 1) * rowsMax),
     );

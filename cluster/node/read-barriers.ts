@@ -1,9 +1,8 @@
 // Read barriers: they make sure that a read sees everything that was acknowledged before it. All reads of one turn
 // share one ReadIndex request to the core, and each has its own deadline. This file knows neither the core nor the
 // state: `take` starts a request, and `answered` and `appliedTo` complete it.
-import type { MtError } from '../../codec/errors.ts';
+import { type MtError, noQuorum } from '../../codec/errors.ts';
 import type { Index, Ref } from '../raft/types.ts';
-import { noQuorum } from './pending-commands.ts';
 import { COMMAND_MS_DEFAULT } from './settings.ts';
 
 interface Reader {

@@ -17,7 +17,7 @@ export class Relays {
   }
 
   /** The relays whose registration has not expired. */
-  living(nowMs: number): Address[] {
+  registered(nowMs: number): Address[] {
     for (const [name, { atMs }] of this.#offered) if (nowMs - atMs > LEASE_MS) this.#offered.delete(name);
     return [...this.#offered.values()].map(({ address }) => address);
   }
@@ -27,8 +27,8 @@ export class Relays {
    * @param nowMs the cluster's time in Unix ms.
    */
   meet(between: Omit<Pass, 'expires_at'>, clusterKey: KeyObject, nowMs: number): Meeting | null {
-    const living = this.living(performance.now());
-    const address = living[Math.floor(Math.random() * living.length)];
+    const registered = this.registered(performance.now());
+    const address = registered[Math.floor(Math.random() * registered.length)];
     if (!address) return null;
     return { address, pass: signPass({ ...between, expires_at: nowMs + PASS_LIFE_MS }, clusterKey) };
   }

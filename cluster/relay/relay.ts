@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { MtError, toMtError } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
-import { hearAtRelay, openPass, sayAtRelay } from '../../codec/relay.ts';
+import { openPass, readRelayFrame, writeRelayFrame } from '../../codec/relay.ts';
 import { Admission, type AdmissionLimits } from '../../codec/service/admission.ts';
 import type { ClusterClock } from '../../codec/service/cluster-clock.ts';
 import type { Rates } from './rates.ts';
@@ -18,7 +18,7 @@ const WAIT_MS_MAX = 10_000;
 const SILENT_MS_MAX = 30_000;
 const LIMITS: AdmissionLimits = { total: 4_096, perAddress: 1_024, strangers: 1_024, strangersPerAddress: 256 };
 
-interface Guest {
+interface Endpoint {
   readonly socket: Socket;
   readonly side: 0 | 1;
 }
@@ -37,7 +37,7 @@ export class Relay {
   readonly #admission = new Admission(LIMITS);
   readonly #sockets = new Set<Socket>();
   /** The daemons that wait for their peer, by call. */
-  readonly #waiting = new Map<string, Guest>();
+  readonly #waiting = new Map<string, Endpoint>();
   #pairs = 0;
 
   constructor(options: RelayOptions) {
@@ -75,8 +75,8 @@ export class Relay {
     const timer = setTimeout(() => socket.destroy(), HELLO_MS_MAX);
     try {
       const nonce = Uint8Array.from(randomBytes(32));
-      sayAtRelay(socket, 'challenge', { nonce });
-      const shown = await hearAtRelay(socket, 'meet');
+      writeRelayFrame(socket, 'challenge', { nonce });
+      const shown = await readRelayFrame(socket, 'meet');
       const { pass, side } = openPass(shown, nonce, this.#options.clusterKeys, this.#options.clock.nowMs());
       clearTimeout(timer);
       if (this.#admission.welcome(name)) this.#meet(pass.call, pass.user_id, { socket, side });
@@ -87,22 +87,22 @@ export class Relay {
     }
   }
 
-  #meet(call: string, user: string, guest: Guest): void {
+  #meet(call: string, user: string, endpoint: Endpoint): void {
     const other = this.#waiting.get(call);
-    if (other && other.side !== guest.side && !other.socket.destroyed) {
+    if (other && other.side !== endpoint.side && !other.socket.destroyed) {
       this.#waiting.delete(call);
-      this.#join(other.socket, guest.socket, user);
+      this.#join(other.socket, endpoint.socket, user);
       return;
     }
     other?.socket.destroy();
-    this.#waiting.set(call, guest);
+    this.#waiting.set(call, endpoint);
     const leave = () => {
-      if (this.#waiting.get(call) !== guest) return;
+      if (this.#waiting.get(call) !== endpoint) return;
       this.#waiting.delete(call);
-      guest.socket.destroy();
+      endpoint.socket.destroy();
     };
     const timer = setTimeout(leave, WAIT_MS_MAX);
-    guest.socket.once('close', () => {
+    endpoint.socket.once('close', () => {
       clearTimeout(timer);
       leave();
     });
@@ -114,7 +114,7 @@ export class Relay {
       [one, other],
       [other, one],
     ] as const) {
-      sayAtRelay(from, 'met', {});
+      writeRelayFrame(from, 'met', {});
       from.setTimeout(SILENT_MS_MAX, () => from.destroy());
       this.#pump(from, to, user);
     }

@@ -20,7 +20,7 @@ export interface NewCluster {
 }
 
 /** In one transaction. Everything in the log counts as decided: whatever was acknowledged is in it, as far as this tracker had it. */
-export function foundAnew(dataDir: string, { number, incarnation, clusterId, membership }: NewCluster): void {
+export function foundNewCluster(dataDir: string, { number, incarnation, clusterId, membership }: NewCluster): void {
   const db = openDatabase(join(dataDir, DATABASE_FILE));
   try {
     const records = new RecordTable(db);

@@ -14,17 +14,17 @@ export interface AdmissionLimits {
   readonly strangersPerAddress: number;
 }
 
-interface Guest {
+interface Connection {
   readonly address: string;
   readonly end: () => void;
 }
 
 export class Admission {
   readonly #limits: AdmissionLimits;
-  readonly #guests = new Map<string, Guest>();
+  readonly #connections = new Map<string, Connection>();
   readonly #perAddress = new Map<string, number>();
   /** Oldest first. */
-  readonly #strangers = new Map<string, Guest>();
+  readonly #strangers = new Map<string, Connection>();
   readonly #strangersPerAddress = new Map<string, number>();
 
   constructor(limits: AdmissionLimits) {
@@ -32,7 +32,7 @@ export class Admission {
   }
 
   get size(): number {
-    return this.#guests.size;
+    return this.#connections.size;
   }
 
   get strangers(): number {
@@ -50,15 +50,15 @@ export class Admission {
     const address = addressGroup(remoteAddress);
     if ((this.#perAddress.get(address) ?? 0) >= perAddress) return false;
     if ((this.#strangersPerAddress.get(address) ?? 0) >= strangersPerAddress) return false;
-    if (this.#strangers.size >= strangers || (this.#guests.size >= total && this.#strangers.size > 0)) {
-      const [oldest, guest] = this.#strangers.entries().next().value!;
+    if (this.#strangers.size >= strangers || (this.#connections.size >= total && this.#strangers.size > 0)) {
+      const [oldest, connection] = this.#strangers.entries().next().value!;
       this.leave(oldest);
-      guest.end();
+      connection.end();
     }
-    if (this.#guests.size >= total) return false;
-    const guest = { address, end };
-    this.#guests.set(name, guest);
-    this.#strangers.set(name, guest);
+    if (this.#connections.size >= total) return false;
+    const connection = { address, end };
+    this.#connections.set(name, connection);
+    this.#strangers.set(name, connection);
     add(this.#perAddress, address, 1);
     add(this.#strangersPerAddress, address, 1);
     return true;
@@ -66,20 +66,20 @@ export class Admission {
 
   /** Marks a connection as authenticated. @returns false if it was evicted meanwhile. */
   welcome(name: string): boolean {
-    const guest = this.#strangers.get(name);
-    if (!guest) return this.#guests.has(name);
+    const connection = this.#strangers.get(name);
+    if (!connection) return this.#connections.has(name);
     this.#strangers.delete(name);
-    add(this.#strangersPerAddress, guest.address, -1);
+    add(this.#strangersPerAddress, connection.address, -1);
     return true;
   }
 
   /** Called when a connection has closed. Idempotent. */
   leave(name: string): void {
-    const guest = this.#guests.get(name);
-    if (!guest) return;
-    this.#guests.delete(name);
-    add(this.#perAddress, guest.address, -1);
-    if (this.#strangers.delete(name)) add(this.#strangersPerAddress, guest.address, -1);
+    const connection = this.#connections.get(name);
+    if (!connection) return;
+    this.#connections.delete(name);
+    add(this.#perAddress, connection.address, -1);
+    if (this.#strangers.delete(name)) add(this.#strangersPerAddress, connection.address, -1);
   }
 }
 

@@ -5,7 +5,7 @@ import { isatty } from 'node:tty';
 import { openAgain } from '../system/open-files.ts';
 
 /** A slow reader drains a pipe within this time. A stalled one is not waited for again until it reads. */
-const PATIENCE_MS = 200;
+const WAIT_MS_MAX = 200;
 const NAP_MS = 5;
 /** pino's number for `warn`. */
 const WARN = 40;
@@ -37,7 +37,7 @@ export class LogOutput {
   write(line: string): void {
     const bytes = Buffer.from(this.#linesLost === 0 ? this.#format(line) : this.#missing() + this.#format(line));
     let done = 0;
-    let patienceMs = this.#linesLost === 0 ? PATIENCE_MS : 0;
+    let patienceMs = this.#linesLost === 0 ? WAIT_MS_MAX : 0;
     while (done < bytes.length) {
       try {
         done += writeSync(this.#fd, bytes, done);

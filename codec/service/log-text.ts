@@ -26,14 +26,14 @@ export function readableLine(line: string, known: Readonly<Record<string, unknow
     .filter(([name]) => !(name in known))
     .map(([name, value]) => `${name}=${typeof value === 'string' ? value : JSON.stringify(value)}`);
   const why = err?.message ? `: ${err.message}` : '';
-  const sentence = colour(harmless(`${mark}${msg}${why}`));
-  const details = more.length === 0 ? '' : `  ${colours.dim(harmless(more.join(' ')))}`;
+  const sentence = colour(escapeForTerminal(`${mark}${msg}${why}`));
+  const details = more.length === 0 ? '' : `  ${colours.dim(escapeForTerminal(more.join(' ')))}`;
   // A bug report needs the stack of an unexpected error.
   const stack = level >= 50 && err?.type !== 'MtError' ? (err?.stack?.split('\n').slice(1) ?? []) : [];
-  return `${[`${colours.dim(clock(time))} ${sentence}${details}`, ...stack.map(harmless)].join('\n')}\n`;
+  return `${[`${colours.dim(clock(time))} ${sentence}${details}`, ...stack.map(escapeForTerminal)].join('\n')}\n`;
 }
 
-function harmless(text: string): string {
+function escapeForTerminal(text: string): string {
   return maskBidi(text.toWellFormed().replaceAll(CONTROL, '?'));
 }
 

@@ -24,7 +24,7 @@ const pipeSchema = v.object({
 export type Pipe = v.InferOutput<typeof pipeSchema>;
 
 /** Chooses a random pipe for this daemon. If the socket's path is already a pipe name, that name is kept. */
-export function drawPipe(socket: string): Pipe {
+export function generatePipe(socket: string): Pipe {
   const name = PIPE.test(socket) ? socket : `\\\\.\\pipe\\mini-torrent-${randomBytes(16).toString('hex')}`;
   return { name, key: randomBytes(32).toString('hex'), pid: process.pid };
 }

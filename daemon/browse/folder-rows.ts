@@ -1,23 +1,13 @@
 // The file manager's queries on a folder's database. They bypass the engine's row cache, and change nothing.
 import type { EntryQuery } from '../../codec/entry-order.ts';
 import { MtError } from '../../codec/errors.ts';
-import type { Row, RowState } from '../folder/core/entries.ts';
+import { IN_PROGRESS, type Row, type RowState } from '../folder/core/entries.ts';
 import type { Folder } from '../folder/folder.ts';
 import { decodeRow, keyOf, READ_COLUMNS, type Stored } from '../folder/store/row-codec.ts';
 
 /** Rows that are read between two turns of the event loop. */
 const PAGE_ROWS = 10_000;
-const PENDING: readonly RowState[] = [
-  'dirty',
-  'removing',
-  'publishing',
-  'queued',
-  'queued-large',
-  'fetching',
-  'unsettled',
-  'waiting',
-  'moving',
-];
+const PENDING: readonly RowState[] = [...IN_PROGRESS, 'waiting', 'moving'];
 const IS_PENDING = `state <> 'synced' AND state IN (${PENDING.map((state) => `'${state}'`)})`;
 
 export function isPending({ state }: Row): boolean {

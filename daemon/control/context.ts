@@ -48,7 +48,3 @@ export function waitOf(params: { timeout_ms?: number | undefined }, signal?: Abo
 export function fileOf(params: { group_id: string; file_name: string }): FileRef {
   return { groupId: params.group_id, fileName: params.file_name };
 }
-
-export function toHex(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('hex');
-}

@@ -1,4 +1,5 @@
 // Control methods about the files of groups.
+
 import { type Columns, pack, type Row } from '../../codec/columns.ts';
 import type { ControlApi } from '../../codec/control-api.ts';
 import { type FilesPage, filesIn } from '../../codec/control-versions.ts';
@@ -7,8 +8,9 @@ import type { Handlers } from '../../codec/rpc.ts';
 import { isOutdated as isOutdatedRow, placeOf } from '../folder/files.ts';
 import { uploadFile } from '../folder/upload.ts';
 import { collectAfter } from '../system/garbage.ts';
+import { hexOf } from '../system/hex.ts';
 import { columnsIn } from '../trackers/listing.ts';
-import { type ControlContext, fileOf, toHex, waitOf } from './context.ts';
+import { type ControlContext, fileOf, waitOf } from './context.ts';
 
 type Methods = 'list_files' | 'list_versions' | 'history' | 'list_seeders' | 'upload_file' | 'stop_share';
 
@@ -39,7 +41,7 @@ export function fileHandlers({
       for await (const page of client.pages(method, { group_id }, waitOf(rest, signal))) {
         const told = columnsIn(listedFile, page);
         const table = tableOf(told, isOutdated);
-        const listed = brief ? table : { ...table, ...beyondTable(told, pathOf) };
+        const listed = brief ? table : { ...table, ...extraColumns(told, pathOf) };
         // A client that sends `brief` at all supports it.
         if (in_pages) emit(brief === undefined ? listed : pack(listed));
         else files.push(...filesIn(listed));
@@ -50,7 +52,7 @@ export function fileHandlers({
     },
     list_versions: async ({ group_id, file_name, ...rest }, { signal }) => {
       const { versions } = await client.read('list_versions', { group_id, file_name }, waitOf(rest, signal));
-      return { versions: versions.map((version) => ({ ...version, sha1: toHex(version.sha1) })) };
+      return { versions: versions.map((version) => ({ ...version, sha1: hexOf(version.sha1) })) };
     },
     history: async ({ group_id, file_name, after, revisions, ...rest }, { signal }) => {
       const rows = await client.listAll('history', { group_id, file_name }, waitOf(rest, signal), after);
@@ -81,7 +83,7 @@ export function fileHandlers({
         file_name: uploaded.fileName,
         ...kindOf(manifest.size, manifest.treeSize),
         size: manifest.size,
-        sha1: toHex(manifest.sha1),
+        sha1: hexOf(manifest.sha1),
         piece_count: manifest.pieceCount,
         version,
         new_file: newFile,
@@ -95,11 +97,11 @@ export function fileHandlers({
   };
 }
 
-type Told = Columns<Row<typeof listedFile>>;
+type ListedColumns = Columns<Row<typeof listedFile>>;
 
 /** Converts the trackers' listing for `mt`. Older trackers report no versions, copies or publishers. */
 function tableOf(
-  { file_name, size, tree_size, sha1, piece_count, seeders, version }: Told,
+  { file_name, size, tree_size, sha1, piece_count, seeders, version }: ListedColumns,
   isOutdated: (name: string) => boolean,
 ): FilesPage {
   const kinds = tree_size?.map((bytes, at) => kindOf(size[at]!, bytes));
@@ -113,7 +115,7 @@ function tableOf(
 }
 
 /** The columns that a brief listing omits. @param pathOf the local path of a listed file */
-function beyondTable(told: Told, pathOf: (name: string) => string | undefined): Partial<FilesPage> {
+function extraColumns(told: ListedColumns, pathOf: (name: string) => string | undefined): Partial<FilesPage> {
   const path = told.file_name.map(pathOf);
   return {
     copies: told.copies ?? told.seeders,

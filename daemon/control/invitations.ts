@@ -7,8 +7,8 @@ import { fingerprintOf } from '../../codec/identity.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import {
   decodeInvitation,
-  drawInvitation,
   encodeInvitation,
+  generateInvitation,
   hashSecret,
   type Invitation,
 } from '../../codec/invitation.ts';
@@ -29,7 +29,7 @@ export function invitationHandlers(context: ControlContext): Pick<Handlers<Contr
     invite: async ({ group_id, uses, life_ms, role, ...rest }) => {
       // An older tracker would drop the unknown field and invite a member, and it refuses this read.
       if (role === 'reader' && group_id !== null) await client.read('list_devices', { group_id }, waitOf(rest));
-      const { id, secret } = drawInvitation();
+      const { id, secret } = generateInvitation();
       const secret_hash = hashSecret({ id, secret });
       const payload = {
         invitation_id: id,

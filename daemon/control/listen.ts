@@ -5,8 +5,8 @@ import { connect, type Server } from 'node:net';
 import type { Logger } from 'pino';
 import { MtError } from '../../codec/errors.ts';
 import {
-  drawPipe,
   forgetPipe,
+  generatePipe,
   HAS_PIPES,
   isPipeInUse,
   notePipe,
@@ -51,7 +51,7 @@ export async function listenInPrivateDirectory(server: Server, socket: string): 
 async function listenOnPipe(server: Server, socket: string): Promise<Pipe> {
   const found = readIfThere(socket);
   if (found && isPipeInUse(found) && !(await isRefused(found.name))) throw socketInUse(socket);
-  const pipe = drawPipe(socket);
+  const pipe = generatePipe(socket);
   await listenAt(server, pipe.name, socket);
   server.once('close', () => forgetPipe(socket));
   try {

@@ -10,8 +10,9 @@ import type { Handlers } from '../../codec/rpc.ts';
 import { checkSnapshot, type SnapshotPorts, writeSnapshot } from '../rewind/download-snapshot.ts';
 import { type RewindTrackers, rewind } from '../rewind/rewind.ts';
 import { fileError, isErrno } from '../system/disk-error.ts';
+import { hexOf } from '../system/hex.ts';
 import type { CallSettings } from '../trackers/client.ts';
-import { type ControlContext, toHex, waitOf } from './context.ts';
+import { type ControlContext, waitOf } from './context.ts';
 
 export function rewindHandlers({
   client,
@@ -89,7 +90,7 @@ export function rewindHandlers({
             signal,
             onProgress: () => {},
           } as const;
-          return toHex(manifestHash(encodeManifest(await uploads.describe(request))));
+          return hexOf(manifestHash(encodeManifest(await uploads.describe(request))));
         },
         signal,
       };

@@ -53,7 +53,7 @@ export class ControlServer {
     this.#onStopAsked = onStopAsked;
     this.#context = context;
     this.#log = log;
-    this.#handlers = sayingFull({
+    this.#handlers = reportingDiskFull({
       ...accountHandlers(context),
       ...commandHandlers(context),
       ...groupHandlers(context),
@@ -132,7 +132,7 @@ export class ControlServer {
 }
 
 /** Reports a full disk under the daemon's own state as such, not as INTERNAL, since the user can fix it. */
-function sayingFull<H extends object>(handlers: H): H {
+function reportingDiskFull<H extends object>(handlers: H): H {
   const each = Object.entries(handlers) as [string, (params: never, call: never) => unknown][];
   const saying = each.map(([name, handler]) => [
     name,

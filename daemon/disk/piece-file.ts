@@ -175,7 +175,7 @@ export class PieceFile {
   }
 
   /** Reads referenced pieces from this content from now on, instead of from an earlier one. */
-  async borrow(referencedContent: ReferencedContent): Promise<void> {
+  async useReferences(referencedContent: ReferencedContent): Promise<void> {
     const before = this.#referencedContent;
     this.#referencedContent = referencedContent;
     await before?.close();

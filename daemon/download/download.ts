@@ -142,7 +142,7 @@ export class Download {
   /** Fails it for good: records the reason and deletes its files. */
   #fail(error: MtError): void {
     if (!this.isActive) return;
-    this.#state.logTrouble(error);
+    this.#state.logError(error);
     this.#state.change({ phase: 'failed', reasonCode: error.code, reason: error.message });
     this.#disconnect();
     // Waiters are notified after the cleanup.
@@ -175,7 +175,7 @@ export class Download {
   /** Why it is stalled; null if it is not. */
   reason(): Reason | null {
     const known = reasonOf(this.record, this.#isStopped);
-    return known === undefined ? (this.#open?.standstill() ?? null) : known;
+    return known === undefined ? (this.#open?.stallReason() ?? null) : known;
   }
 
   get #isDue(): boolean {
@@ -187,14 +187,14 @@ export class Download {
     if (!this.#isDue) return;
     if (this.#state.isWithdrawn) {
       this.#located = await askAgain(this.#context.ports.trackers, this.record);
-      this.#state.goOn();
+      this.#state.clearPause();
     }
     if (this.record.phase === 'finishing') await putBack(this.record);
     if (await hadFinalName(this.record)) {
       await giveFinalName(this.record, null);
       return await this.#conclude(null);
     }
-    if (this.#open && (this.#mustReopen || !(await this.#open.isInPlace()))) await this.#letGo(this.#open);
+    if (this.#open && (this.#mustReopen || !(await this.#open.isInPlace()))) await this.#closeIfLost(this.#open);
     this.#open ??= await this.#openFile(takesAnything);
     await this.#open.requireNames();
     if (this.#open.isWhole) return await this.#finish();
@@ -202,7 +202,7 @@ export class Download {
     const problem = await findSpaceProblem(this.record.partPath, toCome);
     if (problem) throw problem;
     if (!this.#isDue || this.#open.isConnected) return;
-    this.#state.goOn();
+    this.#state.clearPause();
     this.#open.connect(this.#located);
     this.#located = null;
   }
@@ -239,7 +239,7 @@ export class Download {
   }
 
   /** Closes a part file that is no longer at its path, or whose disk failed. A deleted one is recreated. */
-  async #letGo(open: OpenDownload): Promise<void> {
+  async #closeIfLost(open: OpenDownload): Promise<void> {
     const { partPath } = this.record;
     if (await open.restore()) this.#context.log.warn({ file: partPath }, 'an unfinished file was deleted: it is back');
     await this.#close();
@@ -260,7 +260,7 @@ export class Download {
   #onError(error: MtError): void {
     if (!this.#isDue) return;
     const { reasonCode, reason } = this.record;
-    if (reasonCode !== error.code) this.#state.logTrouble(error);
+    if (reasonCode !== error.code) this.#state.logError(error);
     if (!isMtError(error, 'DISK_FULL', 'DESTINATION_EXISTS')) this.#mustReopen = true;
     if (!this.#state.isHalted || reason !== error.message)
       this.#halt({ reasonCode: error.code, reason: error.message });
@@ -290,7 +290,7 @@ export class Download {
     const { ports, serving } = this.#context;
     const share = await shareOf(this.record, index);
     const open = this.#open;
-    if (open?.references) await open.file.borrow(await referencedContentOf(share));
+    if (open?.references) await open.file.useReferences(await referencedContentOf(share));
     this.#state.noteFetched(open?.bytesFetched ?? 0);
     this.#open = null;
     // The share is recorded locally at once. The trackers may take longer.

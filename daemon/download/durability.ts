@@ -1,4 +1,5 @@
 // Makes a finished download durable. It runs after success was reported, so nobody waits for the fsync.
+
 import { constants } from 'node:fs';
 import { lstat, open } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -10,9 +11,10 @@ import type { PieceFile } from '../disk/piece-file.ts';
 import { readTreeIndex } from '../disk/tree/tree-index.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
 import type { ServableShare } from '../store/share-store.ts';
+import { exists } from '../system/exists.ts';
 import type { SharePort } from '../transfer/ports.ts';
 import type { DownloadContext } from './context.ts';
-import { exists, flushFile, isInPlace, recheck } from './finish.ts';
+import { flushFile, isInPlace, recheck } from './finish.ts';
 import { flushTree, isDirectory } from './finish-tree.ts';
 
 /** The fsync starts after this long, even if the trackers have not answered. */

@@ -1,5 +1,6 @@
 // Completes a download: checks the whole-file SHA-1, renames the part file, and flushes it after success was reported.
 // Each step is idempotent, so the next start continues after a crash between any two.
+
 import { lstat, rename, rm } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import type { Logger } from 'pino';
@@ -14,6 +15,7 @@ import { requireFree, type Unpacked } from '../disk/tree/unpack.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
 import type { ServableShare } from '../store/share-store.ts';
 import { fileError } from '../system/disk-error.ts';
+import { exists } from '../system/exists.ts';
 import type { SharePort } from '../transfer/ports.ts';
 import type { DownloadContext } from './context.ts';
 import { inPlaceOf, removePart, wasReplaced } from './directory.ts';
@@ -64,7 +66,7 @@ export async function finishWhole(
       unpacked = await unpackDownload(state.record, { fd: open.file.fd, basisFiles }, { onMade, isCancelled });
       if (!unpacked) return 'cancelled';
     }
-    await state.surelyNoted();
+    await state.whenDurable();
     if (unpacked) await requireUnwritten(state.record, unpacked);
     const last = await earlier();
     // For a directory, replace.ts keeps the files that were written since.
@@ -133,13 +135,6 @@ export async function hadFinalName(record: DownloadRecord): Promise<boolean> {
   // A directory's part file outlives the rename, so its existence proves nothing.
   const isLikely = isDirectory(record) || record.phase === 'finishing' || mayBeUntold;
   return (isLikely || !(await exists(record.partPath))) && (await isInPlace(record));
-}
-
-export async function exists(path: string): Promise<boolean> {
-  return await lstat(path).then(
-    () => true,
-    () => false,
-  );
 }
 
 /**

@@ -1,13 +1,15 @@
 // An upgrade step: deletes the downloads that keepers of release 0.2.0 left in the database, with their part files. The
 // part files are stored among the folder's own files, so this runs before any folder starts. The folder then fetches
 // what it lacks into its staging area.
+
 import { rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { RETIRED_MS } from '../../codec/limits.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
+import { exists } from '../system/exists.ts';
 import type { DownloadContext } from './context.ts';
 import { removePart } from './directory.ts';
-import { exists, isInPlace } from './finish.ts';
+import { isInPlace } from './finish.ts';
 import { discardStaging, isDirectory } from './finish-tree.ts';
 import { putBack, tidyUp } from './replace.ts';
 

@@ -20,7 +20,7 @@ import type { OnGained } from './delta/piece-pipeline.ts';
 import { requireListedNames } from './finish-tree.ts';
 import { isAt, openPartFile, restorePart } from './part-file.ts';
 import { makePieceMap, type PieceMap } from './piece-map.ts';
-import { explainStandstill, type Reason } from './reasons.ts';
+import { explainStall, type Reason } from './reasons.ts';
 import { joining, Sources } from './sources.ts';
 
 /** A download counts as active for this long after content arrived. */
@@ -215,7 +215,7 @@ export class OpenDownload {
   }
 
   #join(link: PeerLink): void {
-    const { modified_at, executable = false } = link.skills;
+    const { modified_at, executable = false } = link.welcome;
     if (modified_at !== undefined) this.attributes ??= { modifiedAtMs: modified_at, isExecutable: executable };
     this.swarm.addLink(link);
   }
@@ -235,9 +235,9 @@ export class OpenDownload {
   }
 
   /** Why it is stalled; null if it is not. */
-  standstill(): Reason | null {
+  stallReason(): Reason | null {
     if (!this.#sources || this.sourcesNow.peers > 0) return null;
-    return explainStandstill(this.#context, { sources: this.#sources, swarm: this.swarm }, this.#record.peer);
+    return explainStall(this.#context, { sources: this.#sources, swarm: this.swarm }, this.#record.peer);
   }
 
   async close(): Promise<void> {

@@ -8,12 +8,12 @@ import { fileError } from '../system/disk-error.ts';
 import type { FetchRequest } from '../transfer/ports.ts';
 import type { FetchContext } from './context.ts';
 import { findSpaceProblem } from './destination.ts';
-import { explainStandstill } from './reasons.ts';
+import { explainStall } from './reasons.ts';
 import { joining, Sources } from './sources.ts';
 
 const CHECK_INTERVAL_MS = 250;
 /** After this long without a piece, other repairs get their turn. */
-const PATIENCE_MS = 60_000;
+const STALL_MS_MAX = 60_000;
 /** A fetch counts as active for this long after content arrived. */
 const MOVING_MS = 3_000;
 
@@ -41,7 +41,7 @@ export async function fetchInto(
   file: PieceFile,
   context: FetchContext,
   request: Omit<FetchRequest, 'mapPath'>,
-  patienceMs = PATIENCE_MS,
+  patienceMs = STALL_MS_MAX,
 ): Promise<number> {
   const { resources, log } = context;
   const { manifest, manifestHash, pieces, signal, partPath, onStall, peer = null } = request;
@@ -85,7 +85,7 @@ export async function fetchInto(
       const { piecesVerified } = swarm.stats;
       if (piecesVerified > verified) progressAtMs = performance.now();
       verified = piecesVerified;
-      const why = explainStandstill(context, { sources: known, swarm }, peer);
+      const why = explainStall(context, { sources: known, swarm }, peer);
       onStall(swarm.sourcesWithin(MOVING_MS) > 0 ? null : why.text);
       if (performance.now() - progressAtMs > patienceMs) end(new MtError('NO_SEEDERS', why.text));
     }, CHECK_INTERVAL_MS);

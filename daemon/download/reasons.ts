@@ -13,7 +13,7 @@ export interface Reason {
   readonly text: string;
 }
 
-interface Standstill {
+interface Stall {
   /** The number of peers that the trackers list, and of those that are connected. */
   readonly known: number;
   readonly linked: number;
@@ -33,7 +33,7 @@ interface Standstill {
 }
 
 /** Explains a stall from the download's observable state. */
-export function explainStandstill(
+export function explainStall(
   { ports, resources }: FetchContext,
   { sources, swarm }: { readonly sources: Sources; readonly swarm: Swarm },
   onlyUser: string | null,
@@ -59,8 +59,8 @@ const RELAY_ADVICE =
 const REFUSALS: ReadonlySet<string> = new Set(['FORBIDDEN', 'NO_SUCH_SHARE', 'OVERLOADED']);
 
 /** The codes are public (`reason_code`): they may be added to, never changed. */
-function explain(standstill: Standstill): Reason {
-  const { known, banned, linked, useful, failures, trackers, isAsked, onlyUser, limit } = standstill;
+function explain(stall: Stall): Reason {
+  const { known, banned, linked, useful, failures, trackers, isAsked, onlyUser, limit } = stall;
   if (limit !== null) {
     return {
       code: 'LIMITED',

@@ -1,5 +1,6 @@
 // Replaces an earlier version where one rename is not enough, since a directory cannot be renamed over another. The old
 // one is moved aside first; after a crash between the two renames, the next start moves it back.
+
 import { renameSync } from 'node:fs';
 import { chmod, lstat, open, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
@@ -10,6 +11,7 @@ import { removeStaging } from '../disk/tree/unpack.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
 import type { DirectoryHandle } from '../system/directory-handle.ts';
 import { fileError } from '../system/disk-error.ts';
+import { exists } from '../system/exists.ts';
 import { findOpenDirectory } from '../system/other-users.ts';
 import { inPlaceOf, wasReplaced } from './directory.ts';
 
@@ -182,11 +184,4 @@ async function freeName(path: string): Promise<string> {
     while (Buffer.byteLength(name + end) > FILE_NAME_BYTES_MAX) name = [...name].slice(0, -1).join('');
     if (!(await exists(join(dirname(path), name + end)))) return join(dirname(path), name + end);
   }
-}
-
-async function exists(path: string): Promise<boolean> {
-  return await lstat(path).then(
-    () => true,
-    () => false,
-  );
 }

@@ -16,7 +16,7 @@ import type { FileAttributes } from '../system/attributes.ts';
 import type { FetchContext } from './context.ts';
 
 /** After this long without a byte, or with only a trickle, the files are fetched another way. */
-const PATIENCE_MS = 15_000;
+const STALL_MS_MAX = 15_000;
 const BYTES_PER_MS_MIN = 4;
 /** The request window. It grows for a fast peer, so that few files wait behind a slow one. */
 const WINDOW_FIRST = 4;
@@ -70,7 +70,7 @@ export class SmallFileLink implements LinkOwner {
         link.owner = this;
         this.#isDialling = false;
         this.#heardAtMs = performance.now();
-        if (link.skills.gives) return resolve(link);
+        if (link.welcome.gives) return resolve(link);
         this.giveUp(new MtError('CLOSED', 'It is of an older release'));
         link.close();
         resolve(null);
@@ -110,7 +110,7 @@ export class SmallFileLink implements LinkOwner {
     const into = Buffer.allocUnsafeSlow(sizeBytes);
     const beganMs = performance.now();
     const bytes = [...this.#questions.values()].reduce((sum, question) => sum + question.into.length, sizeBytes);
-    const dueMs = beganMs + PATIENCE_MS + bytes / BYTES_PER_MS_MIN;
+    const dueMs = beganMs + STALL_MS_MAX + bytes / BYTES_PER_MS_MIN;
     const ended = Promise.withResolvers<boolean>();
     const missing = [{ offset: 0, end: sizeBytes }];
     const question: Question = { into, earlier, attributes: null, dueMs, missing, onEnd: ended.resolve };
@@ -129,7 +129,7 @@ export class SmallFileLink implements LinkOwner {
     if (this.#isDialling) return;
     const silentMs = nowMs - this.#heardAtMs;
     const isLate = [...this.#questions.values()].some(({ dueMs }) => nowMs > dueMs);
-    if (isLate || (this.#questions.size > 0 && silentMs > PATIENCE_MS))
+    if (isLate || (this.#questions.size > 0 && silentMs > STALL_MS_MAX))
       this.giveUp(new MtError('TIMEOUT', 'It does not answer'));
     else if (this.#askedCount === 0 && silentMs > IDLE_MS) this.#end(new MtError('CLOSED', 'Nothing more is wanted'));
   }

@@ -92,7 +92,7 @@ export class DownloadState {
   }
 
   /** Clears the reason for a pause. */
-  goOn(): void {
+  clearPause(): void {
     if (this.#record.phase !== 'downloading') this.change({ phase: 'downloading', reasonCode: null, reason: null });
   }
 
@@ -130,13 +130,13 @@ export class DownloadState {
     this.#noted.catch((error: unknown) => this.#log.warn({ err: error }, 'a download is not synced'));
   }
 
-  logTrouble(error: MtError): void {
+  logError(error: MtError): void {
     const { groupId, fileName } = this.#record;
     this.#log.warn({ group: groupId, file: fileName, code: error.code }, error.message);
   }
 
   /** Resolves when the recorded identity is durable. */
-  async surelyNoted(): Promise<void> {
+  async whenDurable(): Promise<void> {
     await this.#noted.catch(() => this.#store.sync());
   }
 }

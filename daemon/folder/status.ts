@@ -7,21 +7,12 @@ import { RETIRED_MS } from '../../codec/limits.ts';
 import { WATCH_LIMIT_ADVICE } from '../../codec/system/folders.ts';
 import { isRetryable } from '../trackers/errors.ts';
 import { originalOf } from './core/conflict-name.ts';
-import type { Problem, Row, RowState } from './core/entries.ts';
+import { IN_PROGRESS, type Problem, type Row, type RowState } from './core/entries.ts';
 import { explainFailure, sentenceOf } from './failures.ts';
 import type { Folder } from './folder.ts';
 import { PRIVATE_DIRECTORY } from './ignore.ts';
 import { describeShortfall } from './keeper/report.ts';
 
-const IN_PROGRESS: readonly RowState[] = [
-  'dirty',
-  'removing',
-  'publishing',
-  'queued',
-  'queued-large',
-  'fetching',
-  'unsettled',
-];
 const WAITING: readonly RowState[] = ['waiting', 'moving', 'held'];
 /** A listing names this many paths; the counts are complete. */
 const LISTED_MAX = 100_000;

@@ -287,7 +287,7 @@ class Dial {
   /** The first frame: a welcome, or a refusal. */
   #onWelcome(type: string, payload: Buffer): void {
     if (type === 'refused') return this.fail(MtError.fromWire(decodePeerFrame('refused', payload)));
-    const { versions, link: number, ...skills } = decodePeerHello(payload, welcomeSchema);
+    const { versions, link: number, ...welcome } = decodePeerHello(payload, welcomeSchema);
     agreeOnVersion(OWN_VERSIONS, versions);
     clearTimeout(this.#timer);
     const { peer } = this.#options;
@@ -299,7 +299,7 @@ class Dial {
       rttMs: performance.now() - this.#helloSentAtMs,
       input: this.#chosen!.linkReader,
       isRelayed: this.#chosen!.isRelayed,
-      skills,
+      welcome,
     });
     const { linkReader, streams } = this.#chosen!;
     linkReader.link = this.#link;

@@ -66,7 +66,7 @@ export interface LinkOwner {
   onClose(link: PeerLink, error: MtError): void;
 }
 
-type Skills = Omit<Welcome, 'versions'>;
+type WelcomeFields = Omit<Welcome, 'versions'>;
 
 export interface LinkOptions {
   readonly role: LinkRole;
@@ -80,8 +80,8 @@ export interface LinkOptions {
   readonly input: LinkReader | null;
   /** Its bytes go through a relay. */
   readonly isRelayed?: boolean;
-  /** The peer's optional protocol features. */
-  readonly skills?: Skills;
+  /** From the peer's welcome: its optional protocol features, and the file's attributes. */
+  readonly welcome?: WelcomeFields;
 }
 
 export class PeerLink {
@@ -89,7 +89,7 @@ export class PeerLink {
   readonly fingerprint: string;
   readonly userId: string;
   readonly isRelayed: boolean;
-  readonly skills: Skills;
+  readonly welcome: WelcomeFields;
   /** The smallest round trip seen, which excludes queueing delay. */
   rttMs: number | null;
   owner: LinkOwner | null = null;
@@ -116,7 +116,7 @@ export class PeerLink {
     this.userId = options.userId;
     this.rttMs = options.rttMs;
     this.isRelayed = options.isRelayed ?? false;
-    this.skills = options.skills ?? {};
+    this.welcome = options.welcome ?? {};
     this.#sockets = [options.socket];
     this.#linkReaders = options.input ? [options.input] : [];
     this.#main = new LinkWriter(options.socket, () => this.fail(new MtError('CLOSED', 'The peer does not read')));

@@ -11,7 +11,7 @@ import { isRefusedName } from '../../codec/system/names.ts';
 import { HAS_MODES } from '../../codec/system/users.ts';
 import { fixedRuleOf } from '../folder/ignore.ts';
 import { hashBytes } from '../folder/scan/hasher.ts';
-import { hexOf } from '../folder/tracker-port.ts';
+import { hexOf } from '../system/hex.ts';
 import type { FolderTransfers, WantedContent } from '../transfer/folder-ports.ts';
 
 const BATCH_FILES_MAX = 500;

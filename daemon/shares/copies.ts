@@ -36,8 +36,8 @@ export async function waitForCopies(
     wait.copies === WITH_KEEPERS ? kept === keepers : copies >= wait.copies;
   const done = new AbortController();
   const over = AbortSignal.any([wait.signal, done.signal, AbortSignal.timeout(wait.timeoutMs)]);
-  const bell = new Bell();
-  over.addEventListener('abort', () => bell.ring(), { once: true });
+  const wakeup = new Wakeup();
+  over.addEventListener('abort', () => wakeup.notify(), { once: true });
   let isWatching = false;
   try {
     let found = await client.read('count_copies', content, wait);
@@ -45,9 +45,9 @@ export async function waitForCopies(
       wait.onCount(found);
       if (isEnough(found)) return found;
       // The first event lists the current sources. If the trackers refuse the stream, the count reports why.
-      if (!isWatching) client.watch('watch_file', content, () => bell.ring(), over).catch(() => {});
+      if (!isWatching) client.watch('watch_file', content, () => wakeup.notify(), over).catch(() => {});
       isWatching = true;
-      await bell.wait();
+      await wakeup.wait();
       if (over.aborted) break;
       found = await client.read('count_copies', content, { signal: over }).catch((error: unknown) => {
         if (over.aborted || isMtError(error, 'NO_QUORUM', 'TRACKER_UNREACHABLE')) return found;
@@ -63,18 +63,18 @@ export async function waitForCopies(
 }
 
 /** A wake-up signal that is remembered while nobody waits. */
-class Bell {
-  #isRung = false;
+class Wakeup {
+  #isNotified = false;
   #answer: (() => void) | null = null;
 
-  ring(): void {
-    this.#isRung = true;
+  notify(): void {
+    this.#isNotified = true;
     this.#answer?.();
   }
 
   async wait(): Promise<void> {
-    if (!this.#isRung) await new Promise<void>((resolve) => (this.#answer = resolve));
-    this.#isRung = false;
+    if (!this.#isNotified) await new Promise<void>((resolve) => (this.#answer = resolve));
+    this.#isNotified = false;
   }
 }
 

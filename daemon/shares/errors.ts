@@ -14,7 +14,7 @@ export function notSharedHere({ groupId, fileName }: FileRef): MtError {
 }
 
 /** The error for a share that ended locally while the trackers could not be told. */
-export function endedUntold(caught: unknown): MtError {
+export function unreportedStopError(caught: unknown): MtError {
   const error = toMtError(caught);
   return new MtError(
     error.code,

@@ -13,7 +13,7 @@ import { damagedAmong } from './records.ts';
 export type Problem = 'missing' | 'changed';
 
 /** A missing file is usually found again within this time, and is not reported to the trackers before that. */
-const TOLD_MS = 2_000;
+const REPORT_DELAY_MS = 2_000;
 
 /** The map key of a user's share. */
 export function keyOf(userId: string, { groupId, fileName }: FileRef): string {
@@ -130,7 +130,7 @@ export class ShareFiles {
     for (const record of suspects.size === 0 ? damagedAmong(records) : records) {
       if (!record.corrupt && !suspects.has(record.fileName)) continue;
       const goneAtMs = this.#goneAtMs.get(keyOf(record.userId, record)) ?? 0;
-      if (goneAtMs > 0 && performance.now() - goneAtMs < TOLD_MS) continue;
+      if (goneAtMs > 0 && performance.now() - goneAtMs < REPORT_DELAY_MS) continue;
       const pieces = this.shortfallOf(record);
       if (pieces !== null) rows.push({ group_id: record.groupId, file_name: record.fileName, pieces });
       if (rows.length === SHORTFALLS_MAX) break;

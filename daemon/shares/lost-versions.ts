@@ -100,7 +100,7 @@ export class LostVersions {
             { group: groupId, file: fileName },
             'the trackers had lost this version of a file: it is published again',
           );
-      for (const file of others) await this.#setFree(file);
+      for (const file of others) await this.#release(file);
     } catch (error) {
       // Trackers of release 0.1.0 cannot tell.
       if (!isMtError(error, 'NOT_MEMBER', 'NO_SUCH_GROUP', 'PROTOCOL_VERSION')) throw error;
@@ -126,7 +126,7 @@ export class LostVersions {
    * Another member may have republished an older version first. Content that the trackers never saw is not an earlier
    * version of that, so it is released to its user.
    */
-  async #setFree(file: FileRef): Promise<void> {
+  async #release(file: FileRef): Promise<void> {
     const { client, shares, log } = this.#parts;
     const record = shares.record(file);
     const manifest = record && shares.manifestOf(record);

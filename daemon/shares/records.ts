@@ -79,7 +79,7 @@ export function movedTo({ path, inode, sizeBytes, mtimeNs, tree = null }: Servab
 }
 
 /** Whether a downloaded version is kept as an earlier copy beside the share `known`. */
-export function isOfThePast(share: ServableShare, known: ShareRecord | null, standing?: VersionStanding): boolean {
+export function isEarlierCopy(share: ServableShare, known: ShareRecord | null, standing?: VersionStanding): boolean {
   const isOther = known !== null && !sameBytes(known.manifestHash, share.manifestHash);
   return standing?.isRemoved === true || (standing?.isEarlier === true && isOther);
 }

@@ -13,10 +13,10 @@ import type { FileIdentity } from '../system/file-identity.ts';
 import { sameBytes } from '../system/same-bytes.ts';
 import type { Delivery, Outbox, OutboxOwner, OutboxPayload } from '../trackers/outbox.ts';
 import type { SharePort, VersionStanding } from '../transfer/ports.ts';
-import { endedUntold, FILE_IS_GONE, lateWarning, notSharedHere } from './errors.ts';
+import { FILE_IS_GONE, lateWarning, notSharedHere, unreportedStopError } from './errors.ts';
 import { type Problem, ShareFiles } from './files.ts';
 import { type FolderPort, NO_FOLDERS } from './folder-port.ts';
-import { freshlyRead, isOfThePast, movedTo, newRecord, ShareRecords } from './records.ts';
+import { freshlyRead, isEarlierCopy, movedTo, newRecord, ShareRecords } from './records.ts';
 import { ShareVersions, type VersionsOwner } from './versions.ts';
 
 /** How long a finished download waits for the trackers before it is reported with a warning instead. */
@@ -169,7 +169,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
   /** Makes this version the share under its name, after the trackers accepted it. */
   becomeVersion(share: ServableShare, session: string): void {
     const record = newRecord(share, { userId: this.#requireSession().userId, published: true, announced: session });
-    const before = this.versions.setAside(share, share);
+    const before = this.versions.keepAsEarlier(share, share);
     if (before) this.tell('record_share', before, before.manifestHash);
     // No fsync: after a power loss, the record from before publishing restores it.
     withoutFsync(this.#parts.db, () => {
@@ -197,11 +197,11 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
       this.folders.onShared(share.groupId, share.path);
       return null;
     }
-    const isBeside = isOfThePast(share, known, standing) || this.versions.isReplaced(share, standing?.seenAtMs);
+    const isBeside = isEarlierCopy(share, known, standing) || this.versions.isReplaced(share, standing?.seenAtMs);
     if (isBeside) this.versions.add(share);
     // It may have overwritten the newest version on disk.
     if (isBeside && known?.path === share.path) await this.checkFile(known);
-    const before = isBeside ? null : this.versions.setAside(share, share);
+    const before = isBeside ? null : this.versions.keepAsEarlier(share, share);
     const row = isBeside ? this.tell('record_share', share, share.manifestHash) : this.#add(share, 'record_share');
     // Sent after the newest version, whose record clears this daemon's earlier ones at the trackers.
     if (before) this.tell('record_share', before, before.manifestHash);
@@ -241,7 +241,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     else this.#parts.onStopped(file);
     await this.#parts.outbox.wait(row, { timeoutMs, withdrawable: false }).catch((caught: unknown) => {
       if (isMtError(caught, 'NO_SUCH_SHARE', 'NO_SUCH_FILE', 'NO_SUCH_GROUP', 'NOT_MEMBER', 'NOT_LOGGED_IN')) return;
-      throw endedUntold(caught);
+      throw unreportedStopError(caught);
     });
   }
 
@@ -272,7 +272,7 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     if (!record) return;
     // No fsync: there may be 10,000 at once, and the trackers repeat the event after a power loss.
     withoutFsync(this.#parts.db, () => {
-      if (record.published) this.versions.setAside(record, null);
+      if (record.published) this.versions.keepAsEarlier(record, null);
       this.#parts.store.delete(record.userId, record);
     });
     this.#forget(record);

@@ -102,7 +102,7 @@ export class ShareVersions {
    * the same.
    * @returns the kept copy, which must be announced.
    */
-  setAside(file: FileRef, next: Pick<ServableShare, 'path' | 'manifestHash'> | null): ServableShare | null {
+  keepAsEarlier(file: FileRef, next: Pick<ServableShare, 'path' | 'manifestHash'> | null): ServableShare | null {
     const before = this.#owner.copyOf(file);
     if (!before || (next && (before.path === next.path || sameBytes(before.manifestHash, next.manifestHash))))
       return null;
@@ -141,7 +141,7 @@ export class ShareVersions {
     this.#publishing.add(key);
     try {
       // The flush may take a while, since the disk may still be writing the file that was just saved.
-      if (!isNoted) await this.#store.surely(() => this.add(share, true));
+      if (!isNoted) await this.#store.durably(() => this.add(share, true));
       return await publish();
     } catch (error) {
       if (isMtError(error, 'OUTCOME_UNKNOWN', 'CANCELLED', 'CLOSED')) throw error;

@@ -73,7 +73,7 @@ export class EarlierStore {
   }
 
   /** Makes the writes of `work` durable. The fsync runs in the thread pool. */
-  async surely(work: () => void): Promise<void> {
+  async durably(work: () => void): Promise<void> {
     withoutFsync(this.#db, work);
     await syncStore(this.#db);
   }

@@ -1,6 +1,6 @@
 // The retry state of one tracker call, and the error to report at its deadline.
-import { isMtError, type MtError } from '../../codec/errors.ts';
-import { noQuorum, noTracker, outcomeUnknown } from './errors.ts';
+import { isMtError, type MtError, noQuorum } from '../../codec/errors.ts';
+import { noTracker, outcomeUnknown } from './errors.ts';
 
 export interface Attempts {
   readonly method: string;

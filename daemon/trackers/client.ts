@@ -5,7 +5,7 @@
 //   reached, but nobody could take it      → NO_QUORUM
 //   it may have been taken, no answer came → OUTCOME_UNKNOWN
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isMtError, MtError, notLoggedIn } from '../../codec/errors.ts';
+import { isMtError, MtError, noQuorum, notLoggedIn } from '../../codec/errors.ts';
 import type { TlsIdentity } from '../../codec/identity.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { PAGE_ITEMS_MAX } from '../../codec/limits.ts';
@@ -16,7 +16,7 @@ import type { SettingsStore } from '../store/settings-store.ts';
 import { type Attempts, verdictOf } from './attempts.ts';
 import { TrackerConnector } from './connector.ts';
 import { explained, requireTeams, type TrackerLink } from './dial-tracker.ts';
-import { isRetryable, noQuorum, outcomeUnknown } from './errors.ts';
+import { isRetryable, outcomeUnknown } from './errors.ts';
 import { type Page, type ReadParams, type RowsOf, rowsIn, untilSent, withShape } from './listing.ts';
 import { RequestIds } from './request-ids.ts';
 import { withLocalSuggestion } from './suggestions.ts';

@@ -1,14 +1,6 @@
 // The errors for failed tracker calls.
 import { isMtError, MtError } from '../../codec/errors.ts';
 
-export function noQuorum(): MtError {
-  return new MtError(
-    'NO_QUORUM',
-    'Too few trackers are running, so nothing can be changed right now',
-    'Nothing was changed. See which trackers are missing with: mt tracker_status',
-  );
-}
-
 /** @param method that was sent. */
 export function outcomeUnknown(method: string): MtError {
   return new MtError(

@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Budget, Places } from '../../cluster/node/server/address-budgets.ts';
+import { Budget, ConcurrencyLimit } from '../../cluster/node/server/address-budgets.ts';
 import { isMtError } from '../../codec/errors.ts';
 
 const test = suite('address budgets');
@@ -28,7 +28,7 @@ test('a burst, then a trickle, for each address alone', () => {
 });
 
 test('places at once, for each address and in all, are given back', () => {
-  const places = new Places('streams', { total: 3, perAddress: 2 });
+  const places = new ConcurrencyLimit('streams', { total: 3, perAddress: 2 });
   const isFull = (address: string) =>
     assert.throws(
       () => places.enter(address),

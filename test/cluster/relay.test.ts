@@ -7,7 +7,7 @@ import { Rates } from '../../cluster/relay/rates.ts';
 import { Relay } from '../../cluster/relay/relay.ts';
 import { fingerprintOf } from '../../codec/identity.ts';
 import type { Address } from '../../codec/ids.ts';
-import { hearAtRelay, PASS_LIFE_MS, proveFor, sayAtRelay, signPass } from '../../codec/relay.ts';
+import { PASS_LIFE_MS, proveFor, readRelayFrame, signPass, writeRelayFrame } from '../../codec/relay.ts';
 import { ClusterClock } from '../../codec/service/cluster-clock.ts';
 
 const test = suite('relay');
@@ -18,9 +18,9 @@ const RATE = 1_000_000;
 
 async function meet(at: Address, own: KeyObject, pass: Uint8Array): Promise<Socket> {
   const socket = connect(at.port, at.host);
-  const { nonce } = await hearAtRelay(socket, 'challenge');
-  sayAtRelay(socket, 'meet', proveFor(pass, nonce, own));
-  await hearAtRelay(socket, 'met');
+  const { nonce } = await readRelayFrame(socket, 'challenge');
+  writeRelayFrame(socket, 'meet', proveFor(pass, nonce, own));
+  await readRelayFrame(socket, 'met');
   return socket;
 }
 

@@ -5,7 +5,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isMtError } from '../../codec/errors.ts';
 import { fingerprintOf } from '../../codec/identity.ts';
-import { hearAtRelay, openPass, PASS_LIFE_MS, proveFor, sayAtRelay, signPass } from '../../codec/relay.ts';
+import { openPass, PASS_LIFE_MS, proveFor, readRelayFrame, signPass, writeRelayFrame } from '../../codec/relay.ts';
 import { CLOCK_SKEW_MS } from '../../codec/ticket.ts';
 
 const test = suite('relay');
@@ -42,12 +42,12 @@ test('both of the two keys are let in, each as its own side; nobody else, no oth
 
 test('a frame is read to its last byte and not further: what follows is not ours', async () => {
   const stream = new PassThrough();
-  sayAtRelay(stream, 'met', {});
+  writeRelayFrame(stream, 'met', {});
   stream.write('TLS');
-  await hearAtRelay(stream, 'met');
+  await readRelayFrame(stream, 'met');
   assert.is(String(stream.read()), 'TLS');
   stream.write('not a frame of ours, but long enough to be one');
-  const error = await hearAtRelay(stream, 'challenge').catch((caught: unknown) => caught);
+  const error = await readRelayFrame(stream, 'challenge').catch((caught: unknown) => caught);
   assert.ok(isMtError(error, 'PROTOCOL'));
 });
 

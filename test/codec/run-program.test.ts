@@ -1,4 +1,4 @@
-// The door of the programs under an older Node, in a package made for the test. Skipped where there is no older Node.
+// The launcher of the programs under an older Node, in a package made for the test. Skipped where there is no older Node.
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -14,17 +14,17 @@ const PORT = 7_777;
 /** Far more than a daemon answers to one caller in that time. */
 const CALLS = 60;
 
-interface Door {
-  knocks: number;
+interface CountingListener {
+  connections: number;
   readonly server: Server;
 }
 
-/** Counts who comes, and says nothing. */
-async function door(host: string): Promise<Door> {
-  const counted: Door = {
-    knocks: 0,
+/** Counts incoming connections, and never answers. */
+async function countingListener(host: string): Promise<CountingListener> {
+  const counted: CountingListener = {
+    connections: 0,
     server: createServer((socket) => {
-      counted.knocks++;
+      counted.connections++;
       socket.on('error', () => {}).resume();
       setTimeout(() => socket.destroy(), 50);
     }),
@@ -42,8 +42,8 @@ test(
     const address = { host: STRANGERS[0]!, port: PORT };
     const tracker = world.trackerAddress(1);
     const mallory = await Member.join({ tracker, address, user: 'mallory', isNew: true, localAddress: OWN });
-    const doors = await Promise.all([OWN, ...STRANGERS].map(door));
-    const [own, ...strangers] = doors;
+    const listeners = await Promise.all([OWN, ...STRANGERS].map(countingListener));
+    const [own, ...strangers] = listeners;
     const call = (ticket: Uint8Array) => {
       const params = { session: mallory.session, group_id: 'lab', file_name: 'f', fingerprint };
       const token = randomBytes(16).toString('hex');
@@ -66,24 +66,24 @@ test(
       await ann.ok('accept_request', 'lab', 'mallory');
       assert.is(await call(randomBytes(100)), 'called', 'the trackers pass it on …');
       const { ticket } = await mallory.locate('lab', 'f');
-      assert.is(own!.knocks, 0, '… and the daemon dials nobody without a ticket');
+      assert.is(own!.connections, 0, '… and the daemon dials nobody without a ticket');
       assert.is(await call(ticket), 'called');
-      await until('who has a ticket is dialled', () => own!.knocks > 0);
+      await until('who has a ticket is dialled', () => own!.connections > 0);
       for (let i = 0; i < CALLS; i++) await call(ticket);
       // A call that is answered now comes after all before it.
-      const before = own!.knocks;
-      await until('the daemon may be called again', async () => (await call(ticket)) && own!.knocks > before, {
+      const before = own!.connections;
+      await until('the daemon may be called again', async () => (await call(ticket)) && own!.connections > before, {
         timeoutMs: 20_000,
         everyMs: 500,
       });
-      assert.ok(own!.knocks < CALLS, `${own!.knocks} of ${CALLS} calls were answered`);
+      assert.ok(own!.connections < CALLS, `${own!.connections} of ${CALLS} calls were answered`);
       assert.equal(
-        strangers.map(({ knocks }) => knocks),
+        strangers.map(({ connections }) => connections),
         [0, 0],
       );
     } finally {
       mallory.close();
-      for (const { server } of doors) server.close();
+      for (const { server } of listeners) server.close();
     }
   }),
 );

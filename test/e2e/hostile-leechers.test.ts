@@ -1,4 +1,4 @@
-// Whoever has no right to a file gets no byte of it, whatever it says at the door, while a real member downloads undisturbed.
+// Whoever has no right to a file gets no byte of it, whatever it says in its hello, while a real member downloads undisturbed.
 // The cheats know everything but the keys: names, hashes, addresses, and here even tickets signed by the cluster's own key.
 import { createPrivateKey, randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';

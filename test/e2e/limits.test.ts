@@ -27,7 +27,7 @@ const atDaemons = begun(
     const { open } = await atDaemon(world, 'peers', 60);
     assert.is(open, 60);
     assert.ok(memoryMiB(world.daemons[0]!.program) < 500);
-    // They ask for content and never read it; strangers finish no handshake. The door is the same.
+    // They ask for content and never read it; strangers finish no handshake. Both use the same port.
     const alice = world.daemons[0]!;
     const slow = ['half', 'slow'] as const;
     const crowds = slow.map((mode) => Crowd.gather(world, { mode, count: 60, to: alice.address, addresses: 2 }));

@@ -7,7 +7,7 @@ import { decodeCbor, encodeCbor } from '../../codec/cbor.ts';
 import { controlApi, controlHelloSchema } from '../../codec/control-api.ts';
 import { encodeFrame, FrameParser } from '../../codec/frames.ts';
 import { makeClusterKeyPem, parseClusterKeyPem } from '../../codec/identity.ts';
-import { decodeInvitation, drawInvitation, encodeInvitation } from '../../codec/invitation.ts';
+import { decodeInvitation, encodeInvitation, generateInvitation } from '../../codec/invitation.ts';
 import { decodeManifest, encodeManifest } from '../../codec/manifest.ts';
 import { readBlockHeader, wantHelloSchema, welcomeSchema } from '../../codec/peer-messages.ts';
 import { type Api, type Handlers, RpcConnection } from '../../codec/rpc.ts';
@@ -183,7 +183,7 @@ const files: Target[] = [
         { host: '::1', port: 1 },
         { host: 'a.example', port: 9 },
       ];
-      return Buffer.from(encodeInvitation({ trackers, fingerprint: 'ab'.repeat(32), ...drawInvitation() }));
+      return Buffer.from(encodeInvitation({ trackers, fingerprint: 'ab'.repeat(32), ...generateInvitation() }));
     },
     run: (bytes) => void decodeInvitation(Buffer.from(bytes).toString('latin1')),
     allows: isDeclared,

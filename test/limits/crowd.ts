@@ -1,10 +1,10 @@
-// A crowd of connections in a process of its own, so that its work is not the server's: opens many to one door from many loopback
+// A crowd of connections in a process of its own, so that its work is not the server's: opens many to one port from many loopback
 // addresses, and does with them what the mode says. Reports on stdout, one JSON object a line; ends when stdin does.
 //
 //   node test/limits/crowd.ts '{"mode":"idle","to":{"host":"127.0.0.1","port":5353},"count":1000,"net":"127.9"}'
 //
-//   idle   TLS, a hello, signs of life, nothing else (a tracker's door)
-//   peers  the same at a daemon's door, each with a ticket and a key of its own
+//   idle   TLS, a hello, keepalives, nothing else (a tracker's port)
+//   peers  the same at a daemon's port, each with a ticket and a key of its own
 //   half   TCP and then silence
 //   slow   TLS, then a hello of one byte a second
 //   begun  TLS and hello, then a call that never becomes whole: one byte a second

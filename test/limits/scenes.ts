@@ -83,7 +83,7 @@ export interface Outcome extends Felt {
   readonly closed: number;
 }
 
-/** A crowd at a tracker's door while an honest user works. */
+/** A crowd at a tracker's port while an honest user works. */
 export async function atTracker(
   world: World,
   member: Member,
@@ -120,7 +120,7 @@ async function shared(world: World): Promise<{ alice: Daemon; bob: Daemon; path:
   return { alice, bob, ...file };
 }
 
-/** Peers with tickets at a daemon's door, doing nothing or asking for what they never read, while another one downloads. */
+/** Peers with tickets at a daemon's port, doing nothing or asking for what they never read, while another one downloads. */
 export async function atDaemon(world: World, mode: 'peers' | 'sponges', count: number): Promise<Outcome> {
   const { alice, bob, path, sha1 } = await shared(world);
   const manifest = manifestOf(readFileSync(path));

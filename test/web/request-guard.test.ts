@@ -2,7 +2,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { hostsOf, type RequestFacts, refusal } from '../../cli/web/request-guard.ts';
 
-const test = suite('web doors');
+const test = suite('web request guard');
 const KEY = 'a-key';
 const fine: RequestFacts = {
   host: '127.0.0.1:8080',

@@ -1,7 +1,7 @@
 // The page's server in this process, beside a daemon that a test plays.
 import { join } from 'node:path';
 import { newKey } from '../../cli/web/always.ts';
-import { DaemonLine } from '../../cli/web/daemon-line.ts';
+import { DaemonClient } from '../../cli/web/daemon-client.ts';
 import { type RunningPage, startPage } from '../../cli/web/server.ts';
 import type { ControlApi } from '../../codec/control-api.ts';
 import type { Handlers } from '../../codec/rpc.ts';
@@ -11,7 +11,7 @@ import { PROJECT } from '../harness/program.ts';
 export interface Scene {
   readonly page: RunningPage;
   readonly key: string;
-  readonly daemon: DaemonLine;
+  readonly daemon: DaemonClient;
   readonly control: ControlServer;
 }
 
@@ -23,7 +23,7 @@ interface SceneOptions {
 export async function withPage(options: SceneOptions, body: (scene: Scene) => Promise<void>): Promise<void> {
   const { handlers, onClose = () => {} } = options;
   const control = await ControlServer.start(handlers);
-  const daemon = new DaemonLine(control.socketPath, 5_000);
+  const daemon = new DaemonClient(control.socketPath, 5_000);
   const key = newKey();
   const files = join(PROJECT, 'dist', 'web');
   const page = await startPage({ daemon, port: 0, host: undefined, files, key, onClose });

@@ -19,13 +19,13 @@ interface ChooserProps {
 export function Chooser({ start, onFile, children }: ChooserProps) {
   const [folder, setFolder] = useState<Folder | null>(null);
   const [typed, setTyped] = useState(start);
-  const look = (path: string) =>
+  const browse = (path: string) =>
     attempt(async () => {
       const found = await request<Folder>('GET', `/folder?${new URLSearchParams({ path })}`);
       setFolder(found);
       setTyped(found.is_part ? path : found.path);
     });
-  useEffect(() => void look(start), []);
+  useEffect(() => void browse(start), []);
   if (folder === null) return <p class="quiet">Loading …</p>;
   const { parent, entries, more } = folder;
   return (
@@ -34,7 +34,7 @@ export function Chooser({ start, onFile, children }: ChooserProps) {
         class="path"
         onSubmit={(event) => {
           event.preventDefault();
-          void look(typed);
+          void browse(typed);
         }}
       >
         <button
@@ -42,7 +42,7 @@ export function Chooser({ start, onFile, children }: ChooserProps) {
           class="plain"
           aria-label="Folder above"
           disabled={parent === null}
-          onClick={() => look(parent!)}
+          onClick={() => browse(parent!)}
         >
           <Icon name="back" />
         </button>
@@ -63,7 +63,7 @@ export function Chooser({ start, onFile, children }: ChooserProps) {
               type="button"
               class="plain"
               disabled={!entry.is_folder && onFile === null}
-              onClick={() => (entry.is_folder ? look(entry.path) : onFile?.(entry))}
+              onClick={() => (entry.is_folder ? browse(entry.path) : onFile?.(entry))}
             >
               <Icon name={entry.is_folder ? 'folder' : 'file'} />
               <span class="name">{entry.name}</span>

@@ -12,7 +12,7 @@ import { ChangePassword } from './passwords.tsx';
 import { ask } from './server.ts';
 import { sharePath } from './share.tsx';
 import { Some } from './some.tsx';
-import { lookAtDaemon, status, userId } from './store.ts';
+import { refreshDaemon, status, userId } from './store.ts';
 import { withoutCommands } from './words.ts';
 
 const SHARES_MS = 3_000;
@@ -42,7 +42,7 @@ export function ComputerView() {
         <ConfirmButton
           action="Log out"
           question="Log out? What you share from here is offered again when you log in the next time."
-          onYes={() => attempt(() => ask('logout', {})).then(lookAtDaemon)}
+          onYes={() => attempt(() => ask('logout', {})).then(refreshDaemon)}
         />
       </header>
       <div class="facts">
@@ -64,11 +64,13 @@ function stateOf({ note, state }: ShareRow): string {
 }
 
 function Shares() {
-  const { answer, problem, look } = useAnswer('show_shares', {}, SHARES_MS);
+  const { answer, problem, refresh } = useAnswer('show_shares', {}, SHARES_MS);
   if (answer === null) return <Loading problem={problem} />;
   const { shares } = answer;
   const stop = ({ group_id, file_name }: ShareRow) =>
-    attempt(() => ask('stop_share', { group_id, file_name }), `${file_name} is no longer shared from here.`).then(look);
+    attempt(() => ask('stop_share', { group_id, file_name }), `${file_name} is no longer shared from here.`).then(
+      refresh,
+    );
   return (
     <>
       <h2>Shared from here{shares.length > 0 && ` (${shares.length})`}</h2>
@@ -83,12 +85,12 @@ function Shares() {
                 {file.group_id} · {stateOf(file)}
               </span>
             </span>
-            {file.state === 'missing' && <FindButton file={file} onFound={look} />}
+            {file.state === 'missing' && <FindButton file={file} onFound={refresh} />}
             {file.state === 'changed' && (
               <button
                 type="button"
                 aria-label={`Publish ${file.file_name}`}
-                onClick={() => sharePath(file.group_id, file.path).then(look)}
+                onClick={() => sharePath(file.group_id, file.path).then(refresh)}
               >
                 Publish
               </button>

@@ -4,11 +4,11 @@ import { attempt } from './notices.tsx';
 import { ask } from './server.ts';
 import { groups, userId } from './store.ts';
 
-const LOOK_MS = 5_000;
+const REFRESH_MS = 5_000;
 
 /** @returns whether the user may replace, restore and remove this publisher's files. */
 export function useMayChange(groupId: string): (publisher: string | null | undefined) => boolean {
-  const { answer } = useAnswer('list_members', { group_id: groupId }, LOOK_MS);
+  const { answer } = useAnswer('list_members', { group_id: groupId }, REFRESH_MS);
   const isOwner = groups.value?.some(({ group_id, standing }) => group_id === groupId && standing === 'owner');
   if (answer?.members.some(({ user_id, role }) => user_id === userId.value && role === 'reader')) return () => false;
   return (publisher) => isOwner === true || answer?.everyone_edits === true || publisher === userId.value;

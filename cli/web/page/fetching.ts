@@ -4,7 +4,7 @@ import { fileNameOf, lastNameOf } from '../../render/paths.ts';
 import { attempt, tell } from './notices.tsx';
 import { choose } from './question.tsx';
 import { AnswerError, ask } from './server.ts';
-import { computer, lookAtDaemon } from './store.ts';
+import { computer, refreshDaemon } from './store.ts';
 
 /** The most numbered copies of one name. */
 const COPIES_MAX = 99;
@@ -49,7 +49,7 @@ async function fetchTo(file: Wanted, destination: string, done: string): Promise
     }
     tell(done);
   });
-  await lookAtDaemon();
+  await refreshDaemon();
 }
 
 /** `report.pdf` becomes `report (2).pdf`. */

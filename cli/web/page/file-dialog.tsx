@@ -18,7 +18,7 @@ import { ask, request } from './server.ts';
 import { computer, downloads } from './store.ts';
 import { formatWhen } from './when.ts';
 
-const LOOK_MS = 5_000;
+const REFRESH_MS = 5_000;
 
 interface FileDialogProps {
   readonly groupId: string;
@@ -133,7 +133,7 @@ export function FileDialog({ groupId, entry, onClose, children }: FileDialogProp
 }
 
 function Seeders({ file, pieceCount }: { file: FileRef; pieceCount: number }) {
-  const { answer, problem } = useAnswer('list_seeders', file, LOOK_MS);
+  const { answer, problem } = useAnswer('list_seeders', file, REFRESH_MS);
   if (answer === null) return <Loading problem={problem} />;
   if (answer.seeders.length === 0) return <>Nobody has it online now.</>;
   return (
@@ -156,11 +156,11 @@ interface VersionsProps {
 }
 
 function Versions({ file: ref, mayRestore, onDownload, onRestored }: VersionsProps) {
-  const { answer, look } = useAnswer('list_versions', ref, LOOK_MS);
+  const { answer, refresh } = useAnswer('list_versions', ref, REFRESH_MS);
   if (answer === null || answer.versions.length < 2) return null;
   const restore = (version: number) =>
     attempt(() => ask('restore_file', { ...ref, version }), `Version ${version} is the newest again.`)
-      .then(look)
+      .then(refresh)
       .then(onRestored);
   return (
     <ul class="versions">

@@ -185,7 +185,7 @@ export function FileManager({ groupId, directory, isSynced, onShare }: FileManag
       )}
       {open && (
         <FileDialog groupId={groupId} entry={open} onClose={() => setOpenPath(null)}>
-          <LockButton groupId={groupId} path={open.path} lock={lockOf(open.path)} onChanged={locks.look} />
+          <LockButton groupId={groupId} path={open.path} lock={lockOf(open.path)} onChanged={locks.refresh} />
         </FileDialog>
       )}
     </>

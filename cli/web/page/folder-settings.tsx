@@ -129,16 +129,16 @@ function Directories(props: DirectoriesProps) {
 
 function IgnoreRules({ groupId, isOwner, isSynced }: { groupId: string; isOwner: boolean; isSynced: boolean }) {
   const unchanged = { group_id: groupId, add: [], remove: [], local: false };
-  const { answer, problem, look } = useAnswer('ignore', unchanged, REFRESH_MS);
+  const { answer, problem, refresh } = useAnswer('ignore', unchanged, REFRESH_MS);
   const [pattern, setPattern] = useState('');
   const [isForAll, setIsForAll] = useState(false);
   const { isBusy, submit } = useSubmit(async () => {
     if (await attempt(() => ask('ignore', { ...unchanged, add: [pattern], local: isSynced && !isForAll })))
       setPattern('');
-    await look();
+    await refresh();
   });
   const remove = (rule: string, local: boolean) =>
-    attempt(() => ask('ignore', { ...unchanged, remove: [rule], local })).then(look);
+    attempt(() => ask('ignore', { ...unchanged, remove: [rule], local })).then(refresh);
   if (answer === null) return <Loading problem={problem} />;
   const own = answer.rules.filter(({ source }) => source === 'group' || source === 'local');
   return (

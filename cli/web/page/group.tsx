@@ -18,7 +18,7 @@ import { TrashView } from './trash.tsx';
 const STATUS_MS = 1_500;
 
 export function GroupView({ groupId }: { groupId: string }) {
-  const { answer, problem, look } = useAnswer('show_folder', { group_id: groupId }, STATUS_MS);
+  const { answer, problem, refresh } = useAnswer('show_folder', { group_id: groupId }, STATUS_MS);
   const hasNone = problem?.code === 'NO_SUCH_SHARE';
   const folder = !hasNone && answer?.mode === 'two-way' ? answer : null;
   const [isSharing, setIsSharing] = useState(false);
@@ -55,9 +55,9 @@ export function GroupView({ groupId }: { groupId: string }) {
         )}
       </header>
       {folder ? (
-        <StatusLine folder={folder} isStale={problem !== null} onChanged={look} />
+        <StatusLine folder={folder} isStale={problem !== null} onChanged={refresh} />
       ) : (
-        (hasNone || answer) && <SyncOffer groupId={groupId} kept={hasNone ? null : answer} onChanged={look} />
+        (hasNone || answer) && <SyncOffer groupId={groupId} kept={hasNone ? null : answer} onChanged={refresh} />
       )}
       <nav class="tabs" aria-label={`Views of ${groupId}`}>
         <Tab groupId={groupId} name="files" text="Files" here={tab} />
@@ -72,7 +72,7 @@ export function GroupView({ groupId }: { groupId: string }) {
       {tab === 'people' && <PeopleView groupId={groupId} isOwner={isOwner} />}
       {tab === 'history' && <HistoryView groupId={groupId} />}
       {tab === 'trash' && <TrashView groupId={groupId} />}
-      {tab === 'settings' && <FolderSettings groupId={groupId} folder={folder} isOwner={isOwner} onChanged={look} />}
+      {tab === 'settings' && <FolderSettings groupId={groupId} folder={folder} isOwner={isOwner} onChanged={refresh} />}
       {isSharing && <ShareDialog groupId={groupId} onClose={() => setIsSharing(false)} onShared={reloadListings} />}
       {drop.isOver && (
         <div class="drop-here">Drop files or a folder to add them to {(folder && directory) || groupId}</div>

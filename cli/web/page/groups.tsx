@@ -8,7 +8,7 @@ import { Loading } from './live.tsx';
 import { NameField } from './name-field.tsx';
 import { attempt } from './notices.tsx';
 import { ask } from './server.ts';
-import { type Group, go, groups, groupsProblem, hrefTo, lookAtGroups, place, requestCounts } from './store.ts';
+import { type Group, go, groups, groupsProblem, hrefTo, place, refreshGroups, requestCounts } from './store.ts';
 import { useSubmit } from './submit.ts';
 
 /** Fewer fit on a screen without a search. */
@@ -92,7 +92,7 @@ function OtherGroup({ group_id, owner, standing }: Group) {
       {standing === 'requested' ? (
         <span class="quiet">Waiting for {owner}</span>
       ) : (
-        <button type="button" class="quiet-button" onClick={() => join().then(lookAtGroups)}>
+        <button type="button" class="quiet-button" onClick={() => join().then(refreshGroups)}>
           Ask to join
         </button>
       )}
@@ -122,7 +122,7 @@ function NewGroup() {
   const { isBusy, submit } = useSubmit(async () => {
     if (!(await attempt(() => ask('create_group', { group_id: name, team: true }), `Created ${name}.`))) return;
     setIsOpen(false);
-    await lookAtGroups();
+    await refreshGroups();
     go('group', name);
   });
   return (

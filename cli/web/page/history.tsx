@@ -19,7 +19,7 @@ export function HistoryView({ groupId }: { groupId: string }) {
     let after: string | null = null;
     let rows: readonly HistoryRow[] = [];
     // Only new events are fetched: the whole history may have thousands.
-    const look = async () => {
+    const refresh = async () => {
       try {
         const page: Awaited<ReturnType<typeof ask<'history'>>> = await ask('history', {
           group_id: groupId,
@@ -35,7 +35,7 @@ export function HistoryView({ groupId }: { groupId: string }) {
         if (error instanceof AnswerError) problem.value = error;
       }
     };
-    return keepFresh(look, HISTORY_MS);
+    return keepFresh(refresh, HISTORY_MS);
   }, [groupId]);
   if (bursts.value === null) return <Loading problem={problem.value} />;
   return (

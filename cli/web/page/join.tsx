@@ -5,7 +5,7 @@ import { NameField } from './name-field.tsx';
 import { attempt, forgetErrors } from './notices.tsx';
 import { PasswordField } from './passwords.tsx';
 import { AnswerError, ask, request } from './server.ts';
-import { go, lookAtDaemon, lookAtGroups, userId } from './store.ts';
+import { go, refreshDaemon, refreshGroups, userId } from './store.ts';
 import { useSubmit } from './submit.ts';
 
 const OVER = {
@@ -50,8 +50,8 @@ export function JoinForm({ onJoined, isFirstRun = false }: { onJoined?: () => vo
       });
       if (isFirstRun)
         firstRun.value = { step: joined.group_id === null ? 'login' : 'folder', groupId: joined.group_id };
-      await lookAtDaemon();
-      await lookAtGroups();
+      await refreshDaemon();
+      await refreshGroups();
       forgetErrors(null);
       if (joined.group_id !== null) go('group', joined.group_id);
       onJoined?.();

@@ -7,14 +7,14 @@ import { attempt } from './notices.tsx';
 import { ask } from './server.ts';
 import { withoutCommands } from './words.ts';
 
-const LOOK_MS = 3_000;
+const REFRESH_MS = 3_000;
 type Kept = Awaited<ReturnType<typeof ask<'show_kept'>>>['kept'];
 
 export function KeptGroups() {
-  const { answer, look } = useAnswer('show_kept', {}, LOOK_MS);
+  const { answer, refresh } = useAnswer('show_kept', {}, REFRESH_MS);
   if (answer === null || answer.kept.length === 0) return null;
   const stop = ({ group_id, directory }: Kept[number]) =>
-    attempt(() => endFolder(group_id), `The files stay in ${directory}.`).then(look);
+    attempt(() => endFolder(group_id), `The files stay in ${directory}.`).then(refresh);
   return (
     <>
       <h2>Kept for everybody</h2>

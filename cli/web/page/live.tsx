@@ -17,7 +17,7 @@ interface Live<R> {
   /** The error of the last request. */
   readonly problem: AnswerError | null;
   /** Refreshes at once, after a change. */
-  readonly look: () => Promise<void>;
+  readonly refresh: () => Promise<void>;
 }
 
 /** @param params null: there is nothing to ask. */
@@ -31,7 +31,7 @@ export function useAnswer<M extends keyof ControlApi & string>(
   const asked = JSON.stringify(params);
   const askAgain = useMemo(() => repeatedly(method), [asked]);
   const restsUntil = useRef(0);
-  const look = async () => {
+  const refresh = async () => {
     if (params === null) return;
     const beganMs = performance.now();
     try {
@@ -43,14 +43,14 @@ export function useAnswer<M extends keyof ControlApi & string>(
       if (error instanceof AnswerError) problem.value = error;
     }
   };
-  const lookInTurn = async () => {
-    if (performance.now() >= restsUntil.current) await look();
+  const refreshIfDue = async () => {
+    if (performance.now() >= restsUntil.current) await refresh();
   };
   useEffect(() => {
     restsUntil.current = 0;
-    return keepFresh(lookInTurn, everyMs);
+    return keepFresh(refreshIfDue, everyMs);
   }, [asked]);
-  return { answer: answer.value, problem: problem.value, look };
+  return { answer: answer.value, problem: problem.value, refresh };
 }
 
 /** The placeholder for a pending answer. */

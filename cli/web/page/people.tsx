@@ -9,7 +9,7 @@ import { Loading, useAnswer } from './live.tsx';
 import { attempt } from './notices.tsx';
 import { ask } from './server.ts';
 import { Some } from './some.tsx';
-import { go, lookAtGroups, userId } from './store.ts';
+import { go, refreshGroups, userId } from './store.ts';
 import { formatWhen } from './when.ts';
 
 const PEOPLE_MS = 3_000;
@@ -17,16 +17,16 @@ type Member = Awaited<ReturnType<typeof ask<'list_members'>>>['members'][number]
 
 export function PeopleView({ groupId, isOwner }: { groupId: string; isOwner: boolean }) {
   const ref = { group_id: groupId };
-  const { answer, problem, look } = useAnswer('list_members', ref, PEOPLE_MS);
+  const { answer, problem, refresh } = useAnswer('list_members', ref, PEOPLE_MS);
   const leave = async () => {
     if (!(await attempt(() => ask('leave_group', ref), `You left ${groupId}.`))) return;
-    await lookAtGroups();
+    await refreshGroups();
     go();
   };
   if (answer === null) return <Loading problem={problem} />;
   return (
     <div class="people">
-      {isOwner && <Requests groupId={groupId} onDecided={look} />}
+      {isOwner && <Requests groupId={groupId} onDecided={refresh} />}
       <div class="head">
         <h2>Members</h2>
         {isOwner && <InviteButton groupId={groupId} />}
@@ -45,12 +45,12 @@ export function PeopleView({ groupId, isOwner }: { groupId: string; isOwner: boo
                 .join(', ')}
             </span>
             {isOwner && member.user_id !== userId.value && (
-              <ManageButton groupId={groupId} member={member} onDone={look} />
+              <ManageButton groupId={groupId} member={member} onDone={refresh} />
             )}
           </li>
         )}
       </Some>
-      <Edits groupId={groupId} isOwner={isOwner} everyone={answer.everyone_edits === true} onChanged={look} />
+      <Edits groupId={groupId} isOwner={isOwner} everyone={answer.everyone_edits === true} onChanged={refresh} />
       {isOwner && <Invitations groupId={groupId} />}
       <ConfirmButton
         action="Leave group"
@@ -62,11 +62,11 @@ export function PeopleView({ groupId, isOwner }: { groupId: string; isOwner: boo
 }
 
 function Requests({ groupId, onDecided }: { groupId: string; onDecided: () => Promise<void> }) {
-  const { answer, look } = useAnswer('list_requests', { group_id: groupId }, PEOPLE_MS);
+  const { answer, refresh } = useAnswer('list_requests', { group_id: groupId }, PEOPLE_MS);
   if (answer === null || answer.requests.length === 0) return null;
   const decide = (method: 'accept_request' | 'reject_request', user_id: string, done: string) =>
     attempt(() => ask(method, { group_id: groupId, user_id }), done).then(() =>
-      Promise.all([look(), onDecided(), lookAtGroups()]),
+      Promise.all([refresh(), onDecided(), refreshGroups()]),
     );
   return (
     <>
@@ -109,7 +109,7 @@ function ManageButton({ groupId, member, onDone }: { groupId: string; member: Me
   const act = async (method: 'remove_member' | 'transfer_ownership', done: string) => {
     if (!(await attempt(() => ask(method, { group_id: groupId, user_id }), done))) return;
     setIsOpen(false);
-    await Promise.all([onDone(), lookAtGroups()]);
+    await Promise.all([onDone(), refreshGroups()]);
   };
   return (
     <>
@@ -151,10 +151,10 @@ function ManageButton({ groupId, member, onDone }: { groupId: string; member: Me
 }
 
 function Invitations({ groupId }: { groupId: string }) {
-  const { answer, look } = useAnswer('list_invitations', { group_id: groupId }, PEOPLE_MS);
+  const { answer, refresh } = useAnswer('list_invitations', { group_id: groupId }, PEOPLE_MS);
   if (answer === null || answer.invitations.length === 0) return null;
   const revoke = (invitation_id: string) =>
-    attempt(() => ask('revoke_invitation', { invitation_id }), 'This invitation no longer works.').then(look);
+    attempt(() => ask('revoke_invitation', { invitation_id }), 'This invitation no longer works.').then(refresh);
   return (
     <>
       <h2>Invitations that still work</h2>

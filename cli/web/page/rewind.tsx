@@ -91,11 +91,11 @@ function RewindDialog({ groupId, to, label, onClose }: RewindProps & { readonly 
 }
 
 export function Snapshots({ groupId: group_id }: { groupId: string }) {
-  const { answer, look } = useAnswer('list_snapshots', { group_id }, REFRESH_MS);
+  const { answer, refresh } = useAnswer('list_snapshots', { group_id }, REFRESH_MS);
   const [name, setName] = useState<string | null>(null);
   const { isBusy, submit } = useSubmit(async () => {
     if (await attempt(() => ask('snapshot', { group_id, name: name! }))) setName(null);
-    await look();
+    await refresh();
   });
   if (answer === null) return null;
   return (
@@ -127,7 +127,7 @@ export function Snapshots({ groupId: group_id }: { groupId: string }) {
               action="Remove"
               of={row.name}
               question="The versions in this snapshot may then expire."
-              onYes={() => attempt(() => ask('remove_snapshot', { group_id, name: row.name })).then(look)}
+              onYes={() => attempt(() => ask('remove_snapshot', { group_id, name: row.name })).then(refresh)}
             />
           </li>
         ))}

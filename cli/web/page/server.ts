@@ -3,7 +3,7 @@
 // tab still polls.
 import type { ControlApi } from '../../../codec/control-api.ts';
 import type { EventOf, Params, Result } from '../../../codec/rpc-types.ts';
-import { signAsGuest } from '../sign.ts';
+import { signAsClient } from '../sign.ts';
 
 const KEY_NAME = 'mini-torrent key';
 
@@ -46,7 +46,7 @@ async function makeToken(): Promise<string> {
   // Behind a proxy without TLS, browsers provide no Web Crypto.
   if (!isSecureContext) return key;
   const { life } = await (await fetch('/who')).json();
-  return signAsGuest(key, life);
+  return signAsClient(key, life);
 }
 
 interface RequestOptions<E = never> {

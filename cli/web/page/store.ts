@@ -51,16 +51,16 @@ const FAST_MS = 1_000;
 const SLOW_MS = 5_000;
 
 /** Polls while the page is visible. */
-export function keepFresh(look: () => Promise<void>, everyMs: number): () => void {
+export function keepFresh(refresh: () => Promise<void>, everyMs: number): () => void {
   let timer: ReturnType<typeof setTimeout>;
   let isOver = false;
-  let isLooking = false;
+  let isRefreshing = false;
   const turn = async (): Promise<void> => {
     clearTimeout(timer);
-    if (isLooking) return;
-    isLooking = true;
-    if (!document.hidden) await look().catch(() => {});
-    isLooking = false;
+    if (isRefreshing) return;
+    isRefreshing = true;
+    if (!document.hidden) await refresh().catch(() => {});
+    isRefreshing = false;
     if (!isOver) timer = setTimeout(turn, everyMs);
   };
   const onVisible = () => {
@@ -89,7 +89,7 @@ function takeDownloads(rows: readonly DownloadRow[]): void {
   downloads.value = rows;
 }
 
-export async function lookAtDaemon(): Promise<void> {
+export async function refreshDaemon(): Promise<void> {
   try {
     const [now, transfers] = await Promise.all([ask('status', {}), askDownloads({})]);
     status.value = now;
@@ -101,7 +101,7 @@ export async function lookAtDaemon(): Promise<void> {
   }
 }
 
-export async function lookAtGroups(): Promise<void> {
+export async function refreshGroups(): Promise<void> {
   if (userId.value === null) return setIfNew(groups, null);
   try {
     setIfNew(groups, (await ask('list_groups', {})).groups);
@@ -116,9 +116,9 @@ export async function lookAtGroups(): Promise<void> {
 }
 
 export async function start(): Promise<void> {
-  keepFresh(lookAtDaemon, FAST_MS);
-  keepFresh(lookAtGroups, SLOW_MS);
+  keepFresh(refreshDaemon, FAST_MS);
+  keepFresh(refreshGroups, SLOW_MS);
   // Refresh at once after a login or on opening the page, without waiting for the next poll.
-  userId.subscribe(() => void lookAtGroups());
+  userId.subscribe(() => void refreshGroups());
   computer.value = await request<Computer>('GET', '/computer').catch(() => null);
 }

@@ -132,7 +132,7 @@ export function StatusLine({ folder, isStale, onChanged }: StatusProps) {
 export function SyncOffer({
   groupId,
   kept: known,
-  onChanged: look,
+  onChanged: refresh,
 }: {
   groupId: string;
   kept: SyncedFolder | null;
@@ -144,7 +144,7 @@ export function SyncOffer({
     if (!isNew && !(await isSure(groupId, folder))) return;
     const done = `${shortPath(folder)} is the folder of ${groupId} now.`;
     await attempt(() => ask('sync', { group_id: groupId, path: folder, selection: null, paused: null }), done);
-    await look();
+    await refresh();
   };
   return (
     <div class="status-line team-folder">

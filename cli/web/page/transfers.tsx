@@ -8,7 +8,7 @@ import { PieceMap } from './piece-map.tsx';
 import { ProgressLine } from './progress-line.tsx';
 import { ask } from './server.ts';
 import { Some } from './some.tsx';
-import { downloads, lookAtDaemon, status } from './store.ts';
+import { downloads, refreshDaemon, status } from './store.ts';
 
 const ORDER: readonly DownloadRow['state'][] = ['downloading', 'paused', 'failed', 'complete'];
 
@@ -47,7 +47,7 @@ export function TransfersView() {
 function Transfer({ row }: { row: DownloadRow }) {
   const ref = { group_id: row.group_id, file_name: row.file_name };
   const act = (method: 'pause_download' | 'resume_download' | 'cancel_download') =>
-    attempt(() => ask(method, ref)).then(lookAtDaemon);
+    attempt(() => ask(method, ref)).then(refreshDaemon);
   const isActive = row.state === 'downloading';
   return (
     <article>

@@ -14,11 +14,11 @@ const ROWS_PER_STEP = 100;
 export function TrashView({ groupId }: { groupId: string }) {
   const [limit, setLimit] = useState(ROWS_PER_STEP);
   const [isBusy, setIsBusy] = useState(false);
-  const { answer, problem, look } = useAnswer('list_trash', { group_id: groupId, limit }, REFRESH_MS);
+  const { answer, problem, refresh } = useAnswer('list_trash', { group_id: groupId, limit }, REFRESH_MS);
   const restore = async ({ path, since, at }: TrashRow) => {
     setIsBusy(true);
     await attempt(() => ask('restore_deleted', { group_id: groupId, path, since, at }), `Restored ${path}.`);
-    await look();
+    await refresh();
     setIsBusy(false);
   };
   if (answer === null) return <Loading problem={problem} />;

@@ -4,7 +4,7 @@ import { plural } from '../../render/numbers.ts';
 import { Icon } from './icons.tsx';
 import { attempt } from './notices.tsx';
 import { request } from './server.ts';
-import { hasNoLeader, lookAtDaemon, status, trouble } from './store.ts';
+import { hasNoLeader, refreshDaemon, status, trouble } from './store.ts';
 import { adviceOf } from './words.ts';
 
 export function TroubleBar() {
@@ -38,7 +38,7 @@ function StoppedDaemon() {
   const start = async () => {
     setIsStarting(true);
     await attempt(() => request('POST', '/start'), 'mini-torrent is running.');
-    await lookAtDaemon();
+    await refreshDaemon();
     setIsStarting(false);
   };
   return (

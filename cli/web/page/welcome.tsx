@@ -4,7 +4,7 @@ import { FirstRunStep, firstRun } from './first-run.tsx';
 import { JoinForm, UserFields } from './join.tsx';
 import { attempt, forgetErrors } from './notices.tsx';
 import { AnswerError, ask, request } from './server.ts';
-import { lookAtDaemon, lookAtGroups, status } from './store.ts';
+import { refreshDaemon, refreshGroups, status } from './store.ts';
 import { useSubmit } from './submit.ts';
 
 type Way = 'join' | 'login' | 'create';
@@ -16,7 +16,7 @@ export function Welcome() {
   const [way, setWay] = useState<Way>(isFirstRun ? 'join' : 'login');
   const start = async () => {
     if (await attempt(() => request('POST', '/start'))) setWay('login');
-    await lookAtDaemon();
+    await refreshDaemon();
   };
   if (firstRun.value !== null && firstRun.value.step !== 'join') {
     return (
@@ -66,8 +66,8 @@ function EnterForm({ isNew }: { isNew: boolean }) {
       await ask('login', user);
     });
     if (isIn) forgetErrors(null);
-    await lookAtDaemon();
-    await lookAtGroups();
+    await refreshDaemon();
+    await refreshGroups();
   });
   return (
     <form onSubmit={submit}>

@@ -63,7 +63,7 @@ export function resultOf(reply: Reply): ResultOf<CommandType> {
 
 /** A cluster that has just formed agrees on its rules within a second or two. */
 const RULES_MS_MAX = 3_000;
-const LOOK_MS = 20;
+const POLL_MS = 20;
 
 /**
  * A command enters the log only once every tracker can apply it (cluster/node/upgrade.ts).
@@ -76,7 +76,7 @@ export async function requireRules(
   timeoutMs: number,
 ): Promise<void> {
   const deadlineMs = performance.now() + Math.min(timeoutMs, RULES_MS_MAX);
-  while (state().version < since && performance.now() < deadlineMs) await sleep(LOOK_MS);
+  while (state().version < since && performance.now() < deadlineMs) await sleep(POLL_MS);
   if (state().version >= since) return;
   throw needsNewerTrackers(what);
 }

@@ -32,14 +32,18 @@ import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts'
 import { inOwnTurn } from './turns.ts';
 import { REACH_VERSION_MIN, withReach } from './with-reach.ts';
 
+type Read<P, R> = (
+  context: ServerContext,
+  caller: Caller,
+  params: P,
+  call: Pick<CallContext, 'timeoutMs'>,
+) => Promise<R>;
+
 /** A handler that answers from the state as `query` does. */
-function reading<P, R>(query: (state: State, actor: Actor, params: P, elapsedMs: number) => R) {
-  return async (
-    context: ServerContext,
-    caller: Caller,
-    params: P & { session: string },
-    call: Pick<CallContext, 'timeoutMs'>,
-  ): Promise<R> => {
+function reading<P, R>(
+  query: (state: State, actor: Actor, params: P, elapsedMs: number) => R,
+): Read<P & { session: string }, R> {
+  return async (context, caller, params, call) => {
     await context.engine.readBarrier(call.timeoutMs);
     return inOwnTurn(() => query(context.state(), actorOf(caller, params), params, context.clock.elapsedMs));
   };
@@ -64,13 +68,8 @@ const seeders: Handler<'list_seeders'> = async (context, caller, params, { timeo
 /** As `reading`, for queries that ask what daemons really have, or which files are directories. */
 function counting<P, R>(
   query: (state: State, actor: Actor, params: P, shortfallOf: ShortfallOf, treeSizeOf: TreeSizeOf) => R,
-) {
-  return async (
-    context: ServerContext,
-    caller: Caller,
-    params: P & { session: string },
-    call: Pick<CallContext, 'timeoutMs'>,
-  ): Promise<R> => {
+): Read<P & { session: string }, R> {
+  return async (context, caller, params, call) => {
     await context.engine.readBarrier(call.timeoutMs);
     const treeSizeOf = (hash: string) => context.manifests.treeSize(hash);
     const { leases } = context;
@@ -78,13 +77,6 @@ function counting<P, R>(
     return inOwnTurn(() => query(context.state(), actorOf(caller, params), params, shortfallOf, treeSizeOf));
   };
 }
-
-type Read<P, R> = (
-  context: ServerContext,
-  caller: Caller,
-  params: P,
-  call: Pick<CallContext, 'timeoutMs'>,
-) => Promise<R>;
 
 /** Converts a listing from columns to rows, unless the daemon asked for columns. */
 function asAsked<F extends string, P, R extends object>(

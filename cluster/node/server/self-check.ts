@@ -40,7 +40,7 @@ const readClocks: Handler<'read_clocks'> = async (context) => {
 const dialBack: Handler<'dial_back'> = async (context, caller, params) => {
   const found = await dialCaller(context, caller, params);
   if (caller.version() < REACH_VERSION_MIN) return found;
-  return { ...found, relays: context.relays.living(performance.now()).length };
+  return { ...found, relays: context.relays.registered(performance.now()).length };
 };
 
 async function dialCaller(

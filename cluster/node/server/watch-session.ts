@@ -79,7 +79,7 @@ class SessionStream implements SessionWatcher {
   }
 
   /** Delivers a connection reversal request. */
-  ring(call: PeerCall): void {
+  deliverCall(call: PeerCall): void {
     const quiet = { ...blank(), index: this.#context.state().index };
     if (!this.#call.emit({ ...quiet, calls: [call] })) this.#end(tooSlow());
   }
@@ -232,7 +232,7 @@ export const watchSession: Handler<'watch_session'> = async (context, caller, pa
   return runStream(context, caller, call, (end) => {
     const stream = new SessionStream(context, actor, call, end);
     const stopWatching = context.watches.addSession(stream);
-    const stopListening = context.calls.listen(caller, (call) => stream.ring(call));
+    const stopListening = context.calls.listen(caller, (call) => stream.deliverCall(call));
     const stopKeeping = context.keptGroups.listen(caller.fingerprint, (groups) => stream.keptChanged(groups));
     const stop = () => {
       stopWatching();

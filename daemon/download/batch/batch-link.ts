@@ -14,7 +14,7 @@ import type { RecordParser } from './record-parser.ts';
 
 export const CHECK_MS = 250;
 /** How long a source may owe content, its connection attempt included. A connection through a relay takes about 2 s. */
-const PATIENCE_MS = 10_000;
+const STALL_MS_MAX = 10_000;
 /** Content extends the timeout at this rate, so a source cannot hold a batch with an occasional byte. */
 const BYTES_PER_MS_MIN = 0.4;
 /** A file that is being edited is saved about once a minute. */
@@ -107,7 +107,7 @@ export class BatchLink implements LinkOwner {
     this.#idleMs = isOwing ? 0 : this.#idleMs + CHECK_MS;
     if (this.isLimited) this.owedMs = 0;
     else if (isOwing) this.owedMs += CHECK_MS;
-    if (this.owedMs > PATIENCE_MS) {
+    if (this.owedMs > STALL_MS_MAX) {
       this.close({ kind: 'unresponsive', error: new MtError('TIMEOUT', 'The peer does not answer') });
     } else if (this.#idleMs > IDLE_MS) {
       this.close({ kind: 'interrupted', error: new MtError('CLOSED', 'The link was idle') });
@@ -137,7 +137,7 @@ export class BatchLink implements LinkOwner {
       this.#link = link;
       this.#stopDialling = null;
       this.owedMs = 0;
-      if (link.skills.batches) this.#sendQueued();
+      if (link.welcome.batches) this.#sendQueued();
       else this.close({ kind: 'older', error: new MtError('PROTOCOL_VERSION', 'The peer knows no batches') });
     };
     // No `reach`: either its first heartbeat is still due, or it is of release 0.1.0, which refuses this hello.

@@ -13,7 +13,7 @@ import type { FetchContext } from '../context.ts';
 import { Sources } from '../sources.ts';
 
 /** After this long without an answer, pieces are fetched whole. */
-const PATIENCE_MS = 5_000;
+const STALL_MS_MAX = 5_000;
 /** Slower answers time out too, so that a peer cannot stall the download with an occasional byte. */
 const BYTES_PER_MS_MIN = 8;
 const CHECK_INTERVAL_MS = 250;
@@ -115,14 +115,14 @@ export class DeltaLinks implements LinkOwner {
   }
 
   #expect(): void {
-    if (!this.#isAsking) this.#dueMs = performance.now() + PATIENCE_MS;
+    if (!this.#isAsking) this.#dueMs = performance.now() + STALL_MS_MAX;
   }
 
   /** Extends the deadline for received bytes. */
   #noteAnswer(bytes: number): void {
     const { rate } = this.#context.resources.downLimiter;
     const bytesPerMs = rate > 0 ? Math.min(BYTES_PER_MS_MIN, rate / 2_000) : BYTES_PER_MS_MIN;
-    this.#dueMs = Math.min(performance.now() + PATIENCE_MS, this.#dueMs + bytes / bytesPerMs);
+    this.#dueMs = Math.min(performance.now() + STALL_MS_MAX, this.#dueMs + bytes / bytesPerMs);
   }
 
   close(): void {
@@ -190,7 +190,7 @@ export class DeltaLinks implements LinkOwner {
   #take(link: PeerLink): void {
     link.owner = this;
     link.send({ type: 'bitfield', bytes: Bitfield.full(this.#pieceCount).toBytes() });
-    if (link.skills.describes || this.#links.size > 0) return;
+    if (link.welcome.describes || this.#links.size > 0) return;
     // A peer of an older release. Others that are being dialled may be newer, but are not waited for.
     this.giveUp();
   }

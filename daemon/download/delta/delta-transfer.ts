@@ -18,7 +18,7 @@ import type { OnGained } from './piece-pipeline.ts';
 import { reuseBasis } from './reuse.ts';
 
 /** After this long without a piece, the download continues as an ordinary one. */
-const PATIENCE_MS = 5_000;
+const STALL_MS_MAX = 5_000;
 
 interface ReuseCall {
   /** The local copy to search, if any. */
@@ -57,7 +57,7 @@ export async function reuseEarlier(
   const fetch = async (pieces: readonly number[]): Promise<boolean> => {
     const request = { ...wanted, pieces, partPath: record.partPath, signal, onStall: () => {} };
     try {
-      bytesFetched += await fetchInto(file, context, request, PATIENCE_MS);
+      bytesFetched += await fetchInto(file, context, request, STALL_MS_MAX);
       return true;
     } catch (error) {
       if (isMtError(error, 'DISK_FULL', 'PERMISSION') || !isMtError(error)) throw error;
@@ -68,7 +68,7 @@ export async function reuseEarlier(
   try {
     if (old.tree && manifest.treeSize) references = await BasisReferences.of(old, { file, disk, willBeRemoved });
     // The file closes the basis.
-    if (references) await file.borrow(references);
+    if (references) await file.useReferences(references);
     const oldManifest = decodeManifest(share.manifest);
     await reuseBasis({ old, references, oldManifest, file, disk, verified, fetch, patcher, onGained, pool, signal });
     return { bytesFetched: bytesFetched + links.bytesFetched, references };

@@ -116,7 +116,7 @@ export class StagedDownload {
         bytesVerified: open?.swarm.stats.bytesVerified ?? this.#bytesFound,
         rate: open?.swarm.meter.rate() ?? 0,
         ...(open?.sourcesNow ?? { peers: 0, via: null }),
-        reason: open?.standstill() ?? null,
+        reason: open?.stallReason() ?? null,
         newerVersion: null,
       },
     );
@@ -191,7 +191,7 @@ export class StagedDownload {
       if (!this.#isPaused && !open.isConnected) open.connect(fresh, ANNOUNCE_AFTER_MS);
       fresh = null;
       // Counted in checks, not by the clock: a process that was frozen gives its sources the full time again.
-      const reason = open.swarm.stats.sources > 0 ? null : open.standstill();
+      const reason = open.swarm.stats.sources > 0 ? null : open.stallReason();
       sourcelessMs = reason ? sourcelessMs + CHECK_MS : 0;
       if (reason && sourcelessMs > (open.isConnecting ? CONNECTING_MS_MAX : SOURCELESS_MS_MAX)) {
         throw noSeeders(record.fileName, reason.text);

@@ -73,6 +73,17 @@ export type RowState =
   | 'deferred'
   | 'problem';
 
+/** The states of rows that are being scanned, reconciled or transferred. */
+export const IN_PROGRESS: readonly RowState[] = [
+  'dirty',
+  'removing',
+  'publishing',
+  'queued',
+  'queued-large',
+  'fetching',
+  'unsettled',
+];
+
 export interface Problem {
   /** An ErrorCode. */
   readonly code: string;

@@ -4,10 +4,10 @@ import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Address, plainHost } from '../../../codec/ids.ts';
 import type { Meeting } from '../../../codec/reach.ts';
-import { hearAtRelay, proveFor, sayAtRelay } from '../../../codec/relay.ts';
+import { proveFor, readRelayFrame, writeRelayFrame } from '../../../codec/relay.ts';
 
 /** The retry interval for a router that resets the connection instead of dropping it. */
-const KNOCK_PAUSE_MS = 100;
+const RETRY_PAUSE_MS = 100;
 /** The head start of direct connections over a relay: a round trip or two, and one retransmission. */
 export const RELAY_AFTER_MS = 1_500;
 
@@ -50,7 +50,7 @@ export async function punch(from: Address, to: Address, signal: AbortSignal): Pr
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
       if (signal.aborted || (code !== 'ECONNREFUSED' && code !== 'ECONNRESET')) throw error;
-      await sleep(KNOCK_PAUSE_MS, null, { signal });
+      await sleep(RETRY_PAUSE_MS, null, { signal });
     }
   }
 }
@@ -62,9 +62,9 @@ export async function meetAtRelay({ address, pass }: Meeting, key: KeyObject, si
   signal.addEventListener('abort', onAbort, { once: true });
   socket.on('error', onAbort);
   try {
-    const { nonce } = await hearAtRelay(socket, 'challenge');
-    sayAtRelay(socket, 'meet', proveFor(pass, nonce, key));
-    await hearAtRelay(socket, 'met');
+    const { nonce } = await readRelayFrame(socket, 'challenge');
+    writeRelayFrame(socket, 'meet', proveFor(pass, nonce, key));
+    await readRelayFrame(socket, 'met');
     return socket;
   } catch (error) {
     socket.destroy();

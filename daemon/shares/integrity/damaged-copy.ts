@@ -13,7 +13,7 @@ const COPY_SIZE = 1024 * 1024;
 const SECTOR_SIZE = 4_096;
 
 /** The bytes that a repair is about to overwrite. */
-interface Doomed {
+interface Overwritten {
   readonly position: number;
   /** Empty if the disk cannot read them. */
   readonly bytes: Buffer;
@@ -30,7 +30,7 @@ interface Doomed {
 export async function saveDamagedCopy(
   { handle, path }: { readonly handle: FileHandle; readonly path: string },
   sharePath: string,
-  doomed: Doomed,
+  overwritten: Overwritten,
 ): Promise<string> {
   const wanted = path === sharePath ? basename(path) : `${basename(sharePath)} - ${basename(path)}`;
   let name = wanted;
@@ -43,7 +43,7 @@ export async function saveDamagedCopy(
         name = conflictName(wanted, author, (candidate) => tried.has(candidate));
         const copy = await create(directory, name);
         if (copy) await fill(copy, handle, () => unlink(directory.at(name)));
-        if (copy || (await holds(directory, name, size, doomed))) break;
+        if (copy || (await holds(directory, name, size, overwritten))) break;
       }
       await syncDirectory(directory.root);
       return join(directory.path, name);
@@ -64,16 +64,21 @@ async function fill(copy: FileHandle, source: FileHandle, remove: () => Promise<
   }
 }
 
-async function holds(directory: DirectoryHandle, name: string, sizeBytes: number, doomed: Doomed): Promise<boolean> {
+async function holds(
+  directory: DirectoryHandle,
+  name: string,
+  sizeBytes: number,
+  overwritten: Overwritten,
+): Promise<boolean> {
   const copy = await directory.openFile(name, FOR_SYNC).catch(() => null);
   if (!copy) return false;
   try {
     const stats = await copy.stat();
     if (!stats.isFile() || stats.size !== sizeBytes) return false;
-    const found = Buffer.alloc(doomed.bytes.length);
-    await copy.read(found, 0, found.length, doomed.position);
+    const found = Buffer.alloc(overwritten.bytes.length);
+    await copy.read(found, 0, found.length, overwritten.position);
     await copy.sync(); // a crash may have come before its own sync
-    return found.equals(doomed.bytes);
+    return found.equals(overwritten.bytes);
   } finally {
     await copy.close();
   }

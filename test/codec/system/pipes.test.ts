@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { drawPipe, forgetPipe, notePipe, proofOf, readPipe } from '../../../codec/system/pipes.ts';
+import { forgetPipe, generatePipe, notePipe, proofOf, readPipe } from '../../../codec/system/pipes.ts';
 
 const test = suite('pipes');
 
@@ -12,7 +12,7 @@ test('each start has a name that nobody could take first, and a key that only it
   const directory = mkdtempSync(join(tmpdir(), 'mt-pipes-'));
   const socket = join(directory, 'run', 'peerd.sock');
   try {
-    const [dead, pipe] = [drawPipe(socket), drawPipe(socket)];
+    const [dead, pipe] = [generatePipe(socket), generatePipe(socket)];
     assert.is.not(dead.name, pipe.name);
     notePipe(socket, dead);
     notePipe(socket, pipe);

@@ -110,7 +110,7 @@ async function update(context: Context, edit: (next: string) => void): Promise<S
   context.files.push(file);
   const copy = await Basis.open({ path: old, inode: before.inode, tree: before.tree } as never);
   const references = (await BasisReferences.of(copy!, { file, disk, willBeRemoved: true }))!;
-  await file.borrow(references);
+  await file.useReferences(references);
   const fetched: number[] = [];
   const fetch = async (pieces: readonly number[]) => {
     fetched.push(...pieces);

@@ -11,7 +11,7 @@ const GAP_ENDED = 1_700_000_000_000;
 const holder = { user_id: 'bob', fingerprint: 'ab'.repeat(32), group_id: 'lab' };
 
 /** @param madeAtMs by the clock of the tracker that made the ticket. */
-function atTheDoor(madeAtMs: number) {
+function connectingPeer(madeAtMs: number) {
   const answer = Promise.withResolvers<HolderStanding[]>();
   const cuts: Revocation[] = [];
   const revocations = new Revocations();
@@ -36,22 +36,22 @@ test('a ticket from before the event stream began waits for the trackers', async
     ['valid', 'in'],
     ['left', 'FORBIDDEN'],
   ] as const) {
-    const door = atTheDoor(GAP_ENDED - 1);
-    const entered = door.enter();
+    const peer = connectingPeer(GAP_ENDED - 1);
+    const entered = peer.enter();
     assert.is(await Promise.race([entered, new Promise((resolve) => setTimeout(resolve, 5, 'waits'))]), 'waits');
-    door.answer(standing);
+    peer.answer(standing);
     assert.is(await entered, result);
   }
 });
 
 test('a younger one does not, and if the clocks were wrong its holder is cut off', async () => {
-  const door = atTheDoor(GAP_ENDED + 1);
-  assert.is(await door.enter(), 'in');
-  assert.equal(door.cuts, []);
-  door.answer('left');
+  const peer = connectingPeer(GAP_ENDED + 1);
+  assert.is(await peer.enter(), 'in');
+  assert.equal(peer.cuts, []);
+  peer.answer('left');
   await new Promise(setImmediate);
-  assert.equal(door.cuts, [{ userId: 'bob', fingerprint: null, groupId: 'lab' }]);
-  assert.is(await door.enter(), 'FORBIDDEN', 'and stays out');
+  assert.equal(peer.cuts, [{ userId: 'bob', fingerprint: null, groupId: 'lab' }]);
+  assert.is(await peer.enter(), 'FORBIDDEN', 'and stays out');
 });
 
 test.run();

@@ -8,7 +8,7 @@ export interface AskOptions<M extends ControlMethod> {
   readonly onEvent?: (event: EventOf<ControlApi, M>) => void;
 }
 
-export class DaemonLine {
+export class DaemonClient {
   readonly socketPath: string;
   readonly #timeoutMs: number;
   #opening: Promise<ControlClient> | null = null;

@@ -1,5 +1,5 @@
-// Makes text from others safe for a terminal without shortening it. (`printable` in codec also shortens, which would spoil a path or a
-// message.)
+// Makes untrusted text safe for a terminal: control and bidi characters become `?`. Unlike `printable` in codec/ids.ts,
+// it does not truncate, which would spoil a path or a message.
 import { maskBidi } from '../../codec/bidi.ts';
 
 // C0, DEL, C1.
@@ -12,12 +12,12 @@ const UNSAFE = /[\u0000-\u001f\u007f-\u009f]/g;
  */
 const PLAIN = /^[\x20-\x7e\u00c0-\u024f…]*$/;
 
-/** Nothing in it is harmful, and each character takes one column of a terminal. */
+/** Whether it needs no escaping, and each character takes one column of a terminal. */
 export function isPlain(text: string): boolean {
   return PLAIN.test(text);
 }
 
-export function harmless(text: string): string {
+export function escapeForTerminal(text: string): string {
   if (isPlain(text)) return text;
   return maskBidi(text.toWellFormed().replaceAll(UNSAFE, '?'));
 }
