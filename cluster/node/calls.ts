@@ -5,6 +5,7 @@ import { BlockList, isIP } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Address } from '../../codec/ids.ts';
 import type { PeerCall } from '../../codec/reach.ts';
+import { isLoopback } from '../../codec/tracker-info.ts';
 import type { Links } from './links.ts';
 
 /** Another tracker answers in milliseconds. After this, the call proceeds without it. */
@@ -22,37 +23,47 @@ export interface Heard {
 
 interface Listener {
   readonly seen: Address;
+  readonly trackerHost: string;
   readonly sinceMs: number;
   readonly ring: (call: PeerCall) => void;
 }
 
 export class Calls {
-  readonly #links: Pick<Links, 'all'>;
+  readonly #links: Pick<Links, 'all' | 'byNumber'>;
   readonly #listeners = new Map<string, Listener>();
 
-  constructor(links: Pick<Links, 'all'>) {
+  constructor(links: Pick<Links, 'all' | 'byNumber'>) {
     this.#links = links;
   }
 
   /** Registers a daemon's event stream. @returns a function that unregisters it. */
   listen(
-    daemon: { readonly fingerprint: string; readonly seen: Address; readonly version: () => number },
+    daemon: Pick<Listener, 'seen' | 'trackerHost'> & { readonly fingerprint: string; readonly version: () => number },
     ring: (call: PeerCall) => void,
   ): () => void {
-    const { fingerprint, seen, version } = daemon;
+    const { fingerprint, seen, trackerHost, version } = daemon;
     if (version() < VERSION_MIN) return () => {};
-    const listener = { seen, ring, sinceMs: performance.now() };
+    const listener = { seen, trackerHost, ring, sinceMs: performance.now() };
     this.#listeners.set(fingerprint, listener);
     return () => {
       if (this.#listeners.get(fingerprint) === listener) this.#listeners.delete(fingerprint);
     };
   }
 
-  /** Delivers a call to a daemon of this tracker. @returns null if it is not connected here. */
-  ring(to: string, call: PeerCall): Heard | null {
+  /**
+   * Delivers a call to a daemon of this tracker.
+   * @param via the number of the caller's tracker, if that is another one.
+   * @returns null if the daemon is not connected here.
+   */
+  ring(to: string, call: PeerCall, via?: number): Heard | null {
     const listener = this.#listeners.get(to);
     if (!listener) return null;
-    const addresses = call.addresses.filter(({ host }) => mayBeDialled(host, call.seen, listener.seen));
+    // A caller on loopback runs on its tracker's computer, so others reach it at that tracker's address.
+    const trackerHost = via === undefined ? listener.trackerHost : this.#links.byNumber(via)?.address.host;
+    const isBesideTracker = (host: string) => isLoopback(call.seen.host) && host === trackerHost;
+    const addresses = call.addresses.filter(
+      ({ host }) => isBesideTracker(host) || mayBeDialled(host, call.seen, listener.seen),
+    );
     listener.ring({ ...call, addresses });
     return { seen: listener.seen, age_ms: Math.round(performance.now() - listener.sinceMs) };
   }

@@ -62,7 +62,7 @@ export function makeLinkHandlers(from: TrackerHello, context: LinkServerContext)
     rules: () => ({ version: RULES_VERSION }),
     status: () => statusRow(context, requireMember),
     clock: () => ({ now: Date.now() }),
-    ...presenceHandlers(requireMember),
+    ...presenceHandlers(from, requireMember),
     snapshot_begin: (header) => {
       requireMember().receiver.begin(header);
       return {};
@@ -102,6 +102,7 @@ export function makeLinkHandlers(from: TrackerHello, context: LinkServerContext)
 
 /** The handlers for other trackers' reports about daemons. */
 function presenceHandlers(
+  from: TrackerHello,
   requireMember: () => Member,
 ): Pick<Handlers<LinkApi>, 'report_leases' | 'report_reach' | 'pass_call'> {
   return {
@@ -109,7 +110,7 @@ function presenceHandlers(
       requireMember().leases.reported(sessions, { progress: downloads, shortfalls }, performance.now());
       return {};
     },
-    pass_call: ({ to, call }) => ({ heard: requireMember().calls.ring(to, call) }),
+    pass_call: ({ to, call }) => ({ heard: requireMember().calls.ring(to, call, from.number) }),
     report_reach: ({ reaches }) => {
       requireMember().reaches.reported(reaches, performance.now());
       return {};

@@ -1,52 +1,31 @@
-// Calls between two trackers, without a network: a daemon that changed its network is rung where it is now.
+// Which of a caller's addresses a connection reversal request passes on to the called daemon.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Calls } from '../../cluster/node/calls.ts';
-import type { Links } from '../../cluster/node/links.ts';
+import type { Link } from '../../cluster/node/link.ts';
 import type { PeerCall } from '../../codec/reach.ts';
-import { until } from '../harness/until.ts';
 
 const test = suite('calls');
-const seen = (host: string) => ({ host, port: 18_000 });
-const call = { seen: seen('192.0.2.9'), addresses: [seen('192.0.2.9')] } as unknown as PeerCall;
+const [THIS_TRACKER, OTHER_TRACKER, STRANGER] = ['192.0.2.1', '192.0.2.2', '192.0.2.99'];
 
-/** Two trackers that know each other, and what each of them rings. */
-function twoTrackers() {
-  const trackers: Calls[] = [];
-  const linksTo = (other: number) => {
-    const rpc = {
-      call: async (_: string, { to, call }: { to: string; call: PeerCall }) => ({
-        heard: trackers[other]!.ring(to, call),
-      }),
-    };
-    return { all: [{ rpc }] } as unknown as Pick<Links, 'all'>;
-  };
-  trackers.push(new Calls(linksTo(1)), new Calls(linksTo(0)));
-  const rung: string[] = [];
-  const listen = (at: number, host: string) =>
-    trackers[at]!.listen({ fingerprint: 'ann', seen: seen(host), version: () => 2 }, () => rung.push(host));
-  return { trackers, rung, listen };
+function passedOn(callerHost: string, via?: number): string[] {
+  const other = { address: { host: OTHER_TRACKER, port: 5353 } } as Link;
+  const calls = new Calls({ all: [other].values(), byNumber: () => other });
+  const called = { fingerprint: 'called', seen: { host: '198.51.100.1', port: 1 }, version: () => 4 };
+  const hosts: string[] = [];
+  calls.listen({ ...called, trackerHost: THIS_TRACKER }, (call) =>
+    hosts.push(...call.addresses.map(({ host }) => host)),
+  );
+  const addresses = [THIS_TRACKER, OTHER_TRACKER, STRANGER].map((host) => ({ host, port: 18_000 }));
+  calls.ring('called', { addresses, seen: { host: callerHost, port: 1 } } as PeerCall, via);
+  return hosts;
 }
 
-for (const [old, now] of [
-  [0, 1],
-  [1, 0],
-] as const) {
-  test(`a daemon that left tracker ${old + 1}, which has not noticed, is rung at tracker ${now + 1}`, async () => {
-    const { trackers, rung, listen } = twoTrackers();
-    const cameMs = performance.now();
-    const forget = listen(old, '192.0.2.1');
-    await until('a moment passed', () => performance.now() - cameMs > 5, { everyMs: 5 });
-    listen(now, '192.0.2.2');
-    for (const tracker of trackers) {
-      assert.equal(await tracker.call('ann', call), seen('192.0.2.2'));
-      assert.ok(rung.splice(0).includes('192.0.2.2'));
-    }
-    forget();
-    for (const tracker of trackers) assert.equal(await tracker.call('ann', call), seen('192.0.2.2'));
-    assert.equal(rung, ['192.0.2.2', '192.0.2.2']);
-    assert.is(await trackers[0]!.call('bob', call), null);
-  });
-}
+test("only a caller on loopback may be dialled at its own tracker's address", () => {
+  assert.equal(passedOn('127.0.0.1'), [THIS_TRACKER]);
+  assert.equal(passedOn('127.0.0.1', 2), [OTHER_TRACKER]);
+  assert.equal(passedOn('198.51.100.2'), []);
+  assert.equal(passedOn('198.51.100.2', 2), []);
+});
 
 test.run();

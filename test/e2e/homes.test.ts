@@ -1,5 +1,5 @@
 // Who can fetch from whom, wherever they are: behind routers, with addresses that change. Real routers, in namespaces of their own.
-import { mkdirSync, readdirSync } from 'node:fs';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -95,6 +95,25 @@ testOrSkip(
   refusal,
   atHomes(['ann', 'carol'], async ({ ann, carol }) => {
     await bothWays(ann, carol);
+  }),
+);
+
+testOrSkip(
+  test,
+  'a daemon that reaches its tracker over loopback fetches from somebody at home',
+  refusal,
+  atHomes(['ann'], async ({ ann }, homes, world) => {
+    await world.trackers.get(1)!.stop();
+    await world.launchTracker(1, '--listen', '0.0.0.0:5353').ready();
+    const owen = world.daemon('owen', homes.netns('tracker'));
+    writeFileSync(owen.path('trackers.txt'), '127.0.0.1:5353\n');
+    const args = owen.args.map((arg) => (arg === world.trackerInfo ? owen.path('trackers.txt') : arg));
+    await world.spawn('mt-peerd owen', BINS.peerd, args, owen.netns).ready();
+    await owen.enter();
+    await owen.ok('join_group', 'lab');
+    await ann.ok('accept_request', 'lab', 'owen');
+    assert.is((await owen.ok<{ tracker: { address: string } }>('status')).tracker.address, '127.0.0.1:5353');
+    await passes(ann, owen);
   }),
 );
 

@@ -59,6 +59,8 @@ export interface Caller {
   readonly remote: string;
   /** Where the connection comes from: behind a router, the router's address. */
   readonly seen: Address;
+  /** This tracker's IP address on that connection. */
+  readonly trackerHost: string;
   /** Protocol version of the connection, once it is ready. */
   readonly version: () => number;
 }

@@ -75,12 +75,13 @@ export class DaemonServer {
     if (this.#isClosed || this.#options.isStale()) return void socket.destroy();
     const remote = addressGroup(socket.remoteAddress ?? 'unknown');
     const seen = { host: plainHost(socket.remoteAddress ?? ''), port: socket.remotePort ?? 0 };
+    const trackerHost = plainHost(socket.localAddress ?? '');
     const { hello } = this.#options;
     socket.on('handlerError', this.#options.onInternalError);
     const connection: DaemonConnection = new RpcConnection(socket, {
       calls: {},
       serves: trackerApi,
-      handlers: this.#handlersFor({ fingerprint, remote, seen, version: () => connection.version }),
+      handlers: this.#handlersFor({ fingerprint, remote, seen, trackerHost, version: () => connection.version }),
       hello: hello(),
       helloSchema: daemonHelloSchema,
       fairCalls: this.#turns,
