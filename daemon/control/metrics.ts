@@ -115,12 +115,12 @@ function describeKeeps(gauge: Metrics['gauge'], folders: ControlContext['folders
   });
   gauge({
     name: 'mt_peer_kept_room_bytes',
-    help: 'Room left in the fullest of the kept groups that have a limit; none: there is no limit',
+    help: 'Room left in the fullest of the kept groups that have a limit; +Inf: none has one',
     rows: () => {
       const left = kept().flatMap(({ record: { keep }, engine }) =>
         keep.roomBytes === null ? [] : Math.max(0, keep.roomBytes - usageOf(engine.space).usedBytes),
       );
-      return left.length === 0 ? [] : [[{}, Math.min(...left)]];
+      return [[{}, Math.min(...left)]];
     },
   });
 }

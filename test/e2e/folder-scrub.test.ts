@@ -63,11 +63,12 @@ test(
     await kim.program.stop();
     await kim.start('--metrics-port', String(port));
     for (const name of ['a', 'b', 'c']) await ann.ok('upload_file', ann.file(name, 2 * MB, name).path, 'lab');
+    const scrape = async () => (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+    assert.match(await scrape(), /^mt_peer_kept_room_bytes \+Inf$/m, 'without a quota, it is not full');
     await kim.ok('keep', 'lab', 'kept', '--room', '3M');
     await kim.ok('wait', 'lab');
     await untilKept(kim, { state: 'full', files: 1 });
-    const text = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
-    assert.equal(text.match(/^mt_peer_kept_.*/gm), [
+    assert.equal((await scrape()).match(/^mt_peer_kept_.*/gm), [
       'mt_peer_kept_thin_files 2',
       'mt_peer_kept_missing_files 2',
       `mt_peer_kept_room_bytes ${MB}`,
