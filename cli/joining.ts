@@ -10,6 +10,7 @@ import { formatAddress } from '../codec/ids.ts';
 import type { Invitation } from '../codec/invitation.ts';
 import type { Result } from '../codec/rpc-types.ts';
 import { replaceFileSync } from '../codec/system/durable.ts';
+import { fileError } from '../codec/system/file-error.ts';
 import { knownTrackers, stateDir } from '../codec/system/places.ts';
 import { parseTrackerInfo } from '../codec/tracker-info.ts';
 import { decodeText } from '../codec/typed-text.ts';
@@ -86,8 +87,12 @@ function writeTrackerInfo({ trackers, fingerprint }: Cluster, env: NodeJS.Proces
     ...trackers.map(formatAddress),
     `key ${fingerprint}`,
   ];
-  mkdirSync(folder, { recursive: true, mode: 0o700 });
-  replaceFileSync(path, `${lines.join('\n')}\n`);
+  try {
+    mkdirSync(folder, { recursive: true, mode: 0o700 });
+    replaceFileSync(path, `${lines.join('\n')}\n`);
+  } catch (cause) {
+    throw fileError(`The tracker file ${path} cannot be written`, cause);
+  }
   return path;
 }
 

@@ -6,6 +6,7 @@ import { dirname, relative } from 'node:path';
 import { MtError } from '../codec/errors.ts';
 import { fingerprintOf, makeClusterKeyPem, parseClusterKeyPem } from '../codec/identity.ts';
 import { syncDirectorySync } from '../codec/system/durable.ts';
+import { fileError } from '../codec/system/file-error.ts';
 import { howToClose, isKeyOpenToOthers, makePrivateFile } from '../codec/system/private.ts';
 import { isLoopback, type TrackerInfo } from '../codec/tracker-info.ts';
 import { decodeText } from '../codec/typed-text.ts';
@@ -112,13 +113,4 @@ export function readKeyFile(path: string): string | null {
     if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return null;
     throw fileError(`The cluster key ${path} cannot be read`, cause);
   }
-}
-
-/** Converts a system error to an MtError. */
-export function fileError(what: string, cause: unknown): unknown {
-  if (cause instanceof MtError) return cause;
-  const code = (cause as NodeJS.ErrnoException).code ?? 'unknown error';
-  if (code === 'ENOENT') return new MtError('PATH_NOT_FOUND', `${what}: there is no such file or directory`);
-  const ours = code === 'ENOSPC' || code === 'EDQUOT' || code === 'SQLITE_FULL' ? 'DISK_FULL' : 'PERMISSION';
-  return new MtError(ours, `${what} (${code})`, undefined, { cause });
 }

@@ -2,9 +2,9 @@
 import { dirname, join } from 'node:path';
 import { isMtError, MtError } from '../codec/errors.ts';
 import { holdPrivateDir } from '../codec/service/private-dir.ts';
+import { fileError } from '../codec/system/file-error.ts';
 import { shellWord } from '../codec/system/shell-word.ts';
 import type { TrackerArguments } from './arguments.ts';
-import { fileError } from './cluster-key.ts';
 import { DATABASE_FILE } from './store/store.ts';
 
 type Place = Pick<TrackerArguments, 'dataDir' | 'number' | 'trackerInfoShown'> &

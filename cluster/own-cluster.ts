@@ -8,11 +8,12 @@ import { MtError } from '../codec/errors.ts';
 import { fingerprintOf, parseClusterKeyPem } from '../codec/identity.ts';
 import { type Address, formatAddress } from '../codec/ids.ts';
 import { replaceFileSync } from '../codec/system/durable.ts';
+import { fileError } from '../codec/system/file-error.ts';
 import { knownTrackers } from '../codec/system/places.ts';
 import { shellWord } from '../codec/system/shell-word.ts';
 import { isLoopback, type TrackerInfo } from '../codec/tracker-info.ts';
 import type { TrackerArguments } from './arguments.ts';
-import { fileError, makeClusterKey, readKeyFile } from './cluster-key.ts';
+import { makeClusterKey, readKeyFile } from './cluster-key.ts';
 
 /** The usual port, or the next free one. */
 const PORT_FIRST = 5_353;

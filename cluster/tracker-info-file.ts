@@ -1,8 +1,8 @@
 // Reads the tracker file that a user names.
 import { readFileSync } from 'node:fs';
+import { fileError } from '../codec/system/file-error.ts';
 import { parseTrackerInfo, type TrackerInfo } from '../codec/tracker-info.ts';
 import { decodeText } from '../codec/typed-text.ts';
-import { fileError } from './cluster-key.ts';
 
 /** @param shown as typed, for messages. @throws MtError PATH_NOT_FOUND, PERMISSION, INVALID_TRACKER_INFO */
 export function readTrackerInfo(path: string, shown: string): TrackerInfo {

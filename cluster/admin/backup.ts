@@ -1,8 +1,8 @@
 // mt-trackerd backup: a consistent, verified copy of a tracker's data in one file, also while the tracker runs.
 
+import { fileError } from '../../codec/system/file-error.ts';
 import { resolveTypedPath } from '../../codec/system/typed-path.ts';
 import { parseOptions, usage } from '../arguments.ts';
-import { fileError } from '../cluster-key.ts';
 import { openArchive } from '../store/archive.ts';
 import { makeBackup } from '../store/backup.ts';
 import { chooseDataDir } from './data-dir-option.ts';

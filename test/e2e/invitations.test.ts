@@ -122,6 +122,11 @@ test(
 
       assert.equal(await own.ok(['join', code, ...bob]), inLab, 'beside a tracker of its own');
 
+      const unwritable = new Computer(world, 'unwritable');
+      writeFileSync(join(world.dir, 'unwritable', 'state'), 'a file in place of the state directory');
+      const failed = await unwritable.mt(['join', code, ...bob, '--json']);
+      assert.is(parseError(failed.stdout)?.code, 'PERMISSION', describe(failed));
+
       const deadEnd = encodeInvitation({ ...decodeInvitation(code), trackers: [{ host: '127.0.0.1', port: 9 }] });
       assert.is((await moved.mt(['join', deadEnd, ...bob, '--timeout', '1'])).code, 7);
       assert.equal(await moved.ok(['join', code, ...bob]), inLab, 'the trackers have other addresses now');

@@ -1,0 +1,11 @@
+// Converts the system errors of file operations to errors for users.
+import { MtError } from '../errors.ts';
+
+/** @param what failed, as the start of a sentence. */
+export function fileError(what: string, cause: unknown): unknown {
+  if (cause instanceof MtError) return cause;
+  const code = (cause as NodeJS.ErrnoException).code ?? 'unknown error';
+  if (code === 'ENOENT') return new MtError('PATH_NOT_FOUND', `${what}: there is no such file or directory`);
+  const ours = code === 'ENOSPC' || code === 'EDQUOT' || code === 'SQLITE_FULL' ? 'DISK_FULL' : 'PERMISSION';
+  return new MtError(ours, `${what} (${code})`, undefined, { cause });
+}
