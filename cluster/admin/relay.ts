@@ -24,7 +24,7 @@ export const relay: Subcommand = {
   usage: `<tracker_info_file> --listen IP:PORT [--rate BYTES_PER_S] [--user-rate BYTES_PER_S]
         [--announce HOST:PORT] [--cluster-key FILE]`,
   summary:
-    'run a relay, for members who cannot reach each other in any other way: it passes on what it cannot read. Rates are in all, and for each user',
+    'run a relay for members who cannot reach each other directly; --rate limits the total, and --user-rate each user',
   async run(argv, env) {
     const { values, positionals } = parseOptions(argv, OPTIONS);
     const [infoFile, ...more] = positionals;

@@ -16,38 +16,56 @@ import { type LastStart, readLastStart } from './last-start.ts';
 
 export const USAGE = `Usage: mt peerd [<ip>:<port>] <tracker_info_file> [options]
        mt peerd <ip> <port> <tracker_info_file> [options]
-       mt peerd [options]            (as it was started last, or as its configuration file says)
+       mt peerd [options]   (as started last, or as its configuration file says)
 
-Shares and fetches files for the user who logs in with mt. Runs in the foreground and logs to stderr.
+Shares and fetches files for the user who logs in with mt. Runs in the
+foreground and logs to stderr.
 
 Arguments:
-  <ip>:<port>                  listen for peers there only ([v6]:port too; port 0: any free one). Without it: on every
-                               address of this computer, port ${PORT_DEFAULT}, or a free one that is kept from then on
-  <tracker_info_file>          the trackers' addresses, and "key <fingerprint>" lines that pin their cluster
+  <ip>:<port>            listen for peers only there; also [v6]:port. Port 0 is
+                         any free one (default: every address, and port ${PORT_DEFAULT}
+                         or a free one that it then keeps)
+  <tracker_info_file>    the trackers' addresses, and "key <fingerprint>" lines
+                         that pin their cluster
 
 Options:
-  --data-dir DIR               its key, session and shares (default: mini-torrent/peer in the XDG state directory)
-  --socket PATH                where mt finds it (default: MT_SOCKET, else mini-torrent/peerd.sock in XDG_RUNTIME_DIR)
-  --announce HOST:PORT         an address that only you can know, such as a port that your router forwards
-  --map-port                   ask the router to pass the peer port on to this computer (NAT-PMP); --no-map-port ends that
-  --trust-first-use            accept a cluster key that is not pinned, also off loopback
-  --upload-limit BYTES_PER_S   such as 20M; 0: none (default: what mt limits set last, else none)
+  --data-dir DIR         its key, session and shares (default:
+                         mini-torrent/peer in the XDG state directory)
+  --socket PATH          its control socket (default: MT_SOCKET, else
+                         mini-torrent/peerd.sock in XDG_RUNTIME_DIR)
+  --announce HOST:PORT   a further address, such as a port that your router
+                         forwards
+  --map-port             ask the router to forward the peer port (NAT-PMP)
+  --no-map-port          no longer ask it
+  --trust-first-use      accept an unpinned cluster key, also off loopback
+  --upload-limit BYTES_PER_S
   --download-limit BYTES_PER_S
-  --scrub-rate BYTES_PER_S     how fast shared files are read again in the background (default: 8M; 0: no limit)
-  --scrub-interval TIME        how often, such as 30d, 12h or 90m (default: 30d; 0: never by itself)
-  --max-connections N          peers' connections at once in all (default: 2500)
+                         such as 20M; 0 is no limit (default: what mt limits set
+                         last, else no limit)
+  --scrub-rate BYTES_PER_S
+                         how fast shared files are verified in the background
+                         (default: 8M; 0 is no limit)
+  --scrub-interval TIME  how often, such as 30d, 12h or 90m (default: 30d; 0 is
+                         only on request)
+  --max-connections N    peer connections in total (default: 2500)
   --max-connections-per-address N
-                               of them from one address (default: 512)
-  --log-level LEVEL            fatal, error, warn, info (default), debug, trace or silent
-  --metrics-port PORT          serve /metrics, /healthz and /readyz on 127.0.0.1 (0: any free port; default: not at all)
-  --config FILE                TOML: options as above, and address, tracker-info (default: MT_PEERD_CONFIG,
-                               else mini-torrent/mt-peerd.toml in the XDG configuration directory, if it is there)
-  --print-config               show what holds, and from where, and end
-  --detach                     go to the background once ready; logs to peerd.log in the data directory
+                         peer connections from one address (default: 512)
+  --log-level LEVEL      fatal, error, warn, info (default), debug, trace or
+                         silent
+  --metrics-port PORT    serve /metrics, /healthz and /readyz on 127.0.0.1; 0 is
+                         any free port (default: off)
+  --config FILE          TOML with these options, address and tracker-info
+                         (default: MT_PEERD_CONFIG, else
+                         mini-torrent/mt-peerd.toml in the XDG configuration
+                         directory, if it exists)
+  --print-config         show each option's value and its source, and exit
+  --detach               go to the background once ready, and log to peerd.log
+                         in the data directory
   --version, --help
 
-Flags stand over the environment (MT_PEERD_UPLOAD_LIMIT for --upload-limit, and so on), which stands over the file.
-SIGHUP reads limits, scrub settings and log level again.
+A flag overrides the environment (MT_PEERD_UPLOAD_LIMIT for --upload-limit, and
+so on), which overrides the file. SIGHUP reloads the rate limits, the scrub
+settings and the log level.
 
 Example: mt peerd 127.0.0.1:18000 tracker_info.txt`;
 

@@ -18,6 +18,7 @@ const pages = await mtPages();
 for (const name of ['peerd', 'trackerd'] as const) {
   const { stdout } = spawnSync(process.execPath, [BINS[name], '--help'], { encoding: 'utf8' });
   pages.push(programPage(`mt-${name}`, 'a daemon', stdout));
+  test(`mt ${name} --help fits 80 columns`, () => assert.equal(stdout.match(/^.{81,}/gm), null));
 }
 const codes = Object.keys(EXIT_OF) as ErrorCode[];
 

@@ -44,8 +44,8 @@ class Surface {
     for (const name of ALIASES) if ((await who.mt(name, '--help')).code === 0) this.lines.add(`mt ${name}`);
     for (const program of ['peerd', 'trackerd'] as const) {
       const help = await this.output(program, '--help');
-      // A subcommand's flags are on its own line.
-      for (const line of help.split('\n')) {
+      // A subcommand's flags are on its own line, which may continue at an indent of 8.
+      for (const line of help.replaceAll(/\n {8}(?=\S)/g, ' ').split('\n')) {
         const subcommand = /^ {2}mt[ -]trackerd ([a-z-]+\b)(?!_)/.exec(line)?.[1];
         const name = subcommand ? `mt-${program} ${subcommand}` : `mt-${program}`;
         const flags = subcommand || /^ {2}--/.test(line) ? (line.match(FLAG) ?? []) : [];
