@@ -2,7 +2,7 @@
 #
 #   docker compose exec peer-1 mt create_user ann
 #   docker compose exec peer-1 mt login ann
-#   docker compose exec peer-1 mt tracker_status
+#   docker compose exec peer-1 mt create_group lab
 #   docker compose cp report.pdf peer-1:/data/ && docker compose exec peer-1 mt upload_file /data/report.pdf lab
 #
 # The key of the cluster is made once, in a volume that only trackers see; everyone gets the tracker file that pins it.

@@ -16,7 +16,7 @@ import type { Actor } from './types.ts';
 import { requireEditor } from './versions.ts';
 
 /** Every folder checks its group's locks in each round. */
-const LOCKS_PER_GROUP_MAX = 1_000;
+export const LOCKS_PER_GROUP_MAX = 1_000;
 /** With the longest paths, a page still fits a frame. */
 const LOCKS_PER_PAGE_MAX = 100;
 

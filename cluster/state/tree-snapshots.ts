@@ -15,9 +15,9 @@ import { syncedGroup } from './tree-queries.ts';
 import type { Actor } from './types.ts';
 
 /** Every change of a path looks at all of its group's. */
-const SNAPSHOTS_PER_GROUP_MAX = 256;
+export const SNAPSHOTS_PER_GROUP_MAX = 256;
 /** No snapshot is taken while those of all groups pin this many replaced entries, at about 1 KiB each. */
-const PINNED_SPANS_MAX = 2_000_000;
+export const PINNED_SPANS_MAX = 2_000_000;
 
 export const snapshotRules = {
   create_snapshot(tx, { group_id, name }) {

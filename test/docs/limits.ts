@@ -1,9 +1,13 @@
 // The rows of docs/limits.md: every limit that a user can meet, with the number taken from the constant that enforces it.
 import * as tracker from '../../cluster/node/settings.ts';
 import * as state from '../../cluster/state/limits.ts';
-import { SELECTED_PATHS_MAX } from '../../codec/folder-api.ts';
+import { LOCKS_PER_GROUP_MAX } from '../../cluster/state/locks.ts';
+import { PINNED_SPANS_MAX, SNAPSHOTS_PER_GROUP_MAX } from '../../cluster/state/tree-snapshots.ts';
+import { GUARD_FILES_MIN, GUARD_SHARE_DIVISOR, GUARD_WINDOW_MS, SELECTED_PATHS_MAX } from '../../codec/folder-api.ts';
 import * as codec from '../../codec/limits.ts';
+import { LOCK_HOURS_DEFAULT, LOCK_HOURS_MAX } from '../../codec/lock-api.ts';
 import { IGNORE_RULE_LENGTH_MAX, IGNORE_RULES_MAX } from '../../codec/tree-rpc.ts';
+import { ARCHIVE_SHARE_DEFAULT } from '../../daemon/folder/core/retention.ts';
 import { FOLDERS_MAX } from '../../daemon/folder/modes.ts';
 import { DEBOUNCE_MS } from '../../daemon/folder/scan/debounce.ts';
 import { FILE_SIZE_MAX } from '../../daemon/pieces/geometry.ts';
@@ -87,6 +91,13 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
       count(state.PAST_CONTENTS_MAX),
       'an older copy becomes a conflict copy',
     ],
+    [
+      'deletions and overwrites at which the guard asks',
+      `${GUARD_FILES_MIN} files and 1/${GUARD_SHARE_DIVISOR} of the folder, within ${time(GUARD_WINDOW_MS)}`,
+      '`mt sync --guard off`',
+    ],
+    ['locks in one group', count(LOCKS_PER_GROUP_MAX), ''],
+    ['one lock', `${LOCK_HOURS_MAX} hours`, `${LOCK_HOURS_DEFAULT} without \`mt lock --hours\``],
   ],
   'Versions and history': [
     [
@@ -94,6 +105,9 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
       time(codec.RETIRED_MS),
       '`mt keep --versions` keeps them longer',
     ],
+    ["a folder's archive", `${100 * ARCHIVE_SHARE_DEFAULT}% of its disk`, '`mt sync --archive-limit`'],
+    ['snapshots of one group', count(SNAPSHOTS_PER_GROUP_MAX), ''],
+    ['replaced entries that all snapshots pin', count(PINNED_SPANS_MAX), 'then no new snapshot is taken'],
     [
       'earlier versions of one file',
       count(state.RETIRED_PER_FILE_MAX),
