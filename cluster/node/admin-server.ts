@@ -37,9 +37,9 @@ export class AdminServer {
         members: () => this.#member().context.clusterStatus(),
         ...operatorHandlers(() => this.#member().context),
         offer_relay: ({ host, port }) => {
-          const { relays, calendar } = this.#member();
+          const { relays, medianClock } = this.#member();
           relays.offered({ host: host ?? remote, port }, performance.now());
-          return { now: calendar.nowMs() };
+          return { now: medianClock.nowMs() };
         },
         administer: ({ action }) => this.#member().administrator.act(action),
       },

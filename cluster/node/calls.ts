@@ -25,7 +25,7 @@ interface Listener {
   readonly seen: Address;
   readonly trackerHost: string;
   readonly sinceMs: number;
-  readonly ring: (call: PeerCall) => void;
+  readonly deliver: (call: PeerCall) => void;
 }
 
 export class Calls {
@@ -39,11 +39,11 @@ export class Calls {
   /** Registers a daemon's event stream. @returns a function that unregisters it. */
   listen(
     daemon: Pick<Listener, 'seen' | 'trackerHost'> & { readonly fingerprint: string; readonly version: () => number },
-    ring: (call: PeerCall) => void,
+    deliver: (call: PeerCall) => void,
   ): () => void {
     const { fingerprint, seen, trackerHost, version } = daemon;
     if (version() < VERSION_MIN) return () => {};
-    const listener = { seen, trackerHost, ring, sinceMs: performance.now() };
+    const listener = { seen, trackerHost, deliver, sinceMs: performance.now() };
     this.#listeners.set(fingerprint, listener);
     return () => {
       if (this.#listeners.get(fingerprint) === listener) this.#listeners.delete(fingerprint);
@@ -55,7 +55,7 @@ export class Calls {
    * @param via the number of the caller's tracker, if that is another one.
    * @returns null if the daemon is not connected here.
    */
-  ring(to: string, call: PeerCall, via?: number): Heard | null {
+  deliver(to: string, call: PeerCall, via?: number): Heard | null {
     const listener = this.#listeners.get(to);
     if (!listener) return null;
     // A caller on loopback runs on its tracker's computer, so others reach it at that tracker's address.
@@ -64,7 +64,7 @@ export class Calls {
     const addresses = call.addresses.filter(
       ({ host }) => isBesideTracker(host) || mayBeDialled(host, call.seen, listener.seen),
     );
-    listener.ring({ ...call, addresses });
+    listener.deliver({ ...call, addresses });
     return { seen: listener.seen, age_ms: Math.round(performance.now() - listener.sinceMs) };
   }
 
@@ -73,7 +73,7 @@ export class Calls {
    * @returns its address at the tracker to which it connected last; null if no tracker has it.
    */
   async call(to: string, call: PeerCall): Promise<Address | null> {
-    const here = this.ring(to, call);
+    const here = this.deliver(to, call);
     const heard = here ? [here] : [];
     const asked = [...this.#links.all].map(async ({ rpc }) => {
       const answer = await rpc?.call('pass_call', { to, call }, { timeoutMs: PASS_MS_MAX });

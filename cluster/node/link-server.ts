@@ -110,7 +110,7 @@ function presenceHandlers(
       requireMember().leases.reported(sessions, { progress: downloads, shortfalls }, performance.now());
       return {};
     },
-    pass_call: ({ to, call }) => ({ heard: requireMember().calls.ring(to, call, from.number) }),
+    pass_call: ({ to, call }) => ({ heard: requireMember().calls.deliver(to, call, from.number) }),
     report_reach: ({ reaches }) => {
       requireMember().reaches.reported(reaches, performance.now());
       return {};

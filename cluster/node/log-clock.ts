@@ -1,8 +1,8 @@
 // The log's clock between two commands: its value at the last one (cluster/state/clock.ts), plus the time since by this
 // tracker's monotonic clock. The wall clock is not used, so a wrong one has no effect.
 import { elapsedAfter } from '../state/lookups.ts';
-import type { Calendar } from './calendar.ts';
 import type { Engine } from './engine.ts';
+import type { MedianClock } from './median-clock.ts';
 import type { RaftEngine } from './raft-engine.ts';
 
 /** Less than the largest step that the log's clock accepts. */
@@ -12,12 +12,12 @@ const JUMP_MS_MAX = 10_000;
 
 export class LogClock {
   readonly #engine: Engine & Pick<RaftEngine, 'state'>;
-  readonly #calendar: Calendar;
+  readonly #medianClock: MedianClock;
   #appliedAtMs = performance.now();
 
-  constructor(engine: Engine & Pick<RaftEngine, 'state'>, calendar: Calendar) {
+  constructor(engine: Engine & Pick<RaftEngine, 'state'>, medianClock: MedianClock) {
     this.#engine = engine;
-    this.#calendar = calendar;
+    this.#medianClock = medianClock;
     engine.watch(() => {
       this.#appliedAtMs = performance.now();
     });
@@ -35,7 +35,7 @@ export class LogClock {
   get isDue(): boolean {
     const { state } = this.#engine;
     if (state.version < 2) return false; // its clock would not follow
-    const jumpMs = this.#calendar.nowMs() - (state.now + this.#quietMs);
+    const jumpMs = this.#medianClock.nowMs() - (state.now + this.#quietMs);
     return this.#quietMs > QUIET_MS_MAX || Math.abs(jumpMs) > JUMP_MS_MAX;
   }
 

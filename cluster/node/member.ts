@@ -12,13 +12,13 @@ import { onlineSessions } from '../state/lookups.ts';
 import type { State } from '../state/state.ts';
 import type { Store } from '../store/store.ts';
 import { Administrator } from './administrator.ts';
-import { Calendar } from './calendar.ts';
 import { Calls } from './calls.ts';
 import { clockOf, clusterStatus, otherClocks, ownRow } from './cluster-status.ts';
 import { HistoryKeeper } from './history-keeper.ts';
 import { type DownloadProgress, Leases } from './leases.ts';
 import type { Links } from './links.ts';
 import { LogClock } from './log-clock.ts';
+import { MedianClock } from './median-clock.ts';
 import { Passwords } from './passwords.ts';
 import { RaftEngine } from './raft-engine.ts';
 import { Reaches } from './reaches.ts';
@@ -68,7 +68,7 @@ export class Member {
   readonly reaches: Reaches;
   readonly calls: Calls;
   readonly relays = new Relays();
-  readonly calendar: Calendar;
+  readonly medianClock: MedianClock;
   readonly receiver: SnapshotReceiver;
   readonly stateCheck: StateCheck;
   readonly #options: MemberOptions;
@@ -98,11 +98,11 @@ export class Member {
       },
       onSnapshotToSend: (message) => this.#sendSnapshot(message),
       onTick: () => this.#maker.poll(),
-      nowMs: () => this.calendar.nowMs(),
+      nowMs: () => this.medianClock.nowMs(),
       onFatal,
     });
-    this.calendar = new Calendar(() => otherClocks(number, this.engine, links));
-    this.#clock = new LogClock(this.engine, this.calendar);
+    this.medianClock = new MedianClock(() => otherClocks(number, this.engine, links));
+    this.#clock = new LogClock(this.engine, this.medianClock);
     this.leases = new Leases((session, group, file) => {
       const daemon = this.engine.state.sessions.get(session)?.daemon;
       if (!daemon) return;
@@ -127,7 +127,7 @@ export class Member {
       state: () => this.engine.state,
       epoch: cluster_id!,
       clock: this.#clock,
-      calendar: this.calendar,
+      medianClock: this.medianClock,
       manifests: store.manifests,
       leases: this.leases,
       reaches: this.reaches,
@@ -220,7 +220,7 @@ export class Member {
     this.reaches.prune(performance.now());
     void this.#reconciler.poll();
     void this.#upgrade.poll();
-    void this.calendar.poll();
+    void this.medianClock.poll();
     this.engine.noteRoundTrip(this.#options.links.roundTripMs);
     void this.stateCheck.poll();
     void this.#history.poll();

@@ -198,7 +198,7 @@ export class Tracker {
     if (this.#member?.engine.driver.isDiskFull) return 'its disk is full: it only reads';
     if (this.#member?.receiver.hasNoRoom) return 'its disk is full: it cannot catch up';
     if (this.#config.note !== undefined && !this.#isVoter()) return this.#config.note;
-    return this.#member?.calendar.note ?? null;
+    return this.#member?.medianClock.note ?? null;
   }
 
   #isVoter(): boolean {

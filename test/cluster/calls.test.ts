@@ -17,7 +17,7 @@ function passedOn(callerHost: string, via?: number): string[] {
     hosts.push(...call.addresses.map(({ host }) => host)),
   );
   const addresses = [THIS_TRACKER, OTHER_TRACKER, STRANGER].map((host) => ({ host, port: 18_000 }));
-  calls.ring('called', { addresses, seen: { host: callerHost, port: 1 } } as PeerCall, via);
+  calls.deliver('called', { addresses, seen: { host: callerHost, port: 1 } } as PeerCall, via);
   return hosts;
 }
 

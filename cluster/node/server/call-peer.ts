@@ -21,7 +21,7 @@ export const callPeer: Handler<'call_peer'> = async (context, caller, params, { 
   const addresses = [address, ...(reaches.of(session)?.addresses ?? [])].filter(isPlain);
   const { seen } = caller;
   const pass = { call, user_id, between: [caller.fingerprint, fingerprint] as [string, string] };
-  const meeting = context.relays.meet(pass, context.key.signing, context.calendar.nowMs());
+  const meeting = context.relays.meet(pass, context.key.signing, context.medianClock.nowMs());
   const from = { call, group_id, file_name, fingerprint: caller.fingerprint, ticket, addresses, seen, meeting };
   const sharerSeen = await calls.call(fingerprint, from);
   if (!sharerSeen) throw notThere();

@@ -7,12 +7,12 @@ import type { CallContext, EventOf, Handlers } from '../../../codec/rpc.ts';
 import type { TrackerApi, TrackerStatus } from '../../../codec/tracker-rpc.ts';
 import type { State } from '../../state/state.ts';
 import type { ManifestTable } from '../../store/manifest-table.ts';
-import type { Calendar } from '../calendar.ts';
 import type { Calls } from '../calls.ts';
 import type { OtherClock } from '../cluster-status.ts';
 import type { Engine } from '../engine.ts';
 import type { Leases } from '../leases.ts';
 import type { LogClock } from '../log-clock.ts';
+import type { MedianClock } from '../median-clock.ts';
 import type { Passwords } from '../passwords.ts';
 import type { Reaches } from '../reaches.ts';
 import type { Relays } from '../relays.ts';
@@ -30,7 +30,7 @@ export interface ServerContext {
   /** The cluster's id. A recovery from a backup changes it, so revisions compare only within one. */
   readonly epoch: string;
   readonly clock: LogClock;
-  readonly calendar: Calendar;
+  readonly medianClock: MedianClock;
   readonly manifests: ManifestTable;
   readonly leases: Leases;
   readonly reaches: Reaches;

@@ -41,7 +41,7 @@ type DaemonConnection = RpcConnection<Record<never, never>, TrackerApi, typeof d
 
 /** The limit on unsent answers for all daemons together, and the interval at which it is checked. */
 const UNSENT_BYTES_MAX = 128 * 1024 * 1024;
-const UNSENT_LOOK_MS = 500;
+const CHECK_INTERVAL_MS = 500;
 
 export interface DaemonServerOptions {
   readonly hello: () => TrackerHello;
@@ -59,7 +59,7 @@ export class DaemonServer {
   #isClosed = false;
   readonly #connections = new Set<DaemonConnection>();
   readonly #turns = new FairCalls();
-  readonly #timer = setInterval(() => this.#look(), UNSENT_LOOK_MS).unref();
+  readonly #timer = setInterval(() => this.#check(), CHECK_INTERVAL_MS).unref();
 
   constructor(options: DaemonServerOptions) {
     this.#options = options;
@@ -97,7 +97,7 @@ export class DaemonServer {
     for (const connection of this.#connections) connection.close(new MtError('CLOSED', 'The tracker is stopping'));
   }
 
-  #look(): void {
+  #check(): void {
     this.#boundUnsent();
     if (!this.#options.isStale()) return;
     for (const connection of this.#connections) {

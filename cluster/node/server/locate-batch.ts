@@ -33,7 +33,7 @@ export const locateBatch: Handler<'locate_batch'> = async (context, caller, para
       granted.push(item.manifest_hash);
       sources.add(index, located.peers);
     }
-    const nowMs = context.calendar.nowMs();
+    const nowMs = context.medianClock.nowMs();
     const ticket = {
       user_id: user.id,
       fingerprint: caller.fingerprint,

@@ -106,7 +106,7 @@ const locate: Handler<'locate_file'> = async (context, caller, params, { timeout
     params,
     context.leases.shortfallOf,
   );
-  const nowMs = context.calendar.nowMs();
+  const nowMs = context.medianClock.nowMs();
   const ticket = {
     user_id,
     fingerprint: caller.fingerprint,
@@ -145,7 +145,7 @@ const heartbeat: Handler<'heartbeat'> = async (context, caller, params, { timeou
   const online = epoch > info.epoch || (info.online && epoch === info.epoch);
   const told = { downloads: rowsThatFit(downloads, PARTIALS_MAX), shortfalls: rowsThatFit(shortfalls, SHORTFALLS_MAX) };
   if (online) context.leases.heartbeat(session, epoch, told, performance.now());
-  const now = context.calendar.nowMs();
+  const now = context.medianClock.nowMs();
   if (!reach) return { online, now };
   if (online) context.reaches.heartbeat(session, reach, performance.now());
   const isSuperseded = info.online && epoch < info.epoch && !actorOf(caller, params).isLegacy;

@@ -61,8 +61,8 @@ const describeSnapshot: Handler<'describe_snapshot'> = async (context, caller, p
 };
 
 export const rewindHandlers: HandlerTable<keyof typeof rewindReads> = {
-  resolve_moment: reading(({ state, calendar }, actor, params) =>
-    resolveMoment(state(), actor, params, calendar.nowMs()),
+  resolve_moment: reading(({ state, medianClock }, actor, params) =>
+    resolveMoment(state(), actor, params, medianClock.nowMs()),
   ),
   list_differences: reading(({ state }, actor, params) => listDifferences(state(), actor, params)),
   list_snapshot_names: reading(({ state }, actor, { group_id }) => ({

@@ -83,6 +83,8 @@ export const treeHandlers: HandlerTable<TreeMethod> = {
   })),
   check_past: reading(({ state }, actor, params) => checkPast(state(), actor, params)),
   check_contents: reading(({ state }, actor, params) => checkContents(state(), actor, params)),
-  list_devices: reading(({ state, calendar }, actor, params) => listDevices(state(), actor, params, calendar.nowMs())),
+  list_devices: reading(({ state, medianClock }, actor, params) =>
+    listDevices(state(), actor, params, medianClock.nowMs()),
+  ),
   watch_tree: watchTree,
 };

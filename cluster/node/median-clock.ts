@@ -8,7 +8,7 @@ const OFF_MS_MAX = 30_000;
 const AGREES_MS = 1_000;
 const POLL_MS = 10_000;
 
-export class Calendar {
+export class MedianClock {
   readonly #askOthers: () => Promise<readonly OtherClock[]>;
   #aheadMs = 0;
   #polledAtMs = Number.NEGATIVE_INFINITY;
@@ -33,7 +33,7 @@ export class Calendar {
   async poll(): Promise<void> {
     if (performance.now() - this.#polledAtMs < POLL_MS) return;
     this.#polledAtMs = performance.now();
-    this.#aheadMs = aheadOfMiddle((await this.#askOthers()).map(({ ahead_ms }) => ahead_ms));
+    this.#aheadMs = aheadOfMedian((await this.#askOthers()).map(({ ahead_ms }) => ahead_ms));
   }
 }
 
@@ -41,7 +41,7 @@ export class Calendar {
  * How far this clock is ahead of the median of all clocks, its own included. With an even number, the median is the
  * earlier of the middle two, so that all trackers choose the same.
  */
-export function aheadOfMiddle(others: readonly number[]): number {
+export function aheadOfMedian(others: readonly number[]): number {
   const all = [0, ...others].sort((a, b) => a - b);
   return -all[Math.floor((all.length - 1) / 2)]! || 0;
 }

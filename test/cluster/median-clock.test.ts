@@ -1,17 +1,17 @@
 // A tracker whose clock is wrong: it goes by that of the others, and says so.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { aheadOfMiddle, Calendar } from '../../cluster/node/calendar.ts';
+import { aheadOfMedian, MedianClock } from '../../cluster/node/median-clock.ts';
 
-const test = suite('calendar');
+const test = suite('median clock');
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 
 test('the middle clock counts, whoever is wrong; of two, all choose the same', () => {
-  assert.is(aheadOfMiddle([]), 0);
-  assert.is(aheadOfMiddle([5, 400 * DAY_MS]), -5);
-  assert.is(aheadOfMiddle([-400 * DAY_MS, -400 * DAY_MS + 5]), 400 * DAY_MS - 5);
-  assert.equal([aheadOfMiddle([HOUR_MS]), aheadOfMiddle([-HOUR_MS])], [0, HOUR_MS]);
+  assert.is(aheadOfMedian([]), 0);
+  assert.is(aheadOfMedian([5, 400 * DAY_MS]), -5);
+  assert.is(aheadOfMedian([-400 * DAY_MS, -400 * DAY_MS + 5]), 400 * DAY_MS - 5);
+  assert.equal([aheadOfMedian([HOUR_MS]), aheadOfMedian([-HOUR_MS])], [0, HOUR_MS]);
 });
 
 for (const [aheadMs, note] of [
@@ -23,10 +23,10 @@ for (const [aheadMs, note] of [
 ] as const) {
   test(`${aheadMs / 1_000} s ahead of two others`, async () => {
     const others = [2, 3].map((number) => ({ number, ahead_ms: -aheadMs }));
-    const calendar = new Calendar(async () => others);
-    await calendar.poll();
-    assert.is(calendar.note, note);
-    assert.ok(Math.abs(calendar.nowMs() - (Date.now() - aheadMs)) < 5_000);
+    const medianClock = new MedianClock(async () => others);
+    await medianClock.poll();
+    assert.is(medianClock.note, note);
+    assert.ok(Math.abs(medianClock.nowMs() - (Date.now() - aheadMs)) < 5_000);
   });
 }
 
