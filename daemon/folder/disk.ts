@@ -47,7 +47,7 @@ export interface Disk {
   makeDirectory(path: string): void;
   makeLink(path: string, target: string): void;
   /** Creates a new file. */
-  write(path: string, bytes: Uint8Array): void;
+  write(path: string, bytes: Uint8Array, attributes?: Attributes): void;
   /** Does as much as the disk supports. */
   setAttributes(path: string, attributes: Attributes): void;
   /** Sets a file's permission bits. Windows takes only whether it is writable. */

@@ -388,7 +388,8 @@ export class Engine {
     else if (trees.has('removing')) await runBatch(this.parts, true);
     fetcher.start();
     if (!this.#committer.isFeedCurrent) return;
-    if (!trees.isBehind() && !this.quota?.isBehind) {
+    // The first test is cheap. The second reads every row in progress, which may be the whole folder.
+    if (!trees.has('dirty') && !trees.isBehind() && !this.quota?.isBehind) {
       db.progress.applied = db.progress.revision;
       if (space.hasMarker) await fetcher.tidy();
     }

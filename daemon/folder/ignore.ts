@@ -42,8 +42,10 @@ export interface RuleSources {
 export class IgnoreRules {
   readonly rules: readonly IgnoreRule[];
   readonly #sources: RuleSources;
-  #matcher: Ignore | null = null;
-  #cached = 0;
+  /** Matches every path that a default rule may concern. One expression is much faster than the matcher's thirty. */
+  readonly #mayMatchDefault: RegExp;
+  readonly #all: Matcher;
+  readonly #custom: Matcher;
 
   constructor(sources: RuleSources) {
     const from = (source: IgnoreRule['source'], patterns: readonly string[]): IgnoreRule[] =>
@@ -55,6 +57,10 @@ export class IgnoreRules {
       ...from('group', sources.group),
       ...from('local', sources.local),
     ];
+    const [defaults, custom] = [defaultsOf(sources), [...sources.group, ...sources.local]];
+    this.#mayMatchDefault = new RegExp(defaults.map(expressionOf).join('|') || '(?!)');
+    this.#all = new Matcher([...defaults, ...custom]);
+    this.#custom = new Matcher(custom);
   }
 
   /** The rule that excludes the path or one of its ancestors. */
@@ -64,18 +70,40 @@ export class IgnoreRules {
     const { isDeep, nested } = this.#sources;
     if (!isDeep && (isDirectory || path.includes('/'))) return '--no-subdirectories';
     if (nested.some((root) => root === path || isBelow(path, root))) return 'another synced, kept or watched directory';
-    const { ignored, rule } = this.#match().test(isDirectory ? `${path}/` : path);
-    return ignored ? (rule?.pattern ?? '*') : null;
+    return (this.#mayMatchDefault.test(path) ? this.#all : this.#custom).ruleOf(isDirectory ? `${path}/` : path);
+  }
+}
+
+class Matcher {
+  readonly #patterns: readonly string[];
+  #ignore: Ignore | null = null;
+  #cachedCount = 0;
+
+  constructor(patterns: readonly string[]) {
+    this.#patterns = patterns;
   }
 
-  #match(): Ignore {
-    if (this.#matcher && this.#cached++ < CACHED_PATHS_MAX) return this.#matcher;
-    const patterns = this.rules.filter(({ source }) => source !== 'fixed').map(({ pattern }) => pattern);
-    this.#cached = 0;
-    // A name such as `...` looks like a relative path to the library's own check.
-    this.#matcher = ignore({ ignorecase: false, allowRelativePaths: true }).add(patterns);
-    return this.#matcher;
+  ruleOf(path: string): string | null {
+    if (this.#patterns.length === 0) return null;
+    if (!this.#ignore || this.#cachedCount++ === CACHED_PATHS_MAX) {
+      this.#cachedCount = 0;
+      // A name such as `...` looks like a relative path to the library's own check.
+      this.#ignore = ignore({ ignorecase: false, allowRelativePaths: true }).add(this.#patterns);
+    }
+    const { ignored, rule } = this.#ignore.test(path);
+    return ignored ? (rule?.pattern ?? '*') : null;
   }
+}
+
+/** Matches every path in which some name fits the last name of a default pattern. */
+function expressionOf(pattern: string): string {
+  const name = pattern
+    .replace(/^[!\\]/, '')
+    .replace(/\/$/, '')
+    .split('/')
+    .at(-1)!;
+  const parts = name.split('*').map((part) => part.replaceAll(/[.$]/g, '\\$&'));
+  return name.startsWith('*') ? `${parts.slice(1).join('[^/]*')}(?:/|$)` : `(?:^|/)${parts.join('[^/]*')}(?:/|$)`;
 }
 
 /** The fixed rule that excludes the path or one of its ancestors. */

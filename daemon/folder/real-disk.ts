@@ -24,7 +24,7 @@ import { GIT_EXCLUSION, PRIVATE_DIRECTORY, TEMPORARY_PREFIX } from './ignore.ts'
 import type { Watcher } from './scan/watcher.ts';
 import { join } from './workspace.ts';
 
-const { O_RDONLY, O_WRONLY, O_CREAT, O_NOFOLLOW, O_NONBLOCK } = fs.constants;
+const { O_RDONLY, O_WRONLY, O_CREAT, O_EXCL, O_NOFOLLOW, O_NONBLOCK } = fs.constants;
 /** A FIFO in a file's place must not block the daemon. */
 const SAFELY = O_NOFOLLOW | O_NONBLOCK;
 const fsync = promisify(fs.fsync);
@@ -205,27 +205,20 @@ export class RealDisk implements Disk {
     fs.symlinkSync(target, this.#at(path));
   }
 
-  write(path: string, bytes: Uint8Array): void {
+  write(path: string, bytes: Uint8Array, attributes?: Attributes): void {
     try {
-      fs.writeFileSync(this.#at(path), bytes, { flag: 'wx' });
+      this.#withFile(path, O_WRONLY | O_CREAT | O_EXCL, (fd) => {
+        fs.writeFileSync(fd, bytes);
+        if (attributes) applyAttributes(fd, attributes);
+      });
     } catch (error) {
       if (errnoOf(error) === 'ENOSPC' || errnoOf(error) === 'EDQUOT') fs.rmSync(this.#at(path), { force: true });
       throw error;
     }
   }
 
-  setAttributes(path: string, { mtimeMs, executable, mode }: Attributes): void {
-    this.#withFile(path, FOR_SYNC, (fd) => {
-      // Half a microsecond keeps the conversion from seconds from rounding down to the millisecond before.
-      const seconds = mtimeMs === null ? null : (mtimeMs + (mtimeMs % 1000 === 0 ? 0 : 0.0005)) / 1000;
-      if (seconds !== null) ifSupported(() => fs.futimesSync(fd, Date.now() / 1000, seconds));
-      if (!HAS_MODES) return;
-      const current = fs.fstatSync(fd).mode & 0o777;
-      const bits = (mode ?? current) & 0o777;
-      const isRight = ((bits & 0o100) !== 0) === executable;
-      const wanted = isRight ? bits : executable ? bits | 0o100 | ((bits & 0o444) >> 2) : bits & ~0o111;
-      if (wanted !== current) ifSupported(() => fs.fchmodSync(fd, wanted));
-    });
+  setAttributes(path: string, attributes: Attributes): void {
+    this.#withFile(path, FOR_SYNC, (fd) => applyAttributes(fd, attributes));
   }
 
   setMode(path: string, mode: number): void {
@@ -391,6 +384,18 @@ const KINDS: Readonly<Record<number, Stat['kind']>> = {
   [fs.constants.S_IFDIR]: 'directory',
   [fs.constants.S_IFLNK]: 'link',
 };
+
+function applyAttributes(fd: number, { mtimeMs, executable, mode }: Attributes): void {
+  // Half a microsecond keeps the conversion from seconds from rounding down to the millisecond before.
+  const seconds = mtimeMs === null ? null : (mtimeMs + (mtimeMs % 1000 === 0 ? 0 : 0.0005)) / 1000;
+  if (seconds !== null) ifSupported(() => fs.futimesSync(fd, Date.now() / 1000, seconds));
+  if (!HAS_MODES) return;
+  const current = fs.fstatSync(fd).mode & 0o777;
+  const bits = (mode ?? current) & 0o777;
+  const isRight = ((bits & 0o100) !== 0) === executable;
+  const wanted = isRight ? bits : executable ? bits | 0o100 | ((bits & 0o444) >> 2) : bits & ~0o111;
+  if (wanted !== current) ifSupported(() => fs.fchmodSync(fd, wanted));
+}
 
 /** FAT has no modes, and only a file's owner may set its times. */
 function ifSupported(change: () => void): void {

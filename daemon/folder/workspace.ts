@@ -129,6 +129,7 @@ export class Workspace {
       await this.marker.advance(db.progress.generation);
       db.progress.generation++;
     }
+    trees.flush();
     db.commit();
     trees.isBaseChanged = false;
     trees.isRemoteChanged = false;
@@ -137,8 +138,7 @@ export class Workspace {
   /** Returns to the last checkpoint, as a crash would. */
   rollback(): void {
     this.db.rollback();
-    this.trees.forgetCache();
-    this.trees.isBaseChanged = false;
+    this.trees.onRollback();
   }
 
   /** Lets other work run. @throws the abort reason if the folder has closed meanwhile. */

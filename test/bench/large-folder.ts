@@ -84,14 +84,16 @@ try {
   await ann.ok('accept_request', 'team', 'bob');
   for (let index = 0; index < FILES; index++) {
     const path = join(ann.path('made'), pathOf(index));
-    if (index === 0 || dirname(pathOf(index - 1)) !== dirname(pathOf(index))) mkdirSync(dirname(path), { recursive: true });
+    if (index === 0 || dirname(pathOf(index - 1)) !== dirname(pathOf(index)))
+      mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, contentOf(index));
   }
   renameSync(ann.path('made'), ann.path('Team'));
   await sleep(2_000);
   await firstSync();
   for (let index = 0; index < FILES; index++) {
-    if (readFileSync(bob.path(`Team/${pathOf(index)}`), 'utf8') !== contentOf(index)) throw new Error(`${pathOf(index)} differs`);
+    if (readFileSync(bob.path(`Team/${pathOf(index)}`), 'utf8') !== contentOf(index))
+      throw new Error(`${pathOf(index)} differs`);
   }
   await sleep(10_000);
   print(`idle for ${values.idle} s`, await timed(() => sleep(Number(values.idle) * 1000)));

@@ -77,9 +77,10 @@ export class SimDisk implements Disk {
     this.#fs.add(path, this.#fs.newNode('link', target));
   }
 
-  write(path: string, bytes: Uint8Array) {
+  write(path: string, bytes: Uint8Array, attributes?: Attributes) {
     this.#process.step(`write ${path}`);
     this.#fs.add(path, this.#fs.newNode('file', Buffer.from(bytes).toString('latin1')));
+    if (attributes) this.setAttributes(path, attributes);
   }
 
   setAttributes(path: string, { mtimeMs, executable, mode }: Attributes) {

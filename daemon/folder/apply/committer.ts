@@ -59,8 +59,11 @@ export class Committer {
 
   /** Whether the trackers lack a claim, the mode or the applied revision. */
   get hasUnreported(): boolean {
-    const { db } = this.#space;
+    const { db, contents } = this.#space;
     if (db.progress.reported !== this.#report()) return true;
+    const [first] = contents.claims(1);
+    if (first === undefined) return false;
+    if (this.#ports.holds(first)) return true;
     const { held, released } = this.#claims();
     return held.length + released.length > 0;
   }
@@ -81,10 +84,10 @@ export class Committer {
     const result = await this.#commit(next, { steps: batch.steps, evict: batch.evict, hold, release });
     if (result.outcome === 'applied') {
       db.progress.reported = report;
-      for (const hash of [...held, ...released]) {
+      for (const [index, hash] of [...held, ...released].entries()) {
         contents.unclaim(hash);
         if (!this.#ports.usesManifest(hash)) contents.delete(hash);
-        else if (!contents.get(hash)) this.#ports.onManifestMissing(hash);
+        else if (!contents.setClaimed(hash, index < held.length)) this.#ports.onManifestMissing(hash);
       }
       if (contents.claims(1).length === 0) delete db.progress.isIgnoring;
       this.#apply(batch.effects, result.revision);

@@ -9,6 +9,7 @@ import { readTreeIndex } from '../../disk/tree/tree-index.ts';
 import { fileError, isErrno } from '../../system/disk-error.ts';
 import type { FetchedContent, FolderTransfers, StagedContent, WantedContent } from '../../transfer/folder-ports.ts';
 import { hasContent, isSame, type Problem, type Remote, type Row } from '../core/entries.ts';
+import type { Attributes } from '../disk.ts';
 import { fixedRuleOf } from '../ignore.ts';
 import { hashBytes } from '../scan/hasher.ts';
 import { makeDirectoryOnce } from '../scan/marker.ts';
@@ -199,8 +200,7 @@ export class Fetcher {
     const stage = (hash: string, bytes: Uint8Array, content: FetchedContent): void => {
       for (const fetch of byContent.get(hash)!) {
         const diskPath = this.#newStagingPath();
-        disk.write(diskPath, bytes);
-        this.#setAttributes(diskPath, fetch.remote, content);
+        disk.write(diskPath, bytes, attributesOf(fetch.remote, content));
         staged.set(fetch, { ...content, tree: null, diskPath, remote: fetch.remote });
       }
     };
@@ -247,7 +247,7 @@ export class Fetcher {
     }
     const diskPath = this.#newStagingPath();
     disk.rename(resumable, diskPath);
-    if (!content.tree) this.#setAttributes(diskPath, fetch.remote, content);
+    if (!content.tree) disk.setAttributes(diskPath, attributesOf(fetch.remote, content));
     await disk.flush(content.tree ? [] : [diskPath], []);
     fetch.outcome = { ...content, diskPath, remote: fetch.remote };
   }
@@ -256,11 +256,6 @@ export class Fetcher {
     const { base, local } = this.#space.trees.get(path);
     const basis = hasContent(local) && isSame(local, base?.local) ? local!.content : null;
     return { fileName: fileNameOfPath(path), hash: remote.content, sizeBytes: remote.size, basis };
-  }
-
-  #setAttributes(diskPath: string, { mtimeMs, executable }: Remote, { attributes }: FetchedContent): void {
-    const told = { mtimeMs: attributes?.modifiedAtMs ?? null, executable: attributes?.isExecutable ?? false };
-    this.#space.disk.setAttributes(diskPath, mtimeMs === null ? told : { mtimeMs, executable });
   }
 
   #newStagingPath(): string {
@@ -274,6 +269,12 @@ export class Fetcher {
       // `prepare` deletes it at the next start.
     }
   }
+}
+
+/** The entry's own attributes, or else those that the seeder told. */
+function attributesOf({ mtimeMs, executable }: Remote, { attributes }: FetchedContent): Attributes {
+  if (mtimeMs !== null) return { mtimeMs, executable };
+  return { mtimeMs: attributes?.modifiedAtMs ?? null, executable: attributes?.isExecutable ?? false };
 }
 
 function fixedRuleIn(treeIndex: Uint8Array): string | null {

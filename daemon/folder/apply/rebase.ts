@@ -9,8 +9,8 @@ import type { Trees } from '../store/trees.ts';
 export function rebase(trees: Trees, from: string, to: string, clearsRemote = false): void {
   for (const row of subtree(trees, from)) {
     if (!row.base) continue;
-    trees.update(to + row.path.slice(from.length), { base: row.base, state: 'dirty' });
-    trees.update(row.path, { base: null, ...(clearsRemote && { remote: null }), state: 'dirty' });
+    const left = { base: null, ...(clearsRemote && { remote: null }), state: 'dirty' } as const;
+    trees.move(row.path, left, to + row.path.slice(from.length), { base: row.base, state: 'dirty' });
   }
 }
 
@@ -21,8 +21,13 @@ export function moveLocal(trees: Trees, from: string, to: string, keep: (base: B
     if (!local && !base) continue;
     const spelling = row.path === from ? undefined : marks.spelling;
     const moved = { ...marks, spelling, incoming: undefined };
-    trees.update(to + row.path.slice(from.length), { local, base: keep(base), marks: moved, state: 'dirty' });
-    trees.update(row.path, { local: null, base: null, marks: {}, state: 'dirty' });
+    const arrived = { local, base: keep(base), marks: moved, state: 'dirty' } as const;
+    trees.move(
+      row.path,
+      { local: null, base: null, marks: {}, state: 'dirty' },
+      to + row.path.slice(from.length),
+      arrived,
+    );
   }
 }
 

@@ -16,6 +16,8 @@ export class Contents {
   readonly #get: Statement<unknown[], StoredContent>;
   readonly #delete: Statement<unknown[]>;
   readonly #isUploaded: Statement<unknown[]>;
+  readonly #setClaimed: Statement<unknown[]>;
+  readonly #isClaimed: Statement<unknown[]>;
   readonly #claim: Statement<unknown[]>;
   readonly #claims: Statement<unknown[]>;
   readonly #unclaim: Statement<unknown[]>;
@@ -24,11 +26,13 @@ export class Contents {
     const { sql } = db;
     this.#db = db;
     this.#put = sql.prepare(
-      'INSERT INTO manifests VALUES (?, ?, ?, NULL) ON CONFLICT DO UPDATE SET tree = excluded.tree WHERE excluded.tree IS NOT NULL',
+      'INSERT INTO manifests VALUES (?, ?, ?, NULL, NULL) ON CONFLICT DO UPDATE SET tree = excluded.tree WHERE excluded.tree IS NOT NULL',
     );
     this.#get = sql.prepare('SELECT manifest, tree FROM manifests WHERE hash = ?');
     this.#delete = sql.prepare('DELETE FROM manifests WHERE hash = ?');
     this.#isUploaded = sql.prepare('SELECT uploaded FROM manifests WHERE hash = ?').pluck();
+    this.#setClaimed = sql.prepare('UPDATE manifests SET claimed = ? WHERE hash = ?');
+    this.#isClaimed = sql.prepare('SELECT claimed FROM manifests WHERE hash = ?').pluck();
     this.#claim = sql.prepare('INSERT OR IGNORE INTO claims VALUES (?)');
     this.#claims = sql.prepare('SELECT hash FROM claims LIMIT ?').pluck();
     this.#unclaim = sql.prepare('DELETE FROM claims WHERE hash = ?');
@@ -64,6 +68,16 @@ export class Contents {
   claim(hash: string): void {
     this.#db.begin();
     this.#claim.run(hash);
+  }
+
+  /** Records what the trackers were told. @returns false if the content has no manifest. */
+  setClaimed(hash: string, isHeld: boolean): boolean {
+    this.#db.begin();
+    return this.#setClaimed.run(isHeld ? 1 : null, Buffer.from(hash, 'hex')).changes > 0;
+  }
+
+  isClaimed(hash: string): boolean {
+    return this.#isClaimed.get(Buffer.from(hash, 'hex')) === 1;
   }
 
   /** Claims every content with a manifest, for trackers that have forgotten this folder. */

@@ -25,6 +25,7 @@ const SCHEMA = `
     remote   TEXT,             -- JSON; '=': as in the base
     marks    TEXT,             -- JSON
     problem  TEXT,             -- JSON
+    woken    INTEGER,          -- 1: one statement set its state with many others, and left the following columns as they were
     inode    INTEGER,          -- of the base, else of the local entry
     base_id  INTEGER,          -- the entry id in the base
     held     INTEGER,          -- the first 48 bits of the hash that the trackers count on
@@ -53,7 +54,8 @@ const SCHEMA = `
     hash     BLOB PRIMARY KEY, -- SHA-256 of the manifest
     manifest BLOB NOT NULL,    -- codec/manifest.ts
     tree     BLOB,             -- of a bundle: its tree index
-    uploaded INTEGER           -- 1: the user shared it from this directory with upload_file
+    uploaded INTEGER,          -- 1: the user shared it from this directory with upload_file
+    claimed  INTEGER           -- 1: the trackers were told that the daemon has the content
   ) STRICT;
 
   -- Contents that came or went. Whether the daemon has them is decided when the trackers are told.

@@ -14,9 +14,16 @@ import {
   type RowState,
 } from '../core/entries.ts';
 
-export const READ_COLUMNS = 'parent, name, state, base, local, remote, marks, problem';
-export const DERIVED_COLUMNS = 'inode, base_id, held, size, behind, conflict';
-export type Stored = [string, string, RowState, ...(string | null)[]];
+export const READ_COLUMNS = 'parent, name, state, base, local, remote, marks, problem, woken';
+type Json = string | null;
+export type Stored = [string, string, RowState, Json, Json, Json, Json, Json, 1 | null];
+type Value = string | number | null;
+
+interface Column {
+  readonly encode: (row: Row) => Value;
+  /** Compares two rows without encoding them. */
+  readonly isEqual?: (a: Row, b: Row) => boolean;
+}
 
 const AS_IN_BASE = '=';
 /** In these states a local change has not been judged yet. Releasing its old content could make the trackers revert the file. */
@@ -75,27 +82,70 @@ export function decodeRow([parent, name, state, baseText, local, remote, marks, 
   };
 }
 
-/** The values of READ_COLUMNS and DERIVED_COLUMNS. */
-export function encodeRow(row: Row): (string | number | null)[] {
-  const { base, local, remote } = row;
-  const marks = JSON.stringify(row.marks);
-  const held = heldBy(row);
-  const inode = (base?.local ?? local)?.inode;
-  return [
-    ...keyOf(row.path),
-    row.state,
-    base && JSON.stringify([packLocal(base.local), packRemote(base.remote)]),
-    local && (base && isIdentical(base.local, local) ? AS_IN_BASE : JSON.stringify(packLocal(local))),
-    remote && (base && isIdentical(base.remote, remote) ? AS_IN_BASE : JSON.stringify(packRemote(remote))),
-    marks === '{}' ? null : marks,
-    row.problem && JSON.stringify(row.problem),
-    inode ? inodeKey(inode) : null,
-    base?.remote.id || null,
-    held === null ? null : contentKey(held),
-    hasContent(remote) ? remote!.size : null,
-    Number(isBehind(row)),
-    local && row.state !== 'ignored' && originalOf(row.path, remote?.publisher) !== null ? 1 : null,
-  ];
+/** All columns but the key. */
+const COLUMNS: Readonly<Record<string, Column>> = {
+  state: { encode: ({ state }) => state },
+  base: {
+    encode: ({ base }) => base && JSON.stringify([packLocal(base.local), packRemote(base.remote)]),
+    isEqual: (a, b) => a.base === b.base,
+  },
+  local: {
+    encode: ({ base, local }) =>
+      local && (base && isIdentical(base.local, local) ? AS_IN_BASE : JSON.stringify(packLocal(local))),
+    isEqual: (a, b) => a.local === b.local && a.base === b.base,
+  },
+  remote: {
+    encode: ({ base, remote }) =>
+      remote && (base && isIdentical(base.remote, remote) ? AS_IN_BASE : JSON.stringify(packRemote(remote))),
+    isEqual: (a, b) => a.remote === b.remote && a.base === b.base,
+  },
+  marks: {
+    encode: ({ marks }) => (Object.values(marks).every((mark) => mark === undefined) ? null : JSON.stringify(marks)),
+    isEqual: (a, b) => a.marks === b.marks,
+  },
+  problem: { encode: ({ problem }) => problem && JSON.stringify(problem) },
+  woken: { encode: () => null },
+  inode: {
+    encode: ({ base, local }) => {
+      const inode = (base?.local ?? local)?.inode;
+      return inode ? inodeKey(inode) : null;
+    },
+  },
+  base_id: { encode: ({ base }) => base?.remote.id || null },
+  held: {
+    encode: (row) => {
+      const held = heldBy(row);
+      return held === null ? null : contentKey(held);
+    },
+  },
+  size: { encode: ({ remote }) => (hasContent(remote) ? remote!.size : null) },
+  behind: { encode: (row) => Number(isBehind(row)) },
+  conflict: {
+    encode: ({ path, local, remote, state }) =>
+      local && state !== 'ignored' && originalOf(path, remote?.publisher) !== null ? 1 : null,
+  },
+};
+export const VALUE_COLUMNS: readonly string[] = Object.keys(COLUMNS);
+const ENCODERS = Object.values(COLUMNS);
+
+/** The columns in which `row` differs from `stored`, as a bit mask over VALUE_COLUMNS, and their values. All of them if `stored` is null. */
+export function encodeChanges(stored: Row | null, row: Row): { mask: number; values: Value[] } {
+  const values: Value[] = [];
+  let mask = 0;
+  for (let index = 0; index < ENCODERS.length; index++) {
+    const { encode, isEqual } = ENCODERS[index]!;
+    if (stored && isEqual?.(stored, row)) continue;
+    const value = encode(row);
+    if (stored && !isEqual && value === encode(stored)) continue;
+    mask |= 1 << index;
+    values.push(value);
+  }
+  return { mask, values };
+}
+
+/** A row without any of the three entries is deleted. */
+export function isStored({ base, local, remote, marks }: Row): boolean {
+  return Boolean(base || local || remote || marks.incoming);
 }
 
 /** Whether the disk lacks the group's state of this path. */

@@ -12,18 +12,8 @@ import {
 } from '../core/entries.ts';
 import type { Contents } from './contents.ts';
 import { CHANGED_HERE, type FolderDb } from './folder-db.ts';
-import {
-  contentKey,
-  DERIVED_COLUMNS,
-  decodeRow,
-  encodeRow,
-  heldBy,
-  inodeKey,
-  isBehind,
-  keyOf,
-  READ_COLUMNS,
-  type Stored,
-} from './row-codec.ts';
+import { contentKey, decodeRow, heldBy, inodeKey, isStored, keyOf, READ_COLUMNS, type Stored } from './row-codec.ts';
+import { RowWriter } from './row-writer.ts';
 
 const PAGE_ROWS = 1_000;
 /** Recently used rows stay decoded: the engine reads a row several times in a batch, and its ancestors for every row. */
@@ -34,10 +24,9 @@ const SHARED = `base IS NOT NULL AND (size IS NOT NULL OR (state = 'dirty' AND h
   AND (marks IS NULL OR marks ->> 'stopped' IS NULL)`;
 const PATH = `CASE parent WHEN '' THEN name ELSE parent || '/' || name END`;
 const UNPUBLISHED = `state <> 'synced' AND state IN ('held', 'moving', 'waiting', 'unsettled', 'dirty', 'removing')`;
-const COLUMNS = `${READ_COLUMNS}, ${DERIVED_COLUMNS}`.split(/,\s*/);
-const UPSERT = `INSERT INTO entries (${COLUMNS}) VALUES (${COLUMNS.map(() => '?')})
-  ON CONFLICT (parent, name) DO UPDATE SET ${COLUMNS.slice(2).map((column) => `${column} = excluded.${column}`)}`;
 const DECIDED: ReadonlySet<RowState> = new Set(['problem', 'ignored', 'unselected', 'deferred']);
+
+type RowChange = Partial<Omit<Row, 'path'>>;
 
 export class Trees implements TreeView {
   /** A base has changed since the last checkpoint. */
@@ -49,18 +38,23 @@ export class Trees implements TreeView {
   readonly #db: FolderDb;
   readonly #contents: Contents;
   readonly #statements = new Map<string, Statement<unknown[]>>();
+  readonly #writer: RowWriter;
+  /** Rows that were read after `wake` had changed them. */
+  readonly #woken = new WeakSet<Row>();
   #cache = new Map<string, Row>();
   #olderCache = new Map<string, Row>();
 
   constructor(db: FolderDb, contents: Contents) {
     this.#db = db;
     this.#contents = contents;
+    this.#writer = new RowWriter(db);
   }
 
   get(path: string): Row {
     const cached = this.#cache.get(path);
     if (cached) return cached;
-    const row = this.#olderCache.get(path) ?? this.#select('parent = ? AND name = ?', ...keyOf(path))[0];
+    const row =
+      this.#olderCache.get(path) ?? this.#writer.get(path) ?? this.#read('parent = ? AND name = ?', keyOf(path))[0];
     return this.#remember(row ?? emptyRow(path));
   }
 
@@ -126,7 +120,7 @@ export class Trees implements TreeView {
             ? this.#select(`(parent, name) > (?, ?) ${page}`, ...after)
             : this.#select(`(parent, name) > (?, ?) AND parent < ? ${page}`, ...after, to);
         // The page is cached before the first row is handed out: a row cached later could be out of date.
-        for (const row of rows) this.#remember(this.#cache.get(row.path) ?? this.#olderCache.get(row.path) ?? row);
+        for (const row of rows) this.#remember(row);
         for (const { path: member } of rows) yield this.get(member);
         if (rows.length < PAGE_ROWS) break;
         after = keyOf(rows.at(-1)!.path);
@@ -140,42 +134,35 @@ export class Trees implements TreeView {
   }
 
   /** Changes some fields of a row. A row without any of the three entries is deleted. */
-  update(path: string, change: Partial<Omit<Row, 'path'>>): Row {
+  update(path: string, change: RowChange): Row {
     const before = this.get(path);
-    const row = { ...before, ...change };
-    this.#db.begin();
-    const exists = Boolean(row.base || row.local || row.remote || row.marks.incoming);
-    if (exists) {
-      const values = encodeRow(row);
-      this.#prepare(UPSERT).run(values);
-    } else {
-      this.#prepare('DELETE FROM entries WHERE parent = ? AND name = ?').run(keyOf(path));
-    }
-    this.#track(before, row);
-    return this.#remember(exists ? row : emptyRow(path));
+    const row = this.#change(before, change);
+    this.#claim(before, row);
+    return this.get(path);
   }
 
-  /** Cheaper than `update`, for a row that exists and stays in progress. */
+  /** Changes the source and the target of a move. The trackers count copies by content, so a content that they know needs no new claim. */
+  move(from: string, atSource: RowChange, to: string, atTarget: RowChange): void {
+    const [source, target] = [this.get(from), this.get(to)];
+    const [left, arrived] = [this.#change(source, atSource), this.#change(target, atTarget)];
+    const held = heldBy(source);
+    if (held !== null && heldBy(arrived) === held && heldBy(target) === null && this.#contents.isClaimed(held)) return;
+    this.#claim(target, arrived);
+    this.#claim(source, left);
+  }
+
+  /** For a row that exists and stays in progress. */
   setState(path: string, state: 'dirty' | 'removing' | 'publishing' | 'queued' | 'queued-large' | 'fetching'): void {
-    const before = this.get(path);
-    if (before.state === state) return;
-    const row = { ...before, state };
-    if (heldBy(before) !== heldBy(row) || isBehind(before) !== isBehind(row)) {
-      this.update(path, { state });
-      return;
-    }
-    this.#db.begin();
-    this.#prepare('UPDATE entries SET state = ? WHERE parent = ? AND name = ?').run(state, ...keyOf(path));
-    this.#remember(row);
+    if (this.get(path).state !== state) this.update(path, { state });
   }
 
   /** Marks all rows in these states dirty. @returns how many there were. */
   wake(states: readonly RowState[]): number {
-    const wake = this.#prepare(`UPDATE entries SET state = 'dirty' WHERE state = ? AND state <> 'synced'`);
+    const wake = this.#prepare(`UPDATE entries SET state = 'dirty', woken = 1 WHERE state = ? AND state <> 'synced'`);
     const waiting = states.filter((state) => this.has(state));
     if (waiting.length === 0) return 0;
     this.#db.begin();
-    this.forgetCache();
+    this.#forgetCache();
     return waiting.reduce((count, state) => count + wake.run(state).changes, 0);
   }
 
@@ -259,18 +246,37 @@ export class Trees implements TreeView {
     return this.#prepare(`SELECT ${columns} FROM entries WHERE held IS NOT NULL`).all() as Local[];
   }
 
-  /** After a rollback, or a statement that changed many rows. */
-  forgetCache(): void {
+  /** Writes the buffered changes into the open transaction. */
+  flush(): void {
+    this.#writer.flush();
+  }
+
+  onRollback(): void {
+    this.#writer.clear();
+    this.#forgetCache();
+    this.isBaseChanged = false;
+  }
+
+  #forgetCache(): void {
     this.#cache.clear();
     this.#olderCache.clear();
   }
 
-  #track(before: Row, row: Row): void {
+  #change(before: Row, change: RowChange): Row {
+    const row = { ...before, ...change };
+    const kept = this.#remember(isStored(row) ? row : emptyRow(row.path));
+    this.#writer.put(isStored(before) && !this.#woken.has(before) ? before : null, kept);
     if (before.base !== row.base) this.isBaseChanged = true;
     if (before.remote !== row.remote) this.isRemoteChanged = true;
     const isChanged = !isIdentical(before.local, row.local) || !isIdentical(before.remote, row.remote);
     const isDecided = row.state !== before.state && DECIDED.has(row.state);
     if (isChanged || isDecided || before.base !== row.base) this.changeCount++;
+    const wasUnpublished = hasContent(before.local) && !isSame(before.local, before.base?.local);
+    if (wasUnpublished && !isSame(before.local, row.local)) this.#contents.abandon(before.local!.content);
+    return row;
+  }
+
+  #claim(before: Row, row: Row): void {
     const [held, heldBefore] = [heldBy(row), heldBy(before)];
     // A woken row counts as held without a claim, though its content may have been released while the file was missing.
     const isBack = isSame(row.local, row.base?.local) && !isSame(before.local, row.local);
@@ -279,8 +285,6 @@ export class Trees implements TreeView {
       this.#contents.claim(held);
     }
     if (heldBefore !== null && held !== heldBefore) this.#contents.claim(heldBefore);
-    const wasUnpublished = hasContent(before.local) && !isSame(before.local, before.base?.local);
-    if (wasUnpublished && !isSame(before.local, row.local)) this.#contents.abandon(before.local!.content);
   }
 
   #remember(row: Row): Row {
@@ -290,15 +294,30 @@ export class Trees implements TreeView {
   }
 
   #select(where: string, ...values: unknown[]): Row[] {
+    this.flush();
+    return this.#read(where, values);
+  }
+
+  #read(where: string, values: unknown[]): Row[] {
     let statement = this.#statements.get(where);
     if (!statement) {
       statement = this.#db.sql.prepare(`SELECT ${READ_COLUMNS} FROM entries WHERE ${where}`).raw();
       this.#statements.set(where, statement);
     }
-    return (statement.all(values) as Stored[]).map(decodeRow);
+    return (statement.all(values) as Stored[]).map((stored) => this.#decode(stored));
+  }
+
+  #decode(stored: Stored): Row {
+    const path = stored[0] === '' ? stored[1] : `${stored[0]}/${stored[1]}`;
+    const cached = this.#cache.get(path) ?? this.#olderCache.get(path);
+    if (cached) return cached;
+    const row = decodeRow(stored);
+    if (stored[8]) this.#woken.add(row);
+    return row;
   }
 
   #prepare(query: string): Statement<unknown[]> {
+    this.flush();
     let statement = this.#statements.get(query);
     if (!statement) {
       statement = this.#db.sql.prepare(query);
