@@ -1,4 +1,5 @@
 // The registry of users' downloads: it starts them, finds them by name, and serves the control API's calls about them.
+
 import { rm, unlink } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import type { DownloadRow } from '../../codec/control-api.ts';
@@ -8,6 +9,7 @@ import { decodeManifest } from '../../codec/manifest.ts';
 import { verifiedBytes } from '../disk/resume.ts';
 import { compareShare } from '../disk/tree/tree-index.ts';
 import { requireFree } from '../disk/tree/unpack.ts';
+import { every, type Ticker } from '../system/ticks.ts';
 import type {
   DownloadAnswer,
   DownloadCallOptions,
@@ -47,7 +49,8 @@ export class DownloadManager implements Managed {
   readonly #downloads = new Map<string, Download>();
   /** Downloads being started: a second call for the same file waits for the first one's checks. */
   readonly #starting = new Map<string, Promise<unknown>>();
-  readonly #timer: NodeJS.Timeout;
+  /** Runs only while a download is active. */
+  #timer: Ticker | null = null;
   #userId: string | null = null;
 
   constructor(context: DownloadContext) {
@@ -59,11 +62,6 @@ export class DownloadManager implements Managed {
         : verifiedBytes(context.mapPath(record), decodeManifest(record.manifest), record.manifestHash);
       this.#downloads.set(keyOf(record.userId, record), new Download(context, record, bytes, null));
     }
-    this.#timer = setInterval(() => {
-      for (const download of this.#downloads.values()) if (download.isActive) download.noteSources();
-      context.resources.keepLimiter.yieldTo(this.#peoplesRate());
-    }, PROGRESS_MS);
-    this.#timer.unref();
   }
 
   /** Resumes this user's downloads and stops those of others. */
@@ -71,11 +69,13 @@ export class DownloadManager implements Managed {
     this.#userId = userId;
     const others = [...this.#downloads.values()].filter(({ record }) => record.userId !== userId);
     for (const download of this.#downloads.values()) if (download.record.userId === userId) download.start();
+    this.#followProgress();
     await Promise.all(others.map((download) => download.stop()));
   }
 
   async download(request: DownloadRequest, options: DownloadCallOptions): Promise<DownloadAnswer> {
     const download = await this.#startOnce(request);
+    this.#followProgress();
     if (request.detach && download.isActive) return answerOf(download, null);
     // A download that was joined while finishing may have missed a newer version, which this caller wants.
     const mayBeOld = isEnding(download) && (request.version ?? null) === null;
@@ -105,6 +105,7 @@ export class DownloadManager implements Managed {
 
   async resume(file: FileRef): Promise<void> {
     this.#find(file).resumeAnyhow();
+    this.#followProgress();
   }
 
   async cancel(file: FileRef): Promise<void> {
@@ -135,7 +136,7 @@ export class DownloadManager implements Managed {
   }
 
   async close(): Promise<void> {
-    clearInterval(this.#timer);
+    this.#timer?.stop();
     await Promise.all([...this.#downloads.values()].map((download) => download.stop()));
   }
 
@@ -143,6 +144,17 @@ export class DownloadManager implements Managed {
   #peoplesRate(): number | null {
     const moving = this.#active().filter(({ open }) => open && open.sourcesNow.peers > 0);
     return moving.length === 0 ? null : moving.reduce((sum, { open }) => sum + (open?.swarm.meter.rate() ?? 0), 0);
+  }
+
+  #followProgress(): void {
+    this.#timer ??= every(PROGRESS_MS, () => {
+      const active = this.#active();
+      for (const download of active) download.noteSources();
+      this.#context.resources.keepLimiter.yieldTo(this.#peoplesRate());
+      if (active.length > 0) return;
+      this.#timer?.stop();
+      this.#timer = null;
+    });
   }
 
   #ofUser(): Download[] {

@@ -1,5 +1,6 @@
 // Fetches small files one by one into memory, over one connection per peer: as deltas, or from peers without batch
 // support. The caller (batch/fetcher.ts) handles the files for which this fails.
+
 import { hash } from 'node:crypto';
 import { MtError } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
@@ -8,6 +9,7 @@ import { decodeManifest, type Manifest, pieceSha256 } from '../../codec/manifest
 import type { PeerInfo } from '../../codec/reach.ts';
 import type { FileAttributes } from '../system/attributes.ts';
 import { sameBytes } from '../system/same-bytes.ts';
+import { every, type Ticker } from '../system/ticks.ts';
 import type { FetchContext } from './context.ts';
 import { locate } from './locating.ts';
 import { type FirstFile, SmallFileLink } from './small-file-link.ts';
@@ -44,16 +46,15 @@ export class SmallFileFetcher {
   readonly #unableUntilMs = new Map<string, number>();
   /** Callers that wait for a free place in a link's window. */
   readonly #waiting: (() => void)[] = [];
-  readonly #timer: NodeJS.Timeout;
+  readonly #timer: Ticker;
   #isClosed = false;
 
   constructor(context: FetchContext) {
     this.#context = context;
-    this.#timer = setInterval(() => {
+    this.#timer = every(CHECK_INTERVAL_MS, () => {
       this.#tidy();
       this.#wake();
-    }, CHECK_INTERVAL_MS);
-    this.#timer.unref();
+    });
   }
 
   /**
@@ -119,7 +120,7 @@ export class SmallFileFetcher {
 
   close(): void {
     this.#isClosed = true;
-    clearInterval(this.#timer);
+    this.#timer.stop();
     for (const link of this.#links.values()) link.giveUp(new MtError('CLOSED', 'The daemon ends'));
     this.#links.clear();
     this.#wake();

@@ -8,6 +8,7 @@ import * as fastq from 'fastq';
 import type { Logger } from 'pino';
 import { type MtError, toMtError } from '../../codec/errors.ts';
 import type { FileHasher } from '../disk/hash.ts';
+import { every, type Ticker } from '../system/ticks.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import type { FolderTransfers } from '../transfer/folder-ports.ts';
 import { FolderCloned } from './apply/committer.ts';
@@ -67,7 +68,7 @@ export class Folder {
   readonly #closing = new AbortController();
   readonly #turns = fastq.promise((work: () => Promise<unknown>) => work(), 1);
   readonly #listeners = new Set<() => void>();
-  readonly #tick: NodeJS.Timeout;
+  readonly #tick: Ticker;
   #alarm: NodeJS.Timeout | null = null;
   #alarmAtMs = Number.POSITIVE_INFINITY;
   #isRoundQueued = false;
@@ -96,7 +97,7 @@ export class Folder {
     this.thinFiles = new ThinFiles(parts.client, groupId, signal);
     this.#move = new MoveRunner(this, parts, (error) => this.#onFailure(error));
     this.#officeLocks = new OfficeLocks(this, parts);
-    this.#tick = setInterval(() => this.#onTick(), TICK_MS).unref();
+    this.#tick = every(TICK_MS, () => this.#onTick());
     void this.#subscribe();
     this.wake();
   }
@@ -185,7 +186,7 @@ export class Folder {
 
   async close(): Promise<void> {
     this.#closing.abort();
-    clearInterval(this.#tick);
+    this.#tick.stop();
     clearTimeout(this.#alarm ?? undefined);
     await this.#move.stop();
     await this.#turns.push(async () => {

@@ -22,6 +22,8 @@ const ROOT_CHECK_MS = 10 * SECOND_MS;
 const SCAN_SHARE = 1 / 50;
 /** Files that were archived this recently are polled, since a program may still have them open. */
 const POLL_AGE_MS = 10 * MINUTE_MS;
+/** The pause between two polls, as a share of the age of the newest of these files. */
+const POLL_BACKOFF = 1 / 10;
 const POLLED_MAX = 100;
 /** The archive is collected this long after it has grown, and every hour. */
 const COLLECT_MS = 10 * SECOND_MS;
@@ -61,7 +63,7 @@ export class Maintenance {
     const isRetryDue = this.#problemCount > 0 && Object.values(this.#retryAtMs).some((atMs) => atMs <= nowMs);
     return (
       isRetryDue ||
-      this.#isPolling ||
+      (this.#isPolling && nowMs >= this.#pollAtMs) ||
       nowMs >= Math.min(this.#roundAtMs + ROOT_CHECK_MS, this.#scanAtMs, this.#collectAtMs)
     );
   }
@@ -103,6 +105,7 @@ export class Maintenance {
       this.#archivedCount = engine.parts.archive.addedCount;
       this.#collectAtMs = Math.min(this.#collectAtMs, nowMs + COLLECT_MS + this.#collectCostMs / SCAN_SHARE);
       this.#isPolling = true;
+      this.#pollAtMs = Math.min(this.#pollAtMs, nowMs + SECOND_MS);
     }
     const { archiveLimitBytes } = engine.space.db.progress;
     if (archiveLimitBytes !== this.#archiveLimitBytes) this.#collectAtMs = 0;
@@ -149,8 +152,9 @@ export class Maintenance {
       await space.pause();
     }
     if (!this.#isPolling || nowMs < this.#pollAtMs) return;
-    this.#pollAtMs = nowMs + SECOND_MS;
     const recent = space.archived.since(Date.now() - POLL_AGE_MS, POLLED_MAX);
+    const ageMs = recent[0] && archive.returned.size === 0 ? Date.now() - recent[0].archivedAtMs : 0;
+    this.#pollAtMs = nowMs + Math.max(SECOND_MS, ageMs * POLL_BACKOFF);
     archive.check(recent);
     for (const path of archive.returned) scanner.request(path);
     this.#isPolling = recent.length + archive.returned.size > 0;

@@ -1,5 +1,6 @@
 // Scrubs the files of all folders: one on request, and all of them in the background, at the rate and interval of the scrub of single
 // shares. A folder stores only the cursor of its pass, so nothing here grows with the number of files.
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import type { ControlApi } from '../../codec/control-api.ts';
@@ -9,6 +10,7 @@ import type { FileRef } from '../../codec/ids.ts';
 import type { Result } from '../../codec/rpc.ts';
 import type { Pace, PieceChecker } from '../shares/integrity/check-pieces.ts';
 import { isDue, type ScrubSettings } from '../shares/integrity/scrub-plan.ts';
+import { nextTick } from '../system/ticks.ts';
 import { hasContent, isSame, type Row } from './core/entries.ts';
 import { explainFailure } from './failures.ts';
 import type { FolderFile } from './files.ts';
@@ -144,7 +146,7 @@ export class FolderScrubber {
         });
         this.#running = null;
       }
-      await sleep(POLL_MS, null, { signal, ref: false }).catch(() => {});
+      await nextTick(POLL_MS, signal);
     }
   }
 

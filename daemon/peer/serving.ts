@@ -1,6 +1,7 @@
 // Admission and lifetime of uploads. It authorises new links, opens their swarms, and closes links when a ticket
 // expires, a user is removed or a file changes. A running download serves from its own swarm; a share gets one on
 // demand.
+
 import type { Logger } from 'pino';
 import { MtError } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
@@ -12,6 +13,7 @@ import { compareShare } from '../disk/tree/tree-index.ts';
 import { Bitfield } from '../pieces/bitfield.ts';
 import type { ServableShare } from '../store/share-store.ts';
 import { sameBytes } from '../system/same-bytes.ts';
+import { every, type Ticker } from '../system/ticks.ts';
 import type { DataPlanePorts } from '../transfer/ports.ts';
 import { isMatch, type Revocation } from './auth/revocations.ts';
 import { TicketCheck } from './auth/ticket-check.ts';
@@ -52,7 +54,7 @@ export class Serving implements Gate {
   readonly #tickets: TicketCheck;
   readonly #holders: TicketHolders;
   readonly #groupLinks: GroupLinks;
-  readonly #timer: NodeJS.Timeout;
+  readonly #timer: Ticker;
 
   constructor(ports: DataPlanePorts, resources: SwarmResources, log: Logger) {
     this.#ports = ports;
@@ -64,8 +66,7 @@ export class Serving implements Gate {
     this.#tickets = new TicketCheck(identity);
     this.#holders = new TicketHolders(trackers, this.#tickets.revocations, (revocation) => this.revoke(revocation));
     this.#groupLinks = new GroupLinks({ folders, contents, tickets: this.#tickets, holders: this.#holders, resources });
-    this.#timer = setInterval(() => this.#watch(), WATCH_MS);
-    this.#timer.unref();
+    this.#timer = every(WATCH_MS, () => this.#watch());
   }
 
   async admit(hello: WantHello, fingerprint: string): Promise<Admitted> {
@@ -190,7 +191,7 @@ export class Serving implements Gate {
   }
 
   async close(): Promise<void> {
-    clearInterval(this.#timer);
+    this.#timer.stop();
     this.stop(null);
     await Promise.allSettled(this.#opening.values());
     this.stop(null);

@@ -1,10 +1,12 @@
 // The addresses at which peers can reach this daemon: local interfaces, the address that the trackers observe, and a
 // configured one. It polls once a second, since no operating system reports every change, and notifies its owner.
+
 import { isIP } from 'node:net';
 import { type Address, formatAddress, plainHost } from '../../../codec/ids.ts';
 import { OTHER_ADDRESSES_MAX } from '../../../codec/limits.ts';
 import { isLoopback } from '../../../codec/tracker-info.ts';
 import { PORT_DEFAULT } from '../../system/listen-defaults.ts';
+import { every, type Ticker } from '../../system/ticks.ts';
 
 const CHECK_INTERVAL_MS = 1_000;
 
@@ -31,7 +33,7 @@ export interface LocalAddressesOptions {
 
 export class LocalAddresses {
   readonly #options: LocalAddressesOptions;
-  readonly #timer: NodeJS.Timeout;
+  readonly #timer: Ticker;
   #hosts: readonly string[];
   #seen: Address | null = null;
   #main: Address;
@@ -42,7 +44,7 @@ export class LocalAddresses {
     this.#hosts = options.ownHosts();
     this.#main = this.#fallback();
     this.#update();
-    this.#timer = setInterval(() => this.refresh(), CHECK_INTERVAL_MS).unref();
+    this.#timer = every(CHECK_INTERVAL_MS, () => this.refresh());
   }
 
   /** The primary address, which every release understands and the replicated log stores. */
@@ -99,7 +101,7 @@ export class LocalAddresses {
   }
 
   close(): void {
-    clearInterval(this.#timer);
+    this.#timer.stop();
   }
 
   /** @returns whether the addresses changed. */

@@ -1,7 +1,9 @@
 // Periodically stats each share, a few at a time, so that the trackers stop listing a missing or changed file within
 // seconds. It reads no content.
+
 import type { Logger } from 'pino';
 import type { ShareRecord } from '../../store/share-store.ts';
+import { every, type Ticker } from '../../system/ticks.ts';
 import type { Shares } from '../registry.ts';
 import { statUnchanged } from './bulk-stat.ts';
 import type { Finder } from './finder.ts';
@@ -26,7 +28,7 @@ export interface PeriodicCheckParts {
 
 export class PeriodicCheck {
   readonly #parts: PeriodicCheckParts;
-  readonly #timer: NodeJS.Timeout;
+  readonly #timer: Ticker;
   /** When each directory is checked next, on the clock of performance.now(). */
   readonly #restUntilMs = new WeakMap<ShareRecord, number>();
   #next = 0;
@@ -35,7 +37,7 @@ export class PeriodicCheck {
 
   constructor(parts: PeriodicCheckParts) {
     this.#parts = parts;
-    this.#timer = setInterval(() => {
+    this.#timer = every(TICK_MS, () => {
       if (this.#isWalking) return;
       this.#isWalking = true;
       this.#walk()
@@ -43,12 +45,11 @@ export class PeriodicCheck {
         .finally(() => {
           this.#isWalking = false;
         });
-    }, TICK_MS);
-    this.#timer.unref();
+    });
   }
 
   close(): void {
-    clearInterval(this.#timer);
+    this.#timer.stop();
   }
 
   async #walk(): Promise<void> {

@@ -1,5 +1,6 @@
 // Repairs shares with corrupt pieces. It fetches those pieces into a separate file, verifies them, and writes them into
 // the user's file unless that was edited. Without a source it retries later.
+
 import { mkdir, realpath, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
@@ -8,6 +9,7 @@ import { decodeManifest, type Manifest } from '../../../codec/manifest.ts';
 import { PieceFile } from '../../disk/piece-file.ts';
 import { Bitfield } from '../../pieces/bitfield.ts';
 import type { ShareRecord } from '../../store/share-store.ts';
+import { every, type Ticker } from '../../system/ticks.ts';
 import type { DataPlane } from '../../transfer/ports.ts';
 import { notSharedHere } from '../errors.ts';
 import { keyOf } from '../files.ts';
@@ -43,15 +45,14 @@ export class Repairer {
   readonly #closing = new AbortController();
   readonly #attempts = new Map<string, Attempts>();
   readonly #running = new Map<string, Promise<void>>();
-  readonly #timer: NodeJS.Timeout;
+  readonly #timer: Ticker;
   #number = 0;
   /** A counter since the daemon started. */
   piecesRepaired = 0;
 
   constructor(parts: RepairerParts) {
     this.#parts = parts;
-    this.#timer = setInterval(() => this.kick(), CHECK_INTERVAL_MS);
-    this.#timer.unref();
+    this.#timer = every(CHECK_INTERVAL_MS, () => this.kick());
   }
 
   get underWay(): number {
@@ -84,7 +85,7 @@ export class Repairer {
   }
 
   async close(): Promise<void> {
-    clearInterval(this.#timer);
+    this.#timer.stop();
     this.#closing.abort();
     await Promise.all(this.#running.values());
   }

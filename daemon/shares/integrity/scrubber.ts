@@ -1,6 +1,7 @@
 // Rereads all shares periodically at a limited rate, and compares each piece with the manifest. A mismatch in a file
 // whose inode, size, mtime and ctime are unchanged is corruption: the piece is no longer served and is queued for
 // repair. Otherwise the file counts as edited, and its user decides.
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { MtError } from '../../../codec/errors.ts';
@@ -10,6 +11,7 @@ import { PieceFile } from '../../disk/piece-file.ts';
 import { Bitfield } from '../../pieces/bitfield.ts';
 import type { ShareRecord } from '../../store/share-store.ts';
 import { sameFile } from '../../system/file-identity.ts';
+import { nextTick } from '../../system/ticks.ts';
 import { notSharedHere } from '../errors.ts';
 import { keyOf } from '../files.ts';
 import type { Shares } from '../registry.ts';
@@ -154,7 +156,7 @@ export class Scrubber {
     while (!signal.aborted) {
       const next = this.#next(Date.now());
       if (!next) {
-        await sleep(CHECK_INTERVAL_MS, null, { signal, ref: false }).catch(() => {});
+        await nextTick(CHECK_INTERVAL_MS, signal);
         continue;
       }
       this.#asked.delete(keyOf(next.userId, next));
