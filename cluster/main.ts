@@ -12,6 +12,7 @@ import { parseTrackerArguments, type TrackerArguments } from './arguments.ts';
 import { startAtLogin, stopAtLogin } from './at-login.ts';
 import { loadClusterKey } from './cluster-key.ts';
 import { lockDataDir } from './data-dir.ts';
+import { limitHeapGrowth } from './heap.ts';
 import { monitorTracker } from './metrics.ts';
 import { everywhere, foundOwnCluster, whatNext } from './own-cluster.ts';
 import { offerTrackerRelay, startTrackerRelay } from './relay/start.ts';
@@ -22,6 +23,7 @@ import { helpText, subcommandHelp, VERSION } from './usage.ts';
 
 /** After this long, the process exits without finishing a clean stop. */
 const STOP_MS_MAX = 5_000;
+const HEAP_CHECK_MS = 1_000;
 
 async function main(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<void> {
   const [first, ...rest] = argv;
@@ -80,6 +82,7 @@ async function runTracker(args: TrackerArguments): Promise<void> {
   };
   process.on('uncaughtException', fatal);
   process.on('unhandledRejection', fatal);
+  setInterval(limitHeapGrowth, HEAP_CHECK_MS).unref();
   const { addresses } = info;
   const onRemoved = () => {
     log.warn('this tracker was removed from its cluster: it stops');

@@ -21,6 +21,13 @@ export function fromHex(text: string): Uint8Array<ArrayBuffer> {
   return bytes;
 }
 
+/** An equal string that takes one byte for each character if it can. V8 keeps two in whatever was cut from text beyond Latin-1. */
+export function compact(text: string): string {
+  const codes: number[] = [];
+  for (let i = 0; i < text.length; i++) codes.push(text.charCodeAt(i));
+  return String.fromCharCode(...codes);
+}
+
 /** A broken invariant of our own: the node must stop, for whatever it did next could differ from the others. */
 export function invariant(condition: boolean, what: string): asserts condition {
   if (!condition) throw new Error(`state machine: ${what}`);

@@ -2,6 +2,7 @@
 // for commits, and files.ts for the commands that name one file.
 
 import { fileNameOfPath, parentOf, pathOfFileName } from '../../codec/group-path.ts';
+import { compact } from './bytes.ts';
 import { entrySizeOf, TOMBSTONES_MAX, TOMBSTONES_PER_GROUP_MAX, TOMBSTONES_PER_GROUP_MIN } from './limits.ts';
 import type { Ordered } from './ordered.ts';
 import { NO_CONTENT, withPast } from './past-contents.ts';
@@ -154,7 +155,7 @@ export function createLink(state: State, tree: Tree, path: string, target: strin
  */
 export function createFileEntry(state: State, file: File, author: User | null, origin = file.version): void {
   const tree = treeOf(state, file.group);
-  const path = pathOfFileName(file.name);
+  const path = compact(pathOfFileName(file.name));
   const before = tree.entries.get(path);
   if (before?.kind === 'directory') {
     for (const empty of [before, ...below(tree.entries, path)].reverse()) removeEntry(state, empty, NO_CONTENT);

@@ -2,6 +2,7 @@
 // member publishes the files, and every other member declares a copy of each. Times are CPU time of this thread.
 import { createHash } from 'node:crypto';
 import { parseArgs } from 'node:util';
+import { limitHeapGrowth } from '../../cluster/heap.ts';
 import { apply } from '../../cluster/state/apply.ts';
 import { decodeCommand, encodeCommand } from '../../cluster/state/commands.ts';
 import { payloadOfCommit } from '../../cluster/state/commit-payload.ts';
@@ -57,6 +58,7 @@ for (let first = 0; first < FILES; first += BATCH_ITEMS_MAX) {
     mtime_ms: world.at,
     executable: false,
   }));
+  limitHeapGrowth();
   putMs += commitMs(author, steps);
   const hashes = steps.map(({ manifest }) => sha256(manifest));
   for (const folder of others) holdMs += commitMs(folder, [], hashes);
