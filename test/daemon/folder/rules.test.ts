@@ -1,4 +1,5 @@
 // The small pure rules of a folder: what is ignored and selected, what a conflict copy is called, and what the archive keeps.
+import ignore from 'ignore';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { pathProblem } from '../../../codec/group-path.ts';
@@ -116,6 +117,29 @@ test('the archive keeps what can be restored, for 30 days, and never drops a cur
     ['discard', 'keep', 'discard'],
   );
   assert.equal([verdict(null, late), verdict(null, 20, { isInFolder: true })], ['evict', 'discard']);
+});
+
+test('the shortcut past the default rules gives the answer of all rules', () => {
+  const custom = ['build/', '!keep.tmp', '/top.txt'];
+  for (const [mode, isTeam] of [
+    ['two-way', true],
+    ['two-way', false],
+    ['receive', true],
+    ['receive', false],
+  ] as const) {
+    const rules = new IgnoreRules({ mode, isTeam, group: custom, local: [], nested: [], isDeep: true });
+    const patterns = rules.rules.filter(({ source }) => source !== 'fixed').map(({ pattern }) => pattern);
+    const all = ignore({ ignorecase: false }).add(patterns);
+    const fitting = patterns.map((pattern) => pattern.replaceAll(/[!\\/]/g, '').replaceAll('*', 'x'));
+    const paths = [...fitting, 'plain'].flatMap((name) => [name, `${name}y`, `y${name}`, `a/${name}`, `a/${name}/b`]);
+    for (const path of paths.flatMap((path) => [path, `${path}/`])) {
+      assert.is(
+        rules.ignoredBy(path.replace(/\/$/, ''), path.endsWith('/')) !== null,
+        all.ignores(path),
+        `${mode} ${path}`,
+      );
+    }
+  }
 });
 
 test.run();
