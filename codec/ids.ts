@@ -31,7 +31,8 @@ export function isValidFileName(name: string): boolean {
     !CONTROL.test(name) &&
     name.isWellFormed() &&
     name === name.normalize('NFC') &&
-    encoder.encode(name).length <= FILE_NAME_BYTES_MAX
+    // A UTF-16 code unit takes at most three bytes.
+    (3 * name.length <= FILE_NAME_BYTES_MAX || encoder.encode(name).length <= FILE_NAME_BYTES_MAX)
   );
 }
 

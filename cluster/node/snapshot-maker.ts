@@ -19,6 +19,8 @@ import { SNAPSHOT_CHUNK_PAUSE_MS, type SnapshotSettings } from './settings.ts';
 const ROWS_PER_ENTRY = 16;
 /** After a full disk. */
 const RETRY_MS = 10_000;
+/** Manifests that are checked for use in one turn of the event loop. */
+const MANIFESTS_PER_TURN = 2_000;
 
 interface Making {
   readonly snapshot: Snapshot;
@@ -39,6 +41,7 @@ export class SnapshotMaker {
   readonly #settings: SnapshotSettings;
   readonly #isReceiving: () => boolean;
   #making: Making | null = null;
+  #isSearching = false;
   #timer: NodeJS.Timeout | undefined;
   #retryAtMs = 0;
 
@@ -53,23 +56,44 @@ export class SnapshotMaker {
 
   /** Starts one when enough was applied since the last. */
   poll(): void {
+    if (!this.#making && !this.#isSearching && this.#isDue()) this.#search(Buffer.alloc(0), []);
+  }
+
+  #isDue(): boolean {
     const { state, isDiskFull: noRoom } = this.#driver;
-    if (this.#making || noRoom || state.witness !== null || performance.now() < this.#retryAtMs) return;
+    if (noRoom || state.witness !== null || performance.now() < this.#retryAtMs) return false;
     // A commit writes thousands of rows, and takes as long to replay as hundreds of other entries.
     const entries = Math.max(
       state.index - this.#store.snapshots.newest().meta.index,
       state.rowsWritten / ROWS_PER_ENTRY,
     );
-    if (entries < this.#settings.everyEntries || entries < countRecords(state) / ROWS_PER_ENTRY) return;
-    if (state.index === this.#store.snapshots.newest().meta.index) return;
+    if (entries < this.#settings.everyEntries || entries < countRecords(state) / ROWS_PER_ENTRY) return false;
+    return state.index !== this.#store.snapshots.newest().meta.index;
+  }
+
+  /** Collects unused manifests page by page, and then starts the snapshot. One that becomes unused meanwhile may wait for the next. */
+  #search(after: Uint8Array, unused: Uint8Array[]): void {
+    const page = this.#store.manifests.hashesAfter(after, MANIFESTS_PER_TURN);
+    unused.push(...this.#unusedOf(page));
+    this.#isSearching = page.length === MANIFESTS_PER_TURN;
+    if (this.#isSearching) this.#timer = setTimeout(() => this.#search(page.at(-1)!, unused), SNAPSHOT_CHUNK_PAUSE_MS);
+    else if (this.#isDue()) this.#start(unused);
+  }
+
+  /** Leaves out manifests that are in use, or were fetched for an incoming snapshot. */
+  #unusedOf(hashes: readonly Uint8Array[]): Uint8Array[] {
+    const { state } = this.#driver;
+    return this.#isReceiving() ? [] : hashes.filter((hash) => !manifestInUse(state, hash));
+  }
+
+  #start(unused: readonly Uint8Array[]): void {
+    const { state } = this.#driver;
     this.#making = {
       snapshot: takeSnapshot(state, sha256),
       term: this.#store.log.term(state.index)!,
       membership: this.#driver.appliedMembership,
       hash: createHash('sha256'),
-      unused: this.#isReceiving()
-        ? []
-        : this.#store.manifests.unused(state.manifests.size, (hash) => manifestInUse(state, hash)),
+      unused: this.#unusedOf(unused),
       startedMs: performance.now(),
       chunkCount: 0,
       size: 0,
@@ -80,6 +104,7 @@ export class SnapshotMaker {
   /** Discards an unfinished snapshot, because the state was replaced or the tracker stops. */
   abandon(): void {
     clearTimeout(this.#timer);
+    this.#isSearching = false;
     this.#making?.snapshot.close();
     this.#making = null;
   }
@@ -129,10 +154,7 @@ export class SnapshotMaker {
     let dropped = 0;
     try {
       const made = { meta, chain, chunkCount, size, hash: hash.digest() };
-      // Keep manifests that are in use again, or were fetched for an incoming snapshot.
-      const { state } = this.#driver;
-      const gone = this.#isReceiving() ? [] : unused.filter((manifest) => !manifestInUse(state, manifest));
-      dropped = this.#store.completeSnapshot(made, this.#settings.entriesKept, gone);
+      dropped = this.#store.completeSnapshot(made, this.#settings.entriesKept, this.#unusedOf(unused));
     } catch (error) {
       this.#giveUp(index, error);
       return;

@@ -23,16 +23,16 @@ export class ManifestTable {
    */
   #directories: Set<string> | null = null;
   readonly #delete: Statement<[Uint8Array]>;
-  readonly #hashes: Statement<[], { hash: Buffer }>;
+  readonly #hashes: Statement<[Uint8Array, number], Buffer>;
   readonly #named: Statement<[number], { hash: Buffer }>;
-  readonly #count: Statement<[], { count: number }>;
 
   constructor(db: Db) {
     this.#insert = db.prepare('INSERT INTO manifests (hash, data) VALUES (?, ?) ON CONFLICT (hash) DO NOTHING');
     this.#select = db.prepare('SELECT data FROM manifests WHERE hash = ?');
     this.#delete = db.prepare('DELETE FROM manifests WHERE hash = ?');
-    this.#hashes = db.prepare('SELECT hash FROM manifests');
-    this.#count = db.prepare('SELECT count(*) AS count FROM manifests');
+    this.#hashes = db
+      .prepare<[Uint8Array, number], Buffer>('SELECT hash FROM manifests WHERE hash > ? ORDER BY hash LIMIT ?')
+      .pluck();
     this.#named = db.prepare(
       'SELECT manifest_hash AS hash FROM entries WHERE log_index > ? AND manifest_hash IS NOT NULL',
     );
@@ -81,15 +81,9 @@ export class ManifestTable {
     this.#directories = null;
   }
 
-  /**
-   * Every hash that `isUsed` rejects. @param used the number in use. If the table has no more than that, nothing is
-   * checked.
-   */
-  unused(used: number, isUsed: (hash: Uint8Array) => boolean): Uint8Array[] {
-    if (this.#count.get()!.count <= used) return []; // 100,000 of them would take 0.2 s, while commands wait
-    const unused: Uint8Array[] = [];
-    for (const { hash } of this.#hashes.iterate()) if (isBlob(hash) && !isUsed(hash)) unused.push(hash);
-    return unused;
+  /** The next hashes in byte order. @param after empty for the first ones. */
+  hashesAfter(after: Uint8Array, limit: number): Buffer[] {
+    return this.#hashes.all(after, limit);
   }
 
   /** The manifest hashes that log rows after `index` refer to. */
