@@ -1,4 +1,4 @@
-// npm run bench:folders -- [--files 20000] [--mib 64] [--rounds 5] [--idle 60] [--alone]: a synced folder with mini-torrent and then with
+// npm run bench:folders -- [--files 20000] [--mib 64] [--rounds 5] [--idle 60] [--settle 100] [--alone]: a synced folder with mini-torrent and then with
 // Syncthing (`syncthing` in the PATH; --alone leaves it out). The tree is copies of this project's node_modules without files over 4 MiB.
 // Each cell has the seconds until the other side has the change, and the CPU seconds of all processes, the tracker included, until they
 // are idle again. Rows that repeat show medians. --rewind measures a rewind of all files instead, beside their first sync.
@@ -32,6 +32,8 @@ const { values } = parseArgs({
     mib: { type: 'string', default: '64' },
     rounds: { type: 'string', default: '5' },
     idle: { type: 'string', default: '60' },
+    // Links between peers stay open for 90 s after a transfer.
+    settle: { type: 'string', default: '100' },
     rewind: { type: 'boolean', default: false },
     alone: { type: 'boolean', default: false },
   },
@@ -240,6 +242,7 @@ async function measure(side: Side): Promise<string[]> {
   )!;
   record(cell(await edit(side, small, editSmallFile)));
 
+  await sleep(Number(values.settle) * 1000);
   const idleSince = side.daemons.map(cpuSeconds);
   await sleep(IDLE_S * 1000);
   record(`${Math.max(...side.daemons.map((pid, index) => cpuSeconds(pid) - idleSince[index]!)).toFixed(2)} CPU s`);

@@ -1,4 +1,4 @@
-// npm run bench:large -- [--files 1000000]: a folder of generated files of 0.1 to 4 KB, 20 files for every 3 directories, between two real
+// npm run bench:large -- [--files 1000000] [--idle 60] [--settle 100]: a folder of generated files of 0.1 to 4 KB, 20 files for every 3 directories, between two real
 // daemons and one tracker with its default limits. Meanwhile a third user lists groups ten times a second.
 import { existsSync, mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -10,7 +10,12 @@ import { median } from './side-by-side.ts';
 import { cpuSeconds, peakMiB } from './transfer-scenarios.ts';
 
 const { values } = parseArgs({
-  options: { files: { type: 'string', default: '1000000' }, idle: { type: 'string', default: '60' } },
+  options: {
+    files: { type: 'string', default: '1000000' },
+    idle: { type: 'string', default: '60' },
+    // Links between peers stay open for 90 s after a transfer.
+    settle: { type: 'string', default: '100' },
+  },
 });
 const FILES = Number(values.files);
 const WAIT = { timeoutMs: 7_200_000, everyMs: 500 };
@@ -95,8 +100,10 @@ try {
     if (readFileSync(bob.path(`Team/${pathOf(index)}`), 'utf8') !== contentOf(index))
       throw new Error(`${pathOf(index)} differs`);
   }
-  await sleep(10_000);
+  await sleep(Number(values.settle) * 1000);
   print(`idle for ${values.idle} s`, await timed(() => sleep(Number(values.idle) * 1000)));
+  const notes = await Promise.all([ann, bob].map(async (one) => (await one.ok('sync')).synced[0].notes));
+  print('notes of the daemons', notes.flat().join(' ') || 'none');
   const edits = [await editSeconds(1), await editSeconds(FILES >> 1), await editSeconds(FILES - 1)];
   print('one small edit, with the debounce', `${median(edits).toFixed(2)} s`);
   if (process.env.PROFILE) console.error(pids().join(' '));
