@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { until } from '../harness/until.ts';
 
 const FOLDER = 'bench';
+const NAMES = 'abcdefghi';
 const KEY = 'bench-key';
 
 interface Place {
@@ -13,6 +14,11 @@ interface Place {
   readonly listen: string;
   readonly dialled: string;
   readonly gui: string;
+}
+
+interface FolderOptions {
+  readonly watchDelayS?: number;
+  readonly isPaused?: boolean;
 }
 
 export class Syncthing {
@@ -35,27 +41,30 @@ export class Syncthing {
     places: readonly Place[],
     watchDelayS = 1,
   ): Promise<[Syncthing, Syncthing, () => Syncthing]> {
-    const homes = ['a', 'b', 'c'].map((name) => {
-      const home = join(dir, `${name}-home`);
+    const start = Syncthing.prepare(dir, places);
+    const [a, b] = [start(0, { watchDelayS }), start(1, { watchDelayS })];
+    const areConnected = async () => (await a.connectionCount()) + (await b.connectionCount()) === 2;
+    await until('both are connected', areConnected, { timeoutMs: 60_000, everyMs: 200 });
+    return [a, b, () => start(2, { watchDelayS })];
+  }
+
+  /** Makes an identity for each place. @returns a function that starts one of them. */
+  static prepare(dir: string, places: readonly Place[]): (index: number, options: FolderOptions) => Syncthing {
+    const homes = places.map((_, index) => {
+      const home = join(dir, `${NAMES[index]}-home`);
       execFileSync('syncthing', ['generate', `--home=${home}`], { stdio: 'ignore' });
       return home;
     });
     const ids = homes.map(
       (home) => /<device id="([A-Z0-9-]+)"/.exec(readFileSync(join(home, 'config.xml'), 'utf8'))![1]!,
     );
-    const start = (i: number) => {
-      const home = homes[i]!;
-      const folder = join(dir, `${'abc'[i]}-folder`);
+    return (own, options) => {
+      const home = homes[own]!;
+      const folder = join(dir, `${NAMES[own]}-folder`);
       mkdirSync(join(folder, '.stfolder'), { recursive: true });
-      writeFileSync(join(home, 'config.xml'), configOf(places, ids, { own: i, folder, watchDelayS }));
-      return new Syncthing(home, folder, places[i]!);
+      writeFileSync(join(home, 'config.xml'), configOf(places, ids, { own, folder, ...options }));
+      return new Syncthing(home, folder, places[own]!);
     };
-    const [a, b] = [start(0), start(1)];
-    await until('both are connected', async () => (await a.#isConnected(ids[1]!)) && (await b.#isConnected(ids[0]!)), {
-      timeoutMs: 60_000,
-      everyMs: 200,
-    });
-    return [a, b, () => start(2)];
   }
 
   /** Of the process that works; the one that was started only watches it. */
@@ -76,15 +85,25 @@ export class Syncthing {
     await once(this.#child, 'exit');
   }
 
-  async #isConnected(id: string): Promise<boolean> {
+  async resume(): Promise<void> {
+    await this.#ask('PATCH', `config/folders/${FOLDER}`, '{"paused":false}');
+  }
+
+  /** Whether it is idle, and has all of a folder of this size. */
+  async hasBytes(bytes: number): Promise<boolean> {
+    const status = (await this.#ask('GET', `db/status?folder=${FOLDER}`)) as Record<string, unknown>;
+    return status.state === 'idle' && status.localBytes === bytes && status.needBytes === 0;
+  }
+
+  async connectionCount(): Promise<number> {
     const answer = (await this.#ask('GET', 'system/connections').catch(() => null)) as {
       connections: Record<string, { connected: boolean }>;
     } | null;
-    return answer?.connections[id]?.connected ?? false;
+    return Object.values(answer?.connections ?? {}).filter(({ connected }) => connected).length;
   }
 
-  async #ask(method: string, path: string): Promise<unknown> {
-    const answer = await fetch(`http://${this.#gui}/rest/${path}`, { method, headers: { 'X-API-Key': KEY } });
+  async #ask(method: string, path: string, body: string | null = null): Promise<unknown> {
+    const answer = await fetch(`http://${this.#gui}/rest/${path}`, { method, body, headers: { 'X-API-Key': KEY } });
     const text = await answer.text();
     return text === '' ? null : JSON.parse(text);
   }
@@ -93,7 +112,7 @@ export class Syncthing {
 function configOf(
   places: readonly Place[],
   ids: readonly string[],
-  { own, folder, watchDelayS }: { own: number; folder: string; watchDelayS: number },
+  { own, folder, watchDelayS = 1, isPaused = false }: FolderOptions & { own: number; folder: string },
 ): string {
   const devices = ids.map(
     (id, i) =>
@@ -111,7 +130,7 @@ function configOf(
   ];
   return `<configuration version="35">
     <folder id="${FOLDER}" path="${folder}" type="sendreceive" rescanIntervalS="3600" fsWatcherEnabled="true" fsWatcherDelayS="${watchDelayS}">
-      ${ids.map((id) => `<device id="${id}"></device>`).join('')}
+      ${ids.map((id) => `<device id="${id}"></device>`).join('')}<paused>${isPaused}</paused>
     </folder>
     ${devices.join('\n')}
     <gui enabled="true"><address>${places[own]!.gui}</address><apikey>${KEY}</apikey></gui>

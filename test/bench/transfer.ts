@@ -1,4 +1,4 @@
-// npm run bench:transfer [-- --only one,four,flash,limited] [--rounds 3] [--peers libtorrent,aria2,transmission] [--size MIB] [--warm MIB] [--loop] [--profile DIR]
+// npm run bench:transfer [-- --only one,four,flash,limited] [--rounds 3] [--peers libtorrent,aria2,transmission,syncthing] [--size MIB] [--warm MIB] [--loop] [--profile DIR]
 // Transfers through the real programs: from the first `mt download_file` to the last one's exit, every copy compared, everything
 // encrypted, every piece and every whole file checked. With --peers, installed BitTorrent clients (plaintext, pieces checked) run
 // in turn with ours in every round, on the same file; the time of a client without a waiting daemon includes its start.
@@ -11,6 +11,7 @@ import { parseArgs } from 'node:util';
 import { makeFile } from '../harness/files.ts';
 import { OWN_NAME, ownTransfer } from './own-transfer.ts';
 import { printProfiles } from './profile.ts';
+import { SYNCTHING } from './syncthing-transfer.ts';
 import { torrentContender } from './torrent-peers.ts';
 import { boundOf, type Contender, MIB, type Run, SCENARIOS, type Scenario } from './transfer-scenarios.ts';
 
@@ -119,7 +120,7 @@ function torrentPeers(): Contender[] {
   const net = process.env[IN_NAMESPACE] ? '10.77.0' : '127.77.0';
   const found: Contender[] = [];
   for (const name of values.peers.split(',').filter(Boolean)) {
-    const contender = torrentContender(name, (number) => `${net}.${number}`);
+    const contender = name === SYNCTHING.name ? SYNCTHING : torrentContender(name, (number) => `${net}.${number}`);
     if ('missing' in contender) console.log(`${name} is skipped: ${contender.missing}`);
     else found.push(contender);
   }

@@ -1,0 +1,63 @@
+// Syncthing as a contender of bench:transfer. It also encrypts and checks SHA-256. The clock runs from resuming the downloaders' folders.
+import { existsSync, linkSync, mkdtempSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { sha1Of } from '../harness/files.ts';
+import { freePorts } from '../harness/free-ports.ts';
+import { until } from '../harness/until.ts';
+import { Syncthing } from './syncthing.ts';
+import {
+  type Contender,
+  cpuSeconds,
+  type Payload,
+  peakMiB,
+  type Run,
+  type Scenario,
+  sum,
+  warmPages,
+} from './transfer-scenarios.ts';
+
+const WAIT = { timeoutMs: 300_000, everyMs: 200 };
+
+export const SYNCTHING: Contender = { name: 'syncthing', run };
+
+async function run(scenario: Scenario, payload: Payload): Promise<Run> {
+  if (scenario.uploadLimit > 0) throw new Error('it is not measured with a rate limit');
+  const count = scenario.seeders + scenario.leechers;
+  const addresses = (await freePorts(2 * count)).map((port) => `127.0.0.1:${port}`);
+  const places = addresses
+    .slice(0, count)
+    .map((listen, i) => ({ listen, dialled: listen, gui: addresses[count + i]! }));
+  const dir = mkdtempSync(join(payload.dir, 'syncthing-'));
+  const start = Syncthing.prepare(dir, places);
+  const all = places.map((_, index) => start(index, { isPaused: true }));
+  const [seeders, leechers] = [all.slice(0, scenario.seeders), all.slice(scenario.seeders)];
+  try {
+    for (const one of all)
+      await until('all are connected', async () => (await one.connectionCount()) === count - 1, WAIT);
+    for (const one of seeders) {
+      linkSync(payload.path, join(one.folder, 'payload'));
+      await one.resume();
+      await until('the seeder has the file', () => one.hasBytes(scenario.sizeBytes), WAIT);
+    }
+    warmPages(payload, scenario);
+    const cpuOf = (some: Syncthing[]): number => sum(some.map(({ pid }) => cpuSeconds(pid)));
+    const peakOf = (some: Syncthing[]): number => Math.max(...some.map(({ pid }) => peakMiB(pid)));
+    const [beganMs, seederCpu, leecherCpu] = [performance.now(), cpuOf(seeders), cpuOf(leechers)];
+    const copies = leechers.map(({ folder }) => join(folder, 'payload'));
+    await Promise.all(leechers.map((one) => one.resume()));
+    await until('all have the file', () => copies.every((copy) => existsSync(copy)), { ...WAIT, everyMs: 10 });
+    const figures = {
+      seconds: (performance.now() - beganMs) / 1000,
+      seederCpu: cpuOf(seeders) - seederCpu,
+      leecherCpu: cpuOf(leechers) - leecherCpu,
+      seederPeakMiB: peakOf(seeders),
+      leecherPeakMiB: peakOf(leechers),
+      more: {},
+    };
+    if (copies.some((copy) => sha1Of(copy) !== payload.sha1)) throw new Error('a copy differs');
+    return figures;
+  } finally {
+    await Promise.all(all.map((one) => one.close()));
+    rmSync(dir, { recursive: true, force: true, maxRetries: 5 });
+  }
+}
