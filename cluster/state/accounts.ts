@@ -47,9 +47,9 @@ export const accountRules = {
   resume(tx, { address }) {
     const session = tx.session();
     const { user, fingerprint } = session.daemon;
-    const news = !session.online || session.host !== address.host || session.port !== address.port;
+    const isChanged = !session.online || session.host !== address.host || session.port !== address.port;
     tx.state.setOnline(session, address.host, address.port, tx.index);
-    if (news) tx.emit({ type: 'daemon_online', user_id: user.id, fingerprint, address });
+    if (isChanged) tx.emit({ type: 'daemon_online', user_id: user.id, fingerprint, address });
     return { user_id: user.id, epoch: session.epoch };
   },
 

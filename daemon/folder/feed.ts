@@ -1,9 +1,11 @@
 // Keeps the remote tree equal to the group's tree, from the trackers' change feed.
+
 import { MtError } from '../../codec/errors.ts';
 import type { Change } from '../../codec/tree-rpc.ts';
+import { hexOf } from '../system/hex.ts';
 import { isIdentical, isSame, type Remote, type Row } from './core/entries.ts';
 import { unconfirmed } from './core/reconcile.ts';
-import { type FolderTrackers, hexOf } from './tracker-port.ts';
+import type { FolderTrackers } from './tracker-port.ts';
 import type { Workspace } from './workspace.ts';
 
 /** Superseded entries that a row remembers until it is reconciled: the oldest ones, and the latest. */

@@ -1,16 +1,18 @@
 // A folder's files by their name in the group, for the commands about single files. Every answer is read from the
 // folder's trees.
+
 import { join } from 'node:path';
 import type { ShareRow } from '../../codec/control-api.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { fileNameOfPath, pathOfFileName } from '../../codec/group-path.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import type { LocalVersion, ServableShare } from '../store/share-store.ts';
+import { hexOf } from '../system/hex.ts';
 import { hasContent, isSame, type Local, type Row, stopStamp } from './core/entries.ts';
 import { sentenceOf } from './failures.ts';
 import type { Folder } from './folder.ts';
 import type { Trees } from './store/trees.ts';
-import { hashBytesOf, hexOf } from './tracker-port.ts';
+import { hashBytesOf } from './tracker-port.ts';
 
 /** A file that a folder has published or received. It may have changed since. */
 export interface FolderFile {

@@ -13,6 +13,7 @@ import type { FileHasher } from '../disk/hash.ts';
 import type { FolderPort } from '../shares/folder-port.ts';
 import type { Shares } from '../shares/registry.ts';
 import type { Sqlite } from '../store/store.ts';
+import { hexOf } from '../system/hex.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import type { FolderTransfers } from '../transfer/folder-ports.ts';
 import { CLONED } from './apply/committer.ts';
@@ -28,7 +29,6 @@ import { Contents } from './store/contents.ts';
 import { FolderDb } from './store/folder-db.ts';
 import { DEFAULT_SETTINGS, type FolderRecord, FolderRecords } from './store/folder-records.ts';
 import { Trees } from './store/trees.ts';
-import { hexOf } from './tracker-port.ts';
 
 export interface FoldersParts {
   readonly db: Sqlite;

@@ -3,16 +3,17 @@
 //
 // The folder's database is written first, and the registry forgets the share afterwards. No round runs between the two, so after a crash
 // the same shares are imported again. The trackers hear nothing: the same daemon still holds the same content.
+
 import { relative, sep } from 'node:path';
 import { parentOf, pathOfFileName } from '../../codec/group-path.ts';
 import type { Shares } from '../shares/registry.ts';
 import type { EarlierCopy } from '../store/earlier-store.ts';
 import type { ShareRecord } from '../store/share-store.ts';
+import { hexOf } from '../system/hex.ts';
 import { assumedRemote, IMPORTED, isSame, type Local, type Marks, NO_LOCAL, stopStamp } from './core/entries.ts';
 import type { Engine } from './engine.ts';
 import type { IgnoreRules } from './ignore.ts';
 import type { StoppedFile } from './store/folder-records.ts';
-import { hexOf } from './tracker-port.ts';
 import { lastName, type Workspace } from './workspace.ts';
 
 /** Shares in one transaction of each database. */

@@ -14,7 +14,3 @@ export interface FolderTrackers {
 export function hashBytesOf(hex: string): Uint8Array<ArrayBuffer> {
   return Buffer.from(hex, 'hex');
 }
-
-export function hexOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('hex');
-}

@@ -1,5 +1,6 @@
 // Reads the files of one batch into its record stream (codec/batch.ts). It uses synchronous system calls, because a trip through the thread
 // pool costs more than reading a small file, and returns to the event loop after each time slice.
+
 import { closeSync, constants, fstatSync, openSync, readSync, realpathSync } from 'node:fs';
 import { RECORD_HEADER_SIZE, type RecordHeader, writeRecordHeader } from '../../codec/batch.ts';
 import { isMtError } from '../../codec/errors.ts';
@@ -9,8 +10,9 @@ import { attributesOf } from '../system/attributes.ts';
 import { Descent } from '../system/directory-handle.ts';
 import { isErrno, transientError } from '../system/disk-error.ts';
 import { type FileIdentity, identityOf, sameFile } from '../system/file-identity.ts';
+import { hexOf } from '../system/hex.ts';
 import type { ContentFile, FolderContents } from '../transfer/folder-ports.ts';
-import { hexOf, type LocalContents } from './local-contents.ts';
+import type { LocalContents } from './local-contents.ts';
 
 /** Commands and other transfers wait at most this long, plus one file. */
 const SLICE_MS = 4;

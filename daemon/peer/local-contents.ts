@@ -1,5 +1,6 @@
 // Finds a group's content on this computer by its hash: in the share registry, in a synced folder, or in the registry under another name,
 // since the trackers may have renamed the file.
+
 import { isMtError, MtError } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import { decodeManifest } from '../../codec/manifest.ts';
@@ -7,6 +8,7 @@ import { PieceFile } from '../disk/piece-file.ts';
 import type { ServableShare } from '../store/share-store.ts';
 import { isErrno, transientError } from '../system/disk-error.ts';
 import { sameFile } from '../system/file-identity.ts';
+import { hexOf } from '../system/hex.ts';
 import type { DataPlanePorts } from '../transfer/ports.ts';
 
 export interface LocalContent {
@@ -90,8 +92,4 @@ async function openContent({ share, isInFolder }: LocalContent): Promise<PieceFi
     if (transientError(error, '')) throw new MtError('OVERLOADED', 'The file cannot be opened there at the moment');
     return 'missing';
   }
-}
-
-export function hexOf(hash: Uint8Array): string {
-  return Buffer.from(hash.buffer, hash.byteOffset, hash.byteLength).toString('hex');
 }

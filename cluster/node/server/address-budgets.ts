@@ -75,5 +75,5 @@ export class AddressBudgets {
   readonly dialBacks = new Budget('requests to be dialled', DIAL_BACKS_PER_ADDRESS);
   readonly calls = new Budget('requests to be called', CALLS_PER_USER);
   readonly clients = new Budget('new clients', CLIENTS_PER_ADDRESS);
-  readonly streams = new ConcurrencyLimit('streams of news', STREAMS);
+  readonly streams = new ConcurrencyLimit('event streams', STREAMS);
 }

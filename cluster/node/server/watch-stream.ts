@@ -15,7 +15,7 @@ interface OpenStream {
 
 /** The error after which the watcher reconnects and gets a reset. */
 export function tooSlow(): MtError {
-  return new MtError('OVERLOADED', 'The news arrives faster than it is read', 'Watch again.');
+  return new MtError('OVERLOADED', 'Events arrive faster than they are read', 'Watch again.');
 }
 
 /**

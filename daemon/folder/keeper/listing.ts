@@ -1,9 +1,10 @@
 // Reads the versions of a group's files from the trackers, with the number of copies of each.
+
 import { BATCH_ITEMS_MAX } from '../../../codec/tree-rpc.ts';
+import { hexOf } from '../../system/hex.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
 import { rowsIn } from '../../trackers/listing.ts';
 import type { Content } from '../core/keeper-plan.ts';
-import { hexOf } from '../tracker-port.ts';
 
 /** For 100,000 files from a busy tracker. */
 const LISTING_MS_MAX = 120_000;

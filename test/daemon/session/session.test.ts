@@ -56,7 +56,7 @@ class Cluster {
   resumes = 0;
   heartbeats = 0;
   online = true;
-  /** So many streams of news end with an error at once. */
+  /** This many event streams end with an error at once. */
   brokenStreams = 0;
   watchers = new Set<CallContext<News>>();
 
