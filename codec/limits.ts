@@ -1,5 +1,4 @@
-// Every size that two programs must agree on, each with its reason. Related limits are asserted together below.
-import assert from 'node:assert';
+// Every size that two programs must agree on, each with its reason. test/codec/limits.test.ts checks how they relate.
 
 const KiB = 1024;
 const MiB = 1024 * KiB;
@@ -147,19 +146,3 @@ export const LEASE_MS = 15_000;
 /** How often a daemon sends a heartbeat, and how often trackers report live daemons to the leader. */
 export const HEARTBEAT_MS = 3_000;
 export const LEASE_REPORT_MS = 1_000;
-
-assert(PIECE_SIZE_MIN <= BLOCK_SIZE);
-assert(TREE_PATH_BYTES_MAX > FILE_NAME_BYTES_MAX && TREE_PATH_BYTES_MAX < 2 ** 16);
-assert(MANIFEST_BYTES_MAX < RPC_PAYLOAD_BYTES_MAX);
-assert(RPC_PAYLOAD_BYTES_MAX < RAFT_PAYLOAD_BYTES_MAX);
-assert(Math.ceil(PIECE_COUNT_MAX / 8) * 4 < PEER_PAYLOAD_BYTES_MAX);
-assert(RPC_UNSENT_BYTES_MAX + RAFT_PAYLOAD_BYTES_MAX < RPC_UNSENT_BYTES_HARD_MAX);
-// A longer name counts as several rows (codec/ids.ts, rowsOfName).
-assert((SHORTFALLS_MAX + PARTIALS_MAX) * (ID_LENGTH_MAX + FILE_NAME_BYTES_MAX + 64) < RPC_PAYLOAD_BYTES_MAX);
-assert(
-  PEERS_TOLD_MAX * (ID_LENGTH_MAX + HOST_LENGTH_MAX + 192) + REACH_TOLD_MAX * (OTHER_ADDRESSES_MAX * 64 + 32) <
-    RPC_PAYLOAD_BYTES_MAX,
-);
-assert(FILES_NAMED_MAX * (FLAT_NAME_BYTES_MAX + 8) < RPC_PAYLOAD_BYTES_MAX);
-assert(HEARTBEAT_MS * 3 < LEASE_MS);
-assert(KEEP_ALIVE_MS * 2 < KEEP_ALIVE_LOST_MS);

@@ -1,7 +1,6 @@
 // Request and response over any Duplex: the connection itself, with hello, keep-alive, backpressure and its end.
 // Symmetric: each side may serve an API (rpc-incoming.ts) and call the other's (rpc-outgoing.ts). Knows nothing of sockets,
 // TLS or what the methods mean. rpc-wire.ts has the frame format.
-import { AssertionError } from 'node:assert';
 import type { Duplex } from 'node:stream';
 import type * as v from 'valibot';
 import { checkSchema, decodeCbor, encodeCbor } from './cbor.ts';
@@ -221,7 +220,7 @@ export class RpcConnection<Calls extends Api, Serves extends Api = Api, Hello ex
     try {
       work();
     } catch (error) {
-      if (error instanceof AssertionError) throw error; // our own bug, not the peer's fault
+      if ((error as NodeJS.ErrnoException | null)?.code === 'ERR_ASSERTION') throw error; // our own bug, not the peer's fault
       this.close(toMtError(error));
     }
   }

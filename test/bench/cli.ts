@@ -1,4 +1,4 @@
-// How long `mt list_groups` takes from start to end, next to bare node in the same run: the promise is at most 2.5 times.
+// How long `mt list_groups` takes from start to end, next to bare node in the same run: the target is at most 2.3 times.
 // The daemon is the tests' control server, which answers at once: what is measured is mt alone.
 //
 //   npm run bench:cli [-- --rounds 25]     After `npm run package`, the single executable is measured too.
@@ -11,7 +11,7 @@ import { ControlServer } from '../cli/control-server.ts';
 import { MT } from '../cli/run-mt.ts';
 import { PROJECT } from '../harness/program.ts';
 
-const RATIO_MAX = 2.5;
+const RATIO_MAX = 2.3;
 const ROUNDS_MIN = 15;
 /** The first runs fill the compile cache and the page cache. */
 const WARM_UP_ROUNDS = 3;
