@@ -28,11 +28,11 @@ module.exports = function runProgram(name, main) {
     fail(name, 'is not built yet. Run: npm run build');
     return;
   }
-  require('module').enableCompileCache();
   if (/\.cjs$/.test(main)) {
-    require(file);
+    require('./run-cached.cjs')(file, /^(?!help$)[a-z]/.test(process.argv[2] || ''));
     return;
   }
+  require('module').enableCompileCache();
   import(require('url').pathToFileURL(file).href).catch(function onError(error) {
     console.error(error);
     process.exit(1);

@@ -1,6 +1,18 @@
-// The launcher of the programs under an older Node, in a package made for the test. Skipped where there is no older Node.
+// The launcher of the programs under an older Node, and its code cache, in a package made for the test.
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  cpSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { suite } from 'uvu';
@@ -119,6 +131,33 @@ test('Node 24 runs the program itself, in the same process', () => {
   try {
     const result = spawnSync(process.execPath, [bin, 'exit'], { encoding: 'utf8' });
     assert.equal([JSON.parse(result.stdout).pid, result.status], [result.pid, 7]);
+  } finally {
+    rmSync(dir, { recursive: true });
+  }
+});
+
+test('the code cache is used only for the same build, and only if it is private', () => {
+  const { dir, bin } = makePackage();
+  const env = { NODE_COMPILE_CACHE: join(dir, 'cache') };
+  const run = () => execFileSync(process.execPath, [bin, 'command'], { env, encoding: 'utf8' });
+  const build = (word: string) => {
+    writeFileSync(join(dir, 'next'), `console.log('${word}')`);
+    renameSync(join(dir, 'next'), join(dir, 'dist', 'main.cjs'));
+  };
+  const caches = () => globSync(join(dir, 'cache/*/mt-*'));
+  try {
+    build('old');
+    assert.is(run(), 'old\n');
+    const oldCode = readFileSync(caches()[0]!);
+    build('new');
+    assert.is(run(), 'new\n');
+    assert.is(caches().length, 1);
+    writeFileSync(caches()[0]!, oldCode);
+    assert.is(run(), 'old\n', 'the cache is what runs');
+    chmodSync(caches()[0]!, 0o666);
+    assert.is(run(), 'new\n');
+    writeFileSync(caches()[0]!, oldCode.subarray(0, 100));
+    assert.is(run(), 'new\n');
   } finally {
     rmSync(dir, { recursive: true });
   }

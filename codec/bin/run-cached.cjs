@@ -1,0 +1,74 @@
+// Runs a CommonJS bundle with a V8 code cache that is saved when a run ends, and so has the functions that the run compiled. Node's own
+// compile cache has only a file's top level, and compiling the rest again takes a fifth of a short command.
+'use strict';
+
+var fs = require('fs');
+var Module = require('module');
+var path = require('path');
+var vm = require('vm');
+
+/**
+ * @param {string} file the bundle.
+ * @param {boolean} isTypical whether this run uses enough of the bundle to be worth saving.
+ */
+module.exports = function runCached(file, isTypical) {
+  Module.enableCompileCache();
+  var directory = Module.getCompileCacheDir();
+  var fd = fs.openSync(file, 'r');
+  var stats = fs.fstatSync(fd);
+  var source = fs.readFileSync(fd, 'utf8');
+  fs.closeSync(fd);
+  // V8 compares only the length of the source, so the name has to tell one build from the next.
+  var name = ['mt', stats.dev, stats.ino, stats.size, stats.ctimeMs].join('-');
+  var cachedData = directory ? readOwn(path.join(directory, name)) : undefined;
+  var wrapped = '(function (exports, require, module, __filename, __dirname) {' + source + '\n})';
+  var script = new vm.Script(wrapped, { filename: file, cachedData: cachedData });
+  if (directory && isTypical && (!cachedData || script.cachedDataRejected)) {
+    process.once('exit', function onExit() {
+      save(directory, name, script);
+    });
+  }
+  var bundle = { exports: {} };
+  script.runInThisContext()(bundle.exports, Module.createRequire(file), bundle, file, path.dirname(file));
+};
+
+/** The cache is code, and is in the temporary directory: only a file that nobody else can have written is used. */
+function readOwn(file) {
+  var fd;
+  try {
+    fd = fs.openSync(file, fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK);
+    var stats = fs.fstatSync(fd);
+    var isPrivate = !process.getuid || (stats.uid === process.getuid() && (stats.mode & 0o077) === 0);
+    return isPrivate && stats.isFile() && stats.nlink === 1 && stats.size > 0 && !isShared(path.dirname(file))
+      ? fs.readFileSync(fd)
+      : undefined;
+  } catch (_) {
+    return undefined;
+  } finally {
+    if (fd !== undefined) fs.closeSync(fd);
+  }
+}
+
+/** Whether another user could move a file into the directory. */
+function isShared(directory) {
+  var stats = fs.lstatSync(directory);
+  return (
+    Boolean(process.getuid) && (stats.uid !== process.getuid() || (stats.mode & 0o002) !== 0 || !stats.isDirectory())
+  );
+}
+
+/** Replaces the caches of earlier builds. A failure only costs time. */
+function save(directory, name, script) {
+  var unfinished = path.join(directory, name + '.' + process.pid);
+  try {
+    if (isShared(directory)) return;
+    fs.readdirSync(directory).forEach(function removeOld(other) {
+      if (other.startsWith('mt-') && !other.startsWith(name)) fs.rmSync(path.join(directory, other), { force: true });
+    });
+    // Flushed, because V8 does not notice a damaged cache.
+    fs.writeFileSync(unfinished, script.createCachedData(), { flag: 'wx', mode: 0o600, flush: true });
+    fs.renameSync(unfinished, path.join(directory, name));
+  } catch (_) {
+    // The next run tries again.
+  }
+}
