@@ -60,7 +60,9 @@ export class Calls {
     if (!listener) return null;
     // A caller on loopback runs on its tracker's computer, so others reach it at that tracker's address.
     const trackerHost = via === undefined ? listener.trackerHost : this.#links.byNumber(via)?.address.host;
-    const isBesideTracker = (host: string) => isLoopback(call.seen.host) && host === trackerHost;
+    // Behind one-to-one NAT that address is private, and would name a third party in the network of a daemon outside.
+    const isBesideTracker = (host: string) =>
+      isLoopback(call.seen.host) && host === trackerHost && (!isPrivate(host) || isPrivate(listener.seen.host));
     const addresses = call.addresses.filter(
       ({ host }) => isBesideTracker(host) || mayBeDialled(host, call.seen, listener.seen),
     );
@@ -104,5 +106,9 @@ INNER.addSubnet('fc00::', 7, 'ipv6');
  */
 function mayBeDialled(host: string, caller: Address, called: Address): boolean {
   if (host === caller.host) return true;
-  return caller.host === called.host && INNER.check(host, isIP(host) === 6 ? 'ipv6' : 'ipv4');
+  return caller.host === called.host && isPrivate(host);
+}
+
+function isPrivate(host: string): boolean {
+  return INNER.check(host, isIP(host) === 6 ? 'ipv6' : 'ipv4');
 }
