@@ -39,6 +39,7 @@ export async function findRows(
   const rows = new Map<string, Row>();
   for (const state of states) {
     for (let [parent, name] = [scope === 'directory' ? text : '', '']; ; ) {
+      folder.engine.space.trees.flush();
       const keys = page.all({ state, parent, name }) as [string, string][];
       for (const key of keys) {
         const path = key[0] === '' ? key[1] : `${key[0]}/${key[1]}`;
@@ -61,6 +62,7 @@ export function stateBelow({ engine }: Folder, directory: string): 'problem' | '
      EXISTS (SELECT 1 FROM entries WHERE ${condition} AND parent >= @directory || '/' AND parent < @directory || '0')`;
   const query = `SELECT CASE WHEN ${has('problem IS NOT NULL')} THEN 'problem'
     WHEN ${has('conflict IS NOT NULL')} THEN 'conflict' WHEN ${has(IS_PENDING)} THEN 'pending' END`;
+  engine.space.trees.flush();
   return engine.space.db.sql.prepare(query).pluck().get({ directory }) as ReturnType<typeof stateBelow>;
 }
 

@@ -141,7 +141,7 @@ export class Trees implements TreeView {
     return this.get(path);
   }
 
-  /** Changes the source and the target of a move. The trackers count copies by content, so a content that they know needs no new claim. */
+  /** Changes the source and the target of a move. A moved entry keeps its holders at the trackers, so claimed content needs no new claim. */
   move(from: string, atSource: RowChange, to: string, atTarget: RowChange): void {
     const [source, target] = [this.get(from), this.get(to)];
     const [left, arrived] = [this.#change(source, atSource), this.#change(target, atTarget)];
