@@ -178,13 +178,14 @@ export class Download {
     return known === undefined ? (this.#open?.stallReason() ?? null) : known;
   }
 
-  get #isDue(): boolean {
+  /** Whether it is running, or will run again by itself. */
+  get isDue(): boolean {
     return !this.#isStopped && this.isActive && !this.#state.isPausedByUser;
   }
 
   /** Each step throws what blocks it, and is retried (#onError). */
   async #run(takesAnything = false): Promise<void> {
-    if (!this.#isDue) return;
+    if (!this.isDue) return;
     if (this.#state.isWithdrawn) {
       this.#located = await askAgain(this.#context.ports.trackers, this.record);
       this.#state.clearPause();
@@ -201,7 +202,7 @@ export class Download {
     const toCome = (await this.#open.bytesToCome()) + roomToFinish(this.record, this.#open.references);
     const problem = await findSpaceProblem(this.record.partPath, toCome);
     if (problem) throw problem;
-    if (!this.#isDue || this.#open.isConnected) return;
+    if (!this.isDue || this.#open.isConnected) return;
     this.#state.clearPause();
     this.#open.connect(this.#located);
     this.#located = null;
@@ -231,7 +232,7 @@ export class Download {
   }
 
   async #follow(located: LocatedFile): Promise<void> {
-    if (!this.#isDue) return;
+    if (!this.isDue) return;
     await this.#close();
     this.#state.changeContent(await beginNewer(this.#context, this.record, located));
     this.#located = located;
@@ -258,7 +259,7 @@ export class Download {
 
   /** Pauses with the reason and schedules a retry, for transient disk or tracker errors. */
   #onError(error: MtError): void {
-    if (!this.#isDue) return;
+    if (!this.isDue) return;
     const { reasonCode, reason } = this.record;
     if (reasonCode !== error.code) this.#state.logError(error);
     if (!isMtError(error, 'DISK_FULL', 'DESTINATION_EXISTS')) this.#mustReopen = true;
@@ -270,7 +271,7 @@ export class Download {
 
   async #finish(): Promise<void> {
     const open = this.#open;
-    if (!this.#isDue || !open?.isWhole) return;
+    if (!this.isDue || !open?.isWhole) return;
     this.#disconnect();
     if (!(await open.isInPlace())) return await this.#run();
     const isCancelled = () => this.#isStopped || !this.isActive;

@@ -49,7 +49,7 @@ export class DownloadManager implements Managed {
   readonly #downloads = new Map<string, Download>();
   /** Downloads being started: a second call for the same file waits for the first one's checks. */
   readonly #starting = new Map<string, Promise<unknown>>();
-  /** Runs only while a download is active. */
+  /** Runs only while a download is due. */
   #timer: Ticker | null = null;
   #userId: string | null = null;
 
@@ -151,7 +151,7 @@ export class DownloadManager implements Managed {
       const active = this.#active();
       for (const download of active) download.noteSources();
       this.#context.resources.keepLimiter.yieldTo(this.#peoplesRate());
-      if (active.length > 0) return;
+      if (active.some(({ isDue }) => isDue)) return;
       this.#timer?.stop();
       this.#timer = null;
     });
