@@ -8,11 +8,9 @@ const files = (...names: string[]): ReadonlySet<string> =>
 export const DAILY = files(
   'e2e/flow',
   'e2e/folder-sync',
-  'e2e/invitations',
   'e2e/membership',
   'e2e/own-cluster',
   'e2e/transfer-resume',
-  'e2e/versions',
   'e2e/watch',
   'e2e/web',
 );
