@@ -1,5 +1,5 @@
-// The interface for reuse by reference: verified pieces of a download that stay in the files of its basis instead of
-// being copied. Updating a large directory thus writes, and needs space for, only what changed.
+// Lets a download read unchanged pieces from the old local copy (its basis) instead of copying them. Updating a large
+// directory thus writes, and needs space for, only what changed.
 import type { Follower, PieceDisk } from './piece-disk.ts';
 
 /** The size of one read and one hash job. */

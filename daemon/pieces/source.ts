@@ -1,6 +1,6 @@
 /**
- * The receiver's state for one source: the pieces that it owes, its speed, and whether it is slow (tolerated), silent
- * or idling (its pieces are reassigned), or flooding (banned).
+ * Tracks one source's outstanding pieces and speed for the receiver. A slow source is tolerated, a silent or stalled
+ * one loses its pieces, and a flooding one is banned.
  */
 import type { Core } from './core.ts';
 import type { Neighbour } from './neighbour-table.ts';

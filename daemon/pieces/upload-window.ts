@@ -1,9 +1,10 @@
 /**
- * The uploader's window of outstanding pieces: its size, whose slots count, and who may get another offer. uploader.ts
- * moves the slots through their states.
+ * Limits the uploader's unacknowledged pieces, with one slot for each, and decides who may get another offer.
+ * uploader.ts moves the slots through their states.
  *
  * A slot is held from the offer until the receiver's `got`, not until the last written byte. A socket buffers
- * megabytes, and the window must measure what reached the receiver (1.02 × the fluid bound, against 1.24 to 1.89).
+ * megabytes, and the window must measure what reached the receiver: a transfer then takes 1.02 times the ideal
+ * time instead of 1.24 to 1.89 times.
  */
 import type { Core } from './core.ts';
 import { LinkSpeed } from './link-speed.ts';

@@ -1,4 +1,4 @@
-// Moves rows with the entries that they describe.
+// Updates a folder's rows after a rename: moves a subtree's base and local entries to the new path.
 import type { Base, Row } from '../core/entries.ts';
 import type { Trees } from '../store/trees.ts';
 
