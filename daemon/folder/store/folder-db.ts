@@ -34,7 +34,8 @@ const SCHEMA = `
     conflict INTEGER,          -- 1: a local entry with the name of a conflict copy
     UNIQUE (parent, name)
   ) STRICT;
-  CREATE INDEX entries_by_state ON entries (state, parent, name) WHERE state <> 'synced';
+  -- The last two columns let a status count the pending rows without reading them.
+  CREATE INDEX entries_by_state ON entries (state, parent, name, behind, size) WHERE state <> 'synced';
   CREATE INDEX entries_by_inode ON entries (inode) WHERE inode IS NOT NULL;
   CREATE INDEX entries_by_id ON entries (base_id) WHERE base_id IS NOT NULL;
   CREATE INDEX entries_by_content ON entries (held) WHERE held IS NOT NULL;
