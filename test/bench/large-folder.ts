@@ -61,7 +61,13 @@ async function firstSync(): Promise<void> {
   })();
   const figures = await timed(async () => {
     for (const one of [ann, bob]) await one.ok('sync', 'team', one.path('Team'));
-    await until('the last file has arrived', () => existsSync(bob.path(`Team/${pathOf(FILES - 1)}`)), WAIT);
+    // A status costs more while many files are pending, so the disk is polled first.
+    let arrived = 0;
+    const haveArrived = (): boolean => {
+      while (arrived < FILES && existsSync(bob.path(`Team/${pathOf(arrived)}`))) arrived += 1_000;
+      return arrived >= FILES;
+    };
+    await until('the files have arrived', haveArrived, WAIT);
     for (const one of [ann, bob]) await until('the folder is up to date', () => isUpToDate(one), WAIT);
   });
   isSyncing = false;
