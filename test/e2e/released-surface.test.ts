@@ -13,7 +13,7 @@ test(
   inWorld(async (world) => {
     const today = new Set((await recordSurface(world)).lines);
     const releases = globSync(join(import.meta.dirname, '..', 'surface', 'release-*.txt'));
-    assert.ok(releases.length >= 2);
+    assert.ok(releases.length >= 3);
     const gone = releases.flatMap((file) => {
       const lines = readFileSync(file, 'utf8').trimEnd().split('\n');
       return lines.filter((line) => !today.has(line)).map((line) => `${basename(file)}: ${line}`);

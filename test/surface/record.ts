@@ -3,6 +3,7 @@
 import { spawn } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { describe, parseError, resultOf } from '../harness/mt.ts';
+import { makeTree } from '../harness/trees.ts';
 import type { Daemon, World } from '../harness/world.ts';
 
 /** Without a JSON answer of their own; `web` needs the page, which a kept release lacks (test/e2e/web.test.ts reads its `url`). */
@@ -20,7 +21,7 @@ export async function recordSurface(world: World): Promise<{ lines: string[]; un
   await world.startTracker(1);
   const [ann, bob] = await Promise.all([world.daemon('ann').start(), world.daemon('bob').start()]);
   await surface.readHelp(ann);
-  for (const tour of [accounts, files, folders, programs, endings]) await tour(surface, ann, bob);
+  for (const tour of [accounts, files, folders, teams, programs, endings]) await tour(surface, ann, bob);
   const unvisited = [...surface.commands].filter((name) => !surface.visited.has(name) && !NOT_IN_TOUR.includes(name));
   return { lines: [...surface.lines].sort(), unvisited };
 }
@@ -59,7 +60,9 @@ class Surface {
 
   async output(program: 'peerd' | 'trackerd', ...words: string[]): Promise<string> {
     const [bin, { env, dir }] = [this.world.bins[program], this.world];
-    return (await resultOf(spawn(process.execPath, [bin, ...words], { env, cwd: dir }), '')).stdout;
+    const result = await resultOf(spawn(process.execPath, [bin, ...words], { env, cwd: dir }), '');
+    if (result.stdout === '') throw new Error(`mt-${program} ${words.join(' ')}: ${describe(result)}`);
+    return result.stdout;
   }
 
   /** Runs a line of `mt`, if this release has its command and flags, and notes the fields of its answer. */
@@ -155,6 +158,52 @@ async function folders(surface: Surface, ann: Daemon): Promise<void> {
   writeFileSync(ann.path('watched', 'w'), 'w');
   const lines = ['watch watched watched', 'watch', 'unwatch watched', 'keep kept kept', 'show_kept', 'unkeep kept'];
   for (const line of [...lines, 'sync synced synced', 'sync', 'unsync synced']) await surface.run(ann, line);
+}
+
+/** A synced folder with a second member, so that listings of computers, locks and snapshots have rows. */
+async function teams(surface: Surface, ann: Daemon, bob: Daemon): Promise<void> {
+  if (!(await surface.run(ann, 'create_group team --team'))) return;
+  const invitation = await surface.run<{ code: string }>(ann, 'invite team --role reader');
+  await surface.run(bob, `join ${invitation?.code}`);
+  await surface.run(ann, 'change_role team bob member');
+  makeTree(ann.path('team'), { 'plan.txt': 'plan', 'notes/a.txt': 'a', 'draft.tmp': 'ignored' });
+  for (const who of [bob, ann]) await surface.run(who, 'sync team team');
+  const lines = [
+    'wait team',
+    'wait team --everyone',
+    'wait team --for bob',
+    'sync team',
+    'status',
+    'list_members team',
+    'list_files team',
+    'show_shares',
+    'ignore team *.o',
+    'ignore team scratch --local',
+    'ignore team *.o --remove',
+    'ignore team --why draft.tmp',
+    'lock team plan.txt --hours 1',
+    'list_locks team',
+    'unlock team plan.txt',
+    'snapshot team first',
+    'list_snapshots team',
+    'download_snapshot team first copy-of-first',
+    'download_snapshot team first copy-of-first --check',
+    'download_file team notes/ copy-of-notes',
+    'remove_file team plan.txt',
+    'list_files team --removed',
+    'rewind team --to first --dry-run',
+    'rewind team --to first --yes',
+    'history team',
+    'remove_snapshot team first',
+    'sync team --skip notes',
+    'sync team --all',
+    'sync team --guard off',
+    'sync team --archive-limit 1G',
+    'sync team --pause',
+    'sync team --resume',
+  ];
+  for (const line of lines) await surface.run(ann, line);
+  for (const who of [ann, bob]) await surface.run(who, 'unsync team');
 }
 
 async function programs(surface: Surface, ann: Daemon): Promise<void> {
