@@ -21,6 +21,7 @@ import { invitationIdSchema, secretSchema } from './invitation.ts';
 import { MANIFEST_BYTES_MAX, PAGE_ITEMS_MAX, PARTIALS_MAX, PIECE_COUNT_MAX, SHORTFALLS_MAX } from './limits.ts';
 import { lockRowSchema } from './lock-api.ts';
 import { loggedCommands, methodsOf, nothing, ofFile, ofGroup } from './logged-commands.ts';
+import { pathReads } from './path-rpc.ts';
 import { callSchema, meetingSchema, peerSchema, reachSchema, seederSchema } from './reach.ts';
 import { rewindReads } from './rewind-rpc.ts';
 import type { Api } from './rpc.ts';
@@ -181,6 +182,7 @@ export const trackerApi = {
   commit: { params: v.strictObject({ ...ofSession, ...commitEntries }), result: commitResultSchema },
   ...treeReads,
   ...rewindReads,
+  ...pathReads,
 
   list_groups: listing(
     {},

@@ -60,7 +60,11 @@ export function findFile(state: State, actor: Actor, params: OfContent): FileInf
 }
 
 /** The newest version, or the one that is named. */
-function fileMeant(state: State, daemon: Daemon, { group_id, file_name, version, manifest_hash }: OfContent): File {
+export function fileMeant(
+  state: State,
+  daemon: Daemon,
+  { group_id, file_name, version, manifest_hash }: OfContent,
+): File {
   const group = requireGroup(state, group_id);
   requireMember(group, daemon.user);
   if (manifest_hash !== undefined) {

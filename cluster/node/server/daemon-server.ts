@@ -13,6 +13,7 @@ import { commandHandlers } from './commands.ts';
 import type { Caller, HandlerTable, ServerContext } from './context.ts';
 import { invitationHandlers } from './invitations.ts';
 import { locateBatch } from './locate-batch.ts';
+import { pathHandlers } from './paths.ts';
 import { peerHandlers } from './peers.ts';
 import { readHandlers } from './reads.ts';
 import { rewindHandlers } from './rewind.ts';
@@ -30,6 +31,7 @@ const HANDLERS = {
   ...selfCheckHandlers,
   ...treeHandlers,
   ...rewindHandlers,
+  ...pathHandlers,
   call_peer: callPeer,
   locate_batch: locateBatch,
   watch_file: watchFile,
