@@ -47,7 +47,8 @@ const bitfieldBytes = v.pipe(
 /**
  * The dialler's hello: the wanted content and its ticket. `have`: its bitfield, so that content can follow the welcome
  * at once. `link`: the number by which parallel streams join. `small_files`: the link is for the group's small files,
- * and this file is not to be offered. Release 0.1.0 accepts none of these three.
+ * and this file is not to be offered. `ranges`: the link only sends `parts`, and does not replace the dialler's other link for this
+ * file. Release 0.1.0 accepts none of these four.
  */
 export const wantHelloSchema = v.strictObject({
   versions: versionRangeSchema,
@@ -61,6 +62,7 @@ export const wantHelloSchema = v.strictObject({
   have: v.optional(bitfieldBytes),
   link: v.optional(countSchema),
   small_files: v.optional(v.boolean()),
+  ranges: v.optional(v.boolean()),
 });
 /**
  * The first frame of a reversed connection (codec/tracker-rpc.ts, call_peer): the call that it answers, and whether it
@@ -78,6 +80,8 @@ export const welcomeSchema = v.strictObject({
   gives: v.optional(v.boolean()),
   /** With `gives`: it knows `batch`. */
   batches: v.optional(v.boolean()),
+  /** It knows the hello's `ranges`, and answers `parts` for pieces of any size. */
+  ranges: v.optional(v.boolean()),
   link: v.optional(countSchema),
   modified_at: v.optional(countSchema),
   executable: v.optional(v.boolean()),

@@ -58,6 +58,8 @@ interface LinkTaker {
   readonly isBanned: (fingerprint: string) => boolean;
   /** A large transfer: use parallel streams for a lone source. */
   readonly isBulk?: boolean;
+  /** As in `DialOptions`. */
+  readonly isForRanges?: boolean;
   /** The bitfield of local pieces. */
   readonly have?: () => Uint8Array;
   readonly onLink: (link: PeerLink) => void;
@@ -263,7 +265,7 @@ export class Sources {
   }
 
   #dial(source: Source, ticket: Uint8Array): void {
-    const { file, manifestHash, onLink, isBulk = false, have } = this.#options;
+    const { file, manifestHash, onLink, isBulk = false, isForRanges = false, have } = this.#options;
     const { dialler } = this.#context;
     const peer = source.info;
     // An open link stays in use while a direct route is tried.
@@ -281,6 +283,7 @@ export class Sources {
         ticket,
         ...(have && { have }),
         mayRelay,
+        isForRanges,
         isBulk: isBulk && this.#sources.size === 1,
       },
       (link) => {

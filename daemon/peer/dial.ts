@@ -53,6 +53,8 @@ export interface DialOptions {
   readonly have?: () => Uint8Array;
   /** The link is for the group's small files in general, not for this file (group-links.ts). */
   readonly isForGroup?: boolean;
+  /** The link only requests byte ranges (daemon/reader/). */
+  readonly isForRanges?: boolean;
 }
 
 /**
@@ -266,7 +268,7 @@ class Dial {
 
   /** The peer is authenticated: sends the hello. */
   #choose(attempt: Attempt): void {
-    const { groupId, fileName, manifestHash, ticket, have, peer, isForGroup } = this.#options;
+    const { groupId, fileName, manifestHash, ticket, have, peer, isForGroup, isForRanges } = this.#options;
     this.#chosen = attempt;
     attempt.linkReader.isHeard = true;
     this.#endTries(attempt);
@@ -279,6 +281,7 @@ class Dial {
       ...(have && { have: have() }),
       ...(streams && { link: streams.number }),
       ...(isForGroup && { small_files: true }),
+      ...(isForRanges && { ranges: true }),
     };
     attempt.socket.write(encodePeerHello({ versions: OWN_VERSIONS, ...wanted, ...told }));
     streams?.announce();

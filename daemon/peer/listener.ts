@@ -189,12 +189,14 @@ export class PeerListener {
       const features = {
         describes: true,
         ...(hello.small_files && { gives: true, batches: true }),
+        ...(hello.ranges && { ranges: true }),
         ...(mayJoin && { link: hello.link! }),
         ...(attributes && { modified_at: attributes.modifiedAtMs, executable: attributes.isExecutable }),
       };
       // Release 0.1.0 speaks version 1 and rejects unknown fields.
       socket.write(encodePeerHello({ versions: OWN_VERSIONS, ...(version > PROTOCOL_VERSION_MIN && features) }));
       link = new PeerLink({ role: 'upload', socket, fingerprint, userId: ticket.user_id, rttMs: null, input: null });
+      if (hello.ranges) link.neighbourKey += ' ranges';
       onOpen?.(mayJoin ? link : null);
       link.ticket = { expiresAtMs: ticket.expires_at, epoch: ticket.epoch };
       enter(link);

@@ -92,6 +92,8 @@ export class PeerLink {
   readonly welcome: WelcomeFields;
   /** The smallest round trip seen, which excludes queueing delay. */
   rttMs: number | null;
+  /** Links with the same key are one neighbour of a swarm. A daemon that reads ranges of a file while it downloads it is two. */
+  neighbourKey: string;
   owner: LinkOwner | null = null;
   /** Called when a parallel stream joins, so that queued content can use it. */
   onJoined: (() => void) | null = null;
@@ -113,6 +115,7 @@ export class PeerLink {
   constructor(options: LinkOptions) {
     this.role = options.role;
     this.fingerprint = options.fingerprint;
+    this.neighbourKey = options.fingerprint;
     this.userId = options.userId;
     this.rttMs = options.rttMs;
     this.isRelayed = options.isRelayed ?? false;

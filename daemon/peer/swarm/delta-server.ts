@@ -47,9 +47,8 @@ export class DeltaServer {
       if (offset < end) throw new MtError('PROTOCOL', 'parts: they overlap');
       end = offset + size;
     }
-    const { size } = this.#file.place(piece);
-    if (size > DELTA_PIECE_SIZE_MAX) throw new MtError('PROTOCOL', 'parts: the piece is too large for that');
-    if (end > size) throw new MtError('PROTOCOL', 'parts: they are not in the piece');
+    if (end - parts[0]![0] > DELTA_PIECE_SIZE_MAX) throw new MtError('PROTOCOL', 'parts: they span too many bytes');
+    if (end > this.#file.place(piece).size) throw new MtError('PROTOCOL', 'parts: they are not in the piece');
   }
 
   /** Handles one piece at a time, round-robin over peers. */

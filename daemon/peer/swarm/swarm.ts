@@ -57,7 +57,7 @@ export class Swarm implements LinkOwner {
   readonly #uploads: UploadRunner;
   readonly #deltaServer: DeltaServer;
   readonly #neighbours = new Map<NeighbourId, SwarmNeighbour>();
-  readonly #byFingerprint = new Map<string, SwarmNeighbour>();
+  readonly #byKey = new Map<string, SwarmNeighbour>();
   readonly #banned = new Set<string>();
   /** Recently departed neighbours by number, in case one of their pieces fails its hash. */
   readonly #departed = new Map<NeighbourId, { fingerprint: string; userId: string }>();
@@ -105,13 +105,13 @@ export class Swarm implements LinkOwner {
         pool: options.pool,
         hash: options.hash,
         wants: (link, claim) => {
-          const neighbour = this.#byFingerprint.get(link.fingerprint);
+          const neighbour = this.#byKey.get(link.neighbourKey);
           const mayBeAhead = link.connectionCount > 1;
           return neighbour?.download === link && this.#transfer.wantsBlock(neighbour.id, claim, mayBeAhead);
         },
         report,
         onBlock: (link, claim, kept) => {
-          const neighbour = this.#byFingerprint.get(link.fingerprint);
+          const neighbour = this.#byKey.get(link.neighbourKey);
           if (neighbour?.download === link) this.step({ type: 'block', neighbour: neighbour.id, ...claim, kept });
         },
         onDiskError: (error) => options.events.onDiskError(error),
@@ -153,16 +153,16 @@ export class Swarm implements LinkOwner {
   addLink(link: PeerLink, have?: Uint8Array): void {
     link.owner = this;
     if (this.#isClosed || this.#banned.has(link.fingerprint)) return link.close();
-    let neighbour = this.#byFingerprint.get(link.fingerprint);
+    let neighbour = this.#byKey.get(link.neighbourKey);
     // A second link in the same direction means that the peer lost the first one before we noticed.
     neighbour?.[link.role]?.close();
-    neighbour = this.#byFingerprint.get(link.fingerprint);
+    neighbour = this.#byKey.get(link.neighbourKey);
     if (!neighbour) {
       const { fingerprint, userId } = link;
       const id = this.#nextNeighbour++;
       neighbour = { id, fingerprint, userId, ...UNLINKED };
       this.#neighbours.set(id, neighbour);
-      this.#byFingerprint.set(fingerprint, neighbour);
+      this.#byKey.set(link.neighbourKey, neighbour);
     }
     neighbour[link.role] = link;
     if (link.role === 'upload') this.#uploads.linkUp(neighbour.id, link);
@@ -246,7 +246,7 @@ export class Swarm implements LinkOwner {
     this.step({ type: 'link-down', neighbour: neighbour.id, role: link.role });
     if (!neighbour.download && !neighbour.upload) {
       this.#neighbours.delete(neighbour.id);
-      this.#byFingerprint.delete(neighbour.fingerprint);
+      this.#byKey.delete(link.neighbourKey);
       this.#departed.set(neighbour.id, neighbour);
       if (this.#departed.size > DEPARTED_MAX) this.#departed.delete(this.#departed.keys().next().value!);
     }
@@ -264,7 +264,7 @@ export class Swarm implements LinkOwner {
   }
 
   #of(link: PeerLink): SwarmNeighbour | null {
-    const neighbour = this.#byFingerprint.get(link.fingerprint);
+    const neighbour = this.#byKey.get(link.neighbourKey);
     return neighbour?.[link.role] === link ? neighbour : null;
   }
 
@@ -294,9 +294,8 @@ export class Swarm implements LinkOwner {
     const { fingerprint, userId } = culprit;
     this.#banned.add(fingerprint);
     // The peer may have reconnected already, under another neighbour id.
-    const present = this.#byFingerprint.get(fingerprint);
-    present?.download?.close();
-    present?.upload?.close();
+    for (const link of [...this.links('download'), ...this.links('upload')])
+      if (link.fingerprint === fingerprint) link.close();
     this.#options.events.onBanned({ fingerprint, userId }, reason);
   }
 
