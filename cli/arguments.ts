@@ -1,15 +1,13 @@
 // The arguments that many commands take, each described once. `ignoreStdin`: oclif would read a missing argument from a pipe.
 import { existsSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
-import { dirname, isAbsolute } from 'node:path';
+import { dirname } from 'node:path';
+import type { Interfaces } from '@oclif/core';
 import * as Args from '@oclif/core/args';
 import * as v from 'valibot';
-import { unescapeBidi } from '../codec/bidi.ts';
 import { MtError } from '../codec/errors.ts';
-import { fileNameOfPath, pathProblem } from '../codec/group-path.ts';
 import { idSchema } from '../codec/ids.ts';
 import { homeDir } from '../codec/system/places.ts';
-import { expandPath } from '../codec/system/typed-path.ts';
 import { quoted } from './render/quoted.ts';
 
 /**
@@ -39,32 +37,33 @@ export async function requireNotEverything(path: string): Promise<string> {
 
 const required = { required: true, ignoreStdin: true } as const;
 
-export const groupArg = Args.string({ ...required, description: 'The group' });
+/** A first argument that users may leave out. `BaseCommand.parseLine` then supplies it. */
+export const groupArg = Args.string({
+  ...required,
+  description: 'The group. You can leave it out inside its folder, or if you have only one',
+});
+/** A group that is never inferred: the command ends a membership, destroys data, or is about a group that is not yours. */
+export const explicitGroupArg = Args.string({ ...required, description: 'The group' });
 export const userArg = Args.string({ ...required, description: 'The user' });
-/**
- * Converts a typed `notes/plan.txt` to the flat name `notes∕plan.txt`. An invalid name is returned as typed, and
- * refused later.
- */
-export function nameInGroup(typed: string): string {
-  // Listings show a trailing slash after a directory.
-  const path = unescapeBidi(typed).replace(/(?<=[^/])\/$/, '');
-  return pathProblem(path.normalize()) === null ? fileNameOfPath(path.normalize()) : path;
-}
-
-/** Whether an argument is written as a path on this disk, not as a name in a group. */
-export function isDiskPath(typed: string): boolean {
-  if (/^\.\.[/\\]/.test(typed)) return existsSync(typed);
-  return /^\.[/\\]./.test(typed) || (/[/\\]./.test(typed) && isAbsolute(expandPath(typed, process.env)));
-}
-
-/** `BaseCommand.parseLine` translates a path on disk: only the daemon knows the folders. */
-const parse = async (typed: string) => (isDiskPath(typed) ? typed : nameInGroup(typed));
-const ofFile = { ...required, description: "The file's name in the group" } as const;
-export const fileArg = Args.string({ ...ofFile, parse });
-/** As typed. */
-export const fileOrDirectoryArg = Args.string({ ...required, description: 'Its path in the group, or on this disk' });
-export const optionalFileArg = (description: string) => Args.string({ ignoreStdin: true, parse, description });
+/** A path in a group, as typed. `BaseCommand.readPath` reads it. */
+export const pathArg = Args.string({ ...required, description: 'Its path in the group, or on this disk' });
+export const optionalPathArg = (description: string) => Args.string({ ignoreStdin: true, description });
 export const passwordArg = Args.string({
   ignoreStdin: true,
   description: 'Better left out: mt then asks for it, and no other program and no shell history sees it',
 });
+
+/** The names of arguments that are paths in a group, or patterns for them, when they follow the group. */
+export const GROUP_PATH_ARGUMENTS: ReadonlySet<string> = new Set(['file_name', 'path', 'pattern']);
+
+/** The words that are neither flags nor the values of flags. */
+export function positionalsOf(words: readonly string[], flags: Interfaces.FlagInput): string[] {
+  const found: string[] = [];
+  for (let at = 0; at < words.length; at++) {
+    const word = words[at]!;
+    if (word === '--') return [...found, ...words.slice(at + 1)];
+    if (!word.startsWith('-')) found.push(word);
+    else if (flags[word.replace(/^--/, '')]?.type === 'option') at++;
+  }
+  return found;
+}

@@ -5,15 +5,21 @@ import type { Config, Interfaces } from '@oclif/core';
 import { Command } from '@oclif/core/command';
 import * as Flags from '@oclif/core/flags';
 import * as Parser from '@oclif/core/parser';
+import * as v from 'valibot';
 import type { ControlApi } from '../codec/control-api.ts';
-import { type ErrorCode, MtError } from '../codec/errors.ts';
+import { type ErrorCode, isMtError, MtError } from '../codec/errors.ts';
+import type { FolderRoot } from '../codec/folder-api.ts';
+import { idSchema } from '../codec/ids.ts';
 import { PATH_LENGTH_MAX } from '../codec/limits.ts';
 import type { EventOf, Params, Result } from '../codec/rpc.ts';
 import { resolveTypedPath } from '../codec/system/typed-path.ts';
 import { joinUnits } from '../codec/typed-size.ts';
 import { WARNING_PREFIX } from '../codec/warning.ts';
-import { fileArg, isDiskPath, nameInGroup } from './arguments.ts';
+import { GROUP_PATH_ARGUMENTS, groupArg, optionalPathArg, positionalsOf } from './arguments.ts';
 import { ControlClient, type ControlMethod } from './control-client.ts';
+import { folderRoots } from './folders.ts';
+import { type GroupPath, type PathOptions, readGroupPath } from './group-paths.ts';
+import type { GrouplessLine } from './implied-group.ts';
 import type { TransferProgress } from './render/progress.ts';
 import { print, showWhole } from './render/screen.ts';
 import { parseTimeout } from './render/units.ts';
@@ -46,6 +52,15 @@ export interface MtCommandClass {
 }
 
 const DEFAULT_TIMEOUT_SECONDS = '10';
+/** How a command can fail if its first word is a path and was taken for the group. */
+const WRONG_GROUP_ERRORS = [
+  'NO_SUCH_GROUP',
+  'NO_SUCH_SHARE',
+  'INVALID_NAME',
+  'INVALID_ARGUMENT',
+  'DESTINATION_EXISTS',
+  'ALREADY_DOWNLOADED',
+] as const;
 
 export abstract class BaseCommand extends Command {
   static override baseFlags = {
@@ -83,14 +98,27 @@ export abstract class BaseCommand extends Command {
   #globals: BaseFlags | null = null;
   /** One connection for all requests, concurrent ones included. */
   #client: Promise<ControlClient> | null = null;
+  #folders: Promise<FolderRoot[]> | null = null;
+  /** Set if the first word was taken for the group, but may be a path. */
+  #doubtfulLine: (GrouplessLine & { first: string }) | null = null;
 
   /** Runs the command and closes its connection, whatever happens. Errors are the runner's to report. */
   async execute(): Promise<void> {
     try {
-      await this.run();
+      await this.run().catch((error: unknown) => this.#retryWithGroup(error));
     } finally {
       await this.#closeClient();
     }
+  }
+
+  /** `mt history plan.md` first runs with plan.md as the group, so a line that names its group needs no further request. */
+  async #retryWithGroup(error: unknown): Promise<void> {
+    if (this.#doubtfulLine === null || !isMtError(error, ...WRONG_GROUP_ERRORS)) throw error;
+    const { groupForPathLine } = await import('./implied-group.ts');
+    const groupId = await groupForPathLine(this.#doubtfulLine, this.ask.bind(this)).catch(() => null);
+    if (groupId === null) throw error;
+    this.argv = [groupId, ...this.argv];
+    await this.run();
   }
 
   /** The daemon's socket; null until the command line is parsed. */
@@ -98,40 +126,71 @@ export abstract class BaseCommand extends Command {
     return this.#globals && socketPath(this.#globals.socket, process.env);
   }
 
-  /** Parses this command's own arguments and flags, and keeps the common ones. */
+  /** Parses this command's own arguments and flags, and keeps the common ones. An omitted `groupArg` is added to `argv`. */
   protected async parseLine<T extends MtCommandClass>(
     command: T,
   ): Promise<{
     args: Interfaces.InferredArgs<T['args']>;
     flags: Interfaces.InferredFlags<T['flags']> & BaseFlags;
   }> {
+    if (Object.values(command.args)[0] === groupArg) await this.#supplyGroup(command);
+    return (await this.#parse(command, command.args)) as never;
+  }
+
+  async #parse(command: MtCommandClass, definitions: Interfaces.ArgInput): Promise<{ args: object; flags: object }> {
     // Command.parse would run plugin hooks first, and there are no plugins.
-    const input = { context: this, args: command.args, flags: { ...command.flags, ...BaseCommand.baseFlags } };
+    const input = { context: this, args: definitions, flags: { ...command.flags, ...BaseCommand.baseFlags } };
     const argv = joinUnits(this.argv, (name) => takesSize(command.flags[name]));
     const { args, flags } = await Parser.parse(argv, input as unknown as Parameters<typeof Parser.parse>[1]);
-    for (const [name, flag] of Object.entries({ ...command.flags, ...BaseCommand.baseFlags })) {
+    for (const [name, flag] of Object.entries(input.flags)) {
       // oclif leaves it undefined, despite its types. Where `--no-…` exists, undefined means "unchanged".
       if (flag.type === 'boolean' && !flag.allowNo) flags[name] ??= false;
     }
     this.#globals = flags as unknown as BaseFlags;
     parseTimeout(this.#globals.timeout);
     showWhole(this.#globals.full);
-    const { group_id, file_name } = args;
-    if (command.args.file_name?.parse === fileArg.parse && group_id && file_name && isDiskPath(file_name)) {
-      args.file_name = await this.fileNameOf(group_id, file_name);
+    return { args, flags };
+  }
+
+  async #supplyGroup(command: MtCommandClass): Promise<void> {
+    const { group_id: _, ...others } = command.args;
+    const argv = joinUnits(this.argv, (name) => takesSize(command.flags[name]));
+    const words = positionalsOf(argv, { ...command.flags, ...BaseCommand.baseFlags });
+    const definitions = Object.values(others);
+    const needed = definitions.filter(({ required }) => required).length;
+    const fits = words.length <= definitions.length || definitions.some(({ multiple }) => multiple);
+    if (words.length < needed || !fits) return;
+    const [first] = words;
+    const line = { name: this.id!, first, takesPath: GROUP_PATH_ARGUMENTS.has(Object.keys(others)[0] ?? '') };
+    if (words.length > needed && v.is(idSchema, first)) {
+      this.#doubtfulLine = line.takesPath ? { ...line, first } : null;
+      return;
     }
-    return { args, flags } as never;
+    // The flags say which daemon to ask.
+    await this.#parse(command, Object.fromEntries(words.map((_, at) => [`word${at}`, optionalPathArg('')])));
+    const { groupForShortLine } = await import('./implied-group.ts');
+    const groupId = await groupForShortLine(line, this.ask.bind(this)).catch((error: unknown) => {
+      // With enough words, the first is more likely a mistyped group, which the command reports.
+      if (words.length > needed && isMtError(error, 'USAGE') && !/[/\\]/.test(first!)) return null;
+      throw error;
+    });
+    if (groupId !== null) this.argv = [groupId, ...this.argv];
   }
 
-  /** The group's name for a file that was typed as a path in the group or on this disk. */
-  protected async fileNameOf(groupId: string, typed: string): Promise<string> {
-    return nameInGroup((isDiskPath(typed) && (await this.pathInGroup(groupId, typed))) || typed);
+  /** The folders of this computer. It asks no tracker. */
+  protected folders(): Promise<FolderRoot[]> {
+    this.#folders ??= folderRoots(this.ask.bind(this));
+    return this.#folders;
   }
 
-  /** The group's path for a path on this disk: '' for the folder's root, null if it does not belong to the group. */
-  protected async pathInGroup(groupId: string, typed: string): Promise<string | null> {
-    const { pathInGroup } = await import('./group-paths.ts');
-    return pathInGroup(groupId, resolveTypedPath(typed, process.env), (method, params) => this.ask(method, params));
+  /** Where this computer has the group's folders. */
+  protected async rootsOf(groupId: string): Promise<string[]> {
+    return (await this.folders()).flatMap(({ group_id, path }) => (group_id === groupId ? path : []));
+  }
+
+  /** Reads a path in a group, however it was typed (group-paths.ts). It need not exist. */
+  protected async readPath(groupId: string, typed: string, options: PathOptions = {}): Promise<GroupPath> {
+    return readGroupPath(typed, { ...options, groupId, roots: await this.rootsOf(groupId), ask: this.ask.bind(this) });
   }
 
   protected get globals(): BaseFlags {

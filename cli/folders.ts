@@ -1,7 +1,7 @@
 // The folders of a daemon, for commands that must also work with a daemon of an earlier release.
 import type { ControlApi } from '../codec/control-api.ts';
 import { isMtError } from '../codec/errors.ts';
-import type { FolderRow } from '../codec/folder-api.ts';
+import type { FolderRoot, FolderRow } from '../codec/folder-api.ts';
 import type { EventOf, Params, Result } from '../codec/rpc.ts';
 import type { ControlMethod } from './control-client.ts';
 
@@ -13,10 +13,33 @@ export type Ask = <M extends ControlMethod>(
 
 /** @returns null if the daemon is too old to report them. */
 export async function foldersIfKnown(ask: Ask): Promise<FolderRow[] | null> {
+  return (await unlessTooOld(ask('list_folders', { or_none: true })))?.folders ?? null;
+}
+
+/** Where the folders are. It needs no tracker, and is empty if nobody is logged in. */
+export async function folderRoots(ask: Ask): Promise<FolderRoot[]> {
+  const known = await unlessTooOld(ask('list_folder_roots', {}));
+  if (known !== null) return known.folders;
+  const [receiving, sending] = await Promise.all([
+    unlessTooOld(ask('show_kept', {})),
+    unlessTooOld(ask('list_watches', {})),
+  ]);
+  return [
+    ...(receiving?.kept ?? []).map(({ group_id, directory }) => ({
+      group_id,
+      path: directory,
+      mode: 'receive' as const,
+    })),
+    ...(sending?.watches ?? []).map(({ group_id, path }) => ({ group_id, path, mode: 'send' as const })),
+  ];
+}
+
+/** @returns null if the daemon or the trackers are of a release that lacks the request. */
+export async function unlessTooOld<T>(answer: Promise<T>): Promise<T | null> {
   try {
-    return (await ask('list_folders', { or_none: true })).folders;
+    return await answer;
   } catch (error) {
-    if (isMtError(error, 'PROTOCOL', 'DAEMON_VERSION')) return null;
+    if (isMtError(error, 'PROTOCOL', 'PROTOCOL_VERSION', 'DAEMON_VERSION')) return null;
     throw error;
   }
 }

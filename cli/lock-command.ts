@@ -1,11 +1,10 @@
 // The common part of `mt lock` and `mt unlock`.
 import { requireId } from '../codec/ids.ts';
-import { fileOrDirectoryArg, groupArg, isDiskPath } from './arguments.ts';
+import { groupArg, pathArg } from './arguments.ts';
 import { BaseCommand } from './base-command.ts';
-import { groupPathOf } from './group-paths.ts';
 import { hasFlag } from './run.ts';
 
-export const lockArgs = { group_id: groupArg, path: fileOrDirectoryArg };
+export const lockArgs = { group_id: groupArg, path: pathArg };
 
 interface LockRequest {
   readonly group_id: string;
@@ -18,8 +17,7 @@ export abstract class LockCommand extends BaseCommand {
   /** @param args `path` is in the group, or on this disk. */
   protected async lockRequest(args: { group_id: string; path: string }): Promise<LockRequest> {
     const group_id = requireId('group', args.group_id);
-    const typed = (isDiskPath(args.path) && (await this.pathInGroup(group_id, args.path))) || args.path;
-    const path = groupPathOf(typed, [], (local) => this.absolutePath(local));
+    const { path } = await this.readPath(group_id, args.path, { outsideCode: 'INVALID_ARGUMENT' });
     return { group_id, path, timeout_ms: hasFlag(this.argv, '--timeout') ? this.timeoutMs : undefined };
   }
 }

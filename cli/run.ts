@@ -58,7 +58,7 @@ async function dispatch(words: readonly string[], signal: AbortSignal): Promise<
   } catch (error) {
     if (error instanceof CLIError) throw usageError(error, name, command);
     throw isMtError(error) && instance.socket !== null
-      ? await withNearName(error, { name, command, argv: rest }, instance.socket)
+      ? await withNearName(error, { name, command, argv: instance.argv }, instance.socket)
       : error;
   }
 }

@@ -59,6 +59,9 @@ const folderEntries = {
 const folderRowSchema = v.strictObject(folderEntries);
 export type FolderRow = v.InferOutput<typeof folderRowSchema>;
 
+const folderRootSchema = v.strictObject({ ...ofGroup, path: folderEntries.path, mode: folderEntries.mode });
+export type FolderRoot = v.InferOutput<typeof folderRootSchema>;
+
 const ruleSchema = v.strictObject({ pattern: v.string(), source: v.picklist(['fixed', 'default', 'group', 'local']) });
 export type IgnoreRule = v.InferOutput<typeof ruleSchema>;
 const rulesSchema = v.strictObject({ rules: v.array(ruleSchema) });
@@ -96,6 +99,8 @@ export const folderApi = {
   unsync: change(ofGroup, v.strictObject({ ...ofGroup, path: v.string() })),
   /** Folders of all three modes. Empty if nobody is logged in and `or_none` is set. */
   list_folders: read({ or_none: v.optional(v.boolean()) }, v.strictObject({ folders: v.array(folderRowSchema) })),
+  /** Where the folders are, without their status and so without a tracker. Empty if nobody is logged in. */
+  list_folder_roots: read({}, v.strictObject({ folders: v.array(folderRootSchema) })),
   /** The group's two-way or receiving folder. */
   show_folder: read(
     ofGroup,

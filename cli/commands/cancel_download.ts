@@ -1,22 +1,23 @@
-import { requireFileName, requireId } from '../../codec/ids.ts';
-import { fileArg, groupArg } from '../arguments.ts';
+import { requireId } from '../../codec/ids.ts';
+import { groupArg, pathArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { DAEMON_ERRORS } from '../error-sets.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 
 export default class CancelDownload extends BaseCommand {
   static override description = `Cancels a download.
 
 The part that was fetched is deleted. A complete download only leaves the list: its file stays on the disk.`;
   static override examples = ['mt cancel_download lab node.tar'];
-  static override args = { group_id: groupArg, file_name: fileArg };
+  static override args = { group_id: groupArg, file_name: pathArg };
   static override errors = [...DAEMON_ERRORS, 'INVALID_NAME', 'NO_SUCH_DOWNLOAD'] as const;
   static override subject = 'DOWNLOADS' as const;
 
   override async run(): Promise<void> {
     const { args } = await this.parseLine(CancelDownload);
     const group_id = requireId('group', args.group_id);
-    const file_name = requireFileName(args.file_name);
+    const { path, fileName: file_name } = await this.readPath(group_id, args.file_name);
     await this.ask('cancel_download', { group_id, file_name });
-    this.done({ group_id, file_name }, 'Cancelled.');
+    this.done({ group_id, file_name }, `Cancelled the download of ${escapeForTerminal(path)}.`);
   }
 }

@@ -1,5 +1,5 @@
-import { requireFileName, requireId } from '../../codec/ids.ts';
-import { fileArg, groupArg, userArg } from '../arguments.ts';
+import { requireId } from '../../codec/ids.ts';
+import { groupArg, pathArg, userArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
 import { escapeForTerminal } from '../render/escape.ts';
@@ -8,7 +8,7 @@ export default class ChangePublisher extends BaseCommand {
   static override description =
     'Hands a file over to another member, who can then publish new versions of it, restore and remove it. The owner of the group and the present publisher can do this.';
   static override examples = ['mt change_publisher lab node.tar bob'];
-  static override args = { group_id: groupArg, file_name: fileArg, user_id: userArg };
+  static override args = { group_id: groupArg, file_name: pathArg, user_id: userArg };
   static override errors = [
     ...CHANGE_ERRORS,
     'INVALID_NAME',
@@ -23,12 +23,12 @@ export default class ChangePublisher extends BaseCommand {
   override async run(): Promise<void> {
     const { args } = await this.parseLine(ChangePublisher);
     const group_id = requireId('group', args.group_id);
-    const file_name = requireFileName(args.file_name);
+    const { path, fileName: file_name } = await this.readPath(group_id, args.file_name);
     const user_id = requireId('user', args.user_id);
     await this.ask('change_publisher', { group_id, file_name, user_id });
     this.done(
       { group_id, file_name, user_id },
-      `${user_id} is now the publisher of ${escapeForTerminal(file_name)} in ${group_id}.`,
+      `${user_id} is now the publisher of ${escapeForTerminal(path)} in ${group_id}.`,
     );
   }
 }

@@ -2,7 +2,7 @@ import * as Flags from '@oclif/core/flags';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { TEAMS_SINCE } from '../../codec/limits.ts';
-import { groupArg } from '../arguments.ts';
+import { explicitGroupArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
 
@@ -14,7 +14,7 @@ With --team, the group is set up for a shared folder: every member may edit ever
     'mt create_group lab',
     { description: 'For a shared folder:', command: 'mt create_group lab --team' },
   ];
-  static override args = { group_id: groupArg };
+  static override args = { group_id: explicitGroupArg };
   static override flags = {
     team: Flags.boolean({ description: 'Let every member edit, and sync hidden files' }),
   };

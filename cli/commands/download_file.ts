@@ -2,10 +2,9 @@ import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import type { DownloadRow } from '../../codec/control-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import { pathOfFileName } from '../../codec/group-path.ts';
-import { requireFileName, requireId } from '../../codec/ids.ts';
+import { requireId } from '../../codec/ids.ts';
 import { fileArgument } from '../../codec/system/shell-word.ts';
-import { fileOrDirectoryArg, groupArg } from '../arguments.ts';
+import { groupArg, pathArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { downloadSubdirectory, type SubdirectoryRequest, subdirectoryText } from '../download-subdirectory.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
@@ -37,7 +36,7 @@ A path that ends with a slash fetches that subdirectory of a synced folder once,
   static override aliases = ['get'];
   static override args = {
     group_id: groupArg,
-    file_name: fileOrDirectoryArg,
+    file_name: pathArg,
     destination_path: Args.string({
       ignoreStdin: true,
       description: 'The directory to put it in, or a path with a new name (default: where you are)',
@@ -72,14 +71,15 @@ A path that ends with a slash fetches that subdirectory of a synced folder once,
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(DownloadFile);
     const group_id = requireId('group', args.group_id);
-    const file_name = requireFileName(await this.fileNameOf(group_id, args.file_name));
     const peer = flags.peer === undefined ? null : requireId('user', flags.peer);
     const destination = this.absolutePath(args.destination_path ?? '.');
     const version = flags.version === undefined ? null : parseVersion(flags.version);
+    const typed = await this.readPath(group_id, args.file_name, { includeRemoved: version !== null });
+    const { path, fileName: file_name } = typed;
     const { force, detach, json, quiet, progress } = flags;
-    const bar = new ProgressBar(file_name, json || quiet || detach);
-    if (args.file_name.endsWith('/') && version === null) {
-      const request = { group_id, path: pathOfFileName(file_name), destination, force, detach, peer };
+    const bar = new ProgressBar(path, json || quiet || detach);
+    if (typed.isDirectory && version === null) {
+      const request = { group_id, path, destination, force, detach, peer };
       if (await this.#fetchSubdirectory(request, bar)) return;
     }
     const onEvent = (row: DownloadRow) => (progress ? this.#report(row) : bar.update(row));
@@ -95,7 +95,7 @@ A path that ends with a slash fetches that subdirectory of a synced folder once,
       this.done(result, sentence);
     } catch (error) {
       bar.stop();
-      throw isMtError(error, 'INTERRUPTED') ? goesOn(group_id, file_name) : error;
+      throw isMtError(error, 'INTERRUPTED') ? goesOn(group_id, path) : error;
     }
   }
 

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as Flags from '@oclif/core/flags';
 import type { ControlApi } from '../../codec/control-api.ts';
-import { requireFileName, requireId } from '../../codec/ids.ts';
+import { requireId } from '../../codec/ids.ts';
 import { TEAMS_SINCE } from '../../codec/limits.ts';
 import type { Result } from '../../codec/rpc.ts';
-import { groupArg, optionalFileArg } from '../arguments.ts';
+import { groupArg, optionalPathArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { READ_ERRORS } from '../error-sets.ts';
 import { withPath } from '../group-paths.ts';
@@ -25,7 +25,7 @@ It tells who published, replaced, renamed, restored, removed or fetched a file, 
   ];
   static override args = {
     group_id: groupArg,
-    file_name: optionalFileArg('Only what happened to this file'),
+    file_name: optionalPathArg('Only what happened to this file'),
   };
   static override flags = {
     follow: Flags.boolean({ description: 'Go on with what happens from now on; with --json one document a line' }),
@@ -36,7 +36,10 @@ It tells who published, replaced, renamed, restored, removed or fetched a file, 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(History);
     const group_id = requireId('group', args.group_id);
-    const file_name = args.file_name === undefined ? null : requireFileName(args.file_name);
+    const file_name =
+      args.file_name === undefined
+        ? null
+        : (await this.readPath(group_id, args.file_name, { includeRemoved: true })).fileName;
     const wantsRevisions = !this.globals.json && (await this.client()).protocolVersion >= TEAMS_SINCE;
     let after: string | null = null;
     do {

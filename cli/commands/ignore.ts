@@ -6,7 +6,6 @@ import { IGNORE_RULE_LENGTH_MAX, IGNORE_RULES_MAX } from '../../codec/tree-rpc.t
 import { groupArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
-import { groupPathOf } from '../group-paths.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { table } from '../render/table.ts';
 
@@ -69,9 +68,7 @@ A rule has one of four sources. fixed: always applies (.git, our own files, link
   }
 
   async #explain(group: string, typed: string): Promise<void> {
-    const { folders } = await this.ask('list_folders', {});
-    const roots = folders.filter(({ group_id }) => group_id === group).map(({ path }) => path);
-    const path = groupPathOf(typed, roots, (local) => this.absolutePath(local));
+    const { path } = await this.readPath(group, typed, { outsideCode: 'INVALID_ARGUMENT' });
     const answer = await this.ask('explain_ignore', { group_id: group, path });
     const verdict = `${answer.path} is ${answer.ignored ? 'ignored' : 'not ignored'}`;
     this.answer(answer, () =>

@@ -1,5 +1,5 @@
 import { requireId } from '../../codec/ids.ts';
-import { groupArg } from '../arguments.ts';
+import { explicitGroupArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
 
@@ -7,7 +7,7 @@ export default class JoinGroup extends BaseCommand {
   static override description =
     'Asks to join a group. Its owner accepts or rejects your request; after a rejection you may ask again. mt list_groups shows the answer.';
   static override examples = ['mt join_group lab'];
-  static override args = { group_id: groupArg };
+  static override args = { group_id: explicitGroupArg };
   static override errors = [
     ...CHANGE_ERRORS,
     'INVALID_NAME',

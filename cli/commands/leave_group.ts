@@ -1,5 +1,5 @@
 import { requireId } from '../../codec/ids.ts';
-import { groupArg } from '../arguments.ts';
+import { explicitGroupArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
 
@@ -8,7 +8,7 @@ export default class LeaveGroup extends BaseCommand {
 
 If you own the group, the member who joined first becomes its owner. If you are the last member, the group ends.`;
   static override examples = ['mt leave_group lab'];
-  static override args = { group_id: groupArg };
+  static override args = { group_id: explicitGroupArg };
   static override errors = [...CHANGE_ERRORS, 'INVALID_NAME', 'NO_SUCH_GROUP', 'NOT_MEMBER'] as const;
   static override subject = 'GROUPS' as const;
 

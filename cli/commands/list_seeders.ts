@@ -1,21 +1,24 @@
-import { requireFileName, requireId } from '../../codec/ids.ts';
-import { fileArg, groupArg } from '../arguments.ts';
+import { requireId } from '../../codec/ids.ts';
+import { groupArg, pathArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { READ_ERRORS } from '../error-sets.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 import { table } from '../render/table.ts';
 
 export default class ListSeeders extends BaseCommand {
   static override description = 'Lists the members who can send you a file now. Some may have only a part of it.';
   static override examples = ['mt list_seeders lab node.tar'];
-  static override args = { group_id: groupArg, file_name: fileArg };
+  static override args = { group_id: groupArg, file_name: pathArg };
   static override errors = [...READ_ERRORS, 'INVALID_NAME', 'NO_SUCH_GROUP', 'NO_SUCH_FILE', 'NOT_MEMBER'] as const;
   static override subject = 'FILES' as const;
 
   override async run(): Promise<void> {
     const { args } = await this.parseLine(ListSeeders);
     const group_id = requireId('group', args.group_id);
-    const { seeders } = await this.ask('list_seeders', { group_id, file_name: requireFileName(args.file_name) });
-    if (seeders.length === 0) this.note('Nobody who has this file is online.');
+    const { path, fileName } = await this.readPath(group_id, args.file_name);
+    const { seeders } = await this.ask('list_seeders', { group_id, file_name: fileName });
+    if (seeders.length === 0) this.note(`Nobody who has ${escapeForTerminal(path)} is online.`);
+    else if (!args.file_name.startsWith(path)) this.note(`Who can send ${escapeForTerminal(path)}:`);
     const rows = seeders.map((seeder) => [
       seeder.user_id,
       String(seeder.pieces),

@@ -1,7 +1,8 @@
-import { requireFileName, requireId } from '../../codec/ids.ts';
-import { fileArg, groupArg } from '../arguments.ts';
+import { requireId } from '../../codec/ids.ts';
+import { groupArg, pathArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { READ_ERRORS } from '../error-sets.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 import { table } from '../render/table.ts';
 import { formatSize, formatTime } from '../render/units.ts';
 
@@ -10,14 +11,16 @@ export default class ListVersions extends BaseCommand {
 
 For each version it shows the publisher and how many daemons have it. As long as somebody has an earlier version, you can fetch it with mt download_file --version, or make it the newest one again with mt restore_file.`;
   static override examples = ['mt list_versions lab report.pdf'];
-  static override args = { group_id: groupArg, file_name: fileArg };
+  static override args = { group_id: groupArg, file_name: pathArg };
   static override errors = [...READ_ERRORS, 'INVALID_NAME', 'NO_SUCH_GROUP', 'NO_SUCH_FILE', 'NOT_MEMBER'] as const;
   static override subject = 'FILES' as const;
 
   override async run(): Promise<void> {
     const { args } = await this.parseLine(ListVersions);
     const group_id = requireId('group', args.group_id);
-    const { versions } = await this.ask('list_versions', { group_id, file_name: requireFileName(args.file_name) });
+    const { path, fileName } = await this.readPath(group_id, args.file_name, { includeRemoved: true });
+    const { versions } = await this.ask('list_versions', { group_id, file_name: fileName });
+    if (!args.file_name.startsWith(path)) this.note(`The versions of ${escapeForTerminal(path)}:`);
     const rows = versions.map((row) => [
       String(row.version),
       formatSize(row.size),

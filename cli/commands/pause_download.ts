@@ -1,24 +1,21 @@
-import { requireFileName, requireId } from '../../codec/ids.ts';
+import { requireId } from '../../codec/ids.ts';
 import { fileArgument } from '../../codec/system/shell-word.ts';
-import { fileArg, groupArg } from '../arguments.ts';
+import { groupArg, pathArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { DAEMON_ERRORS } from '../error-sets.ts';
 
 export default class PauseDownload extends BaseCommand {
   static override description = 'Pauses a download. Nothing is lost: mt resume_download continues where it stopped.';
   static override examples = ['mt pause_download lab node.tar'];
-  static override args = { group_id: groupArg, file_name: fileArg };
+  static override args = { group_id: groupArg, file_name: pathArg };
   static override errors = [...DAEMON_ERRORS, 'INVALID_NAME', 'NO_SUCH_DOWNLOAD'] as const;
   static override subject = 'DOWNLOADS' as const;
 
   override async run(): Promise<void> {
     const { args } = await this.parseLine(PauseDownload);
     const group_id = requireId('group', args.group_id);
-    const file_name = requireFileName(args.file_name);
+    const { path, fileName: file_name } = await this.readPath(group_id, args.file_name);
     await this.ask('pause_download', { group_id, file_name });
-    this.done(
-      { group_id, file_name },
-      `Paused. Continue with: mt resume_download ${group_id} ${fileArgument(file_name)}`,
-    );
+    this.done({ group_id, file_name }, `Paused. Continue with: mt resume_download ${group_id} ${fileArgument(path)}`);
   }
 }

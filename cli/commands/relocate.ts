@@ -1,6 +1,6 @@
 import * as Args from '@oclif/core/args';
-import { requireFileName, requireId } from '../../codec/ids.ts';
-import { fileArg, groupArg } from '../arguments.ts';
+import { requireId } from '../../codec/ids.ts';
+import { groupArg, pathArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { DAEMON_ERRORS } from '../error-sets.ts';
 import { escapeForTerminal } from '../render/escape.ts';
@@ -12,7 +12,7 @@ The daemon reads the file once. If its content is the same, it is shared from it
   static override examples = ['mt relocate lab node.tar /archive/2026/node.tar'];
   static override args = {
     group_id: groupArg,
-    file_name: fileArg,
+    file_name: pathArg,
     new_path: Args.string({
       required: true,
       ignoreStdin: true,
@@ -33,9 +33,9 @@ The daemon reads the file once. If its content is the same, it is shared from it
   override async run(): Promise<void> {
     const { args } = await this.parseLine(Relocate);
     const group_id = requireId('group', args.group_id);
-    const file_name = requireFileName(args.file_name);
+    const { path: place, fileName: file_name } = await this.readPath(group_id, args.file_name);
     const path = this.absolutePath(args.new_path);
-    const found = await this.askWithProgress(`Reading ${file_name}`, 'relocate', { group_id, file_name, path });
-    this.done(found, `${escapeForTerminal(file_name)} is now shared from ${escapeForTerminal(found.path)}.`);
+    const found = await this.askWithProgress(`Reading ${place}`, 'relocate', { group_id, file_name, path });
+    this.done(found, `${escapeForTerminal(place)} is now shared from ${escapeForTerminal(found.path)}.`);
   }
 }

@@ -1,6 +1,6 @@
-import { requireFileName, requireId } from '../../codec/ids.ts';
+import { requireId } from '../../codec/ids.ts';
 import { fileArgument } from '../../codec/system/shell-word.ts';
-import { fileArg, groupArg } from '../arguments.ts';
+import { explicitGroupArg, pathArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
 import { escapeForTerminal } from '../render/escape.ts';
@@ -9,7 +9,7 @@ export default class RemoveFile extends BaseCommand {
   static override description =
     'Removes a file from a group for everyone. The owner of the group and the publisher of the file can do this. It leaves the folders of those who keep or sync the group, and other copies stay on their disks. mt restore_file brings it back while somebody has one.';
   static override examples = ['mt remove_file lab node.tar'];
-  static override args = { group_id: groupArg, file_name: fileArg };
+  static override args = { group_id: explicitGroupArg, file_name: pathArg };
   static override errors = [
     ...CHANGE_ERRORS,
     'INVALID_NAME',
@@ -23,11 +23,11 @@ export default class RemoveFile extends BaseCommand {
   override async run(): Promise<void> {
     const { args } = await this.parseLine(RemoveFile);
     const group_id = requireId('group', args.group_id);
-    const file_name = requireFileName(args.file_name);
+    const { path, fileName: file_name } = await this.readPath(group_id, args.file_name);
     await this.ask('remove_file', { group_id, file_name });
     this.done(
       { group_id, file_name },
-      `Removed ${escapeForTerminal(file_name)} from ${group_id} for everyone. To bring it back: mt restore_file ${group_id} ${fileArgument(file_name)}`,
+      `Removed ${escapeForTerminal(path)} from ${group_id} for everyone. To bring it back: mt restore_file ${group_id} ${fileArgument(path)}`,
     );
   }
 }

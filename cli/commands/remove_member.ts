@@ -1,5 +1,5 @@
 import { requireId } from '../../codec/ids.ts';
-import { groupArg, userArg } from '../arguments.ts';
+import { explicitGroupArg, userArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
 
@@ -7,7 +7,7 @@ export default class RemoveMember extends BaseCommand {
   static override description =
     "Removes a member from a group. Only the owner of the group can do this. The member's shares and transfers in this group end at once.";
   static override examples = ['mt remove_member lab bob'];
-  static override args = { group_id: groupArg, user_id: userArg };
+  static override args = { group_id: explicitGroupArg, user_id: userArg };
   static override errors = [...CHANGE_ERRORS, 'INVALID_NAME', 'NO_SUCH_GROUP', 'NO_SUCH_MEMBER', 'NOT_OWNER'] as const;
   static override subject = 'GROUPS' as const;
 

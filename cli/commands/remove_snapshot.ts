@@ -1,6 +1,6 @@
 import * as Args from '@oclif/core/args';
 import { requireId } from '../../codec/ids.ts';
-import { groupArg } from '../arguments.ts';
+import { explicitGroupArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
 import { requireSnapshotName } from '../moment.ts';
@@ -10,7 +10,7 @@ export default class RemoveSnapshot extends BaseCommand {
     'Removes a snapshot, so that its earlier versions expire like any others. Its maker and the owner of the group can do this.';
   static override examples = ['mt remove_snapshot lab submitted'];
   static override args = {
-    group_id: groupArg,
+    group_id: explicitGroupArg,
     name: Args.string({ required: true, ignoreStdin: true, description: 'The snapshot' }),
   };
   static override errors = [

@@ -1,12 +1,11 @@
 import * as Flags from '@oclif/core/flags';
 import * as fastq from 'fastq';
-import { unescapeBidi } from '../../codec/bidi.ts';
 import type { ControlApi } from '../../codec/control-api.ts';
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
-import { pathOfFileName } from '../../codec/group-path.ts';
-import { requireFileName, requireId } from '../../codec/ids.ts';
+import { fileNameOfPath, pathOfFileName } from '../../codec/group-path.ts';
+import { requireId } from '../../codec/ids.ts';
 import type { Result } from '../../codec/rpc-types.ts';
-import { fileOrDirectoryArg, groupArg, isDiskPath, nameInGroup } from '../arguments.ts';
+import { groupArg, pathArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
 import { escapeForTerminal } from '../render/escape.ts';
@@ -29,7 +28,7 @@ The publisher of the file and the owner of the group can do this, as long as som
     { description: 'Bring back a deleted directory:', command: 'mt restore_file lab notes/' },
     { description: 'Undo later changes:', command: 'mt restore_file lab report.pdf --version 3' },
   ];
-  static override args = { group_id: groupArg, file_name: fileOrDirectoryArg };
+  static override args = { group_id: groupArg, file_name: pathArg };
   static override flags = {
     version: Flags.string({ description: 'Which one (default: the one before the last change)', helpValue: 'NUMBER' }),
   };
@@ -50,20 +49,9 @@ The publisher of the file and the owner of the group can do this, as long as som
     const { args, flags } = await this.parseLine(RestoreFile);
     const group_id = requireId('group', args.group_id);
     const version = flags.version === undefined ? null : parseVersion(flags.version);
-    const typed = args.file_name;
-    // A name in the group comes first. Failing that, it may be a path from the working directory.
-    let notFound: MtError | null = null;
-    if (!isDiskPath(typed)) {
-      try {
-        return await this.#restore(group_id, unescapeBidi(typed), version);
-      } catch (error) {
-        if (!isMtError(error, 'NO_SUCH_FILE', 'INVALID_NAME') || typed === '' || typed === '/') throw error;
-        notFound = error;
-      }
-    }
-    const path = await this.pathInGroup(group_id, typed);
-    if (path === null) throw notFound ?? outsideFolder(group_id, typed);
-    await this.#restore(group_id, path === '' || /[/\\]$/.test(typed) ? `${path}/` : path, version);
+    const options = { allowTop: true, includeRemoved: true, outsideCode: 'NO_SUCH_FILE' } as const;
+    const { path, isDirectory } = await this.readPath(group_id, args.file_name, options);
+    await this.#restore(group_id, isDirectory ? `${path}/` : path, version);
   }
 
   /** @param path of a file in the group, else of a directory. With a trailing slash it is always a directory. */
@@ -73,19 +61,23 @@ The publisher of the file and the owner of the group can do this, as long as som
       throw new MtError('INVALID_ARGUMENT', 'A directory has no versions', 'Leave out --version, or name one file.');
     }
     try {
-      await this.#restoreOne(group_id, requireFileName(nameInGroup(path)), version);
+      await this.#restoreOne(group_id, path, version);
     } catch (error) {
       if (!isMtError(error, 'NO_SUCH_FILE')) throw error;
       const { files } = await this.ask('list_files', { group_id, removed: true });
-      if (!files.some((file) => placeOf(file).startsWith(`${path.normalize('NFC')}/`))) throw error;
+      if (!files.some((file) => placeOf(file).startsWith(`${path}/`))) throw error;
       await this.#restore(group_id, `${path}/`, version);
     }
   }
 
-  async #restoreOne(group_id: string, file_name: string, wanted: number | null): Promise<void> {
+  async #restoreOne(group_id: string, path: string, wanted: number | null): Promise<void> {
+    const file_name = fileNameOfPath(path);
     const { version } = await this.ask('restore_file', { group_id, file_name, version: wanted });
     const isSame = version === wanted; // it may have been the newest already
-    const text = isSame ? `Version ${version} is the newest` : `Restored: it is version ${version}`;
+    const shown = escapeForTerminal(path);
+    const text = isSame
+      ? `Version ${version} of ${shown} is the newest`
+      : `Restored ${shown}: it is version ${version}`;
     this.done({ group_id, file_name, version }, `${text} in ${group_id} now.`);
   }
 
@@ -107,7 +99,7 @@ The publisher of the file and the owner of the group can do this, as long as som
     };
     const restored: string[] = [];
     const errors: MtError[] = [];
-    const files = removed.files.filter((file) => placeOf(file).startsWith(directory.normalize('NFC')));
+    const files = removed.files.filter((file) => placeOf(file).startsWith(directory));
     const queue = fastq.promise(async (file: Row): Promise<void> => {
       const { file_name } = file;
       try {
@@ -134,12 +126,4 @@ The publisher of the file and the owner of the group can do this, as long as som
 /** Its path below the group's directory. A directory that is shared as one item ends with a slash. */
 function placeOf({ file_name, kind }: Row): string {
   return `${pathOfFileName(file_name)}${kind === 'directory' ? '/' : ''}`;
-}
-
-function outsideFolder(groupId: string, typed: string): MtError {
-  return new MtError(
-    'NO_SUCH_FILE',
-    `${typed} is not in a folder that this computer syncs with ${groupId}`,
-    `Give its path in the group. See what can be brought back: mt list_files ${groupId} --removed`,
-  );
 }

@@ -1,12 +1,13 @@
-import { requireFileName, requireId } from '../../codec/ids.ts';
-import { fileArg, groupArg } from '../arguments.ts';
+import { requireId } from '../../codec/ids.ts';
+import { groupArg, pathArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { DAEMON_ERRORS } from '../error-sets.ts';
+import { escapeForTerminal } from '../render/escape.ts';
 
 export default class ResumeDownload extends BaseCommand {
   static override description = 'Continues a download that was paused or that failed.';
   static override examples = ['mt resume_download lab node.tar'];
-  static override args = { group_id: groupArg, file_name: fileArg };
+  static override args = { group_id: groupArg, file_name: pathArg };
   static override errors = [
     ...DAEMON_ERRORS,
     'INVALID_NAME',
@@ -19,8 +20,11 @@ export default class ResumeDownload extends BaseCommand {
   override async run(): Promise<void> {
     const { args } = await this.parseLine(ResumeDownload);
     const group_id = requireId('group', args.group_id);
-    const file_name = requireFileName(args.file_name);
+    const { path, fileName: file_name } = await this.readPath(group_id, args.file_name);
     await this.ask('resume_download', { group_id, file_name });
-    this.done({ group_id, file_name }, 'The download continues. Watch it with: mt show_downloads --watch');
+    this.done(
+      { group_id, file_name },
+      `The download of ${escapeForTerminal(path)} continues. Watch it with: mt show_downloads --watch`,
+    );
   }
 }

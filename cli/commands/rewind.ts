@@ -1,13 +1,10 @@
-import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import * as v from 'valibot';
-import { unescapeBidi } from '../../codec/bidi.ts';
 import { MtError } from '../../codec/errors.ts';
-import { pathOfFileName, pathProblem } from '../../codec/group-path.ts';
 import { idSchema, requireId } from '../../codec/ids.ts';
 import type { Rewound } from '../../codec/rewind-api.ts';
 import type { Moment } from '../../codec/rewind-rpc.ts';
-import { groupArg, isDiskPath } from '../arguments.ts';
+import { groupArg, optionalPathArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
 import { parseMoment } from '../moment.ts';
@@ -31,7 +28,7 @@ It shows what it will do and asks first. It adds new versions and erases no hist
   ];
   static override args = {
     group_id: groupArg,
-    path: Args.string({ ignoreStdin: true, description: 'A file or directory in the group (default: all)' }),
+    path: optionalPathArg('A file or directory in the group (default: all)'),
   };
   static override flags = {
     to: Flags.string({
@@ -95,16 +92,8 @@ It shows what it will do and asks first. It adds new versions and erases no hist
   }
 
   async #pathOf(groupId: string, typed: string | undefined): Promise<string | null> {
-    if (typed === undefined || typed === '/') return null;
-    const inFolder = isDiskPath(typed) || /^\.\/?$/.test(typed) ? await this.pathInGroup(groupId, typed) : null;
-    if (inFolder === '') return null;
-    const path = inFolder ?? pathOfFileName(unescapeBidi(typed).replace(/\/$/, '').normalize());
-    if (pathProblem(path) === null) return path;
-    throw new MtError(
-      'INVALID_NAME',
-      `"${escapeForTerminal(typed)}" is not a path in ${groupId}`,
-      'Write it as in notes/plan.txt.',
-    );
+    if (typed === undefined) return null;
+    return (await this.readPath(groupId, typed, { allowTop: true, includeRemoved: true })).path || null;
   }
 
   #report(group_id: string, result: Rewound, dry_run: boolean): void {

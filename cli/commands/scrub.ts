@@ -2,11 +2,12 @@ import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import type { ControlApi } from '../../codec/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
-import { requireFileName, requireId } from '../../codec/ids.ts';
+import { requireId } from '../../codec/ids.ts';
 import type { Result } from '../../codec/rpc.ts';
-import { optionalFileArg } from '../arguments.ts';
+import { optionalPathArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { DAEMON_ERRORS } from '../error-sets.ts';
+import { groupForShortLine } from '../implied-group.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { facts, table } from '../render/table.ts';
 import { formatDuration, formatLimit, formatSize, formatTime, percentOf, plural } from '../render/units.ts';
@@ -24,7 +25,7 @@ The daemon does this by itself, slowly, in the background. Without arguments, th
   ];
   static override args = {
     group_id: Args.string({ ignoreStdin: true, description: 'The group' }),
-    file_name: optionalFileArg("The file's name in the group"),
+    file_name: optionalPathArg('Its path in the group, or on this disk'),
   };
   static override flags = {
     all: Flags.boolean({ description: 'Check all shares now, in the background' }),
@@ -42,6 +43,11 @@ The daemon does this by itself, slowly, in the background. Without arguments, th
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Scrub);
     if (args.group_id === undefined) return this.#show(flags.all);
+    if (args.file_name === undefined && !flags.all) {
+      const line = { name: 'scrub', first: args.group_id, takesPath: true };
+      const implied = await groupForShortLine(line, this.ask.bind(this));
+      if (implied !== null) return this.#check(implied, args.group_id);
+    }
     if (args.file_name === undefined || flags.all) {
       throw new MtError(
         'USAGE',
@@ -49,15 +55,16 @@ The daemon does this by itself, slowly, in the background. Without arguments, th
         'For example: mt scrub lab node.tar',
       );
     }
-    await this.#check(requireId('group', args.group_id), requireFileName(args.file_name));
+    await this.#check(requireId('group', args.group_id), args.file_name);
   }
 
-  async #check(group_id: string, file_name: string): Promise<void> {
-    const found = await this.askWithProgress(`Checking ${file_name}`, 'scrub', { group_id, file_name });
+  async #check(group_id: string, typed: string): Promise<void> {
+    const { path, fileName: file_name } = await this.readPath(group_id, typed);
+    const found = await this.askWithProgress(`Checking ${path}`, 'scrub', { group_id, file_name });
     const { pieces, damaged_pieces: damaged } = found;
     this.answer(found, () =>
       damaged === 0
-        ? `${escapeForTerminal(file_name)} is undamaged (${plural(pieces, 'piece')} checked).`
+        ? `${escapeForTerminal(path)} is undamaged (${plural(pieces, 'piece')} checked).`
         : `${damaged} of ${plural(pieces, 'piece')} ${damaged === 1 ? 'is' : 'are'} damaged. The daemon fetches good copies from other members. See how far it is with: mt show_shares`,
     );
   }

@@ -1,5 +1,5 @@
-import { requireFileName, requireId } from '../../codec/ids.ts';
-import { fileArg, groupArg } from '../arguments.ts';
+import { requireId } from '../../codec/ids.ts';
+import { explicitGroupArg, pathArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
 import { escapeForTerminal } from '../render/escape.ts';
@@ -9,18 +9,18 @@ export default class StopShare extends BaseCommand {
 
 If nobody else shares it, it leaves the group.`;
   static override examples = ['mt stop_share lab node.tar'];
-  static override args = { group_id: groupArg, file_name: fileArg };
+  static override args = { group_id: explicitGroupArg, file_name: pathArg };
   static override errors = [...CHANGE_ERRORS, 'INVALID_NAME', 'NO_SUCH_SHARE'] as const;
   static override subject = 'FILES' as const;
 
   override async run(): Promise<void> {
     const { args } = await this.parseLine(StopShare);
     const group_id = requireId('group', args.group_id);
-    const file_name = requireFileName(args.file_name);
+    const { path, fileName: file_name } = await this.readPath(group_id, args.file_name);
     await this.ask('stop_share', { group_id, file_name });
     this.done(
       { group_id, file_name },
-      `Stopped sharing ${escapeForTerminal(file_name)} in ${group_id}. The file stays on your disk.`,
+      `Stopped sharing ${escapeForTerminal(path)} in ${group_id}. The file stays on your disk.`,
     );
   }
 }

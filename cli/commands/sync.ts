@@ -8,7 +8,7 @@ import { requireNotEverything } from '../arguments.ts';
 import { offerAtLogin } from '../at-login.ts';
 import { BaseCommand } from '../base-command.ts';
 import { DIRECTORY_ERRORS } from '../error-sets.ts';
-import { groupPathOf } from '../group-paths.ts';
+import { readGroupPath } from '../group-paths.ts';
 import { askLine } from '../passwords.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { folderDetails, folderList, selectionText } from '../render/folders.ts';
@@ -146,13 +146,14 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     if (Math.max(only.length, skip.length) > SELECTED_PATHS_MAX) {
       throw new MtError('TOO_LARGE', `A selection has at most ${SELECTED_PATHS_MAX} paths`, 'Name their directories.');
     }
-    const { folders } = await this.ask('list_folders', {});
-    const known = folders.filter(({ group_id, mode }) => group_id === group && mode !== 'send');
-    const roots = path === null ? known.map((folder) => folder.path) : [path];
-    const pathsOf = (typed: string[]) => [
-      ...new Set(typed.map((one) => groupPathOf(one, roots, (local) => this.absolutePath(local)))),
-    ];
-    return { only: pathsOf(only), skip: pathsOf(skip) };
+    const roots = path === null ? await this.rootsOf(group) : [path];
+    const context = { groupId: group, roots, ask: this.ask.bind(this), outsideCode: 'INVALID_ARGUMENT' } as const;
+    const pathsOf = async (typed: readonly string[]): Promise<string[]> => {
+      const paths = new Set<string>();
+      for (const one of typed) paths.add((await readGroupPath(one, context)).path);
+      return [...paths];
+    };
+    return { only: await pathsOf(only), skip: await pathsOf(skip) };
   }
 
   /** A path may be selected before it exists, but more often it is mistyped. */

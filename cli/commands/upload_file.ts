@@ -5,7 +5,7 @@ import type { ControlApi, Copies } from '../../codec/control-api.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { requireFileName, requireId } from '../../codec/ids.ts';
 import type { Result } from '../../codec/rpc.ts';
-import { groupArg, requireOrder } from '../arguments.ts';
+import { explicitGroupArg, requireOrder } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
 import { escapeForTerminal } from '../render/escape.ts';
@@ -42,7 +42,7 @@ In the end it says how many others have all of it, so you know when you can clos
       ignoreStdin: true,
       description: 'The file or directory',
     }),
-    group_id: groupArg,
+    group_id: explicitGroupArg,
   };
   static override flags = {
     replace: Flags.boolean({ description: 'Publish it as the new version of the file that the group has' }),

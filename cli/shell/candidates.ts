@@ -4,6 +4,7 @@
 import { escapeBidi } from '../../codec/bidi.ts';
 import type { DownloadRow, ShareRow } from '../../codec/control-api.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
+import { positionalsOf } from '../arguments.ts';
 import type { MtCommandClass } from '../base-command.ts';
 import { BaseCommand } from '../base-command.ts';
 import { COMMAND_NAMES, commandNamed, loadCommand } from '../command-table.ts';
@@ -53,15 +54,7 @@ export function flagsOf(command: MtCommandClass): string[] {
 
 /** The words that are neither flags nor the values of flags. */
 export function positionals(words: readonly string[], command: MtCommandClass): string[] {
-  const definitions: Record<string, { type: string }> = { ...command.flags, ...BaseCommand.baseFlags };
-  const found: string[] = [];
-  for (let at = 0; at < words.length; at++) {
-    const word = words[at]!;
-    if (word === '--') return [...found, ...words.slice(at + 1)];
-    if (!word.startsWith('-')) found.push(word);
-    else if (definitions[word.replace(/^--/, '')]?.type === 'option') at++;
-  }
-  return found;
+  return positionalsOf(words, { ...command.flags, ...BaseCommand.baseFlags });
 }
 
 async function valuesOf(

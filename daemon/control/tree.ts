@@ -1,6 +1,7 @@
 // Control methods about a group's tree, directories and links included. `list_tree` needs no folder.
 import type { browseApi } from '../../codec/browse-api.ts';
 import type { ControlApi } from '../../codec/control-api.ts';
+import { isMtError } from '../../codec/errors.ts';
 import { parentOf } from '../../codec/group-path.ts';
 import type { Handlers, Result } from '../../codec/rpc.ts';
 import { browseHandlers } from './browse.ts';
@@ -10,10 +11,19 @@ type Entry = Result<ControlApi, 'list_tree'>['entries'][number];
 
 export function treeHandlers(
   context: ControlContext,
-): Pick<Handlers<ControlApi>, 'list_tree' | keyof typeof browseApi> {
-  const { client } = context;
+): Pick<Handlers<ControlApi>, 'list_tree' | 'list_folder_roots' | keyof typeof browseApi> {
+  const { client, folders } = context;
   return {
     ...browseHandlers(context),
+    list_folder_roots: async () => {
+      const active = await folders.active().catch((error: unknown) => {
+        if (isMtError(error, 'NOT_LOGGED_IN')) return [];
+        throw error;
+      });
+      return {
+        folders: active.map(({ record }) => ({ group_id: record.groupId, path: record.path, mode: record.mode })),
+      };
+    },
     list_tree: async ({ group_id, paths, descendants, ...rest }, { signal }) => {
       const wanted = new Set(paths);
       const isWanted = (path: string): boolean =>

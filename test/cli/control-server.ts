@@ -31,7 +31,7 @@ export class ControlServer {
   private constructor(handlers: Partial<Handlers<ControlApi>>, version: string) {
     this.folder = mkdtempSync(join(tmpdir(), 'mt-cli-'));
     this.socketPath = join(this.folder, 'peerd.sock');
-    this.#handlers = { list_folders: () => ({ folders: [] }), ...handlers };
+    this.#handlers = { list_folders: () => ({ folders: [] }), list_folder_roots: () => ({ folders: [] }), ...handlers };
     this.#version = version;
     this.#server = createServer((socket) => this.#serve(socket));
   }
@@ -80,7 +80,8 @@ export class ControlServer {
     const entries = Object.keys(controlApi).map((method) => [
       method,
       async (params: Record<string, unknown>, context: { signal: AbortSignal }) => {
-        this.calls.push({ method, params });
+        // Every command that reads a path asks where the folders are.
+        if (method !== 'list_folder_roots') this.calls.push({ method, params });
         context.signal.addEventListener('abort', () => this.cancelled++);
         const handler = this.#handlers[method as keyof ControlApi] as
           | ((given: unknown, context: unknown) => unknown)

@@ -180,8 +180,8 @@ test('bad names and sizes are refused before the daemon is asked', async () => {
       ['create_group', '.lab'],
       ['join_group', 'a b'],
       ['login', 'al/ice', 'pw'],
-      ['list_seeders', 'lab', '../b'],
-      ['pause_download', 'lab', '..'],
+      ['list_seeders', 'lab', 'a/../b'],
+      ['pause_download', 'lab', 'a\tb'],
       ['download_file', 'lab', 'f', '.', '--peer', '-'],
       ['accept_request', 'lab', 'x'.repeat(65)],
     ]) {

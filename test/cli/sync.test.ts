@@ -44,6 +44,9 @@ const DAEMON: Played = {
   status: () => STATUS,
   whoami: () => ({ user_id: 'ann' }),
   list_folders: () => ({ folders: [troubled, folderRow({ group_id: 'club', mode: 'receive' })] }),
+  list_folder_roots: () => ({ folders: [{ ...lab, path: TEAM, mode: 'two-way' }] }),
+  list_entries: () => ({ entries: [], total: 0, next: null, is_offline: false }),
+  show_shares: () => ({ shares: [] }),
   show_folder: () => details,
   sync: ({ path }) => ({ ...lab, path: path ?? TEAM, new_sync: path !== null }),
   unsync: () => ({ ...lab, path: TEAM }),
@@ -63,7 +66,7 @@ async function withDaemon<T>(handlers: Played, body: (server: ControlServer) => 
 function run(words: readonly string[], { cwd = home, handlers = {} }: { cwd?: string; handlers?: Played } = {}) {
   return withDaemon(handlers, async ({ socketPath, calls }) => {
     const result = await mtHere(words, { socket: socketPath, cwd });
-    const requests = calls.filter(({ method }) => !/^(list_|whoami)/.test(method));
+    const requests = calls.filter(({ method }) => !/^(list_|show_shares|whoami)/.test(method));
     return { ...result, requests: requests.map(({ method, params: { timeout_ms: _, ...rest } }) => [method, rest]) };
   });
 }
