@@ -22,6 +22,7 @@ import { MANIFEST_BYTES_MAX, PAGE_ITEMS_MAX, PARTIALS_MAX, PIECE_COUNT_MAX, SHOR
 import { lockRowSchema } from './lock-api.ts';
 import { loggedCommands, methodsOf, nothing, ofFile, ofGroup } from './logged-commands.ts';
 import { pathReads } from './path-rpc.ts';
+import { proofReads } from './proof.ts';
 import { callSchema, meetingSchema, peerSchema, reachSchema, seederSchema } from './reach.ts';
 import { rewindReads } from './rewind-rpc.ts';
 import type { Api } from './rpc.ts';
@@ -181,6 +182,7 @@ export const trackerApi = {
   /** Since rules 3: see tree-rpc.ts. */
   commit: { params: v.strictObject({ ...ofSession, ...commitEntries }), result: commitResultSchema },
   ...treeReads,
+  ...proofReads,
   ...rewindReads,
   ...pathReads,
 

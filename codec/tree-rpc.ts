@@ -2,10 +2,10 @@
 // needs. Part of tracker-rpc.ts.
 //
 // A revision is the log index of a change. It is comparable only within one epoch, which is the cluster's id: a recovery from a backup
-// starts a new epoch.
+// starts a new epoch. Since rules 4 a cursor also tells a log from an earlier copy of itself, which has the same epoch.
 import * as v from 'valibot';
 import { groupPathSchema } from './group-path.ts';
-import { countSchema, idSchema, sha256Schema, tokenSchema } from './ids.ts';
+import { countSchema, fingerprintSchema, idSchema, sha256Schema, tokenSchema } from './ids.ts';
 import { MANIFEST_BYTES_MAX, TREE_PATH_BYTES_MAX } from './limits.ts';
 import type { Api } from './rpc.ts';
 
@@ -13,6 +13,8 @@ import type { Api } from './rpc.ts';
 export const BATCH_ITEMS_MAX = 1_000;
 /** The sum of `stepBytes` over a commit. One step always fits, and the rest of a request stays below the RPC limit. */
 export const COMMIT_BYTES_MAX = 384 * 1024;
+/** The daemons that one eviction commit may name, and that one answer of `locate_holders` lists. */
+export const CONFIRMERS_MAX = 32;
 export const IGNORE_RULES_MAX = 1_000;
 export const IGNORE_RULE_LENGTH_MAX = 256;
 
@@ -53,6 +55,25 @@ export function stepBytes(step: CommitStep): number {
 export const folderModeSchema = v.picklist(['two-way', 'send', 'receive', 'off']);
 export type FolderMode = v.InferOutput<typeof folderModeSchema>;
 
+/**
+ * What a folder says about itself. `unpublished`: a change of one of the group's files cannot be published. `attention`: any other problem
+ * that needs a person. `missing`: its directory or marker is gone.
+ */
+export const folderStateSchema = v.picklist([
+  'up_to_date',
+  'syncing',
+  'attention',
+  'unpublished',
+  'paused',
+  'held',
+  'missing',
+]);
+export type FolderState = v.InferOutput<typeof folderStateSchema>;
+
+/** A revision of one particular log. `at`: the Unix ms at which that log made it; 0 for a revision from before rules 4. */
+export const cursorSchema = v.strictObject({ revision: countSchema, at: countSchema });
+export type Cursor = v.InferOutput<typeof cursorSchema>;
+
 /** A commit's report on the folder that sends it. The trackers keep one record for each group, daemon and folder id. */
 export const folderReportSchema = v.strictObject({
   id: tokenSchema,
@@ -67,6 +88,17 @@ export const folderReportSchema = v.strictObject({
   next: countSchema,
   /** The folder has every change up to this revision, as far as it selects them. */
   applied: countSchema,
+  /** Since rules 4. */
+  state: v.optional(folderStateSchema),
+  /** Since rules 4: the folder keeps this many earlier versions of each file (`mt keep --versions`), so they must not expire. */
+  versions: v.optional(countSchema),
+});
+
+const evictionSchema = v.strictObject({
+  hash: sha256Schema,
+  others: countSchema,
+  /** Since rules 4: the daemons that confirmed their copy, as indexes in `proof.confirmers`. */
+  by: v.optional(v.pipe(v.array(countSchema), v.maxLength(CONFIRMERS_MAX))),
 });
 
 /** The parameters of `commit`, besides request id and session. */
@@ -80,12 +112,27 @@ export const commitEntries = {
   steps: batchOf(stepSchema),
   /** Contents that this daemon can serve, under whatever name and as whatever version. A `put` implies its own. */
   hold: batchOf(sha256Schema),
-  /** Contents that this daemon no longer has. No entry ends because of that. */
+  /** Contents that this daemon no longer has. No entry ends because of that, but an earlier version may replace one that nobody has. */
   release: batchOf(sha256Schema),
-  /** The released files still exist, but are ignored: no earlier version becomes current in their place. */
+  /**
+   * The reason for `release` is not that the files are gone: a user's change has taken their place, and is ignored, held or still being
+   * written. No earlier version becomes current.
+   */
   ignored: v.optional(v.literal(true)),
   /** As `release`, but only if `others` other daemons have the content, one of them online; at least one for a current version. */
-  evict: batchOf(v.strictObject({ hash: sha256Schema, others: countSchema })),
+  evict: batchOf(evictionSchema),
+  /**
+   * Since rules 4. With it, only the daemons that an eviction names count. Each must still hold the content, and must have evicted nothing
+   * on proof after the log index `asked_at`, so that two daemons never act on each other's word.
+   */
+  proof: v.optional(
+    v.strictObject({
+      asked_at: countSchema,
+      confirmers: v.pipe(v.array(fingerprintSchema), v.maxLength(CONFIRMERS_MAX)),
+    }),
+  ),
+  /** Since rules 4: the feed position that the steps rely on. A log that does not have it refuses the commit with VERSION_CONFLICT. */
+  cursor: v.optional(cursorSchema),
 };
 export type Commit = v.InferOutput<v.StrictObjectSchema<typeof commitEntries, undefined>>;
 
@@ -167,11 +214,20 @@ export const treeReads = {
    * has the tree at `revision`. A path that changes between two pages comes again.
    */
   changes: {
-    params: v.strictObject({ ...ofGroup, since: countSchema, after: v.nullable(v.string()) }),
+    params: v.strictObject({
+      ...ofGroup,
+      since: countSchema,
+      after: v.nullable(v.string()),
+      cursor: v.optional(cursorSchema),
+    }),
     result: v.strictObject({
       epoch: tokenSchema,
       /** The group's latest change of its tree or settings. */
       revision: countSchema,
+      /** With `revision`, the reader's next cursor. Present exactly when rules 4 are in force. */
+      revision_at: v.optional(countSchema),
+      /** The log does not have `cursor`: the trackers went back in time. The reader treats that like another epoch. */
+      forked: v.optional(v.literal(true)),
       /** Removals up to this revision are forgotten: a reader whose `since` is older starts again from 0. */
       horizon: countSchema,
       /** The log index at which the caller's user joined. When it changes, the trackers have forgotten that user's folders and copies. */
@@ -197,6 +253,8 @@ export const treeReads = {
       retired_at: v.array(v.nullable(countSchema)),
       /** No daemon holds it, online or offline. */
       lost: v.array(v.boolean()),
+      /** It has holders, and each of them reports that its file or its folder is missing. Since protocol 5. */
+      missing: v.optional(v.array(v.boolean())),
       /** A snapshot needs it at a path that has changed since. */
       pinned: v.array(v.boolean()),
     }),
@@ -213,6 +271,8 @@ export const treeReads = {
           is_caller: v.boolean(),
           online: v.boolean(),
           applied: v.nullable(countSchema),
+          /** As it last reported; absent for a daemon of an older release. */
+          state: v.optional(folderStateSchema),
           /** Unix ms. */
           last_seen: countSchema,
         }),

@@ -12,7 +12,14 @@ export function payloadOfCommit(commit: Omit<Commit, 'epoch'>): Payloads['commit
   const { group_id, created_at, folder, steps, hold, release, evict } = commit;
   const report = { ...folder, name: printable(folder.name) };
   const payload = { group_id, created_at, folder: report, steps: steps.map(logged), hold, release, evict };
-  return commit.ignored ? { ...payload, ignored: true } : payload;
+  const { ignored, proof, cursor } = commit;
+  return { ...payload, ...(ignored && { ignored }), ...(proof && { proof }), ...(cursor && { cursor }) };
+}
+
+/** Whether the commit has a field that a tracker of rules 3 cannot read. */
+export function needsProofRules({ folder, evict, proof, cursor }: Omit<Commit, 'epoch' | 'steps'>): boolean {
+  const fields = [folder.state, folder.versions, proof, cursor, ...evict.map(({ by }) => by)];
+  return fields.some((field) => field !== undefined);
 }
 
 function logged(step: CommitStep): LoggedStep {

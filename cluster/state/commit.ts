@@ -4,12 +4,23 @@ import { MtError } from '../../codec/errors.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import { isProtectedFrom } from './access.ts';
 import { toHex } from './bytes.ts';
-import type { LoggedStep } from './commit-payload.ts';
+import { type LoggedStep, needsProofRules } from './commit-payload.ts';
 import { refusalsOf } from './commit-plan.ts';
+import { isForked } from './cursors.ts';
 import { contentIn, dropFile, memberOf, publish, tellVersion } from './files.ts';
 import { addFolder, folderToDrop, receives, removeFolder } from './folders.ts';
-import { requireTreeRules } from './guards.ts';
-import { fallBack, hold, inheritHolders, mayEvict, release, shareLimitOf, shareWhole } from './holding.ts';
+import { needsNewerTrackers, requireTreeRules } from './guards.ts';
+import {
+  fallBack,
+  hold,
+  inheritHolders,
+  isProven,
+  mayEvict,
+  release,
+  shareLimitOf,
+  shareWhole,
+  unheldWith,
+} from './holding.ts';
 import { setKeeping } from './keeping.ts';
 import { FETCHED_PER_COMMIT_MAX } from './limits.ts';
 import { makeMetadataRoom } from './metadata-room.ts';
@@ -20,7 +31,7 @@ import { changeFile } from './retired.ts';
 import { endSpan } from './timeline.ts';
 import type { Rules, Transaction } from './transaction.ts';
 import { createDirectory, createLink, entryOf, fileOf, removeEntry, touchEntry, treeOf } from './tree.ts';
-import { Folder } from './tree-records.ts';
+import { Folder, PROOF_SINCE } from './tree-records.ts';
 import type { Payloads } from './types.ts';
 import { isHiddenName, makeRoom, placeOf, succeed } from './versions.ts';
 
@@ -32,6 +43,8 @@ export const commitRules = {
     requireTreeRules(state, 'A synced folder');
     const { daemon, group } = memberOf(tx, commit.group_id);
     if (group.createdAt !== commit.created_at) throw replacedGroup(group);
+    if (state.version < PROOF_SINCE && needsProofRules(commit)) throw needsNewerTrackers('This commit');
+    if (commit.cursor && isForked(group.tree, commit.cursor)) throw wentBack();
     const report = commit.folder;
     const known = state.folders.get({ group, daemon, id: report.id });
     if (known !== undefined && known.token !== report.previous) {
@@ -53,9 +66,14 @@ export const commitRules = {
 
     const { mode, name, applied, next: token } = report;
     const revision = group.tree?.revision ?? 0;
-    const reported = known === undefined || folder.mode !== mode || folder.name !== name || folder.applied !== applied;
+    const own = report.state ?? null;
+    const isSame = folder.mode === mode && folder.name === name && folder.applied === applied && folder.state === own;
+    const reported = known === undefined || !isSame;
+    const hasEvicted = commit.evict.some(({ by }, index) => by?.length && !kept.includes(index));
     state.changing(folder);
-    Object.assign(folder, { mode, name, applied, token, revision, seenAt: tx.now });
+    Object.assign(folder, { mode, name, applied, token, revision, seenAt: tx.now, state: own });
+    folder.versions = own === null ? 0 : (report.versions ?? 0);
+    folder.evictedAt = own === null ? 0 : hasEvicted ? tx.index : folder.evictedAt;
     state.came(folder);
     const author = { user_id: daemon.user.id, fingerprint: daemon.fingerprint };
     tx.emit({ type: 'committed', group_id: group.id, ...author, steps: commit.steps.length, reported });
@@ -140,17 +158,30 @@ function applyHoldings(tx: Transaction, group: Group, daemon: Daemon, commit: Co
   for (const [index, eviction] of commit.evict.entries()) {
     const hash = toHex(eviction.hash);
     if (!verdicts.has(hash)) {
-      verdicts.set(hash, mayEvict(group, daemon, hash, eviction.others));
+      const { others, by = [] } = eviction;
+      const proof = commit.proof && { ...commit.proof, confirmers: by.map((at) => commit.proof!.confirmers[at]) };
+      verdicts.set(hash, proof ? isProven(group, daemon, hash, others, proof) : mayEvict(group, daemon, hash, others));
       if (verdicts.get(hash)) release(tx, group, daemon, hash);
     }
     if (!verdicts.get(hash)) kept.push(index);
   }
   // After all releases, so that no version is chosen that the same commit releases.
-  const lost = [...new Set(commit.release.map(toHex))].flatMap((hash) => release(tx, group, daemon, hash));
+  const released = [...new Set(commit.release.map(toHex))];
+  const last = released.flatMap((hash) => release(tx, group, daemon, hash));
   if (commit.folder.mode !== 'two-way' || commit.ignored) return kept;
+  // Since rules 4 a folder may say that a content is gone after it has given it up for another reason.
+  const lost = tx.state.version < PROOF_SINCE ? last : released.flatMap((hash) => unheldWith(group, hash));
   for (const file of lost)
     if (!isProtectedFrom(file, daemon.user) && fallBack(tx, file, daemon.user)) publishers.add(file.publisher);
   return kept;
+}
+
+function wentBack(): MtError {
+  return new MtError(
+    'VERSION_CONFLICT',
+    'The trackers went back to an earlier state, so the revisions of this commit no longer apply',
+    'The folder compares itself with the group again.',
+  );
 }
 
 function replacedGroup({ id }: Group): MtError {

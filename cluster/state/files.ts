@@ -16,7 +16,7 @@ import { changeFile, unretireFile } from './retired.ts';
 import type { State } from './state.ts';
 import type { Rules, Transaction } from './transaction.ts';
 import { createFileEntry, entryOf, pruneParents, removeEntry, touchEntry } from './tree.ts';
-import { TREE_SINCE } from './tree-records.ts';
+import { PROOF_SINCE, TREE_SINCE } from './tree-records.ts';
 import type { Payloads } from './types.ts';
 import {
   addVersion,
@@ -88,6 +88,7 @@ export const fileRules = {
     requireMetadataRoom(tx.state, listed.publisher, content, listed);
     const file = succeed(tx, listed, content, daemon.user, listed.publisher, {
       ...NO_ATTRIBUTES,
+      executable: tx.state.version >= PROOF_SINCE && listed.executable,
       hidden: listed.hidden,
     });
     tellVersion(tx, 'file_replaced', file, daemon);

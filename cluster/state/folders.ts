@@ -15,6 +15,12 @@ export function hasFolder({ folders }: Daemon, group: Group): boolean {
   return folders.some((folder) => folder.group === group);
 }
 
+/** Whether every active folder that the daemon has of the group reports that its directory is gone. */
+export function isFolderMissing({ folders }: Daemon, group: Group): boolean {
+  const active = folders.filter((folder) => folder.group === group && folder.mode !== 'off');
+  return active.length > 0 && active.every(({ state }) => state === 'missing');
+}
+
 /** Whether a complete copy of the version would follow it to another name. */
 export function isInFolder({ sharers, group }: File): boolean {
   return sharers.values().some(({ daemon, complete }) => complete && hasFolder(daemon, group));

@@ -2,7 +2,7 @@
 // of each of those.
 
 import { fromHex } from './bytes.ts';
-import { hasFolder } from './folders.ts';
+import { hasFolder, isFolderMissing } from './folders.ts';
 import { KEPT_FACTOR } from './limits.ts';
 import type { Daemon, File, Group, User } from './records.ts';
 import type { State } from './state.ts';
@@ -83,6 +83,42 @@ export function release(tx: Transaction, group: Group, daemon: Daemon, hash: str
   return lost;
 }
 
+/** The current versions with this content that no daemon has. */
+export function unheldWith(group: Group, hash: string): File[] {
+  return [...filesWith(group, hash)].filter(({ retired, completeCount }) => retired === 0 && completeCount === 0);
+}
+
+/** The other daemons with a complete copy of a content, each with one version that it has. */
+export function otherHolders(group: Group, daemon: Daemon, hash: string): Map<Daemon, File> {
+  const holders = new Map<Daemon, File>();
+  for (const file of filesWith(group, hash)) {
+    for (const share of file.sharers.values()) {
+      if (share.complete && share.daemon !== daemon && holders.get(share.daemon)?.retired !== 0)
+        holders.set(share.daemon, file);
+    }
+  }
+  return holders;
+}
+
+/**
+ * Whether an eviction may rely on the daemons that confirmed their copies (log rules 4). A daemon that has evicted something since it was
+ * asked does not count: it may have deleted the file that it confirmed, and hold the content only under another name.
+ */
+export function isProven(
+  group: Group,
+  daemon: Daemon,
+  hash: string,
+  others: number,
+  proof: { readonly asked_at: number; readonly confirmers: readonly (string | undefined)[] },
+): boolean {
+  const named = new Set(proof.confirmers);
+  if (named.size < Math.max(others, Number(needsCopy([...filesWith(group, hash)])))) return false;
+  const isValid = ({ fingerprint, folders }: Daemon): boolean =>
+    named.has(fingerprint) && folders.every((folder) => folder.group !== group || folder.evictedAt <= proof.asked_at);
+  const valid = [...otherHolders(group, daemon, hash).keys()].filter(isValid);
+  return new Set(valid.map(({ fingerprint }) => fingerprint)).size === named.size;
+}
+
 /** Whether a content must keep a copy: it is a current version, or in a snapshot. @param files versions with that content. */
 export function needsCopy(files: readonly File[]): boolean {
   return files.some(({ retired, group, content }) => retired === 0 || isPinnedContent(group, content.manifestHash));
@@ -95,7 +131,7 @@ export function mayEvict(group: Group, daemon: Daemon, hash: string, others: num
   const areEnough = (versions: readonly File[], needed: number) => {
     const shares = versions.flatMap(({ sharers }) => sharers.values());
     const holders = new Set(shares.filter((share) => share.complete).map((share) => share.daemon));
-    holders.delete(daemon);
+    for (const holder of holders) if (holder === daemon || isFolderMissing(holder, group)) holders.delete(holder);
     return needed === 0 || (holders.size >= needed && [...holders].some(({ session }) => session?.online));
   };
   if (held.length === 0) return true;

@@ -106,3 +106,5 @@ export const EXPIRED_PER_COMMAND_MAX = 1_000;
 
 /** Bytes of a snapshot's chunk: well under a frame between trackers, encoded in about a millisecond. */
 export const SNAPSHOT_CHUNK_BYTES_MAX = 256 * 1024;
+/** Of one group. A folder that is further behind is not told if the trackers went back in time meanwhile. */
+export const REVISION_TIMES_MAX = 10_000;

@@ -41,6 +41,8 @@ export const TABLE = {
   sharers: 25,
   span: 26,
   treeSnapshot: 27,
+  revisionTime: 31,
+  reportingFolder: 32,
 } as const;
 
 export interface StateRecord {

@@ -7,9 +7,10 @@ import { MtError } from '../../codec/errors.ts';
 import type { HistoryType } from '../../codec/file-reads.ts';
 import { countSchema } from '../../codec/ids.ts';
 import { RULES_VERSION } from '../../codec/logged-commands.ts';
-import { folderModeSchema } from '../../codec/tree-rpc.ts';
+import { folderModeSchema, folderStateSchema } from '../../codec/tree-rpc.ts';
 import { Client, FAILURE_KINDS, Failures, StoredReply } from './caller-records.ts';
 import { UnknownCommandError } from './commands.ts';
+import { addRevisionTime } from './cursors.ts';
 import { addFolder } from './folders.ts';
 import { addEvent } from './history.ts';
 import { addIgnoreRule } from './ignore-rules.ts';
@@ -25,7 +26,7 @@ import { emptyState, type State } from './state.ts';
 import { addSpan } from './timeline.ts';
 import { Span, type Stamp, TreeSnapshot } from './timeline-records.ts';
 import { addEntry, addTree } from './tree.ts';
-import { ENTRY_KINDS, Entry, Folder, IgnoreRule, Tree } from './tree-records.ts';
+import { ENTRY_KINDS, Entry, Folder, IgnoreRule, RevisionTime, Tree } from './tree-records.ts';
 import { addSnapshot } from './tree-snapshots.ts';
 import type { Sha256 } from './types.ts';
 
@@ -353,6 +354,20 @@ const TABLES: Readonly<Record<number, Table>> = {
       const folder = new Folder(found.group(group), found.state.daemonOf(found.user(user), fingerprint), id);
       addFolder(found.state, Object.assign(folder, { mode, name, token, revision, applied, seenAt }));
     },
+  ),
+  [TABLE.reportingFolder]: table(
+    ['text', 'text', 'text', 'text', 'text', 'text', 'count', 'count', 'count', 'count', 'text', 'count', 'count'],
+    (found, [, group, user, fingerprint, id, mode, name, token, revision, applied, seenAt, ...report]) => {
+      const [state, versions, evictedAt] = report;
+      if (!v.is(folderModeSchema, mode) || !v.is(folderStateSchema, state))
+        throw damaged('a folder has an unknown mode or state');
+      const folder = new Folder(found.group(group), found.state.daemonOf(found.user(user), fingerprint), id);
+      const fields = { mode, name, token, revision, applied, seenAt, state, versions, evictedAt };
+      addFolder(found.state, Object.assign(folder, fields));
+    },
+  ),
+  [TABLE.revisionTime]: table(['text', 'count', 'count'], (found, [, group, revision, at]) =>
+    addRevisionTime(found.state, new RevisionTime(found.tree(group), revision, at)),
   ),
 };
 

@@ -124,8 +124,8 @@ export function countRecords(state: State): number {
   const failureCount = Object.values(state.failures).reduce((sum, { size }) => sum + size, 0);
   const past = state.retired.size + state.past.size;
   let inTrees = state.trees.size + state.entryCount + state.tombstoneCount + state.folders.size;
-  for (const { rules, timeline } of state.trees)
-    inTrees += rules.length + timeline.snapshots.length + timeline.spans.size;
+  for (const { rules, revisionTimes, timeline } of state.trees)
+    inTrees += rules.length + revisionTimes.length + timeline.snapshots.length + timeline.spans.size;
   const inGroups = inTrees + groups.size + memberCount + requestCount + fileCount + shareCount + past;
   const ofOperators = state.ownPolicy === null ? 0 : 1;
   const ofCallers = sessions.size + clients.size + replyCount + failureCount + state.devices.size;
@@ -159,7 +159,7 @@ function recordsOf(
   for (const device of state.devices) rest.push(device);
   rest.push(...state.invitations.values(), ...state.keepers.items());
   if (state.ownPolicy !== null) rest.push(state.ownPolicy);
-  for (const { rules } of trees) rest.push(...rules);
+  for (const { rules, revisionTimes } of trees) rest.push(...rules, ...revisionTimes);
   state.folders.each((folder) => rest.push(folder));
   let batch: StateRecord[] = [];
   const take = (record: StateRecord): void => {

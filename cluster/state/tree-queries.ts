@@ -2,17 +2,18 @@
 
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import { PAGE_ITEMS_MAX } from '../../codec/limits.ts';
-import type { Change, GroupSettings } from '../../codec/tree-rpc.ts';
+import type { Change, Cursor, GroupSettings } from '../../codec/tree-rpc.ts';
 import { fromHex, toHex } from './bytes.ts';
-import { receives } from './folders.ts';
+import { isForked, revisionTimeOf } from './cursors.ts';
+import { isFolderMissing, receives } from './folders.ts';
 import { requireMember, requireSession, requireTreeRules } from './guards.ts';
 import { hasPast, NO_CONTENT } from './past-contents.ts';
-import { membersGroup, noTree, type OfGroup, type TreeSizeOf } from './queries.ts';
+import { leftOf, membersGroup, noShortfall, noTree, type OfGroup, type TreeSizeOf } from './queries.ts';
 import type { Group } from './records.ts';
 import type { State } from './state.ts';
 import { isPinnedContent } from './timeline.ts';
 import { fileOf, filesWith, recordAt } from './tree.ts';
-import type { Entry, FeedKey } from './tree-records.ts';
+import { type Entry, type FeedKey, PROOF_SINCE } from './tree-records.ts';
 import type { Actor } from './types.ts';
 import { versionsOf } from './versions.ts';
 
@@ -21,11 +22,17 @@ const PAGE_BYTES_MAX = 272 * 1024;
 /** A change without its path and target. */
 const CHANGE_BYTES_MAX = 256;
 
+interface FeedPosition {
+  readonly since: number;
+  readonly after: string | null;
+  readonly cursor?: Cursor | undefined;
+}
+
 /** The result of `changes` without `epoch`, which the state does not know. */
 export function changes(
   state: State,
   actor: Actor,
-  { group_id, since, after }: OfGroup & { readonly since: number; readonly after: string | null },
+  { group_id, since, after, cursor }: OfGroup & FeedPosition,
   treeSizeOf = noTree,
 ) {
   const group = syncedGroup(state, actor, group_id);
@@ -44,12 +51,16 @@ export function changes(
   }
   const { joined, isReader } = requireMember(group, requireSession(state, actor).daemon.user);
   const settings = after === null ? { ...settingsOf(group), ...(isReader && { reader: true }) } : null;
-  return { revision: tree?.revision ?? 0, horizon: tree?.horizon ?? 0, joined, settings, changes: rows, next };
+  return {
+    ...{ revision: tree?.revision ?? 0, horizon: tree?.horizon ?? 0, joined, settings, changes: rows, next },
+    ...(state.version >= PROOF_SINCE && { revision_at: revisionTimeOf(tree) }),
+    ...(cursor && isForked(tree, cursor) && { forked: true as const }),
+  };
 }
 
-/** A cursor names the first row of the next page. */
-function keyAt(cursor: string): FeedKey {
-  return { revision: Number.parseInt(cursor, 10) || 0, path: cursor.slice(cursor.indexOf('/') + 1) };
+/** `after` names the first row of the next page. */
+function keyAt(after: string): FeedKey {
+  return { revision: Number.parseInt(after, 10) || 0, path: after.slice(after.indexOf('/') + 1) };
 }
 
 function settingsOf({ createdAt, owner, everyoneEdits, tree }: Group): GroupSettings {
@@ -97,6 +108,7 @@ export function checkContents(
   state: State,
   actor: Actor,
   params: OfGroup & { readonly hashes: readonly Uint8Array[] },
+  shortfallOf = noShortfall,
 ) {
   const group = syncedGroup(state, actor, params.group_id);
   const retiredAt = (hash: string) => {
@@ -110,7 +122,18 @@ export function checkContents(
   const hashes = params.hashes.map(toHex);
   const known = new Map([...new Set(hashes)].map((hash) => [hash, retiredAt(hash)]));
   const held = new Set([...known.keys()].filter((hash) => isHeld(group, hash)));
+  const isMissing = (hash: string): boolean => {
+    for (const file of filesWith(group, hash)) {
+      for (const share of file.sharers.values()) {
+        if (share.complete && leftOf(file, share, shortfallOf) !== 0 && !isFolderMissing(share.daemon, group))
+          return false;
+      }
+    }
+    return true;
+  };
+  const missing = new Set([...held].filter(isMissing));
   return {
+    missing: hashes.map((hash) => missing.has(hash)),
     retired_at: hashes.map((hash) => known.get(hash) as number | null),
     lost: hashes.map((hash) => !held.has(hash)),
     pinned: hashes.map((hash) => isPinnedContent(group, hash)),
@@ -136,6 +159,7 @@ export function listDevices(state: State, actor: Actor, { group_id }: OfGroup, n
       is_caller: daemon === caller,
       online,
       applied: newest ? Math.min(...folders.map(({ applied }) => applied)) : null,
+      ...(newest?.state && { state: newest.state }),
       last_seen: online ? nowMs : (newest?.seenAt ?? daemon.user.seenAt),
     };
   });

@@ -3,11 +3,12 @@
  * File records, under the flat name of the path (codec/group-path.ts).
  *
  *   Group ── Tree ──< Entry         one for each path: a file, a directory, a link, or the tombstone of one
- *     │        └──< IgnoreRule
+ *     │        ├──< IgnoreRule
+ *     │        └──< RevisionTime
  *     └──< Folder >── Daemon        what a synced folder last reported
  */
 
-import type { FolderMode } from '../../codec/tree-rpc.ts';
+import type { FolderMode, FolderState } from '../../codec/tree-rpc.ts';
 import type { Row } from './content-hash.ts';
 import { type Compare, compareText, Ordered } from './ordered.ts';
 import { type Daemon, type File, type Group, type StateRecord, TABLE, type User } from './records.ts';
@@ -15,6 +16,8 @@ import { type Stamp, Timeline } from './timeline-records.ts';
 
 /** The log rules that brought trees. */
 export const TREE_SINCE = 3;
+/** The log rules that brought fresh proof, folder states and cursors. */
+export const PROOF_SINCE = 4;
 
 /** Indexes are in snapshots: only append. */
 export const ENTRY_KINDS = ['file', 'directory', 'link', 'removed'] as const;
@@ -60,6 +63,8 @@ export class Tree implements StateRecord {
   /** The entries that have a lock. */
   readonly locked = new Ordered<Entry, string>(byPath);
   rules: IgnoreRule[] = [];
+  /** Oldest first. */
+  readonly revisionTimes: RevisionTime[] = [];
   readonly timeline = new Timeline();
 
   constructor(group: Group) {
@@ -181,6 +186,24 @@ export class IgnoreRule implements StateRecord {
   }
 }
 
+/** When this log made a revision (cursors.ts). */
+export class RevisionTime implements StateRecord {
+  readonly tree: Tree;
+  readonly revision: number;
+  /** Unix ms. */
+  readonly at: number;
+
+  constructor(tree: Tree, revision: number, at: number) {
+    this.tree = tree;
+    this.revision = revision;
+    this.at = at;
+  }
+
+  row(): Row {
+    return [TABLE.revisionTime, this.tree.group.id, this.revision, this.at];
+  }
+}
+
 export interface FolderKey {
   readonly group: { readonly id: string };
   readonly daemon: { readonly user: { readonly id: string }; readonly fingerprint: string };
@@ -205,6 +228,12 @@ export class Folder implements StateRecord, FolderKey {
   applied = 0;
   /** Unix ms of its last commit, or of its daemon going offline. */
   seenAt = 0;
+  /** Null until it reports one, which needs rules 4. The next two fields stay 0 until then. */
+  state: FolderState | null = null;
+  /** Earlier versions of each file that it keeps without a time limit. */
+  versions = 0;
+  /** The log index of its latest eviction on proof. */
+  evictedAt = 0;
 
   constructor(group: Group, daemon: Daemon, id: string) {
     this.group = group;
@@ -214,18 +243,8 @@ export class Folder implements StateRecord, FolderKey {
 
   row(): Row {
     const { group, daemon, id, mode, name, token, revision, applied, seenAt } = this;
-    return [
-      TABLE.folder,
-      group.id,
-      daemon.user.id,
-      daemon.fingerprint,
-      id,
-      mode,
-      name,
-      token,
-      revision,
-      applied,
-      seenAt,
-    ];
+    const fields = [group.id, daemon.user.id, daemon.fingerprint, id, mode, name, token, revision, applied, seenAt];
+    if (this.state === null) return [TABLE.folder, ...fields];
+    return [TABLE.reportingFolder, ...fields, this.state, this.versions, this.evictedAt];
   }
 }

@@ -3,6 +3,7 @@
 
 import { fileNameOfPath, parentOf, pathOfFileName } from '../../codec/group-path.ts';
 import { compact } from './bytes.ts';
+import { recordRevision } from './cursors.ts';
 import { entrySizeOf, TOMBSTONES_MAX, TOMBSTONES_PER_GROUP_MAX, TOMBSTONES_PER_GROUP_MIN } from './limits.ts';
 import type { Ordered } from './ordered.ts';
 import { NO_CONTENT, withPast } from './past-contents.ts';
@@ -23,7 +24,8 @@ export function treeOf(state: State, group: Group): Tree {
   const isEmpty = group.files.size === 0;
   tree.revision = tree.timeline.start = isEmpty && group.members.size > 0 ? state.index - 1 : state.index;
   tree.timeline.startAt = isEmpty ? group.createdAt : state.now;
-  return addTree(state, tree);
+  recordRevision(state, addTree(state, tree));
+  return tree;
 }
 
 export function addTree(state: State, tree: Tree): Tree {
@@ -41,6 +43,7 @@ export function changeTree(
   state.changing(tree);
   Object.assign(tree, change);
   state.came(tree);
+  if (change.revision !== undefined) recordRevision(state, tree);
 }
 
 /** The group's tree or settings changed at this log index. */
@@ -54,7 +57,7 @@ export function raiseRevision(state: State, group: Group): void {
 export function removeTree(state: State, { tree }: Group): void {
   if (tree === null) return;
   for (const entry of tree.feed.items()) deleteEntry(state, entry);
-  for (const rule of tree.rules) state.changing(rule);
+  for (const record of [...tree.rules, ...tree.revisionTimes]) state.changing(record);
   removeTimeline(state, tree);
   state.changing(tree);
   state.trees.delete(tree);

@@ -151,7 +151,7 @@ export type StateEvent =
   | ({ readonly type: 'file_fetched'; readonly version: number } & OfFile & OfUser)
   /** The old and the new name of a large directory that moved, instead of `file_removed` and `file_added` for every file in it. */
   | ({ readonly type: 'directory_removed' | 'directory_added'; readonly entries: number } & OfFile & OfUser)
-  /** The last event of an applied commit. `reported`: the folder's mode, name or applied revision changed. */
+  /** The last event of an applied commit. `reported`: the folder's mode, name, state or applied revision changed. */
   | ({ readonly type: 'committed'; readonly steps: number; readonly reported: boolean } & OfGroup & OfDaemon)
   | ({
       readonly type: 'ignore_rules_changed';

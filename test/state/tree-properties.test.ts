@@ -191,7 +191,7 @@ class Run {
 function hashesOf({ state }: World): unknown {
   const { tree, files } = state.groups.get('g')!;
   const records = [
-    ...(tree ? [tree, ...tree.feed.items()] : []),
+    ...(tree ? [tree, ...tree.feed.items(), ...tree.revisionTimes] : []),
     ...files.items(),
     ...state.retired.items(),
     ...state.folders.items(),

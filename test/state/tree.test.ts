@@ -67,6 +67,7 @@ test('a commit and the reads work on a state without a server', () => {
       { path: 'docs/a.txt', kind: 'file', id: 2, ...common, ...file },
     ],
     next: null,
+    revision_at: START_MS,
   });
   assert.equal(checkPast(state, actor, { ...G, items: [{ path: 'docs/a.txt', hash: hashOf('a') }] }), {
     past: [false],

@@ -5,21 +5,23 @@ import { fileNameOfPath } from '../../../codec/group-path.ts';
 import type { CallContext } from '../../../codec/rpc.ts';
 import type { Commit } from '../../../codec/tree-rpc.ts';
 import { toHex } from '../../state/bytes.ts';
-import { payloadOfCommit } from '../../state/commit-payload.ts';
+import { needsProofRules, payloadOfCommit } from '../../state/commit-payload.ts';
 import { needsCopy } from '../../state/holding.ts';
+import { locateHolders } from '../../state/proof-queries.ts';
 import { leftOf } from '../../state/queries.ts';
 import { filesWith } from '../../state/tree.ts';
 import { changes, checkContents, checkPast, listDevices } from '../../state/tree-queries.ts';
-import { TREE_SINCE } from '../../state/tree-records.ts';
+import { PROOF_SINCE, TREE_SINCE } from '../../state/tree-records.ts';
 import type { Actor } from '../../state/types.ts';
 import { packManifests } from '../../store/manifest-pack.ts';
 import { proposeAs, requireMember, requireRules } from './commands.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
 import { inOwnTurn } from './turns.ts';
 import { watchTree } from './watch-tree.ts';
+import { withReach } from './with-reach.ts';
 
 const commit: Handler<'commit'> = async (context, caller, { request, session, epoch, ...params }, { timeoutMs }) => {
-  await requireRules(context, TREE_SINCE, 'A synced folder', timeoutMs);
+  await requireRules(context, needsProofRules(params) ? PROOF_SINCE : TREE_SINCE, 'A synced folder', timeoutMs);
   await requireMember(context, caller, session, params.group_id, timeoutMs);
   if (epoch !== context.epoch) {
     throw new MtError(
@@ -40,14 +42,14 @@ const commit: Handler<'commit'> = async (context, caller, { request, session, ep
   return result;
 };
 
-/** The state counts damaged copies (leases.ts) as whole, so an eviction asks for one more holder for each. */
+/** The state counts damaged copies (leases.ts) as whole, so an eviction without proof asks for one more holder for each. */
 function withoutDamaged(
   { state, leases }: ServerContext,
   { fingerprint }: Caller,
-  { group_id, evict }: Pick<Commit, 'group_id' | 'evict'>,
+  { group_id, evict, proof }: Pick<Commit, 'group_id' | 'evict' | 'proof'>,
 ): Commit['evict'] {
   const group = state().groups.get(group_id);
-  if (leases.areSharesWhole || group === undefined) return evict;
+  if (proof || leases.areSharesWhole || group === undefined) return evict;
   return evict.map(({ hash, others }) => {
     const files = [...filesWith(group, toHex(hash))];
     const shares = files.flatMap((file) =>
@@ -73,16 +75,42 @@ export function reading<P, R>(query: (context: ServerContext, actor: Actor, para
   };
 }
 
-type TreeMethod = 'commit' | 'changes' | 'check_past' | 'check_contents' | 'list_devices' | 'watch_tree';
+const locate: Handler<'locate_holders'> = async (context, caller, params, call) => {
+  await requireRules(context, PROOF_SINCE, 'Freeing space', call.timeoutMs);
+  const located = await reading(({ state }, actor) => locateHolders(state(), actor, params))(
+    context,
+    caller,
+    params,
+    call,
+  );
+  const peers = withReach(
+    context,
+    caller,
+    located.holders.map(({ peer }) => peer),
+  );
+  return { ...located, holders: located.holders.map((holder, at) => ({ ...holder, peer: peers[at]! })) };
+};
+
+type TreeMethod =
+  | 'commit'
+  | 'locate_holders'
+  | 'changes'
+  | 'check_past'
+  | 'check_contents'
+  | 'list_devices'
+  | 'watch_tree';
 
 export const treeHandlers: HandlerTable<TreeMethod> = {
   commit,
+  locate_holders: locate,
   changes: reading(({ state, epoch, manifests }, actor, params) => ({
     epoch,
     ...changes(state(), actor, params, (hash) => manifests.treeSize(hash)),
   })),
   check_past: reading(({ state }, actor, params) => checkPast(state(), actor, params)),
-  check_contents: reading(({ state }, actor, params) => checkContents(state(), actor, params)),
+  check_contents: reading(({ state, leases }, actor, params) =>
+    checkContents(state(), actor, params, leases.shortfallOf),
+  ),
   list_devices: reading(({ state, medianClock }, actor, params) =>
     listDevices(state(), actor, params, medianClock.nowMs()),
   ),

@@ -1,0 +1,41 @@
+// The read `locate_holders` (codec/proof.ts): whom a daemon can ask for fresh proof. It checks who asks and changes nothing.
+import type { PeerInfo } from '../../codec/reach.ts';
+import { CONFIRMERS_MAX } from '../../codec/tree-rpc.ts';
+import { fromHex, toHex } from './bytes.ts';
+import { requireSession } from './guards.ts';
+import { otherHolders } from './holding.ts';
+import { membersGroup, type OfGroup, peerInfo } from './queries.ts';
+import type { Daemon, File } from './records.ts';
+import type { State } from './state.ts';
+import type { Actor } from './types.ts';
+
+export function locateHolders(
+  state: State,
+  actor: Actor,
+  params: OfGroup & { readonly hashes: readonly Uint8Array[] },
+) {
+  const group = membersGroup(state, actor, params.group_id);
+  const { daemon: caller } = requireSession(state, actor);
+  const found = new Map<Daemon, { peer: PeerInfo; items: number[]; file: File }>();
+  const hashes = params.hashes.map(toHex);
+  const byHash = new Map([...new Set(hashes)].map((hash) => [hash, otherHolders(group, caller, hash)]));
+  for (const [index, hash] of hashes.entries()) {
+    for (const [daemon, file] of byHash.get(hash)!) {
+      const peer = found.get(daemon)?.peer ?? peerInfo(file, { daemon, complete: true });
+      if (peer === null) continue;
+      const holder = found.get(daemon) ?? { peer, items: [], file };
+      holder.items.push(index);
+      // Every member may locate a current version.
+      if (holder.file.retired > 0) holder.file = file;
+      found.set(daemon, holder);
+    }
+  }
+  const best = [...found.values()].sort((a, b) => b.items.length - a.items.length).slice(0, CONFIRMERS_MAX);
+  return {
+    index: state.index,
+    copies: hashes.map((hash) => byHash.get(hash)!.size),
+    holders: best.map(({ peer, items, file }) => {
+      return { peer, items, file_name: file.name, manifest_hash: fromHex(file.content.manifestHash) };
+    }),
+  };
+}
