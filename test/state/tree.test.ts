@@ -73,6 +73,7 @@ test('a commit and the reads work on a state without a server', () => {
     past: [false],
   });
   assert.equal(checkContents(state, actor, { ...G, hashes: [hashOf('a'), hashOf('b')] }), {
+    missing: [false, false],
     pinned: [false, false],
     retired_at: [null, 0],
     lost: [false, true],
