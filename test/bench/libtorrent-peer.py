@@ -3,7 +3,8 @@
 
 libtorrent-peer.py TORRENT DIR HOST PORT seed|leech UPLOAD_LIMIT STAMP
 
-A seeder begins at once; a leecher says "ready" and begins when a line comes, as a client does that runs already.
+A seeder checks its file, and only then announces itself: in seed_mode it would hash each piece during the transfer.
+A leecher says "ready" and begins when a line comes, as a client does that runs already.
 STAMP is made when the download is complete and every piece was checked.
 """
 import sys
@@ -61,8 +62,6 @@ params.ti = lt.torrent_info(torrent)
 params.save_path = directory
 params.storage_mode = lt.storage_mode_t.storage_mode_sparse
 params.flags &= ~(lt.torrent_flags.auto_managed | lt.torrent_flags.paused)
-if role == "seed":
-    params.flags |= lt.torrent_flags.seed_mode
 if limit:
     params.upload_limit = limit
 if role == "leech":

@@ -1,27 +1,18 @@
-// One run of a transfer scenario through mini-torrent's real programs: `mt download_file` from its start to its exit. While it
-// runs, a control connection asks the daemons again and again, so that a busy event loop is seen from outside.
-import { readdirSync, rmSync } from 'node:fs';
+// One run of a transfer scenario through mini-torrent's real programs, as `download_file` or in a synced folder. The clock starts with a
+// request on an open control connection: like the other products, running daemons are told to begin, and no process is started.
+import { existsSync, linkSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ControlApi } from '../../codec/control-api.ts';
 import type { Result } from '../../codec/rpc.ts';
-import { makeFile, sha1Of } from '../harness/files.ts';
+import { makeFile } from '../harness/files.ts';
+import { Meter } from '../harness/meter.ts';
+import { unpackRelease } from '../harness/release.ts';
 import { until } from '../harness/until.ts';
 import { type Daemon, World } from '../harness/world.ts';
 import { ControlProbe } from './control-probe.ts';
 import { scrape } from './tracker-metrics.ts';
-import {
-  type Contender,
-  cpuSeconds,
-  MIB,
-  type Payload,
-  peakMiB,
-  type Run,
-  type Scenario,
-  sum,
-  warmPages,
-} from './transfer-scenarios.ts';
+import { type Contender, MIB, type Payload, type Run, type Scenario, sum, timeRun } from './transfer-scenarios.ts';
 
-export const OWN_NAME = 'mini-torrent';
 const GROUP = 'bench';
 const FILE = 'payload';
 const EARLIER_FILE = 'earlier';
@@ -29,23 +20,58 @@ const EARLIER_FILE = 'earlier';
 const LOOP_RESOLUTION_MS = 10;
 
 export interface OwnOptions {
+  readonly way: keyof typeof WAYS;
+  /** The release whose programs run; null: this checkout's. */
+  readonly release: string | null;
   /** Where the daemons leave CPU profiles; empty: nowhere. Timings with profiles are not to be quoted. */
   readonly profileDir: string;
-  /** Whether the first of each side is watched from inside too, which costs it some MiB and wake-ups. */
+  /** Whether the latency of the first daemon of each side is probed, which costs CPU that no other product pays. */
   readonly isLoopWatched: boolean;
   /** Size of another file that these very daemons transfer before, untimed, as daemons do that live for weeks; 0: none. */
   readonly earlierMiB: number;
 }
 
-export function ownTransfer({ profileDir, isLoopWatched, earlierMiB }: OwnOptions): Contender {
+interface Way {
+  publish(seeder: Daemon, payload: Payload): Promise<unknown>;
+  /** Runs before the file is published. @returns a function that begins the download. */
+  prepare(leecher: Daemon, meter: Meter): Promise<() => Promise<unknown>>;
+}
+
+const WAYS = {
+  download_file: {
+    publish: (seeder, { path }) => seeder.ok('upload_file', path, GROUP),
+    async prepare(leecher, meter) {
+      const wanted = { group_id: GROUP, file_name: FILE, destination: leecher.path(GROUP, FILE) };
+      return () => meter.ask('download_file', { ...wanted, force: false, detach: false, peer: null });
+    },
+  },
+  // As with Syncthing, the clock runs from resuming a paused folder.
+  folder: {
+    async publish(seeder, { path }) {
+      linkSync(path, seeder.path(GROUP, FILE));
+      await seeder.ok('sync', GROUP, seeder.path(GROUP));
+      await seeder.ok('wait', GROUP);
+    },
+    async prepare(leecher, meter) {
+      await leecher.ok('sync', GROUP, leecher.path(GROUP));
+      await leecher.ok('wait', GROUP);
+      await leecher.ok('sync', GROUP, '--pause');
+      return () => meter.ask('sync', { group_id: GROUP, path: null, selection: null, paused: false });
+    },
+  },
+} satisfies Record<string, Way>;
+
+export function ownTransfer(options: OwnOptions): Contender {
+  const { way, release, profileDir, earlierMiB } = options;
   return {
-    name: earlierMiB > 0 ? `${OWN_NAME}, warm` : OWN_NAME,
+    name: `${release ?? 'mini-torrent'}, ${way}${earlierMiB > 0 ? ', warm' : ''}`,
     async run(scenario: Scenario, payload: Payload): Promise<Run> {
-      const world = new World({ trackerCount: 1, startsMt: true });
+      const world = new World({ trackerCount: 1 });
       try {
+        if (release) world.bins = unpackRelease(release, world.dir);
         await world.startTrackers();
         if (profileDir) world.env.NODE_OPTIONS = `--cpu-prof --cpu-prof-dir=${profileDir}`;
-        const result = await runIn(world, scenario, payload, { isLoopWatched, earlierMiB });
+        const result = await runIn(world, scenario, payload, options);
         if (profileDir) await Promise.all(world.daemons.map((daemon) => daemon.program.stop()));
         return result;
       } finally {
@@ -55,12 +81,9 @@ export function ownTransfer({ profileDir, isLoopWatched, earlierMiB }: OwnOption
   };
 }
 
-async function runIn(
-  world: World,
-  scenario: Scenario,
-  payload: Payload,
-  { isLoopWatched, earlierMiB }: Pick<OwnOptions, 'isLoopWatched' | 'earlierMiB'>,
-): Promise<Run> {
+async function runIn(world: World, scenario: Scenario, payload: Payload, options: OwnOptions): Promise<Run> {
+  const { isLoopWatched, earlierMiB } = options;
+  const way: Way = WAYS[options.way];
   const limit = scenario.uploadLimit > 0 ? ['--upload-limit', String(scenario.uploadLimit)] : [];
   const start = async (role: string, i: number) =>
     world.daemon(`${role}-${i}`).start(...limit, ...(isLoopWatched && i === 0 ? ['--metrics-port', '0'] : []));
@@ -69,59 +92,46 @@ async function runIn(
   const leechers: Daemon[] = [];
   for (let i = 0; i < scenario.leechers; i++) leechers.push(await start('leecher', i));
   delete world.env.NODE_OPTIONS;
-  for (const daemon of world.daemons) await daemon.enter();
+  for (const daemon of world.daemons) mkdirSync((await daemon.enter()).path(GROUP));
   await world.group(GROUP, seeders[0]!, ...seeders.slice(1), ...leechers);
   if (earlierMiB > 0) await transferEarlier(world, { seeders, leechers, sizeBytes: earlierMiB * MIB });
-  const uploads: number[] = [];
-  for (const seeder of seeders) {
-    const from = performance.now();
-    await seeder.ok('upload_file', payload.path, GROUP);
-    uploads.push((performance.now() - from) / 1000);
-  }
+  const begins = await Promise.all(leechers.map(async (leecher) => way.prepare(leecher, await Meter.of(leecher))));
+  for (const seeder of seeders) await way.publish(seeder, payload);
 
-  const pids = (daemons: readonly Daemon[]) => daemons.map((daemon) => daemon.program.pid);
-  const cpuOf = (daemons: readonly Daemon[]) => sum(pids(daemons).map(cpuSeconds));
-  const before = { seeders: cpuOf(seeders), leechers: cpuOf(leechers) };
   const contentBefore = await contentOf(seeders, leechers);
   const watched = [seeders[0]!, leechers[0]!];
-  const probe = await ControlProbe.start(watched);
-  warmPages(payload, scenario); // last of all, as the others have it: warm pages are gone half a second later
-  probe.begin();
-  if (isLoopWatched) await Promise.all(watched.map(loopStandsMs)); // counted anew from here
-  const from = performance.now();
-  await Promise.all(leechers.map((leecher) => leecher.ok('download_file', GROUP, FILE, leecher.path('copy'))));
-  const seconds = (performance.now() - from) / 1000;
-  const after = { seeders: cpuOf(seeders), leechers: cpuOf(leechers) };
-  const standsMs = isLoopWatched ? await Promise.all(watched.map(loopStandsMs)) : [];
-  const latencies = await probe.end();
-
-  const exitedAt = performance.now();
-  await until('the copies are safe from a power loss', () => leechers.every(isSettled), { everyMs: 5 });
-  const settledS = (performance.now() - exitedAt) / 1000;
-  // Before the copies go: a daemon that misses a file starts threads to look for it elsewhere.
-  const peakOf = (daemons: readonly Daemon[]) => Math.max(...pids(daemons).map(peakMiB));
-  const peak = { seeders: peakOf(seeders), leechers: peakOf(leechers) };
-  for (const leecher of leechers) {
-    if (sha1Of(leecher.path('copy')) !== payload.sha1) throw new Error(`the copy of ${leecher.name} differs`);
-    rmSync(leecher.path('copy'));
-  }
+  const probe = isLoopWatched ? await ControlProbe.start(watched) : null;
+  const copies = leechers.map((leecher) => leecher.path(GROUP, FILE));
+  const ready = {
+    seederPids: seeders.map(({ program }) => program.pid),
+    leecherPids: () => leechers.map(({ program }) => program.pid),
+    async begin() {
+      probe?.begin();
+      if (probe) await Promise.all(watched.map(loopStandsMs)); // counted anew from here
+      await Promise.all(begins.map((begin) => begin()));
+    },
+    isDone: () => copies.every((copy) => existsSync(copy)),
+    copies,
+    onDone: async () => probe && (await latenciesOf(probe, watched)),
+  };
+  const run = await timeRun(ready, scenario, payload);
   const content = await contentOf(seeders, leechers);
   const wanted = scenario.sizeBytes * scenario.leechers;
+  const more = {
+    'seeders sent / F': (content.served - contentBefore.served) / scenario.sizeBytes,
+    'useless %': (100 * (content.fetched - contentBefore.fetched - wanted)) / wanted,
+  };
+  return { ...run, more: { ...more, ...run.more } };
+}
+
+/** Ends the probe. */
+async function latenciesOf(probe: ControlProbe, watched: readonly Daemon[]): Promise<Run['more']> {
+  const standsMs = await Promise.all(watched.map(loopStandsMs));
+  const latencies = await probe.end();
   return {
-    seconds,
-    seederCpu: after.seeders - before.seeders,
-    leecherCpu: after.leechers - before.leechers,
-    seederPeakMiB: peak.seeders,
-    leecherPeakMiB: peak.leechers,
-    more: {
-      'upload s': uploads[0]!,
-      'seeders sent / F': (content.served - contentBefore.served) / scenario.sizeBytes,
-      'useless %': (100 * (content.fetched - contentBefore.fetched - wanted)) / wanted,
-      'control p99 ms': latencies[Math.floor(latencies.length * 0.99)] ?? 0,
-      'control max ms': latencies.at(-1) ?? 0,
-      ...(isLoopWatched && { 'loop p99 ms': Math.max(...standsMs) }),
-      'synced after s': settledS,
-    },
+    'control p99 ms': latencies[Math.floor(latencies.length * 0.99)] ?? 0,
+    'control max ms': latencies.at(-1) ?? 0,
+    'loop p99 ms': Math.max(...standsMs),
   };
 }
 

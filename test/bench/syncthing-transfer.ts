@@ -1,24 +1,17 @@
 // Syncthing as a contender of bench:transfer. It also encrypts and checks SHA-256. The clock runs from resuming the downloaders' folders.
+import { spawnSync } from 'node:child_process';
 import { existsSync, linkSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { sha1Of } from '../harness/files.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { until } from '../harness/until.ts';
 import { Syncthing } from './syncthing.ts';
-import {
-  type Contender,
-  cpuSeconds,
-  type Payload,
-  peakMiB,
-  type Run,
-  type Scenario,
-  sum,
-  warmPages,
-} from './transfer-scenarios.ts';
+import { type Contender, type Payload, type Run, type Scenario, timeRun } from './transfer-scenarios.ts';
 
 const WAIT = { timeoutMs: 300_000, everyMs: 200 };
 
-export const SYNCTHING: Contender = { name: 'syncthing', run };
+export function syncthingContender(): Contender | { missing: string } {
+  return spawnSync('syncthing', ['--version']).error ? { missing: 'it is not installed' } : { name: 'syncthing', run };
+}
 
 async function run(scenario: Scenario, payload: Payload): Promise<Run> {
   if (scenario.uploadLimit > 0) throw new Error('it is not measured with a rate limit');
@@ -39,23 +32,15 @@ async function run(scenario: Scenario, payload: Payload): Promise<Run> {
       await one.resume();
       await until('the seeder has the file', () => one.hasBytes(scenario.sizeBytes), WAIT);
     }
-    warmPages(payload, scenario);
-    const cpuOf = (some: Syncthing[]): number => sum(some.map(({ pid }) => cpuSeconds(pid)));
-    const peakOf = (some: Syncthing[]): number => Math.max(...some.map(({ pid }) => peakMiB(pid)));
-    const [beganMs, seederCpu, leecherCpu] = [performance.now(), cpuOf(seeders), cpuOf(leechers)];
     const copies = leechers.map(({ folder }) => join(folder, 'payload'));
-    await Promise.all(leechers.map((one) => one.resume()));
-    await until('all have the file', () => copies.every((copy) => existsSync(copy)), { ...WAIT, everyMs: 10 });
-    const figures = {
-      seconds: (performance.now() - beganMs) / 1000,
-      seederCpu: cpuOf(seeders) - seederCpu,
-      leecherCpu: cpuOf(leechers) - leecherCpu,
-      seederPeakMiB: peakOf(seeders),
-      leecherPeakMiB: peakOf(leechers),
-      more: {},
+    const ready = {
+      seederPids: seeders.map(({ pid }) => pid),
+      leecherPids: () => leechers.map(({ pid }) => pid),
+      begin: () => Promise.all(leechers.map((one) => one.resume())),
+      isDone: () => copies.every((copy) => existsSync(copy)),
+      copies,
     };
-    if (copies.some((copy) => sha1Of(copy) !== payload.sha1)) throw new Error('a copy differs');
-    return figures;
+    return await timeRun(ready, scenario, payload);
   } finally {
     await Promise.all(all.map((one) => one.close()));
     rmSync(dir, { recursive: true, force: true, maxRetries: 5 });

@@ -3,24 +3,11 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { existsSync, linkSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { sha1Of } from '../harness/files.ts';
 import { until } from '../harness/until.ts';
 import { metainfo, type TorrentPeer, TorrentTracker } from './torrent.ts';
-import {
-  type Contender,
-  cpuSeconds,
-  type Payload,
-  peakMiB,
-  type Run,
-  type Scenario,
-  sum,
-  warmPages,
-} from './transfer-scenarios.ts';
+import { type Contender, type Payload, type Run, type Scenario, timeRun } from './transfer-scenarios.ts';
 
 const READY_MS_MAX = 30_000;
-/** Slower than this is not waited for. */
-const RUN_MS_MAX = 60_000;
-const POLL_MS = 5;
 const PORT_FIRST = 20_000;
 
 interface Start {
@@ -182,34 +169,18 @@ class Swarm {
     const startAll = () => leecherPeers.map((peer) => this.#start('leech', peer, torrent));
     let leechers = this.#client.isTold ? startAll() : [];
     await until('all listen', () => leechers.every(({ start }) => logOf(start).includes('ready')), wait);
-    warmPages(this.#payload, this.#scenario);
-
-    const cpuOf = (members: readonly Member[]) => sum(members.map(({ child }) => cpuSeconds(child.pid!)));
-    const before = { seeders: cpuOf(seeders), leechers: cpuOf(leechers) };
-    const from = performance.now();
-    if (this.#client.isTold) for (const { child } of leechers) child.stdin!.write('\n');
-    else leechers = startAll();
-    const isDone = () => leechers.every(({ start }) => existsSync(start.stamp));
-    await until('all have it', isDone, { timeoutMs: RUN_MS_MAX, everyMs: POLL_MS });
-    const seconds = (performance.now() - from) / 1000;
-    const run = {
-      seconds,
-      seederCpu: cpuOf(seeders) - before.seeders,
-      leecherCpu: cpuOf(leechers) - before.leechers,
-      seederPeakMiB: Math.max(...seeders.map(({ child }) => peakMiB(child.pid!))),
-      leecherPeakMiB: Math.max(...leechers.map(({ child }) => peakMiB(child.pid!))),
-      more: {},
+    const pidsOf = (members: readonly Member[]) => members.map(({ child }) => child.pid!);
+    const ready = {
+      seederPids: pidsOf(seeders),
+      leecherPids: () => pidsOf(leechers),
+      begin: async () => {
+        if (this.#client.isTold) for (const { child } of leechers) child.stdin!.write('\n');
+        else leechers = startAll();
+      },
+      isDone: () => leechers.every(({ start }) => existsSync(start.stamp)),
+      copies: leecherPeers.map(({ host }) => join(this.#dir, host, 'content', basename(this.#payload.path))),
     };
-    await this.#check(leechers);
-    return run;
-  }
-
-  /** Some say that they are complete before their last write has happened. */
-  async #check(leechers: readonly Member[]): Promise<void> {
-    for (const { start } of leechers) {
-      const copy = join(start.content, basename(this.#payload.path));
-      await until('the copy is right', () => existsSync(copy) && sha1Of(copy) === this.#payload.sha1, { everyMs: 100 });
-    }
+    return await timeRun(ready, this.#scenario, this.#payload);
   }
 
   #start(role: 'seed' | 'leech', peer: TorrentPeer, torrent: string): Member {

@@ -1,10 +1,16 @@
 // What bench:transfer measures of anybody who can move a file: the scenarios, the figures of one run, and what bounds them.
-import { closeSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { sha1Of } from '../harness/files.ts';
+import { until } from '../harness/until.ts';
+import { keepPagesWarm } from './warm-pages.ts';
 
 export const MIB = 1 << 20;
 /** Kernel ticks a second in /proc/PID/stat. */
 const TICKS_PER_SECOND = 100;
+const POLL_MS = 5;
+/** Slower than this is not waited for. */
+const RUN_MS_MAX = 120_000;
 
 export interface Scenario {
   readonly name: string;
@@ -33,6 +39,8 @@ export interface Payload {
 /** One run: from the first command to the last leecher's end. Seconds, MiB; sums over the seeders and over the leechers. */
 export interface Run {
   readonly seconds: number;
+  /** Until every copy is flushed as well. */
+  readonly durableSeconds: number;
   readonly seederCpu: number;
   readonly leecherCpu: number;
   readonly seederPeakMiB: number;
@@ -64,17 +72,49 @@ export function peakMiB(pid: number): number {
   return Math.round(Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))![1]) / 1024);
 }
 
-/**
- * Makes the kernel's free pages warm: on a virtual machine the first touch of a page that its host had taken back costs ten
- * times the write itself. Everybody's timed part begins after this.
- */
-export function warmPages({ dir }: Payload, { sizeBytes, leechers }: Scenario): void {
-  const path = join(dir, 'warm');
-  const chunk = Buffer.alloc(MIB, 1);
-  const file = openSync(path, 'w');
-  for (let done = 0; done < sizeBytes * leechers + 256 * MIB; done += MIB) writeSync(file, chunk);
-  closeSync(file);
-  rmSync(path);
+/** A product's processes, ready for one run. */
+export interface Ready {
+  readonly seederPids: readonly number[];
+  /** Asked before and after the run. A process that `begin` starts is missing before. */
+  readonly leecherPids: () => readonly number[];
+  /** Tells every leecher to download. */
+  readonly begin: () => Promise<unknown>;
+  /** Whether every leecher has verified the whole file, and has it under its final name. It must not ask the product. */
+  readonly isDone: () => boolean;
+  readonly copies: readonly string[];
+  /** Further figures, taken when the clock has stopped. */
+  readonly onDone?: () => Promise<Run['more'] | null>;
+}
+
+/** Times one run. Every product is measured here, so that all have the same start, end point and page cache. */
+export async function timeRun(ready: Ready, scenario: Scenario, payload: Payload): Promise<Run> {
+  const { seederPids, leecherPids, copies } = ready;
+  const cpuOf = (pids: readonly number[]) => sum(pids.map(cpuSeconds));
+  const stopWarming = keepPagesWarm(payload.dir, scenario.sizeBytes * scenario.leechers);
+  const before = { seeders: cpuOf(seederPids), leechers: cpuOf(leecherPids()), ms: performance.now() };
+  const elapsed = () => (performance.now() - before.ms) / 1000;
+  const measure = async () => {
+    await until('all have the file', ready.isDone, { timeoutMs: RUN_MS_MAX, everyMs: POLL_MS });
+    return {
+      seconds: elapsed(),
+      seederCpu: cpuOf(seederPids) - before.seeders,
+      leecherCpu: cpuOf(leecherPids()) - before.leechers,
+      seederPeakMiB: Math.max(...seederPids.map(peakMiB)),
+      leecherPeakMiB: Math.max(...leecherPids().map(peakMiB)),
+      more: (await ready.onDone?.()) ?? {},
+    };
+  };
+  const [, figures] = await Promise.all([ready.begin(), measure()]).finally(stopWarming);
+  await Promise.all(copies.map(flush));
+  const durableSeconds = elapsed();
+  // Some clients report the end before their last write.
+  for (const copy of copies) await until(`${copy} is right`, () => sha1Of(copy) === payload.sha1, { everyMs: 100 });
+  return { ...figures, durableSeconds };
+}
+
+export async function flush(path: string): Promise<void> {
+  const file = await open(path);
+  await file.datasync().finally(() => file.close());
 }
 
 export function sum(numbers: readonly number[]): number {

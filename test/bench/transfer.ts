@@ -1,28 +1,31 @@
-// npm run bench:transfer [-- --only one,four,flash,limited] [--rounds 3] [--peers libtorrent,aria2,transmission,syncthing] [--size MIB] [--warm MIB] [--loop] [--profile DIR]
-// Transfers through the real programs: from the first `mt download_file` to the last one's exit, every copy compared, everything
-// encrypted, every piece and every whole file checked. With --peers, installed BitTorrent clients (plaintext, pieces checked) run
-// in turn with ours in every round, on the same file; the time of a client without a waiting daemon includes its start.
-// Our daemons are as fresh as the others. With --warm, a second row shows daemons that have moved another file of so many MiB before.
+// npm run bench:transfer [-- --only one,four,flash,limited] [--rounds 3] [--ways download_file,folder] [--size MIB] [--warm MIB]
+//   [--peers libtorrent,syncthing,aria2,transmission,0.3.0] [--loop] [--profile DIR]
+// Transfers through the real programs, in turn with other products and earlier releases in every round, on the same file. All are timed
+// by `timeRun` in transfer-scenarios.ts; the time of a client without a waiting daemon includes its start.
+// Our daemons are as fresh as the others. With --warm, further rows show daemons that have moved another file of so many MiB before.
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { loadavg, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { makeFile } from '../harness/files.ts';
-import { OWN_NAME, ownTransfer } from './own-transfer.ts';
+import { type OwnOptions, ownTransfer } from './own-transfer.ts';
 import { printProfiles } from './profile.ts';
-import { SYNCTHING } from './syncthing-transfer.ts';
+import { syncthingContender } from './syncthing-transfer.ts';
 import { torrentContender } from './torrent-peers.ts';
-import { boundOf, type Contender, MIB, type Run, SCENARIOS, type Scenario } from './transfer-scenarios.ts';
+import { boundOf, type Contender, flush, MIB, type Run, SCENARIOS, type Scenario } from './transfer-scenarios.ts';
 
 /** Set in the copy of this program that runs in a network namespace of its own. */
 const IN_NAMESPACE = 'MT_BENCH_NAMESPACE';
+
+const RELEASE = /^\d+\.\d+\.\d+$/;
 
 const { values } = parseArgs({
   options: {
     only: { type: 'string', default: 'one,four,flash,limited' },
     rounds: { type: 'string', default: '3' },
-    peers: { type: 'string', default: '' },
+    ways: { type: 'string', default: 'download_file,folder' },
+    peers: { type: 'string', default: 'libtorrent,syncthing' },
     size: { type: 'string' },
     warm: { type: 'string', default: '0' },
     profile: { type: 'string', default: '' },
@@ -34,10 +37,24 @@ if (values.peers && !process.env[IN_NAMESPACE] && canUnshare()) process.exitCode
 else await main();
 
 async function main(): Promise<void> {
-  const own = { profileDir: values.profile, isLoopWatched: values.loop };
-  const contenders = [ownTransfer({ ...own, earlierMiB: 0 }), ...torrentPeers()];
+  const ours = (changed: Partial<OwnOptions>) =>
+    (values.ways.split(',') as OwnOptions['way'][]).map((way) =>
+      ownTransfer({
+        way,
+        release: null,
+        profileDir: values.profile,
+        isLoopWatched: values.loop,
+        earlierMiB: 0,
+        ...changed,
+      }),
+    );
   const earlierMiB = Number(values.warm);
-  if (earlierMiB > 0) contenders.push(ownTransfer({ ...own, earlierMiB }));
+  const peers = values.peers.split(',').filter(Boolean);
+  const contenders = [
+    ...ours({}),
+    ...(earlierMiB > 0 ? ours({ earlierMiB }) : []),
+    ...peers.flatMap((name) => (RELEASE.test(name) ? ours({ release: name, profileDir: '' }) : otherProduct(name))),
+  ];
   const chosen = new Set(values.only.split(','));
   const dir = mkdtempSync(join(tmpdir(), 'mt-bench-'));
   try {
@@ -55,6 +72,7 @@ async function main(): Promise<void> {
 async function compete(scenario: Scenario, contenders: readonly Contender[], dir: string): Promise<void> {
   const path = join(dir, 'payload');
   const payload = { path, dir, sha1: makeFile(path, scenario.sizeBytes, scenario.name) };
+  await flush(path);
   const runs = new Map<string, Run[]>(contenders.map(({ name }) => [name, []]));
   const given = new Map<string, string>();
   for (let round = 0; round < Number(values.rounds); round++) {
@@ -63,7 +81,7 @@ async function compete(scenario: Scenario, contenders: readonly Contender[], dir
       try {
         runs.get(name)!.push(await run(scenario, payload));
       } catch (error) {
-        if (name === OWN_NAME) throw error;
+        if (name.startsWith('mini-torrent')) throw error;
         given.set(name, (error as Error).message.split('\n')[0]!);
       }
     }
@@ -82,27 +100,37 @@ function report(
   const limit = bound > 0 ? `, ${scenario.uploadLimit / 1e6} MB/s up each: bound ${bound.toFixed(2)} s` : '';
   const load = loadavg()[0]!.toFixed(1);
   console.log(`\n${name}: ${seeders} -> ${leechers}, ${sizeBytes / MIB} MiB${limit} (load ${load})`);
-  const own = median(runs.get(OWN_NAME)!, ({ seconds }) => seconds);
+  const reference = runs.get('libtorrent') ?? [];
   const rows = [...runs].map(([contender, all]) => {
-    if (all.length === 0) return { contender, result: givenUp.get(contender) ?? 'no run' };
+    if (all.length === 0) return { contender, seconds: givenUp.get(contender) ?? 'no run' };
     const seconds = median(all, (run) => run.seconds);
     return {
       contender,
       seconds: seconds.toFixed(2),
       'MB/s': Math.round((sizeBytes * leechers) / 1e6 / seconds),
-      ...(bound > 0 && { 'x bound': (seconds / bound).toFixed(3) }),
-      'ours is x faster': contender === OWN_NAME ? '' : (seconds / own).toFixed(2),
+      ...(bound > 0 && { '÷ bound': (seconds / bound).toFixed(3) }),
+      ...(reference.length > 0 && {
+        "speed ÷ libtorrent's": (median(reference, (run) => run.seconds) / seconds).toFixed(2),
+      }),
+      'flushed, s': median(all, (run) => run.durableSeconds).toFixed(2),
       'CPU s': cpuText(all),
       'peak MiB': `${median(all, (run) => run.seederPeakMiB)} + ${median(all, (run) => run.leecherPeakMiB)}`,
       runs: all.map((run) => run.seconds.toFixed(2)).join(' '),
     };
   });
-  console.table(Object.fromEntries(rows.map(({ contender, ...row }) => [contender, row])));
+  printTable(rows);
   for (const [contender, all] of runs) {
     const names = Object.keys(all[0]?.more ?? {});
     const figures = names.map((figure) => `${figure} ${median(all, ({ more }) => more[figure]!).toFixed(3)}`);
     if (figures.length > 0) console.log(`${contender}: ${figures.join(', ')}`);
   }
+}
+
+/** In Markdown, for docs/benchmarks.md. */
+function printTable(rows: readonly Readonly<Record<string, string | number | undefined>>[]): void {
+  const columns = Object.keys(rows[0]!);
+  const lines = [columns, columns.map(() => '---'), ...rows.map((row) => columns.map((column) => row[column] ?? ''))];
+  for (const cells of lines) console.log(`| ${cells.join(' | ')} |`);
 }
 
 /** Seeders, leechers, and both. */
@@ -116,15 +144,14 @@ function median(runs: readonly Run[], of: (run: Run) => number): number {
   return runs.map(of).sort((a, b) => a - b)[runs.length >> 1]!;
 }
 
-function torrentPeers(): Contender[] {
+/** None if it is not installed. */
+function otherProduct(name: string): Contender[] {
   const net = process.env[IN_NAMESPACE] ? '10.77.0' : '127.77.0';
-  const found: Contender[] = [];
-  for (const name of values.peers.split(',').filter(Boolean)) {
-    const contender = name === SYNCTHING.name ? SYNCTHING : torrentContender(name, (number) => `${net}.${number}`);
-    if ('missing' in contender) console.log(`${name} is skipped: ${contender.missing}`);
-    else found.push(contender);
-  }
-  return found;
+  const contender =
+    name === 'syncthing' ? syncthingContender() : torrentContender(name, (number) => `${net}.${number}`);
+  if (!('missing' in contender)) return [contender];
+  console.log(`${name} is skipped: ${contender.missing}`);
+  return [];
 }
 
 function canUnshare(): boolean {
