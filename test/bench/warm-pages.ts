@@ -16,21 +16,21 @@ export function keepPagesWarm(dir: string, bytes: number): () => void {
   const path = join(dir, 'reserve');
   const file = openSync(path, 'w+');
   rmSync(path);
-  let held = Math.ceil(SURPLUS * bytes) + 2 * AHEAD_BYTES;
-  ftruncateSync(file, held);
+  const reserved = Math.ceil(SURPLUS * bytes) + 2 * AHEAD_BYTES;
+  ftruncateSync(file, reserved);
   const chunk = Buffer.alloc(MIB);
   while (readSync(file, chunk) > 0);
-  const release = (size: number): void => {
-    held = Math.max(0, held - Math.ceil(size / MIB) * MIB);
-    ftruncateSync(file, held);
+  const freeBefore = freeBytes();
+  let released = 0;
+  const release = (): void => {
+    const taken = freeBefore + released - freeBytes();
+    const due = Math.min(reserved, Math.ceil((AHEAD_BYTES + SURPLUS * taken) / MIB) * MIB);
+    if (due <= released) return;
+    released = due;
+    ftruncateSync(file, reserved - released);
   };
-  release(AHEAD_BYTES);
-  let free = freeBytes();
-  const timer = setInterval(() => {
-    const taken = free - freeBytes();
-    if (taken > 0) release(SURPLUS * taken);
-    free = freeBytes();
-  }, RELEASE_EVERY_MS);
+  release();
+  const timer = setInterval(release, RELEASE_EVERY_MS);
   return () => {
     clearInterval(timer);
     closeSync(file);
