@@ -53,55 +53,8 @@ export function decodeSignatures(input: Uint8Array, size: number, pieceSize: num
   });
 }
 
-/** How far before and after its old position a chunk is searched for. */
-const NEAR_BYTES = 128 * 1024;
-/** Limits the searches, so that new data is not searched for chunk by chunk. */
-const SEARCHES_MAX = 32;
+/** Bounds a search, since a chunk's first bytes may occur in many places. */
 const HITS_MAX = 4;
-/** The most reusable ranges in one message. */
-export const REUSED_MAX = 256;
-
-/** A range of the new content that also exists in the basis. */
-export interface Reused {
-  readonly offset: number;
-  readonly size: number;
-  /** Its offset in the basis. */
-  readonly from: number;
-}
-
-/**
- * @param chunks the basis's signatures. @param bytes the new content. @returns their common ranges, ascending in both.
- */
-export function findReused(chunks: readonly Chunk[], bytes: Buffer): Reused[] {
-  const reused: Reused[] = [];
-  let searches = 0;
-  let [end, shift] = [0, 0];
-  for (const chunk of chunks) {
-    const likely = chunk.offset + shift;
-    let at = likely >= end && isChunk(bytes.subarray(likely, likely + chunk.size), chunk) ? likely : null;
-    if (at === null && searches++ < SEARCHES_MAX) {
-      const from = Math.max(end, likely - NEAR_BYTES);
-      const found = findChunk(chunk, bytes.subarray(from, Math.max(from, likely + NEAR_BYTES)));
-      at = found === null ? null : from + found;
-    }
-    if (at === null) continue;
-    const last = reused.at(-1);
-    const isNext = last !== undefined && last.offset + last.size === at && last.from + last.size === chunk.offset;
-    if (isNext) reused[reused.length - 1] = { ...last, size: last.size + chunk.size };
-    else if (reused.length < REUSED_MAX) reused.push({ offset: at, size: chunk.size, from: chunk.offset });
-    else break;
-    end = at + chunk.size;
-    shift = at - chunk.offset;
-  }
-  return reused;
-}
-
-/** @returns the ranges of a content of this size that are not reused. */
-export function partsBetween(reused: readonly Reused[], size: number): { offset: number; end: number }[] {
-  const ends = [0, ...reused.map((part) => part.offset + part.size)];
-  const parts = ends.map((offset, i) => ({ offset, end: reused[i]?.offset ?? size }));
-  return parts.filter(({ offset, end }) => offset < end);
-}
 
 /** The chunk's offset in `bytes`; null if it is absent or its first bytes match too often. */
 export function findChunk(chunk: Chunk, bytes: Buffer): number | null {

@@ -8,8 +8,6 @@
 //     ◀── offer, block, withdraw, alive
 //     accept, decline, got, cancel, ticket ──▶                  ticket: a fresh one before the old runs out
 //     describe, parts ──▶   ◀── outline, block                  of a piece whose older version the dialler has: codec/chunk-signatures.ts
-//     fetch {number, ticket, outline} ──▶                       on a link for small files: one of them. Its number stands for the piece's
-//                ◀── attributes, reuse and blocks, or refetch    reuse: what of it lies in the older copy that was outlined
 //     batch {number, ticket, hashes, wanted} ──▶                on a link for small files: many of them (codec/batch.ts)
 //     join {link} ──▶   ◀── block                                on another connection: from then on, blocks come there
 //
@@ -24,7 +22,7 @@
 import * as v from 'valibot';
 import { HASH_SIZE } from './batch.ts';
 import { decodeCbor, encodeCbor } from './cbor.ts';
-import { REUSED_MAX, SIGNATURES_SIZE_MAX } from './chunk-signatures.ts';
+import { SIGNATURES_SIZE_MAX } from './chunk-signatures.ts';
 import { errorWireSchema, MtError } from './errors.ts';
 import { encodeFrame, encodeFrameHeader, FRAME_PRELUDE_SIZE } from './frames.ts';
 import { versionRangeSchema } from './hello.ts';
@@ -70,15 +68,13 @@ export const wantHelloSchema = v.strictObject({
  */
 export const calledSchema = v.strictObject({ call: tokenSchema, relayed: v.boolean() });
 /**
- * The acceptor's hello, sent once the ticket is valid. `describes`: it supports `describe` and `parts`. `gives`: it
+ * The acceptor's hello, sent once the ticket is valid. `describes`: it supports `describe` and `parts`. `batches`: it
  * serves small files, as requested. Older releases omit both. `link`: parallel streams may join, by the dialler's
  * number. `modified_at` (Unix ms) and `executable`: the attributes of a complete file.
  */
 export const welcomeSchema = v.strictObject({
   versions: versionRangeSchema,
   describes: v.optional(v.boolean()),
-  gives: v.optional(v.boolean()),
-  /** With `gives`: it knows `batch`. */
   batches: v.optional(v.boolean()),
   /** It knows the hello's `ranges`, and answers `parts` for pieces of any size. */
   ranges: v.optional(v.boolean()),
@@ -101,8 +97,6 @@ const signaturesSchema = v.pipe(
 const PARTS_MAX = 512;
 /** Offset in the piece, and bytes. */
 const part = v.tuple([countSchema, v.pipe(countSchema, v.minValue(1))]);
-/** Offset in the new file, size, and offset in the basis. */
-const reused = v.tuple([countSchema, v.pipe(countSchema, v.minValue(1)), countSchema]);
 const BATCH_HASHES_BYTES_MAX = BATCH_ITEMS_MAX * HASH_SIZE;
 const batchHashes = v.pipe(
   byteString,
@@ -130,11 +124,7 @@ const payloads = {
   describe: v.tuple([piece]),
   outline: v.tuple([piece, signaturesSchema]),
   parts: v.tuple([piece, v.pipe(v.array(part), v.minLength(1), v.maxLength(PARTS_MAX))]),
-  fetch: v.tuple([piece, ticketBytes, signaturesSchema, countSchema]),
-  reuse: v.tuple([piece, v.pipe(v.array(reused), v.minLength(1), v.maxLength(REUSED_MAX))]),
-  refetch: v.tuple([piece]),
   batch: v.tuple([piece, ticketBytes, batchHashes, bitfieldBytes]),
-  attributes: v.tuple([piece, countSchema, v.boolean()]),
 } as const;
 export type PeerFrameType = keyof typeof payloads;
 
@@ -148,7 +138,6 @@ const FROM_DIALLER: ReadonlySet<string> = new Set([
   'cancel',
   'describe',
   'parts',
-  'fetch',
   'batch',
 ]);
 const FROM_ACCEPTOR: ReadonlySet<string> = new Set([
@@ -159,9 +148,6 @@ const FROM_ACCEPTOR: ReadonlySet<string> = new Set([
   'alive',
   'block',
   'outline',
-  'reuse',
-  'refetch',
-  'attributes',
 ]);
 /** Payloads that grow with the number of pieces or blocks; all others are a few numbers. */
 const LONG: ReadonlySet<string> = new Set(['have', 'getting', 'want', 'accept', 'bitfield']);
@@ -192,9 +178,8 @@ export function peerPayloadMax(type: string, from: 'dialler' | 'acceptor', hello
   if (type === 'block') return BLOCK_HEADER_SIZE + BLOCK_SIZE;
   if (type === 'refused') return REFUSED_BYTES_MAX;
   if (type === 'ticket') return TICKET_BYTES_MAX + SHORT_BYTES_MAX;
-  if (type === 'fetch') return TICKET_BYTES_MAX + SIGNATURES_SIZE_MAX + SHORT_BYTES_MAX;
   if (type === 'batch') return TICKET_BYTES_MAX + BATCH_HASHES_BYTES_MAX + BATCH_ITEMS_MAX / 8 + SHORT_BYTES_MAX;
-  if (type === 'outline' || type === 'parts' || type === 'reuse') return SIGNATURES_SIZE_MAX + SHORT_BYTES_MAX;
+  if (type === 'outline' || type === 'parts') return SIGNATURES_SIZE_MAX + SHORT_BYTES_MAX;
   return LONG.has(type) ? PEER_PAYLOAD_BYTES_MAX : SHORT_BYTES_MAX;
 }
 

@@ -16,7 +16,6 @@ import type { DownloadContext, FetchContext } from './download/context.ts';
 import { removeKeeperLeftovers } from './download/keeper-leftovers.ts';
 import { DownloadManager } from './download/manager.ts';
 import { fetchPieces } from './download/piece-fetch.ts';
-import { SmallFileFetcher } from './download/small-files.ts';
 import type { StagedDownload } from './download/staged/staged-download.ts';
 import { StagedDownloads } from './download/staged/staged-downloads.ts';
 import { withFolders } from './download/with-folders.ts';
@@ -88,7 +87,6 @@ class PeerDataPlane implements DataPlane {
   readonly #serving: Serving;
   readonly #reversalResponder: ReversalResponder;
   readonly #manager: DownloadManager;
-  readonly #smallFiles: SmallFileFetcher;
   readonly #staged: StagedDownloads;
   readonly #batches: BatchFetcher;
   readonly #log: Logger;
@@ -115,7 +113,6 @@ class PeerDataPlane implements DataPlane {
     const key = createPrivateKey(ports.identity.keyPem);
     const reversalRequester = new ReversalRequester(ports.trackers, key, (socket) => this.#listener.take(socket));
     this.#fetching = { ports, resources: this.#resources, dialler: { context, reversalRequester }, log };
-    this.#smallFiles = new SmallFileFetcher(this.#fetching);
     this.#serving = new Serving(ports, this.#resources, log);
     this.#listener = new PeerListener(tls, this.#serving, reversalRequester, connections);
     this.#reversalResponder = new ReversalResponder({
@@ -143,7 +140,7 @@ class PeerDataPlane implements DataPlane {
       { ...this.#fetching, serving: this.#serving },
       join(dirname(db.name), 'staging'),
     );
-    this.#batches = new BatchFetcher(this.#fetching, { smallFiles: this.#smallFiles, staged: this.#staged });
+    this.#batches = new BatchFetcher(this.#fetching, this.#staged);
   }
 
   removeKeeperLeftovers(): Promise<void> {
@@ -269,7 +266,6 @@ class PeerDataPlane implements DataPlane {
   async close(): Promise<void> {
     const { upLimiter, downLimiter, keepLimiter, disk } = this.#resources;
     this.#reversalResponder.close();
-    this.#smallFiles.close();
     this.#batches.close();
     await this.#staged.close();
     await this.#turn;

@@ -4,10 +4,13 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { LINK_BATCHES_MAX } from '../../codec/batch.ts';
 import { MtError } from '../../codec/errors.ts';
 import { BLOCK_SIZE } from '../../codec/limits.ts';
-import { BLOCK_FRAME_HEADER_SIZE } from '../../codec/peer-messages.ts';
+import { BLOCK_FRAME_HEADER_SIZE, writeBlockFrameHeader } from '../../codec/peer-messages.ts';
 import type { BatchReader } from './batch-reader.ts';
-import type { PeerLink } from './peer-link.ts';
-import { type SendResources, sendBlock } from './send-block.ts';
+import type { BlockHeader } from './frame-reader.ts';
+import { type PeerLink, UNSENT_BLOCKS_MAX } from './peer-link.ts';
+import type { SwarmResources } from './swarm/resources.ts';
+
+type SendResources = Pick<SwarmResources, 'buffers' | 'upLimiter' | 'upMeter'>;
 
 export class BatchSender {
   readonly #link: PeerLink;
@@ -67,10 +70,31 @@ export class BatchSender {
         throw error;
       }
       if (this.#batches.delete(number) && !reader.isDone) this.#batches.set(number, { reader });
-      await sendBlock(this.#link, this.#resources, into, { piece: number, offset: 0, size });
+      await this.#sendBlock(into, { piece: number, offset: 0, size });
       await nextTurn();
     }
     this.#isSending = false;
+  }
+
+  /**
+   * Sends one block within the upload limit, and resolves when the socket has room for another.
+   * @param buffer from the pool, with the content after the frame header. It returns to the pool.
+   */
+  async #sendBlock(buffer: Buffer, block: BlockHeader): Promise<void> {
+    const { buffers, upLimiter, upMeter } = this.#resources;
+    const link = this.#link;
+    await new Promise<void>((resolve) => {
+      if (upLimiter.take(block.size, link.userId, resolve)) resolve();
+    });
+    writeBlockFrameHeader(buffer, block);
+    upMeter.add(block.size);
+    await new Promise<void>((resolve) => {
+      link.sendContent(buffer.subarray(0, BLOCK_FRAME_HEADER_SIZE + block.size), () => {
+        buffers.give(buffer, link.userId);
+        resolve();
+      });
+      if (link.unsentBlocks < UNSENT_BLOCKS_MAX) resolve();
+    });
   }
 
   #nextBatch(): { number: number; reader: BatchReader } | null {

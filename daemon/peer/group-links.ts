@@ -1,10 +1,8 @@
-// Links over which a peer fetches small files of a group, in batches (batch-sender.ts) or one by one (small-file-sender.ts). They belong to no
-// particular file, so they stay open while the group's files change.
+// Links over which a peer fetches small files of a group in batches (batch-sender.ts). They belong to no particular file, so they stay open
+// while the group's files change.
 import { HASH_SIZE } from '../../codec/batch.ts';
-import { isMtError, MtError } from '../../codec/errors.ts';
-import { SMALL_FILE_BYTES_MAX } from '../../codec/limits.ts';
+import { MtError } from '../../codec/errors.ts';
 import type { Grant } from '../../codec/ticket.ts';
-import type { PieceFile } from '../disk/piece-file.ts';
 import { Bitfield } from '../pieces/bitfield.ts';
 import type { PieceMessage } from '../pieces/messages.ts';
 import type { TicketCheck } from './auth/ticket-check.ts';
@@ -13,7 +11,6 @@ import { BatchReader, type BatchSources } from './batch-reader.ts';
 import { BatchSender } from './batch-sender.ts';
 import type { Detail } from './link-messages.ts';
 import type { LinkOwner, PeerLink } from './peer-link.ts';
-import { SmallFileSender } from './small-file-sender.ts';
 import type { SwarmResources } from './swarm/resources.ts';
 
 export interface GroupLinksParts extends BatchSources {
@@ -24,12 +21,10 @@ export interface GroupLinksParts extends BatchSources {
 
 export class GroupLinks implements LinkOwner {
   readonly #parts: GroupLinksParts;
-  readonly #sender: SmallFileSender;
   readonly #links = new Map<PeerLink, { readonly groupId: string; readonly batches: BatchSender }>();
 
   constructor(parts: GroupLinksParts) {
     this.#parts = parts;
-    this.#sender = new SmallFileSender(parts.resources);
   }
 
   /** Adopts a link. Must be called synchronously after its handshake. */
@@ -51,10 +46,7 @@ export class GroupLinks implements LinkOwner {
   onDetail(link: PeerLink, detail: Detail): void {
     const { groupId, batches } = this.#links.get(link)!;
     if (detail.type === 'batch') return batches.add(detail.piece, () => this.#admitBatch(link, groupId, detail));
-    if (detail.type !== 'fetch')
-      return link.fail(new MtError('PROTOCOL', `${detail.type}: this link is for small files`));
-    const { piece: number, ticket, signatures, basisSize } = detail;
-    this.#sender.give(link, { number, signatures, basisSize, open: () => this.#open(link, groupId, ticket) });
+    link.fail(new MtError('PROTOCOL', `${detail.type}: this link is for small files`));
   }
 
   onMessage(link: PeerLink, message: PieceMessage): void {
@@ -72,24 +64,6 @@ export class GroupLinks implements LinkOwner {
     await this.#accept(link, this.#parts.tickets.readBatch(ticket, { groupId, fingerprint: link.fingerprint, hashes }));
     const chosen = [...indexes.pieces()].map((index) => hashes.subarray(index * HASH_SIZE, (index + 1) * HASH_SIZE));
     return new BatchReader(this.#parts, groupId, chosen);
-  }
-
-  /** null: the peer learns the reason if it asks for the file on a link of its own. */
-  async #open(link: PeerLink, groupId: string, bytes: Uint8Array): Promise<PieceFile | null> {
-    const { contents, tickets } = this.#parts;
-    try {
-      const ticket = tickets.read(bytes, { groupId, fingerprint: link.fingerprint });
-      await this.#accept(link, ticket);
-      const opened = await contents.open({ groupId, fileName: ticket.file_name }, ticket.manifest_hash);
-      if (!opened) return null;
-      const { tree, corrupt, sizeBytes } = opened.content.share;
-      if (!tree && !corrupt && sizeBytes <= SMALL_FILE_BYTES_MAX) return opened.pieceFile;
-      await opened.pieceFile.close();
-      return null;
-    } catch (error) {
-      if (isMtError(error)) return null;
-      throw error;
-    }
   }
 
   /** A valid ticket keeps the link open until it expires. @throws MtError FORBIDDEN */

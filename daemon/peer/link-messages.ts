@@ -1,24 +1,13 @@
 // Converts between link frames and message values.
 
-import type { Reused } from '../../codec/chunk-signatures.ts';
 import { decodePeerFrame, encodePeerFrame, type PeerFrameType } from '../../codec/peer-messages.ts';
 import type { PieceMessage } from '../pieces/messages.ts';
-import type { FileAttributes } from '../system/attributes.ts';
 
 /** See codec/chunk-signatures.ts. */
 export type Detail =
   | { readonly type: 'describe'; readonly piece: number }
   | { readonly type: 'outline'; readonly piece: number; readonly bytes: Uint8Array }
   | { readonly type: 'parts'; readonly piece: number; readonly parts: Parts }
-  // A request for a small file: see small-file-sender.ts. `number` takes the place of the piece index. `signatures` holds the
-  // chunk signatures of the requester's basis, if it has one.
-  | {
-      readonly type: 'fetch';
-      readonly piece: number;
-      readonly ticket: Uint8Array;
-      readonly signatures: Uint8Array;
-      readonly basisSize: number;
-    }
   // See codec/batch.ts. The batch number takes the place of the piece index.
   | {
       readonly type: 'batch';
@@ -26,10 +15,7 @@ export type Detail =
       readonly ticket: Uint8Array;
       readonly hashes: Uint8Array;
       readonly wanted: Uint8Array;
-    }
-  | { readonly type: 'reuse'; readonly piece: number; readonly parts: readonly Reused[] }
-  | { readonly type: 'refetch'; readonly piece: number }
-  | ({ readonly type: 'attributes'; readonly piece: number } & FileAttributes);
+    };
 /** Byte ranges of a piece as [offset, size], in ascending order. */
 export type Parts = readonly (readonly [number, number])[];
 
@@ -75,27 +61,15 @@ export function toMessage(
 
 /** @throws MtError PROTOCOL */
 export function toDetail(type: Detail['type'], payload: Buffer): Detail {
-  if (type === 'describe' || type === 'refetch') return { type, piece: decodePeerFrame(type, payload)[0] };
+  if (type === 'describe') return { type, piece: decodePeerFrame(type, payload)[0] };
   if (type === 'parts') {
     const [piece, parts] = decodePeerFrame(type, payload);
     return { type, piece, parts };
-  }
-  if (type === 'attributes') {
-    const [piece, modifiedAtMs, isExecutable] = decodePeerFrame(type, payload);
-    return { type, piece, modifiedAtMs, isExecutable };
-  }
-  if (type === 'reuse') {
-    const [piece, parts] = decodePeerFrame(type, payload);
-    return { type, piece, parts: parts.map(([offset, size, from]) => ({ offset, size, from })) };
   }
   // Copied, because the payload is valid only during this call.
   if (type === 'batch') {
     const [piece, ticket, hashes, wanted] = decodePeerFrame(type, Buffer.from(payload));
     return { type, piece, ticket, hashes, wanted };
-  }
-  if (type === 'fetch') {
-    const [piece, ticket, signatures, basisSize] = decodePeerFrame(type, payload);
-    return { type, piece, ticket: Uint8Array.from(ticket), signatures: Uint8Array.from(signatures), basisSize };
   }
   const [piece, bytes] = decodePeerFrame(type, payload);
   return { type, piece, bytes: Uint8Array.from(bytes) };

@@ -53,7 +53,7 @@ export interface LinkOwner {
   onMessage(link: PeerLink, message: PieceMessage): void;
   onBlock(link: PeerLink, header: BlockHeader, linkReader: LinkReader): Buffer | null | 'wait';
   onBlockEnd(link: PeerLink, header: BlockHeader, kept: boolean, linkReader: LinkReader): void;
-  /** A delta, small-file or batch message. */
+  /** A delta or batch message. */
   onDetail(link: PeerLink, detail: Detail): void;
   onTicket(link: PeerLink, ticket: Uint8Array): void;
   /** Content bytes arrived: possibly part of a block, or the sum of several reads. */
@@ -165,11 +165,7 @@ export class PeerLink {
       case 'describe':
       case 'outline':
       case 'parts':
-      case 'fetch':
       case 'batch':
-      case 'refetch':
-      case 'reuse':
-      case 'attributes':
         return this.owner?.onDetail(this, toDetail(type, payload));
       default: {
         const message = toMessage(type, payload);
@@ -204,16 +200,9 @@ export class PeerLink {
 
   tell(detail: Detail): void {
     const { type, piece } = detail;
-    if (type === 'describe' || type === 'refetch') this.#say(type, [piece]);
+    if (type === 'describe') this.#say(type, [piece]);
     else if (type === 'outline') this.#say(type, [piece, detail.bytes]);
-    else if (type === 'fetch') this.#say(type, [piece, detail.ticket, detail.signatures, detail.basisSize]);
     else if (type === 'batch') this.#say(type, [piece, detail.ticket, detail.hashes, detail.wanted]);
-    else if (type === 'reuse')
-      this.#say(type, [
-        piece,
-        detail.parts.map(({ offset, size, from }): [number, number, number] => [offset, size, from]),
-      ]);
-    else if (type === 'attributes') this.#say(type, [piece, detail.modifiedAtMs, detail.isExecutable]);
     else this.#say(type, [piece, detail.parts.map(([offset, size]): [number, number] => [offset, size])]);
   }
 

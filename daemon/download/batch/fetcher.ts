@@ -1,46 +1,29 @@
-// Fetches many small files for a folder. Each takes the first of these ways that works:
-//
-//   1. a delta from its basis, if it is large enough for that to pay (small-files.ts)
-//   2. a batch stream (round.ts)
-//   3. from a peer of an older release: alone over a link for small files, else by a swarm download
-
+// Fetches many small files for a folder, in batch streams (round.ts). A file that only peers of a release without batches have is fetched
+// by a swarm download.
 import { isMtError, MtError } from '../../../codec/errors.ts';
-import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
-import { LocalContents } from '../../peer/local-contents.ts';
 import { forEachConcurrently } from '../../system/concurrently.ts';
-import { isErrno } from '../../system/disk-error.ts';
 import type { BatchRequest } from '../../transfer/folder-ports.ts';
 import type { FetchContext } from '../context.ts';
-import { isContentOf, type SmallFile, type SmallFileFetcher } from '../small-files.ts';
 import type { StagedDownloads } from '../staged/staged-downloads.ts';
 import { BatchLinks } from './batch-links.ts';
 import { type BatchItem, type Missed, Round } from './round.ts';
 
-/** Up to this size, a delta saves less than its own ticket and round trips cost. */
-const WHOLE_BYTES_MAX = 64 * 1024;
-/** Files that are fetched one by one at the same time. Each holds up to 2 MiB. */
+/** Files that are fetched one by one at the same time. Each holds up to 1 MiB. */
 const SINGLES_AT_ONCE = 16;
 /** The most bytes of items in one tracker read, so that long paths fit its frame. */
 const LOCATE_BYTES_MAX = 384 * 1024;
 
-interface Ways {
-  readonly smallFiles: SmallFileFetcher;
-  readonly staged: StagedDownloads;
-}
-
 export class BatchFetcher {
   readonly #context: FetchContext;
-  readonly #ways: Ways;
+  readonly #staged: StagedDownloads;
   readonly #links: BatchLinks;
-  readonly #contents: LocalContents;
   readonly #running = new Set<AbortController>();
   #isClosed = false;
 
-  constructor(context: FetchContext, ways: Ways) {
+  constructor(context: FetchContext, staged: StagedDownloads) {
     this.#context = context;
-    this.#ways = ways;
+    this.#staged = staged;
     this.#links = new BatchLinks(context);
-    this.#contents = new LocalContents(context.ports);
   }
 
   /** As FolderTransfers.fetchBatch. @throws MtError CANCELLED when aborted. `onContent` is never called after the end. */
@@ -81,14 +64,10 @@ export class BatchFetcher {
 
   async #fetch(request: BatchRequest): Promise<ReadonlyMap<number, MtError>> {
     const items = request.items.map((item, index) => ({ ...item, index, manifestHash: Buffer.from(item.hash, 'hex') }));
-    const isDelta = ({ basis, sizeBytes }: BatchItem) => basis !== null && sizeBytes > WHOLE_BYTES_MAX;
-    const whole = items.filter((item) => !isDelta(item));
-    const missed = await Promise.all([this.#stream(request, whole), this.#patch(request, items.filter(isDelta))]);
     const errors = new Map<number, MtError>();
-    await forEachConcurrently(missed.flat(), SINGLES_AT_ONCE, async ({ item, error, next }) => {
-      const result = next === 'older' ? await this.#fetchFromOlder(request, item) : error;
-      if (result instanceof MtError) errors.set(item.index, result);
-      else deliver(request, item, result);
+    await forEachConcurrently(await this.#stream(request, items), SINGLES_AT_ONCE, async ({ item, error, next }) => {
+      const failure = next === 'older' ? await this.#fetchFromOlder(request, item) : error;
+      if (failure) errors.set(item.index, failure);
     });
     return errors;
   }
@@ -117,67 +96,17 @@ export class BatchFetcher {
     }).run();
   }
 
-  /** Fetches deltas, and streams the files for which that does not work. */
-  async #patch(request: BatchRequest, items: readonly BatchItem[]): Promise<Missed[]> {
-    const left = new Set(items);
-    await forEachConcurrently(items, SINGLES_AT_ONCE, async (item) => {
-      const basis = await this.#readBasis(request.groupId, item);
-      const file = basis && (await this.#fetchAlone(request, item, basis));
-      if (!file) return;
-      left.delete(item);
-      deliver(request, item, file);
-    });
-    return await this.#stream(request, [...left]);
-  }
-
-  async #readBasis(groupId: string, { fileName, basis }: BatchItem): Promise<Buffer | null> {
-    const found = this.#contents.open({ groupId, fileName }, Buffer.from(basis!, 'hex'));
-    const opened = await found.catch(nullIfExpected);
-    if (!opened) return null;
-    const { pieceFile, content } = opened;
-    try {
-      if (content.share.tree || content.share.sizeBytes > SMALL_FILE_BYTES_MAX) return null;
-      const bytes = Buffer.allocUnsafe(content.share.sizeBytes);
-      const read = await pieceFile.readAll(bytes, 0).then(() => bytes, nullIfExpected);
-      // The peer receives the basis's chunk signatures, which must not reveal an unpublished edit.
-      return read && isContentOf(pieceFile.content.manifest, read) ? read : null;
-    } finally {
-      await pieceFile.close();
-    }
-  }
-
-  async #fetchAlone(request: BatchRequest, item: BatchItem, earlier: Buffer | null): Promise<SmallFile | null> {
-    const { groupId, signal } = request;
-    signal.throwIfAborted();
-    const { fileName, manifestHash } = item;
-    try {
-      return await this.#ways.smallFiles.fetch({ groupId, fileName, manifestHash, earlier, signal });
-    } catch (error) {
-      if (isMtError(error, 'NO_SUCH_FILE')) return null;
-      throw error;
-    }
-  }
-
-  async #fetchFromOlder(request: BatchRequest, item: BatchItem): Promise<SmallFile | MtError> {
-    const { groupId, signal } = request;
-    const file = await this.#fetchAlone(request, item, null);
-    try {
-      return file ?? (await this.#ways.staged.fetchToMemory({ ...item, groupId, signal }));
-    } catch (error) {
+  /** @returns null if the file was delivered. */
+  async #fetchFromOlder({ groupId, signal, onContent }: BatchRequest, item: BatchItem): Promise<MtError | null> {
+    const file = await this.#staged.fetchToMemory({ ...item, groupId, signal }).catch((error: unknown) => {
       if (isMtError(error)) return error;
       throw error;
-    }
+    });
+    if (file instanceof MtError) return file;
+    const { bytes, ...content } = file;
+    onContent(item.index, bytes, content);
+    return null;
   }
-}
-
-function deliver({ onContent }: BatchRequest, { index }: BatchItem, file: SmallFile): void {
-  const { content, manifest, attributes } = file;
-  onContent(index, content, { manifest, attributes });
-}
-
-function nullIfExpected(error: unknown): null {
-  if (isMtError(error) || isErrno(error)) return null;
-  throw error;
 }
 
 function splitForLocate(items: readonly BatchItem[]): BatchItem[][] {

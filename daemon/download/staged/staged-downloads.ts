@@ -7,10 +7,9 @@ import { dirname, join } from 'node:path';
 import type { DownloadRow } from '../../../codec/control-api.ts';
 import { MtError, notLoggedIn } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
-import type { StagedContent, StagingRequest } from '../../transfer/folder-ports.ts';
+import type { FetchedContent, StagedContent, StagingRequest } from '../../transfer/folder-ports.ts';
 import type { Downloads } from '../../transfer/ports.ts';
 import type { OpenContext } from '../context.ts';
-import type { SmallFile } from '../small-files.ts';
 import { StagedDownload } from './staged-download.ts';
 import { StagingFiles } from './staging-files.ts';
 
@@ -47,11 +46,11 @@ export class StagedDownloads {
   }
 
   /** For a small file whose sources know only the swarm protocol. */
-  async fetchToMemory(request: Omit<StagingRequest, 'destination'>): Promise<SmallFile> {
+  async fetchToMemory(request: Omit<StagingRequest, 'destination'>): Promise<FetchedContent & { bytes: Buffer }> {
     const destination = join(this.#directory, randomBytes(12).toString('hex'));
     try {
       const { manifest, attributes } = await this.fetch({ ...request, destination });
-      return { content: await readFile(destination), manifest, attributes };
+      return { bytes: await readFile(destination), manifest, attributes };
     } finally {
       await rm(destination, { force: true, recursive: true });
       await this.#files.discardOne(destination);

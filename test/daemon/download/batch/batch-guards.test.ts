@@ -154,7 +154,7 @@ async function falseSource(scene: Scene, names: string[], answer: (socket: TLSSo
     if (type === 'ping') socket.write(encodePeerFrame('ping', [0]));
     if (type === 'hello') {
       counts.hellos++;
-      socket.write(encodePeerHello({ versions: OWN_VERSIONS, gives: true, batches: true }));
+      socket.write(encodePeerHello({ versions: OWN_VERSIONS, batches: true }));
     } else if (type === 'batch') {
       counts.batches++;
       answer(socket, decodePeerFrame('batch', payload)[0]);
@@ -240,7 +240,7 @@ for (const [release, answer] of Object.entries(OLDER)) {
     const { got, errors } = await bob.batch(contents.map((content, i) => alice.sync(`${i}`, content)));
     assert.equal(errors, {});
     for (const [i, content] of contents.entries()) assert.ok(got.get(`${i}`)!.bytes.equals(content));
-    assert.is(connections, release === '0.1.0' ? 21 : 2);
+    assert.is(connections, 21);
   });
 }
 

@@ -149,27 +149,6 @@ test('a download from a folder survives a rename there, and ends when the folder
   await until('it is refused', () => bob.row('big')?.reason_code === 'NO_SUCH_SHARE');
 });
 
-test('a file with a basis comes as a delta, and whole if the basis is edited or gone', async ({
-  relay,
-  alice,
-  bob,
-}) => {
-  const old = randomBytes(600_000);
-  const basis = bob.sync('doc', old).hash;
-  const next = Buffer.concat([old.subarray(0, 1_000), Buffer.from('inserted'), old.subarray(1_000)]);
-  const item = { ...alice.sync('doc', next), basis };
-  assert.ok((await bob.batch([item])).got.get('doc')!.bytes.equals(next));
-  assert.ok(relay.bytes < 60_000, `${relay.bytes} bytes`);
-  const file = bob.folder.contents.get(basis)!;
-  writeFileSync(join(file.root, 'doc'), Buffer.from(old).fill('PIN 4711', 0, 8));
-  utimesSync(join(file.root, 'doc'), 1, 1);
-  bob.folder.contents.set(basis, { ...file, mtimeNs: 1_000_000_000n });
-  assert.ok((await bob.batch([item])).got.get('doc')!.bytes.equals(next));
-  assert.ok(relay.bytes > next.length, 'an unpublished edit is not described to the peer');
-  bob.folder.contents.clear();
-  assert.ok((await bob.batch([item])).got.get('doc')!.bytes.equals(next));
-});
-
 test('a source behind a router is called once', async ({ world, alice, bob }) => {
   world.closed.add('alice');
   assert.equal((await bob.batch(syncMany([alice], 50, 10_000))).errors, {});
