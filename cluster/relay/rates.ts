@@ -1,4 +1,5 @@
 // The relay's rate limits, in total and per user. Waiting users are served round-robin.
+import { TokenBucket } from '../../codec/service/token-bucket.ts';
 
 /** The interval between rounds while a bucket is empty. A bucket holds the tokens of two rounds. */
 const TURN_MS = 20;
@@ -8,47 +9,34 @@ interface Waiting {
   readonly go: () => void;
 }
 
-/** May go below zero: a chunk is never split, and is paid off later. */
-class Bucket {
-  readonly rate: number;
-  #left: number;
-  #atMs = performance.now();
+/** An empty bucket. A chunk is never split, so it may go into debt. @param rate bytes a second; 0 (no limit) gives null. */
+function bucketOf(rate: number): TokenBucket | null {
+  return rate === 0
+    ? null
+    : new TokenBucket({ perSecond: rate, burst: (rate * 2 * TURN_MS) / 1_000 }, performance.now(), 0);
+}
 
-  /** @param rate bytes a second; 0: no limit. */
-  constructor(rate: number) {
-    this.rate = rate;
-    this.#left = 0;
-  }
-
-  isOpen(nowMs: number): boolean {
-    if (this.rate === 0) return true;
-    this.#left = Math.min((this.rate * 2 * TURN_MS) / 1_000, this.#left + (this.rate * (nowMs - this.#atMs)) / 1_000);
-    this.#atMs = nowMs;
-    return this.#left >= 0;
-  }
-
-  take(bytes: number): void {
-    this.#left -= bytes;
-  }
+function isOpen(bucket: TokenBucket | null, nowMs: number): boolean {
+  return bucket === null || bucket.tokensAt(nowMs) >= 0;
 }
 
 export class Rates {
-  readonly #all: Bucket;
+  readonly #all: TokenBucket | null;
   readonly #perUser: number;
-  readonly #users = new Map<string, { readonly bucket: Bucket; readonly queue: Waiting[] }>();
+  readonly #users = new Map<string, { readonly bucket: TokenBucket | null; readonly queue: Waiting[] }>();
   #timer: NodeJS.Timeout | null = null;
   #soon: NodeJS.Immediate | null = null;
 
   /** Bytes a second; 0: no limit. */
   constructor({ all, perUser }: { readonly all: number; readonly perUser: number }) {
-    this.#all = new Bucket(all);
+    this.#all = bucketOf(all);
     this.#perUser = perUser;
   }
 
   /** Calls `go` when these bytes may pass: at once when nothing is limited. */
   pass(user: string, bytes: number, go: () => void): void {
-    if (this.#all.rate === 0 && this.#perUser === 0) return go();
-    const waiting = this.#users.get(user) ?? { bucket: new Bucket(this.#perUser), queue: [] };
+    if (!this.#all && this.#perUser === 0) return go();
+    const waiting = this.#users.get(user) ?? { bucket: bucketOf(this.#perUser), queue: [] };
     this.#users.set(user, waiting);
     waiting.queue.push({ bytes, go });
     this.#timer ??= setInterval(() => this.#turn(), TURN_MS);
@@ -66,11 +54,11 @@ export class Rates {
       gone = false;
       for (const [user, { bucket, queue }] of this.#users) {
         const next = queue[0];
-        if (!next || !bucket.isOpen(nowMs)) continue;
-        if (!this.#all.isOpen(nowMs)) return;
+        if (!next || !isOpen(bucket, nowMs)) continue;
+        if (!isOpen(this.#all, nowMs)) return;
         queue.shift();
-        bucket.take(next.bytes);
-        this.#all.take(next.bytes);
+        bucket?.take(next.bytes);
+        this.#all?.take(next.bytes);
         // Moves the user to the end, since the next round may end before everyone was served.
         this.#users.delete(user);
         this.#users.set(user, { bucket, queue });

@@ -1,6 +1,7 @@
 // A token bucket rate limiter for content; control messages bypass it. Tokens of a late tick carry over, so the average
 // is exact. Callers are served round-robin.
 import assert from 'node:assert';
+import { TokenBucket } from '../../codec/service/token-bucket.ts';
 
 /** The bucket size, as time at the full rate. A timer may be this late without losing tokens. */
 const BURST_MS = 100;
@@ -15,9 +16,7 @@ interface Request {
 
 export class Limiter {
   #bytesPerS = 0;
-  /** Negative while the bucket is in debt. */
-  #tokens = 0;
-  #refilledAtMs = performance.now();
+  #bucket = new TokenBucket({ perSecond: 0, burst: 0 }, performance.now());
   #timer: NodeJS.Timeout | null = null;
   /** The waiting requests of each key, in round-robin order. */
   readonly #queues = new Map<string, Request[]>();
@@ -34,11 +33,12 @@ export class Limiter {
   /** Takes effect at once, also for waiting requests. */
   setRate(bytesPerS: number): void {
     assert(bytesPerS >= 0);
-    this.#refill();
+    const nowMs = performance.now();
+    let tokens = this.#bucket.tokensAt(nowMs);
     // A debt is time: bytes sent at the old rate are not charged at the new one.
-    if (this.#tokens < 0) this.#tokens *= this.#bytesPerS > 0 ? bytesPerS / this.#bytesPerS : 0;
+    if (tokens < 0) tokens *= this.#bytesPerS > 0 ? bytesPerS / this.#bytesPerS : 0;
     this.#bytesPerS = bytesPerS;
-    this.#tokens = Math.min(this.#tokens, this.#burst());
+    this.#bucket = new TokenBucket({ perSecond: bytesPerS, burst: (bytesPerS * BURST_MS) / 1000 }, nowMs, tokens);
     this.#serve();
   }
 
@@ -56,9 +56,8 @@ export class Limiter {
    */
   take(bytes: number, key: string, grant: () => void): boolean {
     if (this.#bytesPerS === 0) return true;
-    this.#refill();
-    if (this.#queues.size === 0 && this.#tokens > 0) {
-      this.#tokens -= bytes;
+    if (this.#queues.size === 0 && this.#bucket.tokensAt(performance.now()) > 0) {
+      this.#bucket.take(bytes);
       return true;
     }
     const queue = this.#queues.get(key);
@@ -70,7 +69,7 @@ export class Limiter {
 
   /** Returns granted bytes that were not used. */
   refund(bytes: number): void {
-    this.#tokens += bytes;
+    this.#bucket.refund(bytes);
   }
 
   close(): void {
@@ -78,26 +77,14 @@ export class Limiter {
     this.#queues.clear();
   }
 
-  #burst(): number {
-    return (this.#bytesPerS * BURST_MS) / 1000;
-  }
-
-  #refill(): void {
-    const nowMs = performance.now();
-    const earned = ((nowMs - this.#refilledAtMs) * this.#bytesPerS) / 1000;
-    this.#refilledAtMs = nowMs;
-    this.#tokens = Math.min(this.#burst(), this.#tokens + earned);
-  }
-
   #serve(): void {
-    this.#refill();
-    while (this.#queues.size > 0 && (this.#bytesPerS === 0 || this.#tokens > 0)) {
+    while (this.#queues.size > 0 && (this.#bytesPerS === 0 || this.#bucket.tokensAt(performance.now()) > 0)) {
       const [key, queue] = this.#queues.entries().next().value!;
       const request = queue.shift()!;
       // Round-robin: to the end of the queue, if it wants more.
       this.#queues.delete(key);
       if (queue.length > 0) this.#queues.set(key, queue);
-      this.#tokens -= request.bytes;
+      this.#bucket.take(request.bytes);
       request.grant();
     }
     this.#schedule();
@@ -107,7 +94,7 @@ export class Limiter {
     if (this.#timer) clearTimeout(this.#timer);
     this.#timer = null;
     if (this.#queues.size === 0) return;
-    const waitMs = this.#bytesPerS === 0 ? 0 : Math.max(1, Math.ceil((-this.#tokens * 1000) / this.#bytesPerS));
+    const waitMs = this.#bytesPerS === 0 ? 0 : Math.max(1, Math.ceil(this.#bucket.waitMs(0, performance.now())));
     this.#timer = setTimeout(() => this.#serve(), waitMs);
   }
 }

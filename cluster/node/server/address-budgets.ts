@@ -1,6 +1,7 @@
 // Per-address rate limits (token buckets) and concurrency limits. A request beyond the limit is refused before any work
 // is done. Each tracker counts for itself, which is enough to stop one address from crowding out the others.
 import { MtError } from '../../../codec/errors.ts';
+import { type BucketSize, TokenBuckets } from '../../../codec/service/token-bucket.ts';
 import {
   ACCOUNTS_PER_ADDRESS,
   CALLS_PER_USER,
@@ -9,30 +10,23 @@ import {
   STREAMS,
 } from '../settings.ts';
 
-/** The most addresses tracked. A full bucket needs no entry, and the least recently used one is evicted. */
+/** The most addresses tracked. */
 const ADDRESSES_MAX = 65_536;
 
 export class Budget {
   readonly #what: string;
-  readonly #burst: number;
-  readonly #perMs: number;
-  readonly #buckets = new Map<string, { left: number; atMs: number }>();
+  readonly #buckets: TokenBuckets;
 
-  constructor(what: string, { burst, perSecond }: { readonly burst: number; readonly perSecond: number }) {
+  constructor(what: string, size: BucketSize) {
     this.#what = what;
-    this.#burst = burst;
-    this.#perMs = perSecond / 1_000;
+    this.#buckets = new TokenBuckets(size, ADDRESSES_MAX);
   }
 
   /** @throws MtError OVERLOADED when this address has used up its share. */
   take(address: string, nowMs: number): void {
-    const { left, atMs } = this.#buckets.get(address) ?? { left: this.#burst, atMs: nowMs };
-    const now = Math.min(this.#burst, left + Math.max(0, nowMs - atMs) * this.#perMs);
-    this.#buckets.delete(address);
-    if (this.#buckets.size >= ADDRESSES_MAX) this.#buckets.delete(this.#buckets.keys().next().value!);
-    this.#buckets.set(address, { left: now < 1 ? now : now - 1, atMs: nowMs });
-    if (now >= 1) return;
-    const seconds = Math.ceil((1 - now) / this.#perMs / 1_000);
+    const waitMs = this.#buckets.tryTake(address, nowMs);
+    if (waitMs === 0) return;
+    const seconds = Math.ceil(waitMs / 1_000);
     throw new MtError('OVERLOADED', `Too many ${this.#what} come from this address`, `Try again in ${seconds} s.`);
   }
 }

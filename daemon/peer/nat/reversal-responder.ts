@@ -9,6 +9,7 @@ import type { Logger } from 'pino';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
 import { encodeCalled } from '../../../codec/peer-messages.ts';
 import type { PeerCall } from '../../../codec/reach.ts';
+import { TokenBuckets } from '../../../codec/service/token-bucket.ts';
 import type { TrackerPort } from '../../transfer/ports.ts';
 import { fingerprintOfPeer } from '../auth/tls.ts';
 import { connectTcp, meetAtRelay, punch, RELAY_AFTER_MS } from './traversal.ts';
@@ -18,9 +19,9 @@ const ANSWER_MS_MAX = 10_000;
 const CALLS_AT_ONCE_MAX = 64;
 /** Per caller: twice what it starts at once, since it sees a call end before this side does. */
 const CALLS_OF_ONE_MAX = 16;
-/** A token bucket for failed calls, per caller: this many, and one more every PAUSE_MS. */
-const TRIES_MAX = 30;
-const TRY_PAUSE_MS = 2_000;
+/** The rate of failed calls that one caller may cause. */
+const TRIES = { burst: 30, perSecond: 0.5 };
+const CALLERS_MAX = 1_000;
 
 export interface ReversalResponderOptions {
   readonly context: SecureContext;
@@ -37,7 +38,7 @@ export interface ReversalResponderOptions {
 export class ReversalResponder {
   readonly #options: ReversalResponderOptions;
   readonly #underWay = new Map<string, number>();
-  readonly #tries = new Map<string, { left: number; atMs: number }>();
+  readonly #tries = new TokenBuckets(TRIES, CALLERS_MAX);
   readonly #stop = new AbortController();
   #count = 0;
 
@@ -83,8 +84,7 @@ export class ReversalResponder {
       return { socket, relayed };
     });
     const { socket, relayed } = await Promise.any(secured);
-    const tries = this.#tries.get(call.fingerprint);
-    if (tries) tries.left++;
+    this.#tries.refund(call.fingerprint);
     socket.write(encodeCalled({ call: call.call, relayed }));
     accept(socket, call.fingerprint);
   }
@@ -122,13 +122,8 @@ export class ReversalResponder {
     if (this.#count >= CALLS_AT_ONCE_MAX || underWay >= CALLS_OF_ONE_MAX) {
       throw new MtError('OVERLOADED', 'too many calls are being answered');
     }
-    const nowMs = performance.now();
-    const { left, atMs } = this.#tries.get(fingerprint) ?? { left: TRIES_MAX, atMs: nowMs };
-    const now = Math.min(TRIES_MAX, left + (nowMs - atMs) / TRY_PAUSE_MS);
-    if (now < 1) throw new MtError('OVERLOADED', 'this caller calls too often');
-    this.#tries.delete(fingerprint);
-    if (this.#tries.size >= 1_000) this.#tries.delete(this.#tries.keys().next().value!);
-    this.#tries.set(fingerprint, { left: now - 1, atMs: nowMs });
+    if (this.#tries.tryTake(fingerprint, performance.now()) > 0)
+      throw new MtError('OVERLOADED', 'this caller calls too often');
     this.#underWay.set(fingerprint, underWay + 1);
     this.#count++;
   }

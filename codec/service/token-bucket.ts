@@ -1,0 +1,69 @@
+// The token bucket of every rate limit. It has no clock: callers pass the time, in ms of any monotonic clock.
+
+export interface BucketSize {
+  readonly perSecond: number;
+  /** The most tokens that it holds. */
+  readonly burst: number;
+}
+
+export class TokenBucket {
+  readonly #size: BucketSize;
+  /** Negative while the bucket is in debt. */
+  #tokens: number;
+  #atMs: number;
+
+  /** @param tokens at the start; by default it is full. */
+  constructor(size: BucketSize, nowMs: number, tokens = size.burst) {
+    this.#size = size;
+    this.#tokens = tokens;
+    this.#atMs = nowMs;
+  }
+
+  tokensAt(nowMs: number): number {
+    const { perSecond, burst } = this.#size;
+    this.#tokens = Math.min(burst, this.#tokens + (Math.max(0, nowMs - this.#atMs) * perSecond) / 1000);
+    this.#atMs = nowMs;
+    return this.#tokens;
+  }
+
+  /** The time until it holds this many tokens; 0 if it does. */
+  waitMs(tokens: number, nowMs: number): number {
+    return (Math.max(0, tokens - this.tokensAt(nowMs)) * 1000) / this.#size.perSecond;
+  }
+
+  /** Takes tokens even if that causes a debt, so that a large request is paid off later instead of being split. */
+  take(tokens: number): void {
+    this.#tokens -= tokens;
+  }
+
+  refund(tokens: number): void {
+    this.#tokens += tokens;
+  }
+}
+
+/** A bucket for each key, for counting requests. The least recently used one is evicted, and starts full again. */
+export class TokenBuckets {
+  readonly #size: BucketSize;
+  readonly #keysMax: number;
+  readonly #buckets = new Map<string, TokenBucket>();
+
+  constructor(size: BucketSize, keysMax: number) {
+    this.#size = size;
+    this.#keysMax = keysMax;
+  }
+
+  /** Takes one token if there is one. @returns 0 if so, otherwise the ms until there is one. */
+  tryTake(key: string, nowMs: number): number {
+    const bucket = this.#buckets.get(key) ?? new TokenBucket(this.#size, nowMs);
+    this.#buckets.delete(key);
+    if (this.#buckets.size >= this.#keysMax) this.#buckets.delete(this.#buckets.keys().next().value!);
+    this.#buckets.set(key, bucket);
+    const waitMs = bucket.waitMs(1, nowMs);
+    if (waitMs === 0) bucket.take(1);
+    return waitMs;
+  }
+
+  refund(key: string): void {
+    this.#buckets.get(key)?.refund(1);
+  }
+}
