@@ -3,7 +3,7 @@ import { createHash, type Hash, hash } from 'node:crypto';
 import { parentPort } from 'node:worker_threads';
 import { ROW_SIZE, SHA1_SIZE } from '../../codec/manifest.ts';
 import { yieldToMain } from '../../codec/system/processes.ts';
-import type { HashAnswer, HashJob } from './hash-pool.ts';
+import type { HashJob } from './hash-pool.ts';
 
 /** The running whole-file SHA-1 of each task. */
 const wholes = new Map<number, Hash>();
@@ -11,10 +11,7 @@ const wholes = new Map<number, Hash>();
 const pieces = new Map<number, { sha1: Hash; sha256: Hash }>();
 
 yieldToMain();
-parentPort!.on('message', (job: HashJob) => {
-  const answer: HashAnswer = { id: job.id, bytes: run(job) };
-  parentPort!.postMessage(answer);
-});
+parentPort!.on('message', (job: HashJob) => parentPort!.postMessage(run(job)));
 
 function run(job: HashJob): Uint8Array | null {
   switch (job.op) {

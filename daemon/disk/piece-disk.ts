@@ -7,8 +7,8 @@
 //
 // A local basis delivers faster than any network: above 32 MiB a thread computes the whole hash while the main thread verifies.
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { JobThread } from '../system/job-thread.ts';
 import type { Slot, SlotPool } from '../transfer/slots.ts';
-import { JobThread, type Unnumbered } from './job-thread.ts';
 import { NOT_BLOCKING, type PieceIo } from './piece-io.ts';
 import { type HashAlgorithm, type PieceAnswer, type PieceJob, PieceJobs } from './piece-jobs.ts';
 
@@ -17,7 +17,6 @@ export const WITHOUT_THREAD_BYTES_MAX = 256 * MIB;
 const ONE_THREAD_BYTES_MAX = 512 * MIB;
 const UPDATE_WITHOUT_THREAD_BYTES_MAX = 32 * MIB;
 
-type NewJob = Unnumbered<PieceJob>;
 type OnAnswer = (answer: PieceAnswer) => void;
 
 /** Runs jobs in order. */
@@ -25,7 +24,7 @@ interface Lane {
   /** Prepares for jobs. */
   start(): void;
   /** @param io the I/O strategy on the main thread; asynchronous by default. */
-  post(job: NewJob, onAnswer: OnAnswer, io?: PieceIo): void;
+  post(job: PieceJob, onAnswer: OnAnswer, io?: PieceIo): void;
   close(): Promise<void>;
 }
 
@@ -45,11 +44,11 @@ class OwnLane implements Lane {
 
   start(): void {}
 
-  post(job: NewJob, onAnswer: OnAnswer, io = NOT_BLOCKING): void {
+  post(job: PieceJob, onAnswer: OnAnswer, io = NOT_BLOCKING): void {
     const run = async () => {
       // Synchronous reads of long ranges would starve the event loop.
       if (job.op === 'follow' && job.size > MIB) await nextTurn();
-      onAnswer(await this.#jobs.answer({ ...job, id: 0 }, io));
+      onAnswer(await this.#jobs.answer(job, io));
     };
     const [next, other] = this.#verifying;
     if (job.op === 'verify') this.#verifying = [other, next.then(run)];
@@ -63,23 +62,29 @@ class OwnLane implements Lane {
 
 /** A lane in a worker thread. It starts with the first download and lives as long as the daemon. */
 class ThreadLane implements Lane {
-  readonly #begin: () => JobThread<PieceJob, PieceAnswer>;
+  readonly #memory: SharedArrayBuffer;
+  readonly #onCrash: (error: Error) => void;
   #thread: JobThread<PieceJob, PieceAnswer> | null = null;
+  #isClosed = false;
 
   constructor(memory: SharedArrayBuffer, onCrash: (error: Error) => void) {
-    this.#begin = () => new JobThread('piece-worker', memory, onCrash);
+    this.#memory = memory;
+    this.#onCrash = onCrash;
   }
 
-  start(): void {
-    this.#thread ??= this.#begin();
+  start(): JobThread<PieceJob, PieceAnswer> {
+    this.#thread ??= new JobThread({ name: 'piece-worker', beside: import.meta.url, data: this.#memory });
+    return this.#thread;
   }
 
-  post(job: NewJob, onAnswer: OnAnswer): void {
-    this.#thread ??= this.#begin();
-    this.#thread.post(job, onAnswer);
+  post(job: PieceJob, onAnswer: OnAnswer): void {
+    this.start()
+      .run(job)
+      .then(onAnswer, (error: Error) => this.#isClosed || this.#onCrash(error));
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
     await this.#thread?.close();
   }
 }

@@ -12,7 +12,6 @@ import type { PieceIo } from './piece-io.ts';
  */
 export type PieceJob =
   | {
-      id: number;
       op: 'verify';
       fd: number;
       at: number;
@@ -22,9 +21,8 @@ export type PieceJob =
       map: number;
       mark: number;
     }
-  | { id: number; op: 'write'; fd: number; at: number; size: number; position: number }
+  | { op: 'write'; fd: number; at: number; size: number; position: number }
   | {
-      id: number;
       op: 'check';
       fd: number;
       size: number;
@@ -33,14 +31,13 @@ export type PieceJob =
       map: number | null;
       mark: number;
     }
-  | { id: number; op: 'follow'; follower: number; fd: number; at: number | null; size: number; position: number }
-  | { id: number; op: 'add'; follower: number; algorithm: HashAlgorithm; bytes: Uint8Array }
-  | { id: number; op: 'digest'; follower: number };
+  | { op: 'follow'; follower: number; fd: number; at: number | null; size: number; position: number }
+  | { op: 'add'; follower: number; algorithm: HashAlgorithm; bytes: Uint8Array }
+  | { op: 'digest'; follower: number };
 export type HashAlgorithm = 'sha1' | 'sha256';
 
 /** `ok` false without an error: the hash did not match, or the file was too short. */
 export interface PieceAnswer {
-  id: number;
   ok: boolean;
   digest?: Uint8Array;
   error?: { code: string; message: string };
@@ -60,14 +57,14 @@ export class PieceJobs {
   /** Never throws: disk errors go into the answer. */
   async answer(job: PieceJob, io: PieceIo): Promise<PieceAnswer> {
     try {
-      return { id: job.id, ...(await this.#perform(job, io)) };
+      return await this.#perform(job, io);
     } catch (error) {
       const { code = 'UNKNOWN', message } = error as NodeJS.ErrnoException;
-      return { id: job.id, ok: false, error: { code, message } };
+      return { ok: false, error: { code, message } };
     }
   }
 
-  async #perform(job: PieceJob, io: PieceIo): Promise<{ ok: boolean; digest?: Uint8Array }> {
+  async #perform(job: PieceJob, io: PieceIo): Promise<PieceAnswer> {
     switch (job.op) {
       case 'verify': {
         const bytes = this.#memory.subarray(job.at, job.at + job.size);

@@ -2,7 +2,7 @@
 // times a synchronous one, so the worker runs them synchronously, in batches. It starts on demand and exits when idle.
 import { join } from 'node:path';
 import type { DirectoryHandle } from '../../system/directory-handle.ts';
-import { startThread } from '../../system/thread.ts';
+import { JobThread } from '../../system/job-thread.ts';
 
 /** The thread exits after this idle time. It takes 40 ms to start and holds 11 MiB. */
 const IDLE_MS_MAX = 10_000;
@@ -66,7 +66,6 @@ export type TreeJob =
 export const STATS_LENGTH = 5;
 
 export interface TreeAnswer {
-  readonly id: number;
   readonly names?: string[];
   readonly stats?: BigInt64Array;
   /** 1 for each file that was linked. */
@@ -89,63 +88,12 @@ export class TreeJobError extends Error {
   }
 }
 
-interface Pending {
-  resolve(answer: TreeAnswer): void;
-  reject(error: Error): void;
-}
-
-class TreeThread {
-  readonly #worker = startThread('tree-worker', import.meta.url, { resourceLimits: HEAP });
-  readonly #pending = new Map<number, Pending>();
-  readonly #idle: NodeJS.Timeout;
-  #nextId = 1;
-
-  constructor(onEnded: () => void) {
-    this.#worker.unref();
-    this.#worker.on('message', (answer: TreeAnswer) => {
-      const pending = this.#pending.get(answer.id)!;
-      this.#pending.delete(answer.id);
-      // The worker keeps the process alive only while a job is pending.
-      if (this.#pending.size === 0) this.#worker.unref();
-      pending.resolve(answer);
-    });
-    const end = (error: Error) => {
-      clearTimeout(this.#idle);
-      onEnded();
-      for (const pending of this.#pending.values()) pending.reject(error);
-      this.#pending.clear();
-    };
-    this.#worker.on('error', end);
-    this.#worker.on('exit', () => end(new Error('the thread for small files ended')));
-    this.#idle = setTimeout(() => {
-      if (this.#pending.size > 0) this.#idle.refresh();
-      else {
-        onEnded();
-        void this.#worker.terminate();
-      }
-    }, IDLE_MS_MAX);
-    this.#idle.unref();
-  }
-
-  run(job: TreeJob & { root: string }): Promise<TreeAnswer> {
-    this.#idle.refresh();
-    const id = this.#nextId++;
-    this.#worker.ref();
-    this.#worker.postMessage({ ...job, id });
-    return new Promise((resolve, reject) => this.#pending.set(id, { resolve, reject }));
-  }
-}
-
-let thread: TreeThread | null = null;
+let thread: JobThread<TreeJob & { root: string }, TreeAnswer> | null = null;
 
 /** @param directory must stay open until the promise settles. @throws TreeJobError */
 export async function runTreeJob(directory: DirectoryHandle, job: TreeJob): Promise<TreeAnswer> {
-  if (!thread) {
-    const started: TreeThread = new TreeThread(() => {
-      if (thread === started) thread = null;
-    });
-    thread = started;
-  }
+  if (!thread?.isAlive)
+    thread = new JobThread({ name: 'tree-worker', beside: import.meta.url, heap: HEAP, idleMsMax: IDLE_MS_MAX });
   const answer = await thread.run({ ...job, root: directory.root });
   const { failed } = answer;
   if (failed) throw new TreeJobError({ code: failed.code, path: join(directory.path, failed.path) });

@@ -42,14 +42,14 @@ class Failed extends Error {
   }
 }
 
-parentPort!.on('message', (job: TreeJob & { id: number; root: string }) => {
+parentPort!.on('message', (job: TreeJob & { root: string }) => {
   const descent = new Descent(job.root);
-  const answer: TreeAnswer = { id: job.id, ...run(job, descent) };
+  const answer = run(job, descent);
   descent.close();
   parentPort!.postMessage(answer);
 });
 
-function run(job: TreeJob, descent: Descent): Omit<TreeAnswer, 'id'> {
+function run(job: TreeJob, descent: Descent): TreeAnswer {
   let path = '';
   /** Runs a function for each path, and records the path at which it fails. */
   const each = (paths: readonly string[], act: (path: string, i: number) => void) => {
@@ -94,7 +94,7 @@ function run(job: TreeJob, descent: Descent): Omit<TreeAnswer, 'id'> {
 
 type Each = (paths: readonly string[], act: (path: string, i: number) => void) => void;
 
-function read({ paths, expected, ranges, memory, at }: Job<'read'>, each: Each): Omit<TreeAnswer, 'id'> {
+function read({ paths, expected, ranges, memory, at }: Job<'read'>, each: Each): TreeAnswer {
   let end = at;
   each(paths, (path, i) => {
     const fd = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
@@ -115,7 +115,7 @@ function read({ paths, expected, ranges, memory, at }: Job<'read'>, each: Each):
 }
 
 /** @param directory the stat data of their parent, if they are being checked for sharing. */
-function statPaths(paths: readonly string[], each: Each, directory: BigIntStats | null): Omit<TreeAnswer, 'id'> {
+function statPaths(paths: readonly string[], each: Each, directory: BigIntStats | null): TreeAnswer {
   const stats = new BigInt64Array(paths.length * STATS_LENGTH);
   each(paths, (path, i) => {
     const found = lstatSync(path, { bigint: true });
@@ -125,7 +125,7 @@ function statPaths(paths: readonly string[], each: Each, directory: BigIntStats 
   return { stats };
 }
 
-function walk(directories: readonly string[], descent: Descent): Omit<TreeAnswer, 'id'> {
+function walk(directories: readonly string[], descent: Descent): TreeAnswer {
   const names: string[] = [];
   let stats = new BigInt64Array(WALK_NAMES_MAX * STATS_LENGTH);
   let count = 0;
@@ -173,7 +173,7 @@ const NOT_LINKED: ReadonlySet<string | undefined> = new Set(
   'EPERM EACCES EXDEV EMLINK ENOTSUP EOPNOTSUPP ENOSYS EINVAL'.split(' '),
 );
 
-function link({ from, basisFiles, expected, paths, modes }: Job<'link'>, each: Each): Omit<TreeAnswer, 'id'> {
+function link({ from, basisFiles, expected, paths, modes }: Job<'link'>, each: Each): TreeAnswer {
   const done = new Uint8Array(paths.length);
   const old = new Descent(from);
   try {
@@ -195,7 +195,7 @@ function link({ from, basisFiles, expected, paths, modes }: Job<'link'>, each: E
   return { done };
 }
 
-function make({ from, position, paths, sizes, modes }: Job<'make'>, each: Each): Omit<TreeAnswer, 'id'> {
+function make({ from, position, paths, sizes, modes }: Job<'make'>, each: Each): TreeAnswer {
   const isHere = typeof from !== 'number';
   const content = isHere ? from : new Uint8Array(sizes.reduce((sum, size) => sum + Math.max(0, size), 0));
   if (!isHere) readFully(from, content, position);

@@ -103,9 +103,9 @@ test('what is read back comes in parts of the size that suits who reads, however
   };
   const io = { readSize: 400, read, write: async () => 0 };
   const jobs = new PieceJobs(new SharedArrayBuffer(0));
-  const back = { id: 1, op: 'follow', follower: 1, fd: 0, at: null, size: 1_000, position: 0 } as const;
+  const back = { op: 'follow', follower: 1, fd: 0, at: null, size: 1_000, position: 0 } as const;
   assert.ok((await jobs.answer(back, io)).ok);
-  const { digest } = await jobs.answer({ id: 2, op: 'digest', follower: 1 }, io);
+  const { digest } = await jobs.answer({ op: 'digest', follower: 1 }, io);
   assert.equal(Buffer.from(digest!), createHash('sha1').update(bytes).digest());
   assert.equal(asked, [400, 400, 400, 100]);
 });
