@@ -10,9 +10,10 @@ import { onReloadSignal, onStopSignal } from '../codec/system/signals.ts';
 import { SUBCOMMANDS } from './admin/table.ts';
 import { parseTrackerArguments, type TrackerArguments } from './arguments.ts';
 import { startAtLogin, stopAtLogin } from './at-login.ts';
-import { loadClusterKey } from './cluster-key.ts';
+import { fingerprintsOfPem, loadClusterKey, readKeyFile, sharesKey } from './cluster-key.ts';
 import { lockDataDir } from './data-dir.ts';
 import { limitHeapGrowth } from './heap.ts';
+import { readLastStart, recordStart } from './last-start.ts';
 import { monitorTracker } from './metrics.ts';
 import { everywhere, foundOwnCluster, whatNext } from './own-cluster.ts';
 import { offerTrackerRelay, startTrackerRelay } from './relay/start.ts';
@@ -76,6 +77,7 @@ async function runTracker(args: TrackerArguments): Promise<void> {
   const key = loadClusterKey(args.clusterKey, info, args.dataDir);
   const unlock = lockDataDir(args, info.addresses.length);
   const log = createLog(args.logLevel, { tracker: args.number });
+  noteKey(args, log);
   const fatal = (error: unknown) => {
     log.fatal({ err: error }, 'the tracker cannot go on');
     process.exit(1);
@@ -107,6 +109,24 @@ async function runTracker(args: TrackerArguments): Promise<void> {
   process.stdout.write(`mt-trackerd ${args.number} ready on ${formatAddress(address)}\n`);
   if (args.isOwn) process.stdout.write(whatNext(args, info));
   await notifySystemd(log, 'READY=1');
+}
+
+/** Records which key this data is served with, and warns if it is another one than before. */
+function noteKey({ dataDir, clusterKey }: TrackerArguments, log: Logger): void {
+  const key_fingerprints = fingerprintsOfPem(readKeyFile(clusterKey)!);
+  const before = readLastStart(dataDir)?.key_fingerprints;
+  if (before && !sharesKey(before, key_fingerprints)) {
+    log.warn(
+      { before, now: key_fingerprints },
+      'the cluster key has changed: daemons that trust the old one cannot connect',
+    );
+  }
+  try {
+    recordStart(dataDir, { key_path: clusterKey, key_fingerprints });
+  } catch (error) {
+    // A tracker on a full disk still serves reads.
+    log.warn({ err: error }, 'the key in use could not be recorded');
+  }
 }
 
 /** Applies the new log level. Other changes need a restart. */

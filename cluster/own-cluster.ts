@@ -5,7 +5,6 @@ import { createServer, isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { basename, dirname } from 'node:path';
 import { MtError } from '../codec/errors.ts';
-import { fingerprintOf, parseClusterKeyPem } from '../codec/identity.ts';
 import { type Address, formatAddress } from '../codec/ids.ts';
 import { replaceFileSync } from '../codec/system/durable.ts';
 import { fileError } from '../codec/system/file-error.ts';
@@ -13,7 +12,7 @@ import { knownTrackers } from '../codec/system/places.ts';
 import { shellWord } from '../codec/system/shell-word.ts';
 import { isLoopback, type TrackerInfo } from '../codec/tracker-info.ts';
 import type { TrackerArguments } from './arguments.ts';
-import { makeClusterKey, readKeyFile } from './cluster-key.ts';
+import { fingerprintsOfPem, makeClusterKey, readKeyFile, requireNoDataWithoutKey } from './cluster-key.ts';
 
 /** The usual port, or the next free one. */
 const PORT_FIRST = 5_353;
@@ -21,15 +20,31 @@ const PORTS_TRIED = 20;
 const ANY_HOST = '0.0.0.0';
 
 /** Makes key and tracker file, once. @throws MtError PERMISSION, DISK_FULL, ADDRESS_IN_USE */
-export async function foundOwnCluster({ trackerInfoFile, clusterKey, listen }: TrackerArguments): Promise<void> {
+export async function foundOwnCluster({
+  trackerInfoFile,
+  clusterKey,
+  dataDir,
+  listen,
+}: TrackerArguments): Promise<void> {
   if (existsSync(trackerInfoFile)) return;
+  requireNoDataWithoutKey(clusterKey, dataDir);
   makeClusterKey(clusterKey);
-  const fingerprint = fingerprintOf(parseClusterKeyPem(readKeyFile(clusterKey)!)[0]!);
   const address = listen ?? { host: ownHost(), port: await freePort() };
+  writeOwnInfo(trackerInfoFile, [address], fingerprintsOfPem(readKeyFile(clusterKey)!)[0]!, process.env);
+}
+
+/** Writes the tracker's file, and the one that this user's daemons read. @param addresses this tracker's comes first. */
+export function writeOwnInfo(
+  path: string,
+  addresses: readonly Address[],
+  fingerprint: string,
+  env: NodeJS.ProcessEnv,
+): void {
+  const { host, port } = addresses[0]!;
   // Daemons beside the tracker find it also when this computer has another address, or no network.
-  const beside = { host: '127.0.0.1', port: address.port };
-  writeInfo(knownTrackers(process.env), isLoopback(address.host) ? [address] : [address, beside], fingerprint);
-  writeInfo(trackerInfoFile, [address], fingerprint);
+  const beside = isLoopback(host) ? [] : [{ host: '127.0.0.1', port }];
+  writeInfo(knownTrackers(env), [...addresses, ...beside], fingerprint);
+  writeInfo(path, addresses, fingerprint);
 }
 
 function writeInfo(path: string, addresses: readonly Address[], fingerprint: string): void {
@@ -74,6 +89,7 @@ export function whatNext(
   const files = [trackerInfoFile, clusterKey].map((path) => shellWord(path)).join(' ');
   return `${[
     ...lines,
+    'Against the loss of this computer, keep a copy elsewhere: mt trackerd backup FILE --with-key',
     'Optional: with three trackers, any one may fail. To add one at the address IP:',
     `  mt trackerd members add IP:${port}     here; it prints the new tracker's number N`,
     `  scp ${files} IP:`,

@@ -1,28 +1,46 @@
 // mt-trackerd backup: a consistent, verified copy of a tracker's data in one file, also while the tracker runs.
-
+import { existsSync } from 'node:fs';
+import { isMtError, MtError } from '../../codec/errors.ts';
 import { fileError } from '../../codec/system/file-error.ts';
+import { ownTrackerInfo } from '../../codec/system/places.ts';
+import { shellWord } from '../../codec/system/shell-word.ts';
 import { resolveTypedPath } from '../../codec/system/typed-path.ts';
 import { parseOptions, usage } from '../arguments.ts';
+import { fingerprintsOfPem, readKeyFile, sharesKey } from '../cluster-key.ts';
+import { readLastStart } from '../last-start.ts';
+import { clusterKeyPath } from '../paths.ts';
 import { openArchive } from '../store/archive.ts';
 import { makeBackup } from '../store/backup.ts';
+import { readTrackerInfo } from '../tracker-info-file.ts';
+import { type BackupInfo, writeBackupInfo } from './backup-info.ts';
 import { chooseDataDir } from './data-dir-option.ts';
 import type { Subcommand } from './subcommand.ts';
 import { verifyArchive } from './verify.ts';
 import { explainDamage } from './with-archive.ts';
 
 export const backup: Subcommand = {
-  usage: 'FILE [tracker_number] [--data-dir DIR] [--json]',
-  summary: 'copy the data of a tracker, running or not, to one file, and verify it',
+  usage: 'FILE [tracker_number] [--with-key] [--data-dir DIR] [--cluster-key FILE] [--json]',
+  summary:
+    'copy the data of a tracker, running or not, to one file, and verify it. With the key, that file is enough to replace the server',
   run(argv, env) {
-    const { values, positionals } = parseOptions(argv, { 'data-dir': { type: 'string' }, json: { type: 'boolean' } });
+    const { values, positionals } = parseOptions(argv, {
+      'with-key': { type: 'boolean' },
+      'data-dir': { type: 'string' },
+      'cluster-key': { type: 'string' },
+      json: { type: 'boolean' },
+    });
     const [file, number, ...more] = positionals;
     if (file === undefined || more.length > 0) throw usage('Name the file to write');
     const dataDir = chooseDataDir(values['data-dir'], number, env);
     const path = resolveTypedPath(file, env);
+    const { keyPath, fingerprints } = keyOf(dataDir, values['cluster-key'], env);
+    const withKey = values['with-key'] === true;
     let lastIndex = 0;
     try {
-      openArchive(dataDir).close();
+      const founders = foundersOf(dataDir);
+      const key = withKey ? readKey(keyPath, fingerprints) : { fingerprints, pem: null };
       makeBackup(dataDir, path, Date.now(), (copy) => {
+        writeBackupInfo(copy, { ...key, founders });
         const archive = openArchive(copy);
         try {
           verifyArchive(archive);
@@ -33,11 +51,47 @@ export const backup: Subcommand = {
       });
     } catch (error) {
       const explained = explainDamage(dataDir, error);
-      throw (explained as NodeJS.ErrnoException).code ? fileError(`${file} cannot be written`, explained) : explained;
+      const isOfSystem = !isMtError(explained) && (explained as NodeJS.ErrnoException).code;
+      throw isOfSystem ? fileError(`${file} cannot be written`, explained) : explained;
     }
-    const inWords = `Entries through ${lastIndex} copied to ${file} and verified.
-To use it: copy it as tracker.sqlite into an empty data directory (mode 0700). A tracker started there joins its cluster again as a new
-member; to found a new cluster from it: mt trackerd recover.\n`;
-    process.stdout.write(values.json ? `${JSON.stringify({ file: path, last_index: lastIndex })}\n` : inWords);
+    const lines = [
+      `Entries through ${lastIndex} copied to ${file} and verified.`,
+      withKey
+        ? 'The file contains the cluster key. Keep it secret: whoever has it can pose as your trackers.'
+        : `The file does not contain the cluster key, without which no member can connect. Keep a copy of ${keyPath} too, or use --with-key.`,
+      `To replace a lost server: mt trackerd restore ${shellWord(file)}`,
+    ];
+    const json = { file: path, last_index: lastIndex, with_key: withKey };
+    process.stdout.write(`${values.json ? JSON.stringify(json) : lines.join('\n')}\n`);
   },
 };
+
+/** Where the tracker's key is, and its fingerprints if the tracker has recorded them. */
+function keyOf(
+  dataDir: string,
+  flag: string | undefined,
+  env: NodeJS.ProcessEnv,
+): { keyPath: string; fingerprints: string[] } {
+  const last = readLastStart(dataDir);
+  const keyPath =
+    flag === undefined && !env.MT_CLUSTER_KEY && last !== null ? last.key_path : clusterKeyPath(flag, env);
+  if (last !== null) return { keyPath, fingerprints: last.key_fingerprints };
+  const own = ownTrackerInfo(dataDir);
+  return { keyPath, fingerprints: existsSync(own) ? readTrackerInfo(own, own).keyFingerprints : [] };
+}
+
+function foundersOf(dataDir: string): BackupInfo['founders'] {
+  const archive = openArchive(dataDir);
+  archive.close();
+  const founding = archive.identity?.founding ?? [];
+  return founding.toSorted((a, b) => a.number - b.number).map(({ host, port }) => ({ host, port }));
+}
+
+function readKey(path: string, expected: readonly string[]): Pick<BackupInfo, 'fingerprints' | 'pem'> {
+  const pem = readKeyFile(path);
+  const suggestion = "Name the tracker's key: --cluster-key FILE";
+  if (pem === null) throw new MtError('PATH_NOT_FOUND', `There is no cluster key at ${path}`, suggestion);
+  const fingerprints = fingerprintsOfPem(pem);
+  if (expected.length === 0 || sharesKey(fingerprints, expected)) return { fingerprints, pem };
+  throw new MtError('UNTRUSTED_CLUSTER', `The key in ${path} is not the one that this tracker uses`, suggestion);
+}

@@ -22,7 +22,7 @@ import type { Subcommand } from './subcommand.ts';
 import { verifyArchive } from './verify.ts';
 import { withArchive } from './with-archive.ts';
 
-interface Found {
+export interface Found {
   readonly clusterId: string;
   readonly membership: Membership;
   readonly lastIndex: number;
@@ -62,7 +62,7 @@ export const recover: Subcommand = {
 };
 
 /** Verifies the data first, since a cluster must not be founded on damaged data. */
-function inspect(archive: Archive, dataDir: string): Found {
+export function inspect(archive: Archive, dataDir: string): Found {
   verifyArchive(archive);
   const clusterId = archive.identity?.cluster_id ?? archive.origin?.cluster_id;
   if (!clusterId) throw new MtError('INVALID_ARGUMENT', `The data in ${dataDir} belongs to no cluster`);
@@ -81,7 +81,7 @@ function inspect(archive: Archive, dataDir: string): Found {
 }
 
 /** This tracker alone votes; the others are awaited under their numbers, and removed numbers stay taken. */
-function plan(number: number, info: TrackerInfo, { membership }: Found): NewCluster {
+export function plan(number: number, info: TrackerInfo, { membership }: Found): NewCluster {
   const incarnation = randomToken();
   const records: Record<string, NodeInfo> = {};
   const known = rosterOf(membership);

@@ -8,6 +8,7 @@ import { members } from './members.ts';
 import { recover } from './recover.ts';
 import { relay } from './relay.ts';
 import { replayCommand } from './replay.ts';
+import { restore } from './restore.ts';
 import type { Subcommand } from './subcommand.ts';
 import { transferLeader } from './transfer-leader.ts';
 import { users } from './users.ts';
@@ -24,6 +25,7 @@ export const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   replay: replayCommand,
   verify,
   backup,
+  restore,
   recover,
   relay,
 };

@@ -1,0 +1,190 @@
+// mt-trackerd restore: puts a backup in place of a lost tracker, with its key. A cluster's only tracker is founded anew,
+// as by `recover`. One of several only gets the data and joins the others, since a second cluster beside them would diverge.
+import { chmodSync, copyFileSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { isMtError, MtError } from '../../codec/errors.ts';
+import { type Address, formatAddress } from '../../codec/ids.ts';
+import { syncDirectorySync, syncFileSync } from '../../codec/system/durable.ts';
+import { fileError } from '../../codec/system/file-error.ts';
+import { shellWord } from '../../codec/system/shell-word.ts';
+import { resolveTypedPath } from '../../codec/system/typed-path.ts';
+import type { TrackerInfo } from '../../codec/tracker-info.ts';
+import { parseOptions, parseTrackerArguments, type TrackerArguments, usage } from '../arguments.ts';
+import { fingerprintsOfPem, readKeyFile, requireKeyOutside, sharesKey, writeClusterKey } from '../cluster-key.ts';
+import { lockDataDir } from '../data-dir.ts';
+import { hasData, recordStart } from '../last-start.ts';
+import { currentMembers, rosterOf } from '../node/roster.ts';
+import { writeOwnInfo } from '../own-cluster.ts';
+import { foundNewCluster, type NewCluster } from '../store/recover.ts';
+import { DATABASE_FILE } from '../store/store.ts';
+import { readTrackerInfo } from '../tracker-info-file.ts';
+import { type BackupInfo, readBackupInfo, writeBackupInfo } from './backup-info.ts';
+import { type Found, inspect, plan } from './recover.ts';
+import type { Subcommand } from './subcommand.ts';
+import { withArchive } from './with-archive.ts';
+
+/** In the data directory. The data is prepared there, so that an interrupted restore can be run again. */
+const STAGING = 'restoring';
+
+export const restore: Subcommand = {
+  usage: 'FILE [tracker_info_file tracker_number] [--data-dir DIR] [--cluster-key FILE] [--json]',
+  summary: 'replace a lost tracker from a backup: its data, and its key if the backup has it',
+  async run(argv, env) {
+    const options = { 'data-dir': { type: 'string' }, 'cluster-key': { type: 'string' } } as const;
+    const { values, positionals } = parseOptions(argv, { ...options, json: { type: 'boolean' } });
+    const [typed, ...place] = positionals;
+    if (typed === undefined) throw usage('Name the backup file');
+    const flags = (['data-dir', 'cluster-key'] as const).flatMap((name) =>
+      values[name] === undefined ? [] : `--${name}=${values[name]}`,
+    );
+    // The tracker's own reading of these, so that its configuration file and environment count too.
+    const args = parseTrackerArguments([...flags, '--', ...place], env);
+    requireNoData(args.dataDir);
+    requireKeyOutside(args.clusterKey, args.dataDir);
+    const file = resolveTypedPath(typed, env);
+    const { found, saved } = await readBackup(file);
+    const info = args.isOwn
+      ? ownInfoOf(found, saved.founders)
+      : readTrackerInfo(args.trackerInfoFile, args.trackerInfoShown);
+    const { pem, isInstalled } = chooseKey(saved, args.clusterKey, info);
+    const fingerprints = fingerprintsOfPem(pem);
+    const isAlone = membersOf(found, saved, info).every((number) => number === args.number);
+    const planned = isAlone ? plan(args.number, info, found) : null;
+
+    const unlock = lockDataDir(args, info.addresses.length);
+    try {
+      requireNoData(args.dataDir);
+      if (!isInstalled) writeClusterKey(args.clusterKey, pem);
+      if (args.isOwn) writeOwnInfo(args.trackerInfoFile, info.addresses, fingerprints[0]!, env);
+      recordStart(args.dataDir, { key_path: args.clusterKey, key_fingerprints: fingerprints });
+      installData(file, args.dataDir, planned);
+    } catch (error) {
+      throw isMtError(error) ? error : fileError(`The backup cannot be restored into ${args.dataDir}`, error);
+    } finally {
+      unlock();
+    }
+    const start = ['mt', 'trackerd', ...args.restartArgs].map((word) => shellWord(word)).join(' ');
+    const json = {
+      data_dir: args.dataDir,
+      cluster_key: args.clusterKey,
+      last_index: found.lastIndex,
+      alone: isAlone,
+      start,
+    };
+    const lines = [
+      `Restored tracker ${args.number} into ${args.dataDir}: ${found.counts}.`,
+      `The cluster key is ${args.clusterKey}.`,
+      ...(saved.fingerprints.length + info.keyFingerprints.length > 0
+        ? []
+        : ['The backup does not name its key. Members can connect only if this is the one that the tracker had.']),
+      ...nextSteps(args, info.addresses[args.number - 1], isAlone),
+      `Start it: ${start}`,
+    ];
+    process.stdout.write(`${values.json ? JSON.stringify(json) : lines.join('\n')}\n`);
+  },
+};
+
+function requireNoData(dataDir: string): void {
+  if (!hasData(dataDir)) return;
+  throw new MtError(
+    'DESTINATION_EXISTS',
+    `The data directory ${dataDir} already has a tracker's data`,
+    'Stop that tracker and move the directory away, or name an empty one with --data-dir DIR.',
+  );
+}
+
+async function readBackup(file: string): Promise<{ found: Found; saved: BackupInfo }> {
+  if (!statSync(file, { throwIfNoEntry: false })?.isFile()) {
+    throw new MtError(
+      'PATH_NOT_FOUND',
+      `There is no backup file at ${file}`,
+      'Name the file that mt trackerd backup wrote.',
+    );
+  }
+  return withArchive(file, (archive) => {
+    // Such a copy remembers its votes only up to the moment of copying.
+    if (archive.origin === null) {
+      const suggestion = 'To found a cluster on a copy of a data directory, use: mt trackerd recover';
+      throw new MtError('INVALID_ARGUMENT', `${file} was not written by mt trackerd backup`, suggestion);
+    }
+    return { found: inspect(archive, file), saved: readBackupInfo(file) };
+  }).catch((error: unknown) => {
+    throw isMtError(error, 'INTEGRITY') ? new MtError(error.code, error.message, 'Use another backup.') : error;
+  });
+}
+
+/** The numbers of the cluster's trackers. An earlier release's backup of an unchanged cluster leaves it to the tracker file. */
+function membersOf({ membership }: Found, { founders }: BackupInfo, { addresses }: TrackerInfo): number[] {
+  const current = currentMembers(membership).map(({ number }) => number);
+  return current.length > 0 ? current : (founders.length > 0 ? founders : addresses).map((_, at) => at + 1);
+}
+
+/** A tracker without arguments is number 1. Its tracker file is made from the membership in the backup. */
+function ownInfoOf({ membership }: Found, founders: Address[]): TrackerInfo {
+  const roster = rosterOf(membership).toSorted((a, b) => a.number - b.number);
+  const addresses = roster.length > 0 ? roster.map(({ host, port }) => ({ host, port })) : founders;
+  const isNumbered = roster.every(({ number }, at) => number === at + 1) && roster[0]?.standing !== 'removed';
+  const isDistinct = new Set(addresses.map(formatAddress)).size === addresses.length;
+  if (addresses.length > 0 && isNumbered && isDistinct) return { addresses, keyFingerprints: [] };
+  throw new MtError(
+    'USAGE',
+    'This backup needs a tracker info file and the number of the tracker to restore',
+    "Write each tracker's IP:PORT on a line of a file, and name it: mt trackerd restore FILE trackers.txt 1",
+  );
+}
+
+/** @throws MtError PATH_NOT_FOUND, UNTRUSTED_CLUSTER. It never replaces a key file. */
+function chooseKey(saved: BackupInfo, path: string, info: TrackerInfo): { pem: string; isInstalled: boolean } {
+  const installed = readKeyFile(path);
+  const pem = installed ?? saved.pem;
+  if (pem === null) {
+    throw new MtError(
+      'PATH_NOT_FOUND',
+      `The backup does not contain the cluster key, and there is none at ${path}`,
+      'Copy the cluster.key of the lost server there, or name it with --cluster-key FILE. If it is lost too, see "The cluster key" in docs/recovery.md.',
+    );
+  }
+  const fingerprints = fingerprintsOfPem(pem);
+  // A key that the tracker file names may have replaced the backup's since.
+  const isPinned = info.keyFingerprints.length > 0;
+  const expected = isPinned ? info.keyFingerprints : saved.fingerprints;
+  if (expected.length === 0 || sharesKey(fingerprints, expected)) return { pem, isInstalled: installed !== null };
+  throw new MtError(
+    'UNTRUSTED_CLUSTER',
+    `The key in ${installed === null ? 'the backup' : path} is not the one that ${isPinned ? 'the tracker info file' : 'the backup'} expects`,
+    installed !== null && saved.pem !== null
+      ? "Move that file away, or name a new place for the backup's key with --cluster-key FILE."
+      : `Name the key with the fingerprint ${expected[0]}: --cluster-key FILE`,
+  );
+}
+
+function installData(file: string, dataDir: string, planned: NewCluster | null): void {
+  const staging = join(dataDir, STAGING);
+  const database = join(staging, DATABASE_FILE);
+  rmSync(staging, { recursive: true, force: true });
+  mkdirSync(staging, { mode: 0o700 });
+  try {
+    copyFileSync(file, database);
+    chmodSync(database, 0o600);
+    writeBackupInfo(database, null);
+    if (planned) foundNewCluster(staging, planned);
+    const others = readdirSync(staging).filter((name) => name !== DATABASE_FILE);
+    for (const name of [...others, DATABASE_FILE]) {
+      syncFileSync(join(staging, name));
+      renameSync(join(staging, name), join(dataDir, name));
+    }
+    syncDirectorySync(dataDir);
+  } finally {
+    rmSync(staging, { recursive: true, force: true });
+  }
+}
+
+function nextSteps(args: TrackerArguments, address: Address | undefined, isAlone: boolean): string[] {
+  const recover = ['mt', 'trackerd', 'recover', args.trackerInfoFile, String(args.number), '--data-dir', args.dataDir];
+  return [
+    ...(address ? [`Members look for it at ${formatAddress(address)}, so this computer needs that address.`] : []),
+    isAlone
+      ? 'Their computers publish again what changed after the backup. Later accounts and memberships are lost.'
+      : `It will join the other trackers. Only if most of them are lost too, first run: ${recover.map((word) => shellWord(word)).join(' ')}`,
+  ];
+}
