@@ -20,6 +20,7 @@ import { ControlClient, type ControlMethod } from './control-client.ts';
 import { folderRoots } from './folders.ts';
 import { type GroupPath, type PathOptions, readGroupPath } from './group-paths.ts';
 import type { GrouplessLine } from './implied-group.ts';
+import { withSlashes } from './render/paths.ts';
 import type { TransferProgress } from './render/progress.ts';
 import { print, showWhole } from './render/screen.ts';
 import { parseTimeout } from './render/units.ts';
@@ -34,8 +35,8 @@ export interface BaseFlags {
   'no-input': boolean;
 }
 
-/** The section of the help that lists a command. */
-export type Subject = 'ACCOUNT' | 'GROUPS' | 'FOLDERS' | 'FILES' | 'DOWNLOADS' | 'STATE' | 'TERMINAL';
+/** The task under which the help lists a command (command-table.ts). */
+export type Subject = 'ACCOUNT' | 'FOLDERS' | 'UNDO' | 'GROUPS' | 'ONE_WAY' | 'FILES' | 'STATE';
 
 /** One of our oclif command classes, with the fields that the help and the shell read. */
 export interface MtCommandClass {
@@ -282,7 +283,7 @@ export abstract class BaseCommand extends Command {
 
   /** Prints a warning on stderr, with --json too. */
   protected warning(sentence: string): void {
-    if (!this.globals.quiet) print(process.stderr, WARNING_PREFIX + sentence);
+    if (!this.globals.quiet) print(process.stderr, WARNING_PREFIX + withSlashes(sentence));
   }
 
   /** Resolves a typed path against the working directory. A trailing slash, which means a directory, is kept. */

@@ -26,40 +26,101 @@ export const EVERYDAY_COMMANDS: readonly string[] = [
   'invite',
   'web',
   'create_group',
-  'list_files',
+  'history',
+  'restore_file',
   'upload_file',
   'download_file',
-  'restore_file',
   'status',
   'doctor',
   'daemon',
 ];
 
-/** The subjects of `mt help all`, in order, each with the commands that people need first. The others follow by name. */
-const FIRST: Readonly<Record<Subject, readonly string[]>> = {
-  ACCOUNT: ['join', 'create_user', 'login', 'logout', 'whoami'],
-  GROUPS: ['create_group', 'invite', 'join_group', 'leave_group', 'list_groups', 'list_members', 'list_requests'],
-  FOLDERS: [
-    'sync',
-    'wait',
-    'ignore',
-    'unsync',
-    'keep',
-    'show_kept',
-    'unkeep',
-    'watch',
-    'unwatch',
-    'rewind',
-    'snapshot',
-    'list_snapshots',
-    'download_snapshot',
-    'remove_snapshot',
-  ],
-  FILES: ['upload_file', 'list_files', 'list_seeders', 'show_shares', 'stop_share', 'remove_file'],
-  DOWNLOADS: ['download_file', 'show_downloads', 'pause_download', 'resume_download', 'cancel_download'],
-  STATE: ['status', 'tracker_status', 'doctor'],
-  TERMINAL: ['shell'],
+/** Commands that share a line of `mt help all`, with a summary of them all. A single command has its own summary. */
+type Family = string | readonly [names: string, summary: string];
+
+/** The tasks of `mt help all`, in order. A command that is not named here follows the others of its subject. */
+const TASKS: Readonly<Record<Subject, { readonly title: string; readonly families: readonly Family[] }>> = {
+  ACCOUNT: {
+    title: 'Join and log in',
+    families: [
+      'join',
+      ['create_user change_password', 'Your account'],
+      ['login logout whoami', 'Your login on this computer'],
+      ['sessions revoke_session', 'Your logins on other computers'],
+    ],
+  },
+  FOLDERS: {
+    title: 'Work in a folder',
+    families: [
+      ['sync unsync', 'Syncs a folder with a group in both directions, or stops'],
+      'web',
+      'wait',
+      'ignore',
+      ['lock unlock list_locks', 'One member at a time edits a file'],
+      ['ls list_files', "Lists a group's files"],
+      'remove_file',
+    ],
+  },
+  UNDO: {
+    title: 'Go back to earlier versions',
+    families: [
+      'history',
+      'list_versions',
+      'restore_file',
+      'rewind',
+      ['snapshot list_snapshots download_snapshot remove_snapshot', 'Named states of a group, which never expire'],
+    ],
+  },
+  GROUPS: {
+    title: 'Manage groups and members',
+    families: [
+      ['create_group list_groups leave_group', 'Your groups'],
+      ['invite invitations revoke_invitation', 'Codes that bring people in'],
+      [
+        'join_group list_requests accept_request reject_request',
+        'Joining without a code: one asks, and the owner decides',
+      ],
+      ['list_members remove_member', "A group's members"],
+      ['change_role allow_edits transfer_ownership', 'Who may do what'],
+    ],
+  },
+  ONE_WAY: {
+    title: 'Sync in one direction',
+    families: [
+      ['keep show_kept unkeep', 'Only receives: a copy for everybody'],
+      ['watch unwatch', 'Only sends: publishes what appears in a directory'],
+    ],
+  },
+  FILES: {
+    title: 'Share single files, without a folder',
+    families: [
+      'upload_file',
+      'download_file',
+      ['show_downloads pause_download resume_download cancel_download', 'Your downloads'],
+      ['show_shares stop_share relocate', 'The files that you share'],
+      'list_seeders',
+      'change_publisher',
+    ],
+  },
+  STATE: {
+    title: 'Check and run this computer',
+    families: [
+      'status',
+      'doctor',
+      'daemon',
+      'limits',
+      'scrub',
+      'tracker_status',
+      ['shell completion', 'A prompt for mt, and completion for your shell'],
+    ],
+  },
 };
+
+export interface Task {
+  readonly title: string;
+  readonly commands: readonly (readonly [name: string, command: MtCommandClass])[];
+  readonly lines: readonly { readonly names: readonly string[]; readonly summary: string }[];
+}
 
 /** The command of this name or alias, or undefined. */
 export function commandNamed(word: string): string | undefined {
@@ -74,13 +135,21 @@ export async function loadCommand(name: string): Promise<MtCommandClass> {
 }
 
 /** All commands as the help lists them. */
-export async function commandsBySubject(): Promise<{ title: string; commands: [string, MtCommandClass][] }[]> {
-  const all = await Promise.all(
-    COMMAND_NAMES.map(async (name): Promise<[string, MtCommandClass]> => [name, await loadCommand(name)]),
-  );
-  return Object.entries(FIRST).map(([title, first]) => {
-    const place = (name: string) => (first.includes(name) ? first.indexOf(name) : first.length);
-    const commands = all.filter(([, { subject }]) => subject === title).sort(([a], [b]) => place(a) - place(b));
-    return { title, commands };
+export async function commandsByTask(): Promise<Task[]> {
+  const all = new Map(await Promise.all(COMMAND_NAMES.map(async (name) => [name, await loadCommand(name)] as const)));
+  const lineOf = (family: Family): Task['lines'][number] =>
+    typeof family === 'string'
+      ? { names: [family], summary: summaryOf(all.get(family)!.description) }
+      : { names: family[0].split(' '), summary: family[1] };
+  return Object.entries(TASKS).map(([subject, { title, families }]) => {
+    const named = families.flatMap((family) => lineOf(family).names);
+    const others = COMMAND_NAMES.filter((name) => all.get(name)!.subject === subject && !named.includes(name));
+    const commands = [...named, ...others].map((name) => [name, all.get(name)!] as const);
+    return { title, commands, lines: [...families, ...others].map(lineOf) };
   });
+}
+
+/** The first sentence of a command's description. */
+export function summaryOf(description: string | undefined): string {
+  return (description ?? '').split(/\.(?:\s|$)/)[0]!;
 }

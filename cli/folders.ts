@@ -1,5 +1,6 @@
 // The folders of a daemon, for commands that must also work with a daemon of an earlier release.
-import type { ControlApi } from '../codec/control-api.ts';
+import { sep } from 'node:path';
+import type { ControlApi, ShareRow } from '../codec/control-api.ts';
 import { isMtError } from '../codec/errors.ts';
 import type { FolderRoot, FolderRow } from '../codec/folder-api.ts';
 import type { EventOf, Params, Result } from '../codec/rpc.ts';
@@ -32,6 +33,14 @@ export async function folderRoots(ask: Ask): Promise<FolderRoot[]> {
     })),
     ...(sending?.watches ?? []).map(({ group_id, path }) => ({ group_id, path, mode: 'send' as const })),
   ];
+}
+
+/** To its user, a synced folder's files are not shares. Damaged ones stay, since the folder's status does not follow their repair. */
+export function withoutSyncedFiles(shares: readonly ShareRow[], folders: readonly FolderRoot[]): ShareRow[] {
+  const synced = folders.filter(({ mode }) => mode === 'two-way');
+  const isSynced = ({ group_id, path }: ShareRow): boolean =>
+    synced.some((folder) => folder.group_id === group_id && path.startsWith(folder.path + sep));
+  return shares.filter((share) => share.state === 'damaged' || !isSynced(share));
 }
 
 /** @returns null if the daemon or the trackers are of a release that lacks the request. */

@@ -1,4 +1,4 @@
-// `mt help` (the everyday commands), `mt help all` (every command, by subject) and `mt help <command>` (oclif's command help with a
+// `mt help` (the everyday commands), `mt help all` (every command, by task) and `mt help <command>` (oclif's command help with a
 // section of exit numbers). Loaded only when help is asked for.
 
 import type { Interfaces } from '@oclif/core';
@@ -6,7 +6,7 @@ import type { Command } from '@oclif/core/command';
 import { CommandHelp } from '@oclif/core/help';
 import type { ErrorCode } from '../codec/errors.ts';
 import { BaseCommand, type MtCommandClass } from './base-command.ts';
-import { commandNamed, commandsBySubject, EVERYDAY_COMMANDS, loadCommand } from './command-table.ts';
+import { commandNamed, commandsByTask, EVERYDAY_COMMANDS, loadCommand, summaryOf } from './command-table.ts';
 import { errorHelp, isErrorCode } from './error-guide.ts';
 import { byExit } from './error-sets.ts';
 import { oclifConfig } from './oclif-config.ts';
@@ -104,9 +104,9 @@ async function frontPage(): Promise<string> {
 }
 
 async function allCommands(): Promise<string> {
-  const lines = (await commandsBySubject()).flatMap(({ title, commands }) => [
-    title,
-    ...commands.flatMap(([name, { description }]) => row(name, summaryOf(description))),
+  const lines = (await commandsByTask()).flatMap(({ title, lines }) => [
+    title.toUpperCase(),
+    ...lines.flatMap(({ names, summary }) => row(names.join(', '), summary)),
     '',
   ]);
   return listing([...lines, 'The daemon and the tracker: mt peerd --help, mt trackerd --help']);
@@ -120,18 +120,20 @@ function listing(body: readonly string[]): string {
     '  $ mt <command> [arguments] [flags]',
     '',
     ...body,
+    'Inside a folder, most commands need no <group_id>: mt history',
     'One command, with examples: mt help <command>',
     'What an error means: mt help <ERROR_CODE>',
   ].join('\n');
 }
 
-/** A name and its description, wrapped in a second column. */
-function row(name: string, text: string): string[] {
-  const room = columnsOf(process.stdout) - NAME_COLUMNS - 2;
-  return wrap(text, room).map((line, at) => `  ${(at === 0 ? name : '').padEnd(NAME_COLUMNS)}${line}`);
-}
-
-/** A command's description up to its first punctuation mark. */
-export function summaryOf(description: string | undefined): string {
-  return (description ?? '').split(/[.:;,](?:\s|$)/)[0]!;
+/** Names and their description, wrapped in a second column. At a terminal, names that exceed the first get their own line. */
+function row(names: string, text: string): string[] {
+  const columns = columnsOf(process.stdout);
+  const first = `  ${names}  `.padEnd(NAME_COLUMNS + 2);
+  if (columns === Number.POSITIVE_INFINITY) return [first + text];
+  const indent = ' '.repeat(NAME_COLUMNS + 2);
+  const lines = wrap(text, columns - indent.length).map((line) => indent + line);
+  return first.length > indent.length
+    ? [...wrap(`  ${names}`, columns), ...lines]
+    : lines.with(0, first + lines[0]!.trim());
 }

@@ -6,6 +6,7 @@ import { commandNamed, loadCommand } from './command-table.ts';
 import type { Line } from './near-names.ts';
 import { oclifConfig } from './oclif-config.ts';
 import { escapeForTerminal } from './render/escape.ts';
+import { withSlashes } from './render/paths.ts';
 import { print } from './render/screen.ts';
 import { unknownCommand } from './unknown-command.ts';
 import { usageError } from './usage-error.ts';
@@ -87,9 +88,9 @@ function reportError(thrown: unknown, { json, inShell = false }: RunOptions & { 
 /** Message and suggestion, escaped line by line, since they may contain names that peers chose. */
 function sentence(error: MtError): string {
   const shown = /[.!?]$/.test(error.message) ? error.message : `${error.message}.`;
-  return error.suggestion
-    ? `${escapeForTerminal(shown)}\n${escapeForTerminal(error.suggestion)}`
-    : escapeForTerminal(shown);
+  return [shown, ...(error.suggestion ? [error.suggestion] : [])]
+    .map((line) => escapeForTerminal(withSlashes(line)))
+    .join('\n');
 }
 
 function asInShell(typed: string, command: string): string {

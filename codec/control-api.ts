@@ -160,6 +160,8 @@ export const controlApi = {
       shares: countSchema,
       /** The number of shares of which the group has a newer version. */
       outdated: v.optional(countSchema),
+      /** The same two numbers without the files of folders. Daemons up to release 0.3.0 omit it. */
+      singles: v.optional(v.strictObject({ shares: countSchema, outdated: countSchema })),
       downloads: v.strictObject({
         downloading: countSchema,
         complete: countSchema,
@@ -313,8 +315,11 @@ export const controlApi = {
   /** `null` leaves a limit as it is. */
   limits: change({ up: v.nullable(rate), down: v.nullable(rate) }, v.strictObject({ up: rate, down: rate })),
   stop_share: change(ofFile),
-  /** `only_here`: only those of which no other daemon has a complete copy. */
-  show_shares: read({ only_here: v.optional(v.boolean()) }, v.strictObject({ shares: v.array(shareRowSchema) })),
+  /** `only_here`: only those of which no other daemon has a complete copy. `singles`: without the files of folders. */
+  show_shares: read(
+    { only_here: v.optional(v.boolean()), singles: v.optional(v.boolean()) },
+    v.strictObject({ shares: v.array(shareRowSchema) }),
+  ),
   /**
    * Returns when this many other daemons have a complete copy of a local share. With null, it returns when every keeper
    * has one, or at the timeout. Streams the intermediate counts.

@@ -7,8 +7,7 @@ import { CHANGE_ERRORS } from '../error-sets.ts';
 const [EVERYONE, PUBLISHERS] = ['everyone', 'publishers'] as const;
 
 export default class AllowEdits extends BaseCommand {
-  static override description =
-    `Says who may change the files of a group: publish new versions of them, rename, remove and restore them.
+  static override description = `Says who may edit, rename, remove and restore the files of a group.
 
 "publishers": who shared a file, and the owner of the group. "everyone": every member, as in a folder that a team has in common. Only the owner can change it. Without the last word, it shows what holds now.`;
   static override examples = [

@@ -19,7 +19,7 @@ export default class Completion extends BaseCommand {
     words: Args.string({ multiple: true, ignoreStdin: true, hidden: true }),
   };
   static override errors = ['USAGE'] as const;
-  static override subject = 'TERMINAL' as const;
+  static override subject = 'STATE' as const;
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Completion);

@@ -3,6 +3,7 @@ import { BaseCommand } from '../base-command.ts';
 import * as checks from '../doctor/checks.ts';
 import { checkFolders } from '../doctor/folders.ts';
 import { DAEMON_ERRORS } from '../error-sets.ts';
+import { withoutSyncedFiles } from '../folders.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { paint } from '../render/paint.ts';
 import { columnsOf } from '../render/screen.ts';
@@ -15,7 +16,7 @@ const TEXT_COLUMN = 23;
 const LEVEL_COLUMNS = 9;
 
 export default class Doctor extends BaseCommand {
-  static override description = `Checks everything that sharing needs, and says how to fix what is broken.
+  static override description = `Checks this computer, and says how to fix what is broken.
 
 It looks at the daemon, your login, the trackers, the clocks, the port that other members use, disk space, open files, keys, shares and folders. A warning means that everything still works. If something is broken, the exit number is that of the first broken thing.`;
   static override examples = ['mt doctor', 'mt doctor --json'];
@@ -66,7 +67,9 @@ It looks at the daemon, your login, the trackers, the clocks, the port that othe
       await attempt('disk', () => checks.checkDisk(status)),
       await attempt('open files', () => checks.checkOpenFiles(status)),
       await attempt('keys', () => checks.checkKeys(status)),
-      await attempt('shares', async () => checks.checkShares((await this.ask('show_shares', {})).shares)),
+      await attempt('shares', async () =>
+        checks.checkShares(withoutSyncedFiles((await this.ask('show_shares', {})).shares, await this.folders())),
+      ),
       ...(await checkFolders(this.ask.bind(this)).catch((error: unknown) => [failed('folder', error)])),
     ];
   }

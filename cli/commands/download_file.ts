@@ -66,7 +66,7 @@ A path that ends with a slash fetches that subdirectory of a synced folder once,
     'ALREADY_DOWNLOADED',
     'DESTINATION_EXISTS',
   ] as const;
-  static override subject = 'DOWNLOADS' as const;
+  static override subject = 'FILES' as const;
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(DownloadFile);

@@ -34,7 +34,7 @@ export default class DownloadSnapshot extends BaseCommand {
     'DESTINATION_EXISTS',
     'INTEGRITY',
   ] as const;
-  static override subject = 'FOLDERS' as const;
+  static override subject = 'UNDO' as const;
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(DownloadSnapshot);

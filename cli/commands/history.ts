@@ -31,7 +31,7 @@ It tells who published, replaced, renamed, restored, removed or fetched a file, 
     follow: Flags.boolean({ description: 'Go on with what happens from now on; with --json one document a line' }),
   };
   static override errors = [...READ_ERRORS, 'INVALID_NAME', 'NO_SUCH_GROUP', 'NOT_MEMBER'] as const;
-  static override subject = 'GROUPS' as const;
+  static override subject = 'UNDO' as const;
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(History);

@@ -11,7 +11,7 @@ import { formatSize } from '../render/units.ts';
 
 export default class Keep extends BaseCommand {
   static override description =
-    `Keeps a copy of a group's files in a directory, so that members can fetch them while their publishers are offline. It receives every file and every new version until mt unkeep. Local changes in the directory are neither overwritten nor published.
+    `Keeps a copy of a group's files in a directory. Members can then fetch them while their publishers are offline. It receives every file and every new version until mt unkeep. Local changes in the directory are neither overwritten nor published.
 
 Removed files and earlier versions stay in the archive, the hidden directory .mt-kept, for 30 days if there is room. mt restore_file brings them back.
 
@@ -46,7 +46,7 @@ Run the command again to change a limit. With another directory it moves the fol
     }),
   };
   static override errors = [...DIRECTORY_ERRORS, 'DISK_FULL'] as const;
-  static override subject = 'FOLDERS' as const;
+  static override subject = 'ONE_WAY' as const;
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Keep);

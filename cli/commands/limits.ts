@@ -5,7 +5,7 @@ import { DAEMON_ERRORS } from '../error-sets.ts';
 import { formatLimit } from '../render/units.ts';
 
 export default class Limits extends BaseCommand {
-  static override description = `Shows or sets how fast this daemon may send and receive.
+  static override description = `Shows or sets how fast this computer may send and receive.
 
 A new limit applies at once, also to running transfers, and stays after a restart. M means 1,048,576 bytes per second, so 20M is 20,971,520; Mbit means 1,000,000 bits per second. 0 means no limit. Flags and the configuration file of mt-peerd take precedence at its next start.`;
   static override examples = [
@@ -17,7 +17,7 @@ A new limit applies at once, also to running transfers, and stays after a restar
     down: Flags.string({ description: 'Download limit per second, such as 64K or 20M; 0 for none', helpValue: 'RATE' }),
   };
   static override errors = [...DAEMON_ERRORS, 'INVALID_ARGUMENT'] as const;
-  static override subject = 'DOWNLOADS' as const;
+  static override subject = 'STATE' as const;
 
   override async run(): Promise<void> {
     const { flags } = await this.parseLine(Limits);

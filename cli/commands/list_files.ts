@@ -1,6 +1,7 @@
 import * as Flags from '@oclif/core/flags';
 import { PACKED_SINCE } from '../../codec/columns.ts';
 import { type FilesPage, filesIn, pageOf } from '../../codec/control-versions.ts';
+import { pathOfFileName } from '../../codec/group-path.ts';
 import { requireId } from '../../codec/ids.ts';
 import { groupArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
@@ -24,7 +25,7 @@ type Removals = ReadonlyMap<string | null, { readonly user_id: string; readonly 
 export default class ListFiles extends BaseCommand {
   static override description = `Lists the files of a group. Only members can see them.
 
-A name that ends with a slash is a directory; its size is that of all files in it. Seeders are the daemons that can send the file now.`;
+A name that ends with a slash is a directory; its size is that of all files in it. Seeders are the computers that can send the file now.`;
   static override examples = ['mt list_files lab', 'mt list_files lab --json'];
   static override aliases = ['list_file'];
   static override args = { group_id: groupArg };
@@ -34,7 +35,7 @@ A name that ends with a slash is a directory; its size is that of all files in i
     }),
   };
   static override errors = [...READ_ERRORS, 'INVALID_NAME', 'NO_SUCH_GROUP', 'NOT_MEMBER'] as const;
-  static override subject = 'FILES' as const;
+  static override subject = 'FOLDERS' as const;
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(ListFiles);
@@ -50,7 +51,7 @@ A name that ends with a slash is a directory; its size is that of all files in i
     };
     await this.#read({ group_id, ...(flags.removed && { removed: true }) }, !flags.json, take);
     if (count === 0) {
-      const empty = 'There are no files yet. Share one with: mt upload_file <path> <group_id>';
+      const empty = `There are no files yet. Sync a folder with mt sync, or share one file with: mt upload_file <path> ${group_id}`;
       this.note(flags.removed ? 'There is nothing to bring back.' : empty);
     }
     const rows = files.map(withGroupPath).map((file) => {
@@ -88,7 +89,7 @@ A name that ends with a slash is a directory; its size is that of all files in i
 function cellsOf({ file_name, kind, size, content_size, seeders, version, outdated, sha1 }: FilesPage): string[][] {
   const hashes = Buffer.from(sha1).toString('hex');
   return [
-    file_name.map((name, at) => name + markOf(kind?.[at])),
+    file_name.map((name, at) => pathOfFileName(name) + markOf(kind?.[at])),
     size.map((bytes, at) => formatSize(content_size?.[at] ?? bytes)),
     seeders.map(String),
     size.map((_, at) => `${version?.[at] ?? 1}${outdated?.[at] ? ', yours is older' : ''}`),

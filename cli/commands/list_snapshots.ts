@@ -11,7 +11,7 @@ export default class ListSnapshots extends BaseCommand {
   static override examples = ['mt list_snapshots lab'];
   static override args = { group_id: groupArg };
   static override errors = [...READ_ERRORS, 'INVALID_NAME', 'NO_SUCH_GROUP', 'NOT_MEMBER'] as const;
-  static override subject = 'FOLDERS' as const;
+  static override subject = 'UNDO' as const;
 
   override async run(): Promise<void> {
     const { args } = await this.parseLine(ListSnapshots);

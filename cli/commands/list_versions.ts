@@ -9,11 +9,11 @@ import { formatSize, formatTime } from '../render/units.ts';
 export default class ListVersions extends BaseCommand {
   static override description = `Lists the versions of a file, newest first. Only members can see them.
 
-For each version it shows the publisher and how many daemons have it. As long as somebody has an earlier version, you can fetch it with mt download_file --version, or make it the newest one again with mt restore_file.`;
+For each version it shows the publisher and how many computers have it. As long as somebody has an earlier version, you can fetch it with mt download_file --version, or make it the newest one again with mt restore_file.`;
   static override examples = ['mt list_versions lab report.pdf'];
   static override args = { group_id: groupArg, file_name: pathArg };
   static override errors = [...READ_ERRORS, 'INVALID_NAME', 'NO_SUCH_GROUP', 'NO_SUCH_FILE', 'NOT_MEMBER'] as const;
-  static override subject = 'FILES' as const;
+  static override subject = 'UNDO' as const;
 
   override async run(): Promise<void> {
     const { args } = await this.parseLine(ListVersions);

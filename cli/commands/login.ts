@@ -7,10 +7,9 @@ import { readPassword, tryPassword } from '../passwords.ts';
 import { waitingRequests } from '../render/units.ts';
 
 export default class Login extends BaseCommand {
-  static override description =
-    `Logs in at this computer's daemon. Everything that you shared from here before is shared again.
+  static override description = `Logs in on this computer. Everything that you shared from here before is shared again.
 
-You are asked for your password. The daemon stays logged in until mt logout, even when it restarts. You can be logged in at several daemons at once; each has its own shares.`;
+You are asked for your password. You stay logged in until mt logout, even after a restart. You can be logged in on several computers at once.`;
   static override examples = [
     'mt login alice',
     { description: 'From a script:', command: `printf %s "$PASSWORD" | mt login alice --password-stdin` },

@@ -2,7 +2,7 @@ import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
 
 export default class Logout extends BaseCommand {
-  static override description = `Logs out of this computer's daemon.
+  static override description = `Logs out on this computer.
 
 It stops sharing your files. When you log in again, it shares them again.`;
   static override examples = ['mt logout'];

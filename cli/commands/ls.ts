@@ -10,7 +10,7 @@ export default class Ls extends BaseCommand {
   static override args = { group_id: Args.string({ ignoreStdin: true, description: 'The group' }) };
   static override flags = ListFiles.flags;
   static override errors = ListFiles.errors;
-  static override subject = 'FILES' as const;
+  static override subject = 'FOLDERS' as const;
 
   override async run(): Promise<void> {
     const { args } = await this.parseLine(Ls);

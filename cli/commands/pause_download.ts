@@ -9,7 +9,7 @@ export default class PauseDownload extends BaseCommand {
   static override examples = ['mt pause_download lab node.tar'];
   static override args = { group_id: groupArg, file_name: pathArg };
   static override errors = [...DAEMON_ERRORS, 'INVALID_NAME', 'NO_SUCH_DOWNLOAD'] as const;
-  static override subject = 'DOWNLOADS' as const;
+  static override subject = 'FILES' as const;
 
   override async run(): Promise<void> {
     const { args } = await this.parseLine(PauseDownload);

@@ -18,7 +18,7 @@ export default class RemoveFile extends BaseCommand {
     'NOT_MEMBER',
     'FORBIDDEN',
   ] as const;
-  static override subject = 'FILES' as const;
+  static override subject = 'FOLDERS' as const;
 
   override async run(): Promise<void> {
     const { args } = await this.parseLine(RemoveFile);

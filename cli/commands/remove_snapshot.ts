@@ -21,7 +21,7 @@ export default class RemoveSnapshot extends BaseCommand {
     'NOT_MEMBER',
     'FORBIDDEN',
   ] as const;
-  static override subject = 'FOLDERS' as const;
+  static override subject = 'UNDO' as const;
 
   override async run(): Promise<void> {
     const { args } = await this.parseLine(RemoveSnapshot);

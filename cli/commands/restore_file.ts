@@ -43,7 +43,7 @@ The publisher of the file and the owner of the group can do this, as long as som
     'NOT_MEMBER',
     'FORBIDDEN',
   ] as const;
-  static override subject = 'FILES' as const;
+  static override subject = 'UNDO' as const;
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(RestoreFile);

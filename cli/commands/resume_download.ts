@@ -15,7 +15,7 @@ export default class ResumeDownload extends BaseCommand {
     'NOT_MEMBER',
     'NO_SUCH_DOWNLOAD',
   ] as const;
-  static override subject = 'DOWNLOADS' as const;
+  static override subject = 'FILES' as const;
 
   override async run(): Promise<void> {
     const { args } = await this.parseLine(ResumeDownload);

@@ -6,8 +6,7 @@ import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
 
 export default class RevokeSession extends BaseCommand {
-  static override description =
-    'Logs you out of another daemon, such as the one on a lost laptop. Its transfers end at once.';
+  static override description = 'Logs you out of another computer, such as a lost laptop. Its transfers end at once.';
   static override examples = ['mt revoke_session 0f1e2d3c4b5a69788796a5b4c3d2e1f0'];
   static override args = {
     session: Args.string({
@@ -29,6 +28,6 @@ export default class RevokeSession extends BaseCommand {
       );
     }
     await this.ask('revoke_session', { session: args.session });
-    this.done({ session: args.session }, 'Logged out of that daemon.');
+    this.done({ session: args.session }, 'Logged out of that computer.');
   }
 }

@@ -18,7 +18,7 @@ const NAMED_MAX = 20;
 
 export default class Rewind extends BaseCommand {
   static override description =
-    `Returns a group's files, or those in one directory, to an earlier moment. It undoes edits, deletions, renames and new files, for every member.
+    `Returns a group's files, or one directory, to an earlier moment. It undoes edits, deletions, renames and new files, for every member.
 
 It shows what it will do and asks first. It adds new versions and erases no history, so you can undo it. A file stays as it is if no computer has its earlier content. If it is interrupted, run it again.`;
   static override examples = [
@@ -51,7 +51,7 @@ It shows what it will do and asks first. It adds new versions and erases no hist
     'FORBIDDEN',
     'LOCKED',
   ] as const;
-  static override subject = 'FOLDERS' as const;
+  static override subject = 'UNDO' as const;
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Rewind);

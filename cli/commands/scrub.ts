@@ -2,6 +2,7 @@ import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import type { ControlApi } from '../../codec/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
+import { pathOfFileName } from '../../codec/group-path.ts';
 import { requireId } from '../../codec/ids.ts';
 import type { Result } from '../../codec/rpc.ts';
 import { optionalPathArg } from '../arguments.ts';
@@ -15,7 +16,7 @@ import { formatDuration, formatLimit, formatSize, formatTime, percentOf, plural 
 type Answer = Result<ControlApi, 'scrub_status'>;
 
 export default class Scrub extends BaseCommand {
-  static override description = `Checks that your shared files are undamaged, and repairs them from the group.
+  static override description = `Checks the files here for damage, and repairs them from the group.
 
 The daemon does this by itself, slowly, in the background. Without arguments, this command shows how far it is. With a group and a file, it checks that file now. Damaged pieces are no longer sent to anybody, and are fetched again from other members.`;
   static override examples = [
@@ -38,7 +39,7 @@ The daemon does this by itself, slowly, in the background. Without arguments, th
     'INTEGRITY',
     'PERMISSION',
   ] as const;
-  static override subject = 'FILES' as const;
+  static override subject = 'STATE' as const;
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Scrub);
@@ -77,7 +78,7 @@ The daemon does this by itself, slowly, in the background. Without arguments, th
 
 function summary({ rate, interval_ms, running, ...since }: Answer): [string, string][] {
   const now = running
-    ? `${running.group_id} ${running.file_name}, ${percentOf(running.bytes_done, running.size)}%`
+    ? `${running.group_id} ${pathOfFileName(running.file_name)}, ${percentOf(running.bytes_done, running.size)}%`
     : 'nothing';
   return [
     ['checking now', now],
@@ -93,7 +94,7 @@ function summary({ rate, interval_ms, running, ...since }: Answer): [string, str
 function files({ shares }: Answer): string {
   const rows = shares.map((share) => [
     share.group_id,
-    share.file_name,
+    pathOfFileName(share.file_name),
     share.checked_at === null ? 'not yet' : formatTime(share.checked_at),
     share.damaged_pieces === 0 ? '' : String(share.damaged_pieces),
   ]);

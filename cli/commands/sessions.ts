@@ -13,7 +13,7 @@ const COLUMNS = [
 
 export default class Sessions extends BaseCommand {
   static override description =
-    'Lists the daemons where you are logged in. You can log out of any of them from here with mt revoke_session.';
+    'Lists the computers where you are logged in. You can log out of any of them from here with mt revoke_session.';
   static override examples = ['mt sessions'];
   static override errors = READ_ERRORS;
   static override subject = 'ACCOUNT' as const;
@@ -26,7 +26,7 @@ export default class Sessions extends BaseCommand {
       row.address ?? '-',
       row.online ? 'online' : 'offline',
       formatTime(row.since),
-      row.this_daemon ? 'this daemon' : '',
+      row.this_daemon ? 'this computer' : '',
     ]);
     this.answer({ sessions }, () => table(COLUMNS, rows));
   }

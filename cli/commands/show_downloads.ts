@@ -15,7 +15,7 @@ export default class ShowDownloads extends BaseCommand {
     watch: Flags.boolean({ char: 'w', description: 'Keep the list on the screen and up to date, until Ctrl-C' }),
   };
   static override errors = DAEMON_ERRORS;
-  static override subject = 'DOWNLOADS' as const;
+  static override subject = 'FILES' as const;
 
   override async run(): Promise<void> {
     const { flags } = await this.parseLine(ShowDownloads);

@@ -1,4 +1,5 @@
 import type { ControlApi } from '../../codec/control-api.ts';
+import { pathOfFileName } from '../../codec/group-path.ts';
 import type { Result } from '../../codec/rpc.ts';
 import { BaseCommand } from '../base-command.ts';
 import { DAEMON_ERRORS } from '../error-sets.ts';
@@ -9,17 +10,22 @@ import { formatSize } from '../render/units.ts';
 type Kept = Result<ControlApi, 'show_kept'>['kept'][number];
 
 export default class ShowKept extends BaseCommand {
-  static override description = `Lists the groups that this computer keeps or syncs, and their state.
+  static override description =
+    `Lists the groups that this computer keeps, and their state. With --json it lists the synced folders too.
 
 complete: everything is here. fetching: files are being transferred. full: there is no room for the rest. waiting: it is blocked, and the lines below the table say why.`;
   static override examples = ['mt show_kept', 'mt show_kept --json'];
   static override errors = [...DAEMON_ERRORS, 'NOT_LOGGED_IN'] as const;
-  static override subject = 'FOLDERS' as const;
+  static override subject = 'ONE_WAY' as const;
 
   override async run(): Promise<void> {
     await this.parseLine(ShowKept);
-    const { kept } = await this.ask('show_kept', {});
-    if (kept.length === 0) this.note('No group is kept here. Start with: mt keep <group_id> <directory>');
+    const { kept: all } = await this.ask('show_kept', {});
+    const synced = (await this.folders()).flatMap(({ group_id, mode }) => (mode === 'two-way' ? group_id : []));
+    const kept = all.filter(({ group_id }) => !synced.includes(group_id));
+    if (all.length === 0) this.note('No group is kept here. Start with: mt keep <group_id> <directory>');
+    if (synced.length > 0)
+      this.note(`For the synced ${synced.length === 1 ? 'folder' : 'folders'} of ${synced.join(', ')}, see: mt sync`);
     const rows = kept.map((group) => [
       group.group_id,
       group.state,
@@ -30,7 +36,7 @@ complete: everything is here. fetching: files are being transferred. full: there
     ]);
     const numbers = ['files', 'missing', 'room'].map((right) => ({ right }));
     const columns = ['group', { left: 'state', whole: true }, ...numbers, { left: 'directory', spare: 1 }];
-    this.answer({ kept }, () => [table(columns, rows), ...kept.flatMap(remarksOn)].join('\n'));
+    this.answer({ kept: all }, () => [table(columns, rows), ...kept.flatMap(remarksOn)].join('\n'));
   }
 }
 
@@ -46,7 +52,8 @@ function remarksOn({ group_id, reason, troubles }: Kept): string[] {
   return [
     ...(reason === null ? [] : [`${group_id}: ${escapeForTerminal(reason)}.`.replace(/\.\.$/, '.')]),
     ...troubles.map(
-      ({ file_name, message }) => `${group_id}, ${escapeForTerminal(file_name)}: ${escapeForTerminal(message)}`,
+      ({ file_name, message }) =>
+        `${group_id}, ${escapeForTerminal(pathOfFileName(file_name))}: ${escapeForTerminal(message)}`,
     ),
   ];
 }

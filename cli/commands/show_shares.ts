@@ -1,12 +1,16 @@
 import * as Flags from '@oclif/core/flags';
+import { pathOfFileName } from '../../codec/group-path.ts';
 import { BaseCommand } from '../base-command.ts';
 import { READ_ERRORS } from '../error-sets.ts';
+import { withoutSyncedFiles } from '../folders.ts';
 import { withGroupPath } from '../group-paths.ts';
 import { escapeForTerminal } from '../render/escape.ts';
+import { withSlashes } from '../render/paths.ts';
 import { table } from '../render/table.ts';
 
 export default class ShowShares extends BaseCommand {
-  static override description = `Lists the files that you share from this daemon, and their state.
+  static override description =
+    `Lists the single files that you share from this computer, and their state. The files of a synced folder are listed only if they are damaged, with --only-here, and with --json.
 
 shared: all is well. pending: the trackers do not know about it yet. missing or changed: the file on the disk was moved, deleted or edited, so nobody can fetch it from you. damaged: some pieces are damaged; the others are still shared. not_shared: nobody is logged in.`;
   static override examples = [
@@ -23,11 +27,13 @@ shared: all is well. pending: the trackers do not know about it yet. missing or 
     const { flags } = await this.parseLine(ShowShares);
     const isPart = flags['only-here'];
     const { shares } = await this.ask('show_shares', { ...(isPart && { only_here: true }) });
+    const listed = isPart ? shares : withoutSyncedFiles(shares, await this.folders());
     const none = 'You share no files from here. Share one with: mt upload_file <path> <group_id>';
     if (shares.length === 0) this.note(isPart ? 'Somebody else has each of your files.' : none);
-    const rows = shares.map((share) => [share.group_id, share.file_name, share.state, share.path]);
-    const notes = shares.flatMap(({ file_name, note }) =>
-      note === undefined ? [] : [`${escapeForTerminal(file_name)}: ${escapeForTerminal(note)}`],
+    if (listed.length < shares.length) this.note('For the files of synced folders, see: mt sync');
+    const rows = listed.map((share) => [share.group_id, pathOfFileName(share.file_name), share.state, share.path]);
+    const notes = listed.flatMap(({ file_name, note }) =>
+      note === undefined ? [] : [escapeForTerminal(`${pathOfFileName(file_name)}: ${withSlashes(note)}`)],
     );
     this.answer({ shares: shares.map(withGroupPath) }, () =>
       [table(['group', 'file', { left: 'state', whole: true }, { left: 'path', spare: 1 }], rows), ...notes].join('\n'),

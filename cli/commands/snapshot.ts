@@ -9,7 +9,7 @@ import { formatSize, plural } from '../render/units.ts';
 
 export default class Snapshot extends BaseCommand {
   static override description =
-    `Names the group's files as they are now. Members and keepers retain these versions for as long as the snapshot exists.
+    `Names the group's files as they are now. The members' computers retain these versions for as long as the snapshot exists.
 
 It contains what has been published, so run mt wait first. An edit in place destroys the editor's own copy of a version: another computer must have received it.`;
   static override examples = ['mt snapshot lab submitted'];
@@ -25,7 +25,7 @@ It contains what has been published, so run mt wait first. An edit in place dest
     'FORBIDDEN',
     'SNAPSHOT_EXISTS',
   ] as const;
-  static override subject = 'FOLDERS' as const;
+  static override subject = 'UNDO' as const;
 
   override async run(): Promise<void> {
     const { args } = await this.parseLine(Snapshot);

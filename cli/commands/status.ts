@@ -12,7 +12,7 @@ type Answer = Result<ControlApi, 'status'>;
 
 export default class Status extends BaseCommand {
   static override description =
-    'Shows the state of this daemon: the user, the trackers, shares, transfers and folders. It also works when no tracker answers.';
+    'Shows the state of this computer and its folders. It also works when no tracker answers.';
   static override examples = ['mt status', 'mt status --json'];
   static override errors = DAEMON_ERRORS;
   static override subject = 'STATE' as const;
@@ -50,12 +50,13 @@ function rows(status: Answer): [string, string][] {
   if (tracker.error) lines.push(['problem', tracker.error.message]);
   if (tracker.outbox > 0) lines.push(['updates', waitingUpdates(tracker.outbox)]);
   if (status.requests > 0) lines.push(['requests', waitingRequests(status.requests)]);
-  lines.push([
-    'shares',
-    `${status.shares}${status.outdated ? `, ${status.outdated} of them with a newer version in the group` : ''}`,
-  ]);
+  // A folder's files are not shares to its user.
+  const { shares, outdated } = status.singles ?? status;
+  if (shares > 0 || status.shares === 0) {
+    lines.push(['shares', `${shares}${outdated ? `, ${outdated} of them with a newer version in the group` : ''}`]);
+  }
   const alone = onlyHere(status);
-  if (alone !== null) lines.push(['', alone]);
+  if (alone !== null) lines.push(['copies', alone]);
   lines.push(
     [
       'downloads',

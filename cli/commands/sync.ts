@@ -22,7 +22,7 @@ interface SelectionFlags {
 
 export default class Sync extends BaseCommand {
   static override description =
-    `Syncs a directory with a group in both directions. With only a group, it shows that folder's status, problems, conflict copies, ignored paths and the other computers. Without arguments, it lists the synced folders.
+    `Syncs a folder with a group in both directions. With only a group, it shows that folder's status, problems, conflict copies, ignored paths and the other computers. Without arguments, it lists the synced folders.
 
 Files, directories, relative links, modification times and the executable bit sync within seconds. If two members edit a file at once, both versions are kept: plan.txt and "plan (bob 2026-12-25).txt". mt restore_file brings back deleted files and earlier versions for 30 days. mt ignore lists what does not sync.
 
@@ -133,7 +133,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
 
   async #list(): Promise<void> {
     const folders = (await this.ask('list_folders', {})).folders.filter(({ mode }) => mode === 'two-way');
-    if (folders.length === 0) this.note('No directory is synced. Start with: mt sync <group_id> <directory>');
+    if (folders.length === 0) this.note('No folder is synced. Start with: mt sync <group_id> <directory>');
     this.answer({ synced: folders.map(syncedRow) }, () => folderList(folders));
   }
 

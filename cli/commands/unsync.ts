@@ -7,7 +7,7 @@ import { escapeForTerminal } from '../render/escape.ts';
 export default class Unsync extends BaseCommand {
   static override description = `Stops syncing a group's folder. Changes are no longer sent or received.
 
-The files stay on this computer, and stay shared. mt stop_share ends that.`;
+The files stay on this computer, and members can still fetch them from it. mt stop_share ends that.`;
   static override examples = ['mt unsync lab'];
   static override args = { group_id: groupArg };
   static override errors = [...CHANGE_ERRORS, 'INVALID_NAME', 'NO_SUCH_GROUP', 'NO_SUCH_SHARE'] as const;

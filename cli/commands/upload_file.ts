@@ -3,6 +3,7 @@ import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import type { ControlApi, Copies } from '../../codec/control-api.ts';
 import { isMtError } from '../../codec/errors.ts';
+import { pathOfFileName } from '../../codec/group-path.ts';
 import { requireFileName, requireId } from '../../codec/ids.ts';
 import type { Result } from '../../codec/rpc.ts';
 import { explicitGroupArg, requireOrder } from '../arguments.ts';
@@ -46,7 +47,7 @@ In the end it says how many others have all of it, so you know when you can clos
   };
   static override flags = {
     replace: Flags.boolean({ description: 'Publish it as the new version of the file that the group has' }),
-    force: Flags.boolean({ description: 'Replace a version that this daemon has not had, too' }),
+    force: Flags.boolean({ description: 'Replace a version that this computer has not had, too' }),
     copies: Flags.string({
       description: 'Return when so many other computers have all of it, or after --timeout',
       helpValue: 'N',
@@ -107,7 +108,7 @@ In the end it says how many others have all of it, so you know when you can clos
 
 function sentenceOf(shared: Shared, isNewer: boolean): string {
   const { group_id, version = 1 } = shared;
-  const name = `${escapeForTerminal(shared.file_name)}${shared.kind === 'directory' ? '/' : ''}`;
+  const name = `${escapeForTerminal(pathOfFileName(shared.file_name))}${shared.kind === 'directory' ? '/' : ''}`;
   const details = `${formatSize(shared.content_size ?? shared.size)}, SHA-1 ${shortHash(shared.sha1)}`;
   if (shared.new_file) return `Shared ${name} in ${group_id} (${details}).`;
   if (isNewer && version > 1) return `Shared ${name} in ${group_id} as version ${version} (${details}).`;

@@ -29,7 +29,7 @@ Watching continues across restarts until mt unwatch. For both directions, use mt
     subdirectories: Flags.boolean({ description: 'Share what is in its subdirectories', default: true, allowNo: true }),
   };
   static override errors = [...DIRECTORY_ERRORS, 'TOO_LARGE'] as const;
-  static override subject = 'FOLDERS' as const;
+  static override subject = 'ONE_WAY' as const;
 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Watch);

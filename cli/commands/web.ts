@@ -10,7 +10,7 @@ import { socketPath } from '../socket-path.ts';
 import type { RunningPage } from '../web/server.ts';
 
 export default class Web extends BaseCommand {
-  static override description = `Opens a page for everything that mt can do: groups, files, downloads, people.
+  static override description = `Opens a page for your groups, files and members in the browser.
 
 The page runs on this computer, until you press Ctrl-C. Only the address that this command prints opens it, so do not pass that address on. To have the page always there, at the same address: mt daemon start --web.`;
   static override examples = [
@@ -31,7 +31,7 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
     }),
   };
   static override errors = [...DAEMON_ERRORS, 'INVALID_ARGUMENT', 'ADDRESS_IN_USE', 'PERMISSION'] as const;
-  static override subject = 'TERMINAL' as const;
+  static override subject = 'FOLDERS' as const;
 
   override async run(): Promise<void> {
     const { flags } = await this.parseLine(Web);

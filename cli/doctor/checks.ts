@@ -235,7 +235,8 @@ export function checkKeys({ data_dir }: DaemonStatus): Finding {
 
 export function checkShares(shares: Shares): Finding {
   const spoilt = shares.filter(({ state }) => state === 'missing' || state === 'changed' || state === 'damaged');
-  if (spoilt.length === 0) return good('shares', `${plural(shares.length, 'file')}, all in place`);
+  if (spoilt.length === 0)
+    return good('shares', shares.length === 0 ? 'no single files' : `${plural(shares.length, 'file')}, all in place`);
   const names = spoilt.map(({ path, state }) => `${path} (${state})`).join(', ');
   return warn('shares', 'PATH_NOT_FOUND', names, 'See what to do with each: mt show_shares');
 }

@@ -2,10 +2,9 @@
 // their own --help. Text in, roff out (groff_man(7)): no file is touched here.
 import { type ErrorCode, EXIT_OF } from '../../codec/errors.ts';
 import { BaseCommand, type MtCommandClass } from '../base-command.ts';
-import { COMMAND_NAMES, commandsBySubject, loadCommand } from '../command-table.ts';
+import { COMMAND_NAMES, commandsByTask, loadCommand, summaryOf } from '../command-table.ts';
 import { ERROR_GUIDE } from '../error-guide.ts';
 import { byExit } from '../error-sets.ts';
-import { summaryOf } from '../help.ts';
 import { VERSION } from '../version.ts';
 
 export interface Page {
@@ -60,7 +59,7 @@ async function commandPage(name: string, command: MtCommandClass): Promise<Page>
 }
 
 async function frontPage(): Promise<Page> {
-  const subjects = (await commandsBySubject()).map(({ title, commands }) => {
+  const subjects = (await commandsByTask()).map(({ title, commands }) => {
     const rows = commands.map(([name, { description }]) => tagged(name, summaryOf(description)));
     return `.SS ${title}\n${rows.join('\n')}`;
   });

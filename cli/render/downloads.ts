@@ -1,6 +1,7 @@
 // Downloads as lines: `[D] [group] file  42% 18.1 MB/s 4 peers`, the form that scripts rely on, and the reason when one stalls.
 import type { DownloadRow } from '../../codec/control-api.ts';
 import { escapeForTerminal } from './escape.ts';
+import { pathOf, withSlashes } from './paths.ts';
 import { cut, widthOf, wrap } from './text.ts';
 import { formatRate, percentOf, plural } from './units.ts';
 
@@ -14,13 +15,13 @@ const REASON_INDENT = '    ';
 export function downloadLine(row: DownloadRow, columns = Number.POSITIVE_INFINITY): string {
   const letter = `[${LETTER[row.state] ?? '?'}]`;
   const state = stateOf(row);
-  const file = escapeForTerminal(row.file_name);
+  const file = escapeForTerminal(pathOf(row.file_name));
   const room = columns - widthOf(`${letter} [] ${state}`);
   const group = cut(row.group_id, Math.max(GROUP_COLUMNS_MIN, room - widthOf(file)), 'middle');
   const name = cut(file, room - widthOf(group), 'middle');
   const line = `${letter} [${group}] ${name}${state}`;
   if (row.reason === null) return line;
-  const reason = escapeForTerminal(row.reason);
+  const reason = escapeForTerminal(withSlashes(row.reason));
   if (widthOf(line + GAP + reason) <= columns) return line + GAP + reason;
   return [line, ...wrap(REASON_INDENT + reason, columns)].join('\n');
 }

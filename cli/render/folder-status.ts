@@ -1,6 +1,7 @@
 // A folder's status in words, for `mt sync`, `mt status`, `mt doctor` and the page.
 import type { FolderRow } from '../../codec/folder-api.ts';
 import { plural } from './numbers.ts';
+import { withSlashes } from './paths.ts';
 
 export const STATUS_NAMES: Readonly<Record<FolderRow['status'], string>> = {
   up_to_date: 'up to date',
@@ -22,7 +23,7 @@ export function statusSummary({ status, pending, conflicts, troubles }: FolderRo
 }
 
 export function troubleText({ file, message }: FolderRow['troubles'][number]): string {
-  return file === null ? message : `${file}: ${message}`;
+  return file === null ? withSlashes(message) : `${file}: ${withSlashes(message)}`;
 }
 
 /** The command that lists everything about a folder. */

@@ -22,7 +22,7 @@ export function folderList(folders: readonly FolderRow[]): string {
     'group',
     { left: 'state', whole: true, spare: 3 },
     { right: 'missing', spare: 2 },
-    'directory',
+    'folder',
     { left: 'status', whole: true },
     { right: 'pending' },
     { right: 'conflicts', spare: 1 },
@@ -39,7 +39,7 @@ export function folderList(folders: readonly FolderRow[]): string {
 export function folderDetails(folder: FolderDetails): string {
   const { group_id, troubles, notes, conflict_files, ignored_paths, archived, devices } = folder;
   const summary = facts([
-    ['directory', folder.path],
+    ['folder', folder.path],
     ['mode', folder.mode === 'two-way' ? 'two-way' : 'receive only (mt keep)'],
     ['status', statusSummary(folder)],
     ['selected', selectionText(folder)],
@@ -52,7 +52,7 @@ export function folderDetails(folder: FolderDetails): string {
   ]);
   const tables = [
     table(
-      ['user', 'computer', { left: 'status', whole: true }, { left: 'last seen', whole: true, spare: 1 }],
+      ['member', 'computer', { left: 'status', whole: true }, { left: 'last seen', whole: true, spare: 1 }],
       devices.map(({ user_id, name, online, up_to_date, last_seen }) => [
         user_id,
         name,

@@ -21,3 +21,11 @@ export function parentOf(path: string): string {
 export function childOf(directory: string, name: string): string {
   return directory === '' ? name : `${directory}/${name}`;
 }
+
+/** Shows the flat file names in a message as paths. A path on disk stays, since a single download keeps its flat name there. */
+export function withSlashes(message: string): string {
+  if (!message.includes(DIVISION_SLASH)) return message;
+  return message.replaceAll(/"[^"]*"|(?<=^|\s)(?:\/|[A-Z]:\\).*?(?=[,;:.]?$|[,;:.] )|\S+/g, (word) =>
+    /[/\\]/.test(word) ? word : pathOf(word),
+  );
+}

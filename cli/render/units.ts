@@ -6,6 +6,7 @@ import { printable } from '../../codec/ids.ts';
 import type { Result } from '../../codec/rpc.ts';
 import { escapeForTerminal } from './escape.ts';
 import { formatRate, plural } from './numbers.ts';
+import { pathOf } from './paths.ts';
 import { showsWhole } from './screen.ts';
 import { cut } from './text.ts';
 
@@ -47,7 +48,7 @@ export function onlyHere({ only_here = 0, only_here_files = [] }: Result<Control
   if (only_here_files.length === 0) return null;
   const shown = only_here_files.slice(0, ONLY_HERE_SHOWN);
   const columns = showsWhole() ? Number.POSITIVE_INFINITY : NAME_COLUMNS;
-  const names = shown.map(({ file_name }) => cut(escapeForTerminal(file_name), columns, 'middle')).join(', ');
+  const names = shown.map(({ file_name }) => cut(escapeForTerminal(pathOf(file_name)), columns, 'middle')).join(', ');
   const rest = only_here - shown.length;
   const more = rest > 0 ? ` and ${rest} more. See all: mt show_shares --only-here` : '';
   return `${plural(only_here, 'file exists', 'files exist')} only on this computer: ${names}${more}`;

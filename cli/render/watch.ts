@@ -7,6 +7,7 @@ import { downloadLine } from './downloads.ts';
 import { escapeForTerminal } from './escape.ts';
 import { LiveLines } from './live.ts';
 import { isLively } from './paint.ts';
+import { pathOf } from './paths.ts';
 import { bar } from './progress.ts';
 import { rowLength } from './screen.ts';
 import { table } from './table.ts';
@@ -78,7 +79,7 @@ function liveRow(row: DownloadRow): string[] {
   const isMoving = row.state === 'downloading';
   const leftMs = isMoving ? timeLeftMs(row.bytes_done, row.size, row.rate) : null;
   return [
-    row.file_name,
+    pathOf(row.file_name),
     row.group_id,
     bar(row.bytes_done, row.size, BAR_COLUMNS),
     `${percentOf(row.bytes_done, row.size)}%`,

@@ -2,8 +2,7 @@
 // `mt completion` again.
 import type { MtCommandClass } from '../base-command.ts';
 import { BaseCommand } from '../base-command.ts';
-import { COMMAND_NAMES, loadCommand } from '../command-table.ts';
-import { summaryOf } from '../help.ts';
+import { COMMAND_NAMES, loadCommand, summaryOf } from '../command-table.ts';
 import { flagsOf } from './candidates.ts';
 
 interface Entry {

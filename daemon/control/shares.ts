@@ -18,8 +18,9 @@ type Methods = 'show_shares' | 'wait_for_copies' | 'relocate' | 'scrub' | 'scrub
 export function shareHandlers(context: ControlContext): Pick<Handlers<ControlApi>, Methods> {
   const { client, shares, maintenance, folders, folderScrubber } = context;
   return {
-    show_shares: async ({ only_here, ...params }, { signal }) => {
+    show_shares: async ({ only_here, singles: isSinglesOnly, ...params }, { signal }) => {
       const singles = await listShares(shares);
+      if (isSinglesOnly) return { shares: singles };
       const listed = new Set(singles.map(keyOf));
       const rows = [...singles, ...(await folders.listShares()).filter((row) => !listed.has(keyOf(row)))];
       if (!only_here) return { shares: rows };

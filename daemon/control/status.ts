@@ -50,6 +50,7 @@ export function statusHandlers(context: ControlContext): Pick<Handlers<ControlAp
           error: client.linkError?.toWire() ?? null,
         },
         requests: overview.requests,
+        singles: countSingles(context),
         shares: counts.shared,
         only_here: overview.only_here,
         only_here_files: overview.files,
@@ -98,6 +99,11 @@ export function countShares({ shares, folders }: ControlContext): { shared: numb
     shared: shared + singles.length,
     outdated: outdated + singles.filter((record) => shares.newerVersion(record) !== null).length,
   };
+}
+
+function countSingles({ shares }: ControlContext): { shares: number; outdated: number } {
+  const records = shares.records();
+  return { shares: records.length, outdated: records.filter((record) => shares.newerVersion(record) !== null).length };
 }
 
 function sayMapping({ address, problem }: NonNullable<ControlContext['about']['mapping']>) {

@@ -155,7 +155,7 @@ const CASES: Case[] = [
     json: {},
     shows: /changed/,
   },
-  { words: ['sessions'], method: 'list_sessions', params: {}, json: { sessions }, shows: /this daemon/ },
+  { words: ['sessions'], method: 'list_sessions', params: {}, json: { sessions }, shows: /this computer/ },
   {
     words: ['revoke_session', SESSION],
     params: { session: SESSION },

@@ -5,8 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ALIASES, COMMAND_NAMES, commandsBySubject, loadCommand } from '../../cli/command-table.ts';
-import { summaryOf } from '../../cli/help.ts';
+import { ALIASES, COMMAND_NAMES, commandsByTask, loadCommand, summaryOf } from '../../cli/command-table.ts';
 import { testOrSkip } from '../harness/skip.ts';
 import { mt } from './run-mt.ts';
 
@@ -30,8 +29,10 @@ test('every command says what it does, with an example and its errors', async ()
 });
 
 test('every command stands under one subject', async () => {
-  const listed = (await commandsBySubject()).flatMap(({ commands }) => commands.map(([name]) => name));
-  assert.equal(listed.toSorted(), COMMAND_NAMES);
+  const tasks = await commandsByTask();
+  assert.equal(tasks.flatMap(({ commands }) => commands.map(([name]) => name)).toSorted(), COMMAND_NAMES);
+  for (const { title, commands } of tasks)
+    assert.is(new Set(commands.map(([, { subject }]) => subject)).size, 1, title);
 });
 
 test('aliases of the table are those that oclif knows', async () => {
@@ -66,7 +67,11 @@ test('mt help lists a dozen everyday commands, and mt help all every command', a
   assert.equal(listed(front.stdout).slice(0, 4), ['join', 'sync', 'invite', 'web']);
   assert.is(listed(front.stdout).length, 12);
   assert.match(front.stdout, 'mt help all');
-  assert.equal(listed(all.stdout).toSorted(), COMMAND_NAMES);
+  const families = [...all.stdout.matchAll(/^ {2}([a-z_, ]+?) {2,}[A-Z]/gm)].map((match) => match[1]!.split(', '));
+  assert.equal(families.flat().toSorted(), COMMAND_NAMES);
+  assert.match(all.stdout, /^ {2}lock, unlock, list_locks /m);
+  assert.match(all.stdout, "Returns a group's files, or one directory, to an earlier moment\n");
+  assert.match(all.stdout, /SINGLE FILES.*\n {2}upload_file /);
 });
 
 const SHELLS = ['bash', 'zsh', 'fish'];

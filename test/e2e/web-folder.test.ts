@@ -134,6 +134,13 @@ atPage(
     await page.getByText(': offline').waitFor();
     await row(page, 'offline.txt').getByText('Pending').waitFor();
     await row(page, 'docs').waitFor();
+    await page.goto(new URL('/#/', page.url()).href);
+    await page.reload();
+    await row(page, 'offline.txt').waitFor();
+    await follow(page, 'This computer');
+    await page.getByText(/synced · offline/).waitFor();
+    assert.is(await page.getByRole('button', { name: /^Stop/ }).count(), 0, "a folder's files are not shares");
+    await inspect(page, 'computer');
   },
 );
 

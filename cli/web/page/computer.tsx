@@ -2,11 +2,12 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { ShareRow } from '../../../codec/control-api.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
+import { pathOf } from '../../render/paths.ts';
 import { Chooser } from './chooser.tsx';
 import { ConfirmButton, Dialog } from './dialog.tsx';
 import { Icon } from './icons.tsx';
-import { KeptGroups } from './kept.tsx';
 import { Loading, useAnswer } from './live.tsx';
+import { LocalFolders } from './local-folders.tsx';
 import { attempt } from './notices.tsx';
 import { ChangePassword } from './passwords.tsx';
 import { ask } from './server.ts';
@@ -41,18 +42,22 @@ export function ComputerView() {
         <ChangePassword />
         <ConfirmButton
           action="Log out"
-          question="Log out? What you share from here is offered again when you log in the next time."
+          question="Log out? Your folders and shared files continue when you log in the next time."
           onYes={() => attempt(() => ask('logout', {})).then(refreshDaemon)}
         />
       </header>
       <div class="facts">
-        <Fact text="Trackers" value={`${reachable} of ${trackers.length} answer`} isGood={reachable > 0} />
+        <Fact
+          text="Trackers"
+          value={trackers.length === 0 ? 'Asking …' : `${reachable} of ${trackers.length} answer`}
+          isGood={trackers.length === 0 || reachable > 0}
+        />
         <Fact text="Sent since the start" value={formatSize(status.value?.bytes_uploaded ?? 0)} />
         <Fact text="Fetched since the start" value={formatSize(status.value?.bytes_downloaded ?? 0)} />
         {onlyHere > 0 && <Fact text="Only on this computer" value={plural(onlyHere, 'file')} />}
       </div>
       <Limits />
-      <KeptGroups />
+      <LocalFolders />
       <Shares />
     </section>
   );
@@ -64,23 +69,24 @@ function stateOf({ note, state }: ShareRow): string {
 }
 
 function Shares() {
-  const { answer, problem, refresh } = useAnswer('show_shares', {}, SHARES_MS);
+  const { answer, problem, refresh } = useAnswer('show_shares', { singles: true }, SHARES_MS);
   if (answer === null) return <Loading problem={problem} />;
   const { shares } = answer;
+  if (shares.length === 0) return null;
   const stop = ({ group_id, file_name }: ShareRow) =>
-    attempt(() => ask('stop_share', { group_id, file_name }), `${file_name} is no longer shared from here.`).then(
-      refresh,
-    );
+    attempt(
+      () => ask('stop_share', { group_id, file_name }),
+      `${pathOf(file_name)} is no longer shared from here.`,
+    ).then(refresh);
   return (
     <>
-      <h2>Shared from here{shares.length > 0 && ` (${shares.length})`}</h2>
-      {shares.length === 0 && <p class="quiet">Nothing yet.</p>}
+      <h2>Single files shared from here ({shares.length})</h2>
       <Some rows={shares}>
         {(file) => (
           <li key={`${file.group_id}/${file.file_name}`}>
             <Icon name={file.state === 'shared' ? 'file' : 'warning'} />
             <span class="name">
-              {file.file_name}
+              {pathOf(file.file_name)}
               <span class="quiet">
                 {file.group_id} · {stateOf(file)}
               </span>
@@ -89,7 +95,7 @@ function Shares() {
             {file.state === 'changed' && (
               <button
                 type="button"
-                aria-label={`Publish ${file.file_name}`}
+                aria-label={`Publish ${pathOf(file.file_name)}`}
                 onClick={() => sharePath(file.group_id, file.path).then(refresh)}
               >
                 Publish
@@ -98,7 +104,7 @@ function Shares() {
             <button
               type="button"
               class="quiet-button"
-              aria-label={`Stop sharing ${file.file_name}`}
+              aria-label={`Stop sharing ${pathOf(file.file_name)}`}
               onClick={() => stop(file)}
             >
               Stop
@@ -115,17 +121,18 @@ function FindButton({ file, onFound }: { file: ShareRow; onFound: () => Promise<
   const [isOpen, setIsOpen] = useState(false);
   const { group_id, file_name } = file;
   const relocate = async (path: string) => {
-    if (!(await attempt(() => ask('relocate', { group_id, file_name, path }), `${file_name} is shared again.`))) return;
+    if (!(await attempt(() => ask('relocate', { group_id, file_name, path }), `${pathOf(file_name)} is shared again.`)))
+      return;
     setIsOpen(false);
     await onFound();
   };
   return (
     <>
-      <button type="button" aria-label={`Find ${file_name}`} onClick={() => setIsOpen(true)}>
+      <button type="button" aria-label={`Find ${pathOf(file_name)}`} onClick={() => setIsOpen(true)}>
         Find
       </button>
       {isOpen && (
-        <Dialog title={`Where is ${file_name} now?`} onClose={() => setIsOpen(false)}>
+        <Dialog title={`Where is ${pathOf(file_name)} now?`} onClose={() => setIsOpen(false)}>
           <Chooser start="" onFile={({ path }) => relocate(path)}>
             {({ path }) => (
               <button type="button" class="quiet-button" onClick={() => relocate(path)}>

@@ -1,6 +1,6 @@
 // Starts downloads for the page, and updates local copies to the newest version.
 import type { EntryRow } from '../../../codec/browse-api.ts';
-import { fileNameOf, lastNameOf } from '../../render/paths.ts';
+import { fileNameOf, lastNameOf, pathOf } from '../../render/paths.ts';
 import { attempt, tell } from './notices.tsx';
 import { choose } from './question.tsx';
 import { AnswerError, ask } from './server.ts';
@@ -18,7 +18,7 @@ interface Wanted {
 
 /** @param folder undefined: where downloads go. */
 export async function download(file: Wanted, folder = computer.value?.downloads ?? ''): Promise<void> {
-  await fetchTo(file, folder, `Downloading ${file.file_name} to ${shortPath(folder)}.`);
+  await fetchTo(file, folder, `Downloading ${pathOf(file.file_name)} to ${shortPath(folder)}.`);
 }
 
 /** The copy that is here becomes the newest version, at its place; only what differs is fetched. */
@@ -41,7 +41,7 @@ async function fetchTo(file: Wanted, destination: string, done: string): Promise
       await begin(destination, false);
     } catch (error) {
       if (!isTaken(error)) throw error;
-      const choice = await choose(file.file_name, `${error.message}.`, ['Go back', 'Replace it', 'Keep both']);
+      const choice = await choose(pathOf(file.file_name), `${error.message}.`, ['Go back', 'Replace it', 'Keep both']);
       if (choice === 'Replace it') await begin(destination, true);
       else if (choice === 'Keep both')
         await beginBeside(lastNameOf(file.file_name), destination, (to) => begin(to, false));

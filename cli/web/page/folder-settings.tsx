@@ -46,7 +46,7 @@ export function FolderSettings({ groupId, folder, isOwner, onChanged }: Settings
             action="Stop"
             of={`syncing ${shortPath(folder.path)}`}
             onYes={stop}
-            question={`Stop syncing ${shortPath(folder.path)} with ${groupId}? Its files stay on this computer, and stay shared.`}
+            question={`Stop syncing ${shortPath(folder.path)} with ${groupId}? Its files stay on this computer, but changes no longer travel.`}
           />
         </section>
       )}

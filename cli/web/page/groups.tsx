@@ -8,7 +8,17 @@ import { Loading } from './live.tsx';
 import { NameField } from './name-field.tsx';
 import { attempt } from './notices.tsx';
 import { ask } from './server.ts';
-import { type Group, go, groups, groupsProblem, hrefTo, place, refreshGroups, requestCounts } from './store.ts';
+import {
+  type Group,
+  go,
+  groups,
+  groupsProblem,
+  hrefTo,
+  localGroups,
+  place,
+  refreshGroups,
+  requestCounts,
+} from './store.ts';
 import { useSubmit } from './submit.ts';
 
 /** Fewer fit on a screen without a search. */
@@ -19,7 +29,7 @@ const OTHERS_MAX = 100;
 export function GroupList() {
   const [wanted, setWanted] = useState('');
   const all = groups.value;
-  if (all === null) return <Loading problem={groupsProblem.value} />;
+  if (all === null) return localGroups.value.length > 0 ? <LocalGroups /> : <Loading problem={groupsProblem.value} />;
   const found = all.filter(({ group_id }) => group_id.toLowerCase().includes(wanted.toLowerCase()));
   const isOwn = ({ standing }: Group) => standing === 'owner' || standing === 'member';
   const own = found.filter(isOwn);
@@ -42,20 +52,13 @@ export function GroupList() {
       {own.length === 0 && <p class="quiet">{all.length === 0 ? 'There are no groups yet.' : 'None.'}</p>}
       <ul>
         {own.map((group) => (
-          <li key={group.group_id}>
-            <a
-              href={hrefTo('group', group.group_id)}
-              aria-current={place.value[1] === group.group_id ? 'page' : undefined}
-            >
-              <Icon name="folder" />
-              <span class="name">{group.group_id}</span>
-              {requestCounts.value.has(group.group_id) ? (
-                <Waiting count={requestCounts.value.get(group.group_id)!} />
-              ) : (
-                <span class="quiet">{plural(group.members, 'member')}</span>
-              )}
-            </a>
-          </li>
+          <GroupLink key={group.group_id} groupId={group.group_id}>
+            {requestCounts.value.has(group.group_id) ? (
+              <Waiting count={requestCounts.value.get(group.group_id)!} />
+            ) : (
+              <span class="quiet">{plural(group.members, 'member')}</span>
+            )}
+          </GroupLink>
         ))}
       </ul>
       <NewGroup />
@@ -70,6 +73,32 @@ export function GroupList() {
         )}
       </ul>
     </div>
+  );
+}
+
+/** Until a tracker answers: the groups whose files can be listed from this computer's folders. */
+function LocalGroups() {
+  return (
+    <div class="groups">
+      <h2>Your groups</h2>
+      <ul>
+        {localGroups.value.map((groupId) => (
+          <GroupLink key={groupId} groupId={groupId} />
+        ))}
+      </ul>
+    </div>
+  );
+}
+
+function GroupLink({ groupId, children }: { groupId: string; children?: preact.ComponentChildren }) {
+  return (
+    <li>
+      <a href={hrefTo('group', groupId)} aria-current={place.value[1] === groupId ? 'page' : undefined}>
+        <Icon name="folder" />
+        <span class="name">{groupId}</span>
+        {children}
+      </a>
+    </li>
   );
 }
 

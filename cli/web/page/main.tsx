@@ -10,7 +10,7 @@ import { maskBidiInViews } from './mask-bidi.ts';
 import { Notices } from './notices.tsx';
 import { QuestionDialog } from './question.tsx';
 import { keepPageOnDrop } from './share.tsx';
-import { downloads, groups, hasKey, hrefTo, isLoading, place, start, trouble, userId } from './store.ts';
+import { downloads, groups, hasKey, hrefTo, isLoading, localGroups, place, start, trouble, userId } from './store.ts';
 import { TransfersView } from './transfers.tsx';
 import { TroubleBar } from './trouble.tsx';
 import { Underway } from './underway.tsx';
@@ -75,10 +75,12 @@ function BarLink(link: { to: string; icon: IconName; text: string; isHere: boole
  * On a phone, the home view is the list of groups. Wide screens show that list at the side, and open the first group.
  */
 function Home() {
-  const first = groups.value?.find(({ standing }) => standing === 'owner' || standing === 'member');
+  const own = groups.value?.find(({ standing }) => standing === 'owner' || standing === 'member');
+  // A group with a folder here comes first, so the choice is the same with and without a tracker.
+  const first = localGroups.value[0] ?? own?.group_id;
   useEffect(() => {
-    if (first && matchMedia('(min-width: 861px)').matches) location.replace(hrefTo('group', first.group_id));
-  }, [first?.group_id]);
+    if (first && matchMedia('(min-width: 861px)').matches) location.replace(hrefTo('group', first));
+  }, [first]);
   if (groups.value === null || first) return null;
   return (
     <section class="home-hint">

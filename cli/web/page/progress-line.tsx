@@ -1,13 +1,15 @@
 // How far a download is: a bar that assistive technology can read, and the words beside it.
+
 import type { DownloadRow } from '../../../codec/control-api.ts';
 import { formatDuration, formatRate, percentOf, timeLeftMs } from '../../render/numbers.ts';
+import { pathOf } from '../../render/paths.ts';
 import { withoutCommands } from './words.ts';
 
 export function ProgressLine({ transfer }: { transfer: DownloadRow }) {
   const percent = percentOf(transfer.bytes_done, transfer.size);
   return (
     <div class={`progress-line is-${transfer.state}`}>
-      <progress value={percent} max={100} aria-label={`${transfer.file_name}: ${percent} per cent`} />
+      <progress value={percent} max={100} aria-label={`${pathOf(transfer.file_name)}: ${percent} per cent`} />
       <span class="quiet name" title={whyOf(transfer) ?? undefined}>
         {percent}% · {pace(transfer)}
       </span>

@@ -3,6 +3,7 @@
 // tab still polls.
 import type { ControlApi } from '../../../codec/control-api.ts';
 import type { EventOf, Params, Result } from '../../../codec/rpc-types.ts';
+import { withSlashes } from '../../render/paths.ts';
 import { signAsClient } from '../sign.ts';
 
 const KEY_NAME = 'mini-torrent key';
@@ -13,7 +14,7 @@ export class AnswerError extends Error {
   readonly suggestion: string | null;
 
   constructor({ code, message, suggestion }: { code: string; message: string; suggestion?: string }) {
-    super(message);
+    super(withSlashes(message));
     this.code = code;
     this.suggestion = suggestion ?? null;
   }

@@ -2,6 +2,7 @@
 import { computed, signal } from '@preact/signals';
 import type { ControlApi, DownloadRow } from '../../../codec/control-api.ts';
 import type { Result } from '../../../codec/rpc-types.ts';
+import { pathOf } from '../../render/paths.ts';
 import type { Computer } from '../answers.ts';
 import { tell } from './notices.tsx';
 import { AnswerError, ask, repeatedly, request, takeKey } from './server.ts';
@@ -15,6 +16,8 @@ export const status = signal<Status | null>(null);
 export const groups = signal<readonly Group[] | null>(null);
 /** Why the groups are not known, or are old. */
 export const groupsProblem = signal<AnswerError | null>(null);
+/** The groups that have a folder on this computer. The daemon knows them without a tracker. */
+export const localGroups = signal<readonly string[]>([]);
 /** People who ask to join, by the group that the user owns. */
 export const requestCounts = signal<ReadonlyMap<string, number>>(new Map());
 export const downloads = signal<readonly DownloadRow[]>([]);
@@ -85,7 +88,8 @@ const askDownloads = repeatedly('show_downloads');
 function takeDownloads(rows: readonly DownloadRow[]): void {
   const idOf = ({ group_id, file_name }: DownloadRow) => `${group_id}/${file_name}`;
   const moving = new Set(downloads.value.filter(({ state }) => state === 'downloading').map(idOf));
-  for (const row of rows) if (row.state === 'complete' && moving.has(idOf(row))) tell(`${row.file_name} is here.`);
+  for (const row of rows)
+    if (row.state === 'complete' && moving.has(idOf(row))) tell(`${pathOf(row.file_name)} is here.`);
   downloads.value = rows;
 }
 
@@ -102,8 +106,16 @@ export async function refreshDaemon(): Promise<void> {
 }
 
 export async function refreshGroups(): Promise<void> {
-  if (userId.value === null) return setIfNew(groups, null);
+  if (userId.value === null) {
+    setIfNew(localGroups, []);
+    return setIfNew(groups, null);
+  }
   try {
+    const { folders } = await ask('list_folder_roots', {}).catch(() => ({ folders: [] }));
+    setIfNew(
+      localGroups,
+      [...new Set(folders.flatMap(({ group_id, mode }) => (mode === 'send' ? [] : group_id)))].sort(),
+    );
     setIfNew(groups, (await ask('list_groups', {})).groups);
     const requests = status.value?.requests ? (await ask('list_requests', {})).requests : [];
     const counts = new Map<string, number>();

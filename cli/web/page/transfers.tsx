@@ -1,6 +1,7 @@
 // The user's downloads: running ones with their piece maps, then waiting ones, then finished ones.
 import type { DownloadRow } from '../../../codec/control-api.ts';
 import { formatRate, formatSize, plural } from '../../render/numbers.ts';
+import { pathOf } from '../../render/paths.ts';
 import { ConfirmButton } from './dialog.tsx';
 import { Icon } from './icons.tsx';
 import { attempt } from './notices.tsx';
@@ -52,7 +53,7 @@ function Transfer({ row }: { row: DownloadRow }) {
   return (
     <article>
       <header>
-        <h2>{row.file_name}</h2>
+        <h2>{pathOf(row.file_name)}</h2>
         <span class="quiet">
           {row.group_id} · {formatSize(row.size)}
           {isActive && ` · from ${plural(row.peers, 'member')}`}
@@ -65,14 +66,14 @@ function Transfer({ row }: { row: DownloadRow }) {
           <button
             type="button"
             class="quiet-button"
-            aria-label={`Pause ${row.file_name}`}
+            aria-label={`Pause ${pathOf(row.file_name)}`}
             onClick={() => act('pause_download')}
           >
             Pause
           </button>
         )}
         {(row.state === 'paused' || row.state === 'failed') && (
-          <button type="button" aria-label={`Continue ${row.file_name}`} onClick={() => act('resume_download')}>
+          <button type="button" aria-label={`Continue ${pathOf(row.file_name)}`} onClick={() => act('resume_download')}>
             Continue
           </button>
         )}
@@ -80,7 +81,7 @@ function Transfer({ row }: { row: DownloadRow }) {
           <button
             type="button"
             class="quiet-button"
-            aria-label={`Clear ${row.file_name}`}
+            aria-label={`Clear ${pathOf(row.file_name)}`}
             onClick={() => act('cancel_download')}
           >
             Clear
@@ -88,8 +89,8 @@ function Transfer({ row }: { row: DownloadRow }) {
         ) : (
           <ConfirmButton
             action="Cancel"
-            of={row.file_name}
-            question={`Cancel the download of ${row.file_name}? The part that was fetched is deleted.`}
+            of={pathOf(row.file_name)}
+            question={`Cancel the download of ${pathOf(row.file_name)}? The part that was fetched is deleted.`}
             onYes={() => act('cancel_download')}
           />
         )}
