@@ -83,6 +83,34 @@ test('imports go one way: codec, pure folders, shells', () => {
   assert.equal(wrong, []);
 });
 
+const importsOf = (file: string): string[] =>
+  [...read(file).matchAll(/(?:from|import\(?) ?'(\.[^']+)'/g)].map(([, to]) =>
+    relative(ROOT, join(ROOT, dirname(file), to!)),
+  );
+
+test("nothing outside a folder's engine imports its internals, and the engine imports none of its callers", () => {
+  const engine = 'daemon/folder/engine/';
+  const callers = /^daemon\/(folder\/(service|shares|locks|scrub)|control|browse)\//;
+  const isWrong = (file: string, target: string): boolean =>
+    file.startsWith(engine) ? callers.test(target) : target.startsWith(engine) && target !== `${engine}engine.ts`;
+  const wrong = sources
+    .filter((file) => file.startsWith('daemon/'))
+    .flatMap((file) => importsOf(file).flatMap((target) => (isWrong(file, target) ? `${file} imports ${target}` : [])));
+  assert.equal(wrong, []);
+});
+
+test('the files of daemon/folder have no import cycle, not even of types', () => {
+  const done = new Set<string>();
+  const visit = (file: string, path: readonly string[]): void => {
+    assert.not(path.includes(file), [...path.slice(path.indexOf(file)), file].join(' → '));
+    if (done.has(file) || !file.startsWith('daemon/folder/')) return;
+    for (const target of importsOf(file)) visit(target, [...path, file]);
+    done.add(file);
+  };
+  for (const file of sources) visit(file, []);
+  assert.ok(done.size > 50);
+});
+
 test('what differs between Linux, macOS and Windows is in codec/system alone', () => {
   const product = sources
     .filter((file) => /^(cli|daemon|cluster|codec)\//.test(file) && part(file) !== 'codec/system')

@@ -1,16 +1,17 @@
 // The state that a listing shows for one entry: whether this computer has it, and whether it syncs.
+
 import type { EntryRow } from '../../codec/browse-api.ts';
 import type { ListedEntry } from '../../codec/browse-rpc.ts';
 import { fileNameOfPath, isBelow } from '../../codec/group-path.ts';
 import { originalOf } from '../folder/core/conflict-name.ts';
 import type { Row } from '../folder/core/entries.ts';
+import { isPending } from '../folder/core/entries.ts';
 import { isSelected } from '../folder/core/selection.ts';
-import { sentenceOf } from '../folder/failures.ts';
-import { isOutdated, placeOf } from '../folder/files.ts';
-import type { Folder } from '../folder/folder.ts';
-import type { Folders } from '../folder/folders.ts';
+import { sentenceOf } from '../folder/rules/failures.ts';
+import type { Folder } from '../folder/service/folder.ts';
+import type { Folders } from '../folder/service/folders.ts';
+import { isOutdated, placeOf } from '../folder/shares/files.ts';
 import type { Shares } from '../shares/registry.ts';
-import { isPending, stateBelow } from './folder-rows.ts';
 
 export interface Holders {
   readonly folders: Folders;
@@ -20,20 +21,20 @@ type EntryState = Pick<EntryRow, 'state' | 'note' | 'local_path'>;
 
 export function stateOf(holders: Holders, groupId: string, entry: ListedEntry): EntryState {
   const folder = holders.folders.receiver(groupId);
-  const row = folder?.engine.space.trees.get(entry.path);
+  const row = folder?.view.rows.get(entry.path);
   const isWanted = row && row.state !== 'deferred' && (row.local || isSelected(entry.path, folder!.record.selection));
   return isWanted ? inFolder(folder!, row, entry) : outsideFolder(holders, groupId, entry.path);
 }
 
 function inFolder(folder: Folder, row: Row, { path, kind, revision }: ListedEntry): EntryState {
-  if (folder.failure) return { state: 'problem', note: sentenceOf(folder.failure), local_path: null };
+  if (folder.view.failure) return { state: 'problem', note: sentenceOf(folder.view.failure), local_path: null };
   const { local, remote, problem, state, marks } = row;
   const local_path = local ? placeOf({ folder, row }) : null;
   const as = (shown: EntryRow['state'], note: string | null = null): EntryState => ({ state: shown, note, local_path });
   if (state === 'ignored' || state === 'lingering') return as('ignored', marks.rule ?? null);
   if (local && originalOf(path, remote?.publisher) !== null) return as('conflict', problem?.message ?? null);
   if (problem) return as('problem', problem.message);
-  const below = kind === 'directory' ? stateBelow(folder, path) : null;
+  const below = kind === 'directory' ? folder.view.stateBelow(path) : null;
   if (below) return as(below);
   if (state === 'unselected') return as('remote');
   if (isPending(row) || !local || (remote?.revision ?? 0) < revision) return as('pending');

@@ -1,5 +1,6 @@
 // One page of a directory or a search. The trackers supply the group's entries, and the synced folder adds what is only on this computer
 // and the state of each row. Without trackers the folder supplies everything.
+
 import type { EntryRow } from '../../codec/browse-api.ts';
 import type { ListedEntry } from '../../codec/browse-rpc.ts';
 import type { ControlApi } from '../../codec/control-api.ts';
@@ -8,12 +9,11 @@ import { isMtError, MtError } from '../../codec/errors.ts';
 import type { Result } from '../../codec/rpc.ts';
 import type { TrackerApi } from '../../codec/tracker-rpc.ts';
 import { mtimeMsOf, type Row } from '../folder/core/entries.ts';
-import type { Folder } from '../folder/folder.ts';
-import { PRIVATE_DIRECTORY } from '../folder/ignore.ts';
-import { isTemporary } from '../folder/status.ts';
+import { isTemporary } from '../folder/rules/failures.ts';
+import { PRIVATE_DIRECTORY } from '../folder/rules/ignore.ts';
+import type { Folder } from '../folder/service/folder.ts';
 import type { CallSettings, TrackerClient } from '../trackers/client.ts';
 import { type Holders, stateOf } from './entry-state.ts';
-import { findRows } from './folder-rows.ts';
 
 /** A folder can answer alone, so it does not wait out an election. */
 const TRACKER_MS_MAX = 2_000;
@@ -36,7 +36,7 @@ export async function listEntries(
   for (const entry of listed.values()) offer(entry);
   let total = ranges?.reduce((sum, range) => sum + range.total, 0) ?? 0;
   const deleted = new Set<string>();
-  const rows = folder ? await findRows(folder, query, matcherOf(query), ranges ? 'unsynced' : 'all') : [];
+  const rows = folder ? await folder.view.findRows(query, matcherOf(query), ranges ? 'unsynced' : 'all') : [];
   for (const row of rows) {
     if (isDeletedHere(folder!, row)) deleted.add(row.path);
     if (row.path === PRIVATE_DIRECTORY || listed.has(row.path) || (ranges && row.remote)) continue;
@@ -86,7 +86,7 @@ function isDeletedHere({ record }: Folder, { base, local, remote, problem }: Row
   return record.mode === 'two-way' && isGone && !problem && base !== null && remote?.revision === base.remote.revision;
 }
 
-function entryOf({ disk, engine }: Folder, row: Row): ListedEntry | null {
+function entryOf({ view }: Folder, row: Row): ListedEntry | null {
   const { path, local, remote } = row;
   const unknown = { path, editor: null, file: null };
   if (remote)
@@ -96,7 +96,7 @@ function entryOf({ disk, engine }: Folder, row: Row): ListedEntry | null {
     return { ...unknown, kind: local.kind, size: 0, changed_at: null, revision: 0 };
   try {
     // The trees have no kind, size or time for an entry that is ignored or not hashed yet.
-    const stat = local.kind === 'file' ? local : disk.stat(engine.space.diskPath(path));
+    const stat = local.kind === 'file' ? local : view.stat(path);
     if (!stat) return null;
     if (stat.kind === 'directory') return { ...unknown, kind: 'directory', size: 0, changed_at: null, revision: 0 };
     const changed_at = mtimeMsOf({ ...local, mtime: stat.mtime });

@@ -1,8 +1,8 @@
 // The dependencies of the control API's handlers.
 import type { FileRef } from '../../codec/ids.ts';
-import type { Folders } from '../folder/folders.ts';
-import type { Modes } from '../folder/modes.ts';
-import type { FolderScrubber } from '../folder/scrubber.ts';
+import type { FolderScrubber } from '../folder/scrub/scrubber.ts';
+import type { Folders } from '../folder/service/folders.ts';
+import type { Modes } from '../folder/service/modes.ts';
 import type { Reachability } from '../session/reachability.ts';
 import type { Session } from '../session/session.ts';
 import type { ShareMaintenance } from '../shares/integrity/share-maintenance.ts';

@@ -1,18 +1,18 @@
 // Control methods about synced folders.
-import { setTimeout as sleep } from 'node:timers/promises';
+
 import type { ControlApi } from '../../codec/control-api.ts';
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
-import type { Handlers, Result } from '../../codec/rpc.ts';
-import type { TrackerApi } from '../../codec/tracker-rpc.ts';
-import type { Folder } from '../folder/folder.ts';
-import { conflictFiles, type FolderStatus, ignoredPaths, orphansOf, rowOf, statusOf } from '../folder/status.ts';
-import { waitForFolders } from '../folder/wait.ts';
+import type { Handlers } from '../../codec/rpc.ts';
+import type { FolderStatus } from '../folder/engine/engine.ts';
+import { rowOf } from '../folder/engine/engine.ts';
+import type { Devices } from '../folder/ports/trackers.ts';
+import type { Folder } from '../folder/service/folder.ts';
+import { isUpToDate, waitForFolders } from '../folder/service/wait.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import { noTracker } from '../trackers/errors.ts';
 import { type ControlContext, waitOf } from './context.ts';
 
 type Methods = 'sync' | 'unsync' | 'list_folders' | 'show_folder' | 'wait_for_folder';
-type Devices = Result<TrackerApi, 'list_devices'>;
 
 /** A status must be current, so it asks the trackers and has the folder check its marker. This bounds each wait. */
 const PROBE_MS_MAX = 2_000;
@@ -37,19 +37,20 @@ export function folderHandlers({ client, folders, modes }: ControlContext): Pick
       await folders.active();
       const folder = modes.requireReceiver(group_id);
       const { status, group } = await currentStatus(client, folder, signal);
-      const devices = (group?.devices ?? []).map(({ user_id, name, online, last_seen, applied, is_caller }) => {
-        const up_to_date = is_caller ? status.status === 'up_to_date' : applied !== null && applied >= group!.revision;
+      const devices = (group?.devices ?? []).map((device) => {
+        const { user_id, name, online, last_seen, is_caller } = device;
+        const up_to_date = is_caller ? status.status === 'up_to_date' : isUpToDate(device, group!.revision);
         return { user_id, name, online, up_to_date, last_seen };
       });
-      const isLocked = group !== null && Object.keys(folder.engine.space.db.progress.locks ?? {}).length > 0;
+      const isLocked = group !== null && Object.keys(folder.view.progress.locks ?? {}).length > 0;
       const locks =
         isLocked &&
         (await client.listAll('list_locks', { group_id }, { timeoutMs: PROBE_MS_MAX, signal }).catch(() => null));
       const details = {
         ...(locks && { locks }),
-        conflict_files: conflictFiles(folder),
-        ignored_paths: ignoredPaths(folder),
-        archived: orphansOf(folder),
+        conflict_files: folder.view.conflictFiles(),
+        ignored_paths: folder.view.ignoredPaths(),
+        archived: folder.view.orphans(),
       };
       return { ...rowOf(status), ...folder.record.selection, ...details, devices };
     },
@@ -67,7 +68,13 @@ export function folderHandlers({ client, folders, modes }: ControlContext): Pick
       }
       return {
         group_id,
-        revision: await waitForFolders(client, meant, { userId: user_id, everyone, timeoutMs: timeout_ms, signal }),
+        revision: await waitForFolders(
+          meant.map(({ engine }) => engine),
+          {
+            ...{ userId: user_id, everyone, timeoutMs: timeout_ms, signal },
+            listDevices: (either) => client.read('list_devices', { group_id }, { signal: either }),
+          },
+        ),
       };
     },
   };
@@ -83,11 +90,11 @@ export async function currentStatus(
     client.read('list_devices', { group_id: folder.record.groupId }, { timeoutMs: PROBE_MS_MAX, signal });
   // A daemon that has just started has no link and no error yet.
   const answer = await (client.tracker || !client.linkError ? ask() : Promise.reject(noTracker())).catch(toMtError);
-  folder.wake();
+  folder.engine.wake();
   const deadline = AbortSignal.any([signal, AbortSignal.timeout(ROUND_MS_MAX)]);
-  while (folder.isBusy && !deadline.aborted && !folder.signal.aborted)
-    await Promise.race([folder.nextChange(deadline), sleep(20)]);
+  while (folder.engine.isBusy && !deadline.aborted && !folder.signal.aborted)
+    await folder.engine.nextChange(20, deadline);
   if (folder.signal.aborted) throw new MtError('CANCELLED', 'The folder was closed meanwhile');
-  if (answer instanceof MtError) return { status: statusOf(folder, answer), group: null };
-  return { status: statusOf(folder, answer.revision), group: answer };
+  if (answer instanceof MtError) return { status: folder.engine.status(answer), group: null };
+  return { status: folder.engine.status(answer.revision), group: answer };
 }

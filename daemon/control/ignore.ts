@@ -1,4 +1,5 @@
 // Control methods about ignore rules.
+
 import { lstat, realpath } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, join } from 'node:path';
 import type { ControlApi } from '../../codec/control-api.ts';
@@ -6,11 +7,11 @@ import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
 import type { Handlers } from '../../codec/rpc.ts';
 import { type GroupSettings, IGNORE_RULES_MAX } from '../../codec/tree-rpc.ts';
-import type { Folder } from '../folder/folder.ts';
-import { pathWithin } from '../folder/folders.ts';
-import { IgnoreRules } from '../folder/ignore.ts';
-import { rulesOf } from '../folder/policy.ts';
-import { isTemporary } from '../folder/status.ts';
+import { pathWithin } from '../folder/disk/root.ts';
+import { isTemporary } from '../folder/rules/failures.ts';
+import { IgnoreRules } from '../folder/rules/ignore.ts';
+import { rulesOf } from '../folder/rules/policy.ts';
+import type { Folder } from '../folder/service/folder.ts';
 import type { CallSettings } from '../trackers/client.ts';
 import { type ControlContext, waitOf } from './context.ts';
 
@@ -26,13 +27,13 @@ export function ignoreHandlers({
   };
   /** If no tracker answers, the folder's cached rules. */
   const rulesFor = async (groupId: string, folder: Folder | undefined, wait: CallSettings): Promise<IgnoreRules> => {
-    const known = folder?.engine.space.db.progress.settings;
+    const known = folder?.view.progress.settings;
     const fallBack = (error: MtError): GroupSettings => {
       if (known && isTemporary(error)) return known;
       throw error;
     };
     const group = known && !client.tracker ? known : await modes.settingsOf(groupId, wait).catch(fallBack);
-    if (folder) return rulesOf(folder.engine.settings, group);
+    if (folder) return rulesOf(folder.view.settings, group);
     return new IgnoreRules({
       mode: 'two-way',
       isTeam: group.team,
@@ -62,7 +63,7 @@ export function ignoreHandlers({
       const { folder, path } = await locate(await foldersOf(group_id), typed, group_id);
       const rules = await rulesFor(group_id, folder, waitOf(rest, signal));
       const stats = folder && (await lstat(join(folder.record.path, path)).catch(() => null));
-      const row = folder?.engine.space.trees.get(path);
+      const row = folder?.view.rows.get(path);
       const isDirectory = stats ? stats.isDirectory() : row?.remote?.kind === 'directory';
       const rule = rules.ignoredBy(path, isDirectory) ?? (row?.local?.kind === 'special' ? row.local.note : null);
       return { path, ignored: rule !== null, rule };

@@ -3,7 +3,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ControlApi } from '../../codec/control-api.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import type { Handlers } from '../../codec/rpc.ts';
-import { keptTotals } from '../folder/keeper/report.ts';
 import { type ControlContext, waitOf } from './context.ts';
 import { currentStatus } from './folders.ts';
 
@@ -22,7 +21,7 @@ export function keepHandlers({ client, folders, modes }: ControlContext): Pick<H
         waitOf(rest, signal),
       );
       const deadline = AbortSignal.any([signal, folder.signal, AbortSignal.timeout(MOVE_MS_MAX)]);
-      while (folder.isMoving && !folder.failure && !deadline.aborted) await sleep(20);
+      while (folder.engine.isMoving && !folder.view.failure && !deadline.aborted) await sleep(20);
       return { group_id, directory: folder.record.path, room, copies, versions, new_keep: isNew };
     },
     unkeep: async ({ group_id }) => ({ group_id, directory: (await modes.unkeep(group_id)).record.path }),
@@ -34,10 +33,10 @@ export function keepHandlers({ client, folders, modes }: ControlContext): Pick<H
         const { groupId, path, keep } = folder.record;
         const ofFiles = [
           ...troubles.flatMap(({ file, message }) => (file === null ? [] : { path: file, message })),
-          ...folder.keeper.troubles,
+          ...status.archiveTroubles,
         ];
         return {
-          ...{ group_id: groupId, directory: path, room: keep.roomBytes, ...keptTotals(folder, status) },
+          ...{ group_id: groupId, directory: path, room: keep.roomBytes, ...folder.view.keptTotals(status) },
           state: state === 'sharing' ? ('fetching' as const) : state,
           reason: troubles.find(({ file }) => file === null)?.message ?? shortfall,
           troubles: ofFiles.map(({ path, message }) => ({ file_name: fileNameOfPath(path), message })),

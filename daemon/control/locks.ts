@@ -2,7 +2,7 @@
 import type { ControlApi } from '../../codec/control-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import type { Handlers } from '../../codec/rpc.ts';
-import { publishFile, syncFile } from '../folder/locks.ts';
+import { publishFile, syncFile } from '../folder/locks/sync-file.ts';
 import { type ControlContext, waitOf } from './context.ts';
 
 type Methods = 'lock' | 'unlock' | 'list_locks';
@@ -15,7 +15,7 @@ export function lockHandlers({ client, folders, session }: ControlContext): Pick
       await folders.active();
       const folder = folders.receiver(group_id);
       const failed = explain(`You hold the lock on "${path}", but this computer does not have its newest version`);
-      const is_here = folder !== undefined && (await syncFile(folder, path, 'current', limit).catch(failed));
+      const is_here = folder !== undefined && (await syncFile(folder.engine, path, 'current', limit).catch(failed));
       return { ...lock, group_id, is_here };
     },
     unlock: async ({ group_id, path, force, ...rest }, { signal }) => {
@@ -24,7 +24,11 @@ export function lockHandlers({ client, folders, session }: ControlContext): Pick
       const own = (await list()).find((lock) => lock.path === path && lock.user_id === session.userId);
       if (own && !force) {
         const failed = explain(`"${path}" stays locked, because your last edit is not published`);
-        await publishFile(folders.of(group_id), path, limit).catch(failed);
+        await publishFile(
+          folders.of(group_id).map(({ engine }) => engine),
+          path,
+          limit,
+        ).catch(failed);
       }
       try {
         const { user_id } = await client.command('unlock', { group_id, path, force, automatic: false }, waitOf(rest));

@@ -1,10 +1,7 @@
 // The daemon's Prometheus metrics: transfers, rates, peers and queues. They never name a user, group or file.
 import { createMetrics, type Metrics, single } from '../../codec/service/gauges.ts';
 import { type Monitor, startMonitor } from '../../codec/service/monitor.ts';
-import type { Folder } from '../folder/folder.ts';
-import { keptTotals } from '../folder/keeper/report.ts';
-import { usageOf } from '../folder/keeper/usage.ts';
-import { statusOf } from '../folder/status.ts';
+import type { Folder } from '../folder/service/folder.ts';
 import type { ControlContext } from './context.ts';
 import { countShares } from './status.ts';
 
@@ -111,14 +108,14 @@ function describeKeeps(gauge: Metrics['gauge'], folders: ControlContext['folders
   gauge({
     name: 'mt_peer_kept_missing_files',
     help: 'Files of kept groups that are not here',
-    rows: single(() => sum(kept().map((folder) => keptTotals(folder, statusOf(folder, 0)).missing))),
+    rows: single(() => sum(kept().map((folder) => folder.view.keptTotals(folder.engine.status(0)).missing))),
   });
   gauge({
     name: 'mt_peer_kept_room_bytes',
     help: 'Room left in the fullest of the kept groups that have a limit; +Inf: none has one',
     rows: () => {
-      const left = kept().flatMap(({ record: { keep }, engine }) =>
-        keep.roomBytes === null ? [] : Math.max(0, keep.roomBytes - usageOf(engine.space).usedBytes),
+      const left = kept().flatMap(({ record: { keep }, engine, view }) =>
+        keep.roomBytes === null ? [] : Math.max(0, keep.roomBytes - view.keptTotals(engine.status(0)).used),
       );
       return [[{}, Math.min(...left)]];
     },

@@ -50,10 +50,7 @@ export function rewindHandlers({
     },
     limit_archive: async ({ group_id, bytes }) => {
       await folders.active();
-      await modes.requireReceiver(group_id).change(({ space: { db } }) => {
-        db.begin();
-        db.progress.archiveLimitBytes = bytes ?? undefined;
-      });
+      await modes.requireReceiver(group_id).engine.store({ archiveLimitBytes: bytes ?? undefined });
       return {};
     },
     snapshot: async ({ group_id, name, ...rest }, { signal }) => {

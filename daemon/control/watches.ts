@@ -1,7 +1,7 @@
 // Control methods of `mt watch`: send-only folders.
 import type { ControlApi } from '../../codec/control-api.ts';
 import type { Handlers } from '../../codec/rpc.ts';
-import { sentenceOf } from '../folder/failures.ts';
+import { sentenceOf } from '../folder/rules/failures.ts';
 import { type ControlContext, waitOf } from './context.ts';
 import { currentStatus } from './folders.ts';
 
@@ -24,7 +24,7 @@ export function watchHandlers({ client, folders, modes }: ControlContext): Pick<
         const { groupId, path, isDeep } = folder.record;
         const own = problems.filter(({ local }) => local !== null);
         return {
-          ...{ path, group_id: groupId, subdirectories: isDeep, shared: folder.engine.space.trees.totals().files },
+          ...{ path, group_id: groupId, subdirectories: isDeep, shared: folder.view.rows.totals().files },
           waiting: Math.max(0, pending - missing),
           failed: own.map(({ path: file, problem }) => ({ file, code: problem!.code, message: problem!.message })),
           problem: failure && sentenceOf(failure),

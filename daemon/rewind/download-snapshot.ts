@@ -9,8 +9,8 @@ import { SMALL_FILE_BYTES_MAX } from '../../codec/limits.ts';
 import type { SnapshotEntry } from '../../codec/rewind-rpc.ts';
 import { isRefusedName } from '../../codec/system/names.ts';
 import { HAS_MODES } from '../../codec/system/users.ts';
-import { fixedRuleOf } from '../folder/ignore.ts';
-import { hashBytes } from '../folder/scan/hasher.ts';
+import { hashBytes } from '../folder/disk/hash-bytes.ts';
+import { fixedRuleOf } from '../folder/rules/ignore.ts';
 import { hexOf } from '../system/hex.ts';
 import type { FolderTransfers, WantedContent } from '../transfer/folder-ports.ts';
 

@@ -5,7 +5,7 @@ import { commandsByTask, summaryOf } from '../../cli/command-table.ts';
 import { ERROR_GUIDE } from '../../cli/error-guide.ts';
 import { byExit } from '../../cli/error-sets.ts';
 import { type ErrorCode, EXIT_OF } from '../../codec/errors.ts';
-import { IgnoreRules } from '../../daemon/folder/ignore.ts';
+import { IgnoreRules } from '../../daemon/folder/rules/ignore.ts';
 import { PROJECT } from '../harness/program.ts';
 import { LIMITS } from './limits.ts';
 

@@ -8,8 +8,8 @@ import * as codec from '../../codec/limits.ts';
 import { LOCK_HOURS_DEFAULT, LOCK_HOURS_MAX } from '../../codec/lock-api.ts';
 import { IGNORE_RULE_LENGTH_MAX, IGNORE_RULES_MAX } from '../../codec/tree-rpc.ts';
 import { ARCHIVE_SHARE_DEFAULT } from '../../daemon/folder/core/retention.ts';
-import { FOLDERS_MAX } from '../../daemon/folder/modes.ts';
-import { DEBOUNCE_MS } from '../../daemon/folder/scan/debounce.ts';
+import { DEBOUNCE_MS } from '../../daemon/folder/engine/scan/debounce.ts';
+import { FOLDERS_MAX } from '../../daemon/folder/service/modes.ts';
 import { FILE_SIZE_MAX } from '../../daemon/pieces/geometry.ts';
 import { PEER_CONNECTIONS_DEFAULT } from '../../daemon/system/listen-defaults.ts';
 

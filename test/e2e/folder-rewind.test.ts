@@ -5,7 +5,7 @@ import { chmodSync, readdirSync, readlinkSync, statSync, symlinkSync, writeFileS
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import type { SnapshotRow } from '../../codec/rewind-rpc.ts';
-import { hashBytes } from '../../daemon/folder/scan/hasher.ts';
+import { hashBytes } from '../../daemon/folder/disk/hash-bytes.ts';
 import { ARCHIVE, contentOf, expectEverywhere, Folder, runSideBySide, settle } from '../harness/folders.ts';
 import { until } from '../harness/until.ts';
 

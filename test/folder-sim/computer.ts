@@ -1,56 +1,64 @@
 // One member's computer: a file system, a database that survives crashes, and the real engine in a process that may die at any step.
 import Database from 'better-sqlite3';
-import { isMtError, MtError } from '../../codec/errors.ts';
-import type { Selection } from '../../codec/folder-api.ts';
-import { RootChanged } from '../../daemon/folder/disk.ts';
-import { Engine, FolderMissing } from '../../daemon/folder/engine.ts';
-import type { FolderSettings } from '../../daemon/folder/policy.ts';
-import { hashBytes } from '../../daemon/folder/scan/hasher.ts';
-import { FolderDb } from '../../daemon/folder/store/folder-db.ts';
-import type { BatchRequest } from '../../daemon/transfer/folder-ports.ts';
+import { Engine } from '../../daemon/folder/engine/engine.ts';
+import type { Clock } from '../../daemon/folder/ports/clock.ts';
+import { DEFAULT_SETTINGS, type FolderRecord } from '../../daemon/folder/rules/settings.ts';
 import { tokenOf } from '../state/world.ts';
 import { FileSystem, type Node } from './file-system.ts';
+import { peersOf } from './peers.ts';
 import type { Sim } from './sim.ts';
 import { type Process, SimDisk } from './sim-disk.ts';
+
+const TICK_MS = 2_000;
 
 class Died extends Error {}
 
 interface Running {
-  readonly engine: Engine;
-  readonly disk: SimDisk;
+  engine: Engine;
+  disk: SimDisk;
   isDead: boolean;
-  isInRound: boolean;
-  isWoken: boolean;
   /** Continuations that wait for the scheduler. */
   readonly gates: (() => void)[];
   /** Watcher events that have not been delivered. */
   readonly events: string[];
-  /** Commands that run between two rounds. */
-  readonly commands: ((engine: Engine) => unknown)[];
+  readonly timers: Set<{ atMs: number; run: () => void }>;
+  /** The notification of the trackers that has not been delivered. */
+  notice: { sources: boolean } | null;
 }
 
 export class Computer {
   readonly name: string;
   readonly fs: FileSystem;
   running: Running | null = null;
+  /** As the daemon has stored it. */
+  record: FolderRecord;
   isOnline = true;
   isFrozen = false;
   /** The process dies before this many further changes of the disk; 0: never. */
   diesIn = 0;
-  /** The folder has no marker, and waits for its user. */
-  isMissing = false;
+  /** Only a safety scan finds some change. */
   hasLostEvents = false;
+  /** A command of its user is running. */
+  isCommanded = false;
+  /** Its user has set `--archive-limit` at some time. */
+  hasArchiveLimit = false;
   backup: Node | null = null;
-  /** A file that a program keeps open. */
-  handle: Node | null = null;
-  selection: Selection = { only: [], skip: [] };
+  /** The folder's root while its disk is not mounted. */
+  unplugged: Node | null = null;
   readonly #sim: Sim;
-  #sql = new Database(':memory:');
-  #installation = 0;
+  /** A dead process keeps its own connection, so that it cannot disturb its successor. */
+  readonly #databases = [new Database(':memory:')];
 
-  constructor(sim: Sim, name: string, disk: Pick<FileSystem, 'ignoresCase' | 'hasHardLinks'>) {
+  constructor(
+    sim: Sim,
+    name: string,
+    mode: FolderRecord['mode'],
+    disk: Pick<FileSystem, 'ignoresCase' | 'hasHardLinks'>,
+  ) {
     this.#sim = sim;
     this.name = name;
+    const place = { path: '/folder', inode: 1n, groupMadeAt: null };
+    this.record = { ...DEFAULT_SETTINGS, ...place, id: tokenOf(name), userId: name, groupId: 'g', mode };
     this.fs = new FileSystem(() => sim.tick(), disk);
     this.fs.onEvent = (directory, entry) => {
       const { running } = this;
@@ -61,27 +69,24 @@ export class Computer {
     };
   }
 
-  get isKeeper(): boolean {
-    return this.#sim.scenario.hasKeeper && this === this.#sim.computers[2];
+  get engine(): Engine | undefined {
+    return this.running?.engine;
   }
 
-  get settings(): FolderSettings {
-    const { selection } = this;
-    return {
-      mode: this.isKeeper ? 'receive' : 'two-way',
-      isActive: true,
-      isPaused: false,
-      selection,
-      localRules: [],
-      isDeep: true,
-      nested: [],
-      groupMadeAt: null,
-    };
+  /** The folder has no marker, and waits for its user. */
+  get isMissing(): boolean {
+    return this.engine?.view.failure?.code === 'PATH_NOT_FOUND';
+  }
+
+  /** When its next timer rings. */
+  get nextTimerMs(): number {
+    return Math.min(...[...((!this.isFrozen && this.running?.timers) || [])].map(({ atMs }) => atMs));
   }
 
   start(): void {
     if (this.running) return;
     const sim = this.#sim;
+    const running = { isDead: false, gates: [], events: [], timers: new Set(), notice: null } as unknown as Running;
     const process: Process = {
       step: (what) => {
         if (what !== null && !running.isDead && this.diesIn > 0 && --this.diesIn === 0) this.kill();
@@ -89,51 +94,41 @@ export class Computer {
         if (what !== null) sim.trace(`  ${this.name}: ${what}`);
       },
       gate: () => new Promise((resolve) => running.gates.push(resolve)),
+      onDestroyed: (node) => sim.ledger.onDaemonDestroyed(this, node),
     };
-    const disk = new SimDisk(this.fs, process);
-    const refuse = () => Promise.reject(new Error('the simulator has no large files'));
-    const engine = new Engine({
-      ...{
-        id: tokenOf(`${this.name} ${this.#installation}`),
-        groupId: 'g',
-        userId: this.name,
-        computerName: this.name,
+    const clock: Clock = {
+      ...{ wallMs: () => sim.nowMs, surelyMs: () => sim.nowMs, monotonicMs: () => sim.nowMs },
+      isSliceOver: () => sim.prng.chance(0.05),
+      pause: process.gate,
+      at: (atMs, run) => {
+        const timer = { atMs, run };
+        running.timers.add(timer);
+        return { cancel: () => running.timers.delete(timer) };
       },
-      ...{ db: new FolderDb(this.#sql), disk, settings: this.settings, signal: new AbortController().signal },
-      clock: {
-        wallMs: () => sim.nowMs,
-        monotonicMs: () => sim.nowMs,
-        isSliceOver: () => sim.prng.chance(0.05),
-        pause: process.gate,
-      },
-      trackers: sim.trackers.portFor(this, process),
-      transfers: {
-        fetchBatch: (request) => this.#fetch(request, process),
-        fetchToStaging: refuse,
-        discardStaging: async () => {},
-      },
-      newToken: () => sim.newToken(),
-      guardWeight: sim.scenario.guardWeight,
-      root: () => '/folder',
-      isHeldElsewhere: () => false,
-      readElsewhere: () => null,
-      wake: () => {
-        running.isWoken = true;
-      },
-    });
-    const running: Running = {
-      engine,
-      disk,
-      isDead: false,
-      isInRound: false,
-      isWoken: true,
-      gates: [],
-      events: [],
-      commands: [],
     };
+    const error = ({ err }: { err: Error }) => running.isDead || sim.fail(`${this.name} failed: ${err.stack}`);
+    const warn = (_: unknown, message: string) => sim.trace(`  ${this.name}: ${message}`);
+    running.disk = new SimDisk(this.fs, process);
+    running.engine = new Engine(
+      { record: this.record, nested: [] },
+      {
+        ...{ database: this.#databases.at(-1)!, disk: running.disk, clock, computerName: this.name },
+        ...peersOf(sim, this, process),
+        trackers: sim.trackers.portFor(this, process),
+        log: { error, warn } as never,
+        newToken: () => sim.newToken(),
+        guardWeight: sim.scenario.guardWeight,
+        isHeldElsewhere: () => false,
+        readElsewhere: () => null,
+      },
+    );
+    const tick = () => {
+      clock.at(sim.nowMs + TICK_MS, tick);
+      running.engine.onTick();
+    };
+    clock.at(sim.nowMs + TICK_MS, tick);
     this.running = running;
     this.hasLostEvents = false;
-    this.command((started) => started.reportAgain());
   }
 
   /** As kill -9. */
@@ -141,90 +136,75 @@ export class Computer {
     if (!this.running) return;
     this.#sim.trace(`  ${this.name} dies`);
     this.running.isDead = true;
-    this.running = null;
-    this.diesIn = 0;
-    this.isFrozen = false;
-    if (this.#sql.inTransaction) this.#sql.exec('ROLLBACK');
+    Object.assign(this, { running: null, diesIn: 0, isFrozen: false, isCommanded: false });
+    const sql = this.#databases.at(-1)!;
+    if (sql.inTransaction) sql.exec('ROLLBACK');
+    this.#databases.push(new Database(sql.serialize()));
   }
 
   /** A new data directory beside the old folder. */
   reinstall(): void {
     this.kill();
-    this.#sql.close();
-    this.#sql = new Database(':memory:');
-    this.#installation++;
+    this.#databases.push(new Database(':memory:'));
+    this.record = { ...this.record, id: tokenOf(`${this.name} ${this.#databases.length}`) };
+  }
+
+  /** Another directory takes the place of the folder. */
+  setRoot(root: Node): void {
+    this.fs.root = root;
+    this.fs.flushNames();
+    this.fs.handle = null;
+    this.running?.events.push('');
+    this.#sim.activity++;
   }
 
   close(): void {
-    this.kill();
-    this.#sql.close();
+    if (this.running) this.running.isDead = true;
+    this.running = null;
+    for (const sql of this.#databases) sql.close();
   }
 
-  command(work: (engine: Engine) => unknown): void {
-    this.running?.commands.push(work);
+  /** Runs one command of the user at a time. It may fail, as when the folder is missing. @returns false if it cannot be given now. */
+  command(work: (engine: Engine) => Promise<unknown>): boolean {
+    const { running } = this;
+    if (!running || this.isCommanded) return false;
+    this.isCommanded = true;
+    const onError = (error: Error & { code?: string }) => {
+      if (running.isDead) return;
+      this.#sim.trace(`  ${this.name}: ${error.message}`);
+      if (error.code === 'INTERNAL') this.#sim.fail(`${this.name} failed: ${((error.cause ?? error) as Error).stack}`);
+    };
+    const onEnd = () => {
+      if (!running.isDead) this.isCommanded = false;
+    };
+    void work(running.engine).catch(onError).finally(onEnd);
+    return true;
+  }
+
+  /** As `mt sync` with flags. @param isNamed with the directory. */
+  configure(change: Partial<FolderRecord>, isNamed = false): boolean {
+    const record = { ...this.record, ...change };
+    return this.command(async (engine) => {
+      await engine.configure({ record, nested: [] }, isNamed);
+      if (this.engine === engine) this.record = record;
+    });
   }
 
   /** What the scheduler may do on this computer now. */
   choices(): (() => void)[] {
     const { running } = this;
     if (!running || this.isFrozen) return [];
-    const { engine, gates, events, commands } = running;
+    const { engine, gates, events, timers, notice } = running;
     const choices = gates.map((_, index) => () => gates.splice(index, 1)[0]!());
-    if (events.length > 0) choices.push(() => this.#deliver(running));
-    const isDue = running.isWoken || commands.length > 0 || engine.parts.scanner.debounce.nextDueMs <= this.#sim.nowMs;
-    if (!running.isInRound && isDue && !(this.isMissing && !running.isWoken && commands.length === 0)) {
-      choices.push(() => void this.#round(running));
+    if (events.length > 0) choices.push(() => events.splice(0).map((path) => engine.onDiskEvent(path, path === '')));
+    if (notice && this.isOnline) {
+      choices.push(() => {
+        running.notice = null;
+        engine.onTreeEvent({ ...notice, revision: this.#sim.trackers.revision });
+      });
     }
+    const due = [...timers].filter(({ atMs }) => atMs <= this.#sim.nowMs);
+    if (due.length > 0) choices.push(() => due.map((timer) => timers.delete(timer) && timer.run()));
     return choices;
-  }
-
-  #deliver(running: Running): void {
-    for (const path of running.events.splice(0)) running.engine.parts.scanner.notify(path, false);
-    running.isWoken = true;
-  }
-
-  async #round(running: Running): Promise<void> {
-    const { engine } = running;
-    running.isInRound = true;
-    running.isWoken = false;
-    try {
-      for (const work of running.commands.splice(0)) await engine.transact(() => work(engine));
-      if (await engine.round(this.isOnline)) running.isWoken = true;
-      this.isMissing = false;
-      if (this.#sim.prng.chance(0.05) && this.isOnline)
-        running.isWoken ||= await engine.collectArchive(this.#sim.nowMs);
-    } catch (error) {
-      if (running.isDead) return;
-      this.#sim.trace(`  ${this.name}: ${error}`);
-      this.isMissing = error instanceof FolderMissing;
-      // Another directory has taken the root's place in the middle of a round.
-      const isReplaced = error instanceof RootChanged || (error as { code?: string }).code === 'ENOENT';
-      if (isReplaced) running.isWoken = true;
-      else if (!this.isMissing)
-        this.#sim.fail(`${this.name} failed: ${isMtError(error) ? error.message : (error as Error).stack}`);
-    } finally {
-      running.isInRound = false;
-    }
-  }
-
-  async #fetch({ items, onContent, signal }: BatchRequest, process: Process): Promise<Map<number, MtError>> {
-    const errors = new Map<number, MtError>();
-    for (const [index, { fileName, hash }] of items.entries()) {
-      await process.gate();
-      if (signal.aborted) throw new MtError('CANCELLED', 'stopped');
-      const sources = this.isOnline
-        ? this.#sim.trackers.holdersOf(fileName, hash).filter((other) => other !== this)
-        : [];
-      const found = sources.flatMap((source) => (source.isOnline && !source.isFrozen && source.#serve(hash)) || []);
-      const good = found.find((bytes) => hashBytes(bytes).hash === hash);
-      if (good) onContent(index, good, { manifest: hashBytes(good).manifest, attributes: null });
-      else errors.set(index, new MtError('NO_SEEDERS', 'nobody sends it'));
-    }
-    return errors;
-  }
-
-  #serve(hash: string): Uint8Array[] {
-    const bytes = this.running?.engine.holdings.read(hash);
-    return bytes ? [bytes] : [];
   }
 }

@@ -1,19 +1,54 @@
 // What goes wrong, and what administrators do. Each returns false if it does not apply now.
-import { hashBytes } from '../../daemon/folder/scan/hasher.ts';
+import { isDeepStrictEqual } from 'node:util';
+import { DEFAULT_SETTINGS } from '../../daemon/folder/rules/settings.ts';
+import { uploadBundle } from './bundles.ts';
 import type { Computer } from './computer.ts';
 import type { Node } from './file-system.ts';
+import { filesOn, hashOf } from './ledger.ts';
 import type { Sim } from './sim.ts';
-import { browse, visibleEntries } from './users.ts';
+import { BLOCK_BYTES } from './sim-disk.ts';
+import { browse, RULED_NAME, User, visibleEntries } from './users.ts';
 
 type Fault = (sim: Sim, computer: Computer) => unknown;
 
-/** The user replaces the whole folder. Only while nothing is on this computer alone, or content would rightly be lost. */
+const DAY_MS = 86_400_000;
+
+/** The user destroys files without the daemon's knowledge. */
+export function destroy(sim: Sim, files: readonly [string, Node][]): void {
+  const { ledger, scenario } = sim;
+  ledger.mayResurrect = true;
+  for (const [, { text }] of files) {
+    const isLive = ledger.live.has(text);
+    ledger.onUserDestroys(text, null);
+    // The worker still has it.
+    if (isLive && scenario.isAlone) ledger.live.add(text);
+  }
+}
+
+/** The user replaces the whole folder. Where the result must be known exactly, only while nothing is on this computer alone. */
 function replaceRoot(sim: Sim, computer: Computer, root: Node): boolean {
-  if (!sim.passive.has(computer) || !sim.scenario.isAlone) return false;
+  if (computer.unplugged || computer.record.mode === 'send' || (sim.scenario.isAlone && !sim.passive.has(computer)))
+    return false;
+  destroy(sim, filesOn(computer));
   if (sim.prng.chance(0.5)) computer.kill();
-  computer.fs.root = root;
-  computer.fs.flushNames();
-  computer.handle = null;
+  computer.setRoot(root);
+  return true;
+}
+
+/** After it, deleted files may rightly come back. */
+const resurrecting =
+  (fault: Fault): Fault =>
+  (sim, computer) => {
+    const done = fault(sim, computer);
+    sim.ledger.mayResurrect ||= done !== false;
+    return done;
+  };
+
+function goBack(sim: Sim, isFoundedAnew: boolean): boolean {
+  if (sim.scenario.isAlone || sim.scenario.third !== 'two-way' || !sim.trackers.recover(isFoundedAnew)) return false;
+  // Every computer may now publish what the group has lost, and the rules are those of the backup.
+  sim.passive.clear();
+  sim.ledger.secrets.clear();
   return true;
 }
 
@@ -26,15 +61,17 @@ export const FAULTS = {
   start: (_, computer) => computer.start(),
   powerCut: (sim, computer) => {
     computer.kill();
-    computer.handle = null;
+    computer.fs.handle = null;
+    sim.ledger.mayResurrect = true;
     for (const [node, text] of computer.fs.cutPower(sim.prng)) {
       const path = visibleEntries(computer).find(([, other]) => other === node)?.[0];
       if (path === undefined) continue;
-      if (sim.trackers.received.has(hashBytes(Buffer.from(text)).hash)) {
+      if (sim.trackers.received.has(hashOf(text))) {
         sim.fail(`invariant 4: a power cut took ${text} from ${computer.name}'s ${path} after the group had it`);
       }
       // The user's own unflushed write is gone. What is left counts as that user's edit.
-      sim.live.delete(text);
+      sim.ledger.onUserDestroys(text, null);
+      sim.ledger.secrets.delete(hashOf(node.text));
       sim.trace(`  ${path} falls back from ${text} to "${node.text}"`);
     }
   },
@@ -45,8 +82,12 @@ export const FAULTS = {
   hourPasses: (sim) => {
     sim.nowMs += 3_600_000;
   },
+  monthPasses: (sim) => {
+    sim.nowMs += sim.prng.pick([20, 31]) * DAY_MS;
+  },
   network: (_, computer) => {
     computer.isOnline = !computer.isOnline;
+    computer.engine?.onGap();
     return computer.isOnline ? 'up' : 'down';
   },
   loseMessages: (sim) => {
@@ -63,42 +104,124 @@ export const FAULTS = {
   },
   browse: (sim, computer) => browse(sim, computer) ?? false,
   select: (sim, computer) => {
-    if (!sim.passive.has(computer) || !sim.scenario.isAlone || computer.isKeeper) return false;
-    computer.selection = sim.prng.pick([
+    if (computer.record.mode !== 'two-way' || (sim.scenario.isAlone && !sim.passive.has(computer))) return false;
+    const selection = sim.prng.pick([
       { only: [], skip: ['a', 'b'] },
+      { only: [], skip: ['a', 'c', 'd'] },
       { only: ['c', 'a/b'], skip: [] },
       { only: [], skip: [] },
     ]);
-    computer.command((engine) => engine.configure(computer.settings));
-    return JSON.stringify(computer.selection);
+    return computer.configure({ selection }) && JSON.stringify(selection);
   },
+  pause: (_, computer) =>
+    computer.configure({ isPaused: !computer.record.isPaused }) && String(!computer.record.isPaused),
+  ignoreHere: resurrecting((sim, computer) => {
+    const localRules = computer.record.localRules.length > 0 ? [] : [RULED_NAME];
+    if (!computer.configure({ localRules })) return false;
+    if (localRules.length === 0) sim.ledger.secrets.clear();
+    return JSON.stringify(localRules);
+  }),
+  ignoreInGroup: resurrecting(({ trackers, ledger }) => {
+    const had = trackers.hasRules;
+    trackers.setRules(had ? [] : [RULED_NAME], had ? [RULED_NAME] : []);
+    if (had) ledger.secrets.clear();
+    return String(!had);
+  }),
+  limitArchive: (_, computer) => {
+    computer.hasArchiveLimit = true;
+    return computer.command((engine) => engine.store({ archiveLimitBytes: 0 }));
+  },
+  limitRoom: (sim, computer) => {
+    if (computer.record.mode !== 'receive') return false;
+    computer.hasArchiveLimit = true;
+    const keep = { roomBytes: sim.prng.int(1, 4) * BLOCK_BYTES, copies: null, versions: sim.prng.int(0, 1) };
+    return computer.configure({ keep }) && JSON.stringify(keep);
+  },
+  fillDisk: (sim, computer) => {
+    computer.hasArchiveLimit = true;
+    computer.fs.capacity = filesOn(computer).length + sim.prng.int(0, 3);
+  },
+  makeUnreadable: (sim, computer) => {
+    const [path, node] = new User(sim, computer).pick('file') ?? [];
+    if (node) computer.fs.modify(node, { isUnreadable: !node.isUnreadable });
+    return path ?? false;
+  },
+  forgetVersions: resurrecting((sim) => !sim.scenario.isAlone && sim.trackers.forgetVersions()),
+  limitEntries: (sim) => sim.trackers.limitEntries(sim.trackers.tree().length + 1),
+  uploadBundle: (sim) => !sim.scenario.isAlone && uploadBundle(sim, sim.prng.pick(['a', 'b', 'c'])),
   backUp: (sim, computer) => {
-    if (!sim.passive.has(computer)) return false;
+    if (!sim.passive.has(computer) || computer.unplugged) return false;
     computer.backup = computer.fs.copy(computer.fs.root);
     return true;
   },
   restore: (sim, computer) => computer.backup !== null && replaceRoot(sim, computer, computer.fs.copy(computer.backup)),
   wipe: (sim, computer) => replaceRoot(sim, computer, computer.fs.newNode('directory', '')),
-  reinstall: (sim, computer) => sim.passive.has(computer) && sim.scenario.isAlone && computer.reinstall(),
+  unplug: (_, computer) => {
+    if (computer.record.mode === 'send' || computer.isCommanded || !computer.fs.find('.mt-kept')) return false;
+    computer.unplugged = computer.fs.root;
+    computer.setRoot(computer.fs.newNode('directory', ''));
+    return true;
+  },
+  reinstall: (sim, computer) =>
+    sim.passive.has(computer) && sim.scenario.isAlone && !computer.unplugged && computer.reinstall(),
+  /** Removes the member, or admits it again. */
+  membership: resurrecting((sim, computer) => {
+    const { trackers, ledger } = sim;
+    if (sim.scenario.isAlone) return false;
+    const isMember = trackers.isMember(computer.name);
+    const before = trackers.tree();
+    if (isMember) trackers.remove(computer.name);
+    else trackers.admit(computer.name);
+    // A version that only this member had leaves the group with it. Whoever has such a file may publish it again.
+    for (const text of ledger.live) {
+      const isIn = (tree: typeof before) =>
+        tree.some(({ hash }) => hash && Buffer.from(hash).toString('hex') === hashOf(text));
+      if (isIn(before) && !isIn(trackers.tree())) ledger.live.delete(text);
+    }
+    sim.passive.clear();
+    computer.engine?.onGap();
+    return isMember ? 'ends' : 'begins';
+  }),
   removeAndAdd: (sim, computer) => {
-    // While the guard holds an edit, this computer may have the last copy, which it rightly publishes again.
-    if (sim.scenario.guardWeight > 1) return false;
     if (!sim.passive.has(computer) || !sim.scenario.isAlone) return false;
     sim.trackers.remove(computer.name);
     sim.trackers.admit(computer.name);
-    computer.command((engine) => engine.reportAgain());
+    computer.engine?.onGap();
     return true;
   },
-  restrictEdits: (sim) => !sim.scenario.isAlone && sim.trackers.allowEdits(sim.prng.chance(0.3)),
-  makeReader: (sim, { name }) =>
-    !sim.scenario.isAlone && sim.trackers.setRole(name, sim.prng.pick(['reader', 'member'] as const)),
-  lock: (sim, { name }) => !sim.scenario.isAlone && sim.trackers.lockSome(name),
+  restrictEdits: resurrecting((sim) => !sim.scenario.isAlone && sim.trackers.allowEdits(sim.prng.chance(0.3))),
+  makeReader: resurrecting(
+    (sim, { name }) =>
+      !sim.scenario.isAlone &&
+      sim.trackers.isMember(name) &&
+      sim.trackers.setRole(name, sim.prng.pick(['reader', 'member'] as const)),
+  ),
+  lock: resurrecting((sim, { name }) => !sim.scenario.isAlone && sim.trackers.lockSome(name)),
   endLocks: (sim) => sim.trackers.endLocks(),
   backUpTrackers: (sim) => sim.trackers.takeBackup(),
-  recoverTrackers: (sim) => {
-    if (sim.scenario.isAlone || sim.scenario.hasKeeper || !sim.trackers.recover()) return false;
-    // Every computer may now publish what the group has lost.
-    sim.passive.clear();
-    return true;
-  },
+  recoverTrackers: resurrecting((sim) => goBack(sim, true)),
+  rollBackTrackers: resurrecting((sim) => goBack(sim, false)),
 } satisfies Record<string, Fault>;
+
+/** Ends every condition that would keep the folders from becoming equal. Every computer must be running and idle. */
+export function heal(sim: Sim): void {
+  const { trackers, ledger } = sim;
+  ledger.secrets.clear();
+  ledger.misnamed.clear();
+  trackers.limitEntries(0);
+  if (trackers.hasRules) trackers.setRules([], [RULED_NAME]);
+  trackers.allowEdits(true);
+  trackers.endLocks();
+  for (const computer of sim.computers) {
+    const { fs, name, record } = computer;
+    if (!trackers.isMember(name)) trackers.admit(name);
+    trackers.setRole(name, 'member');
+    if (computer.unplugged) computer.setRoot(computer.unplugged);
+    computer.unplugged = null;
+    fs.capacity = Number.POSITIVE_INFINITY;
+    for (const [, node] of fs.entries()) if (node.isUnreadable) fs.modify(node, { isUnreadable: false });
+    const { selection, isPaused, localRules, keep } = DEFAULT_SETTINGS;
+    const plain = { selection, isPaused, localRules, keep };
+    if (!isDeepStrictEqual(record, { ...record, ...plain })) computer.configure(plain);
+  }
+}

@@ -13,6 +13,10 @@ export interface Node {
   readonly birthMs: number;
   executable: boolean;
   isReadOnly?: boolean;
+  /** Reading it fails with EACCES. */
+  isUnreadable?: boolean;
+  /** When the daemon took it out of the folder. */
+  archivedAtMs?: number | undefined;
   readonly children: Map<string, Node>;
 }
 
@@ -22,6 +26,10 @@ export function errno(code: string, path: string): Error {
 
 export class FileSystem {
   root: Node;
+  /** A file that a program keeps open for writing. */
+  handle: Node | null = null;
+  /** How many files fit. */
+  capacity = Number.POSITIVE_INFINITY;
   /** Told of every change, with the directory in which it happened. */
   onEvent: (directory: Node, name: string) => void = () => {};
   readonly ignoresCase: boolean;
@@ -74,6 +82,18 @@ export class FileSystem {
     return this.entries().filter(([, other]) => other === node).length;
   }
 
+  get freeFiles(): number {
+    if (this.capacity === Number.POSITIVE_INFINITY) return 2 ** 28;
+    return Math.max(
+      0,
+      this.capacity - new Set(this.entries().flatMap(([, node]) => (node.kind === 'file' ? node : []))).size,
+    );
+  }
+
+  nowMs(): number {
+    return this.#nowMs();
+  }
+
   add(path: string, node: Node): void {
     const [directory, name] = this.#place(path);
     if (this.find(path)) throw errno('EEXIST', path);
@@ -111,7 +131,10 @@ export class FileSystem {
   }
 
   /** A write, a chmod or a utimes. */
-  modify(node: Node, change: Partial<Pick<Node, 'text' | 'mtimeMs' | 'executable' | 'isReadOnly'>>): void {
+  modify(
+    node: Node,
+    change: Partial<Pick<Node, 'text' | 'mtimeMs' | 'executable' | 'isReadOnly' | 'isUnreadable'>>,
+  ): void {
     Object.assign(node, change, { ctimeMs: this.#nowMs() });
     for (const directory of [this.root, ...this.entries().map(([, other]) => other)]) {
       for (const [name, child] of directory.children) if (child === node) this.onEvent(directory, name);

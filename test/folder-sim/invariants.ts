@@ -1,8 +1,8 @@
 // Checks a world that has come to rest against the invariants in docs/folders.md.
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import { MESSAGES } from '../../daemon/folder/core/messages.ts';
-import { hashBytes } from '../../daemon/folder/scan/hasher.ts';
 import type { Computer } from './computer.ts';
+import { filesOn, hashOf } from './ledger.ts';
 import { type Sim, Violation } from './sim.ts';
 import { IGNORED_NAME, visibleEntries } from './users.ts';
 
@@ -14,11 +14,19 @@ const EXPECTED: readonly string[] = [
   MESSAGES.unshared,
 ];
 
-const hashOf = (text: string) => hashBytes(Buffer.from(text)).hash;
+const WATCH_PROBLEMS: readonly string[] = [
+  MESSAGES.nameTaken,
+  MESSAGES.replaced,
+  MESSAGES.removed,
+  MESSAGES.directoryInGroup,
+];
 
 /** A folder as lines that can be compared. A directory that only ignored files keep alive is left out unless the group has it. */
 export function pictureOf(computer: Computer, groupPaths: ReadonlySet<string> | null): string[] {
-  const all = visibleEntries(computer).map(([path, node]) => [path.normalize(), node] as const);
+  const entries = computer.unplugged ? computer.fs.entries(computer.unplugged) : computer.fs.entries();
+  const all = entries
+    .filter(([path]) => !path.startsWith('.mt-kept'))
+    .map(([path, node]) => [path.normalize(), node] as const);
   const lingers = (path: string): boolean => {
     const below = all.filter(([other]) => other.startsWith(`${path}/`));
     const isKept = ([other, { kind }]: (typeof all)[number]) =>
@@ -37,16 +45,13 @@ export function pictureOf(computer: Computer, groupPaths: ReadonlySet<string> | 
 /** @param expected of a user who worked alone: the folder as that user left it. @returns false if a problem waits for a person. */
 export function checkAtRest(sim: Sim, expected: readonly string[] | null): boolean {
   const visible = new Set(sim.computers.flatMap((computer) => visibleEntries(computer).map(([, { text }]) => text)));
-  const lost = [...sim.live].filter((text) => !visible.has(text));
+  const lost = [...sim.ledger.live].filter((text) => !visible.has(text));
   if (lost.length > 0) throw new Violation(`invariant 1: no folder shows ${lost}`);
 
   const tree = sim.trackers.tree();
-  const group = tree
-    .map(
-      ({ path, kind, hash, target, executable }) =>
-        `${path} ${kind} ${hash ? Buffer.from(hash).toString('hex').slice(0, 8) : target} ${executable}`,
-    )
-    .sort();
+  const group = groupPicture(sim);
+  requireCopies(sim);
+  requireNoReturn(sim);
   if (expected) requireSame('the group and what its only user made', group, expected);
   let isClean = true;
   for (const computer of sim.computers) {
@@ -54,7 +59,7 @@ export function checkAtRest(sim: Sim, expected: readonly string[] | null): boole
     isClean &&= problems === 0;
     const readOnly = visibleEntries(computer).find(([, { isReadOnly }]) => isReadOnly);
     if (readOnly) throw new Violation(`${computer.name}'s ${readOnly[0]} stays read-only without a lock`);
-    if (problems > 0) continue;
+    if (problems > 0 || computer.record.mode === 'send') continue;
     requireSame(`${computer.name} and the group`, pictureOf(computer, new Set(tree.map(({ path }) => path))), group);
     for (const { path, hash } of tree) {
       const isCounted =
@@ -65,16 +70,51 @@ export function checkAtRest(sim: Sim, expected: readonly string[] | null): boole
   return isClean;
 }
 
+/** The group's tree in the form of `pictureOf`. */
+export function groupPicture({ trackers, bundles }: Sim): string[] {
+  const lines = trackers.tree().flatMap(({ path, kind, hash, target, executable }) => {
+    const hex = hash ? Buffer.from(hash).toString('hex') : '';
+    if (kind !== 'bundle') return `${path} ${kind} ${hex.slice(0, 8)}${target} ${executable}`;
+    const lineOf = ([inner, text]: readonly [string, string | null]) =>
+      `${path}/${inner} ${text === null ? 'directory ' : `file ${hashOf(text).slice(0, 8)}`} false`;
+    return [`${path} directory  false`, ...bundles.get(hex)!.entries.map(lineOf)];
+  });
+  return lines.sort();
+}
+
+/** A current version that no user destroyed is on some disk. */
+export function requireCopies({ trackers, computers, ledger }: Sim): void {
+  const present = new Set(computers.flatMap((computer) => filesOn(computer).map(([, { text }]) => hashOf(text))));
+  for (const { path, kind, hash, id } of trackers.tree()) {
+    const hex = kind === 'file' ? Buffer.from(hash!).toString('hex') : null;
+    if (hex && !present.has(hex) && !ledger.isExcused(hex, id)) throw new Violation(`invariant 9: no disk has ${path}`);
+  }
+}
+
+function requireNoReturn({ ledger, computers }: Sim): void {
+  for (const computer of ledger.mayResurrect ? [] : computers.filter(({ record }) => record.mode !== 'send')) {
+    const back = visibleEntries(computer).find(
+      ([, { text }]) => ledger.deleted.has(text) && !ledger.entangled.has(text),
+    );
+    if (back) throw new Violation(`invariant 5: the deleted ${back[1].text} is back as ${computer.name}'s ${back[0]}`);
+  }
+}
+
 /** @returns how many problems the folder reports. */
 function requireNothingSilent(sim: Sim, computer: Computer): number {
-  const { trees } = computer.running!.engine.space;
+  const trees = computer.engine!.view.rows;
   const rows = [...trees.below('')];
   const problems = rows.filter(({ problem }) => problem !== null);
   const existing = new Set(sim.computers.flatMap((other) => visibleEntries(other).map(([, { text }]) => hashOf(text))));
   const odd = rows.find(({ state, problem, remote }) => {
     // One user destroyed the only copy while another renamed the entry.
-    if (problem?.code === 'NO_COPY' || problem?.code === 'NO_SEEDERS')
-      return sim.scenario.isAlone || existing.has(remote!.content);
+    if (problem?.code === 'NO_COPY')
+      return sim.scenario.isAlone || (existing.has(remote!.content) && !sim.ledger.mayResurrect);
+    if (
+      computer.record.mode === 'send' &&
+      (problem ? WATCH_PROBLEMS.includes(problem.message) : state === 'unselected')
+    )
+      return false;
     if (problem) return !EXPECTED.includes(problem.message);
     return (
       !['synced', 'ignored', 'lingering'].includes(state) &&
@@ -83,7 +123,9 @@ function requireNothingSilent(sim: Sim, computer: Computer): number {
   });
   if (odd)
     throw new Violation(`invariant 5: ${computer.name}'s ${odd.path} stays ${odd.state} ${odd.problem?.message ?? ''}`);
-  const unknown = visibleEntries(computer).find(([path]) => !trees.get(path.normalize()).local);
+  const isInBundle = (path: string) =>
+    rows.some((row) => row.local?.kind === 'bundle' && path.normalize().startsWith(`${row.path}/`));
+  const unknown = visibleEntries(computer).find(([path]) => !trees.get(path.normalize()).local && !isInBundle(path));
   if (unknown && problems.length === 0)
     throw new Violation(`invariant 6: ${computer.name} has no row for ${unknown[0]}`);
   return problems.length;

@@ -1,6 +1,6 @@
 // The folder simulator.
 //
-//   npm run sim:folders -- --seeds 10000 [--from 1] [--seconds N]   many seeds; from 1000000 on with readers and locks
+//   npm run sim:folders -- --seeds 10000 [--from 1] [--seconds N]   many seeds; --theme NAME: only those of one theme
 //   npm run sim:folders -- --seed 42                                one seed, shrunk if it fails, with its trace
 //   npm run sim:folders -- --mutants                                whether known bugs are caught
 import { parseArgs } from 'node:util';
@@ -11,7 +11,7 @@ import { scenarioOf } from './scenario.ts';
 const text = { type: 'string' } as const;
 const flag = { type: 'boolean' } as const;
 const { values } = parseArgs({
-  options: { seeds: text, from: text, seconds: text, seed: text, mutants: flag, 'stop-at-first': flag },
+  options: { seeds: text, from: text, seconds: text, seed: text, theme: text, mutants: flag, 'stop-at-first': flag },
 });
 
 async function replay(seed: number): Promise<boolean> {
@@ -28,7 +28,9 @@ async function replay(seed: number): Promise<boolean> {
 async function many(from: number, count: number, seconds: number): Promise<boolean> {
   let [passed, failed] = [0, 0];
   for (let seed = from; seed < from + count && performance.now() < seconds * 1_000; seed++) {
-    const { violation } = await run(scenarioOf(seed));
+    const scenario = scenarioOf(seed);
+    if (values.theme && scenario.theme !== values.theme) continue;
+    const { violation } = await run(scenario);
     if (violation === null) passed++;
     else
       console.log(

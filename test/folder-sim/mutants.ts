@@ -6,18 +6,18 @@ const FOLDER = 'daemon/folder';
 const MUTANTS: readonly Mutant[] = [
   {
     name: 'a file is replaced without checking its stamp',
-    file: `${FOLDER}/apply/preconditions.ts`,
+    file: `${FOLDER}/engine/apply/preconditions.ts`,
     find: "if (local!.kind === 'file') return hasStamp(local, stat);",
     replace: "if (local!.kind === 'file') return true;",
     also: {
-      file: `${FOLDER}/apply/archive.ts`,
+      file: `${FOLDER}/engine/archive/archive.ts`,
       find: 'if (!local) this.#giveBack(file);',
       replace: 'if (!local) archived.delete(file);',
     },
   },
   {
     name: 'ctime is not compared',
-    file: `${FOLDER}/disk.ts`,
+    file: `${FOLDER}/ports/disk.ts`,
     find: 'a.ctime === b.ctime &&',
     replace: '',
   },
@@ -35,18 +35,18 @@ const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a missing marker is not noticed',
-    file: `${FOLDER}/scan/marker.ts`,
+    file: `${FOLDER}/engine/scan/marker.ts`,
     find: "return 'missing';",
     replace: "return 'same';",
     also: {
-      file: `${FOLDER}/scan/marker.ts`,
+      file: `${FOLDER}/engine/scan/marker.ts`,
       find: 'await this.#write(generation + 1);',
       replace: 'await this.create(generation + 1);',
     },
   },
   {
     name: 'a restored backup is not noticed',
-    file: `${FOLDER}/scan/marker.ts`,
+    file: `${FOLDER}/engine/scan/marker.ts`,
     find: "? 'same' : 'other'",
     replace: "? 'same' : 'same'",
   },
@@ -58,25 +58,25 @@ const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a file is published before it is durable',
-    file: `${FOLDER}/workspace.ts`,
+    file: `${FOLDER}/engine/workspace.ts`,
     find: 'if (isFileContent) this.#unflushedFiles.add(diskPath);',
     replace: '',
   },
   {
     name: 'a download gets its name before it is durable',
-    file: `${FOLDER}/apply/fetcher.ts`,
+    file: `${FOLDER}/engine/apply/fetcher.ts`,
     find: 'if (staged.size > 0)',
     replace: 'if (staged.size < 0)',
   },
   {
     name: 'the base is stored before the names are durable',
-    file: `${FOLDER}/workspace.ts`,
+    file: `${FOLDER}/engine/workspace.ts`,
     find: 'await disk.flush(this.#unflushedFiles, this.#unflushedDirectories);',
     replace: 'await disk.flush(this.#unflushedFiles, []);',
   },
   {
     name: 'an unanswered commit counts as not applied',
-    file: `${FOLDER}/apply/committer.ts`,
+    file: `${FOLDER}/engine/apply/committer.ts`,
     find: 'if (result.token === intent.next) this.#apply(intent.effects, result.revision);',
     replace: '',
   },
@@ -88,7 +88,7 @@ const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a write to an archived file stays hidden',
-    file: `${FOLDER}/apply/archive.ts`,
+    file: `${FOLDER}/engine/archive/archive.ts`,
     find: 'if (!local) this.#giveBack(file);',
     replace: 'if (!local) archived.delete(file);',
   },

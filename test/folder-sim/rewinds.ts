@@ -3,11 +3,10 @@ import { listDifferences, resolveMoment } from '../../cluster/state/timeline-que
 import { checkContents } from '../../cluster/state/tree-queries.ts';
 import { MtError } from '../../codec/errors.ts';
 import type { Change } from '../../codec/tree-rpc.ts';
-import { hashBytes } from '../../daemon/folder/scan/hasher.ts';
 import { type RewindTrackers, rewind } from '../../daemon/rewind/rewind.ts';
 import { ok, restoreFrom, snapshotOf } from '../state/world.ts';
-import type { Computer } from './computer.ts';
 import type { Node } from './file-system.ts';
+import { hashOf } from './ledger.ts';
 import { type Sim, Violation } from './sim.ts';
 
 const G = { group_id: 'g' };
@@ -24,7 +23,7 @@ export function takeSnapshot(sim: Sim): void {
 /** Whether any disk has the content, in its folder or its archive. */
 function isOnDisk(sim: Sim, hash: string): boolean {
   const has = (node: Node): boolean =>
-    node.kind === 'file' ? hashBytes(Buffer.from(node.text)).hash === hash : [...node.children.values()].some(has);
+    node.kind === 'file' ? hashOf(node.text) === hash : [...node.children.values()].some(has);
   return sim.computers.some(({ fs }) => has(fs.root));
 }
 
@@ -34,9 +33,11 @@ export async function checkRetention(sim: Sim): Promise<void> {
   const { snapshots } = world.state.groups.get('g')!.tree!.timeline;
   const hashes = snapshots.flatMap(({ revision }) => trees.get(revision) ?? []).map(({ hash }) => hexOf(hash));
   const present = hashes.filter((hash) => isOnDisk(sim, hash));
-  const collect = (computer: Computer) =>
-    computer.command(({ parts }) => parts.evictor.collect(sim.nowMs + 365 * 86_400_000, false, 0));
-  sim.computers.forEach(collect);
+  for (const computer of sim.computers) {
+    computer.hasArchiveLimit = true;
+    computer.command((engine) => engine.store({ archiveLimitBytes: 0 }));
+  }
+  sim.nowMs += 365 * 86_400_000;
   await sim.settle();
   const lost = present.find((hash) => !isOnDisk(sim, hash));
   if (lost) throw new Violation(`retention: the last copy of ${lost.slice(0, 8)} is gone, which a snapshot has`);
@@ -64,7 +65,8 @@ export async function checkRewind(sim: Sim): Promise<void> {
       return (reply as { result: { refused: [] } }).result;
     },
   };
-  sim.live.clear();
+  sim.ledger.live.clear();
+  sim.ledger.mayResurrect = true;
   const request = { path: null, to: { revision }, by: null, until: null, dry_run: false };
   const run = (): ReturnType<typeof rewind> =>
     rewind(port, request).catch(async (error: MtError) => {

@@ -2,12 +2,14 @@
 
 import { Prng } from '../sim/prng.ts';
 import type { Computer } from './computer.ts';
-import { FAULTS } from './faults.ts';
+import { destroy, FAULTS, heal } from './faults.ts';
 import { checkAtRest, pictureOf } from './invariants.ts';
+import { filesOn } from './ledger.ts';
 import { checkRetention, checkRewind, takeSnapshot } from './rewinds.ts';
 import type { Action, Scenario } from './scenario.ts';
 import { Sim, Violation } from './sim.ts';
-import { act, USER_ACTIONS } from './users.ts';
+import { checkTruth } from './truth.ts';
+import { act, fixNames, USER_ACTIONS, visibleEntries } from './users.ts';
 
 export interface Outcome {
   readonly violation: string | null;
@@ -56,12 +58,7 @@ class Run {
     await sim.settle();
     for (const action of sim.scenario.actions) {
       sim.prng = new Prng(action.seed);
-      if (action.kind === 'handOver') {
-        if (!(await this.#check())) return;
-        this.#worker = this.#withUser(action.computer);
-      } else {
-        this.#perform(action);
-      }
+      if (!(await this.#play(action))) return;
       await sim.run(action.steps);
       if (action.seed % 8 === 0) takeSnapshot(sim);
     }
@@ -71,9 +68,48 @@ class Run {
     checkAtRest(sim, null);
   }
 
+  /** @returns false if the run cannot go on. */
+  async #play(action: Action): Promise<boolean> {
+    const sim = this.#sim;
+    const { kind } = action;
+    if (kind === 'handOver' || kind === 'loseMarker') {
+      if (!(await this.#check())) return false;
+      this.#worker = this.#withUser(action.computer);
+      if (kind === 'loseMarker') this.#loseMarker(action);
+      // Deletions and renames are not published until the folder is proven again.
+      if (kind === 'loseMarker') await sim.settle();
+    } else if (kind === 'rest') {
+      sim.trace('rest');
+      await sim.rest();
+    } else if (kind === 'keepWriting') {
+      // The same seed picks the same file.
+      for (let count = 0; count < 22; count++) {
+        sim.prng = new Prng(action.seed);
+        this.#perform({ ...action, kind: 'edit' });
+        sim.nowMs += 1_500;
+        await sim.drain();
+      }
+    } else this.#perform(action);
+    return true;
+  }
+
+  /** As `git clean -xfd`, followed by an edit. */
+  #loseMarker(action: Action): void {
+    const computer = this.#worker;
+    if (computer.record.mode === 'send') return;
+    this.#sim.trace(`${computer.name}: loses its marker`);
+    destroy(
+      this.#sim,
+      filesOn(computer).filter(([path]) => path.startsWith('.mt-kept/')),
+    );
+    computer.fs.remove('.mt-kept');
+    computer.fs.flushNames();
+    this.#perform({ ...action, kind: 'edit' });
+  }
+
   #withUser(index: number): Computer {
     const { computers } = this.#sim;
-    return computers[index]!.isKeeper ? computers[0]! : computers[index]!;
+    return computers[index]!.record.mode === 'receive' ? computers[0]! : computers[index]!;
   }
 
   #perform({ kind, computer: index }: Action): void {
@@ -82,14 +118,24 @@ class Run {
     const computer = !isUsers ? sim.computers[index]! : sim.scenario.isAlone ? this.#worker : this.#withUser(index);
     // The worker's disk is what the result is compared with, so nobody replaces or thins it.
     if (sim.scenario.isAlone) sim.passive.delete(this.#worker);
-    const before = pictureOf(this.#worker, null);
     const at = sim.lines.length;
     const done = isUsers
-      ? act(sim, computer, kind as keyof typeof USER_ACTIONS)
-      : (FAULTS[kind as keyof typeof FAULTS](sim, computer) ?? true);
+      ? this.#asUser(computer, () => act(sim, computer, kind as keyof typeof USER_ACTIONS))
+      : this.#tracked(() => FAULTS[kind as keyof typeof FAULTS](sim, computer) ?? true);
     if (done === undefined || done === false) return;
     sim.lines.splice(at, 0, `${computer.name}: ${kind} ${done === true ? '' : done}`);
-    if (isUsers) sim.passive.delete(computer);
+  }
+
+  #asUser<T>(computer: Computer, work: () => T): T {
+    const done = this.#tracked(work);
+    if (done !== undefined) this.#sim.passive.delete(computer);
+    return done;
+  }
+
+  /** Notes what the work does to the worker's folder. */
+  #tracked<T>(work: () => T): T {
+    const before = pictureOf(this.#worker, null);
+    const done = work();
     const after = pictureOf(this.#worker, null);
     this.#expected = [
       ...this.#expected.filter((line) => after.includes(line) || !before.includes(line)),
@@ -101,22 +147,31 @@ class Run {
         line.includes(' directory ') && this.#expected.some((other) => other.startsWith(`${line.split(' ')[0]}/`)),
     );
     this.#expected = [...new Set([...this.#expected, ...needed])];
+    return done;
   }
 
   /** @returns false if the run cannot go on, because a problem waits for a person. */
   async #check(): Promise<boolean> {
     const sim = this.#sim;
-    for (const computer of sim.computers) {
-      if (computer.selection.only.length + computer.selection.skip.length === 0) continue;
-      computer.selection = { only: [], skip: [] };
-      computer.command((engine) => engine.configure(computer.settings));
-    }
-    sim.trackers.allowEdits(true);
-    sim.trackers.endLocks();
-    for (const { name } of sim.computers) sim.trackers.setRole(name, 'member');
+    sim.trace('reconnect');
+    sim.reconnect();
+    await sim.rest();
+    await checkTruth(sim);
+    sim.trace('heal');
+    heal(sim);
     await sim.settle();
+    let isRenamed = false;
+    for (const computer of sim.computers)
+      isRenamed = this.#asUser(computer, () => fixNames(sim, computer)) !== undefined || isRenamed;
+    if (isRenamed) await sim.settle();
     const isClean = checkAtRest(sim, sim.scenario.isAlone ? this.#expected : null);
-    for (const computer of sim.computers) sim.passive.add(computer);
+    // A change of one name of a file changes its other names.
+    for (const computer of sim.computers) if (!hasHardLinks(computer)) sim.passive.add(computer);
     return isClean;
   }
+}
+
+function hasHardLinks(computer: Computer): boolean {
+  const nodes = visibleEntries(computer).map(([, node]) => node);
+  return new Set(nodes).size < nodes.length;
 }

@@ -1,9 +1,12 @@
 // A scenario is everything that a seed decides in advance: the disks, and a list of actions that can be shrunk.
+import type { Mode } from '../../daemon/folder/core/steps.ts';
 import { Prng } from '../sim/prng.ts';
-import { FAULTS } from './faults.ts';
-import { USER_ACTIONS } from './users.ts';
+import type { FAULTS } from './faults.ts';
+import type { USER_ACTIONS } from './users.ts';
 
-export type ActionKind = keyof typeof USER_ACTIONS | keyof typeof FAULTS | 'handOver';
+/** Actions that take time: run.ts plays them. */
+type Episode = 'handOver' | 'rest' | 'keepWriting' | 'loseMarker';
+export type ActionKind = keyof typeof USER_ACTIONS | keyof typeof FAULTS | Episode;
 
 export interface Action {
   readonly kind: ActionKind;
@@ -16,48 +19,69 @@ export interface Action {
 export interface Scenario {
   /** One user works at a time, and another takes over only when everything is in sync. The result is then known exactly. */
   readonly isAlone: boolean;
-  /** The third computer only receives, and nobody works on it. */
-  readonly hasKeeper: boolean;
+  /** The mode of the third computer. Nobody works on one that only receives. */
+  readonly third: Mode;
+  /** Ignore rules come and go. */
+  readonly hasRules: boolean;
+  readonly theme: string;
   /** With 50, the guard holds from two files on. */
   readonly guardWeight: number;
   readonly disks: readonly { ignoresCase: boolean; hasHardLinks: boolean }[];
   readonly actions: readonly Action[];
 }
 
-/** From this seed on, users work at the same time, lock files and become readers. */
-export const ACCESS_SEEDS_FROM = 1_000_000;
-const ACCESS: readonly ActionKind[] = ['makeReader', 'lock', 'lock', 'lock', 'endLocks'];
+const kinds = (text: string) => text.split(' ') as ActionKind[];
+
+const DAILY_WORK = kinds('create create mkdir edit rename remove');
+const OTHER_WORK = kinds('symlink editKeepingMtime save copy chmod renameOver changeKind open writeThroughHandle');
+const CRASHES = kinds('start start start killSoon handOver');
+const OTHER_FAULTS = kinds('kill powerCut freeze hourPasses network loseMessages loseEvents renumberInodes browse');
+
+/** What a seed concentrates on, so that the actions that matter to each other meet often. */
+export const THEMES = {
+  edits: kinds('edit remove changeKind'),
+  backups: kinds('backUp restore wipe reinstall removeAndAdd loseMarker select'),
+  recovery: kinds('backUpTrackers recoverTrackers rollBackTrackers rollBackTrackers rest'),
+  access: kinds('makeReader lock lock lock endLocks restrictEdits'),
+  selection: kinds('select select select copy open writeThroughHandle pause unplug wipe rest'),
+  archive: kinds(
+    'limitArchive monthPasses forgetVersions copy open writeThroughHandle hardLink deleteOnPage fillDisk rest rest',
+  ),
+  ignoring: kinds('ignoreHere ignoreHere ignoreInGroup edit kill rest'),
+  copies: kinds('makeUnreadable keepWriting kill pause unplug limitRoom remove rest'),
+  refusals: kinds('misname limitEntries membership membership editAll editAll rest'),
+  bundles: kinds('uploadBundle rest network remove edit'),
+};
 
 export function scenarioOf(seed: number): Scenario {
   const prng = new Prng(seed);
-  const hasAccess = seed >= ACCESS_SEEDS_FROM;
-  const isAlone = prng.chance(0.5) && !hasAccess;
+  const names = Object.keys(THEMES) as (keyof typeof THEMES)[];
+  const chosen = [names[seed % names.length]!, ...(prng.chance(0.3) ? [prng.pick(names)] : [])];
+  const themed = chosen.flatMap((name) => THEMES[name]);
+  const isAlone = prng.chance(0.5) && !['access', 'recovery', 'bundles'].includes(chosen[0]!);
   const disks = [0, 1, 2].map(() => ({ ignoresCase: prng.chance(0.25), hasHardLinks: prng.chance(0.8) }));
   // Each seed leaves some kinds out, so that the others meet more often.
-  const some = <T>(kinds: T[]) => kinds.filter(() => prng.chance(0.6));
-  const users: ActionKind[] = [
-    'create',
-    'create',
-    'mkdir',
-    'edit',
-    'rename',
-    'remove',
-    ...some(Object.keys(USER_ACTIONS) as ActionKind[]),
-  ];
-  const faults: ActionKind[] = [
-    'start',
-    'start',
-    'start',
-    'killSoon',
-    'handOver',
-    ...some((Object.keys(FAULTS) as ActionKind[]).filter((kind) => !ACCESS.includes(kind))),
+  const some = (all: ActionKind[]) => all.filter(() => prng.chance(0.6));
+  const [work, faults] = [
+    [...DAILY_WORK, ...some(OTHER_WORK)],
+    [...CRASHES, ...some(OTHER_FAULTS)],
   ];
   const faultShare = prng.pick([0, 0.2, 0.4]);
-  const actions = Array.from({ length: prng.int(10, 40) }, () => ({
-    kind: prng.pick(hasAccess && prng.chance(0.25) ? ACCESS : prng.chance(faultShare) ? faults : users),
+  const actions = Array.from({ length: prng.int(10, 40) }, (_, index) => ({
+    kind: prng.pick(index > 2 && prng.chance(0.35) ? themed : prng.chance(faultShare) ? faults : work),
     computer: prng.int(0, 2),
     seed: prng.uint32(),
     steps: prng.pick([0, 0, 3, 10, 30, 80]),
   }));
-  return { isAlone, disks, actions, hasKeeper: prng.chance(0.3), guardWeight: prng.pick([1, 1, 1, 50]) };
+  const third = prng.pick<Mode>(['two-way', 'two-way', 'two-way', 'receive', isAlone ? 'receive' : 'send']);
+  const guardWeight = prng.pick([1, 1, chosen.includes('refusals') ? 50 : 1, 50]);
+  return {
+    theme: chosen.join(' '),
+    isAlone,
+    third,
+    disks,
+    actions,
+    guardWeight,
+    hasRules: chosen.includes('ignoring'),
+  };
 }

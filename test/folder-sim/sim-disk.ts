@@ -1,5 +1,5 @@
 // The engine's `Disk` on the simulated file system. The process may die before any call that changes something.
-import type { Attributes, Disk, Stat } from '../../daemon/folder/disk.ts';
+import type { Attributes, Disk, Stat } from '../../daemon/folder/ports/disk.ts';
 import { errno, type FileSystem, type Node } from './file-system.ts';
 
 export interface Process {
@@ -7,13 +7,21 @@ export interface Process {
   step(what: string | null): void;
   /** Lets the scheduler run others. */
   gate(): Promise<void>;
+  /** The daemon has removed the last name of a user's or an archived file. */
+  onDestroyed(node: Node): void;
 }
 
+export const BLOCK_BYTES = 4096;
+const isArchived = (path: string) => /^\.mt-kept\/g\/[0-9a-f]{64}-/.test(path);
+const isPrivate = (path: string) => path.startsWith('.mt-kept');
 const ns = (ms: number) => `${Math.floor(ms)}000001`;
 
 export class SimDisk implements Disk {
   /** The paths under which directories are watched. A watch follows its directory and keeps its old path, as inotify's does. */
   readonly watched = new Map<string, Node>();
+  readonly root = '/folder';
+  readonly events = 'exact';
+  readonly isAtWatchLimit = false;
   readonly #fs: FileSystem;
   readonly #process: Process;
 
@@ -31,7 +39,7 @@ export class SimDisk implements Disk {
     if (!node) return null;
     const { kind, executable } = node;
     const times = { mtime: ns(node.mtimeMs), ctime: ns(node.ctimeMs), birth: ns(node.birthMs) };
-    const linkCount = path.startsWith('.mt-kept/') && kind === 'file' ? this.#fs.linkCount(node) : 1;
+    const linkCount = kind === 'file' ? this.#fs.linkCount(node) : 1;
     return {
       kind,
       inode: String(node.inode),
@@ -48,11 +56,22 @@ export class SimDisk implements Disk {
   }
 
   read(path: string) {
-    return Buffer.from(this.#require(path, 'file').text, 'latin1');
+    const { text, isUnreadable } = this.#require(path, 'file');
+    if (isUnreadable) throw errno('EACCES', path);
+    return Buffer.from(text, 'latin1');
   }
 
   readLink(path: string) {
     return this.#require(path, 'link').text;
+  }
+
+  space() {
+    return { capacityBytes: 2 ** 41, freeBytes: this.#fs.freeFiles * BLOCK_BYTES };
+  }
+
+  filesBelow(path: string) {
+    const files = this.#fs.entries(this.#require(path, 'directory')).filter(([, { kind }]) => kind === 'file');
+    return files.map(([name]) => ({ name: name.slice(name.lastIndexOf('/') + 1), bytes: BLOCK_BYTES }));
   }
 
   volumeOf() {
@@ -79,6 +98,7 @@ export class SimDisk implements Disk {
 
   write(path: string, bytes: Uint8Array, attributes?: Attributes) {
     this.#process.step(`write ${path}`);
+    if (this.#fs.freeFiles === 0) throw errno('ENOSPC', path);
     this.#fs.add(path, this.#fs.newNode('file', Buffer.from(bytes).toString('latin1')));
     if (attributes) this.setAttributes(path, attributes);
   }
@@ -99,7 +119,12 @@ export class SimDisk implements Disk {
 
   rename(from: string, to: string) {
     this.#process.step(`rename ${from} ${to}`);
+    const [node, replaced] = [this.#fs.find(from), this.#fs.find(to)];
     this.#fs.rename(from, to);
+    if (replaced && replaced !== node) this.#onUnlinked(to, replaced);
+    for (const moved of [node!, ...this.#fs.entries(node).map(([, inner]) => inner)]) {
+      moved.archivedAtMs = isArchived(to) ? this.#fs.nowMs() : undefined;
+    }
   }
 
   hardLink(from: string, to: string) {
@@ -111,7 +136,7 @@ export class SimDisk implements Disk {
 
   unlink(path: string) {
     this.#process.step(`unlink ${path}`);
-    this.#fs.remove(path);
+    this.#remove(path);
   }
 
   removeDirectory(path: string) {
@@ -122,7 +147,7 @@ export class SimDisk implements Disk {
 
   removeTree(path: string) {
     this.#process.step(`rm -r ${path}`);
-    if (this.#fs.find(path)) this.#fs.remove(path);
+    if (this.#fs.find(path)) this.#remove(path);
   }
 
   async flush(files: Iterable<string>, directories: Iterable<string>) {
@@ -152,6 +177,19 @@ export class SimDisk implements Disk {
     for (const other of this.watched.keys()) {
       if (other === path || (withDescendants && other.startsWith(`${path}/`))) this.watched.delete(other);
     }
+  }
+
+  #remove(path: string): void {
+    const node = this.#fs.find(path);
+    this.#fs.remove(path);
+    for (const gone of [node!, ...this.#fs.entries(node).map(([, inner]) => inner)]) this.#onUnlinked(path, gone);
+  }
+
+  #onUnlinked(path: string, node: Node): void {
+    if (node.kind !== 'file' || (isPrivate(path) && !isArchived(path))) return;
+    const names = this.#fs.entries().flatMap(([name, other]) => (other === node ? name : []));
+    if (names.length === 0) this.#process.onDestroyed(node);
+    else if (!isPrivate(path) && names.some(isArchived)) node.archivedAtMs = this.#fs.nowMs();
   }
 
   #require(path: string, kind: Node['kind']): Node {

@@ -1,15 +1,18 @@
 // The simulated world and its scheduler. Every await of an engine is a point at which another computer, a user or a fault may act.
 import { setImmediate as drain } from 'node:timers/promises';
-import type { Guard } from '../../daemon/folder/guard.ts';
 import { Prng } from '../sim/prng.ts';
 import { START_MS } from '../state/world.ts';
+import type { Bundle } from './bundles.ts';
 import { Computer } from './computer.ts';
+import { Ledger } from './ledger.ts';
 import type { Scenario } from './scenario.ts';
 import { Trackers } from './trackers.ts';
 import { visibleEntries } from './users.ts';
 
 const SETTLE_STEPS_MAX = 20_000;
-const SETTLE_ROUNDS_MAX = 30;
+const SETTLE_ROUNDS_MAX = 80;
+/** The pauses after which nothing may happen any more: events, the debounce, retries and a keeper's next plan. */
+const QUIET_MS = [100, 2_500, 31_000, 2_500];
 
 export class Violation extends Error {}
 
@@ -20,21 +23,24 @@ export class Sim {
   readonly scenario: Scenario;
   readonly computers: Computer[];
   readonly trackers: Trackers;
-  /** Texts that a user has written and no user has overwritten or deleted. */
-  readonly live = new Set<string>();
+  readonly ledger = new Ledger(this);
+  /** By hash. */
+  readonly bundles = new Map<string, Bundle>();
   /** Computers whose users have changed nothing since everything was last in sync. */
   readonly passive = new Set<Computer>();
+  /** Run before each step of the scheduler. */
+  readonly onStep = new Set<() => unknown>();
   readonly lines: string[] = [];
   /** Rises with every change of a disk or of the trackers. */
   activity = 0;
   #violation: string | null = null;
   #tokens = 0;
-  #texts = 0;
 
   constructor(scenario: Scenario) {
     this.scenario = scenario;
     const names = ['ann', 'bob', 'cat'];
-    this.computers = names.map((name, index) => new Computer(this, name, scenario.disks[index]!));
+    const modes = ['two-way', 'two-way', scenario.third] as const;
+    this.computers = names.map((name, index) => new Computer(this, name, modes[index]!, scenario.disks[index]!));
     this.trackers = new Trackers(this, names);
     for (const computer of this.computers) this.passive.add(computer);
   }
@@ -48,11 +54,9 @@ export class Sim {
     return ++this.#tokens;
   }
 
-  /** Unique, and always of one length, so that a size tells nothing. */
-  newText(): string {
-    const text = `t${String(++this.#texts).padStart(3, '0')}`;
-    this.live.add(text);
-    return text;
+  /** Whether a rule of its own or of the group ignores RULED_NAME, and no command is changing that. */
+  isRuled({ record, isCommanded }: Computer): boolean {
+    return !isCommanded && (record.localRules.length > 0 || this.trackers.hasRules);
   }
 
   trace(line: string): void {
@@ -63,70 +67,80 @@ export class Sim {
     this.#violation ??= violation;
   }
 
-  onPublished(computer: Computer, steps: readonly string[]): void {
-    if (computer.running?.engine.parts.guard.isHolding)
-      this.fail(`the guard holds, and ${computer.name} published ${steps}`);
-    if (this.passive.has(computer))
-      this.fail(`invariant 2: ${computer.name}'s user did nothing, and it published ${steps}`);
-  }
-
   /** Runs random steps, with time passing in between. */
   async run(steps: number): Promise<void> {
     const { prng, trackers } = this;
     for (let step = 0; step < steps; step++) {
       if (prng.chance(0.1)) this.nowMs += prng.int(0, 1_500);
-      if (prng.chance(0.02)) this.#retry(prng.pick(this.computers));
+      if (prng.chance(0.02)) this.#attend(prng.pick(this.computers));
       if (trackers.late.length > 0 && prng.chance(0.05)) this.#deliverLate();
-      if (!(await this.#step())) this.nowMs += prng.int(0, 1_500);
+      if (await this.#step()) continue;
+      const nextMs = Math.min(...this.computers.map(({ nextTimerMs }) => nextTimerMs));
+      this.nowMs = Math.max(this.nowMs, Math.min(Math.ceil(nextMs), this.nowMs + 1_500));
     }
   }
 
-  /** Ends all faults, and runs until nothing happens any more. */
-  async settle(): Promise<void> {
-    this.trace('settle');
+  /** Starts and connects every computer. */
+  reconnect(): void {
     this.trackers.failureRate = 0;
     for (const computer of this.computers) {
+      if (!computer.isOnline) computer.engine?.onGap();
       Object.assign(computer, { isOnline: true, isFrozen: false, diesIn: 0 });
       computer.start();
       // The safety scan.
-      if (computer.hasLostEvents) computer.command(({ parts }) => parts.scanner.request('', true));
+      if (computer.hasLostEvents) computer.engine!.rescan().catch(() => {});
       computer.hasLostEvents = false;
     }
-    for (let round = 0, quiet = 0; quiet < 2; round++) {
+  }
+
+  /** Runs until nothing happens any more. @param isAttended users answer the guard, and name a missing folder again. */
+  async rest(isAttended = false): Promise<void> {
+    for (let round = 0, quiet = 0; quiet < QUIET_MS.length; round++) {
       if (round === SETTLE_ROUNDS_MAX) throw new Violation('invariant 5: the folders do not come to rest');
       const before = this.activity;
-      for (const computer of this.computers) this.#retry(computer);
-      for (let steps = 0; await this.#step(); steps++) {
-        if (steps === SETTLE_STEPS_MAX) throw new Violation('invariant 5: an engine loops');
-      }
+      this.nowMs += QUIET_MS[quiet]!;
+      const hasActed = isAttended && this.computers.map((computer) => this.#attend(computer)).includes(true);
+      await this.drain();
       while (this.trackers.late.length > 0) this.#deliverLate();
-      this.nowMs += 2_500;
-      const isHeld = this.computers.some(({ running }) => running?.engine.parts.guard.isHolding);
-      quiet = this.activity === before && !isHeld ? quiet + 1 : 0;
+      quiet = this.activity === before && !hasActed ? quiet + 1 : 0;
     }
   }
 
-  /** What the folder's maintenance does, and what a user does about a missing folder and about held changes. */
-  #retry(computer: Computer): void {
-    if (computer.isMissing) computer.command((engine) => engine.accept());
-    // As the command does, the answer follows a scan.
-    computer.command(
-      ({ parts: { guard }, fullScanCount }) => guard.isHolding && fullScanCount > 0 && this.#answer(computer, guard),
-    );
-    computer.command((engine) => {
-      for (const kind of ['disk', 'source', 'tracker'] as const) engine.retry(kind);
-      if (computer.isMissing) return;
-      for (const page of engine.space.archived.pages(1_000)) engine.parts.archive.check(page);
-    });
+  /** Ends the faults of processes and networks, and runs until nothing happens any more. */
+  async settle(): Promise<void> {
+    this.trace('settle');
+    this.reconnect();
+    await this.rest(true);
   }
 
-  /** A user who works alone confirms, so that the result stays known. Undoing gives up what the folder shows. */
-  async #answer(computer: Computer, guard: Guard): Promise<void> {
+  /** Runs until only time can make something happen. */
+  async drain(): Promise<void> {
+    for (let steps = 0; await this.#step(); steps++) {
+      if (steps === SETTLE_STEPS_MAX) throw new Violation('invariant 5: an engine loops');
+    }
+  }
+
+  /** A user who works alone confirms held changes, so that the result stays known. @returns whether the user did anything. */
+  #attend(computer: Computer): boolean {
+    if (computer.isMissing) return !computer.unplugged && computer.configure({}, true);
+    const { view } = computer.engine ?? {};
+    // As the command does, the answer follows a scan.
+    if (!view?.guard.isHolding || view.fullScanCount === 0) return false;
     const isUndone = !this.scenario.isAlone && this.prng.chance(0.5);
-    this.trace(`  ${computer.name} ${isUndone ? 'undoes' : 'confirms'} the held changes`);
-    if (!isUndone) return guard.confirm();
-    for (const [, { text }] of visibleEntries(computer)) this.live.delete(text);
-    await guard.undo();
+    return computer.command(async (engine) => {
+      this.trace(`  ${computer.name} ${isUndone ? 'undoes' : 'confirms'} the held changes`);
+      // Undoing gives up what the folder shows.
+      const note = () => {
+        this.ledger.mayResurrect ||= isUndone;
+        for (const [, { text }] of visibleEntries(computer)) {
+          if (isUndone) this.ledger.live.delete(text);
+          else this.ledger.confirmed.add(text);
+        }
+      };
+      note();
+      await engine.guard(isUndone ? 'undo' : 'confirm');
+      note();
+    });
   }
 
   #deliverLate(): void {
@@ -138,10 +152,13 @@ export class Sim {
   }
 
   async #step(): Promise<boolean> {
-    const choices = this.computers.flatMap((computer) => computer.choices());
-    if (choices.length > 0) this.prng.pick(choices)();
     await drain();
     if (this.#violation) throw new Violation(this.#violation);
+    for (const listener of this.onStep) listener();
+    const choices = this.computers.flatMap((computer) => computer.choices());
+    if (choices.length > 0) this.prng.pick(choices)();
+    // Whatever the choice has started must reach its next await before a user or a fault acts.
+    await drain();
     return choices.length > 0;
   }
 }

@@ -1,18 +1,39 @@
 // The real tracker state behind a network that loses requests and answers, and delivers requests late.
-import { payloadOfCommit } from '../../cluster/state/commit-payload.ts';
-import { changes, checkContents, checkPast } from '../../cluster/state/tree-queries.ts';
-import { allWith } from '../../cluster/state/versions.ts';
+import { type LoggedStep, payloadOfCommit } from '../../cluster/state/commit-payload.ts';
+import { listContents } from '../../cluster/state/copy-queries.ts';
+import type { State } from '../../cluster/state/state.ts';
+import { changes, checkContents, checkPast, listDevices } from '../../cluster/state/tree-queries.ts';
+import type { Payloads } from '../../cluster/state/types.ts';
+import { allWith, forgetVersion, retiredIn } from '../../cluster/state/versions.ts';
 import { MtError } from '../../codec/errors.ts';
 import type { Change, Commit, CommitResult } from '../../codec/tree-rpc.ts';
-import type { FolderTrackers } from '../../daemon/folder/tracker-port.ts';
+import { isMass } from '../../daemon/folder/core/guard.ts';
+import type { Devices, FolderTrackers, Listed } from '../../daemon/folder/ports/trackers.ts';
+import { listedOf } from '../../daemon/folder/service/version-listing.ts';
 import { ok, restoreFrom, snapshotOf, tokenOf, World } from '../state/world.ts';
 import type { Computer } from './computer.ts';
+import { hashOf } from './ledger.ts';
 import type { Sim } from './sim.ts';
 import type { Process } from './sim-disk.ts';
 
 const G = { group_id: 'g' };
 /** Small pages, so that the tree changes between two of them. */
 const PAGE_ROWS = 4;
+
+const hexOf = (hash: Uint8Array | null) => (hash ? Buffer.from(hash).toString('hex') : '');
+
+function listedBy(world: World, name: string): Listed[] {
+  const rows = listContents(world.state, world.actor(name), { ...G, after: null, limit: 1_000 }).contents;
+  const { pinned } = checkContents(world.state, world.actor(name), {
+    ...G,
+    hashes: rows.map((row) => row.manifest_hash),
+  });
+  return rows.map((row, index) => listedOf(row, !row.listed && pinned[index]!));
+}
+
+function forgetEarlierVersions(state: State, groupId: string): void {
+  for (const file of retiredIn(state, state.groups.get(groupId)!)) forgetVersion(state, file);
+}
 
 export class Trackers {
   readonly world = World.ofToday();
@@ -25,6 +46,9 @@ export class Trackers {
   readonly trees = new Map<number, Change[]>();
   readonly #sim: Sim;
   readonly #owner = 'owner';
+  /** `<computer> <hash>`: the log let that computer give up a content that was not current. */
+  readonly #unneeded = new Set<string>();
+  #tree: Change[] | null = null;
   #epoch = 0;
   #backup: { chunks: Uint8Array[]; index: number } | null = null;
 
@@ -39,6 +63,7 @@ export class Trackers {
   admit(user_id: string): void {
     ok(this.world.run(user_id, 'join_group', G));
     ok(this.world.run(this.#owner, 'accept_request', { ...G, user_id }));
+    this.onChanged();
   }
 
   remove(user_id: string): void {
@@ -83,22 +108,91 @@ export class Trackers {
     this.#backup = { chunks: snapshotOf(this.world.state), index: this.world.index };
   }
 
-  /** Founds the cluster anew from the backup. Revisions then repeat. */
-  recover(): boolean {
+  /**
+   * Goes back to the backup. Revisions then repeat.
+   * @param isFoundedAnew as the manual says, with a new epoch. Otherwise it was a copy of the data directory.
+   */
+  recover(isFoundedAnew: boolean): boolean {
     if (!this.#backup) return false;
     this.world.state = restoreFrom(this.#backup.chunks);
     this.world.index = this.#backup.index;
-    this.#epoch++;
+    if (isFoundedAnew) this.#epoch++;
     this.trees.clear();
     this.onChanged();
+    for (const { engine } of this.#sim.computers) engine?.onGap();
     return true;
   }
 
   /** The group's tree. */
   tree(): Change[] {
-    const page = changes(this.world.state, this.world.actor(this.#owner), { ...G, since: 0, after: null });
-    return page.changes.filter(({ kind }) => kind !== 'removed');
+    this.#tree ??= this.#changes(this.#owner, { since: 0, after: null }).changes.filter(
+      ({ kind }) => kind !== 'removed',
+    );
+    return this.#tree;
   }
+
+  entryAt(path: string): { id: number; hash: string } | undefined {
+    const entry = this.tree().find((other) => other.path === path);
+    return entry && { id: entry.id, hash: hexOf(entry.hash) };
+  }
+
+  devices(name: string): Devices {
+    return listDevices(this.world.state, this.world.actor(name), G);
+  }
+
+  isMember(name: string): boolean {
+    return this.world.state.groups.get('g')!.members.has(name);
+  }
+
+  /** Whether the group needs the content, and did not say otherwise when this computer gave it up. */
+  wasNeeded({ name }: Computer, hash: string): boolean {
+    return !this.#unneeded.has(`${name} ${hash}`) && this.#isNeeded(hash);
+  }
+
+  #isNeeded(hash: string): boolean {
+    const answer = checkContents(this.world.state, this.world.actor(this.#owner), {
+      ...G,
+      hashes: [Buffer.from(hash, 'hex')],
+    });
+    return answer.retired_at[0] === null || answer.pinned[0]!;
+  }
+
+  #changes(name: string, position: Parameters<FolderTrackers['changes']>[0]) {
+    const treeSizeOf = (hash: string) => (this.#sim.bundles.has(hash) ? 1 : null);
+    return changes(this.world.state, this.world.actor(name), { ...G, ...position }, treeSizeOf);
+  }
+
+  /** The owner uploads a content. */
+  share(file_name: string, content: Omit<Payloads['share_file'], 'group_id' | 'file_name'>): void {
+    this.#run(this.#owner, 'share_file', { ...G, file_name, ...content });
+  }
+
+  get hasRules(): boolean {
+    return this.#changes(this.#owner, { since: this.revision, after: null }).settings!.rules.length > 0;
+  }
+
+  setRules(add: string[], remove: string[]): void {
+    this.#run(this.#owner, 'change_ignore_rules', { ...G, add, remove });
+  }
+
+  /** How many entries the trackers accept; 0: any number. */
+  limitEntries(entries_total: number): void {
+    const { groupsPerUser: groups_per_user, filesPerUser: files_per_user } = this.world.state.limits;
+    ok(this.world.runCluster('set_limits', { groups_per_user, files_per_user, entries_total }));
+  }
+
+  /** As when the rest of the cluster makes too many versions. */
+  forgetVersions(): void {
+    forgetEarlierVersions(this.world.state, 'g');
+    this.onChanged();
+  }
+
+  #run: World['run'] = (...args) => {
+    this.world.at = this.#sim.tick();
+    const applied = this.world.run(...args);
+    this.onChanged();
+    return applied;
+  };
 
   holdersOf(fileName: string, hash: string): Computer[] {
     const files = allWith(this.world.state, this.world.state.groups.get('g')!, fileName, hash);
@@ -122,7 +216,11 @@ export class Trackers {
       return result;
     };
     return {
-      changes: (since, after) => call(() => this.#page(computer, since, after)),
+      epoch: () => (computer.isOnline ? tokenOf(`epoch ${this.#epoch}`) : null),
+      async *listVersions() {
+        yield await call(() => listedBy(world, computer.name));
+      },
+      changes: (position) => call(() => this.#page(computer, position)),
       commit: (commit) => call(() => this.#commit(computer, { ...G, ...commit }), true),
       checkPast: (items) => call(() => checkPast(world.state, actor(), { ...G, items }).past),
       checkLost: (hashes) => call(() => checkContents(world.state, actor(), { ...G, hashes }).lost),
@@ -130,8 +228,8 @@ export class Trackers {
     };
   }
 
-  #page({ name }: Computer, since: number, after: string | null) {
-    const page = changes(this.world.state, this.world.actor(name), { ...G, since, after });
+  #page({ name }: Computer, position: Parameters<FolderTrackers['changes']>[0]) {
+    const page = this.#changes(name, position);
     const following = page.changes[PAGE_ROWS];
     const next = following ? `${following.revision}/${following.path}` : null;
     return { ...page, epoch: tokenOf(`epoch ${this.#epoch}`), changes: page.changes.slice(0, PAGE_ROWS), next };
@@ -142,34 +240,63 @@ export class Trackers {
     const payload = payloadOfCommit(commit);
     this.#sim.activity++;
     this.world.at = this.#sim.nowMs;
-    const before = this.#protectedFrom(computer.name);
+    const [before, tree] = [this.#protectedFrom(computer.name), this.tree()];
     const { reply } = this.world.run(computer.name, 'commit', payload);
+    this.#tree = null;
     if (this.#protectedFrom(computer.name) !== before)
       this.#sim.fail(`${computer.name} changed a file as a reader or without its lock`);
     if (!reply.ok) throw new MtError(reply.error.code as MtError['code'], reply.error.message);
     const result = reply.result as CommitResult;
-    const steps = commit.steps.map((step) => `${step.op} ${step.path}${step.op === 'move' ? ` ${step.to}` : ''}`);
-    const claims = `+${commit.hold.length} -${commit.release.length + commit.evict.length}`;
+    const claims = `+${commit.hold.length} -${commit.release.length} evicts ${commit.evict.length} ${commit.folder.state ?? ''}`;
     const outcome = result.outcome === 'refused' ? JSON.stringify(result.refusals) : result.outcome;
-    this.#sim.trace(`  ${computer.name} commits [${steps.join(', ')}] ${claims}: ${outcome}`);
+    this.#sim.trace(`  ${computer.name} commits [${payload.steps.map(describe).join(', ')}] ${claims}: ${outcome}`);
     if (result.outcome !== 'applied') return result;
-    for (const step of payload.steps)
-      if (step.op === 'put') this.received.add(Buffer.from(step.manifest_hash).toString('hex'));
-    if (steps.length > 0) this.#sim.onPublished(computer, steps);
-    this.onChanged();
+    for (const [index, { hash }] of commit.evict.entries()) {
+      if (!result.kept.includes(index) && !this.#isNeeded(hexOf(hash)))
+        this.#unneeded.add(`${computer.name} ${hexOf(hash)}`);
+    }
+    if (payload.steps.length > 0) this.#judge(computer, payload.steps, tree);
+    this.onChanged(commit.hold.length + commit.release.length + commit.evict.length > 0);
     return result;
   }
 
+  /** The oracles of one applied commit. @param before the group's tree. */
+  #judge(computer: Computer, steps: readonly LoggedStep[], before: readonly Change[]): void {
+    const sim = this.#sim;
+    const { name } = computer;
+    const shown = steps.map(describe);
+    if (computer.engine?.view.guard.isHolding) sim.fail(`the guard holds, and ${name} published ${shown}`);
+    if (sim.passive.has(computer)) sim.fail(`invariant 2: ${name}'s user did nothing, and it published ${shown}`);
+    const puts = steps.flatMap((step) =>
+      step.op === 'put' ? { path: step.path, hash: hexOf(step.manifest_hash) } : [],
+    );
+    for (const { hash } of puts) this.received.add(hash);
+    const secret = puts.find(({ hash }) => sim.ledger.secrets.has(hash));
+    if (secret) sim.fail(`invariant 10: ${name} published what was ignored, as ${secret.path}`);
+    const confirmed = new Set([...sim.ledger.confirmed].map(hashOf));
+    const files = before.filter(({ kind }) => kind === 'file');
+    const overwrites = puts.filter(
+      ({ path, hash }) => !confirmed.has(hash) && files.some((file) => file.path === path && hexOf(file.hash) !== hash),
+    );
+    const { guardWeight } = sim.scenario;
+    if (computer.record.mode === 'two-way' && isMass(overwrites.length * guardWeight, files.length * guardWeight))
+      sim.fail(`the guard let ${name} overwrite ${overwrites.length} of ${files.length} files in one commit`);
+  }
+
+  get revision(): number {
+    return this.world.state.groups.get('g')!.tree!.revision;
+  }
+
   /** Records the tree, and notifies the folders. */
-  onChanged(): void {
-    this.trees.set(this.world.state.groups.get('g')!.tree!.revision, this.tree());
+  onChanged(sources = true): void {
+    this.#tree = null;
+    this.trees.set(this.revision, this.tree());
     for (const { running } of this.#sim.computers) {
-      const revision = this.world.state.groups.get('g')!.tree?.revision ?? 0;
-      const progress = running?.engine.space.db.progress;
-      if (!running || (progress!.revision === revision && progress!.epoch === tokenOf(`epoch ${this.#epoch}`)))
-        continue;
-      running.engine.onRemoteChange();
-      running.isWoken = true;
+      if (running) running.notice = { sources: sources || (running.notice?.sources ?? false) };
     }
   }
+}
+
+function describe(step: LoggedStep): string {
+  return `${step.op} ${step.path}${step.op === 'move' ? ` ${step.to}` : ''}`;
 }

@@ -1,12 +1,17 @@
 // What users do in their folders. Each action picks its paths from what the folder holds at that moment.
+
+import type { Engine } from '../../daemon/folder/engine/engine.ts';
 import type { Prng } from '../sim/prng.ts';
 import type { Computer } from './computer.ts';
 import type { Node } from './file-system.ts';
+import { hashOf } from './ledger.ts';
 import type { Sim } from './sim.ts';
 
 /** Few names, so that users collide. Two differ only in case, and one is NFD. */
 const NAMES = ['a', 'b', 'c', 'd', 'A', 'e\u0301'];
 export const IGNORED_NAME = '.DS_Store';
+/** The name that users' rules ignore. */
+export const RULED_NAME = 'd';
 
 export function visibleEntries({ fs }: Computer): [string, Node][] {
   return fs.entries().filter(([path]) => !path.startsWith('.mt-kept'));
@@ -16,7 +21,10 @@ export function foldName(path: string): string {
   return path.normalize().toLowerCase();
 }
 
-class User {
+/** A name that the group refuses. */
+export const BAD_NAME = 'x\\y';
+
+export class User {
   readonly sim: Sim;
   readonly computer: Computer;
   readonly prng: Prng;
@@ -34,37 +42,75 @@ class User {
   }
 
   /** A path that is free on every kind of disk. @param own a path that is about to go. */
-  freePath(own = ''): string | undefined {
+  freePath(own = '', names = NAMES): string | undefined {
     const entries = visibleEntries(this.computer);
     const directories = entries.filter(([path, { kind }]) => kind === 'directory' && path.split('/').length < 3);
-    const path = this.prng.pick(['', '', ...directories.map(([directory]) => `${directory}/`)]) + this.prng.pick(NAMES);
+    const path = this.prng.pick(['', '', ...directories.map(([directory]) => `${directory}/`)]) + this.prng.pick(names);
     const isTaken = entries.some(([other]) => foldName(other) === foldName(path) && other !== own);
-    return isTaken || path.normalize() === own.normalize() || path.startsWith(`${own}/`) ? undefined : path;
+    const isOwn = path.normalize() === own.normalize() || path.startsWith(`${own}/`);
+    return isTaken || isOwn || (own !== '' && !this.mayRemove(own, path)) ? undefined : path;
   }
 
-  /** Most programs do not flush what they write. */
-  write(node: Node, change: { mtimeMs?: number } = { mtimeMs: this.sim.tick() }): string {
-    this.sim.live.delete(node.text);
-    const text = this.sim.newText();
-    this.computer.fs.modify(node, { text, ...change });
+  /**
+   * Deleting or renaming an ignored entry is not published, so a user whose result must be known exactly does neither.
+   * @param to its new path.
+   */
+  mayRemove(path: string, to = path): boolean {
+    const below = this.computer.fs.entries(this.computer.fs.find(path), `${path}/`).map(([other]) => other);
+    return (
+      !this.sim.scenario.isAlone ||
+      ![path, to, ...below].some((one) => one.split('/').includes(RULED_NAME) && this.sim.scenario.hasRules)
+    );
+  }
+
+  /** Most programs do not flush what they write. @param path null: through an open handle. */
+  write(node: Node, path: string | null, change: { mtimeMs?: number } = { mtimeMs: this.sim.tick() }): string {
+    const { ledger } = this.sim;
+    const { fs, engine } = this.computer;
+    if (
+      path !== null &&
+      node.archivedAtMs !== undefined &&
+      fs.entries().some(([name, other]) => other === node && name.startsWith('.mt-kept/'))
+    )
+      this.sim.fail(`invariant 9: an edit of ${path} changed ${node.text} in the archive`);
+    ledger.onUserDestroys(node.text, fs.linkCount(node) === 1 ? path : null);
+    const text = ledger.newText();
+    fs.modify(node, { text, ...change });
     if (this.prng.chance(0.5)) node.durableText = text;
+    const isIgnored =
+      path?.split('/').includes(RULED_NAME) && engine?.view.rules().ignoredBy(path, false) === RULED_NAME;
+    if (isIgnored && fs.linkCount(node) === 1 && this.sim.isRuled(this.computer)) ledger.secrets.add(hashOf(text));
     return text;
   }
 
   create(path: string): string {
     const node = this.computer.fs.newNode('file', '');
     this.computer.fs.add(path, node);
-    return this.write(node);
+    return this.write(node, path);
   }
 
   remove(path: string): void {
     const { fs } = this.computer;
     const node = fs.find(path)!;
     for (const name of [...node.children.keys()]) this.remove(`${path}/${name}`);
-    this.sim.live.delete(node.text);
+    if (node.kind === 'file') this.sim.ledger.onUserDeletes(this.computer, path, node.text);
+    if (node.kind === 'file') this.sim.ledger.onUserDestroys(node.text, path);
     fs.remove(path);
-    if (this.computer.handle === node) this.computer.handle = null;
+    if (fs.handle === node) fs.handle = null;
     fs.recycle(node);
+  }
+
+  rename(from: string, to: string): void {
+    this.entangle(this.computer.fs.find(from)!);
+    this.computer.fs.rename(from, to);
+  }
+
+  /** The user does something to these files that a deletion elsewhere does not cancel, and that may publish them. */
+  entangle(node: Node): void {
+    for (const { text } of [node, ...this.computer.fs.entries(node).map(([, inner]) => inner)]) {
+      this.sim.ledger.entangled.add(text);
+      this.sim.ledger.secrets.delete(hashOf(text));
+    }
   }
 }
 
@@ -87,53 +133,101 @@ export const USER_ACTIONS = {
   create: onFreePath((user, path) => user.create(path)),
   mkdir: onFreePath(({ computer: { fs } }, path) => fs.add(path, fs.newNode('directory', ''))),
   symlink: onFreePath(({ computer: { fs }, prng }, path) => fs.add(path, fs.newNode('link', prng.pick(['a', 'b/c'])))),
-  edit: onEntry('file', (user, _, node) => user.write(node)),
+  edit: onEntry('file', (user, path, node) => user.write(node, path)),
   /** As `touch -r`. */
-  editKeepingMtime: onEntry('file', (user, _, node) => user.write(node, {})),
+  editKeepingMtime: onEntry('file', (user, path, node) => user.write(node, path, {})),
+  /** As a bad script. */
+  editAll: (user) => {
+    const files = visibleEntries(user.computer).filter(
+      ([path, { kind }]) => kind === 'file' && !path.endsWith(IGNORED_NAME),
+    );
+    return files.length > 0 ? files.map(([path, node]) => `${path} ${user.write(node, path)}`).join(', ') : undefined;
+  },
   /** As editors save: a new file is renamed over the old one. */
   save: onEntry('file', (user, path, node) => {
-    user.sim.live.delete(node.text);
+    user.sim.ledger.onUserDestroys(node.text, path);
     const text = user.create(`${path}.tmp`);
     user.computer.fs.rename(`${path}.tmp`, path);
     return text;
   }),
   copy: onEntry('file', (user, _, node) => {
     const path = user.freePath();
+    if (path) user.entangle(node);
     if (path) user.computer.fs.add(path, user.computer.fs.copy(node));
     return path ?? false;
   }),
-  chmod: onEntry('file', ({ computer }, _, node) => computer.fs.modify(node, { executable: !node.executable })),
-  remove: onEntry('file directory link', (user, path) => user.remove(path)),
+  hardLink: onEntry('file', (user, _, node) => {
+    const path = user.computer.fs.hasHardLinks && !user.sim.scenario.isAlone && user.freePath();
+    if (path) user.entangle(node);
+    if (path) user.computer.fs.add(path, node);
+    return path || false;
+  }),
+  chmod: onEntry('file', (user, _, node) => {
+    user.entangle(node);
+    user.computer.fs.modify(node, { executable: !node.executable });
+  }),
+  remove: onEntry('file directory link', (user, path) => user.mayRemove(path) && user.remove(path)),
   rename: onEntry('file directory link', (user, path) => {
     const to = user.freePath(path);
-    if (to) user.computer.fs.rename(path, to);
+    if (to) user.rename(path, to);
     return to ?? false;
   }),
   renameOver: onEntry('file', (user, path, node) => {
     const [to, replaced] = user.pick('file')!;
-    if (replaced === node) return false;
-    user.sim.live.delete(replaced.text);
-    user.computer.fs.rename(path, to);
+    if (replaced === node || !user.mayRemove(path, to)) return false;
+    user.sim.ledger.onUserDestroys(replaced.text, to);
+    user.rename(path, to);
+    return to;
+  }),
+  misname: onEntry('file directory', (user, path, node) => {
+    const { sim, computer } = user;
+    const to = user.freePath(path, [BAD_NAME]);
+    if (!to) return false;
+    const isAtRest =
+      computer.engine?.status(sim.trackers.revision).status === 'up_to_date' && computer.running!.events.length === 0;
+    const texts = [node, ...computer.fs.entries(node).map(([, inner]) => inner)].map(({ text }) => text);
+    const published = texts.filter((text) =>
+      sim.trackers.tree().some(({ hash }) => hash && Buffer.from(hash).toString('hex') === hashOf(text)),
+    );
+    for (const text of isAtRest && sim.scenario.isAlone ? published : []) sim.ledger.misnamed.add(text);
+    user.rename(path, to);
     return to;
   }),
   changeKind: onEntry('file directory', (user, path, { kind }) => {
     const { fs } = user.computer;
+    if (!user.mayRemove(path)) return false;
     user.remove(path);
     if (kind === 'file') fs.add(path, fs.newNode('directory', ''));
     return user.create(kind === 'file' ? `${path}/a` : path);
   }),
   open: onEntry('file', ({ computer }, _, node) => {
-    computer.handle = node;
+    computer.fs.handle = node;
   }),
   /** The file may be in the archive by now. */
   writeThroughHandle: (user) => {
-    const { handle, fs } = user.computer;
-    return handle && fs.linkCount(handle) > 0 && !user.sim.scenario.isAlone ? user.write(handle) : undefined;
+    const { fs } = user.computer;
+    if (!fs.handle || fs.linkCount(fs.handle) === 0 || user.sim.scenario.isAlone) return undefined;
+    user.computer.hasLostEvents = true;
+    return user.write(fs.handle, null);
   },
+  /** In the file manager. */
+  deleteOnPage: onEntry('file directory', ({ sim, computer }, path) => {
+    const giveUp = () =>
+      visibleEntries(computer).map(
+        ([other, { text }]) => `${other}/`.startsWith(`${path}/`) && sim.ledger.live.delete(text),
+      );
+    // Whatever has that name when the command runs is deleted.
+    const work = async (engine: Engine) => {
+      sim.onStep.add(giveUp);
+      await engine.edits.delete(path.normalize()).finally(() => sim.onStep.delete(giveUp));
+    };
+    return !sim.scenario.isAlone && computer.record.mode === 'two-way' && computer.command(work) && '';
+  }),
 } satisfies Record<string, Action>;
 
 /** @returns what was done; undefined if the folder offered nothing to do it with. */
 export function act(sim: Sim, computer: Computer, kind: keyof typeof USER_ACTIONS): string | undefined {
+  if (computer.unplugged) return undefined;
   const done = USER_ACTIONS[kind](new User(sim, computer));
   if (done !== undefined) computer.fs.flushNames();
   return done;
@@ -147,4 +241,13 @@ export function browse(sim: Sim, computer: Computer): string | undefined {
   fs.add(`${path}/${IGNORED_NAME}`, fs.newNode('file', ''));
   fs.flushNames();
   return path;
+}
+
+/** The user follows the status's advice about names that the group refuses. @returns undefined if there is none. */
+export function fixNames(sim: Sim, computer: Computer): true | undefined {
+  const paths = visibleEntries(computer).flatMap(([path]) => (path.endsWith(BAD_NAME) ? path : []));
+  for (const path of paths.reverse())
+    new User(sim, computer).rename(path, path.slice(0, -BAD_NAME.length) + `n${sim.newToken()}`);
+  computer.fs.flushNames();
+  return paths.length > 0 || undefined;
 }

@@ -195,3 +195,20 @@ export function assumedRemote({ kind, content, size }: Local): Remote {
   };
   return { kind: kind as Remote['kind'], content, size, ...unknown };
 }
+
+/** Only a person can solve it. The others end when another computer comes online. */
+export function needsPerson({ retry, code }: Problem): boolean {
+  return code === 'NO_COPY' || (retry !== 'source' && code !== 'LAST_COPY');
+}
+
+/** Whether the row has a content that is as the group last had it from this path. */
+export function isIntact({ base, local }: Row): boolean {
+  return hasContent(local) && isSame(local, base?.local);
+}
+
+/** The states that a listing shows as pending. */
+export const PENDING: readonly RowState[] = [...IN_PROGRESS, 'waiting', 'moving'];
+
+export function isPending({ state }: Row): boolean {
+  return PENDING.includes(state);
+}

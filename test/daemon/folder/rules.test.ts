@@ -7,7 +7,7 @@ import { RETIRED_MS } from '../../../codec/limits.ts';
 import { conflictName, originalOf } from '../../../daemon/folder/core/conflict-name.ts';
 import { retain } from '../../../daemon/folder/core/retention.ts';
 import { isSelected } from '../../../daemon/folder/core/selection.ts';
-import { IgnoreRules, type RuleSources } from '../../../daemon/folder/ignore.ts';
+import { IgnoreRules, type RuleSources } from '../../../daemon/folder/rules/ignore.ts';
 
 const test = suite('folder rules');
 

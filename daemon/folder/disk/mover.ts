@@ -1,0 +1,173 @@
+// Moves files from one folder root to another, without overwriting any. Across file systems it copies, and deletes the originals only when
+// the caller says that the copies are durable and recorded. Every step can be repeated after a crash.
+
+import * as fs from 'node:fs';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { MtError } from '../../../codec/errors.ts';
+import { parentOf } from '../../../codec/group-path.ts';
+import { join } from '../core/paths.ts';
+import { errnoOf, hasStamp, type Stat } from '../ports/disk.ts';
+import type { RealDisk } from './real-disk.ts';
+
+const [read, writeAll, fsync] = [promisify(fs.read), promisify(fs.writeFile), promisify(fs.fsync)];
+const READING = fs.constants.O_RDONLY | fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK;
+const CHUNK_BYTES = 1024 * 1024;
+/** Renames between two turns of the event loop. */
+const STEPS_PER_TURN = 100;
+
+export interface MoverParts {
+  readonly source: RealDisk;
+  readonly target: RealDisk;
+  /** A free path on the target, for the file that is being copied. */
+  readonly temporary: string;
+  readonly signal: AbortSignal;
+}
+
+export class Mover {
+  /** The source's directories that have a counterpart now, parents first. */
+  readonly directories: string[] = [];
+  readonly #parts: MoverParts;
+  /** Originals, with their stamps when they were copied. */
+  readonly #copied = new Map<string, Stat>();
+  readonly #changedDirectories = new Set<string>();
+  /** Files that the target had already. */
+  readonly #foundFiles = new Set<string>();
+  readonly #buffers = [Buffer.allocUnsafe(CHUNK_BYTES), Buffer.allocUnsafe(CHUNK_BYTES)] as const;
+  #stepCount = 0;
+
+  constructor(parts: MoverParts) {
+    this.#parts = parts;
+  }
+
+  /** Whether the target has an entry at this path that is not a copy of the source's. Two directories merge. */
+  async isInTheWay(from: string, to = from): Promise<boolean> {
+    const { source, target } = this.#parts;
+    const [ours, theirs] = [source.stat(from), target.stat(to)];
+    if (!ours || !theirs) return false;
+    if (ours.kind !== theirs.kind || ours.kind === 'other') return true;
+    if (ours.kind === 'link') return source.readLink(from) !== target.readLink(to);
+    return ours.kind === 'file' && (ours.size !== theirs.size || !(await this.#hasSameBytes(from, to)));
+  }
+
+  makeDirectory(from: string, { mode }: Stat, to = from): void {
+    const { target } = this.#parts;
+    if (!target.stat(to)) fs.mkdirSync(target.locate(to), { mode: mode | 0o700 });
+    this.#changedDirectories.add(parentOf(to));
+    this.directories.push(from);
+  }
+
+  /** Moves an entry with everything below it. What has a different entry in its way stays, and so does a socket that would need a copy. */
+  async move(from: string, to: string): Promise<void> {
+    const { source, target, signal } = this.#parts;
+    if (++this.#stepCount % STEPS_PER_TURN === 0) await nextTurn();
+    signal.throwIfAborted();
+    const stat = source.stat(from);
+    if (!stat || (await this.isInTheWay(from, to))) return;
+    this.#changedDirectories.add(parentOf(to));
+    const isThere = target.stat(to) !== null;
+    if (!isThere && this.#rename(from, to)) return;
+    if (stat.kind === 'other') return;
+    if (stat.kind === 'directory') {
+      this.makeDirectory(from, stat, to);
+      for (const name of source.list(from)) await this.move(join(from, name), join(to, name));
+      return;
+    }
+    if (isThere && stat.kind === 'file') this.#foundFiles.add(to);
+    else if (stat.kind === 'file') await this.#copy(from, to, stat);
+    else if (!isThere) target.makeLink(to, source.readLink(from));
+    this.#copied.set(from, stat);
+  }
+
+  async flush(): Promise<void> {
+    await this.#parts.target.flush(this.#foundFiles, this.#changedDirectories);
+    await this.#parts.source.flush([], ['', ...this.directories]);
+    this.#foundFiles.clear();
+    this.#changedDirectories.clear();
+  }
+
+  /** An original that was written to since it was copied stays. Deleting one name of a hard link changes the ctime of the others. */
+  async deleteCopied(): Promise<void> {
+    const { source, signal } = this.#parts;
+    for (const [path, before] of this.#copied) {
+      if (++this.#stepCount % STEPS_PER_TURN === 0) await nextTurn();
+      signal.throwIfAborted();
+      const now = source.stat(path);
+      const expected = now && before.linkCount > 1 ? { ...before, ctime: now.ctime } : before;
+      if (now?.kind === 'link' ? now.inode === before.inode : hasStamp(now, expected)) source.unlink(path);
+    }
+  }
+
+  /** @returns false if the two are on different file systems. */
+  #rename(from: string, to: string): boolean {
+    try {
+      fs.renameSync(this.#parts.source.locate(from), this.#parts.target.locate(to));
+      return true;
+    } catch (error) {
+      if (errnoOf(error) === 'EXDEV') return false;
+      throw error;
+    }
+  }
+
+  async #copy(from: string, to: string, stat: Stat): Promise<void> {
+    const { source, target, temporary, signal } = this.#parts;
+    target.removeTree(temporary);
+    try {
+      await withFile(source.locate(from), READING, (input) =>
+        withFile(target.locate(temporary), 'wx', async (output) => {
+          for await (const chunk of chunksOf(input, this.#buffers[0], signal)) await writeAll(output, chunk);
+          const mtimeMs = stat.mtime.startsWith('-') ? null : Number(stat.mtime.slice(0, -6));
+          target.setAttributes(temporary, { mtimeMs, executable: stat.executable, mode: stat.mode });
+          await fsync(output);
+        }),
+      );
+      if (!hasStamp(source.stat(from), stat) || target.stat(to))
+        throw new MtError(
+          'OVERLOADED',
+          `${from} changed while it was being moved`,
+          'Close the program that writes to it.',
+        );
+      target.rename(temporary, to);
+    } catch (error) {
+      target.removeTree(temporary);
+      throw error;
+    }
+  }
+
+  #hasSameBytes(from: string, to: string): Promise<boolean> {
+    const { source, target, signal } = this.#parts;
+    return withFile(source.locate(from), READING, (first) =>
+      withFile(target.locate(to), READING, async (second) => {
+        const others = chunksOf(second, this.#buffers[1], signal);
+        for await (const chunk of chunksOf(first, this.#buffers[0], signal)) {
+          const other = await others.next();
+          if (other.done || !chunk.equals(other.value)) return false;
+        }
+        return (await others.next()).done === true;
+      }),
+    );
+  }
+}
+
+/** A new file is private until it gets the mode of its original. */
+async function withFile<T>(path: string, flags: number | string, use: (fd: number) => Promise<T>): Promise<T> {
+  const fd = fs.openSync(path, flags, 0o600);
+  try {
+    return await use(fd);
+  } finally {
+    fs.closeSync(fd);
+  }
+}
+
+/** Each chunk is valid until the next one is read. All but the last fill the buffer. */
+async function* chunksOf(fd: number, buffer: Buffer, signal: AbortSignal): AsyncGenerator<Buffer> {
+  for (let filled = 0; ; ) {
+    signal.throwIfAborted();
+    const { bytesRead } = await read(fd, buffer, filled, buffer.length - filled, null);
+    filled += bytesRead;
+    if (bytesRead > 0 && filled < buffer.length) continue;
+    if (filled > 0) yield buffer.subarray(0, filled);
+    if (bytesRead === 0) return;
+    filled = 0;
+  }
+}

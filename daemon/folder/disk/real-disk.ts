@@ -1,0 +1,458 @@
+// The engine's `Disk` on the real file system. Every path is reached from the open root, one directory at a time and through no link.
+
+import { randomBytes } from 'node:crypto';
+import * as fs from 'node:fs';
+import { promisify } from 'node:util';
+import * as fastq from 'fastq';
+import { parentOf } from '../../../codec/group-path.ts';
+import { encodeManifest } from '../../../codec/manifest.ts';
+import {
+  FOR_SYNC,
+  HAS_DIRECTORY_SYNC,
+  syncDirectorySync,
+  syncFileSync,
+  syncWholeDisk,
+} from '../../../codec/system/durable.ts';
+import { HAS_RECURSIVE_WATCH, hideDirectory, isOpenElsewhere, mountPoints } from '../../../codec/system/folders.ts';
+import { AS_PLACE, rootOf } from '../../../codec/system/open-files.ts';
+import { HAS_MODES } from '../../../codec/system/users.ts';
+import type { FileHasher } from '../../disk/hash.ts';
+import { Descent, DirectoryHandle, type DirectoryIdentity } from '../../system/directory-handle.ts';
+import { isLocal } from '../../system/local-disks.ts';
+import { mayBePlanted, planted } from '../../system/other-users.ts';
+import { join } from '../core/paths.ts';
+import type { DiskSpace } from '../ports/disk.ts';
+import { type Attributes, type Disk, errnoOf, RootChanged, type Stat } from '../ports/disk.ts';
+import { GIT_EXCLUSION, PRIVATE_DIRECTORY, TEMPORARY_PREFIX } from '../rules/ignore.ts';
+import type { Watcher } from './watcher.ts';
+
+const { O_RDONLY, O_WRONLY, O_CREAT, O_EXCL, O_NOFOLLOW, O_NONBLOCK } = fs.constants;
+/** A FIFO in a file's place must not block the daemon. */
+const SAFELY = O_NOFOLLOW | O_NONBLOCK;
+const fsync = promisify(fs.fsync);
+const read = promisify(fs.read);
+/** Beyond this many paths, one syncfs(2) is cheaper than an fsync for each. */
+const FSYNCS_MAX = 64;
+const FSYNCS_AT_ONCE = 16;
+const SQLITE_HEADER = Buffer.from('SQLite format 3\0');
+const NO_HARD_LINKS = new Set(['EPERM', 'ENOTSUP', 'ENOSYS', 'EXDEV', 'EMLINK', 'EISDIR', 'EACCES', 'EINVAL']);
+/** The path has gone, or the disk has nothing to flush there. */
+const NOT_FLUSHABLE = new Set([
+  'ENOENT',
+  'ENOTDIR',
+  'ELOOP',
+  'EINVAL',
+  'ENOTSUP',
+  'EACCES',
+  'EPERM',
+  'EBUSY',
+  'EISDIR',
+  'ENXIO',
+]);
+
+interface Handles {
+  readonly fd: number;
+  /** Two, so that a step can name its source and its target, and alternating between them opens nothing twice. */
+  readonly first: Descent;
+  readonly second: Descent;
+  mounts: Set<string> | null;
+}
+
+export class RealDisk implements Disk {
+  /** Whether only this computer writes to the root's volume, so that the kernel reports every change. */
+  #isLocal = false;
+  /** A scan has met a mount point below the root. */
+  hasMounts = false;
+  readonly #identity: () => DirectoryIdentity;
+  readonly #watcher: Watcher;
+  /** Files are opened only when their turn comes: thousands may wait. */
+  readonly #hashing: fastq.queueAsPromised<() => Promise<Uint8Array>, Uint8Array>;
+  readonly #hasher: FileHasher;
+  #root: { readonly path: string; readonly inode: bigint; readonly device: bigint } | null = null;
+  #handles: Handles | null = null;
+
+  constructor(identity: () => DirectoryIdentity, watcher: Watcher, hasher: FileHasher) {
+    this.#identity = identity;
+    this.#watcher = watcher;
+    this.#hasher = hasher;
+    this.#hashing = fastq.promise((work: () => Promise<Uint8Array>) => work(), 2);
+  }
+
+  /** Absolute, without links. */
+  get root(): string {
+    return this.#root?.path ?? this.#identity().path;
+  }
+
+  get events(): Disk['events'] {
+    if (this.isAtWatchLimit) return 'none';
+    if (HAS_RECURSIVE_WATCH || this.hasMounts) return 'coarse';
+    return this.#isLocal ? 'exact' : 'none';
+  }
+
+  get isAtWatchLimit(): boolean {
+    return this.#watcher.isAtLimit;
+  }
+
+  async open(): Promise<void> {
+    this.release();
+    const identity = this.#identity();
+    if (this.#root?.path === identity.path && this.#isRootThere()) return;
+    const held = await DirectoryHandle.again(identity);
+    try {
+      const { dev } = await held.handle.stat({ bigint: true });
+      this.#isLocal = await isLocal(held.root);
+      this.release();
+      if (this.#root) this.#watcher.onRootReplaced();
+      this.#root = { path: held.path, inode: held.inode, device: dev };
+    } finally {
+      await held.close();
+    }
+  }
+
+  release(): void {
+    if (!this.#handles) return;
+    const { fd, first, second } = this.#handles;
+    this.#handles = null;
+    first.close();
+    second.close();
+    fs.closeSync(fd);
+  }
+
+  /** What functions of node:fs take for a path. It is valid until the next call or the end of this turn of the event loop. */
+  locate(path: string): string {
+    return this.#at(path);
+  }
+
+  stat(path: string): Stat | null {
+    const stats = this.#lstat(path);
+    if (!stats) return null;
+    const mode = Number(stats.mode);
+    const kind = KINDS[mode & fs.constants.S_IFMT] ?? 'other';
+    return {
+      kind,
+      inode: String(stats.ino),
+      size: Number(stats.size),
+      mtime: String(stats.mtimeNs),
+      ctime: String(stats.ctimeNs),
+      birth: kind === 'directory' ? String(stats.birthtimeNs) : '',
+      mode: mode & 0o7777,
+      executable: HAS_MODES && (mode & 0o100) !== 0,
+      linkCount: Number(stats.nlink),
+    };
+  }
+
+  list(path: string): string[] {
+    return fs.readdirSync(this.#descentFor(path).directory(path));
+  }
+
+  read(path: string): Uint8Array {
+    return this.#withFile(path, O_RDONLY, (fd) => {
+      this.#requireOwn(path, fd);
+      return fs.readFileSync(fd);
+    });
+  }
+
+  readLink(path: string): string {
+    return fs.readlinkSync(this.#at(path));
+  }
+
+  space(): DiskSpace {
+    const { blocks, bavail, bsize } = fs.statfsSync(this.root);
+    // Some network file systems report no size.
+    if (blocks === 0) return { capacityBytes: null, freeBytes: Number.MAX_SAFE_INTEGER };
+    return { capacityBytes: blocks * bsize, freeBytes: bavail * bsize };
+  }
+
+  filesBelow(path: string): { name: string; bytes: number }[] {
+    const entries = fs.readdirSync(`${this.root}/${path}`, { withFileTypes: true, recursive: true });
+    return entries.flatMap((entry) => {
+      const stats = entry.isFile() && fs.lstatSync(`${entry.parentPath}/${entry.name}`, { throwIfNoEntry: false });
+      return stats ? { name: entry.name, bytes: Math.min(stats.size, stats.blocks * 512) } : [];
+    });
+  }
+
+  volumeOf(path: string): string {
+    const handles = this.#open();
+    handles.mounts ??= mountPoints();
+    const stats = this.#lstat(path);
+    const above = fs.statSync(handles.first.directory(parentOf(path)), { bigint: true });
+    if (!stats || (stats.dev === above.dev && !handles.mounts.has(`${this.root}/${path}`))) return '';
+    this.hasMounts = true;
+    // Device numbers change between boots. A volume's root keeps its inode, and on most file systems its birth time, which some fake.
+    const hasBirth = stats.birthtimeNs !== stats.ctimeNs || this.#hasRealBirths();
+    return `${stats.ino}:${hasBirth ? stats.birthtimeNs : 0}`;
+  }
+
+  hash(path: string, size: number, signal: AbortSignal): Promise<Uint8Array> {
+    return this.#hashing.push(async () => {
+      signal.throwIfAborted();
+      const fd = fs.openSync(this.#at(path), O_RDONLY | SAFELY);
+      const reads = new Set<Promise<unknown>>();
+      const handle = {
+        read: (into: Uint8Array, at: number, length: number, position: number) => {
+          const reading = read(fd, into, at, length, position);
+          reads.add(reading);
+          return reading.finally(() => reads.delete(reading));
+        },
+      };
+      try {
+        this.#requireOwn(path, fd);
+        return encodeManifest(await this.#hasher.hash({ handle, sizeBytes: size, signal, onProgress: () => {} }));
+      } finally {
+        await Promise.allSettled(reads);
+        fs.closeSync(fd);
+      }
+    });
+  }
+
+  isDatabaseInUse(path: string): boolean {
+    const header = Buffer.alloc(SQLITE_HEADER.length);
+    try {
+      this.#withFile(path, O_RDONLY, (fd) => fs.readSync(fd, header));
+    } catch (error) {
+      if (error instanceof RootChanged) throw error;
+    }
+    if (!header.equals(SQLITE_HEADER)) return false;
+    // A log with frames belongs to this very file: beside another version it would corrupt that one.
+    if (this.stat(`${path}-wal`)?.size) return true;
+    return (
+      isOpenElsewhere(`${this.root}/${path}`) ?? ['-shm', '-journal'].some((end) => this.stat(path + end) !== null)
+    );
+  }
+
+  makeDirectory(path: string): void {
+    fs.mkdirSync(this.#at(path));
+    if (path !== PRIVATE_DIRECTORY) return;
+    hideDirectory(`${this.root}/${path}`);
+    // In a git work tree, `git add -A` would commit the archive and `git clean` would delete it.
+    ifSupported(() => this.write(GIT_EXCLUSION, Buffer.from('*\n')));
+  }
+
+  makeLink(path: string, target: string): void {
+    fs.symlinkSync(target, this.#at(path));
+  }
+
+  write(path: string, bytes: Uint8Array, attributes?: Attributes): void {
+    try {
+      this.#withFile(path, O_WRONLY | O_CREAT | O_EXCL, (fd) => {
+        fs.writeFileSync(fd, bytes);
+        if (attributes) applyAttributes(fd, attributes);
+      });
+    } catch (error) {
+      if (errnoOf(error) === 'ENOSPC' || errnoOf(error) === 'EDQUOT') fs.rmSync(this.#at(path), { force: true });
+      throw error;
+    }
+  }
+
+  setAttributes(path: string, attributes: Attributes): void {
+    this.#withFile(path, FOR_SYNC, (fd) => applyAttributes(fd, attributes));
+  }
+
+  setMode(path: string, mode: number): void {
+    this.#withFile(path, O_RDONLY, (fd) => fs.fchmodSync(fd, mode));
+  }
+
+  rename(from: string, to: string): void {
+    const [source, target] = this.#both(from, to);
+    try {
+      fs.renameSync(source, target);
+    } catch (error) {
+      if (errnoOf(error) !== 'EXDEV' || !fs.lstatSync(source).isFile()) throw error;
+      copyAcross(source, target);
+    }
+    if (!from.startsWith(`${PRIVATE_DIRECTORY}/`)) this.#leaveDirectories();
+  }
+
+  hardLink(from: string, to: string): boolean {
+    try {
+      fs.linkSync(...this.#both(from, to));
+      return true;
+    } catch (error) {
+      if (NO_HARD_LINKS.has(errnoOf(error))) return false;
+      throw error;
+    }
+  }
+
+  unlink(path: string): void {
+    fs.unlinkSync(this.#at(path));
+  }
+
+  removeDirectory(path: string): void {
+    fs.rmdirSync(this.#at(path));
+  }
+
+  removeTree(path: string): void {
+    fs.rmSync(this.#at(path), { recursive: true, force: true });
+  }
+
+  async flush(files: Iterable<string>, directories: Iterable<string>): Promise<void> {
+    const paths = [...files].map((path) => ({ path, flags: FOR_SYNC }));
+    if (HAS_DIRECTORY_SYNC) for (const path of directories) paths.push({ path, flags: O_RDONLY });
+    this.release();
+    if (paths.length > FSYNCS_MAX && this.#isLocal && !this.hasMounts && (await syncWholeDisk(this.root))) return;
+    const queue = fastq.promise(async ({ path, flags }: (typeof paths)[number]) => {
+      const fd = fs.openSync(
+        path === '' ? this.#open().first.directory('') : this.#at(path),
+        path === '' ? flags : flags | SAFELY,
+      );
+      await fsync(fd).finally(() => fs.closeSync(fd));
+    }, FSYNCS_AT_ONCE);
+    const outcomes = await Promise.allSettled(paths.map((entry) => queue.push(entry)));
+    this.release();
+    for (const outcome of outcomes) {
+      if (outcome.status === 'rejected' && !NOT_FLUSHABLE.has(errnoOf(outcome.reason))) throw outcome.reason;
+    }
+  }
+
+  async overwrite(path: string, bytes: Uint8Array): Promise<void> {
+    const fd = fs.openSync(this.#at(path), O_WRONLY | O_CREAT | SAFELY, 0o666);
+    try {
+      fs.writeSync(fd, bytes, 0, bytes.length, 0);
+      await fsync(fd);
+    } finally {
+      fs.closeSync(fd);
+    }
+  }
+
+  watch(path: string): void {
+    this.#watcher.add(path, () => this.#open().first.directory(path));
+  }
+
+  unwatch(path: string, withDescendants = false): void {
+    this.#watcher.remove(path, withDescendants);
+  }
+
+  #isRootThere(): boolean {
+    try {
+      this.#open();
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  #open(): Handles {
+    if (this.#handles) return this.#handles;
+    const root = this.#root;
+    let fd: number | null = null;
+    try {
+      fd = root && fs.openSync(root.path, AS_PLACE | O_NOFOLLOW);
+    } catch {
+      // `open` tells why.
+    }
+    const stats = fd === null ? null : fs.fstatSync(fd, { bigint: true });
+    if (fd === null || stats?.ino !== root!.inode || stats.dev !== root!.device) {
+      if (fd !== null) fs.closeSync(fd);
+      throw new RootChanged('the root has changed');
+    }
+    const at = rootOf(fd, root!.path);
+    this.#handles = { fd, first: new Descent(at), second: new Descent(at), mounts: null };
+    // Whoever called may not release before it waits.
+    setImmediate(() => this.release());
+    return this.#handles;
+  }
+
+  /** A rename may have moved a directory that a descent holds open. */
+  #leaveDirectories(): void {
+    this.#handles?.first.close();
+  }
+
+  #descentFor(path: string): Descent {
+    const { first, second } = this.#open();
+    return path.startsWith(PRIVATE_DIRECTORY) ? second : first;
+  }
+
+  #at(path: string): string {
+    return this.#descentFor(path).at(path);
+  }
+
+  #both(from: string, to: string): [string, string] {
+    const { first, second } = this.#open();
+    const source = this.#descentFor(from);
+    const target = source === first ? second : first;
+    if (target === second && !to.startsWith(PRIVATE_DIRECTORY)) second.close();
+    return [source.at(from), target.at(to)];
+  }
+
+  #lstat(path: string): fs.BigIntStats | null {
+    try {
+      const at = path === '' ? join(this.#open().first.directory(''), '.') : this.#at(path);
+      return fs.lstatSync(at, { bigint: true, throwIfNoEntry: false }) ?? null;
+    } catch (error) {
+      if (['ENOENT', 'ENOTDIR', 'ELOOP'].includes(errnoOf(error))) return null;
+      throw error;
+    }
+  }
+
+  /** Refuses a pipe or device that has taken a file's place, and a hard link that another user may have made to a private file. */
+  #requireOwn(path: string, fd: number): void {
+    const stats = fs.fstatSync(fd, { bigint: true });
+    if (!stats.isFile()) throw Object.assign(new Error('the file was replaced'), { code: 'ENOENT' });
+    if (stats.nlink > 1n && mayBePlanted(stats, this.#lstat(parentOf(path))!)) throw planted(path);
+  }
+
+  #hasRealBirths(): boolean {
+    const { birthtimeNs, ctimeNs } = this.#lstat('')!;
+    return birthtimeNs !== ctimeNs;
+  }
+
+  #withFile<T>(path: string, flags: number, use: (fd: number) => T): T {
+    const fd = fs.openSync(this.#at(path), flags | SAFELY);
+    try {
+      return use(fd);
+    } finally {
+      fs.closeSync(fd);
+    }
+  }
+}
+
+const KINDS: Readonly<Record<number, Stat['kind']>> = {
+  [fs.constants.S_IFREG]: 'file',
+  [fs.constants.S_IFDIR]: 'directory',
+  [fs.constants.S_IFLNK]: 'link',
+};
+
+function applyAttributes(fd: number, { mtimeMs, executable, mode }: Attributes): void {
+  // Half a microsecond keeps the conversion from seconds from rounding down to the millisecond before.
+  const seconds = mtimeMs === null ? null : (mtimeMs + (mtimeMs % 1000 === 0 ? 0 : 0.0005)) / 1000;
+  if (seconds !== null) ifSupported(() => fs.futimesSync(fd, Date.now() / 1000, seconds));
+  if (!HAS_MODES) return;
+  const current = fs.fstatSync(fd).mode & 0o777;
+  const bits = (mode ?? current) & 0o777;
+  const isRight = ((bits & 0o100) !== 0) === executable;
+  const wanted = isRight ? bits : executable ? bits | 0o100 | ((bits & 0o444) >> 2) : bits & ~0o111;
+  if (wanted !== current) ifSupported(() => fs.fchmodSync(fd, wanted));
+}
+
+/** FAT has no modes, and only a file's owner may set its times. */
+function ifSupported(change: () => void): void {
+  try {
+    change();
+  } catch {
+    // The base records what the disk has.
+  }
+}
+
+/** Moves a file to another volume. The source goes only once the copy is durable, and only if nobody wrote to either name meanwhile. */
+function copyAcross(source: string, target: string): void {
+  const directory = parentOf(target);
+  const temporary = `${directory}/${TEMPORARY_PREFIX}${randomBytes(8).toString('hex')}`;
+  const before = fs.lstatSync(source, { bigint: true });
+  const changedAt = (): bigint | undefined => fs.lstatSync(target, { bigint: true, throwIfNoEntry: false })?.ctimeNs;
+  const targetBefore = changedAt();
+  try {
+    fs.copyFileSync(source, temporary, fs.constants.COPYFILE_EXCL);
+    ifSupported(() => fs.utimesSync(temporary, Date.now() / 1000, (Number(before.mtimeNs / 1000n) + 0.5) / 1e6));
+    syncFileSync(temporary);
+    const after = fs.lstatSync(source, { bigint: true });
+    if (after.ctimeNs !== before.ctimeNs || after.ino !== before.ino || changedAt() !== targetBefore) {
+      throw Object.assign(new Error('the file changed while it was copied'), { code: 'EBUSY' });
+    }
+    fs.renameSync(temporary, target);
+  } catch (error) {
+    fs.rmSync(temporary, { force: true });
+    throw error;
+  }
+  syncDirectorySync(directory);
+  fs.unlinkSync(source);
+}

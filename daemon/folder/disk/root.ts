@@ -1,0 +1,91 @@
+// Questions about a folder's root on the real file system: what a user has named, what is inside it, and where its marker is.
+
+import { randomUUID } from 'node:crypto';
+import { existsSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { access, constants, mkdir, readdir } from 'node:fs/promises';
+import { basename, dirname, join as joinPath, relative, sep } from 'node:path';
+import { isMtError, MtError } from '../../../codec/errors.ts';
+import { DirectoryHandle, type DirectoryIdentity } from '../../system/directory-handle.ts';
+import { fileError } from '../../system/disk-error.ts';
+import { join } from '../core/paths.ts';
+import { errnoOf } from '../ports/disk.ts';
+import { type IgnoreRules, markerPath, PRIVATE_DIRECTORY, TEMPORARY_PREFIX } from '../rules/ignore.ts';
+import type { FolderRecord } from '../rules/settings.ts';
+
+/** Where `typed` leads, through the user's own links only. @param typed absolute. @throws MtError */
+export async function requireDirectory(typed: string): Promise<DirectoryIdentity> {
+  try {
+    const directory = await DirectoryHandle.named(typed);
+    await directory.close();
+    return directory;
+  } catch (error) {
+    if (isMtError(error)) throw error;
+    if (errnoOf(error) === 'EACCES') throw new MtError('PERMISSION', `You are not allowed to read ${typed}`);
+    if (errnoOf(error) !== 'ENOTDIR') throw new MtError('PATH_NOT_FOUND', `The directory ${typed} does not exist`);
+    throw new MtError(
+      'INVALID_ARGUMENT',
+      `${typed} is not a directory`,
+      'Name a directory, or share a single file with mt upload_file.',
+    );
+  }
+}
+
+/** The same for a directory that receives files. It is created if only its last name is missing. */
+export async function requireWritableDirectory(typed: string): Promise<DirectoryIdentity> {
+  try {
+    const parent = await DirectoryHandle.named(dirname(typed));
+    await mkdir(parent.at(basename(typed))).finally(() => parent.close());
+  } catch (error) {
+    if (errnoOf(error) !== 'EEXIST') throw fileError(error, typed);
+  }
+  const directory = await requireDirectory(typed);
+  await access(directory.path, constants.W_OK | constants.X_OK).catch((error: unknown) => {
+    throw fileError(error, typed);
+  });
+  return directory;
+}
+
+/** How many directories below the root are not ignored. */
+export async function countSubdirectories(root: string, rules: IgnoreRules, path = ''): Promise<number> {
+  let count = 0;
+  for (const entry of await readdir(`${root}/${path}`, { withFileTypes: true }).catch(() => [])) {
+    const below = join(path, entry.name);
+    if (!entry.isDirectory() || existsSync(`${root}/${below}/${PRIVATE_DIRECTORY}`)) continue;
+    if (rules.ignoredBy(below.normalize(), true) === null) count += 1 + (await countSubdirectories(root, rules, below));
+  }
+  return count;
+}
+
+/** The path of `inner` below `outer` as the disk spells it; null if it is not below. Both are absolute and without links. */
+export function diskPathWithin(outer: string, inner: string): string | null {
+  const isBelow = inner.startsWith(outer.endsWith(sep) ? outer : outer + sep);
+  return isBelow ? relative(outer, inner).replaceAll(sep, '/') : null;
+}
+
+/** The path of `inner` below `outer`, as the trees spell it; null if it is not below. Both are absolute and without links. */
+export function pathWithin(outer: string, inner: string): string | null {
+  return diskPathWithin(outer, inner)?.normalize() ?? null;
+}
+
+/** Whether a directory has the folder's marker. */
+export function hasMarker(path: string, { groupId, id }: FolderRecord): boolean {
+  return existsSync(joinPath(path, markerPath(groupId, id)));
+}
+
+/** Whether `path` has the folder's marker and is not `other` under a second name: a link, a bind mount, or another mount of one share. */
+export function hasFilesApartFrom(path: string, other: string, record: FolderRecord): boolean {
+  if (path === other || !hasMarker(path, record)) return false;
+  if (!hasMarker(other, record)) return true;
+  const [first, second] = [statSync(path, { bigint: true }), statSync(other, { bigint: true })];
+  if (first.dev === second.dev) return first.ino !== second.ino;
+  // Two mounts of one share have different device numbers, so only a new file can tell.
+  const probe = joinPath(PRIVATE_DIRECTORY, `${TEMPORARY_PREFIX}${randomUUID()}`);
+  try {
+    writeFileSync(joinPath(other, probe), '', { flag: 'wx' });
+    return !existsSync(joinPath(path, probe));
+  } catch (error) {
+    throw fileError(error, other);
+  } finally {
+    rmSync(joinPath(other, probe), { force: true });
+  }
+}

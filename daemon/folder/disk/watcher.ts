@@ -1,0 +1,82 @@
+// File system events for one folder: one inotify watch for each directory on Linux, one recursive watcher elsewhere. An event only asks for
+// a scan, so a lost event delays a change until the next safety scan and does no other harm.
+
+import { type FSWatcher, watch } from 'node:fs';
+import { basename, sep } from 'node:path';
+import { isBelow } from '../../../codec/group-path.ts';
+import { HAS_RECURSIVE_WATCH } from '../../../codec/system/folders.ts';
+import { join } from '../core/paths.ts';
+import { errnoOf } from '../ports/disk.ts';
+import { PRIVATE_DIRECTORY } from '../rules/ignore.ts';
+
+/** inotify queues 16,384 events for the whole process, and Node does not report an overflow. Half of that in one read counts as one. */
+const BURST_EVENTS = 8_000;
+
+/** @param isDeep everything below the path may have changed too. */
+export type OnEvent = (path: string, isDeep: boolean) => void;
+
+const allWatchers = new Set<Watcher>();
+let eventsInTurn = 0;
+
+export class Watcher {
+  /** The kernel refused a watch. */
+  isAtLimit = false;
+  readonly #onEvent: OnEvent;
+  readonly #watchers = new Map<string, FSWatcher>();
+
+  constructor(onEvent: OnEvent) {
+    this.#onEvent = onEvent;
+    allWatchers.add(this);
+  }
+
+  /** @param at what `fs.watch` takes for the directory at `path`. */
+  add(path: string, at: () => string): void {
+    if (HAS_RECURSIVE_WATCH && path !== '') return;
+    if (path === '') this.isAtLimit = false;
+    const target = at();
+    const before = this.#watchers.get(path);
+    try {
+      const watcher = watch(target, { persistent: false, recursive: HAS_RECURSIVE_WATCH }, (_, name) => {
+        Watcher.#count();
+        // An event about the directory itself carries the last name of `target`.
+        if (name === null || (!HAS_RECURSIVE_WATCH && name === basename(target))) this.#onEvent(path, true);
+        const isPrivate = path === '' && name?.startsWith(`${PRIVATE_DIRECTORY}${sep}`);
+        if (name && !isPrivate) this.#onEvent(join(path, name.replaceAll(sep, '/')), false);
+      });
+      watcher.on('error', () => this.#onEvent(path, true));
+      this.#watchers.set(path, watcher);
+    } catch (error) {
+      this.#watchers.delete(path);
+      if (errnoOf(error) === 'ENOSPC' || errnoOf(error) === 'EMFILE') this.isAtLimit = true;
+    }
+    // Closed last: if it is the same directory, the kernel's watch stays without a gap.
+    before?.close();
+  }
+
+  remove(path: string, withDescendants: boolean): void {
+    const paths = withDescendants ? [...this.#watchers.keys()].filter((other) => isBelow(other, path)) : [];
+    for (const each of [path, ...paths]) {
+      this.#watchers.get(each)?.close();
+      this.#watchers.delete(each);
+    }
+  }
+
+  /** Another directory has taken the root's place. A scan of everything adds the watches again. */
+  onRootReplaced(): void {
+    this.remove('', true);
+    this.#onEvent('', true);
+  }
+
+  close(): void {
+    this.remove('', true);
+    allWatchers.delete(this);
+  }
+
+  static #count(): void {
+    if (eventsInTurn++ > 0) return;
+    setImmediate(() => {
+      if (eventsInTurn >= BURST_EVENTS) for (const watcher of allWatchers) watcher.#onEvent('', true);
+      eventsInTurn = 0;
+    });
+  }
+}

@@ -1,0 +1,261 @@
+// Applies the reconciler's steps to the disk. Nothing else changes a folder's files. Each step checks its precondition first, overwrites no
+// name that it has not archived, and records the result in the trees.
+
+import { MtError } from '../../../../codec/errors.ts';
+import { parentOf } from '../../../../codec/group-path.ts';
+import { hasContent, isIdentical, type Local, NO_LOCAL, type Row } from '../../core/entries.ts';
+import { MESSAGES } from '../../core/messages.ts';
+import { lastName } from '../../core/paths.ts';
+import type { Displace, LocalStep } from '../../core/steps.ts';
+import { directoryEntry, errnoOf, fileEntry, linkEntry, StaleScan, type Stat } from '../../ports/disk.ts';
+import { type Archive, freeConflictName } from '../archive/archive.ts';
+import { bundleStamp } from '../scan/bundle-stamp.ts';
+import type { Scanner } from '../scan/scanner.ts';
+import type { ArchiveFate } from '../store/archive-store.ts';
+import type { Workspace } from '../workspace.ts';
+import type { Fetcher, Staged } from './fetcher.ts';
+import type { Preconditions } from './preconditions.ts';
+import { moveLocal } from './rebase.ts';
+import type { WriteProtection } from './write-protection.ts';
+
+export interface ExecutorParts {
+  readonly space: Workspace;
+  readonly preconditions: Preconditions;
+  readonly scanner: Scanner;
+  readonly fetcher: Fetcher;
+  readonly archive: Archive;
+  readonly protection: WriteProtection;
+}
+
+export class Executor {
+  readonly #space: Workspace;
+  readonly #parts: ExecutorParts;
+
+  constructor(parts: ExecutorParts) {
+    this.#space = parts.space;
+    this.#parts = parts;
+  }
+
+  /** @returns false if the step waits for its content. @throws StaleScan, MtError, NodeJS.ErrnoException */
+  apply(row: Row, step: LocalStep): boolean {
+    if (step.op === 'pull') {
+      const target = this.#space.trees.get(step.path);
+      const staged = hasContent(target.remote) ? this.#parts.fetcher.take(target) : null;
+      if (hasContent(target.remote) && !staged) return false;
+      this.#writable(target, (fresh) => this.#pull(fresh, staged, step.displace));
+    } else if (step.op === 'attributes') this.#writable(row, (fresh) => this.#setAttributes(fresh, step.executable));
+    else if (step.op === 'rename')
+      this.#writable(this.#space.trees.get(step.from), (fresh) => this.#rename(fresh, row));
+    else this.delete(row);
+    return true;
+  }
+
+  delete(row: Row, fate?: ArchiveFate): void {
+    this.#writable(row, (fresh) => {
+      this.#requireReplaceable(fresh);
+      this.#remove(fresh, fate);
+    });
+  }
+
+  /** Lifting a lock's write protection gives the row a new stamp. */
+  #writable({ path }: Row, step: (row: Row) => void): void {
+    this.#parts.protection.lifted(path, () => step(this.#space.trees.get(path)));
+  }
+
+  #pull(row: Row, staged: Staged | null, displace: Displace): void {
+    const { trees, disk, contents } = this.#space;
+    const { fetcher, scanner } = this.#parts;
+    const { path } = row;
+    const remote = staged?.remote ?? row.remote!;
+    const before = this.#requireReplaceable(row);
+    const isUpdate = row.local?.kind === 'file' && remote.kind === 'file';
+    if (isUpdate) {
+      const executable = remote.mtimeMs === null ? before!.executable : remote.executable;
+      disk.setAttributes(staged!.diskPath, { mtimeMs: null, executable, mode: before!.mode });
+    }
+    const expected = staged && this.#statStaged(path, staged);
+    if (isUpdate && displace === 'archive') {
+      this.#replace(row, staged!);
+    } else {
+      if (row.local && displace === 'archive') this.#remove(row);
+      else if (row.local) this.#makeConflictCopy(row, displace === 'unshared');
+      this.#create(path, staged);
+    }
+    if (staged) {
+      fetcher.onInstalled(path);
+      contents.put(remote.content, staged.manifest, staged.tree);
+    }
+    const local = this.#describeInstalled(trees.get(path), expected);
+    const marks = { spelling: trees.get(path).marks.spelling };
+    trees.update(path, { base: { local, remote }, local, marks, problem: null, state: 'dirty' });
+    this.#onEntryChanged(path);
+    if (local.kind === 'bundle') scanner.request(path);
+    if (local.kind === 'directory') this.#watchNew(path);
+  }
+
+  /** A failed attempt changes the file's ctime. Unless that is recorded, the next scan takes it for an edit and hides the failure. */
+  #replace(row: Row, { diskPath }: Staged): void {
+    try {
+      this.#parts.archive.replace(row, diskPath);
+    } catch (error) {
+      if (error instanceof StaleScan || !isIdentical(row.local, row.base?.local ?? null)) throw error;
+      const local = this.#restamp(row.path, row.local!);
+      if (local.inode === row.local!.inode)
+        this.#space.trees.update(row.path, { local, base: { ...row.base!, local } });
+      throw error;
+    }
+  }
+
+  #watchNew(path: string): void {
+    const diskPath = this.#space.diskPath(path);
+    this.#space.disk.watch(diskPath);
+    // A user may have written here before the watch began.
+    if (this.#space.disk.list(diskPath).length > 0) this.#parts.scanner.request(path, true);
+  }
+
+  #statStaged(path: string, { diskPath }: Staged): Stat {
+    const stat = this.#space.disk.stat(diskPath);
+    if (stat) return stat;
+    this.#parts.fetcher.drop(path);
+    throw new MtError('DISK_FAILED', 'Its download disappeared from the staging area, and starts again');
+  }
+
+  /** Creates the remote entry at a path that the disk does not have. */
+  #create(path: string, staged: Staged | null): void {
+    const { disk, trees } = this.#space;
+    const diskPath = this.#space.diskPath(path);
+    const remote = trees.get(path).remote!;
+    try {
+      if (remote.kind === 'directory') disk.makeDirectory(diskPath);
+      else if (remote.kind === 'link') disk.makeLink(diskPath, remote.content);
+      else if (remote.kind === 'file' && disk.hardLink(staged!.diskPath, diskPath)) disk.unlink(staged!.diskPath);
+      else if (disk.stat(diskPath)) throw this.#nameTaken(path);
+      else disk.rename(staged!.diskPath, diskPath);
+    } catch (error) {
+      throw errnoOf(error) === 'EEXIST' ? this.#nameTaken(path) : error;
+    }
+  }
+
+  /** Something has the name: a file that the user has just created, or a twin on a disk that ignores case. @throws StaleScan */
+  #nameTaken(path: string): MtError {
+    const { preconditions } = this.#parts;
+    preconditions.onEntriesChanged(parentOf(path));
+    preconditions.require(this.#space.trees.get(path));
+    return new MtError('FILE_EXISTS', MESSAGES.caseTwin);
+  }
+
+  #describeInstalled({ path, remote }: Row, expected: Stat | null): Local {
+    const { disk } = this.#space;
+    const diskPath = this.#space.diskPath(path);
+    if (remote!.kind === 'file') return this.#restamp(path, fileEntry(expected!, remote!.content));
+    const stat = disk.stat(diskPath);
+    if (!stat) throw new StaleScan(path);
+    if (remote!.kind === 'directory') return directoryEntry(stat, '');
+    if (remote!.kind === 'link') return linkEntry(stat, remote!.content);
+    const { content, size } = remote!;
+    return { ...NO_LOCAL, kind: 'bundle', content, size, inode: stat.inode, mtime: bundleStamp(disk, diskPath) };
+  }
+
+  /** Our own rename changes a file's ctime. If the user has written meanwhile, the old stamp stays, so that the next scan hashes the file. */
+  #restamp(path: string, local: Local): Local {
+    const stat = this.#space.disk.stat(this.#space.diskPath(path));
+    if (stat?.kind === 'file' && stat.size === local.size && stat.mtime === local.mtime)
+      return fileEntry(stat, local.content);
+    this.#parts.scanner.request(path);
+    return local;
+  }
+
+  #setAttributes(row: Row, executable: boolean): void {
+    const { disk, trees } = this.#space;
+    const remote = row.remote!;
+    const diskPath = this.#space.diskPath(row.path);
+    this.#parts.preconditions.require(row);
+    disk.setAttributes(diskPath, { mtimeMs: remote.mtimeMs, executable });
+    const stat = disk.stat(diskPath);
+    if (stat?.kind !== 'file' || stat.size !== row.local!.size) throw new StaleScan(row.path);
+    const local = fileEntry(stat, remote.content);
+    // A local chmod that the group does not have yet stays visible as a change against the base.
+    const agreed = executable === remote.executable ? local : { ...local, executable: remote.executable };
+    this.#space.relyOn(diskPath, true);
+    trees.update(row.path, { local, base: { local: agreed, remote }, marks: { spelling: row.marks.spelling } });
+  }
+
+  #rename(source: Row, target: Row): void {
+    const { disk } = this.#space;
+    const { preconditions } = this.#parts;
+    this.#requireReplaceable(source);
+    preconditions.require(target);
+    const [from, to] = [this.#space.diskPath(source.path), this.#space.diskPath(target.path)];
+    // On a disk that ignores case, the source itself answers to a name that differs only in case.
+    const isOwnName =
+      parentOf(from) === parentOf(to) && lastName(source.path).toLowerCase() === lastName(to).toLowerCase();
+    if (disk.stat(to) && !isOwnName) throw this.#nameTaken(target.path);
+    try {
+      this.#move(source, target.path, true);
+    } catch (error) {
+      // A directory cannot move to another volume, or while it is a mount point. Its entries then arrive one by one.
+      if (errnoOf(error) !== 'EXDEV' && errnoOf(error) !== 'EBUSY') throw error;
+      this.#space.trees.update(target.path, { marks: { ...target.marks, unmovable: true } });
+    }
+  }
+
+  #makeConflictCopy(row: Row, isUnshared: boolean): void {
+    const { trees } = this.#space;
+    const path = freeConflictName(this.#space, row.path);
+    this.#move(row, path, false);
+    trees.update(path, { marks: isUnshared ? { unshared: true } : {} });
+  }
+
+  #move(source: Row, path: string, keepsBase: boolean): void {
+    const { disk, trees } = this.#space;
+    const from = this.#space.diskPath(source.path);
+    disk.rename(from, this.#space.diskPath(path));
+    this.#onEntryChanged(source.path);
+    moveLocal(trees, source.path, path, (base) => (keepsBase ? base : null));
+    this.#onEntryChanged(path);
+    if (source.local!.kind === 'file') {
+      trees.update(path, { local: this.#restamp(path, source.local!) });
+    } else {
+      disk.unwatch(from, true);
+      this.#parts.preconditions.reset();
+      this.#parts.scanner.request(path, true);
+    }
+  }
+
+  #remove(row: Row, fate?: ArchiveFate): void {
+    const { disk, trees } = this.#space;
+    const diskPath = this.#space.diskPath(row.path);
+    const { kind } = row.local!;
+    // The trackers may have forgotten the file while this computer was away, and this may be its last copy.
+    const isDeletion = !row.remote && this.#space.policy.mode === 'two-way';
+    if (kind === 'directory') this.#removeDirectory(row.path, diskPath);
+    else if (kind === 'link') disk.unlink(diskPath);
+    else this.#parts.archive.take(row, fate ?? (isDeletion ? 'exempt' : undefined));
+    if (kind === 'directory' || kind === 'bundle') {
+      disk.unwatch(diskPath, kind === 'bundle');
+      this.#parts.preconditions.reset();
+    }
+    this.#onEntryChanged(row.path);
+    trees.update(row.path, { base: null, local: null, marks: {}, problem: null, state: 'dirty' });
+  }
+
+  #removeDirectory(path: string, diskPath: string): void {
+    try {
+      this.#space.disk.removeDirectory(diskPath);
+    } catch (error) {
+      throw errnoOf(error) === 'ENOTEMPTY' || errnoOf(error) === 'EEXIST' ? new StaleScan(path) : error;
+    }
+  }
+
+  #requireReplaceable(row: Row): Stat | null {
+    const isInUse = row.local?.kind === 'file' && this.#space.disk.isDatabaseInUse(this.#space.diskPath(row.path));
+    const stat = this.#parts.preconditions.require(row);
+    if (isInUse) throw new MtError('OVERLOADED', MESSAGES.databaseInUse);
+    return stat;
+  }
+
+  #onEntryChanged(path: string): void {
+    this.#space.relyOn(this.#space.diskPath(path));
+    this.#parts.preconditions.onEntriesChanged(parentOf(path));
+  }
+}

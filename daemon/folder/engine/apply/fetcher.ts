@@ -1,0 +1,290 @@
+// Fills the staging area in the background. Its queue is the rows in the states `queued` and `queued-large`. It never touches a file of
+// the folder: the executor installs what is staged.
+
+import { MtError, toMtError } from '../../../../codec/errors.ts';
+import { fileNameOfPath } from '../../../../codec/group-path.ts';
+import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
+import { decodeTree } from '../../../../codec/tree.ts';
+import { readTreeIndex } from '../../../disk/tree/tree-index.ts';
+import { fileError, isErrno } from '../../../system/disk-error.ts';
+import type { FetchedContent, StagedContent, WantedContent } from '../../../transfer/folder-ports.ts';
+import { hasContent, isSame, type Problem, type Remote, type Row } from '../../core/entries.ts';
+import { join } from '../../core/paths.ts';
+import { hashBytes } from '../../disk/hash-bytes.ts';
+import type { Attributes } from '../../ports/disk.ts';
+import { fixedRuleOf } from '../../rules/ignore.ts';
+import type { Holdings } from '../holdings.ts';
+import { makeDirectoryOnce } from '../scan/marker.ts';
+import type { Workspace } from '../workspace.ts';
+
+const BATCH_FILES_MAX = 500;
+const BATCH_BYTES_MAX = 16 * 1024 * 1024;
+/** One batch is installed while the next is on the wire, and a third gets past two that wait for a slow source. */
+const BATCHES_MAX = 3;
+/** A few large files fill a line. */
+const LARGE_FILES_MAX = 4;
+
+export interface Staged extends StagedContent {
+  readonly diskPath: string;
+  /** The entry whose attributes it has. The group may have changed them since. */
+  readonly remote: Remote;
+}
+
+interface Fetch {
+  readonly path: string;
+  readonly remote: Remote;
+  /** Of a large file. */
+  readonly abort: AbortController | null;
+  outcome: Staged | MtError | null;
+}
+
+/** Git runs hooks and commands that `.git` names, so no member may put one into another's synced folder. */
+class UnsyncableBundle extends MtError {
+  constructor(rule: string) {
+    super(
+      'FORBIDDEN',
+      `This shared directory contains ${rule}, which never syncs. Fetch it with mt download_file, and exclude it here with mt ignore`,
+    );
+  }
+}
+
+export class Fetcher {
+  readonly #space: Workspace;
+  readonly #holdings: Holdings;
+  /** By path: fetches that are running, or staged and not installed. */
+  readonly #fetches = new Map<string, Fetch>();
+  #finished: Fetch[] = [];
+  /** The hashes of running large transfers. Their destinations are named by hash, so that they resume. */
+  readonly #large = new Set<string>();
+  #batchCount = 0;
+  #fileCount = 0;
+  #run = new AbortController();
+  #hasLeftovers = true;
+
+  constructor(space: Workspace, holdings: Holdings) {
+    this.#space = space;
+    this.#holdings = holdings;
+  }
+
+  /** Creates the staging area, and deletes the whole files that an earlier run left there. Partial transfers stay and resume. */
+  prepare(): void {
+    const { disk, stagingDirectory } = this.#space;
+    makeDirectoryOnce(disk, stagingDirectory);
+    for (const name of disk.list(stagingDirectory)) {
+      if (/^(\d+|[0-9a-f]{64})$/.test(name)) disk.removeTree(join(stagingDirectory, name));
+    }
+  }
+
+  /** The row's remote content, if it is staged. Otherwise the row is queued or being fetched when this returns. */
+  take(row: Row): Staged | null {
+    const fetch = this.#fetches.get(row.path);
+    const isCurrent = fetch !== undefined && isSame(fetch.remote, row.remote);
+    if (isCurrent && fetch.outcome && !(fetch.outcome instanceof MtError)) return fetch.outcome;
+    if (!isCurrent) this.drop(row.path);
+    const state = isCurrent ? 'fetching' : isSmall(row.remote!) ? 'queued' : 'queued-large';
+    this.#space.trees.setState(row.path, state);
+    return null;
+  }
+
+  /** Ends the fetch for a path and deletes what it has staged. */
+  drop(path: string): void {
+    const fetch = this.#fetches.get(path);
+    if (!fetch) return;
+    this.#fetches.delete(path);
+    fetch.abort?.abort();
+    this.#discard(fetch);
+  }
+
+  /** The staged file has left the staging area. */
+  onInstalled(path: string): void {
+    this.#fetches.delete(path);
+  }
+
+  /** Makes the rows of finished fetches dirty, or stores their errors. @returns the rows that found no source. */
+  collect(): Row[] {
+    const { trees } = this.#space;
+    const sourceless: Row[] = [];
+    for (const fetch of this.#finished.splice(0)) {
+      const { path, outcome } = fetch;
+      if (this.#fetches.get(path) !== fetch) {
+        this.#discard(fetch);
+      } else if (outcome instanceof MtError) {
+        this.#fetches.delete(path);
+        const retry = ['DISK_FULL', 'PERMISSION', 'DISK_FAILED'].includes(outcome.code) ? 'disk' : 'source';
+        const { code, message } = outcome;
+        const problem: Problem = outcome instanceof UnsyncableBundle ? { code, message } : { code, message, retry };
+        if (trees.get(path).state !== 'fetching') continue;
+        const row = trees.update(path, { state: 'problem', problem });
+        if (code === 'NO_SEEDERS' && hasContent(row.remote)) sourceless.push(row);
+      } else {
+        trees.setState(path, 'dirty');
+      }
+    }
+    return sourceless;
+  }
+
+  /** Starts as many fetches as the limits allow. */
+  start(): void {
+    const { trees } = this.#space;
+    while (this.#batchCount < BATCHES_MAX && trees.has('queued')) {
+      let bytes = 0;
+      const fits = ({ remote }: Row): boolean => {
+        bytes += remote!.size;
+        return bytes <= BATCH_BYTES_MAX;
+      };
+      const fetches = trees
+        .inState('queued', BATCH_FILES_MAX)
+        .filter(fits)
+        .map((row) => this.#begin(row, null));
+      this.#batchCount++;
+      void this.#finish(fetches, this.#fetchBatch(fetches), () => this.#batchCount--);
+    }
+    if (this.#large.size >= LARGE_FILES_MAX) return;
+    for (const row of trees.inState('queued-large', 4 * LARGE_FILES_MAX)) {
+      const hash = row.remote!.content;
+      if (this.#large.size >= LARGE_FILES_MAX || this.#large.has(hash)) continue;
+      const fetch = this.#begin(row, new AbortController());
+      this.#large.add(hash);
+      void this.#finish([fetch], this.#fetchLarge(fetch), () => this.#large.delete(hash));
+    }
+  }
+
+  /** Stops all transfers. Their rows stay in the state `fetching` until the engine wakes them. */
+  stop(): void {
+    this.#run.abort();
+    this.#run = new AbortController();
+    this.#fetches.clear();
+  }
+
+  /** Deletes the partial transfers that no row needs any more. Called when no row is behind. */
+  async tidy(): Promise<void> {
+    if (!this.#hasLeftovers || this.#large.size > 0) return;
+    this.#hasLeftovers = false;
+    await this.#space.ports.transfers.discardStaging(
+      `${this.#space.disk.root}/${this.#space.stagingDirectory}`,
+      new Set(),
+    );
+  }
+
+  #begin({ path, remote }: Row, abort: AbortController | null): Fetch {
+    const fetch: Fetch = { path, remote: remote!, abort, outcome: null };
+    this.#fetches.set(path, fetch);
+    this.#space.trees.setState(path, 'fetching');
+    return fetch;
+  }
+
+  async #finish(fetches: readonly Fetch[], work: Promise<void>, onEnd: () => void): Promise<void> {
+    const failure = await work.then(
+      () => new MtError('NO_SEEDERS', 'No computer sent it'),
+      (error: unknown) => {
+        for (const fetch of fetches) fetch.outcome = null;
+        return isErrno(error) ? fileError(error, this.#space.disk.root) : toMtError(error);
+      },
+    );
+    for (const fetch of fetches) fetch.outcome ??= failure;
+    this.#finished.push(...fetches);
+    this.#space.disk.release();
+    onEnd();
+    this.#space.wake();
+  }
+
+  async #fetchBatch(fetches: readonly Fetch[]): Promise<void> {
+    const { disk, groupId, clock } = this.#space;
+    const signal = AbortSignal.any([this.#space.signal, this.#run.signal]);
+    const byContent = Map.groupBy(fetches, ({ remote }) => remote.content);
+    const items = [...byContent.values()].map(([first]) => this.#wanted(first!));
+    const staged = new Map<Fetch, Staged>();
+    const stage = (hash: string, bytes: Uint8Array, content: FetchedContent): void => {
+      for (const fetch of byContent.get(hash)!) {
+        const diskPath = this.#newStagingPath();
+        disk.write(diskPath, bytes, attributesOf(fetch.remote, content));
+        staged.set(fetch, { ...content, tree: null, diskPath, remote: fetch.remote });
+      }
+    };
+    try {
+      const missing: WantedContent[] = [];
+      for (const item of items) {
+        const bytes = item.sizeBytes === 0 ? new Uint8Array() : this.#readLocal(item.hash);
+        const hashed = bytes && hashBytes(bytes);
+        if (bytes && hashed?.hash === item.hash)
+          stage(item.hash, bytes, { manifest: hashed.manifest, attributes: null });
+        else missing.push(item);
+        if (clock.isSliceOver()) await this.#space.pause();
+      }
+      const onContent = (index: number, bytes: Uint8Array, content: FetchedContent): void =>
+        stage(missing[index]!.hash, bytes, content);
+      const errors =
+        missing.length > 0 &&
+        (await this.#space.ports.transfers.fetchBatch({ groupId, items: missing, signal, onContent }));
+      // Durable before the rename, or a power cut could leave an empty file under the real name.
+      if (staged.size > 0)
+        await disk.flush(
+          [...staged.values()].map(({ diskPath }) => diskPath),
+          [],
+        );
+      for (const [index, error] of errors || [])
+        for (const fetch of byContent.get(missing[index]!.hash)!) fetch.outcome = error;
+      for (const [fetch, file] of staged) fetch.outcome = file;
+    } catch (error) {
+      for (const outcome of staged.values()) this.#discard({ outcome });
+      throw error;
+    }
+  }
+
+  async #fetchLarge(fetch: Fetch): Promise<void> {
+    const { disk, groupId, stagingDirectory } = this.#space;
+    const signal = AbortSignal.any([this.#space.signal, this.#run.signal, fetch.abort!.signal]);
+    const resumable = join(stagingDirectory, fetch.remote.content);
+    this.#hasLeftovers = true;
+    const request = { ...this.#wanted(fetch), groupId, destination: `${this.#space.disk.root}/${resumable}`, signal };
+    const content = await this.#space.ports.transfers.fetchToStaging(request);
+    const rule = content.tree && this.#space.policy.mode === 'two-way' ? fixedRuleIn(content.tree) : null;
+    if (rule) {
+      disk.removeTree(resumable);
+      throw new UnsyncableBundle(rule);
+    }
+    const diskPath = this.#newStagingPath();
+    disk.rename(resumable, diskPath);
+    if (!content.tree) disk.setAttributes(diskPath, attributesOf(fetch.remote, content));
+    await disk.flush(content.tree ? [] : [diskPath], []);
+    fetch.outcome = { ...content, diskPath, remote: fetch.remote };
+  }
+
+  /** The unverified bytes of a small content that this computer may have. */
+  #readLocal(hash: string): Uint8Array | null {
+    return this.#holdings.read(hash) ?? this.#space.ports.readElsewhere(hash);
+  }
+
+  #wanted({ path, remote }: Fetch): WantedContent {
+    const { base, local } = this.#space.trees.get(path);
+    const basis = hasContent(local) && isSame(local, base?.local) ? local!.content : null;
+    return { fileName: fileNameOfPath(path), hash: remote.content, sizeBytes: remote.size, basis };
+  }
+
+  #newStagingPath(): string {
+    return join(this.#space.stagingDirectory, String(++this.#fileCount));
+  }
+
+  #discard({ outcome }: Pick<Fetch, 'outcome'>): void {
+    try {
+      if (outcome && !(outcome instanceof MtError)) this.#space.disk.removeTree(outcome.diskPath);
+    } catch {
+      // `prepare` deletes it at the next start.
+    }
+  }
+}
+
+/** The entry's own attributes, or else those that the seeder told. */
+function attributesOf({ mtimeMs, executable }: Remote, { attributes }: FetchedContent): Attributes {
+  if (mtimeMs !== null) return { mtimeMs, executable };
+  return { mtimeMs: attributes?.modifiedAtMs ?? null, executable: attributes?.isExecutable ?? false };
+}
+
+function fixedRuleIn(treeIndex: Uint8Array): string | null {
+  const { entries } = decodeTree(readTreeIndex(treeIndex).document);
+  return entries.map(({ path }) => fixedRuleOf(path)).find((rule) => rule !== null) ?? null;
+}
+
+function isSmall({ kind, size }: Remote): boolean {
+  return kind === 'file' && size <= SMALL_FILE_BYTES_MAX;
+}

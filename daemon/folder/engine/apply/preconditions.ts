@@ -1,0 +1,82 @@
+// Checks, immediately before a step, that the disk is still as the reconciler saw it.
+
+import { parentOf } from '../../../../codec/group-path.ts';
+import { ancestorsOf } from '../../core/ancestors.ts';
+import type { Row } from '../../core/entries.ts';
+import { lastName } from '../../core/paths.ts';
+import { hasStamp, StaleScan, type Stat } from '../../ports/disk.ts';
+import { bundleStamp } from '../scan/bundle-stamp.ts';
+import { needsListing, resolveNames } from '../scan/names.ts';
+import type { Workspace } from '../workspace.ts';
+
+export class Preconditions {
+  readonly #space: Workspace;
+  /** Directories that were found unchanged since the engine last paused. */
+  readonly #checked = new Set<string>();
+  /** The names in directories that had to be listed since then. */
+  readonly #listings = new Map<string, Map<string, string>>();
+
+  constructor(space: Workspace) {
+    this.#space = space;
+  }
+
+  /** After a pause, or a step that renamed or removed a directory. */
+  reset(): void {
+    this.#checked.clear();
+    this.#listings.clear();
+  }
+
+  /** The engine has created, renamed or removed an entry of this directory. */
+  onEntriesChanged(directory: string): void {
+    this.#listings.delete(directory);
+  }
+
+  /** @returns what is there; null for a row without a local entry. @throws StaleScan */
+  require(row: Row): Stat | null {
+    const { disk } = this.#space;
+    const { local, path } = row;
+    if (!this.#requireAncestors(path)) return null;
+    const diskPath = this.#space.diskPath(path);
+    const stat = disk.stat(diskPath);
+    if (!local) {
+      if (this.#isListed(path, stat)) throw new StaleScan(path);
+      return null;
+    }
+    if (!stat || !this.#matches(row, diskPath, stat)) throw new StaleScan(path);
+    return stat;
+  }
+
+  /** @returns false if an ancestor is missing, as the scan found it. */
+  #requireAncestors(path: string): boolean {
+    if (this.#checked.has(parentOf(path))) return true;
+    for (const ancestor of ancestorsOf(path, this.#space.trees)) {
+      if (this.#checked.has(ancestor.path)) continue;
+      this.require(ancestor);
+      if (ancestor.local?.kind !== 'directory') return false;
+      this.#checked.add(ancestor.path);
+    }
+    return true;
+  }
+
+  #matches({ local, path }: Row, diskPath: string, stat: Stat): boolean {
+    const { disk } = this.#space;
+    if (local!.kind === 'file') return hasStamp(local, stat);
+    if (local!.kind === 'link') return stat.kind === 'link' && disk.readLink(diskPath) === local!.content;
+    if (stat.kind !== 'directory') return false;
+    if (local!.kind === 'bundle') return bundleStamp(disk, diskPath) === local!.mtime;
+    return stat.inode === local!.inode && disk.volumeOf(diskPath) === local!.note && this.#isListed(path, stat);
+  }
+
+  /** Whether the directory has an entry that stands for exactly this path. */
+  #isListed(path: string, stat: Stat | null): boolean {
+    const { disk } = this.#space;
+    const [parent, name] = [parentOf(path), lastName(path)];
+    const directory = this.#space.diskPath(parent);
+    const isPlain = name.normalize('NFD') === name;
+    if (!stat && isPlain) return false;
+    if (stat && !needsListing(disk, directory, name)) return true;
+    const listing = this.#listings.get(parent) ?? resolveNames(disk.list(directory));
+    this.#listings.set(parent, listing);
+    return listing.has(name);
+  }
+}

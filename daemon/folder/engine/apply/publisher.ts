@@ -1,0 +1,152 @@
+// Collects the reconciler's steps for the group into one commit, and records the trackers' answer in the rows.
+import {
+  BATCH_ITEMS_MAX,
+  COMMIT_BYTES_MAX,
+  type CommitStep,
+  type Refusal,
+  stepBytes,
+} from '../../../../codec/tree-rpc.ts';
+import { assumedRemote, mtimeMsOf, type Remote, type Row } from '../../core/entries.ts';
+import type { PublishStep } from '../../core/steps.ts';
+import { StaleScan } from '../../ports/disk.ts';
+import { freeConflictName } from '../archive/archive.ts';
+import type { Effect } from '../store/folder-db.ts';
+import type { Workspace } from '../workspace.ts';
+import type { Committer } from './committer.ts';
+import type { Preconditions } from './preconditions.ts';
+
+type TreeStep = Exclude<PublishStep, { op: 'evict' }>;
+
+interface Queued {
+  /** The rows that wait for it; the first is the one that was reconciled. */
+  readonly paths: readonly string[];
+  readonly step: CommitStep;
+  readonly effect: Effect | null;
+}
+
+export class Publisher {
+  readonly #space: Workspace;
+  readonly #preconditions: Preconditions;
+  readonly #committer: Committer;
+  #queue: Queued[] = [];
+  #bytes = 0;
+  /** No further step may be decided before this commit is answered. */
+  isFull = false;
+
+  constructor(space: Workspace, preconditions: Preconditions, committer: Committer) {
+    this.#space = space;
+    this.#preconditions = preconditions;
+    this.#committer = committer;
+  }
+
+  /** Queues a step, or leaves its row for the next commit. @throws StaleScan */
+  add(row: Row, step: TreeStep): void {
+    const { trees } = this.#space;
+    // Such a step changes what other rows mean, so it is committed alone.
+    const isAlone = step.op === 'move-aside' || (step.op === 'move' && row.local!.kind === 'directory');
+    this.#preconditions.require(row);
+    if (step.op === 'move') this.#preconditions.require(trees.get(step.from));
+    const queued = this.#describe(row, step);
+    this.#bytes += stepBytes(queued.step);
+    this.isFull = isAlone || this.#bytes > COMMIT_BYTES_MAX;
+    if (this.isFull && this.#queue.length > 0) return;
+    this.#queue.push(queued);
+    this.isFull ||= this.#queue.length === BATCH_ITEMS_MAX;
+    for (const path of queued.paths) {
+      trees.setState(path, 'publishing');
+      this.#space.relyOn(this.#space.diskPath(path), trees.get(path).local?.kind === 'file');
+    }
+  }
+
+  clear(): Queued[] {
+    const queue = this.#queue;
+    [this.#queue, this.#bytes, this.isFull] = [[], 0, false];
+    return queue;
+  }
+
+  /** Commits what is queued. @throws MtError */
+  async flush(): Promise<void> {
+    const queue = this.clear();
+    if (queue.length === 0) return;
+    const { trees } = this.#space;
+    const isRetry = queue.some(({ paths }) => trees.get(paths[0]!).problem?.retry === 'tracker');
+    const steps = queue.map(({ step }) => step);
+    const result = await this.#committer.send({
+      steps,
+      evict: [],
+      effects: queue.flatMap(({ effect }) => effect ?? []),
+    });
+    if (result.outcome === 'refused') for (const refusal of result.refusals) this.#onRefused(queue, refusal);
+    trees.wake(isRetry && result.outcome === 'applied' ? ['publishing', 'problem'] : ['publishing']);
+  }
+
+  #describe(row: Row, step: TreeStep): Queued {
+    const { path, local, remote } = row;
+    const at = { path, expect: remote?.revision ?? 0 };
+    const paths = [path];
+    const becomes = (change: Partial<Remote>, isNewVersion: boolean): Effect => {
+      const before = remote?.kind === local!.kind ? remote : assumedRemote(local!);
+      return { path, base: { local: local!, remote: { ...before, content: local!.content, ...change } }, isNewVersion };
+    };
+    switch (step.op) {
+      case 'put':
+      case 'touch': {
+        const { executable } = step;
+        const mtimeMs = local!.kind === 'file' ? mtimeMsOf(local!) : 0;
+        // If the published bit is the group's and not this disk's, the feed then shows it as a change to apply.
+        const effect = becomes({ mtimeMs, executable: local!.executable }, step.op === 'put');
+        const attributes = { ...at, mtime_ms: mtimeMs, executable };
+        if (step.op === 'touch') return { paths, effect, step: { op: 'touch', ...attributes } };
+        return { paths, effect, step: { op: 'put', ...attributes, manifest: this.#manifestOf(row) } };
+      }
+      case 'mkdir':
+        return { paths, effect: becomes({}, true), step: { op: 'mkdir', ...at } };
+      case 'link':
+        return { paths, effect: becomes({}, true), step: { op: 'link', ...at, target: local!.content } };
+      case 'remove':
+        return { paths, effect: { path, base: null, isNewVersion: false }, step: { op: 'remove', ...at } };
+      case 'move-aside': {
+        const to = freeConflictName(this.#space, path, remote!.publisher || undefined);
+        return { paths, effect: null, step: { op: 'move', ...at, to } };
+      }
+      case 'move': {
+        const { from } = step;
+        const expect = this.#space.trees.get(from).remote!.revision;
+        return { paths: [path, from], effect: { path, from }, step: { op: 'move', path: from, expect, to: path } };
+      }
+    }
+  }
+
+  #manifestOf({ path, local }: Row): Uint8Array<ArrayBuffer> {
+    const content = this.#space.contents.get(local!.content);
+    if (content) return content.manifest as Uint8Array<ArrayBuffer>;
+    // It was collected with another file of the same content. Without a stamp the file is hashed again.
+    this.#space.trees.update(path, {
+      local: { ...local!, ctime: '' },
+      base: withoutStamp(this.#space.trees.get(path)),
+    });
+    throw new StaleScan(path);
+  }
+
+  #onRefused(queue: readonly Queued[], { step: index, reason, message }: Refusal): void {
+    const { trees } = this.#space;
+    const refused = queue[index];
+    if (!refused) return;
+    const path = refused.paths[0]!;
+    if (refused.step.op === 'move' && reason !== 'stale') {
+      trees.update(path, { marks: { ...trees.get(path).marks, unmovable: true } });
+    } else if (reason === 'stale' || reason === 'locked') {
+      // The feed that follows brings the change that made it stale, and wakes the row.
+      trees.update(path, { state: 'waiting' });
+    } else {
+      // A limit refuses the rest of the batch too, and finding that out step by step would cost a commit for each.
+      const all = reason === 'limit' ? queue.slice(index).filter(({ step }) => step.op === refused.step.op) : [refused];
+      const problem = { code: 'FORBIDDEN', message, retry: 'tracker' } as const;
+      for (const { paths } of all) trees.update(paths[0]!, { state: 'problem', problem });
+    }
+  }
+}
+
+function withoutStamp({ base }: Row): Row['base'] {
+  return base && { ...base, local: { ...base.local, ctime: '' } };
+}

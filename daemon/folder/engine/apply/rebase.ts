@@ -1,0 +1,38 @@
+// Updates a folder's rows after a rename: moves a subtree's base and local entries to the new path.
+import type { Base, Row } from '../../core/entries.ts';
+import type { Trees } from '../store/trees.ts';
+
+/**
+ * After a move on the disk and in the group: the bases of `from` and its descendants now belong to `to`.
+ * @param clearsRemote the remote tree still has the entries at their old paths.
+ */
+export function rebase(trees: Trees, from: string, to: string, clearsRemote = false): void {
+  for (const row of subtree(trees, from)) {
+    if (!row.base) continue;
+    const left = { base: null, ...(clearsRemote && { remote: null }), state: 'dirty' } as const;
+    trees.move(row.path, left, to + row.path.slice(from.length), { base: row.base, state: 'dirty' });
+  }
+}
+
+/** After a rename on the disk. @param keep the base of each entry at its new path; null for a conflict copy, which is new to the group. */
+export function moveLocal(trees: Trees, from: string, to: string, keep: (base: Base | null) => Base | null): void {
+  for (const row of subtree(trees, from)) {
+    const { local, base, marks } = row;
+    if (!local && !base) continue;
+    const spelling = row.path === from ? undefined : marks.spelling;
+    const moved = { ...marks, spelling, incoming: undefined };
+    const arrived = { local, base: keep(base), marks: moved, state: 'dirty' } as const;
+    trees.move(
+      row.path,
+      { local: null, base: null, marks: {}, state: 'dirty' },
+      to + row.path.slice(from.length),
+      arrived,
+    );
+  }
+}
+
+function* subtree(trees: Trees, path: string): Generator<Row> {
+  const top = trees.get(path);
+  yield top;
+  if ([top.local, top.base?.local].some((local) => local?.kind === 'directory')) yield* trees.below(path);
+}

@@ -1,0 +1,130 @@
+// Makes the files that other members have locked read-only, and writable again afterwards. Each file is recorded durably before its write
+// bits are cleared, and forgotten only after they are back, so a crash leaves no file read-only.
+import { isErrno } from '../../../system/disk-error.ts';
+import { isIdentical } from '../../core/entries.ts';
+import { fileEntry, hasStamp, type Stat } from '../../ports/disk.ts';
+import type { ProtectedFile } from '../store/folder-db.ts';
+import type { Workspace } from '../workspace.ts';
+
+const WRITE_BITS = 0o222;
+
+export class WriteProtection {
+  readonly #space: Workspace;
+  /** By path, the inode that was last protected. It is not protected twice, so a user can make it writable on purpose. */
+  readonly #handled = new Map<string, string>();
+
+  constructor(space: Workspace) {
+    this.#space = space;
+  }
+
+  /** The engine starts afresh. */
+  reset(): void {
+    this.#handled.clear();
+  }
+
+  /** @param isFullyScanned the whole folder was just scanned, so a file that no row has is no longer in it. */
+  async update(isFullyScanned: boolean): Promise<void> {
+    const { db, trees } = this.#space;
+    const locked = this.#lockedPaths();
+    for (const path of this.#handled.keys()) if (!locked.has(path)) this.#handled.delete(path);
+    const files = (db.progress.protected ?? []).flatMap((file) => this.#follow(file, locked, isFullyScanned));
+    const due = [...locked].filter((path) => {
+      const { local } = trees.get(path);
+      return local?.kind === 'file' && local.inode !== this.#handled.get(path);
+    });
+    for (const path of due) {
+      const stat = this.#stat(path);
+      const bits = (stat?.mode ?? 0) & WRITE_BITS;
+      if (stat && bits !== 0 && !files.some((file) => file.path === path))
+        files.push({ path, inode: stat.inode, bits });
+    }
+    db.progress.protected = files;
+    if (due.length > 0) await this.#space.checkpoint();
+    for (const path of due) this.#protect(path);
+  }
+
+  /** Runs a step with the file writable: Windows replaces no read-only file, and neither archived files nor conflict copies are locked. */
+  lifted(path: string, step: () => void): void {
+    const file = this.#space.db.progress.protected?.find((other) => other.path === path);
+    if (!file) return step();
+    this.#restore(path, file);
+    try {
+      step();
+    } finally {
+      if (this.#lockedPaths().has(path)) this.#protect(path);
+    }
+  }
+
+  #lockedPaths(): Set<string> {
+    const { db, isActive, hasMarker, userId } = this.#space;
+    const locks = isActive && hasMarker ? Object.values(db.progress.locks ?? {}) : [];
+    return new Set(locks.filter(({ holder }) => holder !== userId).map(({ path }) => path));
+  }
+
+  /** Gives the write bits back wherever the file is not locked now. @returns what must still be remembered. */
+  #follow(file: ProtectedFile, locked: ReadonlySet<string>, isFullyScanned: boolean): ProtectedFile[] {
+    const { trees } = this.#space;
+    const { path } = file;
+    if (path === null) {
+      const renamed = trees.withInode(file.inode).filter((row) => this.#stat(row.path)?.inode === file.inode);
+      const areRestored = renamed.map((row) => this.#restore(row.path, file));
+      this.#handled.clear();
+      return (renamed.length > 0 ? areRestored.every(Boolean) : isFullyScanned) ? [] : [file];
+    }
+    const { local } = trees.get(path);
+    if (locked.has(path) && local?.kind === 'file' && local.inode === file.inode) return [file];
+    const stat = this.#stat(path);
+    if (stat === undefined) return [file];
+    const moved = stat?.inode === file.inode ? [] : this.#follow({ ...file, path: null }, locked, false);
+    // An editor that saves by renaming gives the new file the old one's mode.
+    const stays = stat && ((locked.has(path) && local?.kind !== 'ignored') || !this.#restore(path, file));
+    return stays ? [...moved, { ...file, inode: stat.inode }] : moved;
+  }
+
+  #protect(path: string): void {
+    const stat = this.#stat(path);
+    if (!stat) return;
+    this.#handled.set(path, stat.inode);
+    const isRecorded = this.#space.db.progress.protected!.some((file) => file.path === path);
+    if (isRecorded && (stat.mode & WRITE_BITS) !== 0) this.#setMode(path, stat, stat.mode & ~WRITE_BITS);
+  }
+
+  /** @returns false if it has to be tried again. */
+  #restore(path: string, { bits }: ProtectedFile): boolean {
+    const stat = this.#stat(path);
+    if (!stat) return stat === null;
+    this.#space.relyOn(this.#space.diskPath(path), true);
+    return (stat.mode & WRITE_BITS) !== 0 || this.#setMode(path, stat, stat.mode | bits);
+  }
+
+  /** A new mode changes the ctime. The row takes the new stamp, so that the file is not read again. */
+  #setMode(path: string, before: Stat, mode: number): boolean {
+    const { disk, trees } = this.#space;
+    try {
+      disk.setMode(this.#space.diskPath(path), mode);
+    } catch (error) {
+      if (!isErrno(error)) throw error;
+      return false;
+    }
+    const { local, base } = trees.get(path);
+    const after = this.#stat(path);
+    if (!after || !hasStamp(local, before) || !hasStamp({ ...after, ctime: before.ctime }, before)) return true;
+    const stamped = fileEntry(after, local!.content);
+    trees.update(path, {
+      local: stamped,
+      base: base && isIdentical(base.local, local) ? { ...base, local: stamped } : base,
+    });
+    return true;
+  }
+
+  /** null: no file is there. undefined: the disk does not tell. */
+  #stat(path: string): Stat | null | undefined {
+    try {
+      const stat = this.#space.disk.stat(this.#space.diskPath(path));
+      return stat?.kind === 'file' ? stat : null;
+    } catch (error) {
+      if (!isErrno(error)) throw error;
+      return undefined;
+    }
+  }
+}

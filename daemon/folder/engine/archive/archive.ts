@@ -1,0 +1,202 @@
+// The archive in `.mt-kept/<group>/`: every file that a pull replaces or removes moves here. A file that turns out to differ from the version
+// it was taken for, because a program still had it open or wrote through mmap, returns to the folder as a conflict copy.
+
+import { randomBytes } from 'node:crypto';
+import { parentOf } from '../../../../codec/group-path.ts';
+import { conflictName } from '../../core/conflict-name.ts';
+import { type Local, NO_LOCAL, type Row } from '../../core/entries.ts';
+import { join, lastName } from '../../core/paths.ts';
+import { fileEntry, hasStamp, StaleScan } from '../../ports/disk.ts';
+import { bundleStamp } from '../scan/bundle-stamp.ts';
+import type { Hasher } from '../scan/hasher.ts';
+import { confirmImported } from '../scan/imported.ts';
+import { unreadable } from '../scan/observer.ts';
+import type { Scanner } from '../scan/scanner.ts';
+import type { Archived, ArchiveFate } from '../store/archive-store.ts';
+import type { Workspace } from '../workspace.ts';
+
+const NAME = /^([0-9a-f]{64})-[0-9a-f]{8}$/;
+/** For a file of which a crash left no row. */
+const UNKNOWN_PATH = 'recovered file';
+const VERIFIED_AT_ONCE = 1_000;
+/** Returned files that are still polled, because events of a writer's old handle name the old place. */
+const POLLED_MAX = 100;
+
+export class Archive {
+  /** Paths in the folder to which archived files have returned. */
+  readonly returned = new Set<string>();
+  /** Rises with every archived file. */
+  addedCount = 0;
+  readonly #space: Workspace;
+  readonly #hasher: Hasher;
+  readonly #scanner: Scanner;
+
+  constructor(space: Workspace, hasher: Hasher, scanner: Scanner) {
+    this.#space = space;
+    this.#hasher = hasher;
+    this.#scanner = scanner;
+  }
+
+  diskPathOf({ name }: Pick<Archived, 'name'>): string {
+    return join(this.#space.archiveDirectory, name);
+  }
+
+  /** Moves the row's file or bundle into the archive. */
+  take(row: Row, fate?: ArchiveFate): void {
+    const name = newName(row.local!);
+    this.#space.disk.rename(this.#space.diskPath(row.path), this.diskPathOf({ name }));
+    this.#add(name, row, fate);
+  }
+
+  /** Archives the row's file and renames `successor` over it, so that readers always find one of the two. */
+  replace(row: Row, successor: string): void {
+    const { disk } = this.#space;
+    const diskPath = this.#space.diskPath(row.path);
+    const name = newName(row.local!);
+    const archived = this.diskPathOf({ name });
+    if (!disk.hardLink(diskPath, archived)) {
+      this.take(row);
+      disk.rename(successor, diskPath);
+      return;
+    }
+    try {
+      if (disk.stat(diskPath)?.inode !== row.local!.inode) throw new StaleScan(row.path);
+      disk.rename(successor, diskPath);
+    } catch (error) {
+      disk.unlink(archived);
+      throw error;
+    }
+    this.#add(name, row);
+  }
+
+  /** Adds a verified staged file as an earlier version of `path`. */
+  adopt(staged: string, path: string, local: Local): void {
+    const name = newName(local);
+    this.#space.disk.rename(staged, this.diskPathOf({ name }));
+    this.#add(name, { path, local, marks: {} });
+    this.#space.contents.claim(local.content);
+  }
+
+  /** Hashes the files that are new or have changed. @returns whether more are left. */
+  async verify(): Promise<boolean> {
+    const { archived, clock } = this.#space;
+    const files = archived.unverified(VERIFIED_AT_ONCE);
+    let done = 0;
+    for (const file of files) {
+      if (this.#verify(file)) done++;
+      if (clock.isSliceOver()) await this.#space.pause();
+    }
+    return files.length === VERIFIED_AT_ONCE && done > 0;
+  }
+
+  /** Compares stamps, and marks the files that differ for `verify`. @returns whether all are unchanged. */
+  check(files: readonly Archived[]): boolean {
+    const changed = files.filter((file) => !this.#isUnchanged(file));
+    for (const file of changed) this.#space.archived.put({ ...file, isVerified: false });
+    return changed.length === 0;
+  }
+
+  /** Deletes a file, unless it may hold bytes that the group never had. */
+  discard(file: Archived): void {
+    if (!file.isVerified || !this.check([file])) return;
+    this.#space.disk.removeTree(this.diskPathOf(file));
+    this.#space.archived.delete(file);
+  }
+
+  /** Takes up the files that a crash or an earlier installation left without a row. */
+  sweep(): void {
+    const { disk, archived, archiveDirectory, trees } = this.#space;
+    for (const name of disk.list(archiveDirectory)) {
+      const hash = NAME.exec(name)?.[1];
+      const stat = hash && !archived.has(name) ? disk.stat(this.diskPathOf({ name })) : null;
+      if (!hash || stat?.kind !== 'file') continue;
+      // A second name of a file that is still visible: `replace` was interrupted before its rename.
+      if (stat.linkCount > 1) disk.unlink(this.diskPathOf({ name }));
+      else
+        this.#add(
+          name,
+          { path: trees.holding(hash)[0]?.path ?? UNKNOWN_PATH, local: fileEntry(stat, hash), marks: {} },
+          'exempt',
+        );
+    }
+  }
+
+  #add(name: string, { path, local, marks }: Pick<Row, 'path' | 'local' | 'marks'>, fate?: ArchiveFate): void {
+    const space = this.#space;
+    this.addedCount++;
+    space.relyOn(this.diskPathOf({ name }));
+    const kept = fate ?? (marks.outdated ? 'exempt' : 'restorable');
+    space.archived.put({
+      name,
+      path,
+      local: local!,
+      archivedAtMs: space.clock.wallMs(),
+      isVerified: false,
+      fate: kept,
+    });
+  }
+
+  #isUnchanged(file: Archived): boolean {
+    const { disk } = this.#space;
+    const diskPath = this.diskPathOf(file);
+    if (file.local.kind === 'bundle') return bundleStamp(disk, diskPath) === file.local.mtime;
+    return hasStamp(disk.stat(diskPath), file.local);
+  }
+
+  /** @returns false if the file stays unverified for now. */
+  #verify(file: Archived): boolean {
+    const { disk, archived, contents } = this.#space;
+    try {
+      const stat = disk.stat(this.diskPathOf(file));
+      if (!stat) {
+        archived.delete(file);
+        return true;
+      }
+      let local = file.local.kind === 'bundle' && this.#isUnchanged(file) ? file.local : null;
+      local ??= confirmImported(this.#space, file.local, this.diskPathOf(file), stat);
+      if (stat.kind === 'file' && !local) {
+        const hashed = this.#hasher.hash(this.diskPathOf(file), stat, () => {});
+        if (hashed === 'pending') return false;
+        if (hashed !== 'changed' && hashed.hash === file.local.content) {
+          local = fileEntry(stat, hashed.hash);
+          contents.put(hashed.hash, hashed.manifest);
+        }
+      }
+      if (!local) this.#giveBack(file);
+      else if (file.fate === 'released') this.discard({ ...file, local, isVerified: true });
+      else archived.put({ ...file, local, isVerified: true });
+      return true;
+    } catch (error) {
+      unreadable(error);
+      return false;
+    }
+  }
+
+  #giveBack(file: Archived): void {
+    const space = this.#space;
+    const { trees, disk } = space;
+    const parent = parentOf(file.path);
+    const isThere =
+      parent === '' || (trees.get(parent).local?.kind === 'directory' && disk.stat(space.diskPath(parent)));
+    const path = freeConflictName(space, isThere ? file.path : lastName(file.path));
+    disk.rename(this.diskPathOf(file), space.diskPath(path));
+    space.relyOn(space.diskPath(path));
+    space.archived.delete(file);
+    trees.update(path, { local: NO_LOCAL, state: 'dirty' });
+    this.#scanner.request(path, true);
+    this.returned.add(path);
+    if (this.returned.size > POLLED_MAX) this.returned.delete(this.returned.values().next().value!);
+  }
+}
+
+/** A conflict name that neither the disk nor the group has. */
+export function freeConflictName(space: Workspace, path: string, userId?: string): string {
+  return conflictName(path, space.conflictAuthor(userId), (candidate) => {
+    const { base, local, remote } = space.trees.get(candidate);
+    return Boolean(base || local || remote || space.disk.stat(space.diskPath(candidate)));
+  });
+}
+
+function newName({ content }: Local): string {
+  return `${content}-${randomBytes(4).toString('hex')}`;
+}

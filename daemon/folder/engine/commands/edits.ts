@@ -1,0 +1,256 @@
+// The file manager's changes to a two-way folder. Each one changes the disk between two rounds of the engine, as a user
+// would, and the engine then publishes it. A file that is deleted or replaced moves to the archive, so that the trash
+// works even if no other computer has it.
+
+import { randomBytes } from 'node:crypto';
+import { cp, rename, rm } from 'node:fs/promises';
+import { join as joinPath } from 'node:path';
+import { MtError } from '../../../../codec/errors.ts';
+import { isBelow, parentOf, pathProblem } from '../../../../codec/group-path.ts';
+import { printable } from '../../../../codec/ids.ts';
+import { fileError, isErrno } from '../../../system/disk-error.ts';
+import { originalOf } from '../../core/conflict-name.ts';
+import { hasContent, isSame, type Row } from '../../core/entries.ts';
+import { join, lastName } from '../../core/paths.ts';
+import { errnoOf, StaleScan } from '../../ports/disk.ts';
+import { PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
+import type { Parts } from '../parts.ts';
+import type { Turns } from '../turns.ts';
+
+/** How long a change waits for the round that publishes it. Its outcome does not depend on that. */
+const ROUND_MS_MAX = 1_000;
+
+export class Edits {
+  readonly #parts: Parts;
+  readonly #turns: Turns;
+  readonly #isMoving: () => boolean;
+
+  constructor(parts: Parts, turns: Turns, isMoving: () => boolean) {
+    this.#parts = parts;
+    this.#turns = turns;
+    this.#isMoving = isMoving;
+  }
+
+  makeDirectory(path: string): Promise<void> {
+    return this.#edit([path], (parts) => parts.space.disk.makeDirectory(requireFree(parts, path)));
+  }
+
+  move(path: string, to: string): Promise<void> {
+    return this.#edit([path, to], (parts) => move(parts, path, to));
+  }
+
+  /** @param source absolute. It is gone afterwards, unless the call fails. @returns the path that it got. */
+  async add(path: string, source: string, existing: 'refuse' | 'replace' | 'keep'): Promise<string> {
+    const place = (parts: Parts): string => {
+      if (existing === 'keep') return freeName(parts, path, (number) => (number === 1 ? '' : ` (${number})`));
+      if (existing === 'refuse' || parts.space.trees.get(path).local?.kind !== 'file') requireFree(parts, path);
+      return path;
+    };
+    await this.#edit([path], place);
+    const staged = `${this.#parts.space.archiveDirectory}/.added-${randomBytes(8).toString('hex')}`;
+    const absolute = joinPath(this.#parts.space.disk.root, staged);
+    try {
+      await rename(source, absolute).catch(() => cp(source, absolute, { recursive: true, verbatimSymlinks: true }));
+      const placed = await this.#edit([path], (parts) => {
+        const target = place(parts);
+        replace(parts, staged, target);
+        return target;
+      });
+      await rm(source, { recursive: true, force: true });
+      return placed;
+    } catch (error) {
+      await rename(absolute, source).catch(() => rm(absolute, { recursive: true, force: true }));
+      throw isErrno(error) ? fileError(error, path) : error;
+    }
+  }
+
+  /** @param path of the conflict copy. @returns where its content is now; the original's path if that was kept alone. */
+  resolveConflict(path: string, keep: 'copy' | 'original' | 'both'): Promise<string> {
+    const original = originalOf(path);
+    if (original === null) throw new MtError('INVALID_ARGUMENT', `${printable(path)} is not a conflict copy`);
+    return this.#edit([path, original], (parts) => {
+      const { trees, policy } = parts.space;
+      const copy = requireLocal(parts, path);
+      if (keep === 'both') {
+        const author = /.* \((\S+) \d{4}-/s.exec(path)![1];
+        const to = freeName(parts, original, (number) => ` (${author}${number === 1 ? '' : ` ${number}`})`);
+        move(parts, path, to);
+        return to;
+      }
+      requireRight(parts, copy);
+      const { remote } = trees.get(original);
+      if (keep === 'original') discard(parts, copy);
+      else if (remote && !policy.mayEdit(remote)) throw forbidden(parts, trees.get(original));
+      else replace(parts, parts.space.diskPath(path), original);
+      return original;
+    });
+  }
+
+  /**
+   * Deletes an entry and its descendants from the disk, except those that do not sync.
+   * @returns how many stay, and the group's files that this folder cannot delete: they are not on the disk, or are another member's.
+   */
+  delete(path: string): Promise<{ kept: number; others: string[] }> {
+    return this.#edit([path], async (parts) => {
+      const { trees, disk, policy, clock } = parts.space;
+      const outcome = { kept: 0, others: [] as string[] };
+      const rows = [trees.get(path), ...trees.below(path)];
+      if (rows[0]!.state === 'ignored') {
+        throw new MtError(
+          'INVALID_ARGUMENT',
+          `${path} does not sync, so it could not be restored`,
+          'Delete it in your file manager.',
+        );
+      }
+      const unread = rows.find(({ local }) => local?.kind === 'unsettled' && local.inode !== '');
+      if (unread) throw new StaleScan(unread.path);
+      for (const row of rows.reverse()) {
+        const { local, remote, state } = row;
+        const isSynced = local && state !== 'ignored' && (hasContent(local) || local.kind === 'link');
+        if (local?.kind === 'directory') removeIfEmpty(parts, row.path);
+        else if (state === 'ignored' || (local && !isSynced && local.kind !== 'unsettled')) outcome.kept++;
+        else if (hasContent(remote) && (!local || !policy.mayRemove(remote!))) outcome.others.push(row.path);
+        else if (isSynced) discard(parts, row);
+        if (!clock.isSliceOver()) continue;
+        disk.release();
+        await clock.pause();
+        parts.preconditions.reset();
+      }
+      return outcome;
+    });
+  }
+
+  /** Runs `work` on a current scan of `paths`. A refusal does not reach the engine, which would restart as after a crash. */
+  async #edit<T>(paths: readonly string[], work: (parts: Parts) => T | Promise<T>): Promise<T> {
+    for (const path of paths) requireValid(path);
+    if (this.#parts.space.failure) throw this.#parts.space.failure;
+    if (this.#isMoving() || this.#parts.space.fullScanCount === 0) {
+      throw new MtError('NEEDS_ATTENTION', 'The folder is still being scanned or moved', 'Try again in a moment.');
+    }
+    const outcome = await this.#turns.change(async () => {
+      const { scanner, preconditions } = this.#parts;
+      const scan = (): Promise<boolean> => {
+        for (const path of paths) scanner.request(path, true);
+        return scanner.scan();
+      };
+      await scan();
+      preconditions.reset();
+      const done = await (async () => ({ result: await work(this.#parts) }))().catch((error: unknown) => ({ error }));
+      preconditions.reset();
+      await scan();
+      return done;
+    });
+    if ('error' in outcome) throw explain(outcome.error, paths[0]!);
+    await this.#turns.nextChange(ROUND_MS_MAX);
+    return outcome.result;
+  }
+}
+
+function explain(error: unknown, path: string): unknown {
+  if (error instanceof StaleScan)
+    return new MtError('VERSION_CONFLICT', `${error.path} is being changed`, 'Try again in a moment.');
+  return isErrno(error) ? fileError(error, path) : error;
+}
+
+function move(parts: Parts, path: string, to: string): void {
+  const { space } = parts;
+  const row = requireLocal(parts, path);
+  if (isBelow(to, path))
+    throw new MtError('INVALID_ARGUMENT', `${path} cannot move into itself`, 'Choose another folder.');
+  for (const moved of [row, ...space.trees.below(path)]) requireRight(parts, moved);
+  const from = space.diskPath(path);
+  // A disk that ignores case finds the entry itself under its new spelling.
+  const isRespelled =
+    to !== path &&
+    to.toLowerCase() === path.toLowerCase() &&
+    !space.trees.get(to).local &&
+    !space.trees.get(to).remote &&
+    space.disk.stat(space.diskPath(to))?.inode === space.disk.stat(from)?.inode;
+  space.disk.rename(from, isRespelled ? space.diskPath(to) : requireFree(parts, to));
+}
+
+/** Renames a disk path to `path`. A file that is there moves to the archive first. */
+function replace(parts: Parts, from: string, path: string): void {
+  const { space } = parts;
+  const row = space.trees.get(path);
+  if (row.local?.kind === 'file') discard(parts, row);
+  else requireFree(parts, path);
+  space.disk.rename(from, space.diskPath(path));
+  parts.scanner.request(path, true);
+}
+
+function discard({ space, preconditions, archive }: Parts, row: Row): void {
+  if (!hasContent(row.local) && row.local?.kind !== 'link') throw new StaleScan(row.path);
+  preconditions.require(row);
+  if (row.local!.kind === 'link') space.disk.unlink(space.diskPath(row.path));
+  else archive.take(row, isSame(row.local, row.base?.local) ? 'restorable' : 'exempt');
+}
+
+function removeIfEmpty({ space }: Parts, path: string): void {
+  try {
+    space.disk.removeDirectory(space.diskPath(path));
+  } catch (error) {
+    if (errnoOf(error) !== 'ENOTEMPTY' && errnoOf(error) !== 'EEXIST') throw error;
+  }
+}
+
+/** The first free name with a suffix before its extension. */
+function freeName(parts: Parts, path: string, suffixOf: (number: number) => string): string {
+  const [, stem, extension] = /^(.+?)((?:\.[^.]+)?)$/s.exec(lastName(path))!;
+  for (let number = 1; ; number++) {
+    const candidate = join(parentOf(path), `${stem}${suffixOf(number)}${extension}`);
+    requireValid(candidate);
+    if (!isTaken(parts, candidate)) return candidate;
+  }
+}
+
+function isTaken({ space }: Parts, path: string): boolean {
+  const { base, remote } = space.trees.get(path);
+  // An entry that was deleted here a moment ago is free, though the group still has it.
+  return space.disk.stat(space.diskPath(path)) !== null || (remote !== null && !isSame(remote, base?.remote));
+}
+
+/** @returns the path as the disk spells it. */
+function requireFree(parts: Parts, path: string): string {
+  const parent = parentOf(path);
+  if (parent !== '' && requireLocal(parts, parent).local!.kind !== 'directory') {
+    throw new MtError('INVALID_ARGUMENT', `${parent} is not a folder that syncs`, 'Choose another folder.');
+  }
+  if (isTaken(parts, path)) throw new MtError('DESTINATION_EXISTS', `${path} already exists`, 'Choose another name.');
+  return parts.space.diskPath(path);
+}
+
+function requireLocal({ space }: Parts, path: string): Row {
+  const row = space.trees.get(path);
+  if (row.local && space.disk.stat(space.diskPath(path))) return row;
+  const advice =
+    row.state === 'unselected'
+      ? 'Select it for syncing first.'
+      : 'It may have been moved, or not have arrived yet. Try again.';
+  throw new MtError('PATH_NOT_FOUND', `${path} is not on this computer`, advice);
+}
+
+function requireRight(parts: Parts, row: Row): void {
+  const { space } = parts;
+  const { remote } = row;
+  if (remote && remote.kind !== 'directory' && !space.policy.mayRemove(remote)) throw forbidden(parts, row);
+}
+
+function forbidden({ space: { policy } }: Parts, { path, remote }: Row): MtError {
+  const holder = policy.lockedBy?.(remote!);
+  if (holder) return new MtError('LOCKED', `${path} is locked by ${holder}`, `Ask ${holder} to unlock it.`);
+  if (policy.isReader)
+    return new MtError('FORBIDDEN', 'A reader changes no files', 'Ask the owner to make you a member.');
+  return new MtError(
+    'FORBIDDEN',
+    `You may not change ${path}`,
+    `Ask ${remote!.publisher}, or have the owner let every member edit.`,
+  );
+}
+
+function requireValid(path: string): void {
+  const isPrivate = path.split('/').some((name) => name.toLowerCase() === PRIVATE_DIRECTORY);
+  const problem = isPrivate ? 'That name is reserved' : pathProblem(path);
+  if (problem !== null)
+    throw new MtError('INVALID_NAME', `"${printable(path)}" cannot be a path. ${problem}`, 'Choose another name.');
+}

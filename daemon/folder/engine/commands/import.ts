@@ -1,0 +1,160 @@
+// Hands single shares over to the folder in which their files are stored, so that each file has one owner. It upgrades the syncs, watches
+// and keepers of release 0.2.0, and takes what upload_file and download_file share inside a folder.
+//
+// The folder's database is written first, and the registry forgets the share afterwards. No round runs between the two, so after a crash
+// the same shares are imported again. The trackers hear nothing: the same daemon still holds the same content.
+
+import { parentOf, pathOfFileName } from '../../../../codec/group-path.ts';
+import type { Shares } from '../../../shares/registry.ts';
+import type { EarlierCopy } from '../../../store/earlier-store.ts';
+import type { ShareRecord } from '../../../store/share-store.ts';
+import { hexOf } from '../../../system/hex.ts';
+import { assumedRemote, IMPORTED, isSame, type Local, type Marks, NO_LOCAL, stopStamp } from '../../core/entries.ts';
+import { lastName } from '../../core/paths.ts';
+import { diskPathWithin } from '../../disk/root.ts';
+import { RootChanged } from '../../ports/disk.ts';
+import type { IgnoreRules } from '../../rules/ignore.ts';
+import type { StoppedFile } from '../../rules/settings.ts';
+import type { Loop } from '../loop.ts';
+import type { Parts } from '../parts.ts';
+import type { Scanner } from '../scan/scanner.ts';
+import type { Workspace } from '../workspace.ts';
+
+/** Shares in one transaction of each database. */
+const PAGE_SHARES = 1_000;
+
+type Single = ShareRecord | EarlierCopy;
+
+interface ImportParts extends Parts {
+  readonly rules: IgnoreRules;
+  readonly shares: Shares;
+}
+
+export class Importer {
+  readonly #loop: Loop;
+  #isDue = true;
+
+  constructor(loop: Loop) {
+    this.#loop = loop;
+  }
+
+  /** A single share may wait to be imported. */
+  request(): void {
+    this.#isDue = true;
+  }
+
+  /** Runs before each round. */
+  async run(): Promise<void> {
+    const loop = this.#loop;
+    const { space } = loop;
+    const { singles } = space.ports;
+    if (!singles || !this.#isDue || !space.isActive) return;
+    this.#isDue = false;
+    // The first import needs no disk, and the round reports why it cannot be opened.
+    await space.disk.open().catch(() => {});
+    try {
+      if (await importShares(loop, { ...loop.parts, rules: space.rules(), shares: singles.shares })) this.request();
+      const stopped = singles.stopped();
+      if (stopped.length === 0) return;
+      await loop.transact(() => importStopped(space, stopped));
+      singles.forgetStopped();
+    } catch (error) {
+      this.request();
+      if (!(error instanceof RootChanged)) throw error;
+    }
+  }
+}
+
+/**
+ * Ignored files stay single shares.
+ * @returns whether shares remain that a later call can take. @throws RootChanged
+ */
+async function importShares(loop: Loop, parts: ImportParts): Promise<boolean> {
+  const { space, shares } = parts;
+  const isInside = ({ groupId, path }: Single): boolean =>
+    groupId === space.groupId && diskPathWithin(space.record.path, path) !== null;
+  // Earlier versions come first, so that the current one becomes the base where both name a path.
+  const singles = [...shares.versions.of(space.groupId), ...shares.records()].filter(isInside);
+  let isWaiting = false;
+  for (let from = 0; from < singles.length; from += PAGE_SHARES) {
+    const page = singles.slice(from, from + PAGE_SHARES);
+    const outcomes = await loop.transact(() => page.map((single) => take(parts, single)));
+    space.signal.throwIfAborted();
+    shares.handOver(page.filter((_, index) => outcomes[index] === 'taken'));
+    isWaiting ||= outcomes.includes('later');
+    await space.pause();
+  }
+  return isWaiting;
+}
+
+/** Files whose share a user ended in release 0.2.0 stay unshared until they change. */
+function importStopped(space: Workspace, files: readonly StoppedFile[]): void {
+  for (const { diskPath, size, mtime } of files) {
+    if (space.trees.get(diskPath.normalize()).base) continue;
+    const stopped = stopStamp(mtime === '0' ? NO_LOCAL : { size, mtime });
+    place(space, diskPath, NO_LOCAL, { stopped });
+  }
+}
+
+function take({ space, scanner, rules, shares }: ImportParts, single: Single): 'taken' | 'left' | 'later' {
+  const diskPath = diskPathWithin(space.record.path, single.path)!;
+  const path = diskPath.normalize();
+  const isArchived = space.hasMarker && parentOf(diskPath) === space.archiveDirectory;
+  if (!isArchived && rules.ignoredBy(path, single.tree !== null) !== null) return 'left';
+  // The registry reports it again when the trackers have acknowledged it.
+  if ('published' in single && !single.published) return 'left';
+  const local = importedEntry(single);
+  if (!isArchived && path !== pathOfFileName(single.fileName)) {
+    // It was shared under another name. The folder serves it under that one too, once it has published it.
+    if (space.record.mode === 'receive') return 'left';
+    const row = space.trees.get(path);
+    if (row.state === 'synced' && isSame(row.base?.local, local)) return 'taken';
+    return !row.base || isSame(row.base.local, local) ? 'later' : 'left';
+  }
+  // It may be an edit that the group never received, so it must not become a base.
+  if (!isArchived && 'isUnanswered' in single && single.isUnanswered) return 'taken';
+  const manifest = shares.contentOf(single);
+  if (!manifest) return 'later';
+  space.contents.put(local.content, manifest, single.tree);
+  space.contents.claim(local.content);
+  // Only an upload records the group that it was published for.
+  if (!isArchived && single.groupMadeAt) space.contents.markUploaded(local.content);
+  if (isArchived) addArchived(space, lastName(diskPath), single, local);
+  else addBase(space, scanner, diskPath, local);
+  return 'taken';
+}
+
+function importedEntry({ manifestHash, tree, inode, sizeBytes, mtimeNs }: Single): Local {
+  const stamp = { inode: String(inode), size: sizeBytes, mtime: String(mtimeNs), ctime: IMPORTED };
+  return { ...NO_LOCAL, kind: tree ? 'bundle' : 'file', content: hexOf(manifestHash), ...stamp };
+}
+
+function addArchived(space: Workspace, name: string, single: Single, local: Local): void {
+  const isCopy = 'addedAtMs' in single;
+  space.archived.put({
+    ...{ name, path: pathOfFileName(single.fileName), local, isVerified: false },
+    archivedAtMs: isCopy ? single.addedAtMs : space.clock.wallMs(),
+    fate: isCopy && single.isUnanswered ? 'exempt' : 'restorable',
+  });
+}
+
+function addBase(space: Workspace, scanner: Scanner, diskPath: string, local: Local): void {
+  const path = diskPath.normalize();
+  scanner.request(path);
+  const { base, marks } = space.trees.get(path);
+  if (isSame(base?.local, local) && !marks.stopped) return;
+  // Before a receiving folder replaces or removes the file, the trackers confirm that they know its version.
+  place(space, diskPath, local, space.record.mode === 'send' ? {} : { unverified: true });
+  space.trees.update(path, { base: { local, remote: assumedRemote(local) } });
+  // A download may not be durable yet. Before the first round, the disk may be absent.
+  if (space.db.progress.revision > 0) space.relyOn(diskPath, local.kind === 'file');
+}
+
+/** Adds a local entry that no scan has seen. Its ancestors get one too, or the scanner would not notice that they are missing. */
+function place(space: Workspace, diskPath: string, local: Local, marks: Marks): void {
+  const { trees } = space;
+  const [path, name, parent] = [diskPath.normalize(), lastName(diskPath), parentOf(diskPath)];
+  if (parent !== '' && !trees.get(parent.normalize()).local) place(space, parent, NO_LOCAL, {});
+  const spelling = name === lastName(path) ? undefined : name;
+  trees.update(path, { local, marks: { ...marks, spelling }, problem: null, state: 'dirty' });
+}

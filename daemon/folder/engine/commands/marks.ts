@@ -1,0 +1,47 @@
+// The commands that only change the marks of a row: stop_share, upload_file of a directory, and the verdict of the scrub.
+
+import { hash as digest } from 'node:crypto';
+import type { Row } from '../../core/entries.ts';
+import { isIdentical, stopStamp } from '../../core/entries.ts';
+import { unconfirmed } from '../../core/reconcile.ts';
+import type { Parts } from '../parts.ts';
+import type { Workspace } from '../workspace.ts';
+
+export function stopSharing({ trees, contents }: Workspace, path: string): void {
+  const { base, marks } = trees.get(path);
+  if (!base) return;
+  trees.update(path, { marks: { ...marks, stopped: stopStamp(base.local) }, state: 'dirty' });
+  // stop_share releases this name. A release by content would keep the entry in the group without a holder.
+  contents.unclaim(base.local.content);
+}
+
+/** @returns whether the group does not have the directory. */
+export function share({ space: { trees }, scanner }: Parts, path: string): boolean {
+  const row = trees.get(path);
+  scanner.request(path, true);
+  if (!row.marks.stopped) return path !== '' && row.remote === null;
+  trees.update(path, { marks: { ...row.marks, stopped: undefined }, state: 'dirty' });
+  trees.wake(['ignored']);
+  return true;
+}
+
+/**
+ * The reconciler then fetches the group's version, and keeps the differing file as a conflict copy that stays on this computer: the cause
+ * may have been a write through mmap.
+ */
+export function markCorrupt({ space, holdings }: Parts, row: Row, manifest: Uint8Array | null): boolean {
+  const { base, local, marks } = space.trees.get(row.path);
+  if (!base || !isIdentical(local, row.local) || !holdings.isUnchanged(space.diskPath(row.path), local!)) return false;
+  // The conflict copy of a bundle is a directory, whose files a sending folder would publish.
+  if (local!.kind === 'bundle' && space.policy.mode !== 'receive') return true;
+  // Content that cannot be hashed gets a hash that no version has.
+  const content = digest('sha256', manifest ?? `corrupt ${local!.content}`, 'hex');
+  if (manifest) space.contents.put(content, manifest);
+  const change = {
+    local: { ...local!, content },
+    base: unconfirmed(base),
+    marks: { ...marks, corrupt: true },
+  } as const;
+  space.trees.update(row.path, { ...change, state: 'dirty' });
+  return true;
+}

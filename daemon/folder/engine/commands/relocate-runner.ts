@@ -1,0 +1,78 @@
+// Runs a folder's move in the background, and repeats it after a failure. Commands stay responsive while a large folder is copied.
+import type { Loop } from '../loop.ts';
+import type { Turns } from '../turns.ts';
+import { Relocation } from './relocate.ts';
+
+/** An attempt compares everything that was copied before, so attempts take at most this share of the time. */
+const RETRY_SHARE = 1 / 10;
+
+export class MoveRunner {
+  readonly #loop: Loop;
+  readonly #turns: Turns;
+  readonly #onFailure: (error: unknown) => void;
+  #abort = new AbortController();
+  /** The part of an attempt that touches files and rows. */
+  #work: Promise<unknown> = Promise.resolve();
+  #isRunning = false;
+  #retryAtMs = 0;
+
+  constructor(loop: Loop, turns: Turns, onFailure: (error: unknown) => void) {
+    this.#loop = loop;
+    this.#turns = turns;
+    this.#onFailure = onFailure;
+  }
+
+  /** No round may run meanwhile. */
+  get isPending(): boolean {
+    return this.#isRunning || this.#loop.space.record.movingFrom !== null;
+  }
+
+  start(): void {
+    if (!this.#isRunning && !this.#abort.signal.aborted && this.#loop.space.clock.monotonicMs() >= this.#retryAtMs)
+      void this.#run();
+  }
+
+  /** The base moves with the files, so the marker goes first. Call it within a turn. */
+  async markNewRoot(): Promise<void> {
+    const { disk, marker, db } = this.#loop.space;
+    disk.unwatch('', true);
+    await disk.open();
+    await marker.create(db.progress.generation);
+  }
+
+  /** Interrupts the move until `resume`. */
+  async stop(): Promise<void> {
+    this.#abort.abort();
+    await this.#work.catch(() => {});
+  }
+
+  resume(): void {
+    this.#abort = new AbortController();
+    this.#retryAtMs = 0;
+  }
+
+  async #run(): Promise<void> {
+    const { space } = this.#loop;
+    const ports = space.ports.move!;
+    const { signal } = this.#abort;
+    const from = space.record.movingFrom!;
+    const beganMs = this.#loop.space.clock.monotonicMs();
+    this.#isRunning = true;
+    try {
+      const relocation = new Relocation(this.#loop, this.#turns, ports, signal);
+      this.#work = relocation.run();
+      await this.#work;
+      await ports.onMoved(from);
+      if (!space.record.movingFrom && space.record.path !== from.path) await relocation.removeOldMarker();
+    } catch (error) {
+      if (!signal.aborted) {
+        this.#onFailure(error);
+        this.#retryAtMs =
+          this.#loop.space.clock.monotonicMs() +
+          Math.max(1_000, (this.#loop.space.clock.monotonicMs() - beganMs) / RETRY_SHARE);
+      }
+    }
+    this.#isRunning = false;
+    space.wake();
+  }
+}

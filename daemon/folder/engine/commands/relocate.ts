@@ -1,0 +1,210 @@
+// Moves a folder to the directory that `mt keep` has named. The record has both places from the start, and no round runs until the move is
+// done, so it resumes after a crash. The base moves with the files, and no absence is published afterwards.
+//
+//   marker in the new root ──▶ move or copy each entry ──▶ store the new stamps ──▶ delete what was copied ──▶ remove the old marker
+
+import { rmdirSync } from 'node:fs';
+import { join as joinPath } from 'node:path';
+import { MtError } from '../../../../codec/errors.ts';
+import { parentOf } from '../../../../codec/group-path.ts';
+import { shellWord } from '../../../../codec/system/shell-word.ts';
+import { conflictName } from '../../core/conflict-name.ts';
+import { isIdentical, isSame, type Local, mtimeMsOf, type Row } from '../../core/entries.ts';
+import { join } from '../../core/paths.ts';
+import { Mover } from '../../disk/mover.ts';
+import type { RealDisk } from '../../disk/real-disk.ts';
+import { hasFilesApartFrom, hasMarker, pathWithin } from '../../disk/root.ts';
+import { fileEntry, hasStamp, type Stat } from '../../ports/disk.ts';
+import type { MovePorts } from '../../ports/engine-ports.ts';
+import { FolderMissing } from '../../rules/failures.ts';
+import { GIT_EXCLUSION, markerPath, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
+import type { MoveSource } from '../../rules/settings.ts';
+import type { Loop } from '../loop.ts';
+import { bundleStamp } from '../scan/bundle-stamp.ts';
+import { makeDirectoryOnce } from '../scan/marker.ts';
+import type { Turns } from '../turns.ts';
+import type { Workspace } from '../workspace.ts';
+
+export class Relocation {
+  readonly #loop: Loop;
+  readonly #turns: Turns;
+  readonly #space: Workspace;
+  readonly #from: MoveSource;
+  readonly #source: RealDisk;
+  readonly #target: RealDisk;
+  readonly #mover: Mover;
+  /** Entries that were unmodified, with their stamps at the new place. */
+  readonly #stamps = new Map<string, Local>();
+  /** A keeper's files whose name is taken at the new place, by where they wait for the archive. */
+  readonly #displaced = new Map<string, Row>();
+
+  constructor(loop: Loop, turns: Turns, { diskAt }: MovePorts, signal: AbortSignal) {
+    const { record } = loop.space;
+    const from = record.movingFrom!;
+    this.#loop = loop;
+    this.#turns = turns;
+    this.#space = loop.space;
+    this.#from = from;
+    this.#source = diskAt({ path: from.path, inode: BigInt(from.inode) });
+    this.#target = diskAt(record);
+    const temporary = join(this.#space.stagingDirectory, 'moving');
+    this.#mover = new Mover({ source: this.#source, target: this.#target, temporary, signal });
+  }
+
+  /** Moves everything but the old marker. @throws MtError, NodeJS.ErrnoException */
+  async run(): Promise<void> {
+    const { record } = this.#space;
+    if (!hasMarker(record.path, record)) throw new FolderMissing();
+    if (!hasFilesApartFrom(this.#from.path, record.path, record)) {
+      throw new MtError(
+        'PATH_NOT_FOUND',
+        `The directory ${this.#from.path} went missing while its files were being moved`,
+        `Mount it. Or fetch the rest from the group: mt keep ${record.groupId} ${shellWord(record.path)}`,
+      );
+    }
+    await this.#source.open();
+    await this.#target.open();
+    makeDirectoryOnce(this.#target, this.#space.stagingDirectory);
+    await this.#turns.change(async () => {
+      await this.#space.disk.open();
+      this.#loop.unconfirmBases();
+      // The new directory may have old copies of files that the group has removed.
+      this.#space.db.progress.firstScan = 'new';
+    });
+    const archived = await this.#moveArchive();
+    if (this.#from.isWhole) await this.#moveAll('');
+    else await this.#moveSynced();
+    await this.#mover.flush();
+    await this.#turns.change(() => this.#storeStamps(archived));
+    await this.#mover.deleteCopied();
+    this.#removeDirectories();
+    await this.#mover.flush();
+  }
+
+  /** Once the record no longer names the old directory. What cannot be removed is harmless. */
+  async removeOldMarker(): Promise<void> {
+    const { record } = this.#space;
+    const { stagingDirectory, archiveDirectory } = this.#space;
+    const source = this.#source;
+    await this.#space.ports.transfers.discardStaging(`${source.root}/${stagingDirectory}`, new Set()).catch(() => {});
+    attempt(() => source.removeTree(stagingDirectory));
+    attempt(() => source.unlink(markerPath(record.groupId, record.id)));
+    attempt(() => source.removeDirectory(archiveDirectory));
+    attempt(() => {
+      if (source.list(PRIVATE_DIRECTORY).length === 1) source.unlink(GIT_EXCLUSION);
+    });
+    attempt(() => source.removeDirectory(PRIVATE_DIRECTORY));
+    source.release();
+    // Inside the folder, the empty directory would be published.
+    if (pathWithin(record.path, source.root) !== null) attempt(() => rmdirSync(source.root));
+  }
+
+  /** @returns the new stamps by name. */
+  async #moveArchive(): Promise<Map<string, Local>> {
+    const stamps = new Map<string, Local>();
+    for (const page of this.#space.archived.pages(1_000)) {
+      for (const file of page) {
+        const diskPath = this.#loop.parts.archive.diskPathOf(file);
+        const stamp = await this.#move(diskPath, diskPath, file.local);
+        if (stamp) stamps.set(file.name, stamp);
+      }
+    }
+    return stamps;
+  }
+
+  /** A two-way folder takes everything along. An entry that has one of its names at the new place becomes a conflict copy. */
+  async #moveAll(directory: string): Promise<void> {
+    const [source, target] = [this.#source, this.#target];
+    for (const name of source.list(directory)) {
+      const diskPath = join(directory, name);
+      const stat = source.stat(diskPath);
+      if (!stat || diskPath === PRIVATE_DIRECTORY || joinPath(source.root, diskPath) === target.root) continue;
+      const { path, base } = this.#space.trees.get(diskPath.normalize());
+      const isBundle = base?.local.kind === 'bundle';
+      if (await this.#mover.isInTheWay(diskPath)) {
+        const isTaken = (other: string): boolean => Boolean(source.stat(other) ?? target.stat(other));
+        target.rename(diskPath, conflictName(diskPath, this.#space.conflictAuthor(), isTaken));
+      }
+      if (stat.kind === 'directory' && !isBundle) {
+        this.#mover.makeDirectory(diskPath, stat);
+        await this.#moveAll(diskPath);
+      } else {
+        const stamp = await this.#move(diskPath, diskPath, base?.local ?? null);
+        if (stamp) this.#stamps.set(path, stamp);
+      }
+    }
+  }
+
+  /** A keeper takes only the group's files along, and leaves the entries of the new directory as they are. */
+  async #moveSynced(): Promise<void> {
+    const space = this.#space;
+    for (const row of space.trees.below('')) {
+      const diskPath = space.diskPath(row.path);
+      const stat = row.base && isSame(row.local, row.base.local) ? this.#source.stat(diskPath) : null;
+      if (!stat || !this.#isGroups(row.base!.local, diskPath, stat)) continue;
+      const hasParent = this.#target.stat(parentOf(diskPath))?.kind === 'directory';
+      const isFree = hasParent && !(await this.#mover.isInTheWay(diskPath));
+      const { local } = row.base!;
+      if (local.kind === 'directory') {
+        if (isFree) this.#mover.makeDirectory(diskPath, stat);
+      } else if (isFree) {
+        const stamp = await this.#move(diskPath, diskPath, local);
+        if (stamp) this.#stamps.set(row.path, stamp);
+      } else if (local.kind !== 'link') {
+        // Named as in the archive, where a sweep finds it after a crash.
+        const waiting = join(space.archiveDirectory, `${local.content}-00000000`);
+        const stamp = await this.#move(diskPath, waiting, local);
+        this.#displaced.set(waiting, { ...row, local: stamp ?? local });
+      }
+    }
+  }
+
+  /** An interrupted move may have changed the ctime, and a copy keeps the mtime only to the millisecond. */
+  #isGroups(local: Local, diskPath: string, stat: Stat): boolean {
+    if (local.kind === 'bundle')
+      return [this.#source, this.#target].some((disk) => bundleStamp(disk, diskPath) === local.mtime);
+    if (local.kind !== 'file' || stat.kind !== 'file') return local.kind === stat.kind;
+    return stat.size === local.size && mtimeMsOf(fileEntry(stat, '')) === mtimeMsOf(local);
+  }
+
+  /** @returns the entry's new stamp, if it was as `known` describes it. Any other entry is hashed by the next scan. */
+  async #move(from: string, to: string, known: Local | null): Promise<Local | null> {
+    const before = this.#source.stat(from);
+    if (!before) return null;
+    const isBundle = known?.kind === 'bundle' && bundleStamp(this.#source, from) === known.mtime;
+    await this.#mover.move(from, to);
+    const after = this.#target.stat(to);
+    if (isBundle && after) return { ...known, inode: after.inode, mtime: bundleStamp(this.#target, to) };
+    const isUnwritten = after?.size === before.size && (after.inode !== before.inode || after.mtime === before.mtime);
+    return hasStamp(known, before) && isUnwritten ? fileEntry(after, known!.content) : null;
+  }
+
+  #storeStamps(archivedStamps: ReadonlyMap<string, Local>): void {
+    const { trees, archived } = this.#space;
+    for (const [path, local] of this.#stamps) {
+      const row = trees.get(path);
+      if (row.base && isIdentical(row.local, row.base.local))
+        trees.update(path, { local, base: { ...row.base, local } });
+    }
+    for (const page of archived.pages(1_000)) {
+      for (const file of page) {
+        const local = archivedStamps.get(file.name);
+        archived.put(local ? { ...file, local } : { ...file, isVerified: false });
+      }
+    }
+    for (const [waiting, { path, local }] of this.#displaced) this.#loop.parts.archive.adopt(waiting, path, local!);
+  }
+
+  /** A directory that still has the user's files stays. */
+  #removeDirectories(): void {
+    for (const path of this.#mover.directories.toReversed()) attempt(() => this.#source.removeDirectory(path));
+  }
+}
+
+function attempt(work: () => void): void {
+  try {
+    work();
+  } catch {
+    // It stays.
+  }
+}

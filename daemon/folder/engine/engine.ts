@@ -1,0 +1,295 @@
+// The engine of one folder, in all three modes. This class is its boundary: only the engine changes the folder's files and rows, and
+// everything else sends it commands or reads its `view`. It has no socket and no clock of its own, so the simulator runs it unchanged.
+//
+//   watcher ──▶ scanner ──▶ local ─┐                 ┌─▶ executor ──▶ disk, archive ◀── staging ◀── fetcher ◀── peers
+//                           base ──┼─▶ reconcile() ──┤
+//   trackers ──▶ feed ───▶ remote ─┘                 └─▶ publisher ──▶ commit ──▶ trackers
+
+import { MtError } from '../../../codec/errors.ts';
+import type { Hold } from '../../../codec/folder-api.ts';
+import type { Row } from '../core/entries.ts';
+import { RootChanged } from '../ports/disk.ts';
+import type { EnginePorts } from '../ports/engine-ports.ts';
+import { CLONED, explainFailure, FolderCloned } from '../rules/failures.ts';
+import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
+import { Edits } from './commands/edits.ts';
+import { Importer } from './commands/import.ts';
+import { markCorrupt, share, stopSharing } from './commands/marks.ts';
+import { MoveRunner } from './commands/relocate-runner.ts';
+import { Keeper } from './keeper/keeper.ts';
+import { Loop } from './loop.ts';
+import { Maintenance } from './maintenance.ts';
+import type { Parts } from './parts.ts';
+import { buildParts } from './parts.ts';
+import type { FolderStatus } from './status.ts';
+import { statusOf } from './status.ts';
+import type { Progress } from './store/folder-db.ts';
+import { Turns } from './turns.ts';
+import { FolderView } from './view.ts';
+import { Workspace } from './workspace.ts';
+
+export type { Holding } from './holdings.ts';
+export { type FolderStatus, rowOf } from './status.ts';
+export type { OfficeDocument, ScrubCursor } from './store/folder-db.ts';
+export { type FolderView, readRows } from './view.ts';
+
+/** Events that arrive within this time are scanned together. */
+const COALESCE_MS = 20;
+
+export class Engine {
+  readonly view: FolderView;
+  /** The file manager's commands. */
+  readonly edits: Edits;
+  /** Called after each round that did not fail. */
+  onRound: () => void = () => {};
+  readonly #space: Workspace;
+  readonly #parts: Parts;
+  readonly #loop: Loop;
+  readonly #turns: Turns;
+  readonly #maintenance: Maintenance;
+  readonly #keeper: Keeper;
+  readonly #importer: Importer;
+  readonly #move: MoveRunner;
+  readonly #closing = new AbortController();
+  #isCloned = false;
+  #isSuperseded = false;
+
+  /** The first round starts at once. */
+  constructor(settings: FolderSettings, ports: EnginePorts) {
+    this.#space = new Workspace(settings, ports, { signal: this.#closing.signal, wake: () => this.wake() });
+    this.#parts = buildParts(this.#space);
+    this.#loop = new Loop(this.#parts);
+    this.#turns = new Turns(this.#loop, () => this.#round());
+    this.#maintenance = new Maintenance(this.#loop);
+    this.#importer = new Importer(this.#loop);
+    this.#move = new MoveRunner(this.#loop, this.#turns, (error) => this.#onFailure(error));
+    this.#keeper = new Keeper(this.#parts, this.#turns, () => this.isMoving);
+    this.view = new FolderView(this.#parts);
+    this.edits = new Edits(this.#parts, this.#turns, () => this.isMoving);
+    this.wake();
+  }
+
+  get record(): FolderRecord {
+    return this.#space.record;
+  }
+
+  /** Aborts when the folder closes. */
+  get signal(): AbortSignal {
+    return this.#closing.signal;
+  }
+
+  /** Whether a round or a command is running or about to. */
+  get isBusy(): boolean {
+    return this.#turns.isBusy;
+  }
+
+  /** Whether its files are on their way to another directory. */
+  get isMoving(): boolean {
+    return this.#move.isPending;
+  }
+
+  /** @param probe what the trackers said just now: the group's revision, or why they could not be asked. */
+  status(probe: number | MtError): FolderStatus {
+    const isWorking = this.isBusy || this.isMoving || this.#keeper.isBusy || !this.#loop.isSettled;
+    return statusOf(this.#parts, { probe, isWorking, keeper: this.#keeper });
+  }
+
+  /** Resolves after the next round or the next notification from the trackers, and at the latest after `withinMs`. */
+  nextChange(withinMs: number, ...signals: AbortSignal[]): Promise<void> {
+    return this.#turns.nextChange(withinMs, ...signals);
+  }
+
+  /** Asks for a round. */
+  wake(): void {
+    if (!this.#isCloned) this.#turns.wake();
+  }
+
+  /** A watcher's event. @param isDeep everything below the path may have changed too. */
+  onDiskEvent(diskPath: string, isDeep: boolean): void {
+    this.#parts.scanner.notify(diskPath, isDeep);
+    this.#maintenance.onEvent(diskPath);
+    // A folder that has failed waits for its tick, since each attempt starts with a full scan.
+    if (!this.#space.failure) this.#turns.wakeAt(this.#space.clock.monotonicMs() + COALESCE_MS);
+  }
+
+  /** An event of `watch_tree`. */
+  onTreeEvent({ revision, sources }: { revision: number; sources: boolean }): void {
+    if (this.signal.aborted) return;
+    const isChanged = revision !== this.#space.db.progress.revision;
+    if (isChanged) this.#parts.committer.isFeedCurrent = false;
+    if (sources) this.#turns.wakeAt(this.#maintenance.onSources());
+    if (sources) this.#keeper.onSources();
+    if (isChanged || !this.#loop.isSettled) this.wake();
+    this.#turns.notify();
+  }
+
+  /** Notifications may have been missed, also about the end of the membership. */
+  onGap(): void {
+    this.#parts.committer.isFeedCurrent = false;
+    this.#maintenance.onGap();
+    this.wake();
+  }
+
+  /** To be called every few seconds. */
+  onTick(): void {
+    if (this.#space.failure || this.#space.trackerError || this.#maintenance.isDue()) this.wake();
+  }
+
+  /** A single share is served from inside the folder now. */
+  onShared(): void {
+    this.#importer.request();
+    this.wake();
+  }
+
+  /** No folder runs while a copy of this daemon is online in its place: other members would look for its files there. */
+  setSuperseded(isSuperseded: boolean): void {
+    this.#isSuperseded = isSuperseded;
+    this.onGap();
+  }
+
+  /**
+   * Changes the folder's settings or its directory. The caller stores the record afterwards.
+   * @param isNamed the user has named the directory again, and so accepts it as the folder. @throws MtError
+   */
+  async configure(settings: FolderSettings, isNamed: boolean): Promise<void> {
+    const before = this.#space.settings;
+    const { record } = settings;
+    await this.#move.stop();
+    try {
+      await this.#turns.change(async () => {
+        this.#loop.configure(settings);
+        if (isNamed && record.movingFrom) await this.#move.markNewRoot();
+        // The other directory may be an incomplete copy, whose missing files nobody deleted.
+        if (record.path !== before.record.path || record.inode !== before.record.inode) this.#loop.unconfirmBases();
+        if (isNamed) await this.#loop.accept();
+        this.#keeper.configure();
+        this.#importer.request();
+      });
+      if (!this.#isCloned) this.#space.failure = null;
+    } catch (error) {
+      await this.#turns.change(() => this.#loop.configure(before)).catch(() => {});
+      this.#space.settings = before;
+      this.#keeper.configure();
+      throw error;
+    } finally {
+      this.#move.resume();
+    }
+  }
+
+  /**
+   * Scans the whole folder, and retries everything that has failed.
+   * @returns the count of full scans before: a scan that is running may have passed a change already, so the next one counts.
+   */
+  rescan(): Promise<number> {
+    return this.#turns.change(() => {
+      this.#maintenance.hurry();
+      this.#keeper.hurry();
+      return this.#space.fullScanCount;
+    });
+  }
+
+  /** Scans one path with its descendants, and reads the change feed, in the next round. */
+  refresh(path: string): Promise<void> {
+    return this.#turns.change(() => {
+      this.#parts.scanner.request(path, true);
+      this.#parts.committer.isFeedCurrent = false;
+    });
+  }
+
+  /** A file with this content was not as `view.holdings` described it. */
+  reportChanged(hash: string): void {
+    const { holdings, scanner, archive } = this.#parts;
+    for (const { path } of holdings.find(hash)) {
+      if (path !== null) scanner.request(path);
+      else this.#turns.change(() => archive.check(this.#space.archived.withContent(hash))).catch(() => {});
+      this.wake();
+    }
+  }
+
+  /** Tells the trackers anew whether this daemon has these contents. */
+  declare(hashes: readonly string[]): Promise<void> {
+    return this.#turns.change(() => {
+      for (const hash of hashes) this.#space.contents.claim(hash);
+    });
+  }
+
+  /** Ends the sharing of a path until its file changes. The caller tells the trackers. */
+  stopSharing(path: string): Promise<void> {
+    return this.#turns.change(() => stopSharing(this.#space, path));
+  }
+
+  /** Scans a directory, and shares it again if its sharing was stopped. @returns whether the group does not have it. */
+  share(path: string): Promise<boolean> {
+    return this.#turns.change(() => share(this.#parts, path));
+  }
+
+  /**
+   * The scrub found other bytes than the row describes. @param manifest of those bytes; null if they cannot be read.
+   * @returns false if the file has a new stamp.
+   */
+  markCorrupt(row: Row, manifest: Uint8Array | null): Promise<boolean> {
+    return this.#turns.change(() => markCorrupt(this.#parts, row, manifest));
+  }
+
+  /** @returns the hold that the action has answered. */
+  guard(action: 'on' | 'off' | 'confirm' | 'undo'): Promise<Hold | null> {
+    const { guard } = this.#parts;
+    return this.#turns.change(async () => {
+      const { hold } = guard;
+      if (action === 'on' || action === 'off') guard.turn(action === 'on');
+      else if (hold) await guard[action]();
+      return action === 'on' ? null : hold;
+    });
+  }
+
+  /** Stores values that the folder's database keeps for others. */
+  async store(values: Pick<Progress, 'archiveLimitBytes' | 'scrub' | 'documents'>): Promise<void> {
+    await this.#turns.change(() => Object.assign(this.#space.db.progress, values));
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort();
+    await this.#move.stop();
+    await this.#turns.close(() => {
+      this.#space.disk.release();
+      this.#space.db.sql.close();
+    });
+  }
+
+  async #round(): Promise<void> {
+    if (this.#isCloned) return;
+    if (this.isMoving) return this.#move.start();
+    const space = this.#space;
+    const epoch = space.trackers.epoch();
+    if (epoch !== null && epoch !== space.db.progress.epoch) this.#parts.committer.isFeedCurrent = false;
+    try {
+      if (this.#isSuperseded) throw new MtError('NEEDS_ATTENTION', CLONED.message, CLONED.advice);
+      await this.#importer.run();
+      if (await this.#maintenance.round(epoch !== null)) this.wake();
+      space.failure = null;
+      this.#turns.wakeAt(this.#parts.scanner.debounce.nextDueMs);
+      this.#keeper.afterRound();
+      this.onRound();
+    } catch (error) {
+      this.#onFailure(error);
+      const isAbandoned = !space.isActive && space.failure?.code === 'PATH_NOT_FOUND';
+      // After a failure the next tick tries again.
+      if (isAbandoned && epoch !== null) await this.#loop.withdraw().catch(() => {});
+    }
+  }
+
+  #onFailure(error: unknown): void {
+    const space = this.#space;
+    if (this.signal.aborted) return;
+    // The next round finds out what is there now.
+    if (error instanceof RootChanged) return this.#turns.wakeAt(space.clock.monotonicMs() + 10 * COALESCE_MS);
+    this.#isCloned = error instanceof FolderCloned;
+    const failure = explainFailure(error, space.record);
+    const about = { group: space.groupId, directory: space.record.path };
+    if (failure.message !== space.failure?.message) {
+      if (failure.code === 'INTERNAL') space.ports.log.error({ ...about, err: error }, 'folder sync failed');
+      else space.ports.log.warn({ ...about, code: failure.code }, failure.message);
+    }
+    space.failure = failure;
+  }
+}

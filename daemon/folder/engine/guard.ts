@@ -1,0 +1,173 @@
+// The guard against mass changes: it reviews the pending changes before each batch, and stops publishing once too many of them delete or
+// overwrite files. The hold is stored in the folder's database. core/guard.ts has the decisions.
+import { GUARD_FILES_MIN, GUARD_SHARE_DIVISOR, GUARD_WINDOW_MS, type Hold } from '../../../codec/folder-api.ts';
+import { hasContent, type Row, type RowState } from '../core/entries.ts';
+import {
+  classify,
+  confirmationOf,
+  destroys,
+  isMass,
+  isUnsettled,
+  undone,
+  type Verdict,
+  verdictOf,
+} from '../core/guard.ts';
+import { localMove } from '../core/moves.ts';
+import type { Step } from '../core/steps.ts';
+import { rebase } from './apply/rebase.ts';
+import { RecentChanges } from './store/recent-changes.ts';
+import type { Workspace } from './workspace.ts';
+
+/** A hold has nothing left to hold once no row is in these states. */
+const UNPUBLISHED: readonly RowState[] = ['held', 'moving', 'unsettled', 'dirty', 'removing'];
+
+export class Guard {
+  readonly #space: Workspace;
+  readonly #recent: RecentChanges;
+  readonly #weight: number;
+  /** null: the disk or the policy has changed since the last review. Publishing only moves files from `pending` to `published`. */
+  #verdict: Exclude<Verdict, 'hold'> | null = null;
+  #addedCount = 0;
+
+  constructor(space: Workspace) {
+    this.#space = space;
+    this.#recent = new RecentChanges(space.db);
+    this.#weight = space.ports.guardWeight ?? 1;
+  }
+
+  get isOn(): boolean {
+    const { isGuarded, settings } = this.#space.db.progress;
+    return isGuarded ?? settings?.team ?? false;
+  }
+
+  get isHolding(): boolean {
+    return this.#space.db.progress.heldAtMs !== undefined;
+  }
+
+  get hold(): Hold | null {
+    const { db, trees } = this.#space;
+    if (db.progress.heldAtMs === undefined) return null;
+    const { files: published, revision } = this.#recent.totals();
+    return { since: db.progress.heldAtMs, ...trees.countUnpublished(), published, revision };
+  }
+
+  invalidate(): void {
+    this.#verdict = null;
+  }
+
+  /** Runs before each batch. */
+  async review(): Promise<void> {
+    if (this.isHolding || !this.#isActive()) return;
+    const { clock, db } = this.#space;
+    const nowMs = clock.wallMs();
+    if (this.#verdict === null || this.#addedCount > 0)
+      this.#recent.advance({ fromMs: nowMs - GUARD_WINDOW_MS, toMs: nowMs + GUARD_WINDOW_MS }, this.#addedCount);
+    this.#addedCount = 0;
+    const verdict = this.#verdict ?? (await this.#judge());
+    if (verdict === 'hold') db.progress.heldAtMs = Math.floor(nowMs);
+    else this.#verdict = verdict;
+  }
+
+  /** The state in which a row rests instead of publishing this step; null if it may be published. */
+  blocks({ op }: Step): RowState | null {
+    if (!this.isHolding && !(this.#verdict === 'wait' && this.#isActive())) return null;
+    // The source of a move then keeps waiting for it, and does not pass for a deletion.
+    if (op === 'move') return 'moving';
+    // A file that was put back has a new mtime, which is no reason to keep holding.
+    if (!this.isHolding || op === 'touch') return 'waiting';
+    // A held row releases its old content, so that nobody relies on that copy. The group's version must stay, as for an ignored file.
+    this.#space.db.progress.isIgnoring = true;
+    return 'held';
+  }
+
+  /** The step is in the next commit. */
+  onPublishing(row: Row, step: Step): void {
+    if (!this.#isActive()) return;
+    const { trees, clock, db } = this.#space;
+    if (step.op === 'put' && !row.remote) this.#addedCount++;
+    if (!destroys(row, step, trees)) return;
+    const isDeletion = !hasContent(row.local);
+    this.#recent.add(row.path, { atMs: clock.wallMs(), revision: db.progress.revision, isDeletion });
+  }
+
+  /** Ends a hold whose changes are gone, because the user has undone them or put the files back. */
+  releaseIfEmpty(): void {
+    if (this.isHolding && !UNPUBLISHED.some((state) => this.#space.trees.has(state))) this.#release();
+  }
+
+  /** Turning it off publishes what is held. This and the following two are called within a transaction. */
+  turn(isOn: boolean): void {
+    this.#space.db.progress.isGuarded = isOn;
+    if (!isOn) this.#recent.clear();
+    if (isOn) this.invalidate();
+    else this.#release();
+  }
+
+  /** Publishes the changes that the scanner has seen so far. They do not count toward the next hold. */
+  async confirm(): Promise<void> {
+    const { trees } = this.#space;
+    await this.#forEach(trees.changedHere(), (row) => {
+      trees.update(row.path, { marks: { ...row.marks, confirmed: confirmationOf(row) } });
+    });
+    this.#recent.clear();
+    this.#release();
+  }
+
+  /** Gives up every unpublished change. The hold stays while files are unsettled, because whatever changes them may still be running. */
+  async undo(): Promise<void> {
+    const space = this.#space;
+    const { trees, policy } = space;
+    // With its base at the new path, a renamed entry looks as if the group had moved it to the old one.
+    await this.#forEach(trees.unpublished(), (row) => {
+      const move = row.local && !row.base ? localMove(row, row.local, trees, policy) : null;
+      if (move?.op !== 'move') return;
+      for (const path of [row.path, move.from]) space.relyOn(space.diskPath(path));
+      rebase(trees, move.from, row.path);
+    });
+    let isChanging = false;
+    await this.#forEach(trees.unpublished(), (row) => {
+      isChanging ||= isUnsettled(row);
+      const change = undone(row, trees, policy);
+      if (change && row.local) space.relyOn(space.diskPath(row.path), row.local.kind === 'file');
+      if (change) trees.update(row.path, { ...change, state: 'dirty' });
+    });
+    if (!isChanging) this.#release();
+  }
+
+  #isActive(): boolean {
+    return this.isOn && this.#space.isActive && this.#space.policy.mode === 'two-way';
+  }
+
+  async #judge(): Promise<Verdict> {
+    const { trees, policy } = this.#space;
+    const weight = this.#weight;
+    const candidates = trees.changedHereCount();
+    if (candidates === 0) return 'publish';
+    const recent = this.#recent.totals();
+    const countMax = candidates + recent.files;
+    if (countMax * weight < GUARD_FILES_MIN) return 'publish';
+    // Counting stops where the exact number no longer matters, so a small change in a large folder stays cheap.
+    const files = (trees.fileCount(countMax * GUARD_SHARE_DIVISOR + 1) + recent.shrinkage) * weight;
+    if (!isMass(countMax * weight, files)) return 'publish';
+    const tally = { published: recent.files * weight, pending: 0, unsettled: 0, files };
+    await this.#forEach(trees.changedHere(), (row) => {
+      const kind = classify(row, trees, policy);
+      if (kind) tally[kind] += weight;
+      if (kind && this.#recent.has(row.path)) tally.published -= weight;
+    });
+    return verdictOf(tally);
+  }
+
+  #release(): void {
+    delete this.#space.db.progress.heldAtMs;
+    this.#space.trees.wake(['held', 'waiting', 'moving']);
+    this.invalidate();
+  }
+
+  async #forEach(paths: readonly string[], visit: (row: Row) => void): Promise<void> {
+    for (const path of paths) {
+      visit(this.#space.trees.get(path));
+      if (this.#space.clock.isSliceOver()) await this.#space.pause();
+    }
+  }
+}

@@ -1,0 +1,76 @@
+// A keeper's `Quota`: tells the reconciler which paths the latest plan lets it fetch, and which it evicts.
+
+import { hasContent, isSame, type Row } from '../../core/entries.ts';
+import type { Quota } from '../../rules/policy.ts';
+import type { Eviction } from '../archive/evictor.ts';
+import type { Trees } from '../store/trees.ts';
+import { isOutdated } from './inventory.ts';
+
+export interface AdmissionPorts {
+  /** Whether a download needs a plan: there is a limit, or the disk is nearly full. */
+  readonly isLimited: () => boolean;
+  /** The reconciler has deferred a path that no plan has seen. */
+  readonly onDeferred: () => void;
+  readonly isBehind: () => boolean;
+}
+
+export class Admissions implements Quota {
+  readonly #ports: AdmissionPorts;
+  /** The hash of the admitted version, by path. */
+  #admitted: ReadonlyMap<string, string> = new Map();
+  /** By path; the hash is that of the local file. */
+  #evicted: ReadonlyMap<string, Eviction> = new Map();
+  #others = new Map<string, number>();
+
+  constructor(ports: AdmissionPorts) {
+    this.#ports = ports;
+  }
+
+  get isBehind(): boolean {
+    return this.#ports.isBehind();
+  }
+
+  want(row: Row): 'fetch' | 'hold' | 'evict' {
+    const { path, local, remote } = row;
+    if (!hasContent(remote)) return 'fetch';
+    const isEvicted = hasContent(local) && this.#evicted.get(path)?.hash === local!.content;
+    if (isEvicted && (isSame(local, remote) || isOutdated(row))) return 'evict';
+    if (isSame(local, remote) || this.isAdmitted(path, remote!.content) || !this.#ports.isLimited()) return 'fetch';
+    this.#ports.onDeferred();
+    return 'hold';
+  }
+
+  othersFor(hash: string): number {
+    return this.#others.get(hash) ?? 1;
+  }
+
+  isAdmitted(path: string, hash: string): boolean {
+    return this.#admitted.get(path) === hash;
+  }
+
+  isEvicted(path: string): boolean {
+    return this.#evicted.has(path);
+  }
+
+  clear(): void {
+    this.#admitted = new Map();
+    this.#evicted = new Map();
+  }
+
+  /** Adopts a plan, and has the rows reconciled whose verdict it changes. */
+  set(trees: Trees, admitted: ReadonlyMap<string, string>, evicted: ReadonlyMap<string, Eviction>): void {
+    const cancelled = [...this.#admitted.keys()].filter((path) => !admitted.has(path));
+    this.#admitted = admitted;
+    this.#evicted = evicted;
+    this.#others = new Map([...evicted.values()].map(({ hash, others }) => [hash, others]));
+    const wake = (paths: Iterable<string>, isAffected: (row: Row) => boolean): void => {
+      for (const path of paths) {
+        const row = trees.get(path);
+        if (row.remote && isAffected(row)) trees.setState(path, 'dirty');
+      }
+    };
+    wake(admitted.keys(), ({ state }) => state === 'deferred');
+    wake(cancelled, ({ state }) => state !== 'synced' && state !== 'publishing');
+    wake(evicted.keys(), ({ state }) => state === 'synced' || state === 'deferred');
+  }
+}

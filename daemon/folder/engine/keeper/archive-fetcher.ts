@@ -1,0 +1,178 @@
+// Downloads versions straight into the archive: retired ones, and current ones that cannot take their name.
+
+import { MtError, toMtError } from '../../../../codec/errors.ts';
+import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
+import type { FetchedContent, StagedContent, WantedContent } from '../../../transfer/folder-ports.ts';
+import { NO_LOCAL } from '../../core/entries.ts';
+import { join } from '../../core/paths.ts';
+import { hashBytes } from '../../disk/hash-bytes.ts';
+import { fileEntry } from '../../ports/disk.ts';
+import { explainFailure } from '../../rules/failures.ts';
+import type { Archive } from '../archive/archive.ts';
+import type { Parts } from '../parts.ts';
+import { bundleStamp } from '../scan/bundle-stamp.ts';
+import { makeDirectoryOnce } from '../scan/marker.ts';
+import type { Turns } from '../turns.ts';
+import type { Workspace } from '../workspace.ts';
+import type { Item } from './inventory.ts';
+
+const BATCH_FILES_MAX = 200;
+/** Batches and large files. One that waits for a slow source does not stop the others. */
+const JOBS_MAX = 3;
+
+interface Job {
+  readonly items: readonly Item[];
+  readonly abort: AbortController;
+}
+
+export class ArchiveFetcher {
+  readonly #space: Workspace;
+  readonly #archive: Archive;
+  readonly #turns: Turns;
+  readonly #onEnd: (item: Item, error: MtError | null) => void;
+  /** By hash, in the order of priority. */
+  #queue = new Map<string, Item>();
+  readonly #jobs = new Set<Job>();
+
+  constructor({ space, archive }: Parts, turns: Turns, onEnd: (item: Item, error: MtError | null) => void) {
+    this.#space = space;
+    this.#archive = archive;
+    this.#turns = turns;
+    this.#onEnd = onEnd;
+  }
+
+  get isBusy(): boolean {
+    return this.#jobs.size > 0;
+  }
+
+  /** Apart from the engine's downloads, which it tidies by itself. */
+  get #directory(): string {
+    return join(this.#space.stagingDirectory, 'archive');
+  }
+
+  has(hash: string): boolean {
+    return this.#queue.has(hash) || [...this.#jobs].some(({ items }) => items.some((item) => item.hash === hash));
+  }
+
+  /** Makes these the only downloads, and deletes the partial files of all others. Call it within a turn. */
+  async set(items: readonly Item[]): Promise<void> {
+    const { disk } = this.#space;
+    this.#queue = new Map(items.map((item) => [item.hash, item]));
+    for (const { items, abort } of this.#jobs) if (!items.every(({ hash }) => this.#queue.has(hash))) abort.abort();
+    if (items.length > 0) makeDirectoryOnce(disk, this.#directory);
+    if (!disk.stat(this.#directory)) return;
+    // Whole files that a crash left.
+    if (!this.isBusy) for (const name of disk.list(this.#directory)) if (!name.includes('.')) this.#remove(name);
+    const directory = `${disk.root}/${this.#directory}`;
+    await this.#space.ports.transfers.discardStaging(
+      directory,
+      new Set(items.map(({ hash }) => `${directory}/${hash}`)),
+    );
+    for (const job of this.#jobs) for (const { hash } of job.items) this.#queue.delete(hash);
+    this.#start();
+  }
+
+  /** Partial files stay. */
+  stop(): void {
+    this.#queue.clear();
+    for (const { abort } of this.#jobs) abort.abort();
+  }
+
+  #start(): void {
+    while (this.#jobs.size < JOBS_MAX && this.#queue.size > 0) {
+      const first = this.#queue.values().next().value!;
+      const items = isSmall(first) ? [...this.#queue.values()].filter(isSmall).slice(0, BATCH_FILES_MAX) : [first];
+      for (const { hash } of items) this.#queue.delete(hash);
+      const job = { items, abort: new AbortController() };
+      this.#jobs.add(job);
+      void this.#run(job);
+    }
+  }
+
+  async #run(job: Job): Promise<void> {
+    const space = this.#space;
+    const signal = AbortSignal.any([space.signal, job.abort.signal]);
+    const staged = new Map<Item, StagedContent>();
+    let errorOf: (item: Item) => MtError | null;
+    try {
+      const errors = await this.#fetch(job.items, staged, signal);
+      await this.#turns.change(() => {
+        signal.throwIfAborted();
+        for (const [item, content] of staged) this.#adopt(item, content);
+      });
+      errorOf = (item) =>
+        staged.has(item) ? null : (errors.get(item) ?? new MtError('NO_SEEDERS', 'No computer sent it'));
+    } catch (error) {
+      errorOf = () => (signal.aborted ? new MtError('CANCELLED', 'Cancelled') : explainFailure(error, space.record));
+      for (const { hash } of staged.keys()) this.#remove(hash);
+    }
+    this.#jobs.delete(job);
+    if (space.signal.aborted) return;
+    this.#start();
+    for (const item of job.items) this.#onEnd(item, errorOf(item));
+  }
+
+  /** Fills `staged` with durable files. @returns the errors of single items. */
+  async #fetch(
+    items: readonly Item[],
+    staged: Map<Item, StagedContent>,
+    signal: AbortSignal,
+  ): Promise<Map<Item, MtError>> {
+    const { disk, record } = this.#space;
+    const { groupId } = record;
+    const first = items[0]!;
+    if (!isSmall(first)) {
+      const destination = `${disk.root}/${join(this.#directory, first.hash)}`;
+      staged.set(
+        first,
+        await this.#space.ports.transfers.fetchToStaging({ ...wantedOf(first), groupId, destination, signal }),
+      );
+      return new Map();
+    }
+    const stage = (item: Item, bytes: Uint8Array, content: FetchedContent): void => {
+      staged.set(item, { ...content, tree: null });
+      disk.write(join(this.#directory, item.hash), bytes);
+    };
+    const empty = new Uint8Array();
+    for (const item of items) if (item.sizeBytes === 0) stage(item, empty, { ...hashBytes(empty), attributes: null });
+    const wanted = items.filter((item) => !staged.has(item));
+    const onContent = (index: number, bytes: Uint8Array, content: FetchedContent): void =>
+      stage(wanted[index]!, bytes, content);
+    const request = { groupId, items: wanted.map(wantedOf), signal, onContent };
+    const errors =
+      wanted.length > 0 ? await this.#space.ports.transfers.fetchBatch(request) : new Map<number, MtError>();
+    const paths = [...staged.keys()].map(({ hash }) => join(this.#directory, hash));
+    await disk.flush(paths, []);
+    return new Map([...errors].map(([index, error]) => [wanted[index]!, toMtError(error)]));
+  }
+
+  #adopt({ hash, path, sizeBytes }: Item, { manifest, tree }: StagedContent): void {
+    const space = this.#space;
+    const staged = join(this.#directory, hash);
+    const stat = space.disk.stat(staged);
+    if (!stat) throw new MtError('DISK_FAILED', 'Its download disappeared from the staging area, and starts again');
+    const bundle = { ...NO_LOCAL, kind: 'bundle', content: hash, size: sizeBytes, inode: stat.inode } as const;
+    space.contents.put(hash, manifest, tree);
+    this.#archive.adopt(
+      staged,
+      path,
+      tree ? { ...bundle, mtime: bundleStamp(space.disk, staged) } : fileEntry(stat, hash),
+    );
+  }
+
+  #remove(name: string): void {
+    try {
+      this.#space.disk.removeTree(join(this.#directory, name));
+    } catch {
+      // The next call of `set` deletes it.
+    }
+  }
+}
+
+function isSmall({ sizeBytes, treeBytes }: Item): boolean {
+  return treeBytes === 0 && sizeBytes <= SMALL_FILE_BYTES_MAX;
+}
+
+function wantedOf({ fileName, hash, sizeBytes }: Item): WantedContent {
+  return { fileName, hash, sizeBytes, basis: null };
+}

@@ -1,0 +1,131 @@
+// Joins the trackers' listing with a folder's trees and archive into the planner's input.
+
+import { pathOfFileName } from '../../../../codec/group-path.ts';
+import { hasContent, isSame, type Row } from '../../core/entries.ts';
+import type { Content } from '../../core/keeper-plan.ts';
+import { costOf } from '../../core/room.ts';
+import type { Listed } from '../../ports/trackers.ts';
+import type { Archived } from '../store/archive-store.ts';
+import type { Workspace } from '../workspace.ts';
+
+export interface Item extends Content {
+  readonly hash: string;
+  readonly path: string;
+  /** Where it is, or where it would be stored. */
+  readonly place: 'folder' | 'archive';
+}
+
+export interface InventoryParts {
+  readonly space: Workspace;
+  /** Offline keepers still count for --copies. */
+  readonly countsOffline: boolean;
+  readonly isSelected: (path: string) => boolean;
+  readonly isFetching: (place: Item['place'], path: string, hash: string) => boolean;
+  /** The user put this file here, so a keeper does not evict it. */
+  readonly isUsers: (row: Row) => boolean;
+  readonly isHeldElsewhere: (hash: string) => boolean;
+  /** Its download into the archive or its eviction has failed lately. */
+  readonly hasFailed: (hash: string) => boolean;
+}
+
+export interface Inventory {
+  readonly items: Item[];
+  /** Space that `usageOf` does not see: files that are still being hashed, and staged files whose name the disk refuses. */
+  reservedBytes: number;
+  /** Archived files that the folder also has under their name. */
+  readonly duplicates: Archived[];
+  /** Selected paths that wait for a version that the listing does not have. */
+  unlisted: number;
+}
+
+/** Whether the group's version cannot take its name: a local edit has it, or the disk refuses it. */
+export function isBlocked({ remote, problem }: Row): boolean {
+  return hasContent(remote) && (problem?.code === 'FILE_EXISTS' || problem?.code === 'INVALID_NAME');
+}
+
+/** Whether the folder has a version under this name that the group has replaced. */
+export function isOutdated({ base, local, remote }: Row): boolean {
+  return hasContent(local) && isSame(local, base?.local) && !isSame(local, remote);
+}
+
+export async function takeInventory(listing: readonly Listed[], parts: InventoryParts): Promise<Inventory> {
+  const { space } = parts;
+  const unlisted = space.trees.count('deferred').missing;
+  const inventory: Inventory = { items: [], reservedBytes: 0, duplicates: [], unlisted };
+  /** Holdings are by hash, so an archived file stands for one version only: a current one, or else the latest. */
+  const seen = new Set<string>();
+  const current = listing.filter(({ isCurrent }) => isCurrent);
+  const retired = listing.filter(({ isCurrent }) => !isCurrent).sort((a, b) => b.retiredAtMs! - a.retiredAtMs!);
+  for (const listed of [...current, ...retired]) {
+    if (space.clock.isSliceOver()) await space.pause();
+    const path = pathOfFileName(listed.fileName);
+    const row = space.trees.get(path);
+    if (listed.isCurrent && row.state === 'deferred' && row.remote?.content === listed.hash) inventory.unlisted--;
+    if (!listed.isCurrent && seen.has(listed.hash)) continue;
+    const isWanted = parts.isSelected(path) && space.policy.ignoredBy(path, listed.treeBytes > 0) === null;
+    if (!isWanted && (listed.isCurrent || space.archived.withContent(listed.hash).length === 0)) continue;
+    seen.add(listed.hash);
+    const keepers = parts.countsOffline ? listed.keepers : listed.keepersOnline;
+    const version = { ...listed, path, keepers };
+    const item = listed.isCurrent ? currentItem(version, row, parts, inventory) : retiredItem(version, row, parts);
+    if (item) inventory.items.push(item);
+  }
+  return inventory;
+}
+
+type Version = Omit<Item, 'here' | 'place'>;
+
+function currentItem(version: Version, row: Row, parts: InventoryParts, inventory: Inventory): Item | null {
+  const { space } = parts;
+  const { hash, path } = version;
+  // The listing and the change feed are of different revisions. Another plan follows.
+  if (row.remote?.content !== hash) return null;
+  const isFetching = parts.isFetching('folder', path, hash);
+  if (isBlocked(row)) {
+    if (isFetching && row.problem!.retry === 'disk') inventory.reservedBytes += costOf(version);
+    return archivedItem(version, parts);
+  }
+  const inFolder = (here: Item['here']): Item => ({ ...version, place: 'folder', here });
+  if (isSame(row.local, row.remote) && isSame(row.local, row.base?.local)) {
+    if (row.state === 'synced') inventory.duplicates.push(...space.archived.withContent(hash));
+    return inFolder(parts.isUsers(row) || parts.hasFailed(hash) ? 'pinned' : 'kept');
+  }
+  if (isFetching) return inFolder('fetching');
+  if (row.local?.kind === 'unsettled' || isSame(row.local, row.remote)) {
+    if (!row.base) inventory.reservedBytes += costOf(version);
+    return inFolder('pinned');
+  }
+  const isEdited = row.local !== null && !isSame(row.local, row.base?.local);
+  // A local change that is about to be published needs no download.
+  const isLocalChange = isSame(row.remote, row.base?.remote) && row.state !== 'deferred';
+  if (isLocalChange && space.policy.mode === 'two-way') return inFolder('pinned');
+  const isLocal = space.trees.holding(hash).length + space.archived.withContent(hash).length > 0;
+  const seeders = Math.max(version.seeders, Number(isLocal || parts.isHeldElsewhere(hash)));
+  // A conflict is resolved only by a pull, so --copies does not apply to it.
+  return { ...inFolder(null), seeders, keepers: isEdited ? 0 : version.keepers };
+}
+
+function retiredItem(version: Version, row: Row, parts: InventoryParts): Item {
+  if (isOutdated(row) && row.local!.content === version.hash)
+    return {
+      ...version,
+      place: 'folder',
+      here: parts.isUsers(row) || parts.hasFailed(version.hash) ? 'pinned' : 'kept',
+    };
+  return archivedItem(version, parts);
+}
+
+function archivedItem(version: Version, parts: InventoryParts): Item {
+  const { hash, path } = version;
+  const { archived, trees } = parts.space;
+  const files = archived.withContent(hash);
+  const item = (here: Item['here']): Item => ({ ...version, place: 'archive', here });
+  if (files.length > 0) {
+    // A tracker whose clock was behind must not shorten the retention.
+    const retiredAtMs = version.retiredAtMs && Math.max(version.retiredAtMs, files[0]!.archivedAtMs);
+    return { ...item(parts.hasFailed(hash) ? 'pinned' : 'kept'), retiredAtMs };
+  }
+  if (trees.holding(hash).length > 0 || parts.isHeldElsewhere(hash)) return item('pinned');
+  if (parts.isFetching('archive', path, hash)) return item('fetching');
+  return parts.hasFailed(hash) ? { ...item(null), seeders: 0 } : item(null);
+}

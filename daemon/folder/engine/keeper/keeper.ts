@@ -1,0 +1,339 @@
+// Applies the options of `mt keep` to a folder. A plan lists the group, runs the planner, and hands the result to the engine (admissions.ts)
+// and to the archive. With a limit every download waits for a plan. Without one the engine fetches at once, and plans are rare: they only
+// look after retired versions.
+//
+//   trackers ──▶ listing ─┐                             ┌─▶ admissions ──▶ reconciler: fetch, hold or evict a path
+//                         ├─▶ inventory ──▶ planKeep() ─┤
+//   trees, archive ───────┘                             └─▶ archive: fetch or evict a version
+
+import { type MtError, toMtError } from '../../../../codec/errors.ts';
+import { BATCH_ITEMS_MAX } from '../../../../codec/tree-rpc.ts';
+import { isSame, type Row } from '../../core/entries.ts';
+import { type Plan, planKeep } from '../../core/keeper-plan.ts';
+import { costOf, peakOf } from '../../core/room.ts';
+import { isSelected } from '../../core/selection.ts';
+import type { Listed } from '../../ports/trackers.ts';
+import { PAUSE_MS_PER_VERSION } from '../../ports/trackers.ts';
+import { isKeeper } from '../../rules/settings.ts';
+import type { Eviction } from '../archive/evictor.ts';
+import type { Parts } from '../parts.ts';
+import type { Turns } from '../turns.ts';
+import type { Workspace } from '../workspace.ts';
+import { Admissions } from './admissions.ts';
+import { ArchiveFetcher } from './archive-fetcher.ts';
+import { type Item, isBlocked, isOutdated, takeInventory } from './inventory.ts';
+import type { Shortfall } from './report.ts';
+import { Schedule } from './schedule.ts';
+import { freeBytesOf, readStaging, usageOf } from './usage.ts';
+
+/** Without a limit, a change is followed by a plan within this time. */
+const AFTER_CHANGE_MS = 30_000;
+/** After a failure, and while space is short: nothing reports that some was freed. */
+const RETRY_MS = 10_000;
+const PAUSE_MS_MIN = 200;
+/** Versions expire without any event. */
+const IDLE_MS = 10 * 60_000;
+/** A listing of a large group is repeated for a retry only after this many pauses. */
+const RETRY_PAUSES = 10;
+/** How long a measurement of the free disk space is used for one revision. */
+const DISK_CHECK_MS = 5_000;
+const FAILURE_MS: Readonly<Record<string, number>> = { INTEGRITY: 60 * 60_000, LAST_COPY: 60_000 };
+
+const NO_SHORTFALL: Shortfall = { short: 0, isDiskFull: false, sourceless: 0 };
+
+export class Keeper {
+  shortfall = NO_SHORTFALL;
+  readonly #space: Workspace;
+  readonly #parts: Parts;
+  readonly #turns: Turns;
+  readonly #isMoving: () => boolean;
+  readonly #admissions: Admissions;
+  readonly #archiveFetcher: ArchiveFetcher;
+  readonly #schedule: Schedule;
+  /** By hash: failed downloads into the archive, and refused evictions. */
+  readonly #failures = new Map<string, { path: string; error: MtError | null; untilMs: number }>();
+  /** Rises whenever something needs a plan before the folder is up to date. */
+  #requested = 0;
+  #planned = 0;
+  /** Blocked versions for which a plan was requested. */
+  #blocked = new Set<string>();
+  #seenChanges = '';
+  /** A plan was due while the folder was not ready for one. */
+  #isOverdue = false;
+  /** Plans in a row that needed another one. */
+  #followUpCount = 0;
+  #disk = { revision: -1, untilMs: 0, isShort: false };
+
+  constructor(parts: Parts, turns: Turns, isMoving: () => boolean) {
+    this.#space = parts.space;
+    this.#turns = turns;
+    this.#isMoving = isMoving;
+    this.#schedule = new Schedule(parts.space.clock, () => void this.#run());
+    this.#parts = parts;
+    this.#admissions = new Admissions({
+      isLimited: () => this.#isLimited(),
+      onDeferred: () => this.#request(),
+      isBehind: () => this.#isBehind(),
+    });
+    this.#archiveFetcher = new ArchiveFetcher(parts, turns, (item, error) => this.#onFetched(item, error));
+    parts.space.signal.addEventListener('abort', () => this.#schedule.cancel());
+    this.configure();
+  }
+
+  /** Whether a plan is owed, or versions are being fetched into the archive. */
+  get isBusy(): boolean {
+    return isKeeper(this.#space.record) && (this.#planned !== this.#requested || this.#archiveFetcher.isBusy);
+  }
+
+  /** Downloads into the archive that have failed. */
+  get troubles(): { path: string; message: string }[] {
+    return [...this.#failures.values()].flatMap(({ path, error }) => (error ? { path, message: error.message } : []));
+  }
+
+  /** The folder's record has changed. */
+  configure(): void {
+    this.#space.quota = isKeeper(this.#space.record) ? this.#admissions : null;
+    this.shortfall = NO_SHORTFALL;
+    this.#failures.clear();
+    this.#disk.untilMs = 0;
+    this.#archiveFetcher.stop();
+    // The engine reconciles every row again, and the new options may admit less.
+    this.#admissions.clear();
+    this.#request();
+  }
+
+  /** Copies were made or lost, or a daemon came or went. */
+  onSources(): void {
+    const isUrgent = this.#hasLimits() || this.shortfall.short + this.shortfall.sourceless > 0;
+    if (isKeeper(this.#space.record)) this.#schedule.within(isUrgent ? 0 : AFTER_CHANGE_MS);
+  }
+
+  /** Plans again if files were left out, since space may have been freed. */
+  hurry(): void {
+    if (this.shortfall.short + this.shortfall.sourceless > 0) this.#request();
+  }
+
+  afterRound(): void {
+    const { trees, record } = this.#space;
+    if (this.#isOverdue && this.#mayPlan()) this.#schedule.within(0);
+    const changes = `${trees.changeCount} ${this.#parts.archive.addedCount}`;
+    if (!isKeeper(record) || changes === this.#seenChanges) return;
+    this.#seenChanges = changes;
+    this.onSources();
+    const isUnheld = (row: Row): boolean => isBlocked(row) && !this.#parts.holdings.has(row.remote!.content);
+    const blocked = trees.withProblem().flatMap((row) => (isUnheld(row) ? row.remote!.content : []));
+    if (blocked.some((hash) => !this.#blocked.has(hash))) this.#request();
+    this.#blocked = new Set(blocked);
+  }
+
+  #request(): void {
+    this.#requested++;
+    if (isKeeper(this.#space.record)) this.#schedule.within(0);
+  }
+
+  #hasLimits(): boolean {
+    const { roomBytes, copies } = this.#space.record.keep;
+    return roomBytes !== null || copies !== null;
+  }
+
+  #isLimited(): boolean {
+    if (this.#hasLimits()) return true;
+    const { disk } = this.#space;
+    const { revision } = this.#space.db.progress;
+    const nowMs = this.#space.clock.monotonicMs();
+    if (revision !== this.#disk.revision || nowMs >= this.#disk.untilMs) {
+      const isShort = this.#space.trees.missingBytes() > freeBytesOf(disk);
+      this.#disk = { revision, untilMs: nowMs + DISK_CHECK_MS, isShort };
+    }
+    return this.#disk.isShort;
+  }
+
+  /** Files that --room or --copies leave out do not make the folder lag behind the group. */
+  #isBehind(): boolean {
+    const { short, isDiskFull, sourceless } = this.shortfall;
+    const isUnexplained = this.#planned !== this.#requested || (short > 0 ? isDiskFull : sourceless > 0);
+    return isUnexplained && this.#space.trees.has('deferred');
+  }
+
+  #onFetched({ hash, path }: Item, error: MtError | null): void {
+    if (error && error.code !== 'CANCELLED') this.#noteFailure(hash, path, error.code, error);
+    else this.#failures.delete(hash);
+    if (!this.#archiveFetcher.isBusy) this.#request();
+  }
+
+  #noteFailure(hash: string, path: string, code: string, error: MtError | null): void {
+    this.#failures.set(hash, {
+      path,
+      error,
+      untilMs: this.#space.clock.monotonicMs() + (FAILURE_MS[code] ?? RETRY_MS),
+    });
+  }
+
+  #mayPlan(): boolean {
+    const { record, failure, fullScanCount, trackerError, trackers } = this.#space;
+    const { progress } = this.#space.db;
+    const isReady = fullScanCount > 0 && !failure && !trackerError && !progress.intent;
+    return isKeeper(record) && isReady && !record.isPaused && !this.#isMoving() && trackers.epoch() !== null;
+  }
+
+  async #run(): Promise<void> {
+    const { record, signal } = this.#space;
+    const listing: Listed[] = [];
+    this.#isOverdue = !this.#mayPlan();
+    if (this.#isOverdue) return this.#schedule.finish(0);
+    const nextMs = await this.#plan(listing).catch((error: unknown) => {
+      if (toMtError(error).code === 'INTERNAL' && !signal.aborted)
+        this.#space.ports.log.error({ err: error, group: record.groupId }, "a keeper's plan failed");
+      return this.#followUp();
+    });
+    if (signal.aborted) return;
+    this.#schedule.within(nextMs);
+    this.#schedule.finish(Math.max(PAUSE_MS_MIN, listing.length * PAUSE_MS_PER_VERSION));
+  }
+
+  /** @param listing is filled. @returns the time until the next plan. */
+  async #plan(listing: Listed[]): Promise<number> {
+    const { record, trackers } = this.#space;
+    const requested = this.#requested;
+    const { revision } = this.#space.db.progress;
+    for await (const page of trackers.listVersions()) listing.push(...page);
+    const mayApply = (): boolean => this.#mayPlan() && this.#space.record === record;
+    const isFinal = await this.#turns.change(async () => mayApply() && (await this.#apply(listing)));
+    const isStale = revision !== this.#space.db.progress.revision && this.#space.trees.has('deferred');
+    if (!isFinal || isStale) return this.#followUp();
+    this.#planned = requested;
+    this.#followUpCount = 0;
+    const isWaiting = this.shortfall.short + this.shortfall.sourceless + this.#failures.size > 0;
+    return isWaiting ? Math.max(RETRY_MS, listing.length * PAUSE_MS_PER_VERSION * RETRY_PAUSES) : IDLE_MS;
+  }
+
+  /** @returns the time until the plan that has to follow. */
+  #followUp(): number {
+    this.#requested++;
+    return Math.min(RETRY_MS, PAUSE_MS_MIN * 2 ** this.#followUpCount++);
+  }
+
+  /** @returns false if downloads wait for evictions, so that another plan must follow. */
+  async #apply(listing: readonly Listed[]): Promise<boolean> {
+    const space = this.#space;
+    const { disk, record } = space;
+    const staging = `${disk.root}/${space.stagingDirectory}`;
+    const staged = readStaging(space);
+    const inventory = await this.#takeInventory(listing, staged.resumable);
+    for (const file of inventory.duplicates) this.#parts.archive.discard(file);
+    const usage = usageOf(space);
+    const usedBytes = usage.usedBytes + inventory.reservedBytes;
+    const diskBytes = usedBytes + usage.releasedBytes + staged.bytes + freeBytesOf(disk);
+    const roomBytes = Math.min(record.keep.roomBytes ?? diskBytes, diskBytes);
+    const plan = planKeep({
+      contents: inventory.items,
+      options: { ...record.keep, roomBytes },
+      usedBytes,
+      nowMs: space.clock.surelyMs(),
+      salt: Number.parseInt(record.id.slice(0, 8), 16),
+    });
+    const evictedBytes = await this.#evictArchived(plan);
+    const cancelled = new Set(plan.cancel);
+    const running = inventory.items.filter((item) => item.here === 'fetching' && !cancelled.has(item));
+    const freeBytes = roomBytes - usedBytes - usage.releasedBytes + evictedBytes;
+    const started = admit(
+      plan.fetch,
+      running.reduce((free, item) => free - peakOf(item), freeBytes),
+    );
+    await this.#start([...running, ...started], inventory.items, plan, staging);
+    const isDiskFull = roomBytes !== record.keep.roomBytes;
+    this.shortfall = { short: plan.short, isDiskFull, sourceless: plan.sourceless + Math.max(0, inventory.unlisted) };
+    // A download that waits for a bundle to be unpacked is admitted by the plan that this change brings.
+    return plan.evict.length + plan.cancel.length + usage.releasedBytes === 0;
+  }
+
+  #takeInventory(listing: readonly Listed[], resumable: ReadonlySet<string>): ReturnType<typeof takeInventory> {
+    const space = this.#space;
+    const { record } = space;
+    const nowMs = this.#space.clock.monotonicMs();
+    for (const [hash, { untilMs }] of this.#failures) if (untilMs <= nowMs) this.#failures.delete(hash);
+    for (const { path, local, problem } of space.trees.withProblem()) {
+      if (local && this.#admissions.isEvicted(path)) this.#noteFailure(local.content, path, problem!.code, null);
+    }
+    this.#disk.untilMs = 0;
+    const isUnlimited = !this.#isLimited();
+    const isOneOffline = record.keep.copies !== null && listing.some((one) => one.keepersOnline < one.keepers);
+    return takeInventory(listing, {
+      space,
+      countsOffline: this.#schedule.countsOffline(isOneOffline),
+      isSelected: (path) => isSelected(path, record.selection),
+      isFetching: (place, path, hash) => {
+        if (place === 'archive') return this.#archiveFetcher.has(hash);
+        const { state } = space.trees.get(path);
+        const isUnderWay = state === 'fetching' || (isUnlimited && state !== 'deferred');
+        return isUnderWay || resumable.has(hash) || this.#admissions.isAdmitted(path, hash);
+      },
+      isUsers: ({ base }) =>
+        base!.remote.publisher === record.userId &&
+        (record.mode === 'two-way' || space.contents.isUploaded(base!.local.content)),
+      isHeldElsewhere: (hash) => space.ports.isHeldElsewhere(hash),
+      hasFailed: (hash) => this.#failures.has(hash),
+    });
+  }
+
+  /** @returns the bytes that were freed. */
+  async #evictArchived({ evict }: Plan<Item>): Promise<number> {
+    const { space, evictor, archive } = this.#parts;
+    const batch = evict.filter(({ content }) => content.place === 'archive').slice(0, BATCH_ITEMS_MAX);
+    if (batch.length === 0) return 0;
+    const released = await evictor.release(batch.map(({ content, others }) => ({ ...content, others })));
+    let bytes = 0;
+    for (const { content } of batch) {
+      const { hash, path } = content;
+      if (released.has(hash)) for (const file of space.archived.withContent(hash)) archive.discard(file);
+      if (space.archived.withContent(hash).length === 0) bytes += costOf(content);
+      else if (!released.has(hash)) this.#noteFailure(hash, path, 'LAST_COPY', null);
+    }
+    return bytes;
+  }
+
+  /** Makes `fetched` the only downloads, and evicts files of the folder. */
+  async #start(fetched: readonly Item[], items: readonly Item[], plan: Plan<Item>, staging: string): Promise<void> {
+    const { space, fetcher } = this.#parts;
+    const { trees } = space;
+    const inFolder = fetched.filter(({ place }) => place === 'folder');
+    const admitted = new Map(inFolder.map(({ path, hash }) => [path, hash]));
+    // A name that the disk has refused is tried again from its staged file.
+    for (const row of trees.withProblem()) {
+      const isRetried = isBlocked(row) && row.problem!.retry === 'disk';
+      if (isRetried) admitted.set(row.path, row.remote!.content);
+    }
+    const evicted = new Map<string, Eviction>();
+    const planned = new Set(plan.fetch);
+    for (const item of items) {
+      if (!item.isCurrent || item.place !== 'folder' || item.here !== null) continue;
+      // A replaced version does not keep the name of one that this keeper will not fetch. It moves to the archive.
+      const row = trees.get(item.path);
+      const isLeftOut = item.seeders > 0 && !planned.has(item) && isOutdated(row);
+      if (isLeftOut && space.policy.mode === 'receive') evicted.set(item.path, { hash: row.local!.content, others: 0 });
+    }
+    for (const { content, others } of plan.evict)
+      if (content.place === 'folder') evicted.set(content.path, { hash: content.hash, others });
+    for (const { path, place } of plan.cancel) {
+      if (place !== 'folder' || isSame(trees.get(path).local, trees.get(path).remote)) continue;
+      fetcher.drop(path);
+      trees.setState(path, 'dirty');
+    }
+    this.#admissions.set(trees, admitted, evicted);
+    if (this.#isLimited()) {
+      const wanted = new Set([...admitted.values()].map((hash) => `${staging}/${hash}`));
+      await space.ports.transfers.discardStaging(staging, wanted);
+    }
+    await this.#archiveFetcher.set(fetched.filter(({ place }) => place === 'archive'));
+  }
+}
+
+/** The planned downloads that fit now, before the evictions are done. None overtakes a more urgent one. */
+function admit(planned: readonly Item[], freeBytes: number): readonly Item[] {
+  let left = freeBytes;
+  const end = planned.findIndex((item) => {
+    left -= peakOf(item);
+    return left < 0;
+  });
+  return end < 0 ? planned : planned.slice(0, end);
+}

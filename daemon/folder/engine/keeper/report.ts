@@ -1,0 +1,53 @@
+// Computes the figures of `mt show_kept` and of the keeper's metrics.
+
+import type { Row } from '../../core/entries.ts';
+import type { Parts } from '../parts.ts';
+import { isBehind } from '../store/row-codec.ts';
+import { isBlocked } from './inventory.ts';
+import { usageOf } from './usage.ts';
+
+/** What the latest plan could not fetch. */
+export interface Shortfall {
+  /** Files that do not fit. */
+  readonly short: number;
+  /** The disk is the limit, not --room. */
+  readonly isDiskFull: boolean;
+  /** Files that no online daemon has. */
+  readonly sourceless: number;
+}
+
+export interface KeptTotals {
+  /** Files whose current version is here, and their size. */
+  readonly files: number;
+  readonly bytes: number;
+  /** Files whose current version is not. */
+  readonly missing: number;
+  /** Of the quota, the archive included. */
+  readonly used: number;
+}
+
+export function keptTotals(
+  { space, holdings }: Parts,
+  { missing, problems }: { missing: number; problems: readonly Row[] },
+): KeptTotals {
+  const { usedBytes, releasedBytes } = usageOf(space);
+  const totals = { ...space.trees.totals(), missing, used: usedBytes + releasedBytes };
+  // A version that cannot take its name is kept in the archive.
+  for (const row of problems.filter(isBlocked)) {
+    const isHeld = holdings.has(row.remote!.content);
+    totals.missing += Number(!isHeld) - Number(isBehind(row));
+    totals.files += Number(isHeld);
+    totals.bytes += isHeld ? row.remote!.size : 0;
+  }
+  return totals;
+}
+
+/** @returns null if nothing is left out. */
+export function describeShortfall({ short, isDiskFull, sourceless }: Shortfall): string | null {
+  const files = (count: number): string => (count === 1 ? '1 file' : `${count} files`);
+  const reasons = [
+    ...(short > 0 ? [`There is no room for ${files(short)}${isDiskFull ? ' on the disk. Free some space' : ''}`] : []),
+    ...(sourceless > 0 ? [`Nobody who has ${files(sourceless)} can send now`] : []),
+  ];
+  return reasons.length > 0 ? reasons.join('. ') : null;
+}

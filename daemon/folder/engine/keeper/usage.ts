@@ -1,0 +1,43 @@
+// Measures the space that a keeper uses, and the space that its disk has left.
+
+import { decodeManifest } from '../../../../codec/manifest.ts';
+import type { Local } from '../../core/entries.ts';
+import { costOf } from '../../core/room.ts';
+import type { Disk } from '../../ports/disk.ts';
+import type { Workspace } from '../workspace.ts';
+
+/** Left to other programs. */
+const DISK_RESERVE_BYTES = 64 * 1024 * 1024;
+
+export interface Usage {
+  /** Synced and archived files. Files that the group does not have are the user's, and do not count. */
+  readonly usedBytes: number;
+  /** Evicted files that are deleted once they are verified. They are not part of `usedBytes`. */
+  readonly releasedBytes: number;
+}
+
+export function usageOf({ trees, archived, contents }: Workspace): Usage {
+  const cost = ({ kind, content, size }: Pick<Local, 'kind' | 'content' | 'size'>): number => {
+    const manifest = kind === 'bundle' ? contents.get(content)?.manifest : null;
+    return costOf({ sizeBytes: size, treeBytes: (manifest && decodeManifest(manifest).treeSize) ?? 0 });
+  };
+  const usage = { usedBytes: 0, releasedBytes: 0 };
+  for (const held of trees.heldContents()) usage.usedBytes += cost(held);
+  for (const page of archived.pages(1_000))
+    for (const { local, fate } of page) usage[fate === 'released' ? 'releasedBytes' : 'usedBytes'] += cost(local);
+  return usage;
+}
+
+/** What a keeper may still write to its disk. */
+export function freeBytesOf(disk: Disk): number {
+  return Math.max(0, disk.space().freeBytes - DISK_RESERVE_BYTES);
+}
+
+/** The disk space of the files in the staging area, and the hashes of the downloads that can resume. */
+export function readStaging({ disk, stagingDirectory }: Workspace): { bytes: number; resumable: Set<string> } {
+  const files = disk.filesBelow(stagingDirectory);
+  return {
+    bytes: files.reduce((sum, { bytes }) => sum + bytes, 0),
+    resumable: new Set(files.flatMap(({ name }) => /^([0-9a-f]{64})\./.exec(name)?.[1] ?? [])),
+  };
+}

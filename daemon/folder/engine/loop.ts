@@ -1,0 +1,321 @@
+// One round of the engine: it proves the root, reads the change feed, scans what was requested, reconciles one batch of dirty rows and
+// applies its steps. It has no timer, and no two of its calls may overlap: turns.ts runs them one at a time.
+
+import { isMtError } from '../../../codec/errors.ts';
+import { isMissingMount } from '../core/ancestors.ts';
+import type { Problem, Row, RowState } from '../core/entries.ts';
+import { MESSAGES } from '../core/messages.ts';
+import { unconfirmed } from '../core/reconcile.ts';
+import { FolderCloned, FolderMissing } from '../rules/failures.ts';
+import { policyOf } from '../rules/policy.ts';
+import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
+import { type Committer, NO_STEPS } from './apply/committer.ts';
+import { resolveLost } from './apply/lost-versions.ts';
+import { runBatch } from './batch.ts';
+import { readFeed } from './feed.ts';
+import type { Parts } from './parts.ts';
+import type { Workspace } from './workspace.ts';
+
+const WAITING: readonly RowState[] = ['waiting', 'moving', 'lingering'];
+const UNDER_WAY: readonly RowState[] = ['dirty', 'removing', 'publishing', 'queued', 'queued-large', 'fetching'];
+const INACTIVE: readonly RowState[] = ['unsettled', 'ignored', 'unselected', 'deferred', 'problem', 'held'];
+
+export class Loop {
+  readonly space: Workspace;
+  readonly parts: Parts;
+  readonly #committer: Committer;
+  /** What the policy was built from, and the part of it that decides what is ignored. */
+  #policyKey = '';
+  #rulesKey = '';
+  #needsRestart = true;
+  #wokenAt = -1;
+  #probeCount = 0;
+
+  constructor(parts: Parts) {
+    this.parts = parts;
+    this.space = parts.space;
+    this.#committer = parts.committer;
+  }
+
+  /** Whether the trees are known to be current and no step is under way. Rows may still wait, or have a problem. */
+  get isSettled(): boolean {
+    const { scanner } = this.parts;
+    const isBusy = scanner.hasRequests || this.#needsRestart || UNDER_WAY.some((state) => this.space.trees.has(state));
+    return !isBusy && this.#committer.isFeedCurrent && this.#wokenAt === this.space.trees.changeCount;
+  }
+
+  /** Releases every content of an ended folder whose directory is missing. They are claimed again when it is back. */
+  withdraw(): Promise<void> {
+    return this.transact(async () => {
+      const { db, contents } = this.space;
+      if (!db.progress.isWithdrawn) contents.claimAll();
+      db.progress.isWithdrawn = true;
+      await this.#withTrackers(async () => {
+        while (db.progress.settings && this.#committer.hasUnreported) {
+          await this.#catchUp();
+          await this.#committer.send(NO_STEPS);
+        }
+      });
+    });
+  }
+
+  /**
+   * @param isOnline whether a tracker is connected. Without one, the round only scans.
+   * @param before runs once the root is proven.
+   * @returns whether another round has work to do. @throws MtError if the whole folder cannot go on; the next round starts afresh.
+   */
+  round(isOnline: boolean, before?: () => Promise<void>): Promise<boolean> {
+    return this.transact(async () => {
+      await this.#enter();
+      await before?.();
+      const isCurrent = isOnline && (await this.#withTrackers(() => this.#catchUp()));
+      if (!this.space.db.progress.settings) return false;
+      this.#updatePolicy();
+      const { fullScanCount } = this.space;
+      await this.#scan();
+      const mayStep = isCurrent && !this.space.record.isPaused && this.space.db.progress.firstScan !== 'restored';
+      const hasStepped = mayStep && (await this.#withTrackers(() => this.#step()));
+      // The trackers tell a former member nothing more, not even the end of a lock.
+      if (isMtError(this.space.trackerError, 'NOT_MEMBER', 'NO_SUCH_GROUP')) this.space.db.progress.locks = {};
+      await this.parts.protection.update(this.space.fullScanCount !== fullScanCount);
+      const isUnverified = this.space.hasMarker && (await this.parts.archive.verify());
+      return isUnverified || this.parts.scanner.hasRequests || (hasStepped && this.#hasWork());
+    });
+  }
+
+  /** Runs work on the trees and makes it durable. After a failure the engine continues as after a crash. No two calls may overlap. */
+  async transact<T>(work: () => Promise<T> | T): Promise<T> {
+    try {
+      const result = await work();
+      await this.space.checkpoint();
+      return result;
+    } catch (error) {
+      this.space.rollback();
+      this.parts.publisher.clear();
+      this.parts.fetcher.stop();
+      this.#committer.isFeedCurrent = false;
+      this.#needsRestart = true;
+      throw error;
+    } finally {
+      this.space.disk.release();
+    }
+  }
+
+  /** Applies the archive's retention rules. @param nowMs by a clock that is surely not ahead. @returns false if that has to wait. */
+  async collectArchive(nowMs: number, limitBytes = Number.POSITIVE_INFINITY): Promise<boolean> {
+    const mayRun =
+      this.space.hasMarker && this.isSettled && !this.space.db.progress.intent && !this.space.record.isPaused;
+    return (
+      mayRun &&
+      (await this.transact(() =>
+        this.#withTrackers(() => this.parts.evictor.collect(nowMs, this.space.quota !== null, limitBytes)),
+      ))
+    );
+  }
+
+  /** Tries again the steps that failed for a reason of this kind. Call it within `transact`. */
+  retry(kind: NonNullable<Problem['retry']>): void {
+    const all = this.space.trees.withProblem();
+    // Every attempt at a refused step is a log entry, so one row tries for all. Its success wakes the others.
+    const isRefused = ({ problem }: Row): boolean => problem!.retry === 'tracker' && problem!.code === 'FORBIDDEN';
+    const refused = all.filter(isRefused);
+    const probe = kind === 'tracker' ? refused[this.#probeCount++ % refused.length] : undefined;
+    for (const row of all.filter((other) => !isRefused(other) || other === probe)) {
+      const isOfScan = row.local?.kind === 'problem' || isMissingMount(row);
+      if (kind === 'disk' && isOfScan) this.parts.scanner.request(row.path, true);
+      else if (row.problem!.retry === kind && row.state === 'problem') this.space.trees.setState(row.path, 'dirty');
+    }
+  }
+
+  /** Call it within `transact`, before the new settings are stored. */
+  configure(settings: FolderSettings): void {
+    const [before, after] = [this.space.record, settings.record];
+    const isTwoWay = ({ mode, isActive }: FolderRecord): boolean => mode === 'two-way' && isActive;
+    // Files that went missing while deletions were not published are fetched, not deleted.
+    if (isTwoWay(after) && !isTwoWay(before)) this.unconfirmBases();
+    if (after.mode !== 'send' && before.mode === 'send') this.space.db.progress.generation = 0;
+    if (after.mode === 'send' && after.isActive && !before.isActive) this.#forgetRemoved();
+    this.parts.fetcher.stop();
+    this.space.settings = settings;
+    this.#needsRestart = true;
+  }
+
+  /** No absence is published until the entry has been seen again. Call it within `transact`. */
+  unconfirmBases(): void {
+    const { trees } = this.space;
+    for (const { path, base } of trees.below(''))
+      if (base) trees.update(path, { base: unconfirmed(base), state: 'dirty' });
+  }
+
+  /**
+   * The user has named the directory again. If it lacks the marker, it gets a safe first sync; so does every directory whose disk is
+   * missing. Call it within `transact`.
+   */
+  async accept(): Promise<void> {
+    const { disk, db, marker, trees, hasMarker } = this.space;
+    await disk.open();
+    this.#needsRestart = true;
+    if (hasMarker && db.progress.generation > 0 && marker.compare(db.progress.generation) === 'missing') {
+      return this.#distrustDisk('new');
+    }
+    for (const { path, problem } of trees.withProblem()) {
+      if (problem!.message !== MESSAGES.notMounted) continue;
+      for (const row of [trees.get(path), ...trees.below(path)])
+        trees.update(row.path, { base: null, local: null, state: 'dirty' });
+      db.progress.firstScan = 'new';
+    }
+  }
+
+  /** Watching a directory anew shares again what was removed from the group. */
+  #forgetRemoved(): void {
+    const { trees } = this.space;
+    for (const { path, base, remote } of trees.below(''))
+      if (base && !remote) trees.update(path, { base: null, state: 'dirty' });
+  }
+
+  /** Proves that the directory is the folder, and takes up whatever an earlier run left. */
+  async #enter(): Promise<void> {
+    const { disk, db, marker, trees, hasMarker } = this.space;
+    await disk.open();
+    if (hasMarker && db.progress.generation > 0) {
+      const found = marker.compare(db.progress.generation);
+      if (found === 'missing') throw new FolderMissing();
+      if (found === 'other') this.#distrustDisk('restored');
+    }
+    if (hasMarker && db.progress.generation === 0) {
+      if (this.space.record.isUpgraded && !disk.stat(this.space.archiveDirectory)) throw new FolderMissing();
+      // The base goes first: a marker must never vouch for a base that describes another directory.
+      await this.space.checkpoint();
+      // Starting at the time keeps an old backup from matching a later generation.
+      const generation = Math.floor(this.space.clock.wallMs());
+      await marker.create(generation);
+      db.progress.generation = generation;
+    }
+    if (db.progress.isWithdrawn) this.space.contents.claimAll();
+    delete db.progress.isWithdrawn;
+    if (!this.#needsRestart) return;
+    this.#needsRestart = false;
+    this.parts.protection.reset();
+    this.parts.fetcher.stop();
+    if (hasMarker) this.parts.fetcher.prepare();
+    if (hasMarker) this.parts.archive.sweep();
+    trees.wake([...UNDER_WAY.filter((state) => state !== 'dirty'), ...WAITING, ...INACTIVE]);
+    this.parts.scanner.request('', true);
+    this.#policyKey = '';
+  }
+
+  /** Starts a safe first sync: without a base, nothing counts as deleted. */
+  #distrustDisk(firstScan: 'new' | 'restored'): void {
+    const { trees, db, archived } = this.space;
+    for (const { path } of trees.below(''))
+      trees.update(path, { base: null, local: null, marks: {}, problem: null, state: 'dirty' });
+    for (const page of archived.pages(1_000)) for (const file of page) archived.put({ ...file, isVerified: false });
+    const intent = db.progress.intent && { ...db.progress.intent, effects: [] };
+    Object.assign(db.progress, { generation: 0, firstScan, intent, applied: 0 });
+    this.#needsRestart = true;
+  }
+
+  async #catchUp(): Promise<void> {
+    const { space } = this;
+    const committer = this.#committer;
+    // The feed comes first, because it tells of a new epoch, in which the intent means nothing.
+    while (!committer.isFeedCurrent || space.db.progress.intent) {
+      committer.isFeedCurrent = true;
+      await readFeed(space);
+      if (!space.db.progress.intent) break;
+      await committer.settle();
+    }
+  }
+
+  #updatePolicy(): void {
+    const { db, trees, settings } = this.space;
+    const group = db.progress.settings!;
+    const { mode, localRules, isDeep, selection } = settings.record;
+    const key = JSON.stringify([group, settings.nested, { ...settings.record, inode: null }]);
+    if (key === this.#policyKey) return;
+    this.#policyKey = key;
+    const policy = policyOf(
+      settings,
+      group,
+      () => this.space.quota,
+      (id) => db.progress.locks?.[id]?.holder,
+    );
+    this.space.policy = policy;
+    this.parts.guard.invalidate();
+    trees.wake([...WAITING, ...INACTIVE]);
+    const rulesKey = JSON.stringify([group.team, group.rules, mode, localRules, settings.nested, isDeep]);
+    if (rulesKey !== this.#rulesKey) this.parts.scanner.request('', true);
+    this.#rulesKey = rulesKey;
+    if (selection.only.length + selection.skip.length === 0) return;
+    for (const row of trees.below(''))
+      if (row.state === 'synced' && policy.want(row) === 'evict') trees.setState(row.path, 'dirty');
+  }
+
+  async #scan(): Promise<void> {
+    const { scanner } = this.parts;
+    const { progress } = this.space.db;
+    const { changeCount } = this.space.trees;
+    if (await scanner.scan()) this.space.fullScanCount++;
+    if (this.space.trees.changeCount !== changeCount) this.parts.guard.invalidate();
+    const isCopying = progress.firstScan === 'restored' && scanner.debounce.isWaiting;
+    if (!isCopying) progress.firstScan = null;
+  }
+
+  async #step(): Promise<void> {
+    const { space } = this;
+    const { trees, db, contents } = space;
+    const { fetcher } = this.parts;
+    // The remote tree is durable before a step installs any of it, so that a crashed run's files can be recognised.
+    if (trees.isRemoteChanged) await space.checkpoint();
+    const sourceless = fetcher.collect();
+    if (this.space.record.mode === 'two-way') await resolveLost(space, sourceless);
+    if (!trees.has('dirty') && this.#wokenAt !== trees.changeCount) {
+      this.#wokenAt = trees.changeCount;
+      trees.wake(WAITING);
+    }
+    if (trees.has('dirty')) await runBatch(this.parts, false);
+    else if (trees.has('removing')) await runBatch(this.parts, true);
+    fetcher.start();
+    if (!this.#committer.isFeedCurrent) return;
+    // The first test is cheap. The second reads every row in progress, which may be the whole folder.
+    if (!trees.has('dirty') && !trees.isBehind() && !this.space.quota?.isBehind) {
+      db.progress.applied = db.progress.revision;
+      if (space.hasMarker) await fetcher.tidy();
+    }
+    const isDrained = !trees.has('dirty') && !trees.has('removing');
+    if (isDrained) {
+      if (this.#wokenAt === trees.changeCount) this.parts.guard.releaseIfEmpty();
+      for (const hash of contents.abandoned) if (!this.parts.holdings.has(hash)) contents.delete(hash);
+      contents.abandoned.clear();
+      space.stale.clear();
+    }
+    if (isDrained && this.#committer.hasUnreported) await this.#committer.send(NO_STEPS);
+  }
+
+  #hasWork(): boolean {
+    const { trees } = this.space;
+    const isWaking = this.#wokenAt !== trees.changeCount;
+    return (
+      trees.has('dirty') ||
+      trees.has('removing') ||
+      isWaking ||
+      !this.#committer.isFeedCurrent ||
+      this.#committer.hasUnreported
+    );
+  }
+
+  /** @returns false if the trackers failed. What was done before stays valid. */
+  async #withTrackers(work: () => Promise<void>): Promise<boolean> {
+    try {
+      await work();
+      this.space.trackerError = null;
+      return true;
+    } catch (error) {
+      if (!isMtError(error) || error instanceof FolderCloned || this.space.signal.aborted) throw error;
+      this.space.trackerError = error;
+      this.#committer.isFeedCurrent = false;
+      if (!this.space.db.progress.intent) this.space.trees.wake(['publishing']);
+      return false;
+    }
+  }
+}

@@ -1,0 +1,49 @@
+// Builds the parts of one folder's engine, each from those below it.
+
+import { Committer } from './apply/committer.ts';
+import { Executor } from './apply/executor.ts';
+import { Fetcher } from './apply/fetcher.ts';
+import { Preconditions } from './apply/preconditions.ts';
+import { Publisher } from './apply/publisher.ts';
+import { WriteProtection } from './apply/write-protection.ts';
+import { Archive } from './archive/archive.ts';
+import { Evictor } from './archive/evictor.ts';
+import { Guard } from './guard.ts';
+import { Holdings } from './holdings.ts';
+import { Hasher } from './scan/hasher.ts';
+import { Scanner } from './scan/scanner.ts';
+import type { Workspace } from './workspace.ts';
+
+export interface Parts {
+  readonly space: Workspace;
+  readonly scanner: Scanner;
+  readonly archive: Archive;
+  readonly holdings: Holdings;
+  readonly preconditions: Preconditions;
+  readonly fetcher: Fetcher;
+  readonly committer: Committer;
+  readonly protection: WriteProtection;
+  readonly executor: Executor;
+  readonly publisher: Publisher;
+  readonly evictor: Evictor;
+  readonly guard: Guard;
+}
+
+export function buildParts(space: Workspace): Parts {
+  const hasher = new Hasher(space);
+  const scanner = new Scanner(space, hasher);
+  const archive = new Archive(space, hasher, scanner);
+  const holdings = new Holdings(space);
+  const preconditions = new Preconditions(space);
+  const fetcher = new Fetcher(space, holdings);
+  const committer = new Committer(space, holdings, scanner);
+  const protection = new WriteProtection(space);
+  const lower = { space, scanner, archive, holdings, preconditions, fetcher, committer, protection };
+  return {
+    ...lower,
+    executor: new Executor(lower),
+    publisher: new Publisher(space, preconditions, committer),
+    evictor: new Evictor(space, committer, archive),
+    guard: new Guard(space),
+  };
+}

@@ -1,0 +1,23 @@
+// A bundle is a directory that the group has as one content. The folder treats it as one entry until something in it changes; then its
+// files become entries of their own.
+import { createHash } from 'node:crypto';
+import { SYSTEM_FILES } from '../../../disk/tree/system-files.ts';
+import type { Disk } from '../../ports/disk.ts';
+
+/**
+ * A digest of the names and stamps below a directory. Renaming the directory does not change it.
+ * @param onDirectory is told of each directory, before it is read.
+ */
+export function bundleStamp(disk: Disk, root: string, onDirectory?: (path: string) => void): string {
+  const digest = createHash('sha256');
+  const visit = (path: string): void => {
+    const stat = disk.stat(path);
+    const stamp = stat?.kind === 'directory' ? '' : `${stat?.inode} ${stat?.size} ${stat?.mtime} ${stat?.ctime}`;
+    digest.update(`${path.slice(root.length)}\0${stamp}\0`);
+    if (stat?.kind !== 'directory') return;
+    onDirectory?.(path);
+    for (const name of disk.list(path).sort()) if (!SYSTEM_FILES.has(name)) visit(`${path}/${name}`);
+  };
+  visit(root);
+  return digest.digest('base64url');
+}

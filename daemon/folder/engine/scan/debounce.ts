@@ -1,0 +1,94 @@
+// Decides when a changed or missing path has been quiet long enough to be believed. It only delays: the scan that follows decides.
+import type { Clock } from '../../ports/clock.ts';
+import { hasStamp, type Stat } from '../../ports/disk.ts';
+
+/** Copies and downloads write at least every second. It is also FAT's time step, so a later write always changes the stamp. */
+export const DEBOUNCE_MS = 2_000;
+/** Paths that changed together become due together. Not for stamps in whole seconds, which need the full debounce. */
+const GRACE_MS = 100;
+/** After this time a file that keeps changing is reported, and a deletion stops waiting for further deletions. */
+const PATIENCE_MS = 30_000;
+
+interface Pending {
+  /** null: the path is missing. */
+  readonly stat: Stat | null;
+  readonly sinceMs: number;
+  readonly dueMs: number;
+}
+
+export type Quiet = 'quiet' | 'waiting' | 'restless';
+
+export class Debounce {
+  readonly #clock: Clock;
+  readonly #pending = new Map<string, Pending>();
+  #lastMissingMs = Number.NEGATIVE_INFINITY;
+  #nextDueMs = Number.POSITIVE_INFINITY;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** On the monotonic clock; it may be early. */
+  get nextDueMs(): number {
+    return this.#nextDueMs;
+  }
+
+  /** Whether a path is still within its first 30 s of changing. */
+  get isWaiting(): boolean {
+    const nowMs = this.#clock.monotonicMs();
+    for (const { sinceMs } of this.#pending.values()) if (nowMs - sinceMs < PATIENCE_MS) return true;
+    return false;
+  }
+
+  changed(path: string, stat: Stat): Quiet {
+    const nowMs = this.#clock.monotonicMs();
+    const known = this.#pending.get(path);
+    const graceMs = stat.mtime.endsWith('000000000') ? 0 : GRACE_MS;
+    const wallMs = this.#clock.wallMs();
+    const [ctimeMs, mtimeMs] = [Number(stat.ctime) / 1e6, Number(stat.mtime) / 1e6];
+    // A time in the future says nothing, so such a file is quiet once its stamp has stayed the same.
+    const ageMs = Math.max(0, wallMs - Math.max(ctimeMs, mtimeMs > wallMs + DEBOUNCE_MS ? 0 : mtimeMs));
+    const dueMs = known && hasStamp(known.stat, stat) ? known.dueMs : nowMs + DEBOUNCE_MS - ageMs;
+    return this.#decide(path, { stat, sinceMs: known?.sinceMs ?? nowMs, dueMs }, graceMs);
+  }
+
+  /** Deletions wait for each other, so that `rm -r` of the whole folder reaches the marker before anything is published. */
+  missing(path: string): Quiet {
+    const nowMs = this.#clock.monotonicMs();
+    const known = this.#pending.get(path);
+    const isNew = known?.stat !== null;
+    if (isNew) this.#lastMissingMs = nowMs;
+    const sinceMs = isNew ? nowMs : known.sinceMs;
+    const dueMs = Math.min(this.#lastMissingMs + DEBOUNCE_MS, sinceMs + PATIENCE_MS);
+    return this.#decide(path, { stat: null, sinceMs, dueMs }, GRACE_MS) === 'quiet' ? 'quiet' : 'waiting';
+  }
+
+  forget(path: string): void {
+    this.#pending.delete(path);
+  }
+
+  /** The paths to scan now. One that the scan does not bring back here is asked for again a debounce later, unless it is forgotten. */
+  due(): string[] {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs < this.#nextDueMs) return [];
+    const paths: string[] = [];
+    this.#nextDueMs = Number.POSITIVE_INFINITY;
+    for (const [path, { dueMs }] of this.#pending) {
+      const isDue = dueMs <= nowMs + GRACE_MS;
+      if (isDue) paths.push(path);
+      this.#nextDueMs = Math.min(this.#nextDueMs, isDue ? nowMs + DEBOUNCE_MS : dueMs);
+    }
+    return paths;
+  }
+
+  #decide(path: string, pending: Pending, graceMs: number): Quiet {
+    const nowMs = this.#clock.monotonicMs();
+    if (pending.dueMs <= nowMs + graceMs) {
+      this.#pending.delete(path);
+      return 'quiet';
+    }
+    this.#pending.set(path, pending);
+    this.#nextDueMs = Math.min(this.#nextDueMs, pending.dueMs);
+    return nowMs - pending.sinceMs >= PATIENCE_MS ? 'restless' : 'waiting';
+  }
+}

@@ -1,0 +1,62 @@
+// Hashes a folder's files: a small one at once, a large one in the background, so that it delays no other file.
+
+import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
+import type { Hashed } from '../../disk/hash-bytes.ts';
+import { hashBytes, hashedFrom } from '../../disk/hash-bytes.ts';
+import { hasStamp, type Stat } from '../../ports/disk.ts';
+import type { Workspace } from '../workspace.ts';
+
+interface Job {
+  readonly stat: Stat;
+  readonly abort: AbortController;
+  outcome: { manifest: Uint8Array } | { error: unknown } | null;
+}
+
+export class Hasher {
+  readonly #space: Workspace;
+  readonly #jobs = new Map<string, Job>();
+
+  constructor(space: Workspace) {
+    this.#space = space;
+  }
+
+  /**
+   * @param onDone called when a background job has finished; the same call then returns its result.
+   * @returns `changed` if the file no longer has the stamp of `stat`. @throws NodeJS.ErrnoException, MtError
+   */
+  hash(diskPath: string, stat: Stat, onDone: () => void): Hashed | 'pending' | 'changed' {
+    const { disk } = this.#space;
+    if (stat.size <= SMALL_FILE_BYTES_MAX) {
+      const bytes = disk.read(diskPath);
+      return bytes.length === stat.size && hasStamp(disk.stat(diskPath), stat) ? hashBytes(bytes) : 'changed';
+    }
+    const job = this.#jobs.get(diskPath);
+    if (!job || !hasStamp(job.stat, stat)) return this.#start(diskPath, stat, onDone);
+    if (!job.outcome) return 'pending';
+    this.#jobs.delete(diskPath);
+    if ('error' in job.outcome) throw job.outcome.error;
+    return hashedFrom(job.outcome.manifest);
+  }
+
+  cancel(diskPath: string): void {
+    this.#jobs.get(diskPath)?.abort.abort();
+    this.#jobs.delete(diskPath);
+  }
+
+  #start(diskPath: string, stat: Stat, onDone: () => void): 'pending' {
+    this.cancel(diskPath);
+    const { disk, signal, wake } = this.#space;
+    const job: Job = { stat, abort: new AbortController(), outcome: null };
+    this.#jobs.set(diskPath, job);
+    const finish = (outcome: Job['outcome']): void => {
+      job.outcome = outcome;
+      onDone();
+      wake();
+    };
+    disk.hash(diskPath, stat.size, AbortSignal.any([signal, job.abort.signal])).then(
+      (manifest) => finish({ manifest }),
+      (error: unknown) => finish({ error }),
+    );
+    return 'pending';
+  }
+}

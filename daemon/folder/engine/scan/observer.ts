@@ -1,0 +1,112 @@
+// Turns what the disk has at one path into a local entry. It reads only; scanner.ts stores the result.
+import { isMtError } from '../../../../codec/errors.ts';
+import { isInsideLink, pathProblem } from '../../../../codec/group-path.ts';
+import { isErrno } from '../../../system/disk-error.ts';
+import { type Local, NO_LOCAL, type Row } from '../../core/entries.ts';
+import { MESSAGES } from '../../core/messages.ts';
+import { directoryEntry, errnoOf, fileEntry, hasStamp, linkEntry, type Stat } from '../../ports/disk.ts';
+import { PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
+import type { Workspace } from '../workspace.ts';
+import { bundleStamp } from './bundle-stamp.ts';
+import type { Debounce } from './debounce.ts';
+import type { Hasher } from './hasher.ts';
+import { confirmImported } from './imported.ts';
+
+export interface ObserverParts {
+  readonly space: Workspace;
+  readonly debounce: Debounce;
+  readonly hasher: Hasher;
+  /** Asks for another scan of a path. */
+  readonly rescan: (path: string) => void;
+}
+
+export function problemEntry(code: string, message: string): Local {
+  return { ...NO_LOCAL, kind: 'problem', content: code, note: message };
+}
+
+/** @throws whatever is not an error of the disk. */
+export function unreadable(error: unknown): Local {
+  if (isMtError(error)) return problemEntry(error.code, error.message);
+  if (!isErrno(error)) throw error;
+  const isDenied = errnoOf(error) === 'EACCES' || errnoOf(error) === 'EPERM';
+  if (isDenied) return problemEntry('PERMISSION', 'The daemon is not allowed to read it. Check its permissions');
+  return problemEntry('DISK_FAILED', `It cannot be read (${errnoOf(error)})`);
+}
+
+/** @returns null if nothing is there. */
+export function observe(parts: ObserverParts, row: Row, diskPath: string): Local | null {
+  try {
+    const stat = parts.space.disk.stat(diskPath);
+    if (stat) return describe(parts, row, diskPath, stat);
+    // Node lists an undecodable name with U+FFFD in it, and nothing has that name.
+    return diskPath.includes('\ufffd') ? problemEntry('INVALID_NAME', MESSAGES.notUtf8) : null;
+  } catch (error) {
+    if (errnoOf(error) !== 'ENOENT') return unreadable(error);
+    parts.rescan(row.path);
+    return NO_LOCAL;
+  }
+}
+
+function describe(parts: ObserverParts, row: Row, diskPath: string, stat: Stat): Local {
+  const { disk, policy } = parts.space;
+  const { path } = row;
+  const rule = policy.ignoredBy(path, stat.kind === 'directory');
+  if (rule) return { ...NO_LOCAL, kind: 'ignored', note: rule };
+  if (hasStamp(row.local, stat)) return row.local!;
+  const imported = confirmImported(parts.space, row.local, diskPath, stat);
+  if (imported) return imported;
+  const refusal = pathProblem(path);
+  if (refusal)
+    return problemEntry('INVALID_NAME', path === path.normalize() ? `${refusal}. Rename it` : MESSAGES.unicodeTwin);
+  if (stat.kind === 'file') return describeFile(parts, row, diskPath, stat);
+  if (stat.kind === 'directory') return describeDirectory(parts, row, diskPath, stat);
+  if (stat.kind === 'other') return { ...NO_LOCAL, kind: 'special', note: MESSAGES.specialRule };
+  const target = disk.readLink(diskPath);
+  const isInside = isInsideLink(path, target);
+  return isInside ? linkEntry(stat, target) : { ...NO_LOCAL, kind: 'special', note: MESSAGES.outsideLinkRule };
+}
+
+function describeFile(
+  { space, debounce, hasher, rescan }: ObserverParts,
+  row: Row,
+  diskPath: string,
+  stat: Stat,
+): Local {
+  if (hasStamp(row.base?.local, stat)) return row.base!.local;
+  // A file below a renamed directory keeps its stamp, so it need not be read.
+  const known = row.local
+    ? undefined
+    : space.trees.withInode(stat.inode).find(({ base }) => hasStamp(base?.local, stat));
+  if (known) return known.base!.local;
+  const unsettled: Local = { ...NO_LOCAL, inode: stat.inode };
+  const quiet = debounce.changed(row.path, stat);
+  if (quiet !== 'quiet') {
+    hasher.cancel(diskPath);
+    return quiet === 'restless' ? { ...unsettled, note: MESSAGES.changing } : unsettled;
+  }
+  const hashed = hasher.hash(diskPath, stat, () => rescan(row.path));
+  if (hashed === 'changed') rescan(row.path);
+  if (typeof hashed === 'string') return unsettled;
+  space.contents.put(hashed.hash, hashed.manifest);
+  return fileEntry(stat, hashed.hash);
+}
+
+function describeDirectory({ space }: ObserverParts, row: Row, diskPath: string, stat: Stat): Local {
+  const { disk, trees } = space;
+  // It holds the files of a folder that was ended, or that another daemon syncs.
+  if (disk.stat(`${diskPath}/${PRIVATE_DIRECTORY}`))
+    return { ...NO_LOCAL, kind: 'ignored', note: MESSAGES.otherFolderRule };
+  const moved = row.base || row.local ? [] : trees.withInode(stat.inode);
+  const bundle = [row.local, ...[row, ...moved].map(({ base }) => base?.local)].find(
+    (local) => local?.kind === 'bundle',
+  );
+  if (bundle && bundle.mtime === bundleStamp(disk, diskPath, (path) => disk.watch(path))) return bundle;
+  const volume = disk.volumeOf(diskPath);
+  const base = row.base?.local;
+  // Files that the base has below it are on another volume than the one that is visible now.
+  const isOtherVolume = base?.kind === 'directory' && base.note !== volume;
+  if (isOtherVolume && trees.children(row.path).some((child) => child.base !== null)) {
+    return problemEntry('PATH_NOT_FOUND', MESSAGES.notMounted);
+  }
+  return directoryEntry(stat, volume);
+}

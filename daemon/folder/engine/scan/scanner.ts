@@ -1,0 +1,203 @@
+// Keeps the local tree equal to the disk. Events and other parts of the engine request paths; `scan` reads them and marks the rows that
+// changed dirty. It changes nothing on the disk and publishes nothing.
+
+import { parentOf } from '../../../../codec/group-path.ts';
+import { isIdentical, type Local, type Marks, NO_LOCAL, type Row } from '../../core/entries.ts';
+import { join, lastName } from '../../core/paths.ts';
+import { errnoOf } from '../../ports/disk.ts';
+import type { Workspace } from '../workspace.ts';
+import { Debounce } from './debounce.ts';
+import type { Hasher } from './hasher.ts';
+import { needsListing, resolveNames } from './names.ts';
+import { type ObserverParts, observe, unreadable } from './observer.ts';
+
+/** Changes between two checkpoints of a long scan, which bounds the database's log. */
+const CHANGES_PER_CHECKPOINT = 20_000;
+
+export class Scanner {
+  readonly debounce: Debounce;
+  readonly #space: Workspace;
+  readonly #parts: ObserverParts;
+  /** By path: whether everything below it is to be scanned too. */
+  #requests = new Map<string, boolean>();
+  /** The directories that the current scan has listed to find single names. */
+  readonly #listings = new Map<string, Map<string, string>>();
+  #checkpointAt = 0;
+
+  constructor(space: Workspace, hasher: Hasher) {
+    this.#space = space;
+    this.debounce = new Debounce(space.clock);
+    this.#parts = { space, debounce: this.debounce, hasher, rescan: (path) => this.request(path) };
+  }
+
+  get hasRequests(): boolean {
+    return this.#requests.size > 0;
+  }
+
+  /** @param path '' for the whole folder. */
+  request(path: string, isDeep = false): void {
+    this.#requests.set(path, isDeep || (this.#requests.get(path) ?? false));
+  }
+
+  /** A watcher's event. */
+  notify(diskPath: string, isDeep: boolean): void {
+    const path = diskPath.normalize();
+    this.request(path, isDeep);
+    if (path !== diskPath) this.request(join(parentOf(path), lastName(diskPath)));
+  }
+
+  /** @returns whether it scanned the whole folder. */
+  async scan(): Promise<boolean> {
+    for (const path of this.debounce.due()) this.request(path);
+    const requests = this.#requests;
+    this.#requests = new Map();
+    this.#checkpointAt = this.#space.trees.changeCount + CHANGES_PER_CHECKPOINT;
+    try {
+      if (requests.has('')) await this.#scanRoot();
+      for (const path of requests.has('') ? [] : [...requests.keys()].sort()) {
+        await this.#scanPath(path, requests.get(path)!);
+        if (this.#space.clock.isSliceOver()) await this.#pause();
+      }
+      return requests.has('');
+    } finally {
+      this.#listings.clear();
+    }
+  }
+
+  async #scanRoot(): Promise<void> {
+    this.#space.disk.watch('');
+    await this.#scanEntries('', this.#space.disk.list(''));
+  }
+
+  async #scanPath(path: string, isDeep: boolean): Promise<void> {
+    const { trees } = this.#space;
+    const parent = parentOf(path);
+    const above = parent === '' ? 'directory' : trees.get(parent).local?.kind;
+    if (above !== 'directory') {
+      this.debounce.forget(path);
+      if (above !== 'ignored') await this.#scanPath(parent, false);
+      return;
+    }
+    let spelling: string | undefined;
+    try {
+      spelling = this.#spellingOf(parent, lastName(path));
+    } catch (error) {
+      unreadable(error);
+      this.debounce.forget(path);
+      return this.request(parent, true);
+    }
+    const row = trees.get(path);
+    if (this.#visit(row, spelling, isDeep)) await this.#scanDirectory(path);
+  }
+
+  /** The name on the disk that stands for `name`, if the directory may have one. */
+  #spellingOf(parent: string, name: string): string | undefined {
+    const { disk } = this.#space;
+    const directory = this.#space.diskPath(parent);
+    if (!needsListing(disk, directory, name)) return name;
+    const listing = this.#listings.get(parent) ?? resolveNames(disk.stat(directory) ? disk.list(directory) : []);
+    this.#listings.set(parent, listing);
+    return listing.get(name);
+  }
+
+  async #scanDirectory(path: string): Promise<void> {
+    const { disk, trees } = this.#space;
+    const diskPath = this.#space.diskPath(path);
+    let names: string[];
+    try {
+      // Watched first, so that nothing is created unnoticed between the listing and the watch.
+      disk.watch(diskPath);
+      names = disk.list(diskPath);
+    } catch (error) {
+      const isGone = errnoOf(error) === 'ENOENT' || errnoOf(error) === 'ENOTDIR';
+      if (isGone) this.request(path, true);
+      return this.#store(trees.get(path), isGone ? NO_LOCAL : unreadable(error), lastName(diskPath));
+    }
+    await this.#scanEntries(path, names);
+  }
+
+  async #scanEntries(path: string, names: readonly string[]): Promise<void> {
+    const { trees, clock } = this.#space;
+    const known = new Map(trees.children(path).map((row) => [lastName(row.path), row]));
+    const directories: string[] = [];
+    for (const [name, spelling] of resolveNames(names)) {
+      const row = known.get(name) ?? trees.absent(join(path, name));
+      known.delete(name);
+      if (this.#visit(row, spelling, true)) directories.push(row.path);
+      if (clock.isSliceOver()) await this.#pause();
+    }
+    for (const row of known.values()) this.#visit(row, undefined, true);
+    for (const directory of directories) await this.#scanDirectory(directory);
+  }
+
+  /** Observes one path. @param spelling undefined: the directory has no such name. @returns whether its entries are to be scanned. */
+  #visit(row: Row, spelling: string | undefined, isDeep: boolean): boolean {
+    const space = this.#space;
+    if (!space.isActive && !row.base) return false;
+    const diskPath = join(space.diskPath(parentOf(row.path)), spelling ?? '');
+    let local = spelling === undefined ? null : observe(this.#parts, row, diskPath);
+    if (local === null && row.local !== null && row.base !== null && this.debounce.missing(row.path) !== 'quiet') {
+      local = NO_LOCAL;
+    } else if (local?.kind !== 'unsettled') {
+      this.debounce.forget(row.path);
+    }
+    this.#store(row, local, spelling);
+    return local?.kind === 'directory' && (isDeep || !isIdentical(row.local, local));
+  }
+
+  #store(row: Row, local: Local | null, spelling: string | undefined): void {
+    const { trees, policy } = this.#space;
+    const spelled = spelling === lastName(row.path) ? undefined : spelling;
+    if (isIdentical(row.local, local) && (local === null || spelled === row.marks.spelling)) return;
+    if (local?.kind !== 'directory') this.#leaveDirectory(row, local);
+    // A crashed run may have moved an earlier version here, and inode numbers may have changed since.
+    const mayBeMoved =
+      row.remote?.kind === 'file' && (local?.kind === 'file' || local?.kind === 'unsettled') && !row.local;
+    const isUnverified = (mayBeMoved || this.#mayBeOld(row)) && !row.base && policy.mode !== 'send';
+    const marks: Marks = local
+      ? { ...row.marks, spelling: spelled, corrupt: undefined, ...(isUnverified && { unverified: true }) }
+      : { incoming: row.marks.incoming };
+    trees.update(row.path, { local, marks, state: 'dirty' });
+  }
+
+  /** Whether the entry has been out of the engine's sight: in a safe first sync, or while it or a directory above it was ignored. */
+  #mayBeOld(row: Row): boolean {
+    const { db, trees } = this.#space;
+    if (db.progress.firstScan !== null || row.local?.kind === 'ignored') return true;
+    const parent = parentOf(row.path);
+    return parent !== '' && trees.get(parent).marks.unverified === true;
+  }
+
+  /** The path is no directory now. While it is unsettled or unreadable, its descendants keep their last known state. */
+  #leaveDirectory(row: Row, local: Local | null): void {
+    const { trees, disk } = this.#space;
+    const was = row.local?.kind;
+    if (was === 'directory' || was === 'bundle') disk.unwatch(this.#space.diskPath(row.path));
+    const mayHaveChildren = was === 'directory' || was === 'problem' || was === 'unsettled';
+    if (!mayHaveChildren || local?.kind === 'unsettled' || local?.kind === 'problem') return;
+    if (!trees.hasChildren(row.path)) return;
+    const below = [...trees.below(row.path)].reverse();
+    for (const child of below) {
+      if (child.local?.kind === 'directory') disk.unwatch(this.#space.diskPath(child.path));
+      this.debounce.forget(child.path);
+      // Ignoring publishes nothing, and neither does a link or a socket in a directory's place.
+      const base = local?.kind === 'ignored' || local?.kind === 'special' ? null : child.base;
+      const lastAgreed = local?.kind === 'ignored' ? this.#space.onIgnored(child) : undefined;
+      trees.update(child.path, {
+        base,
+        local: null,
+        marks: { incoming: child.marks.incoming, lastAgreed },
+        state: 'dirty',
+      });
+    }
+  }
+
+  async #pause(): Promise<void> {
+    const space = this.#space;
+    if (space.trees.changeCount >= this.#checkpointAt) {
+      await space.checkpoint();
+      this.#checkpointAt = space.trees.changeCount + CHANGES_PER_CHECKPOINT;
+    }
+    await space.pause();
+  }
+}

@@ -1,0 +1,115 @@
+// Computes a folder's status, for `mt sync`, `mt status`, `mt doctor`, `mt wait` and the page.
+
+import { isMtError, type MtError } from '../../../codec/errors.ts';
+import type { FolderRow } from '../../../codec/folder-api.ts';
+import { parentOf } from '../../../codec/group-path.ts';
+import { describeHold } from '../../../codec/hold-text.ts';
+import { WATCH_LIMIT_ADVICE } from '../../../codec/system/folders.ts';
+import { IN_PROGRESS, needsPerson, type Row, type RowState } from '../core/entries.ts';
+import { explainFailure, isTemporary, sentenceOf } from '../rules/failures.ts';
+import { PRIVATE_DIRECTORY } from '../rules/ignore.ts';
+import type { Keeper } from './keeper/keeper.ts';
+import { describeShortfall } from './keeper/report.ts';
+import type { Parts } from './parts.ts';
+import type { Workspace } from './workspace.ts';
+
+const WAITING: readonly RowState[] = ['waiting', 'moving', 'held'];
+/** A listing names this many paths; the counts are complete. */
+export const LISTED_MAX = 100_000;
+
+export interface FolderStatus extends FolderRow {
+  /** Why nothing at all can sync. */
+  readonly failure: MtError | null;
+  /** Which files a keeper has left out, and why. */
+  readonly shortfall: string | null;
+  readonly problems: readonly Row[];
+  /** A keeper's downloads into the archive that have failed. */
+  readonly archiveTroubles: readonly { path: string; message: string }[];
+  /** Whether steps are under way or files are being debounced. Other pending rows wait for those, or for a problem. */
+  readonly isProgressing: boolean;
+}
+
+export interface StatusInput {
+  /** What the trackers said just now: the group's revision, or why they could not be asked. */
+  readonly probe: number | MtError;
+  /** A round, a move or a keeper's plan is under way or owed. */
+  readonly isWorking: boolean;
+  readonly keeper: Pick<Keeper, 'shortfall' | 'troubles'>;
+}
+
+export function statusOf({ space, guard }: Parts, { probe, isWorking, keeper }: StatusInput): FolderStatus {
+  const { trees, db, record } = space;
+  const sum = (states: readonly RowState[], what: 'rows' | 'missing'): number =>
+    states.reduce((total, state) => total + trees.count(state)[what], 0);
+  const problems = trees.withProblem();
+  const { hold, isOn } = guard;
+  const trackerError = isMtError(probe) ? probe : space.trackerError;
+  const isOffline = trackerError !== null && isTemporary(trackerError);
+  const failure = space.failure ?? (trackerError && !isOffline ? explainFailure(trackerError, record) : null);
+  const pending = sum([...IN_PROGRESS, ...WAITING], 'rows');
+  const missing = sum([...IN_PROGRESS, ...WAITING, 'problem', 'deferred'], 'missing');
+  const { short, isDiskFull, sourceless } = keeper.shortfall;
+  const isProgressing = isWorking || trees.has('unsettled') || db.progress.revision < Number(probe);
+  const isFull = short > 0 && !isProgressing;
+  const isBlocked = (isFull && isDiskFull) || problems.some(({ problem }) => needsPerson(problem!));
+  // What --room leaves out is no trouble, and a full keeper would not fetch a file without a source either.
+  const isLacking = short > 0 ? isDiskFull : sourceless > 0;
+  const shortfall = isProgressing ? null : describeShortfall(keeper.shortfall);
+  const status = ((): FolderRow['status'] => {
+    if (failure) return failure.code === 'PROTOCOL_VERSION' ? 'paused' : 'attention';
+    if (record.isPaused) return 'paused';
+    if (hold) return 'held';
+    if (isOffline) return 'offline';
+    if (isBlocked) return 'attention';
+    return isProgressing || isLacking || pending + problems.length > 0 ? 'syncing' : 'up_to_date';
+  })();
+  const isMoving =
+    isProgressing && !failure && !record.isPaused && !isOffline && sum(IN_PROGRESS, 'rows') >= problems.length;
+  const whole = failure ?? (isOffline ? trackerError : null);
+  const state = ((): FolderRow['state'] => {
+    if (isFull && !whole && !record.isPaused) return 'full';
+    if (status === 'up_to_date') return 'complete';
+    if (!isMoving) return 'waiting';
+    return missing > 0 || record.mode === 'receive' ? 'fetching' : 'sharing';
+  })();
+  return {
+    ...{ group_id: record.groupId, path: record.path, mode: record.mode, status, missing, pending },
+    state,
+    guard: isOn && record.mode === 'two-way',
+    held: hold,
+    conflicts: trees.conflictCopies().length,
+    ignored: ignoredPaths(space).length,
+    troubles: [
+      ...(whole ? [{ file: null, message: sentenceOf(whole) }] : []),
+      ...(hold ? [{ file: null, message: describeHold(hold) }] : []),
+      ...(shortfall && isLacking ? [{ file: null, message: shortfall }] : []),
+      ...problems.slice(0, LISTED_MAX).map(({ path, problem }) => ({ file: path, message: problem!.message })),
+    ],
+    notes: space.disk.isAtWatchLimit
+      ? [`The kernel refuses more watches, so changes are found later, by scanning. ${WATCH_LIMIT_ADVICE}`]
+      : [],
+    failure,
+    shortfall,
+    problems,
+    archiveTroubles: keeper.troubles,
+    isProgressing,
+  };
+}
+
+export function rowOf(status: FolderStatus): FolderRow {
+  const { failure: _f, problems: _p, isProgressing: _i, shortfall: _s, archiveTroubles: _a, ...row } = status;
+  return row;
+}
+
+/** An ignored directory is named once, without its descendants. Our own directory is not the user's concern. */
+export function ignoredPaths({ trees }: Workspace): { path: string; rule: string }[] {
+  const ignored = trees.inState('ignored', LISTED_MAX).filter(({ path }) => path !== PRIVATE_DIRECTORY);
+  const paths = new Set(ignored.map(({ path }) => path));
+  const lingering = trees.inState('lingering', LISTED_MAX).filter(({ remote }) => !remote);
+  return [
+    ...ignored
+      .filter(({ path }) => !paths.has(parentOf(path)))
+      .map(({ path, marks }) => ({ path, rule: marks.rule ?? '' })),
+    ...lingering.map(({ path }) => ({ path, rule: 'a removed directory that contains only files that do not sync' })),
+  ];
+}

@@ -1,0 +1,171 @@
+// How a row of the three trees is stored. A synced row stores its local and remote entries once, in the base.
+import { parentOf } from '../../../../codec/group-path.ts';
+import { originalOf } from '../../core/conflict-name.ts';
+import {
+  type Base,
+  hasContent,
+  isIdentical,
+  isSame,
+  type Local,
+  type Marks,
+  type Problem,
+  type Remote,
+  type Row,
+  type RowState,
+} from '../../core/entries.ts';
+
+export const READ_COLUMNS = 'parent, name, state, base, local, remote, marks, problem, woken';
+type Json = string | null;
+export type Stored = [string, string, RowState, Json, Json, Json, Json, Json, 1 | null];
+type Value = string | number | null;
+
+interface Column {
+  readonly encode: (row: Row) => Value;
+  /** Compares two rows without encoding them. */
+  readonly isEqual?: (a: Row, b: Row) => boolean;
+}
+
+const AS_IN_BASE = '=';
+/** In these states a local change has not been judged yet. Releasing its old content could make the trackers revert the file. */
+const UNDECIDED: ReadonlySet<RowState> = new Set(['dirty', 'removing', 'publishing', 'unsettled', 'waiting', 'moving']);
+const INACTIVE: ReadonlySet<RowState> = new Set(['synced', 'ignored', 'unselected', 'lingering']);
+
+type LocalTuple = [Local['kind'], string, string, number, string, string, number, string];
+type RemoteTuple = [Remote['kind'], string, number, number, number, number, number, number | null, number, string];
+
+export function packLocal(l: Local): LocalTuple {
+  return [l.kind, l.content, l.inode, l.size, l.mtime, l.ctime, Number(l.executable), l.note];
+}
+
+export function unpackLocal([kind, content, inode, size, mtime, ctime, executable, note]: LocalTuple): Local {
+  return { kind, content, inode, size, mtime, ctime, executable: executable === 1, note };
+}
+
+function packRemote(r: Remote): RemoteTuple {
+  return [
+    r.kind,
+    r.content,
+    r.revision,
+    r.id,
+    r.began,
+    r.version,
+    r.size,
+    r.mtimeMs,
+    Number(r.executable),
+    r.publisher,
+  ];
+}
+
+function unpackRemote(tuple: RemoteTuple): Remote {
+  const [kind, content, revision, id, began, version, size, mtimeMs, executable, publisher] = tuple;
+  return { kind, content, revision, id, began, version, size, mtimeMs, executable: executable === 1, publisher };
+}
+
+export function keyOf(path: string): [parent: string, name: string] {
+  return [parentOf(path), path.slice(path.lastIndexOf('/') + 1)];
+}
+
+export function decodeRow([parent, name, state, baseText, local, remote, marks, problem]: Stored): Row {
+  let base: Base | null = null;
+  if (baseText) {
+    const pair = JSON.parse(baseText) as [LocalTuple, RemoteTuple];
+    base = { local: unpackLocal(pair[0]), remote: unpackRemote(pair[1]) };
+  }
+  return {
+    path: parent === '' ? name : `${parent}/${name}`,
+    base,
+    local: local === AS_IN_BASE ? base!.local : local ? unpackLocal(JSON.parse(local)) : null,
+    remote: remote === AS_IN_BASE ? base!.remote : remote ? unpackRemote(JSON.parse(remote)) : null,
+    state,
+    problem: problem ? (JSON.parse(problem) as Problem) : null,
+    marks: marks ? (JSON.parse(marks) as Marks) : {},
+  };
+}
+
+/** All columns but the key. */
+const COLUMNS: Readonly<Record<string, Column>> = {
+  state: { encode: ({ state }) => state },
+  base: {
+    encode: ({ base }) => base && JSON.stringify([packLocal(base.local), packRemote(base.remote)]),
+    isEqual: (a, b) => a.base === b.base,
+  },
+  local: {
+    encode: ({ base, local }) =>
+      local && (base && isIdentical(base.local, local) ? AS_IN_BASE : JSON.stringify(packLocal(local))),
+    isEqual: (a, b) => a.local === b.local && a.base === b.base,
+  },
+  remote: {
+    encode: ({ base, remote }) =>
+      remote && (base && isIdentical(base.remote, remote) ? AS_IN_BASE : JSON.stringify(packRemote(remote))),
+    isEqual: (a, b) => a.remote === b.remote && a.base === b.base,
+  },
+  marks: {
+    encode: ({ marks }) => (Object.values(marks).every((mark) => mark === undefined) ? null : JSON.stringify(marks)),
+    isEqual: (a, b) => a.marks === b.marks,
+  },
+  problem: { encode: ({ problem }) => problem && JSON.stringify(problem) },
+  woken: { encode: () => null },
+  inode: {
+    encode: ({ base, local }) => {
+      const inode = (base?.local ?? local)?.inode;
+      return inode ? inodeKey(inode) : null;
+    },
+  },
+  base_id: { encode: ({ base }) => base?.remote.id || null },
+  held: {
+    encode: (row) => {
+      const held = heldBy(row);
+      return held === null ? null : contentKey(held);
+    },
+  },
+  size: { encode: ({ remote }) => (hasContent(remote) ? remote!.size : null) },
+  behind: { encode: (row) => Number(isBehind(row)) },
+  conflict: {
+    encode: ({ path, local, remote, state }) =>
+      local && state !== 'ignored' && originalOf(path, remote?.publisher) !== null ? 1 : null,
+  },
+};
+export const VALUE_COLUMNS: readonly string[] = Object.keys(COLUMNS);
+const ENCODERS = Object.values(COLUMNS);
+
+/** The columns in which `row` differs from `stored`, as a bit mask over VALUE_COLUMNS, and their values. All of them if `stored` is null. */
+export function encodeChanges(stored: Row | null, row: Row): { mask: number; values: Value[] } {
+  const values: Value[] = [];
+  let mask = 0;
+  for (let index = 0; index < ENCODERS.length; index++) {
+    const { encode, isEqual } = ENCODERS[index]!;
+    if (stored && isEqual?.(stored, row)) continue;
+    const value = encode(row);
+    if (stored && !isEqual && value === encode(stored)) continue;
+    mask |= 1 << index;
+    values.push(value);
+  }
+  return { mask, values };
+}
+
+/** A row without any of the three entries is deleted. */
+export function isStored({ base, local, remote, marks }: Row): boolean {
+  return Boolean(base || local || remote || marks.incoming);
+}
+
+/** Whether the disk lacks the group's state of this path. */
+export function isBehind({ base, local, remote, state }: Row): boolean {
+  return !INACTIVE.has(state) && (!isSame(remote, base?.remote) || (remote !== null && local === null));
+}
+
+/** The content for which the trackers should count this row as a copy. */
+export function heldBy({ base, local, state, problem, marks }: Row): string | null {
+  if (!base || marks.stopped || !hasContent(base.local)) return null;
+  // A row that is being retried was judged before.
+  const isUndecided = UNDECIDED.has(state) && problem === null;
+  return isSame(local, base.local) || isUndecided ? base.local.content : null;
+}
+
+/** Index keys are shortened, so a match is compared in full. */
+export function contentKey(hash: string): number {
+  return Number.parseInt(hash.slice(0, 12), 16);
+}
+
+export function inodeKey(inode: string): number {
+  return Number(inode.slice(-15));
+}

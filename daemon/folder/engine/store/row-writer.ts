@@ -1,0 +1,79 @@
+// A write-back buffer for the table `entries`. Several changes of one row become one statement, which sets only the columns that differ,
+// because SQLite rewrites the index of every column that a statement names.
+import type { Statement } from 'better-sqlite3';
+import type { Row } from '../../core/entries.ts';
+import type { FolderDb } from './folder-db.ts';
+import { encodeChanges, isStored, keyOf, VALUE_COLUMNS } from './row-codec.ts';
+
+const BUFFERED_ROWS_MAX = 1_000;
+
+interface Change {
+  /** What the table has. null: no row, or one whose derived columns may be out of date. */
+  readonly stored: Row | null;
+  row: Row;
+}
+
+export class RowWriter {
+  readonly #db: FolderDb;
+  readonly #changes = new Map<string, Change>();
+  readonly #replace: Statement<unknown[]>;
+  readonly #delete: Statement<unknown[]>;
+  /** By the bit mask of their columns. */
+  readonly #updates = new Map<number, Statement<unknown[]>>();
+  /** A failed statement may have rolled the transaction back. Every flush throws it until `clear`, so that the engine cannot miss it. */
+  #failure: unknown = null;
+
+  constructor(db: FolderDb) {
+    this.#db = db;
+    const places = VALUE_COLUMNS.map(() => '?');
+    this.#replace = db.sql.prepare(`REPLACE INTO entries (${VALUE_COLUMNS}, parent, name) VALUES (${places}, ?, ?)`);
+    this.#delete = db.sql.prepare('DELETE FROM entries WHERE parent = ? AND name = ?');
+  }
+
+  get(path: string): Row | undefined {
+    return this.#changes.get(path)?.row;
+  }
+
+  put(stored: Row | null, row: Row): void {
+    const change = this.#changes.get(row.path);
+    if (change) change.row = row;
+    else this.#changes.set(row.path, { stored, row });
+    if (this.#changes.size > BUFFERED_ROWS_MAX) this.flush();
+  }
+
+  /** Must run before the table is queried or committed. */
+  flush(): void {
+    if (this.#failure) throw this.#failure;
+    if (this.#changes.size === 0) return;
+    try {
+      this.#db.begin();
+      for (const change of this.#changes.values()) this.#write(change);
+      this.#changes.clear();
+    } catch (error) {
+      this.#failure = error;
+      throw error;
+    }
+  }
+
+  /** After a rollback. */
+  clear(): void {
+    this.#changes.clear();
+    this.#failure = null;
+  }
+
+  #write({ stored, row }: Change): void {
+    if (!isStored(row)) return void this.#delete.run(keyOf(row.path));
+    const { mask, values } = encodeChanges(stored, row);
+    if (mask !== 0) (stored ? this.#updateOf(mask) : this.#replace).run(...values, ...keyOf(row.path));
+  }
+
+  #updateOf(mask: number): Statement<unknown[]> {
+    let statement = this.#updates.get(mask);
+    if (!statement) {
+      const assignments = VALUE_COLUMNS.filter((_, index) => mask & (1 << index)).map((column) => `${column} = ?`);
+      statement = this.#db.sql.prepare(`UPDATE entries SET ${assignments} WHERE parent = ? AND name = ?`);
+      this.#updates.set(mask, statement);
+    }
+    return statement;
+  }
+}

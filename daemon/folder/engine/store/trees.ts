@@ -1,0 +1,328 @@
+// The base, local and remote trees of a folder in SQLite. Rows are ordered by directory, then name, so a parent comes before its children.
+import type { Statement } from 'better-sqlite3';
+import {
+  emptyRow,
+  hasContent,
+  isIdentical,
+  isSame,
+  type Local,
+  type Row,
+  type RowState,
+  type TreeView,
+} from '../../core/entries.ts';
+import type { Contents } from './contents.ts';
+import { CHANGED_HERE, type FolderDb } from './folder-db.ts';
+import { contentKey, decodeRow, heldBy, inodeKey, isStored, keyOf, READ_COLUMNS, type Stored } from './row-codec.ts';
+import { RowWriter } from './row-writer.ts';
+
+const PAGE_ROWS = 1_000;
+/** Recently used rows stay decoded: the engine reads a row several times in a batch, and its ancestors for every row. */
+const CACHED_ROWS_MAX = 4_096;
+/** A hard-linked or duplicated file may have thousands of rows, and any few of them will do. */
+const MATCHES_MAX = 16;
+const SHARED = `base IS NOT NULL AND (size IS NOT NULL OR (state = 'dirty' AND held IS NOT NULL))
+  AND (marks IS NULL OR marks ->> 'stopped' IS NULL)`;
+const PATH = `CASE parent WHEN '' THEN name ELSE parent || '/' || name END`;
+const UNPUBLISHED = `state <> 'synced' AND state IN ('held', 'moving', 'waiting', 'unsettled', 'dirty', 'removing')`;
+const DECIDED: ReadonlySet<RowState> = new Set(['problem', 'ignored', 'unselected', 'deferred']);
+
+type RowChange = Partial<Omit<Row, 'path'>>;
+
+export class Trees implements TreeView {
+  /** A base has changed since the last checkpoint. */
+  isBaseChanged = false;
+  /** A remote entry has changed since the last checkpoint. */
+  isRemoteChanged = false;
+  /** Rises with every change that a waiting row may depend on. */
+  changeCount = 0;
+  readonly #db: FolderDb;
+  readonly #contents: Contents;
+  readonly #statements = new Map<string, Statement<unknown[]>>();
+  readonly #writer: RowWriter;
+  /** Rows that were read after `wake` had changed them. */
+  readonly #woken = new WeakSet<Row>();
+  #cache = new Map<string, Row>();
+  #olderCache = new Map<string, Row>();
+
+  constructor(db: FolderDb, contents: Contents) {
+    this.#db = db;
+    this.#contents = contents;
+    this.#writer = new RowWriter(db);
+  }
+
+  get(path: string): Row {
+    const cached = this.#cache.get(path);
+    if (cached) return cached;
+    const row =
+      this.#olderCache.get(path) ?? this.#writer.get(path) ?? this.#read('parent = ? AND name = ?', keyOf(path))[0];
+    return this.#remember(row ?? emptyRow(path));
+  }
+
+  children(path: string): Row[] {
+    return this.#select('parent = ?', path);
+  }
+
+  /** The empty row of a path that `children` did not list, without another query. */
+  absent(path: string): Row {
+    return this.#remember(emptyRow(path));
+  }
+
+  hasChildren(path: string): boolean {
+    return this.#prepare('SELECT 1 FROM entries WHERE parent = ? LIMIT 1').get(path) !== undefined;
+  }
+
+  withInode(inode: string): Row[] {
+    return this.#select(`inode = ? LIMIT ${MATCHES_MAX}`, inodeKey(inode));
+  }
+
+  withBaseId(id: number): Row[] {
+    return this.#select('base_id = ?', id);
+  }
+
+  /** Rows for which the trackers count this content. */
+  holding(hash: string): Row[] {
+    return this.#select(`held = ? LIMIT ${MATCHES_MAX}`, contentKey(hash)).filter((row) => heldBy(row) === hash);
+  }
+
+  /** The first rows in a state other than `synced`; with `DESC`, children come before their parents. */
+  inState(state: RowState, limit: number, order: 'ASC' | 'DESC' = 'ASC'): Row[] {
+    const where = `state = ? AND state <> 'synced' ORDER BY parent ${order}, name ${order} LIMIT ?`;
+    return this.#select(where, state, limit).map((row) => this.#remember(row));
+  }
+
+  withProblem(): Row[] {
+    return this.#select('problem IS NOT NULL ORDER BY parent, name');
+  }
+
+  problemCount(): number {
+    return this.#prepare('SELECT count(*) FROM entries WHERE problem IS NOT NULL').pluck().get() as number;
+  }
+
+  conflictCopies(): Row[] {
+    return this.#select('conflict IS NOT NULL ORDER BY parent, name');
+  }
+
+  /** The descendants of a path ('' for all rows), read page by page, so that the caller may change them meanwhile. */
+  *below(path: string): Generator<Row> {
+    const page = `ORDER BY parent, name LIMIT ${PAGE_ROWS}`;
+    // '0' follows '/', so the second range is every parent that begins with the path and a slash.
+    const ranges =
+      path === ''
+        ? [['', null]]
+        : [
+            [path, `${path}\u0001`],
+            [`${path}/`, `${path}0`],
+          ];
+    for (const [from, to] of ranges) {
+      for (let after = [from, '']; ; ) {
+        const rows =
+          to === null
+            ? this.#select(`(parent, name) > (?, ?) ${page}`, ...after)
+            : this.#select(`(parent, name) > (?, ?) AND parent < ? ${page}`, ...after, to);
+        // The page is cached before the first row is handed out: a row cached later could be out of date.
+        for (const row of rows) this.#remember(row);
+        for (const { path: member } of rows) yield this.get(member);
+        if (rows.length < PAGE_ROWS) break;
+        after = keyOf(rows.at(-1)!.path);
+      }
+    }
+  }
+
+  /** The rows that follow a path ('' for the first ones). They are not cached, so the engine may run while the caller uses them. */
+  after(path: string, limit: number): Row[] {
+    return this.#select('(parent, name) > (?, ?) ORDER BY parent, name LIMIT ?', ...keyOf(path), limit);
+  }
+
+  /** Changes some fields of a row. A row without any of the three entries is deleted. */
+  update(path: string, change: RowChange): Row {
+    const before = this.get(path);
+    const row = this.#change(before, change);
+    this.#claim(before, row);
+    return this.get(path);
+  }
+
+  /** Changes the source and the target of a move. A moved entry keeps its holders at the trackers, so claimed content needs no new claim. */
+  move(from: string, atSource: RowChange, to: string, atTarget: RowChange): void {
+    const [source, target] = [this.get(from), this.get(to)];
+    const [left, arrived] = [this.#change(source, atSource), this.#change(target, atTarget)];
+    const held = heldBy(source);
+    if (held !== null && heldBy(arrived) === held && heldBy(target) === null && this.#contents.isClaimed(held)) return;
+    this.#claim(target, arrived);
+    this.#claim(source, left);
+  }
+
+  /** For a row that exists and stays in progress. */
+  setState(path: string, state: 'dirty' | 'removing' | 'publishing' | 'queued' | 'queued-large' | 'fetching'): void {
+    if (this.get(path).state !== state) this.update(path, { state });
+  }
+
+  /** Marks all rows in these states dirty. @returns how many there were. */
+  wake(states: readonly RowState[]): number {
+    const wake = this.#prepare(`UPDATE entries SET state = 'dirty', woken = 1 WHERE state = ? AND state <> 'synced'`);
+    const waiting = states.filter((state) => this.has(state));
+    if (waiting.length === 0) return 0;
+    this.#db.begin();
+    this.#forgetCache();
+    return waiting.reduce((count, state) => count + wake.run(state).changes, 0);
+  }
+
+  has(state: RowState): boolean {
+    return (
+      this.#prepare(`SELECT 1 FROM entries WHERE state = ? AND state <> 'synced' LIMIT 1`).get(state) !== undefined
+    );
+  }
+
+  /** Whether the disk lacks a change of the group that this folder wants. */
+  isBehind(): boolean {
+    const where = `state <> 'synced' AND state IN ('unsettled', 'waiting', 'moving', 'problem', 'dirty', 'removing',
+      'publishing', 'queued', 'queued-large', 'fetching') AND behind = 1`;
+    return this.#prepare(`SELECT 1 FROM entries WHERE ${where} LIMIT 1`).get() !== undefined;
+  }
+
+  /** How many rows are in a state other than `synced`, and how many of them are files that the disk lacks. */
+  count(state: RowState): { rows: number; missing: number } {
+    const columns = 'count(*) AS rows, coalesce(sum(behind AND size IS NOT NULL), 0) AS missing';
+    const query = `SELECT ${columns} FROM entries WHERE state = ? AND state <> 'synced'`;
+    return this.#prepare(query).get(state) as { rows: number; missing: number };
+  }
+
+  /** The files whose current version is on the disk. Reads the whole table. */
+  totals(): { files: number; bytes: number } {
+    const query = `SELECT count(*) AS files, coalesce(sum(size), 0) AS bytes FROM entries
+      WHERE size IS NOT NULL AND held IS NOT NULL AND behind = 0 AND local = '=' AND problem IS NULL`;
+    return this.#prepare(query).get() as { files: number; bytes: number };
+  }
+
+  /** How many of the group's files have a base here. Reads the whole table, as does `sharedPaths`. */
+  sharedCount(): number {
+    return this.#prepare(`SELECT count(*) FROM entries WHERE ${SHARED}`).pluck().get() as number;
+  }
+
+  /** @param which `outdated`: at least those of which the group has a newer version. */
+  sharedPaths(which: 'all' | 'outdated'): string[] {
+    const where = which === 'all' ? SHARED : `${SHARED} AND remote <> '='`;
+    return this.#prepare(`SELECT ${PATH} FROM entries WHERE ${where}`).pluck().all() as string[];
+  }
+
+  /** The paths of the group's files whose local entry differs from its base. */
+  changedHere(): string[] {
+    return this.#prepare(`SELECT ${PATH} FROM entries WHERE ${CHANGED_HERE}`).pluck().all() as string[];
+  }
+
+  changedHereCount(): number {
+    return this.#prepare(`SELECT count(*) FROM entries WHERE ${CHANGED_HERE}`).pluck().get() as number;
+  }
+
+  /** How many of the group's files have a base here, up to `limit`. */
+  fileCount(limit: number): number {
+    const files = 'SELECT 1 FROM entries WHERE size IS NOT NULL AND base IS NOT NULL LIMIT ?';
+    return this.#prepare(`SELECT count(*) FROM (${files})`).pluck().get(limit) as number;
+  }
+
+  /** The paths that may have a change to publish, parents first. */
+  unpublished(): string[] {
+    const query = `SELECT ${PATH} FROM entries WHERE ${UNPUBLISHED} ORDER BY parent, name`;
+    return this.#prepare(query).pluck().all() as string[];
+  }
+
+  /** Files that are missing or changed here, and entries that the group lacks. The source of a rename is `waiting`, and does not count. */
+  countUnpublished(): { deleted: number; overwritten: number; added: number } {
+    const changed = `${CHANGED_HERE} AND state <> 'waiting'`;
+    const query = `SELECT count(*) FILTER (WHERE ${changed} AND local IS NULL) AS deleted,
+      count(*) FILTER (WHERE ${changed} AND local IS NOT NULL) AS overwritten,
+      count(*) FILTER (WHERE base IS NULL AND remote IS NULL AND local IS NOT NULL) AS added FROM entries WHERE ${UNPUBLISHED}`;
+    return this.#prepare(query).get() as { deleted: number; overwritten: number; added: number };
+  }
+
+  /** The size of the group's files that the disk lacks. */
+  missingBytes(): number {
+    const query = `SELECT coalesce(sum(size), 0) FROM entries WHERE state <> 'synced' AND behind = 1`;
+    return this.#prepare(query).pluck().get() as number;
+  }
+
+  /** The file or bundle of every row that counts as a copy. Reads the whole table. */
+  heldContents(): Pick<Local, 'kind' | 'content' | 'size'>[] {
+    const columns = `base ->> '$[0][0]' AS kind, base ->> '$[0][1]' AS content, base ->> '$[0][3]' AS size`;
+    return this.#prepare(`SELECT ${columns} FROM entries WHERE held IS NOT NULL`).all() as Local[];
+  }
+
+  /** Writes the buffered changes into the open transaction. */
+  flush(): void {
+    this.#writer.flush();
+  }
+
+  onRollback(): void {
+    this.#writer.clear();
+    this.#forgetCache();
+    this.isBaseChanged = false;
+  }
+
+  #forgetCache(): void {
+    this.#cache.clear();
+    this.#olderCache.clear();
+  }
+
+  #change(before: Row, change: RowChange): Row {
+    const row = { ...before, ...change };
+    const kept = this.#remember(isStored(row) ? row : emptyRow(row.path));
+    this.#writer.put(isStored(before) && !this.#woken.has(before) ? before : null, kept);
+    if (before.base !== row.base) this.isBaseChanged = true;
+    if (before.remote !== row.remote) this.isRemoteChanged = true;
+    const isChanged = !isIdentical(before.local, row.local) || !isIdentical(before.remote, row.remote);
+    const isDecided = row.state !== before.state && DECIDED.has(row.state);
+    if (isChanged || isDecided || before.base !== row.base) this.changeCount++;
+    const wasUnpublished = hasContent(before.local) && !isSame(before.local, before.base?.local);
+    if (wasUnpublished && !isSame(before.local, row.local)) this.#contents.abandon(before.local!.content);
+    return row;
+  }
+
+  #claim(before: Row, row: Row): void {
+    const [held, heldBefore] = [heldBy(row), heldBy(before)];
+    // A woken row counts as held without a claim, though its content may have been released while the file was missing.
+    const isBack = isSame(row.local, row.base?.local) && !isSame(before.local, row.local);
+    // The trackers count copies by version, so a new entry with known content is claimed again.
+    if (held !== null && (held !== heldBefore || isBack || row.base!.remote.began !== before.base?.remote.began)) {
+      this.#contents.claim(held);
+    }
+    if (heldBefore !== null && held !== heldBefore) this.#contents.claim(heldBefore);
+  }
+
+  #remember(row: Row): Row {
+    if (this.#cache.size >= CACHED_ROWS_MAX) [this.#olderCache, this.#cache] = [this.#cache, new Map()];
+    this.#cache.set(row.path, row);
+    return row;
+  }
+
+  #select(where: string, ...values: unknown[]): Row[] {
+    this.flush();
+    return this.#read(where, values);
+  }
+
+  #read(where: string, values: unknown[]): Row[] {
+    let statement = this.#statements.get(where);
+    if (!statement) {
+      statement = this.#db.sql.prepare(`SELECT ${READ_COLUMNS} FROM entries WHERE ${where}`).raw();
+      this.#statements.set(where, statement);
+    }
+    return (statement.all(values) as Stored[]).map((stored) => this.#decode(stored));
+  }
+
+  #decode(stored: Stored): Row {
+    const path = stored[0] === '' ? stored[1] : `${stored[0]}/${stored[1]}`;
+    const cached = this.#cache.get(path) ?? this.#olderCache.get(path);
+    if (cached) return cached;
+    const row = decodeRow(stored);
+    if (stored[8]) this.#woken.add(row);
+    return row;
+  }
+
+  #prepare(query: string): Statement<unknown[]> {
+    this.flush();
+    let statement = this.#statements.get(query);
+    if (!statement) {
+      statement = this.#db.sql.prepare(query);
+      this.#statements.set(query, statement);
+    }
+    return statement;
+  }
+}

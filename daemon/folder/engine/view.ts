@@ -1,0 +1,151 @@
+// What others may read of a folder. Nothing here changes a file or a row.
+
+import type { EntryQuery } from '../../../codec/entry-order.ts';
+import type { MtError } from '../../../codec/errors.ts';
+import { RETIRED_MS } from '../../../codec/limits.ts';
+import { originalOf } from '../core/conflict-name.ts';
+import type { Row } from '../core/entries.ts';
+import type { Policy } from '../core/steps.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { Stat } from '../ports/disk.ts';
+import type { IgnoreRules } from '../rules/ignore.ts';
+import type { FolderSettings } from '../rules/settings.ts';
+import type { Guard } from './guard.ts';
+import type { Holdings } from './holdings.ts';
+import type { KeptTotals } from './keeper/report.ts';
+import { keptTotals } from './keeper/report.ts';
+import type { Parts } from './parts.ts';
+import type { FolderStatus } from './status.ts';
+import { ignoredPaths } from './status.ts';
+import { Contents } from './store/contents.ts';
+import type { Progress } from './store/folder-db.ts';
+import { FolderDb } from './store/folder-db.ts';
+import { findRows, stateBelow } from './store/row-search.ts';
+import { Trees } from './store/trees.ts';
+import type { Workspace } from './workspace.ts';
+
+/** The rows of a folder that is not running. */
+export function* readRows(databasePath: string): Generator<Row> {
+  const db = new FolderDb(databasePath);
+  try {
+    yield* new Trees(db, new Contents(db)).below('');
+  } finally {
+    db.sql.close();
+  }
+}
+
+type TreeReads = 'get' | 'children' | 'below' | 'after' | 'inState' | 'has' | 'totals' | 'sharedCount' | 'sharedPaths';
+
+export class FolderView {
+  readonly rows: Pick<Trees, TreeReads> & { readonly changeCount: number };
+  readonly holdings: Pick<Holdings, 'counts' | 'find' | 'read' | 'isUnchanged'>;
+  /** Manifests by hash. */
+  readonly contents: Pick<Contents, 'get' | 'hashes'>;
+  readonly guard: Pick<Guard, 'isOn' | 'isHolding' | 'hold'>;
+  /** For a reader of many rows, which lets other work run in between. */
+  readonly clock: Pick<Clock, 'isSliceOver' | 'pause'>;
+  readonly #space: Workspace;
+  readonly #parts: Parts;
+
+  constructor(parts: Parts) {
+    const { space } = parts;
+    this.#parts = parts;
+    this.#space = space;
+    this.rows = space.trees;
+    this.holdings = parts.holdings;
+    this.contents = space.contents;
+    this.guard = parts.guard;
+    this.clock = space.clock;
+  }
+
+  get settings(): FolderSettings {
+    return this.#space.settings;
+  }
+
+  /** `settings` are the group's; null until the feed has been read once. */
+  get progress(): Readonly<Pick<Progress, 'revision' | 'settings' | 'locks' | 'scrub' | 'documents'>> {
+    return this.#space.db.progress;
+  }
+
+  /** Set before the first scan. */
+  get policy(): Policy {
+    return this.#space.policy;
+  }
+
+  /** Why the whole folder cannot go on. */
+  get failure(): MtError | null {
+    return this.#space.failure;
+  }
+
+  /** Why the trackers could not be used in the last round. */
+  get trackerError(): MtError | null {
+    return this.#space.trackerError;
+  }
+
+  /** Counts the scans of the whole folder that have finished. */
+  get fullScanCount(): number {
+    return this.#space.fullScanCount;
+  }
+
+  /** Whether the remote tree has every change of which the engine was told. */
+  get isFeedCurrent(): boolean {
+    return this.#parts.committer.isFeedCurrent;
+  }
+
+  /** Whether the trackers know everything about this folder. */
+  get isReported(): boolean {
+    return !this.#parts.committer.hasUnreported;
+  }
+
+  /** Whether a change is being debounced or hashed. */
+  get isUnsettled(): boolean {
+    return this.#parts.scanner.debounce.isWaiting || this.#space.trees.has('unsettled');
+  }
+
+  rules(): IgnoreRules {
+    return this.#space.rules();
+  }
+
+  /** A path of the trees as the disk spells it. */
+  diskPath(path: string): string {
+    return this.#space.diskPath(path);
+  }
+
+  /** What the disk has at a path of the trees now. @throws NodeJS.ErrnoException */
+  stat(path: string): Stat | null {
+    return this.#space.disk.stat(this.diskPath(path));
+  }
+
+  /** @param which `unsynced`: only the rows whose local side may differ from the group's tree. */
+  findRows(query: EntryQuery, matches: (path: string) => boolean, which: 'all' | 'unsynced'): Promise<Row[]> {
+    return findRows(this.#space, query, matches, which);
+  }
+
+  /** The most urgent state of a directory's descendants; null if none has a problem, is a conflict copy or is pending. */
+  stateBelow(directory: string): 'problem' | 'conflict' | 'pending' | null {
+    return stateBelow(this.#space, directory);
+  }
+
+  ignoredPaths(): { path: string; rule: string }[] {
+    return ignoredPaths(this.#space);
+  }
+
+  conflictFiles(): { path: string; original: string }[] {
+    return this.#space.trees.conflictCopies().map(({ path }) => ({ path, original: originalOf(path)! }));
+  }
+
+  /** Archived files that the trackers cannot restore. */
+  orphans(): { path: string; file: string; until: number }[] {
+    const { archived, disk } = this.#space;
+    return archived.orphans().map((file) => ({
+      path: file.path,
+      file: `${disk.root}/${this.#parts.archive.diskPathOf(file)}`,
+      until: file.archivedAtMs + RETIRED_MS,
+    }));
+  }
+
+  /** The figures of `mt show_kept`. Reads the whole table. */
+  keptTotals(status: FolderStatus): KeptTotals {
+    return keptTotals(this.#parts, status);
+  }
+}

@@ -1,0 +1,178 @@
+// Automatic locks: in a team group, a document is locked while LibreOffice (`.~lock.NAME#`) or Microsoft Office (`~$NAME`) has a lock file
+// beside it. The lock is short and is renewed, so it also ends when this computer goes away.
+
+import type { Logger } from 'pino';
+import { isMtError } from '../../../codec/errors.ts';
+import { parentOf } from '../../../codec/group-path.ts';
+import { HOUR_MS, LOCK_HOURS_DEFAULT } from '../../../codec/lock-api.ts';
+import { isOpenElsewhere } from '../../../codec/system/folders.ts';
+import type { TrackerClient } from '../../trackers/client.ts';
+import { mtimeMsOf } from '../core/entries.ts';
+import { join, lastName } from '../core/paths.ts';
+import type { Engine, OfficeDocument } from '../engine/engine.ts';
+import type { Disk } from '../ports/disk.ts';
+import { fileEntry, type Stat } from '../ports/disk.ts';
+import { publishFile } from './sync-file.ts';
+
+const LIFE_MS = 15 * 60_000;
+const RENEW_MS = LIFE_MS / 3;
+/** Between two searches for a process that has the document open. */
+const PROBE_MS = 4_000;
+/** After a lock file appears, this many searches are made without that pause. */
+const FIRST_PROBES = 10;
+/** A program may close a document for a moment while it saves. */
+const MISSES_MAX = 2;
+/** If no process is ever seen with the document, its lock file counts for this long after the last change of either. */
+const UNSEEN_MS_MAX = LOCK_HOURS_DEFAULT * HOUR_MS;
+const PUBLISH_MS_MAX = 10_000;
+const IGNORED_ROWS_MAX = 100_000;
+const LOCK_FILE = /^(?:\.~lock\.(.+)#|~\$(.+))$/s;
+
+/** The names that a lock file may stand for. Word drops one character of a name with a stem of 7, and two of a longer one. */
+export function documentsOf(lockFile: string, siblings: () => readonly string[]): string[] {
+  const [, libre, microsoft] = LOCK_FILE.exec(lockFile) ?? [];
+  if (microsoft === undefined) return libre === undefined ? [] : [libre];
+  const shortened = (name: string): string => name.slice(Math.min(2, Math.max(0, name.lastIndexOf('.') - 6)));
+  const names = siblings().filter((name) => !LOCK_FILE.test(name));
+  return names.includes(microsoft) ? [microsoft] : names.filter((name) => shortened(name) === microsoft);
+}
+
+export class OfficeLocks {
+  readonly #engine: Engine;
+  readonly #disk: Pick<Disk, 'root'>;
+  readonly #client: TrackerClient;
+  readonly #log: Logger;
+  readonly #lockFiles = new Set<string>();
+  readonly #probes = new Map<string, { atMs: number; misses: number }>();
+  #scanCount = 0;
+  #isRunning = false;
+
+  constructor(engine: Engine, disk: Pick<Disk, 'root'>, { client, log }: { client: TrackerClient; log: Logger }) {
+    this.#engine = engine;
+    this.#disk = disk;
+    this.#client = client;
+    this.#log = log;
+  }
+
+  onEvent(diskPath: string): void {
+    if (this.#isEnabled() && LOCK_FILE.test(lastName(diskPath))) this.#lockFiles.add(diskPath.normalize());
+  }
+
+  /** Takes, renews and releases locks in the background. A failure is tried again at the next call. */
+  check(): void {
+    const { view, isMoving, signal } = this.#engine;
+    if (this.#isRunning || view.failure || isMoving || signal.aborted) return;
+    if (this.#isEnabled() && view.fullScanCount !== this.#scanCount) {
+      this.#scanCount = view.fullScanCount;
+      for (const { path } of view.rows.inState('ignored', IGNORED_ROWS_MAX)) this.onEvent(path);
+    }
+    if (this.#lockFiles.size + (view.progress.documents?.length ?? 0) === 0 || !this.#client.tracker) return;
+    this.#isRunning = true;
+    this.#run()
+      .catch((err: unknown) => this.#log.debug({ err }, 'automatic locks were not updated'))
+      .finally(() => {
+        this.#isRunning = false;
+      });
+  }
+
+  #isEnabled(): boolean {
+    const { record, view } = this.#engine;
+    return record.isActive && record.mode === 'two-way' && view.progress.settings?.team === true;
+  }
+
+  async #run(): Promise<void> {
+    const before = this.#engine.view.progress.documents ?? [];
+    const open = this.#findOpen(before);
+    const closed = before.filter(({ path }) => !open.some((other) => other.path === path));
+    const orUnchanged = (document: OfficeDocument) => (err: unknown) => {
+      this.#log.debug({ err }, 'an automatic lock was not updated');
+      return document;
+    };
+    const results = await Promise.all([
+      ...open.map((one) => (one.isAbandoned ? this.#release(one) : this.#hold(one)).catch(orUnchanged(one))),
+      ...closed.map((one) => this.#release(one).then(() => null, orUnchanged(one))),
+    ]);
+    const documents = results.filter((document) => document !== null);
+    if (JSON.stringify(documents) === JSON.stringify(before)) return;
+    await this.#engine.store({ documents });
+  }
+
+  /** The group's files that have a lock file here. */
+  #findOpen(known: readonly OfficeDocument[]): OfficeDocument[] {
+    const { view } = this.#engine;
+    const { rows: trees, policy } = view;
+    const found = new Map<string, OfficeDocument>();
+    for (const lockFile of new Set([...this.#lockFiles, ...known.map((document) => document.lockFile)])) {
+      // A lock file that syncs may be another computer's.
+      const isSignal = this.#isEnabled() && policy.ignoredBy(lockFile, false) !== null;
+      const stat = isSignal ? view.stat(lockFile) : null;
+      if (stat?.kind !== 'file') {
+        this.#lockFiles.delete(lockFile);
+        continue;
+      }
+      const directory = parentOf(lockFile);
+      const siblings = (): string[] => trees.children(directory).map(({ path }) => lastName(path));
+      for (const path of documentsOf(lastName(lockFile), siblings).map((name) => join(directory, name))) {
+        const { remote, state } = trees.get(path);
+        if (remote?.kind !== 'file' || state === 'ignored') continue;
+        const earlier = known.find((document) => document.path === path);
+        const stamp = `${stat.inode} ${stat.mtime}`;
+        const fresh = { path, lockFile, stamp, lockedAtMs: earlier?.lockedAtMs ?? 0 };
+        if (earlier?.stamp !== stamp) this.#probes.delete(path);
+        found.set(path, this.#probe(earlier?.stamp === stamp ? earlier : fresh, stat));
+      }
+    }
+    for (const path of this.#probes.keys()) if (!found.has(path)) this.#probes.delete(path);
+    return [...found.values()];
+  }
+
+  /** Finds out whether a crash has left the lock file behind. */
+  #probe(document: OfficeDocument, lockFile: Stat): OfficeDocument {
+    const { view } = this.#engine;
+    const last = this.#probes.get(document.path);
+    // A program that is still loading the document may not have it open yet.
+    const isStarting = !document.wasOpen && (last?.misses ?? 0) < FIRST_PROBES;
+    if (document.isAbandoned || (!isStarting && performance.now() - (last?.atMs ?? 0) < PROBE_MS)) return document;
+    const isOpen = isOpenElsewhere(`${this.#disk.root}/${view.diskPath(document.path)}`) === true;
+    const misses = isOpen ? 0 : (last?.misses ?? 0) + 1;
+    this.#probes.set(document.path, { atMs: performance.now(), misses });
+    if (isOpen) return { ...document, wasOpen: true };
+    const { local } = view.rows.get(document.path);
+    const savedAtMs = document.lockedAtMs > 0 && local?.kind === 'file' ? mtimeMsOf(local) : 0;
+    const isOld = Date.now() - Math.max(mtimeMsOf(fileEntry(lockFile, '')), savedAtMs) > UNSEEN_MS_MAX;
+    const isAbandoned = document.wasOpen ? misses >= MISSES_MAX : isOld && local?.kind !== 'unsettled';
+    return isAbandoned ? { ...document, isAbandoned } : document;
+  }
+
+  async #hold(document: OfficeDocument): Promise<OfficeDocument> {
+    const { view, record, signal } = this.#engine;
+    const { path, lockedAtMs } = document;
+    const { remote } = view.rows.get(path);
+    const ageMs = Math.abs(Date.now() - lockedAtMs);
+    if (ageMs < RENEW_MS || !remote || !view.policy.mayEdit(remote)) return document;
+    const group_id = record.groupId;
+    if (ageMs < LIFE_MS) {
+      // A lock that has ended before its time was ended by a person, so it is not taken again.
+      const locks = await this.#client.listAll('list_locks', { group_id }, { signal });
+      const isHeld = locks.some((lock) => lock.path === path && lock.user_id === record.userId);
+      if (!isHeld) return { ...document, lockedAtMs: 0, isAbandoned: true };
+    }
+    const nowMs = Date.now();
+    await this.#client.command('lock', { group_id, path, life_ms: LIFE_MS, automatic: true }, { signal });
+    return { ...document, lockedAtMs: nowMs };
+  }
+
+  async #release(document: OfficeDocument): Promise<OfficeDocument> {
+    const { record, signal } = this.#engine;
+    const { path, lockedAtMs } = document;
+    if (Math.abs(Date.now() - lockedAtMs) < LIFE_MS) {
+      await publishFile([this.#engine], path, AbortSignal.timeout(PUBLISH_MS_MAX));
+      await this.#client
+        .command('unlock', { group_id: record.groupId, path, force: false, automatic: true }, { signal })
+        .catch((error: unknown) => {
+          if (!isMtError(error, 'LOCKED', 'NO_SUCH_FILE', 'INVALID_ARGUMENT', 'FORBIDDEN', 'NOT_MEMBER')) throw error;
+        });
+    }
+    return { ...document, lockedAtMs: 0 };
+  }
+}

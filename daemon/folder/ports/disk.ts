@@ -1,0 +1,130 @@
+// What the engine needs of a file system. real-disk.ts implements it with system calls, and the simulator in memory.
+//
+// Paths are relative to the folder's root, spelled as on the disk, with `/` between the names. No call follows a link. Calls are synchronous
+// where possible, so that a check and the step that depends on it are adjacent. Failures are NodeJS.ErrnoException.
+import { type Local, NO_LOCAL } from '../core/entries.ts';
+
+export interface Stat {
+  readonly kind: 'file' | 'directory' | 'link' | 'other';
+  /** Decimal, as are the times in Unix ns. */
+  readonly inode: string;
+  readonly size: number;
+  readonly mtime: string;
+  readonly ctime: string;
+  readonly birth: string;
+  /** Permission bits. */
+  readonly mode: number;
+  readonly executable: boolean;
+  readonly linkCount: number;
+}
+
+export interface Attributes {
+  /** null: unchanged. */
+  readonly mtimeMs: number | null;
+  readonly executable: boolean;
+  /** Permission bits to start from, instead of the file's own. */
+  readonly mode?: number | undefined;
+}
+
+export interface DiskSpace {
+  /** null: the file system does not tell. */
+  readonly capacityBytes: number | null;
+  readonly freeBytes: number;
+}
+
+export interface Disk {
+  /** Absolute, without links. */
+  readonly root: string;
+  /** `exact`: events report every change. `coarse`: they may miss some. `none`: only scans find changes. */
+  readonly events: 'exact' | 'coarse' | 'none';
+  /** The kernel has refused a watch. */
+  readonly isAtWatchLimit: boolean;
+
+  /** Opens the root. Later calls throw RootChanged if another directory takes its place. @throws MtError */
+  open(): Promise<void>;
+  /** Closes all handles, which would keep a volume busy or lead into a directory that was moved. The next call opens them again. */
+  release(): void;
+
+  /** null if nothing is there. */
+  stat(path: string): Stat | null;
+  list(path: string): string[];
+  read(path: string): Uint8Array;
+  readLink(path: string): string;
+  space(): DiskSpace;
+  /** The files at any depth below a directory, with the disk space that each takes. */
+  filesBelow(path: string): { name: string; bytes: number }[];
+  /** '' unless the directory is a mount point; else it identifies the mounted volume. */
+  volumeOf(path: string): string;
+  /** The encoded manifest of a large file, computed in other threads. */
+  hash(path: string, size: number, signal: AbortSignal): Promise<Uint8Array>;
+  /** Whether it is a database that a program has open, or whose journal has not been merged. */
+  isDatabaseInUse(path: string): boolean;
+
+  makeDirectory(path: string): void;
+  makeLink(path: string, target: string): void;
+  /** Creates a new file. */
+  write(path: string, bytes: Uint8Array, attributes?: Attributes): void;
+  /** Does as much as the disk supports. */
+  setAttributes(path: string, attributes: Attributes): void;
+  /** Sets a file's permission bits. Windows takes only whether it is writable. */
+  setMode(path: string, mode: number): void;
+  /** Replaces a file at `to`. */
+  rename(from: string, to: string): void;
+  /** Gives a file a second name; EEXIST if that is taken. @returns false if this disk cannot. */
+  hardLink(from: string, to: string): boolean;
+  unlink(path: string): void;
+  removeDirectory(path: string): void;
+  removeTree(path: string): void;
+
+  /** Makes the content of these files and the entries of these directories durable. Paths that have gone are skipped. */
+  flush(files: Iterable<string>, directories: Iterable<string>): Promise<void>;
+  /** Creates or overwrites a short file in place, durably. */
+  overwrite(path: string, bytes: Uint8Array): Promise<void>;
+
+  /** Asks for events about the entries of the directory that is at this path now. */
+  watch(path: string): void;
+  unwatch(path: string, withDescendants?: boolean): void;
+}
+
+/** The folder's root or marker is not the expected one. The round ends, and the next one finds out what is there. */
+export class RootChanged extends Error {}
+
+/** The disk is not as the last scan saw it at `path`. */
+export class StaleScan extends Error {
+  readonly path: string;
+
+  constructor(path: string) {
+    super(`${path} has changed since it was scanned`);
+    this.path = path;
+  }
+}
+
+export function fileEntry({ inode, size, mtime, ctime, executable }: Stat, hash: string): Local {
+  return { kind: 'file', content: hash, inode, size, mtime, ctime, executable, note: '' };
+}
+
+export function directoryEntry({ inode, birth }: Stat, volume: string): Local {
+  return { ...NO_LOCAL, kind: 'directory', inode, ctime: birth, note: volume };
+}
+
+export function linkEntry({ inode }: Stat, target: string): Local {
+  return { ...NO_LOCAL, kind: 'link', inode, content: target };
+}
+
+type Stamp = Pick<Stat, 'inode' | 'size' | 'mtime' | 'ctime' | 'executable'> & { readonly kind: string };
+
+/** Whether two observations are of the same unmodified file. */
+export function hasStamp(a: Stamp | null | undefined, b: Stamp): boolean {
+  if (a?.kind !== 'file' || b.kind !== 'file') return false;
+  return (
+    a.ctime === b.ctime &&
+    a.mtime === b.mtime &&
+    a.size === b.size &&
+    a.inode === b.inode &&
+    a.executable === b.executable
+  );
+}
+
+export function errnoOf(error: unknown): string {
+  return (error as NodeJS.ErrnoException | null)?.code ?? '';
+}

@@ -1,0 +1,51 @@
+// Everything that one folder's engine is given. service/folder.ts supplies the real parts, and the simulator its own.
+
+import type { Logger } from 'pino';
+import type { GroupSettings } from '../../../codec/tree-rpc.ts';
+import type { Shares } from '../../shares/registry.ts';
+import type { Sqlite } from '../../store/store.ts';
+import type { DirectoryIdentity } from '../../system/directory-handle.ts';
+import type { FolderTransfers } from '../../transfer/folder-ports.ts';
+import type { RealDisk } from '../disk/real-disk.ts';
+import type { MoveSource, StoppedFile } from '../rules/settings.ts';
+import type { Clock } from './clock.ts';
+import type { Disk } from './disk.ts';
+import type { FolderTrackers } from './trackers.ts';
+
+/** The daemon's single shares, which a folder takes over if they are stored inside it. */
+export interface SingleShares {
+  readonly shares: Shares;
+  /** Files whose share a user ended in release 0.2.0. */
+  stopped(): readonly StoppedFile[];
+  forgetStopped(): void;
+}
+
+/** What a move of the whole folder needs. */
+export interface MovePorts {
+  diskAt(directory: DirectoryIdentity): RealDisk;
+  /** Stores that the folder has left this directory, unless its record names another one by now. */
+  onMoved(from: MoveSource): Promise<void>;
+}
+
+export interface EnginePorts {
+  /** The path of its SQLite file, or an open database. */
+  readonly database: string | Sqlite;
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly trackers: FolderTrackers;
+  readonly transfers: FolderTransfers;
+  readonly log: Pick<Logger, 'warn' | 'error'>;
+  readonly computerName: string;
+  /** A positive integer that no other copy of this folder draws. */
+  newToken(): number;
+  /** Whether another folder or a single share of this daemon has a content of the group. */
+  isHeldElsewhere(hash: string): boolean;
+  /** The unverified bytes of a small content from there. */
+  readElsewhere(hash: string): Uint8Array | null;
+  readonly singles?: SingleShares;
+  readonly move?: MovePorts;
+  /** The group's settings, for a new folder until it has read them itself. */
+  readonly firstGroup?: GroupSettings | undefined;
+  /** The simulator's folders are small, so the guard counts each of their files this many times. */
+  readonly guardWeight?: number;
+}

@@ -1,0 +1,40 @@
+// The interface through which the engine calls the trackers, for one group. All calls throw MtError.
+
+import type { Result } from '../../../codec/rpc.ts';
+import type { Commit, CommitResult, Cursor, treeReads } from '../../../codec/tree-rpc.ts';
+import type { Content } from '../core/keeper-plan.ts';
+
+/** Listing is work for the trackers too: the pause after one is 20 s for 100,000 versions. */
+export const PAUSE_MS_PER_VERSION = 0.2;
+
+/** One version of a file, with its numbers of copies. */
+export interface Listed extends Omit<Content, 'here'> {
+  /** Hex. */
+  readonly hash: string;
+  readonly keepersOnline: number;
+  /** The trackers count this daemon as a copy. */
+  readonly isCounted: boolean;
+}
+
+export type Devices = Result<typeof treeReads, 'list_devices'>;
+
+export interface FolderTrackers {
+  /** The cluster's id; null while no tracker is connected. */
+  epoch(): string | null;
+  /** A version that no daemon has in full is not listed. */
+  listVersions(): AsyncIterable<Listed[]>;
+  changes(position: {
+    since: number;
+    after: string | null;
+    cursor?: Cursor;
+  }): Promise<Result<typeof treeReads, 'changes'>>;
+  commit(commit: Omit<Commit, 'group_id'>): Promise<CommitResult>;
+  checkPast(items: { path: string; hash: Uint8Array<ArrayBuffer> | null }[]): Promise<readonly boolean[]>;
+  /** Whether no computer has each content. */
+  checkLost(hashes: Uint8Array<ArrayBuffer>[]): Promise<readonly boolean[]>;
+  checkContents(hashes: Uint8Array<ArrayBuffer>[]): Promise<Result<typeof treeReads, 'check_contents'>>;
+}
+
+export function hashBytesOf(hex: string): Uint8Array<ArrayBuffer> {
+  return Buffer.from(hex, 'hex');
+}

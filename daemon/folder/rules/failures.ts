@@ -1,0 +1,80 @@
+// The errors that stop a whole folder, and their messages, with what the user can do about them.
+
+import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
+import { shellWord } from '../../../codec/system/shell-word.ts';
+import { fileError, isDiskFull, isErrno } from '../../system/disk-error.ts';
+import { isRetryable } from '../../trackers/errors.ts';
+import { errnoOf, RootChanged } from '../ports/disk.ts';
+import type { FolderRecord } from './settings.ts';
+
+/** The marker is missing: the directory is not the folder, or its disk is not mounted. */
+export class FolderMissing extends MtError {
+  constructor() {
+    super('PATH_NOT_FOUND', 'The directory is not the one that was synced there: its disk may not be mounted');
+  }
+}
+
+/** The group was deleted, and another group has its name. */
+export class GroupReplaced extends MtError {
+  constructor(groupId: string) {
+    super('NO_SUCH_GROUP', `The group ${groupId} has ended, and another one has its name now`);
+  }
+}
+
+export const CLONED = {
+  message: 'Another computer uses a copy of this data directory, so this folder has stopped',
+  advice: 'On one of the two: stop the daemon, delete identity.pem in its data directory, start it, and log in again.',
+} as const;
+
+/** Another computer commits as this one. */
+export class FolderCloned extends MtError {
+  constructor() {
+    super('NEEDS_ATTENTION', CLONED.message, CLONED.advice);
+  }
+}
+
+export function explainFailure(error: unknown, { mode, groupId, path }: FolderRecord): MtError {
+  const directory = shellWord(path);
+  const commands = {
+    'two-way': [`mt sync ${groupId} ${directory}`, `mt unsync ${groupId}`],
+    receive: [`mt keep ${groupId} ${directory}`, `mt unkeep ${groupId}`],
+    send: [`mt watch ${directory} ${groupId}`, `mt unwatch ${directory}`],
+  } as const;
+  const [start, end] = commands[mode];
+  const isGone = errnoOf(error) === 'ENOENT' || errnoOf(error) === 'ENOTDIR' || error instanceof RootChanged;
+  if (isGone && mode === 'send') return new MtError('PATH_NOT_FOUND', 'this directory does not exist');
+  if (isGone || error instanceof FolderMissing) {
+    const what = isGone ? 'is gone' : 'is not the one that was kept there';
+    const advice = `Mount it, or name its new place if you moved it. To fetch its files there again: ${start}`;
+    return new MtError('PATH_NOT_FOUND', `The directory ${path} ${what}: its disk may not be mounted`, advice);
+  }
+  if (error instanceof GroupReplaced)
+    return new MtError(error.code, error.message, `To go on with that group: ${start}`);
+  if (isMtError(error, 'NOT_MEMBER', 'NO_SUCH_GROUP')) {
+    const why =
+      error.code === 'NOT_MEMBER' ? `You are no longer a member of ${groupId}` : `The group ${groupId} has ended`;
+    return new MtError(error.code, `${why}: its files stay here, and no new ones come`, `End it with: ${end}`);
+  }
+  if (isMtError(error, 'PROTOCOL_VERSION')) {
+    const advice = 'Upgrade every tracker. The folder then continues by itself.';
+    return new MtError(
+      error.code,
+      'The trackers are of an older release, which cannot sync folders with this daemon',
+      advice,
+    );
+  }
+  if (errnoOf(error) === 'SQLITE_FULL' && isDiskFull(error)) {
+    return new MtError('DISK_FULL', "The disk of the daemon's data directory is full", 'Free some space.');
+  }
+  return isErrno(error) ? fileError(error, path) : toMtError(error);
+}
+
+export function sentenceOf({ message, suggestion }: MtError): string {
+  return suggestion ? `${message}. ${suggestion}` : message;
+}
+
+export function isTemporary(error: MtError): boolean {
+  return (
+    isMtError(error, 'TRACKER_UNREACHABLE', 'NOT_LOGGED_IN', 'CANCELLED', 'VERSION_CONFLICT') || isRetryable(error)
+  );
+}

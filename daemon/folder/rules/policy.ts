@@ -1,0 +1,50 @@
+// Combines a folder's settings with its group's into the policy by which the reconciler decides.
+
+import { isRefusedName } from '../../../codec/system/names.ts';
+import type { GroupSettings } from '../../../codec/tree-rpc.ts';
+import type { Remote, Row } from '../core/entries.ts';
+import { lastName } from '../core/paths.ts';
+import { isSelected } from '../core/selection.ts';
+import type { Policy } from '../core/steps.ts';
+import { IgnoreRules } from './ignore.ts';
+import type { FolderSettings } from './settings.ts';
+
+/** Limits what a keeper holds. */
+export interface Quota {
+  want(row: Row): 'fetch' | 'hold' | 'evict';
+  /** How many other daemons must have a content before it is evicted. */
+  othersFor(hash: string): number;
+  /** Whether a deferred row may be one that the folder should have. The applied revision waits for it. */
+  readonly isBehind: boolean;
+}
+
+export function rulesOf({ record, nested }: FolderSettings, group: Pick<GroupSettings, 'team' | 'rules'>): IgnoreRules {
+  const { mode, localRules: local, isDeep } = record;
+  return new IgnoreRules({ mode, isTeam: group.team, group: group.rules, local, nested, isDeep });
+}
+
+export function policyOf(
+  settings: FolderSettings,
+  group: GroupSettings,
+  quota: () => Quota | null,
+  holderOf: (entryId: number) => string | undefined = () => undefined,
+): Policy {
+  const { userId, mode, selection } = settings.record;
+  const isReader = group.reader === true;
+  const lockedBy = ({ id }: Remote): string | null => (holderOf(id) === userId ? null : (holderOf(id) ?? null));
+  const isFree = (remote: Remote): boolean => !isReader && lockedBy(remote) === null;
+  const rules = rulesOf(settings, group);
+  return {
+    mode,
+    ignoredBy: (path, isDirectory) => rules.ignoredBy(path, isDirectory),
+    want: (row) => (isSelected(row.path, selection) ? (quota()?.want(row) ?? 'fetch') : 'evict'),
+    isReader,
+    lockedBy,
+    mayEdit: (remote) =>
+      isFree(remote) && (group.everyone_edits || remote.publisher === userId || group.owner === userId),
+    // The owner removes other members' files with remove_file only, so that tidying a folder does not delete them for everybody.
+    mayRemove: (remote) => isFree(remote) && (group.everyone_edits || remote.publisher === userId),
+    nameProblem: (path) =>
+      isRefusedName(lastName(path)) ? 'Windows does not allow its name. Rename it on another computer' : null,
+  };
+}

@@ -1,0 +1,72 @@
+// What a user has chosen for one folder.
+
+import type { Selection } from '../../../codec/folder-api.ts';
+import type { KeepOptions } from '../core/keeper-plan.ts';
+import type { Mode } from '../core/steps.ts';
+
+/** The directory that a folder is leaving. */
+export interface MoveSource {
+  readonly path: string;
+  /** Decimal. */
+  readonly inode: string;
+  /** Everything in it moves, not only the group's files. */
+  readonly isWhole: boolean;
+}
+
+export interface FolderRecord {
+  /** Names its marker and its database. */
+  readonly id: string;
+  readonly userId: string;
+  readonly groupId: string;
+  /** Absolute, without links. */
+  readonly path: string;
+  readonly inode: bigint;
+  readonly mode: Mode;
+  /** False after unsync, unkeep or unwatch: the folder keeps its base and only seeds. */
+  readonly isActive: boolean;
+  readonly isPaused: boolean;
+  readonly selection: Selection;
+  readonly localRules: readonly string[];
+  /** False: a watch with --no-subdirectories. */
+  readonly isDeep: boolean;
+  /** When the group that the user meant was created; null if that is not known. */
+  readonly groupMadeAt: number | null;
+  readonly keep: KeepOptions;
+  /** Set until its files have arrived at `path`. */
+  readonly movingFrom: MoveSource | null;
+  /** A keeper of release 0.2.0 that its user has not named again. Until it has a marker, its archive directory proves the root. */
+  readonly isUpgraded?: boolean;
+}
+
+export interface FolderSettings {
+  readonly record: FolderRecord;
+  /** Subdirectories that are folders of their own. */
+  readonly nested: readonly string[];
+}
+
+/** A file in a watched directory whose share a user ended in release 0.2.0. */
+export interface StoppedFile {
+  readonly diskPath: string;
+  readonly size: number;
+  /** Decimal Unix ns; '0' for a directory. */
+  readonly mtime: string;
+}
+
+export const DEFAULT_SETTINGS: Pick<
+  FolderRecord,
+  'isActive' | 'isPaused' | 'selection' | 'localRules' | 'isDeep' | 'keep' | 'movingFrom'
+> = {
+  isActive: true,
+  isPaused: false,
+  selection: { only: [], skip: [] },
+  localRules: [],
+  isDeep: true,
+  keep: { roomBytes: null, copies: null, versions: 0 },
+  movingFrom: null,
+};
+
+/** A two-way folder is a keeper only if `mt keep` gave it an option. */
+export function isKeeper({ isActive, mode, keep }: FolderRecord): boolean {
+  const hasOptions = keep.roomBytes !== null || keep.copies !== null || keep.versions > 0;
+  return isActive && (mode === 'receive' || (mode === 'two-way' && hasOptions));
+}

@@ -1,0 +1,53 @@
+import { MtError } from '../../../codec/errors.ts';
+import { decodeManifest } from '../../../codec/manifest.ts';
+import { PieceFile } from '../../disk/piece-file.ts';
+import { type Pace, type PieceChecker, sourceOf } from '../../shares/integrity/check-pieces.ts';
+import type { Row } from '../core/entries.ts';
+import { errnoOf } from '../ports/disk.ts';
+import type { Folder } from '../service/folder.ts';
+import { type FolderFile, versionOf, withManifest } from '../shares/files.ts';
+
+export interface ScrubCall {
+  readonly pace: Pace;
+  readonly onProgress: (bytesDone: number, size: number) => void;
+}
+
+export interface Scrubbed {
+  readonly pieces: number;
+  readonly damaged: number;
+}
+
+/** @param file its local entry equals its base. @returns null if it was changed in the ordinary way. @throws NodeJS.ErrnoException, MtError */
+export async function scrubFile(checker: PieceChecker, file: FolderFile, call: ScrubCall): Promise<Scrubbed | null> {
+  const { folder, row } = file;
+  const share = folder.view.holdings.isUnchanged(folder.view.diskPath(row.path), row.local!)
+    ? withManifest(folder, versionOf(file))
+    : null;
+  const manifest = share && decodeManifest(share.manifest);
+  const opened =
+    manifest && (await PieceFile.openShare(share.path, { ...share, manifest }, share, { followsLinks: false }));
+  let damaged = 0;
+  try {
+    for (let piece = 0; opened && piece < manifest.pieceCount; piece++) {
+      const check = (): Promise<boolean> => checker.isRight(sourceOf(opened), manifest, piece, call.pace);
+      // A second read tells a damaged file from a passing fault of cable or memory.
+      if (!(await check()) && !(await check())) damaged++;
+      call.onProgress(Math.min(manifest.size, (piece + 1) * manifest.pieceSize), manifest.size);
+    }
+  } finally {
+    await opened?.close();
+  }
+  if (opened && damaged === 0) return { pieces: manifest.pieceCount, damaged };
+  const actual = opened && row.local!.kind === 'file' ? await actualManifest(folder, row) : null;
+  if (opened && (await folder.engine.markCorrupt(row, actual))) return { pieces: manifest.pieceCount, damaged };
+  await folder.engine.refresh(row.path);
+  return null;
+}
+
+/** null if the disk cannot read it. */
+function actualManifest({ disk, view, signal }: Folder, { path, local }: Row): Promise<Uint8Array | null> {
+  return disk.hash(view.diskPath(path), local!.size, signal).catch((error: unknown) => {
+    if (errnoOf(error) === 'EIO' || error instanceof MtError) return null;
+    throw error;
+  });
+}

@@ -1,0 +1,140 @@
+// One running folder: connects its engine to the real disk, the trackers and the clock.
+
+import { randomInt } from 'node:crypto';
+import { hostname } from 'node:os';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+import type { Logger } from 'pino';
+import { toMtError } from '../../../codec/errors.ts';
+import type { FileHasher } from '../../disk/hash.ts';
+import type { Ticker } from '../../system/ticks.ts';
+import { every } from '../../system/ticks.ts';
+import type { TrackerClient } from '../../trackers/client.ts';
+import { RealDisk } from '../disk/real-disk.ts';
+import { Watcher } from '../disk/watcher.ts';
+import type { FolderView } from '../engine/engine.ts';
+import { Engine } from '../engine/engine.ts';
+import { OfficeLocks } from '../locks/office-locks.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { EnginePorts, MovePorts } from '../ports/engine-ports.ts';
+import type { FolderTrackers } from '../ports/trackers.ts';
+import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
+import { ThinFiles } from './thin-files.ts';
+import { listVersions } from './version-listing.ts';
+
+/** The engine blocks the daemon's thread for at most about this long. */
+const SLICE_MS = 15;
+const TICK_MS = 2_000;
+const RESUBSCRIBE_MS = 1_000;
+/** After this time without a quorum the folder reports that it is offline, and keeps trying. */
+const CALL_MS_MAX = 10_000;
+
+export interface FolderParts
+  extends Pick<EnginePorts, 'database' | 'transfers' | 'singles' | 'firstGroup' | 'isHeldElsewhere' | 'readElsewhere'>,
+    Pick<MovePorts, 'onMoved'> {
+  readonly client: TrackerClient;
+  readonly hasher: FileHasher;
+  readonly log: Logger;
+}
+
+export class Folder {
+  readonly engine: Engine;
+  readonly view: FolderView;
+  /** For those who read the folder's files. */
+  readonly disk: Pick<RealDisk, 'root' | 'hasMounts' | 'hash'>;
+  readonly thinFiles: ThinFiles;
+  readonly #watcher: Watcher;
+  readonly #tick: Ticker;
+  readonly #closing = new AbortController();
+
+  constructor(settings: FolderSettings, parts: FolderParts) {
+    const { client, hasher, onMoved } = parts;
+    const { groupId } = settings.record;
+    const watcher = new Watcher((path, isDeep) => {
+      this.engine.onDiskEvent(path, isDeep);
+      officeLocks.onEvent(path);
+    });
+    const disk = new RealDisk(() => this.record, watcher, hasher);
+    this.engine = new Engine(settings, {
+      ...parts,
+      disk,
+      clock: realClock(client),
+      trackers: trackersOf(client, groupId, this.signal),
+      computerName: hostname().slice(0, 64),
+      newToken: () => randomInt(1, 2 ** 47),
+      move: { diskAt: (directory) => new RealDisk(() => directory, watcher, hasher), onMoved },
+    });
+    const officeLocks = new OfficeLocks(this.engine, disk, parts);
+    this.engine.onRound = () => officeLocks.check();
+    this.view = this.engine.view;
+    this.disk = disk;
+    this.#watcher = watcher;
+    this.thinFiles = new ThinFiles(client, groupId, this.signal);
+    this.#tick = every(TICK_MS, () => {
+      if (!this.engine.isBusy) officeLocks.check();
+      this.engine.onTick();
+    });
+    void this.#subscribe(parts);
+  }
+
+  get record(): FolderRecord {
+    return this.engine.record;
+  }
+
+  get signal(): AbortSignal {
+    return this.#closing.signal;
+  }
+
+  async close(): Promise<void> {
+    const closed = this.engine.close();
+    this.#closing.abort();
+    this.#tick.stop();
+    await closed;
+    this.#watcher.close();
+  }
+
+  /** Follows the group's notifications until the folder closes. */
+  async #subscribe({ client, log }: FolderParts): Promise<void> {
+    const { engine, signal } = this;
+    const { groupId } = this.record;
+    while (!signal.aborted) {
+      await client
+        .watch('watch_tree', { group_id: groupId }, (event) => engine.onTreeEvent(event), signal)
+        .catch((error: unknown) => {
+          log.debug({ code: toMtError(error).code, group: groupId }, "a folder's notifications have ended");
+          engine.onGap();
+        });
+      await sleep(RESUBSCRIBE_MS, null, { signal, ref: false }).catch(() => {});
+    }
+  }
+}
+
+function trackersOf(client: TrackerClient, group_id: string, signal: AbortSignal): FolderTrackers {
+  const call = { signal, timeoutMs: CALL_MS_MAX };
+  return {
+    epoch: () => client.tracker?.clusterId ?? null,
+    listVersions: () => listVersions(client, group_id, signal),
+    changes: (position) => client.read('changes', { group_id, ...position }, call),
+    commit: (commit) => client.command('commit', { group_id, ...commit }, call),
+    checkPast: async (items) => (await client.read('check_past', { group_id, items }, call)).past,
+    checkLost: async (hashes) => (await client.read('check_contents', { group_id, hashes }, call)).lost,
+    checkContents: (hashes) => client.read('check_contents', { group_id, hashes }, call),
+  };
+}
+
+function realClock(client: TrackerClient): Clock {
+  let sliceEndMs = 0;
+  return {
+    wallMs: () => Date.now(),
+    surelyMs: () => client.clock.surelyMs(),
+    monotonicMs: () => performance.now(),
+    isSliceOver: () => performance.now() > sliceEndMs,
+    pause: async () => {
+      await nextTurn();
+      sliceEndMs = performance.now() + SLICE_MS;
+    },
+    at: (atMs, run) => {
+      const timer = setTimeout(run, Math.max(0, Math.ceil(atMs - performance.now()))).unref();
+      return { cancel: () => clearTimeout(timer) };
+    },
+  };
+}

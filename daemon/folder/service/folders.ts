@@ -1,0 +1,241 @@
+// The folders of the user who is logged in: starts and stops them, and stores their settings. modes.ts has the commands that change them.
+
+import { randomBytes } from 'node:crypto';
+import { mkdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import * as fastq from 'fastq';
+import type { Logger } from 'pino';
+import type { ShareRow } from '../../../codec/control-api.ts';
+import { notLoggedIn } from '../../../codec/errors.ts';
+import type { FileRef } from '../../../codec/ids.ts';
+import type { GroupSettings } from '../../../codec/tree-rpc.ts';
+import type { FileHasher } from '../../disk/hash.ts';
+import type { FolderPort } from '../../shares/folder-port.ts';
+import type { Shares } from '../../shares/registry.ts';
+import type { Sqlite } from '../../store/store.ts';
+import { hexOf } from '../../system/hex.ts';
+import type { TrackerClient } from '../../trackers/client.ts';
+import type { FolderTransfers } from '../../transfer/folder-ports.ts';
+import { diskPathWithin, pathWithin } from '../disk/root.ts';
+import { readRows } from '../engine/engine.ts';
+import type { FolderRecord } from '../rules/settings.ts';
+import { DEFAULT_SETTINGS } from '../rules/settings.ts';
+import { FolderFiles, listStopped } from '../shares/files.ts';
+import { ServedContents } from '../shares/served-contents.ts';
+import { Folder } from './folder.ts';
+import { FolderRecords } from './folder-records.ts';
+
+export interface FoldersParts {
+  readonly db: Sqlite;
+  /** Where each folder's database is. */
+  readonly directory: string;
+  readonly client: TrackerClient;
+  readonly shares: Shares;
+  readonly transfers: () => FolderTransfers;
+  readonly hasher: FileHasher;
+  readonly log: Logger;
+}
+
+export type NewFolder = Pick<FolderRecord, 'groupId' | 'path' | 'inode' | 'mode' | 'groupMadeAt'> &
+  Partial<FolderRecord>;
+
+export class Folders implements FolderPort {
+  readonly files: FolderFiles;
+  readonly contents: ServedContents;
+  readonly #parts: FoldersParts;
+  readonly #records: FolderRecords;
+  /** Commands and changes of the user run one at a time. */
+  readonly #turns = fastq.promise((work: () => Promise<unknown>) => work(), 1);
+  #userId: string | null = null;
+  #userChange: Promise<unknown> = Promise.resolve();
+  #folders: Folder[] = [];
+  #isSuperseded = false;
+
+  constructor(parts: FoldersParts) {
+    this.#parts = parts;
+    this.#records = new FolderRecords(parts.db);
+    this.files = new FolderFiles(() => this.#folders);
+    this.contents = new ServedContents(() => this.#folders, this.files, parts.shares);
+    mkdirSync(parts.directory, { recursive: true, mode: 0o700 });
+  }
+
+  /** Ended folders too, which only seed. */
+  get all(): readonly Folder[] {
+    return this.#folders;
+  }
+
+  of(groupId: string): Folder[] {
+    return this.#folders.filter(({ record }) => record.groupId === groupId);
+  }
+
+  /** The one folder into which the group's files arrive. */
+  receiver(groupId: string): Folder | undefined {
+    return this.of(groupId).find(({ record }) => record.isActive && record.mode !== 'send');
+  }
+
+  /** The folders that have not been ended, once a login has taken effect. @throws MtError NOT_LOGGED_IN */
+  async active(): Promise<Folder[]> {
+    await this.#userChange;
+    if (this.#userId === null) throw notLoggedIn();
+    return this.#folders.filter(({ record }) => record.isActive);
+  }
+
+  owns(groupId: string, absolute: string): boolean {
+    return this.#around(groupId, absolute).some((folder) => {
+      return folder.view.rules().ignoredBy(pathWithin(folder.record.path, absolute)!, false) === null;
+    });
+  }
+
+  holds(groupId: string, manifestHash: Uint8Array): boolean {
+    return this.of(groupId).some(({ view, signal }) => !signal.aborted && view.holdings.counts(hexOf(manifestHash)));
+  }
+
+  has(file: FileRef): boolean {
+    return this.files.intact(file) !== undefined;
+  }
+
+  onShared(groupId: string, absolute: string): void {
+    for (const folder of this.#around(groupId, absolute)) folder.engine.onShared();
+  }
+
+  onLost(groupId: string, manifestHash: Uint8Array): void {
+    const [folder] = this.of(groupId);
+    // A folder that has failed or closed cannot tell the trackers.
+    folder?.engine.declare([hexOf(manifestHash)]).catch(() => {});
+  }
+
+  /** The rows of `show_shares`: of the user who is logged in, else of all users. */
+  async listShares(): Promise<ShareRow[]> {
+    await this.#userChange;
+    if (this.#userId !== null) return await this.files.list();
+    return this.#records.of(null).flatMap((record) => listStopped(readRows(this.#databasePath(record)), record));
+  }
+
+  /** Stops the folders of the user before, and starts those of this one. */
+  setUser(userId: string | null): void {
+    const change = async (): Promise<void> => {
+      if (userId === this.#userId && !this.#folders.some(({ signal }) => signal.aborted)) return;
+      await this.#stop();
+      this.#userId = userId;
+      const records = userId === null ? [] : this.#records.of(userId);
+      this.#folders = records.map((record) => this.#start(record, records));
+    };
+    // Nothing of the user before may be committed or served under the next session, however long a command still runs.
+    if (userId !== this.#userId) for (const folder of this.#folders) void folder.close();
+    this.#userChange = this.#turns.push(change).catch((error: unknown) => {
+      this.#parts.log.error({ err: error }, 'the folders could not be started');
+    });
+  }
+
+  /** The session's notifications start anew, or the user has left a group. */
+  onGap(groupId: string | null): void {
+    for (const folder of groupId === null ? this.#folders : this.of(groupId)) folder.engine.onGap();
+  }
+
+  /** No folder runs while a copy of this daemon is online in its place: other members would look for its files there. */
+  setSuperseded(isSuperseded: boolean): void {
+    if (isSuperseded === this.#isSuperseded) return;
+    this.#isSuperseded = isSuperseded;
+    if (isSuperseded) this.#parts.log.warn('another computer is online with a copy of this data directory');
+    for (const { engine } of this.#folders) engine.setSuperseded(isSuperseded);
+  }
+
+  /** Runs a command that adds, changes or removes folders. @throws MtError NOT_LOGGED_IN */
+  async inTurn<T>(work: () => Promise<T>): Promise<T> {
+    return (await this.#turns.push(async () => {
+      if (this.#userId === null) throw notLoggedIn();
+      return await work();
+    })) as T;
+  }
+
+  async add(folder: NewFolder, group: GroupSettings): Promise<Folder> {
+    const record = { ...DEFAULT_SETTINGS, ...folder, id: randomBytes(16).toString('hex'), userId: this.#userId! };
+    // The folders around it learn first, so that none of them publishes what arrives in it.
+    await this.#updateNesting([...this.#allRecords(), record]);
+    this.#records.put(record);
+    const started = this.#start(record, this.#allRecords(), group);
+    this.#folders = [...this.#folders, started];
+    this.#parts.log.info({ group: record.groupId, directory: record.path, mode: record.mode }, 'a folder was added');
+    return started;
+  }
+
+  /** @param isNamed the user has named the directory again, and so accepts it as the folder. */
+  async update(folder: Folder, change: Partial<FolderRecord>, isNamed = false): Promise<void> {
+    const record = { ...folder.record, ...change, ...(isNamed && { isUpgraded: false }) };
+    const records = this.#allRecords().map((other) => (other.id === record.id ? record : other));
+    await folder.engine.configure({ record, nested: nestedIn(record, records) }, isNamed);
+    this.#records.put(record);
+    await this.#updateNesting(records);
+  }
+
+  /** Forgets a folder with its base. Its files stay. */
+  async remove(folder: Folder): Promise<void> {
+    this.#folders = this.#folders.filter((other) => other !== folder);
+    await folder.close();
+    this.#records.delete(folder.record);
+    for (const end of ['', '-wal']) rmSync(this.#databasePath(folder.record) + end, { force: true });
+  }
+
+  async close(): Promise<void> {
+    this.setUser(null);
+    await this.#userChange;
+  }
+
+  #allRecords(): FolderRecord[] {
+    return this.#folders.map(({ record }) => record);
+  }
+
+  async #updateNesting(records: readonly FolderRecord[]): Promise<void> {
+    for (const folder of this.#folders) {
+      const nested = nestedIn(folder.record, records);
+      if (nested.join('\0') !== folder.view.settings.nested.join('\0'))
+        await folder.engine.configure({ record: folder.record, nested }, false);
+    }
+  }
+
+  #start(record: FolderRecord, records: readonly FolderRecord[], firstGroup?: GroupSettings): Folder {
+    const { client, transfers, hasher, log, shares } = this.#parts;
+    const folder: Folder = new Folder(
+      { record, nested: nestedIn(record, records) },
+      {
+        ...{ client, hasher, log, firstGroup, transfers: transfers(), database: this.#databasePath(record) },
+        singles: {
+          shares,
+          stopped: () => this.#records.stoppedIn(record),
+          forgetStopped: () => this.#records.forgetStopped(record),
+        },
+        isHeldElsewhere: (hash) => this.contents.isHeldBeside(record, hash),
+        readElsewhere: (hash) => this.contents.readBeside(record, hash),
+        onMoved: (from) =>
+          this.inTurn(async () => {
+            if (folder.record.movingFrom === from) await this.update(folder, { movingFrom: null });
+          }),
+      },
+    );
+    if (this.#isSuperseded) folder.engine.setSuperseded(true);
+    return folder;
+  }
+
+  /** The active folders of a group that contain an absolute path. */
+  #around(groupId: string, absolute: string): Folder[] {
+    return this.of(groupId).filter(({ record }) => record.isActive && diskPathWithin(record.path, absolute) !== null);
+  }
+
+  #databasePath({ id }: FolderRecord): string {
+    return join(this.#parts.directory, `${id}.sqlite`);
+  }
+
+  async #stop(): Promise<void> {
+    const folders = this.#folders;
+    this.#folders = [];
+    await Promise.all(folders.map((folder) => folder.close()));
+  }
+}
+
+/** Directories inside a folder that it leaves out: they are shared with the same group already, or receive another group's files. */
+function nestedIn(outer: FolderRecord, records: readonly FolderRecord[]): string[] {
+  return records
+    .filter(({ isActive, groupId, mode }) => isActive && (groupId === outer.groupId || mode !== 'send'))
+    .flatMap(({ path, movingFrom }) => [path, movingFrom?.path ?? []].flat())
+    .flatMap((path) => pathWithin(outer.path, path) ?? []);
+}

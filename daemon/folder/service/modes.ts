@@ -1,0 +1,286 @@
+// The commands that start, change and end folders. `keep` adds the receiving half to a directory and `watch` the sending half, so both
+// together are `sync`.
+
+import { realpath } from 'node:fs/promises';
+import { MtError } from '../../../codec/errors.ts';
+import type { Selection } from '../../../codec/folder-api.ts';
+import { describeHold, holdAdvice } from '../../../codec/hold-text.ts';
+import { shellWord } from '../../../codec/system/shell-word.ts';
+import type { GroupSettings } from '../../../codec/tree-rpc.ts';
+import type { DirectoryIdentity } from '../../system/directory-handle.ts';
+import type { CallSettings, TrackerClient } from '../../trackers/client.ts';
+import { isAnother } from '../../trackers/group-identity.ts';
+import type { KeepOptions } from '../core/keeper-plan.ts';
+import type { Mode } from '../core/steps.ts';
+import {
+  countSubdirectories,
+  hasFilesApartFrom,
+  hasMarker,
+  pathWithin,
+  requireDirectory,
+  requireWritableDirectory,
+} from '../disk/root.ts';
+import { rulesOf } from '../rules/policy.ts';
+import type { FolderRecord, MoveSource } from '../rules/settings.ts';
+import type { Folder } from './folder.ts';
+import type { Folders } from './folders.ts';
+import { requireMovable } from './move-check.ts';
+
+/** Each has a database and a stream of notifications. */
+export const FOLDERS_MAX = 200;
+
+export interface Started {
+  readonly folder: Folder;
+  /** It did not have the requested half before. */
+  readonly isNew: boolean;
+}
+
+export interface SyncChange {
+  readonly selection: Selection | null;
+  readonly isPaused: boolean | null;
+}
+
+type Sharing = Partial<FolderRecord> & Pick<FolderRecord, 'groupId' | 'path' | 'mode'>;
+
+export class Modes {
+  readonly #folders: Folders;
+  readonly #client: TrackerClient;
+
+  constructor(folders: Folders, client: TrackerClient) {
+    this.#folders = folders;
+    this.#client = client;
+  }
+
+  /** @param typed absolute; null changes only the existing folder. @throws MtError */
+  sync(
+    groupId: string,
+    typed: string | null,
+    { selection, isPaused }: SyncChange,
+    wait: CallSettings,
+  ): Promise<Started> {
+    const change = { ...(selection && { selection }), ...(isPaused !== null && { isPaused }) };
+    return this.#folders.inTurn(async () => {
+      if (typed === null) {
+        const folder = this.requireReceiver(groupId);
+        this.#requireOwnEvictions({ ...folder.record, ...change });
+        await this.#folders.update(folder, change);
+        return { folder, isNew: false };
+      }
+      const group = await this.#enterGroup(groupId, wait);
+      const known = this.#folders.receiver(groupId);
+      if (known && hasFilesApartFrom(known.record.path, await realpath(typed).catch(() => typed), known.record)) {
+        throw new MtError(
+          'INVALID_ARGUMENT',
+          `The files of ${groupId} are kept in ${known.record.path} already`,
+          `Sync that one: mt sync ${groupId} ${shellWord(known.record.path)}. Or move them first: mt keep ${groupId} ${shellWord(typed)}`,
+        );
+      }
+      const isNew = known?.record.mode !== 'two-way';
+      const directory = await requireWritableDirectory(typed);
+      return {
+        folder: await this.#place(groupId, group, directory, { mode: 'two-way', isDeep: true, ...change }, known),
+        isNew,
+      };
+    });
+  }
+
+  keep(groupId: string, typed: string, keep: KeepOptions, wait: CallSettings): Promise<Started> {
+    return this.#folders.inTurn(async () => {
+      const group = await this.#enterGroup(groupId, wait);
+      const directory = await requireWritableDirectory(typed);
+      const known = this.#folders.receiver(groupId);
+      const isSending = known?.record.mode === 'two-way' || this.#at(groupId, directory.path)?.record.isActive === true;
+      const mode: Mode =
+        known?.record.mode === 'receive' && known.record.path === directory.path
+          ? 'receive'
+          : isSending
+            ? 'two-way'
+            : 'receive';
+      const movingFrom = known ? this.#moveSource(known, directory.path) : null;
+      return {
+        folder: await this.#place(groupId, group, directory, { mode, isDeep: true, keep, movingFrom }, known),
+        isNew: !known,
+      };
+    });
+  }
+
+  /** @param isDeep null: as before, and at first without subdirectories. */
+  watch(
+    groupId: string,
+    typed: string,
+    isDeep: boolean | null,
+    wait: CallSettings,
+  ): Promise<Started & { subdirectories: number | null }> {
+    return this.#folders.inTurn(async () => {
+      const directory = await requireDirectory(typed);
+      const group = await this.#enterGroup(groupId, wait);
+      const known = this.#at(groupId, directory.path);
+      const before = known?.record.isActive ? known.record : null;
+      const outer = before ? undefined : this.#around(groupId, directory.path, group);
+      const receives = before !== null && before.mode !== 'send';
+      const change = {
+        mode: receives ? 'two-way' : 'send',
+        isDeep: receives || (isDeep ?? before?.isDeep ?? false),
+      } as const;
+      const folder = outer ?? (await this.#place(groupId, group, directory, change));
+      const { record, view } = folder;
+      const subdirectories = record.isDeep
+        ? await countSubdirectories(record.path, rulesOf(view.settings, group))
+        : null;
+      return { folder, isNew: !outer && (before === null || before.mode === 'receive'), subdirectories };
+    });
+  }
+
+  unsync(groupId: string): Promise<Folder> {
+    return this.#folders.inTurn(async () => {
+      const folder = this.#folders.receiver(groupId);
+      if (folder?.record.mode !== 'two-way') throw notSynced(groupId);
+      await this.#folders.update(folder, { isActive: false, isPaused: false });
+      return folder;
+    });
+  }
+
+  unkeep(groupId: string): Promise<Folder> {
+    return this.#folders.inTurn(async () => {
+      const folder = this.#folders.receiver(groupId);
+      if (!folder)
+        throw new MtError('NO_SUCH_GROUP', `You do not keep ${groupId} here`, 'See what is kept with: mt show_kept');
+      // A folder that only sends could neither confirm nor undo.
+      const { hold } = folder.view.guard;
+      if (hold && folder.record.mode === 'two-way')
+        throw new MtError('NEEDS_ATTENTION', describeHold(hold), holdAdvice(groupId));
+      await this.#folders.update(folder, {
+        isPaused: false,
+        ...(folder.record.mode === 'two-way' ? { mode: 'send' } : { isActive: false }),
+      });
+      return folder;
+    });
+  }
+
+  /** @param groupId null: for every group. */
+  unwatch(typed: string, groupId: string | null): Promise<Folder[]> {
+    return this.#folders.inTurn(async () => {
+      // The directory may be gone: then the path is what was typed.
+      const paths = [typed.replace(/(.)\/+$/, '$1'), await realpath(typed).catch(() => null)];
+      const meant = this.#folders.all.filter(({ record }) => {
+        return (
+          record.isActive &&
+          record.mode !== 'receive' &&
+          paths.includes(record.path) &&
+          (groupId ?? record.groupId) === record.groupId
+        );
+      });
+      if (meant.length === 0)
+        throw new MtError('NO_SUCH_SHARE', `${typed} is not watched`, 'List the watched directories with: mt watch');
+      for (const folder of meant) {
+        await this.#folders.update(
+          folder,
+          folder.record.mode === 'two-way' ? { mode: 'receive' } : { isActive: false },
+        );
+      }
+      return meant;
+    });
+  }
+
+  requireReceiver(groupId: string): Folder {
+    const folder = this.#folders.receiver(groupId);
+    if (folder) return folder;
+    throw notSynced(groupId);
+  }
+
+  /** The group's settings. @throws MtError NO_SUCH_GROUP, NOT_MEMBER, PROTOCOL_VERSION; or as the trackers cannot be asked. */
+  async settingsOf(groupId: string, wait: CallSettings): Promise<GroupSettings> {
+    const since = Number.MAX_SAFE_INTEGER;
+    return (await this.#client.read('changes', { group_id: groupId, since, after: null }, wait)).settings!;
+  }
+
+  /** The same, after forgetting the folders of an earlier group of that name: the user now means the present one. */
+  async #enterGroup(groupId: string, wait: CallSettings): Promise<GroupSettings> {
+    const group = await this.settingsOf(groupId, wait);
+    for (const folder of this.#folders.of(groupId)) {
+      const madeAt = folder.view.progress.settings?.created_at ?? folder.record.groupMadeAt;
+      if (isAnother(madeAt, group.created_at)) await this.#folders.remove(folder);
+    }
+    return group;
+  }
+
+  /** Starts a folder in a directory, or changes the one that is there. @param moved the folder that is to be there from now on. */
+  async #place(
+    groupId: string,
+    group: GroupSettings,
+    { path, inode }: DirectoryIdentity,
+    change: Partial<FolderRecord> & Pick<FolderRecord, 'mode'>,
+    moved?: Folder,
+  ): Promise<Folder> {
+    const there = this.#at(groupId, path);
+    this.#requireOwnEvictions({ ...(moved ?? there)?.record, groupId, path, ...change });
+    const replaced = moved && there !== moved ? there : undefined;
+    const inherited = replaced?.view.contents.hashes() ?? [];
+    if (replaced) await this.#folders.remove(replaced);
+    const folder = moved ?? there;
+    const record = { groupId, path, inode, groupMadeAt: group.created_at, isActive: true, ...change };
+    if (folder) {
+      await this.#folders.update(folder, record, true);
+      // The trackers count the contents of the replaced folder until this one has declared whether it has them.
+      if (inherited.length > 0) await folder.engine.declare(inherited);
+      return folder;
+    }
+    if (this.#folders.all.filter((other) => other.record.isActive).length < FOLDERS_MAX)
+      return await this.#folders.add(record, group);
+    throw new MtError(
+      'TOO_LARGE',
+      `At most ${FOLDERS_MAX} directories can be synced, kept or watched`,
+      'End one with mt unsync, mt unkeep or mt unwatch.',
+    );
+  }
+
+  /** Where the folder's files are to be moved from; null if they are at `to` already, or nowhere. @throws MtError */
+  #moveSource(folder: Folder, to: string): MoveSource | null {
+    const { record } = folder;
+    const pending = record.movingFrom && hasMarker(record.movingFrom.path, record) ? record.movingFrom : null;
+    if (!hasFilesApartFrom(record.path, to, record))
+      return pending && hasFilesApartFrom(pending.path, to, record) ? pending : null;
+    if (pending && pending.path !== to) {
+      throw new MtError(
+        'INVALID_ARGUMENT',
+        `The files of ${record.groupId} are still being moved to ${record.path}`,
+        `Wait with: mt wait ${record.groupId}. Or move them back: mt keep ${record.groupId} ${shellWord(pending.path)}`,
+      );
+    }
+    const others = this.#folders.all.flatMap((other) => (other === folder ? [] : other.record));
+    if (!pending) requireMovable(folder, to, others);
+    return { path: record.path, inode: String(record.inode), isWhole: pending?.isWhole ?? record.mode === 'two-way' };
+  }
+
+  /** A file that one group evicts from a directory would look deleted to another group that is synced there. @throws MtError */
+  #requireOwnEvictions(wanted: Sharing): void {
+    const evicts = ({ selection, keep }: Sharing): boolean =>
+      Boolean(selection?.only.length || selection?.skip.length) || (keep?.roomBytes ?? keep?.copies ?? null) !== null;
+    const other = this.#folders.all.find(({ record }) => {
+      if (!record.isActive || record.groupId === wanted.groupId || record.path !== wanted.path) return false;
+      return (evicts(wanted) && record.mode === 'two-way') || (evicts(record) && wanted.mode === 'two-way');
+    });
+    if (!other) return;
+    throw new MtError(
+      'INVALID_ARGUMENT',
+      `${wanted.path} is in use for ${other.record.groupId} too, so a file that one group leaves out would be deleted in the other`,
+      'Give each group a directory of its own, or do without --only, --skip, --room and --copies.',
+    );
+  }
+
+  #at(groupId: string, path: string): Folder | undefined {
+    return this.#folders.of(groupId).find(({ record }) => record.path === path);
+  }
+
+  /** The folder that already publishes this directory as one of its subdirectories. */
+  #around(groupId: string, path: string, group: GroupSettings): Folder | undefined {
+    return this.#folders.of(groupId).find(({ record, view }) => {
+      const inner = record.isActive && record.mode !== 'receive' ? pathWithin(record.path, path) : null;
+      return inner !== null && rulesOf(view.settings, group).ignoredBy(inner, true) === null;
+    });
+  }
+}
+
+function notSynced(groupId: string): MtError {
+  return new MtError('NO_SUCH_SHARE', `${groupId} is not synced here`, `Start with: mt sync ${groupId} <directory>`);
+}

@@ -1,0 +1,39 @@
+// Decides whether `mt keep` may move a folder to another directory.
+
+import { lstatSync, readdirSync } from 'node:fs';
+import { join as joinPath } from 'node:path';
+import { MtError } from '../../../codec/errors.ts';
+import type { Row } from '../core/entries.ts';
+import { pathWithin } from '../disk/root.ts';
+import type { FolderRecord } from '../rules/settings.ts';
+import type { Folder } from './folder.ts';
+
+/** @param others the user's other folders. @throws MtError if the move would take their files, or mix the folder with itself. */
+export function requireMovable({ record, disk, view }: Folder, to: string, others: readonly FolderRecord[]): void {
+  const { path: from, mode } = record;
+  const refuse = (why: string, advice: string): never => {
+    throw new MtError('INVALID_ARGUMENT', `${from} cannot be moved to ${to}: ${why}`, advice);
+  };
+  const isAffected = ({ path, mode: other }: FolderRecord): boolean =>
+    mode === 'two-way' ? path === from || pathWithin(from, path) !== null : path === from && other === 'two-way';
+  const sharer = others.find((other) => other.isActive && other.path !== to && isAffected(other));
+  if (sharer)
+    refuse(
+      `${sharer.path} is in use for ${sharer.groupId} too`,
+      'End that first with mt unsync, mt unkeep or mt unwatch.',
+    );
+  if (disk.hasMounts) refuse('another disk is mounted inside it', 'Move it yourself, then name the new place.');
+  const inner = pathWithin(from, to);
+  const isTaken = ({ base }: Row): boolean => base !== null;
+  if (inner !== null && (mode === 'two-way' ? !isEmpty(to) : view.rows.children(inner).some(isTaken)))
+    refuse('that directory has files of the folder', 'Name an empty directory.');
+  const top = pathWithin(to, from)?.split('/')[0];
+  if (top !== undefined && !isEmpty(joinPath(from, top)))
+    refuse(`its own "${top}" would take the place of the folder`, 'Move it to another directory first.');
+}
+
+/** True if nothing is there. */
+function isEmpty(path: string): boolean {
+  const stats = lstatSync(path, { throwIfNoEntry: false });
+  return !stats || (stats.isDirectory() && readdirSync(path).length === 0);
+}

@@ -1,0 +1,82 @@
+// upload_file inside a folder that publishes. A file is shared at once under its path in the folder, which then imports the share. A
+// directory never becomes a bundle there: the command waits until the folder has published its entries.
+
+import { lstat, realpath } from 'node:fs/promises';
+import { basename } from 'node:path';
+import { MtError } from '../../../codec/errors.ts';
+import { fileNameOfPath, pathProblem } from '../../../codec/group-path.ts';
+import type { Uploaded, UploadRequest, Uploads } from '../../shares/upload.ts';
+import { COMMAND_MS_DEFAULT } from '../../trackers/client.ts';
+import type { Row } from '../core/entries.ts';
+import { pathWithin } from '../disk/root.ts';
+import { versionOf } from '../shares/files.ts';
+import type { Folder } from './folder.ts';
+import type { Folders } from './folders.ts';
+
+/** The rows are checked after every round, and this often without one. */
+const RECHECK_MS = 1_000;
+
+/** @throws MtError as `Uploads.upload` */
+export async function uploadFile(folders: Folders, uploads: Uploads, request: UploadRequest): Promise<Uploaded> {
+  const { groupId } = request;
+  const real = await realpath(request.path).catch(() => request.path);
+  const isDirectory = (await lstat(real).catch(() => null))?.isDirectory() ?? false;
+  const publisher = await findPublisher(folders, groupId, real, isDirectory);
+  if (publisher && isDirectory && publisher.row.base?.local.kind !== 'bundle') {
+    const manifest = await uploads.describe(request);
+    const newFile = await publishDirectory(publisher.folder, publisher.row.path, request);
+    return { fileName: fileNameOfPath(publisher.row.path) || basename(real), manifest, newFile, version: 1 };
+  }
+  const fileName = publisher ? fileNameOfPath(publisher.row.path) : basename(request.path).normalize();
+  const copies = folders.files.named({ groupId, fileName });
+  const own = copies.find(({ folder }) => folder === publisher?.folder) ?? copies[0];
+  return await uploads.upload({ ...request, ...(publisher && { fileName }), inFolder: own && versionOf(own) });
+}
+
+async function findPublisher(
+  folders: Folders,
+  groupId: string,
+  real: string,
+  isDirectory: boolean,
+): Promise<{ folder: Folder; row: Row } | null> {
+  for (const folder of await folders.active()) {
+    const { record, view } = folder;
+    if (record.groupId !== groupId || record.mode === 'receive') continue;
+    const path = record.path === real && record.isDeep ? '' : pathWithin(record.path, real);
+    if (path === null) continue;
+    const isSynced = path === '' || (!pathProblem(path) && !folder.view.rules().ignoredBy(path, isDirectory));
+    if (isSynced) return { folder, row: view.rows.get(path) };
+  }
+  return null;
+}
+
+/** @returns whether the group did not have the directory. @throws MtError NEEDS_ATTENTION, TIMEOUT, CANCELLED */
+async function publishDirectory(folder: Folder, path: string, request: UploadRequest): Promise<boolean> {
+  const { engine, view, record } = folder;
+  const trees = view.rows;
+  const status = `See the folder's status: ${record.mode === 'send' ? 'mt watch' : `mt sync ${record.groupId}`}`;
+  const isNew = await engine.share(path);
+  let [changeCount, changedAtMs] = [trees.changeCount, performance.now()];
+  for (;;) {
+    await engine.nextChange(RECHECK_MS, request.signal);
+    if (request.signal.aborted || folder.signal.aborted) throw new MtError('CANCELLED', 'The upload was cancelled');
+    if (folder.view.failure ?? view.trackerError) throw folder.view.failure ?? view.trackerError;
+    if (folder.record.isPaused) throw new MtError('NEEDS_ATTENTION', `The folder ${record.path} is paused`, status);
+    if (view.guard.isHolding)
+      throw new MtError('NEEDS_ATTENTION', `The guard has stopped publishing from ${record.path}`, status);
+    if (folder.engine.isBusy) continue;
+    const open = [trees.get(path), ...trees.below(path)].filter(isUnpublished);
+    if (open.length === 0) return isNew;
+    const [{ path: first, problem }] = open as [Row];
+    if (open.every((row) => row.problem)) throw new MtError('NEEDS_ATTENTION', `${first}: ${problem!.message}`, status);
+    if (trees.changeCount !== changeCount) [changeCount, changedAtMs] = [trees.changeCount, performance.now()];
+    const isHashing = open.some(({ state }) => state === 'unsettled');
+    if (!isHashing && performance.now() - changedAtMs > (request.timeoutMs ?? COMMAND_MS_DEFAULT)) {
+      throw new MtError('TIMEOUT', `${first} is not published yet. The folder keeps trying`, status);
+    }
+  }
+}
+
+function isUnpublished({ local, state }: Row): boolean {
+  return local !== null && !['synced', 'ignored', 'lingering', 'unselected'].includes(state);
+}

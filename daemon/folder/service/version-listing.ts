@@ -1,0 +1,51 @@
+// Reads the versions of a group's files from the trackers, with the number of copies of each.
+
+import type { Result } from '../../../codec/rpc.ts';
+import type { TrackerApi } from '../../../codec/tracker-rpc.ts';
+import { BATCH_ITEMS_MAX } from '../../../codec/tree-rpc.ts';
+import { hexOf } from '../../system/hex.ts';
+import type { TrackerClient } from '../../trackers/client.ts';
+import { rowsIn } from '../../trackers/listing.ts';
+import type { Listed } from '../ports/trackers.ts';
+
+/** For 100,000 files from a busy tracker. */
+const LISTING_MS_MAX = 120_000;
+type ContentRow = Result<TrackerApi, 'list_contents'>['contents'][number];
+
+/** A version that no daemon has in full is not listed. @throws MtError */
+export async function* listVersions(
+  client: TrackerClient,
+  group_id: string,
+  signal: AbortSignal,
+): AsyncGenerator<Listed[]> {
+  for await (const page of client.pages('list_contents', { group_id }, { signal, timeoutMs: LISTING_MS_MAX })) {
+    const rows = rowsIn(page);
+    const retired = rows.filter(({ listed }) => !listed);
+    const inSnapshot = new Set<(typeof rows)[number]>();
+    for (let start = 0; start < retired.length; start += BATCH_ITEMS_MAX) {
+      const batch = retired.slice(start, start + BATCH_ITEMS_MAX);
+      const hashes = batch.map(({ manifest_hash }) => manifest_hash);
+      const { pinned } = await client.read('check_contents', { group_id, hashes }, { signal });
+      for (const [index, row] of batch.entries()) if (pinned[index]) inSnapshot.add(row);
+    }
+    yield rows.map((row) => listedOf(row, inSnapshot.has(row)));
+  }
+}
+
+export function listedOf(row: ContentRow, inSnapshot: boolean): Listed {
+  return {
+    inSnapshot,
+    fileName: row.file_name,
+    version: row.version,
+    hash: hexOf(row.manifest_hash),
+    sizeBytes: row.size,
+    treeBytes: row.tree_size ?? 0,
+    isCurrent: row.listed,
+    retiredAtMs: row.retired_at,
+    copies: row.copies,
+    keepers: row.keepers,
+    keepersOnline: row.keepers_online,
+    seeders: row.seeders,
+    isCounted: row.here,
+  };
+}

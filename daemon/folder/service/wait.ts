@@ -1,0 +1,163 @@
+// `mt wait`: returns once this computer, and optionally others, have everything that the group had.
+
+import { MtError, toMtError } from '../../../codec/errors.ts';
+import { describeHold, holdAdvice } from '../../../codec/hold-text.ts';
+import { needsPerson } from '../core/entries.ts';
+import type { Engine, FolderStatus } from '../engine/engine.ts';
+import type { Devices } from '../ports/trackers.ts';
+import { isTemporary, sentenceOf } from '../rules/failures.ts';
+
+/** Conditions are checked after every round and notification, and this often without any. */
+const RECHECK_MS = 1_000;
+const NAMED_MAX = 3;
+
+export interface WaitRequest {
+  readonly userId: string | null;
+  readonly everyone: boolean;
+  readonly timeoutMs: number | undefined;
+  readonly signal: AbortSignal;
+  /** @throws MtError */
+  listDevices(signal: AbortSignal): Promise<Devices>;
+}
+
+/** @param engines of one group. @returns the revision that was reached. @throws MtError NEEDS_ATTENTION, TIMEOUT, CANCELLED */
+export async function waitForFolders(engines: readonly Engine[], request: WaitRequest): Promise<number> {
+  const limit = request.timeoutMs === undefined ? [] : [AbortSignal.timeout(request.timeoutMs)];
+  const wait = new Wait(engines[0]!, request, AbortSignal.any([request.signal, ...limit]));
+  let revision = 0;
+  for (const engine of engines) revision = Math.max(revision, await wait.forThisComputer(engine));
+  if (request.userId !== null || request.everyone) await wait.forOthers(revision);
+  return revision;
+}
+
+/** Whether another computer is up to date, by what it last told the trackers. */
+export function isUpToDate({ applied }: Devices['devices'][number], revision: number): boolean {
+  return applied !== null && applied >= revision;
+}
+
+class Wait {
+  readonly #engine: Engine;
+  readonly #request: WaitRequest;
+  readonly #signal: AbortSignal;
+  /** What a timeout names. */
+  #behind = 'this computer is not up to date';
+
+  constructor(engine: Engine, request: WaitRequest, signal: AbortSignal) {
+    this.#engine = engine;
+    this.#request = request;
+    this.#signal = signal;
+  }
+
+  async forThisComputer(engine: Engine): Promise<number> {
+    const { view } = engine;
+    let scanCount = Number.POSITIVE_INFINITY;
+    const onScanning = (count: number): void => {
+      scanCount = count;
+    };
+    engine.rescan().then(onScanning, () => {});
+    let target: number | MtError = await this.#revision();
+    for (let isFirst = true; ; isFirst = false) {
+      const { isActive, groupId } = engine.record;
+      if (!isActive) throw new MtError('CANCELLED', `The folder of ${groupId} was ended before it was up to date`);
+      // Counting rows costs as much as there are pending ones, so it waits until the folder comes to rest.
+      const isResting = !engine.isBusy && scanCount !== Number.POSITIVE_INFINITY;
+      if (typeof target !== 'number' && !isFirst) target = await this.#revision();
+      if (isResting) {
+        const status = engine.status(target);
+        const isScanned = view.fullScanCount > scanCount;
+        requireUnblocked(status, isScanned);
+        if (isScanned && status.status === 'up_to_date' && view.isReported) return view.progress.revision;
+      }
+      await this.#next(engine, () => describeOwn(engine.status(target)));
+    }
+  }
+
+  async forOthers(revision: number): Promise<void> {
+    const { userId } = this.#request;
+    for (;;) {
+      const answer = await this.#devices();
+      const devices =
+        answer instanceof MtError
+          ? null
+          : answer.devices.filter(({ user_id }) => userId === null || user_id === userId);
+      const behind = devices?.filter(({ applied }) => applied === null || applied < revision) ?? [];
+      if (devices && (userId === null ? behind.length === 0 : behind.length < devices.length)) return;
+      if (behind.length > 0 && behind.every(({ applied }) => applied === null)) {
+        const advice = 'Upgrade that daemon, or wait for another member with --for.';
+        throw new MtError(
+          'NEEDS_ATTENTION',
+          `${namesOf(behind)} runs an older release, which does not report its progress`,
+          advice,
+        );
+      }
+      if (answer instanceof MtError && !isTemporary(answer)) throw answer;
+      if (devices)
+        this.#behind =
+          behind.length > 0 ? `behind: ${namesOf(behind)}` : `no computer of ${userId} syncs or keeps the group`;
+      await this.#next(this.#engine, () => this.#behind);
+    }
+  }
+
+  async #revision(): Promise<number | MtError> {
+    const answer = await this.#devices();
+    return answer instanceof MtError ? answer : answer.revision;
+  }
+
+  #devices(): Promise<Devices | MtError> {
+    return this.#request.listDevices(this.#signal).catch(toMtError);
+  }
+
+  async #next(engine: Engine, describe: () => string): Promise<void> {
+    await engine.nextChange(RECHECK_MS, this.#signal);
+    if (this.#request.signal.aborted || engine.signal.aborted) throw new MtError('CANCELLED', 'The wait was cancelled');
+    if (!this.#signal.aborted) return;
+    const { groupId } = engine.record;
+    throw new MtError(
+      'TIMEOUT',
+      `The time is up, and ${groupId} is not in sync (${describe()})`,
+      `See the details with: mt sync ${groupId}`,
+    );
+  }
+}
+
+function requireUnblocked(status: FolderStatus, isScanned: boolean): void {
+  const { group_id, failure } = status;
+  if (failure) throw new MtError('NEEDS_ATTENTION', failure.message, failure.suggestion);
+  if (status.status === 'paused') {
+    throw new MtError(
+      'NEEDS_ATTENTION',
+      `The folder of ${group_id} is paused`,
+      `Continue with: mt sync ${group_id} --resume`,
+    );
+  }
+  if (status.held && isScanned && !status.isProgressing)
+    throw new MtError('NEEDS_ATTENTION', describeHold(status.held), holdAdvice(group_id));
+  if (isScanned && status.status === 'attention' && status.state === 'full' && status.problems.length === 0)
+    throw new MtError('NEEDS_ATTENTION', status.shortfall!, `See the details with: mt show_kept`);
+  const blocked = status.problems.filter(({ problem }) => needsPerson(problem!));
+  if (!isScanned || status.isProgressing || blocked.length === 0) return;
+  const more = blocked.length > 1 ? ` (and ${blocked.length - 1} more)` : '';
+  throw new MtError(
+    'NEEDS_ATTENTION',
+    `${blocked[0]!.path}${more}: ${blocked[0]!.problem!.message}`,
+    `See all of them with: mt sync ${group_id}`,
+  );
+}
+
+function describeOwn({ status, pending, troubles: [trouble], failure }: FolderStatus): string {
+  if (failure) return sentenceOf(failure);
+  if (status === 'offline') return 'this computer reaches no quorum of trackers';
+  if (trouble?.file === null) return trouble.message;
+  return trouble
+    ? `this computer waits for ${trouble.file}: ${trouble.message}`
+    : `this computer has ${pending} changes pending`;
+}
+
+function namesOf(devices: Devices['devices']): string {
+  const names = devices.map(
+    ({ user_id, name, online }) => `${user_id}${name && ` on ${name}`}${online ? '' : ', offline'}`,
+  );
+  return (
+    names.slice(0, NAMED_MAX).join('; ') + (names.length > NAMED_MAX ? `; and ${names.length - NAMED_MAX} more` : '')
+  );
+}

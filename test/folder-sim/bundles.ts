@@ -1,0 +1,42 @@
+// Directories that the owner uploads as one item, from outside any folder.
+import { encodeManifest, manifestHash } from '../../codec/manifest.ts';
+import { encodeTree } from '../../codec/tree.ts';
+import { encodeTreeIndex } from '../../daemon/disk/tree/tree-index.ts';
+import { sha256 } from '../state/world.ts';
+import type { FileSystem } from './file-system.ts';
+import type { Sim } from './sim.ts';
+
+export interface Bundle {
+  readonly manifest: Uint8Array;
+  readonly tree: Uint8Array;
+  /** Parents first. A directory has the text null. */
+  readonly entries: readonly (readonly [path: string, text: string | null])[];
+}
+
+/** @returns false if the group has that name. */
+export function uploadBundle(sim: Sim, name: string): boolean {
+  if (sim.trackers.tree().some(({ path }) => path.toLowerCase() === name)) return false;
+  const entries = ['a', 'b', 'c', 'c/a'].map((path) => [path, path === 'c' ? null : sim.ledger.newText()] as const);
+  const kindOf = (text: string | null) => (text === null ? 'directory' : 'file');
+  const document = encodeTree(entries.map(([path, text]) => ({ path, kind: kindOf(text), size: text?.length ?? 0 })));
+  const files = entries.filter(([, text]) => text !== null);
+  const stamps = files.map(([path, text]) => ({ path, inode: 0n, mtimeNs: 0n, sizeBytes: text!.length }));
+  const size = stamps.reduce((sum, { sizeBytes }) => sum + sizeBytes, document.length);
+  const sha1 = new Uint8Array(sha256(Buffer.from(String(entries))).subarray(0, 20));
+  const pieces = { size, sha1, pieceSize: 65_536, pieceCount: 1 };
+  const manifest = encodeManifest({ ...pieces, treeSize: document.length, rows: new Uint8Array(52) });
+  const hash = Buffer.from(manifestHash(manifest));
+  sim.bundles.set(hash.toString('hex'), { manifest, entries, tree: encodeTreeIndex(document, stamps) });
+  sim.trackers.share(name, { manifest_hash: new Uint8Array(hash), size, sha1, piece_size: 65_536, piece_count: 1 });
+  return true;
+}
+
+export function unpack(fs: FileSystem, { entries }: Bundle, destination: string): void {
+  if (fs.find(destination)) fs.remove(destination);
+  fs.add(destination, fs.newNode('directory', ''));
+  for (const [path, text] of entries) {
+    const node = fs.newNode(text === null ? 'directory' : 'file', text ?? '');
+    fs.add(`${destination}/${path}`, Object.assign(node, { durableText: node.text }));
+  }
+  fs.flushNames();
+}

@@ -1,0 +1,42 @@
+// The data plane between the simulated computers.
+import { MtError } from '../../codec/errors.ts';
+import { hashBytes } from '../../daemon/folder/disk/hash-bytes.ts';
+import type { EnginePorts } from '../../daemon/folder/ports/engine-ports.ts';
+import { unpack } from './bundles.ts';
+import type { Computer } from './computer.ts';
+import type { Sim } from './sim.ts';
+import type { Process } from './sim-disk.ts';
+
+export function peersOf(sim: Sim, computer: Computer, process: Process): Pick<EnginePorts, 'transfers'> {
+  const isReachable = (other: Computer) => other !== computer && computer.isOnline && other.isOnline && !other.isFrozen;
+  const serves = (other: Computer) => isReachable(other) && !other.record.isPaused && !other.isMissing;
+  const noSeeders = new MtError('NO_SEEDERS', 'nobody sends it');
+  return {
+    transfers: {
+      async fetchBatch({ items, onContent, signal }) {
+        const errors = new Map<number, MtError>();
+        for (const [index, { fileName, hash }] of items.entries()) {
+          await process.gate();
+          if (signal.aborted) throw new MtError('CANCELLED', 'stopped');
+          const sources = sim.trackers.holdersOf(fileName, hash).filter(serves);
+          const found = sources.flatMap(({ engine }) => engine?.view.holdings.read(hash) ?? []);
+          const good = found.find((bytes) => hashBytes(bytes).hash === hash);
+          if (good) onContent(index, good, { manifest: hashBytes(good).manifest, attributes: null });
+          else errors.set(index, noSeeders);
+        }
+        return errors;
+      },
+      // Only bundles come this way. Their uploader is always online.
+      async fetchToStaging({ hash, destination, signal }) {
+        await process.gate();
+        if (signal.aborted) throw new MtError('CANCELLED', 'stopped');
+        if (!computer.isOnline) throw noSeeders;
+        const bundle = sim.bundles.get(hash)!;
+        process.step(`unpack ${hash.slice(0, 8)}`);
+        unpack(computer.fs, bundle, destination.slice('/folder/'.length));
+        return { manifest: bundle.manifest, tree: bundle.tree, attributes: null };
+      },
+      discardStaging: async () => {},
+    },
+  };
+}
