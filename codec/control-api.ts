@@ -15,6 +15,7 @@ import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from './limits.ts';
 import { memberRoleSchema, roleSchema } from './lock-api.ts';
 import { methodsOf, ofFile, ofGroup, userCommands } from './logged-commands.ts';
 import { seederSchema } from './reach.ts';
+import { readApi } from './read-api.ts';
 import { rewindApi } from './rewind-api.ts';
 import type { Api } from './rpc.ts';
 import { dialVerdictSchema, invitationRowSchema, trackerStatusSchema } from './tracker-rpc.ts';
@@ -332,6 +333,7 @@ export const controlApi = {
   ...keepApi,
   ...folderApi,
   ...rewindApi,
+  ...readApi,
   tracker_status: read({}, trackerStatusSchema),
 
   /** Stops the daemon. There is no answer: the connection closes when the process exits. */

@@ -20,6 +20,7 @@ import { Folders } from './folder/service/folders.ts';
 import { Modes } from './folder/service/modes.ts';
 import type { DaemonArguments } from './process/arguments.ts';
 import { loadIdentity, openDataDir } from './process/data-dir.ts';
+import { OwnReads } from './reader/own-reads.ts';
 import { trackReachability } from './session/reachability.ts';
 import { Session } from './session/session.ts';
 import { PieceChecker } from './shares/integrity/check-pieces.ts';
@@ -34,6 +35,7 @@ import { isUnused, openStore, type Sqlite } from './store/store.ts';
 import { TrackerClient } from './trackers/client.ts';
 import type { TrackerLink } from './trackers/dial-tracker.ts';
 import { Outbox } from './trackers/outbox.ts';
+import { makePathPort } from './trackers/path-port.ts';
 import { makeTrackerPort } from './trackers/tracker-port.ts';
 import { ClusterTrust } from './trackers/trust.ts';
 import type { DataPlane, IdentityPort } from './transfer/ports.ts';
@@ -99,7 +101,7 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
     });
     shares.folders = folders;
 
-    const { dataPlane, listenPort } = await startDataPlane({
+    const { dataPlane, listenPort, fetching } = await startDataPlane({
       ports: {
         trackers: makeTrackerPort(client, log, (): boolean => place.portCheck.isOpen === true),
         shares,
@@ -118,17 +120,21 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
     });
     closers.push(() => dataPlane.close());
     closers.push(() => folders.close());
+    const access = { fetching, paths: makePathPort(client) };
+    const reads = new OwnReads({ access, directory: join(args.dataDir, 'cache'), settings, log });
+    closers.push(() => reads.reader.close());
     const place = trackReachability({ args, listenPort, client, log, onChange: () => session.beatSoon() }, closers);
     const session: Session = new Session({
       ...{ ...place, db, settings, client, shares, outbox, dataPlane, lostVersions, log },
       folders,
+      reads,
     });
     closers.push(() => session.close());
 
     const about = { ...place, version: VERSION, ...placesOf(args), startedAtMs, canMove: () => canMove(args, db) };
     const sharing = startSharing({ args, pool, client, shares, folders, dataPlane, log }, closers);
     const modes = new Modes(folders, client);
-    const context = { client, trust, session, ...sharing, folders, modes, outbox, dataPlane, settings, about };
+    const context = { client, trust, session, ...sharing, folders, modes, outbox, dataPlane, reads, settings, about };
     const stopAsked = Promise.withResolvers<void>();
     const control = new ControlServer(context, log, stopAsked.resolve);
     await control.listen();

@@ -64,12 +64,12 @@ export interface DataPlaneOptions {
  */
 export async function startDataPlane(
   options: DataPlaneOptions,
-): Promise<{ dataPlane: DataPlane; listenPort: ListenPort }> {
+): Promise<{ dataPlane: DataPlane; listenPort: ListenPort; fetching: FetchContext }> {
   const plane = new PeerDataPlane(options);
   try {
     await plane.listenPort.open();
     await plane.removeKeeperLeftovers();
-    return { dataPlane: plane, listenPort: plane.listenPort };
+    return { dataPlane: plane, listenPort: plane.listenPort, fetching: plane.fetching };
   } catch (error) {
     await plane.close();
     throw error;
@@ -141,6 +141,11 @@ class PeerDataPlane implements DataPlane {
       join(dirname(db.name), 'staging'),
     );
     this.#batches = new BatchFetcher(this.#fetching, this.#staged);
+  }
+
+  /** For the range reader. */
+  get fetching(): FetchContext {
+    return this.#fetching;
   }
 
   removeKeeperLeftovers(): Promise<void> {

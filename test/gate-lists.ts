@@ -34,6 +34,7 @@ export const LONG = files(
   'daemon/data-plane',
   'daemon/data-plane-crowd',
   'daemon/download/lost-parts',
+  'daemon/reader/reader',
   'fuzz/fuzz',
   'gate',
   'keep-sim/keepers',

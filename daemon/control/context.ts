@@ -3,6 +3,7 @@ import type { FileRef } from '../../codec/ids.ts';
 import type { FolderScrubber } from '../folder/scrub/scrubber.ts';
 import type { Folders } from '../folder/service/folders.ts';
 import type { Modes } from '../folder/service/modes.ts';
+import type { OwnReads } from '../reader/own-reads.ts';
 import type { Reachability } from '../session/reachability.ts';
 import type { Session } from '../session/session.ts';
 import type { ShareMaintenance } from '../shares/integrity/share-maintenance.ts';
@@ -26,6 +27,7 @@ export interface ControlContext {
   readonly folderScrubber: FolderScrubber;
   readonly outbox: Outbox;
   readonly dataPlane: DataPlane;
+  readonly reads: OwnReads;
   readonly settings: SettingsStore;
   readonly about: Reachability & {
     readonly version: string;

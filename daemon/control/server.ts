@@ -22,6 +22,7 @@ import { invitationHandlers } from './invitations.ts';
 import { keepHandlers } from './keeps.ts';
 import { listenPrivately } from './listen.ts';
 import { lockHandlers } from './locks.ts';
+import { type ReadMethod, readHandlers } from './reads.ts';
 import { rewindHandlers } from './rewind.ts';
 import { shareHandlers } from './shares.ts';
 import { statusHandlers } from './status.ts';
@@ -36,7 +37,7 @@ type Connection = RpcConnection<Record<never, never>, ControlApi, typeof control
 
 export class ControlServer {
   readonly #context: ControlContext;
-  readonly #handlers: Omit<Handlers<ControlApi>, 'stop_daemon' | 'prove_socket'>;
+  readonly #handlers: Omit<Handlers<ControlApi>, 'stop_daemon' | 'prove_socket' | ReadMethod>;
   readonly #server = this.#createServer();
   /** See after-logout.ts. */
   readonly #secondServer = this.#createServer();
@@ -119,7 +120,11 @@ export class ControlServer {
     const connection: Connection = new RpcConnection(socket, {
       calls: {},
       serves: controlApi,
-      handlers: { ...this.#handlers, ...this.#processHandlers(() => this.#connections.delete(connection)) },
+      handlers: {
+        ...this.#handlers,
+        ...readHandlers(this.#context, socket),
+        ...this.#processHandlers(() => this.#connections.delete(connection)),
+      },
       hello: { program: 'mt-peerd', version: this.#context.about.version },
       helloSchema: controlHelloSchema,
       strictParams: true,

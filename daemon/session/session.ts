@@ -10,6 +10,7 @@ import { isMtError, MtError, notLoggedIn, toMtError } from '../../codec/errors.t
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import type { EventOf } from '../../codec/rpc.ts';
 import type { TrackerApi } from '../../codec/tracker-rpc.ts';
+import type { OwnReads } from '../reader/own-reads.ts';
 import { type AnnouncerParts, announceShares, forgetRemoved } from '../shares/announcer.ts';
 import type { Shares } from '../shares/registry.ts';
 import type { SettingsStore, StoredSession } from '../store/settings-store.ts';
@@ -52,6 +53,7 @@ export interface SessionParts extends HeartbeatParts {
     /** Notifications were missed (null), or the user has left this group. */
     onGap(groupId: string | null): void;
   };
+  readonly reads?: Pick<OwnReads, 'onLogout' | 'onMemberships'>;
   readonly log: Logger;
   readonly lostVersions?: AnnouncerParts['lostVersions'];
 }
@@ -200,6 +202,7 @@ export class Session {
     this.#parts.client.setSession(null);
     this.#parts.dataPlane.onSession(null);
     this.#parts.folders.setUser(null);
+    this.#parts.reads?.onLogout();
     this.#parts.shares.session = null;
   }
 
@@ -352,6 +355,8 @@ export class Session {
       this.#parts.folders.onGap(groupId);
     }
     if (event.reset) this.#parts.folders.onGap(null);
+    if (event.reset || event.left_groups.length > 0)
+      this.#parts.reads?.onMemberships((id) => (event.reset ? known.has(id) : !event.left_groups.includes(id)));
     for (const call of event.calls ?? []) dataPlane.onCalled(call);
     if (event.session_ended) void this.#endedElsewhere(session);
   }

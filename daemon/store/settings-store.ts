@@ -22,6 +22,8 @@ const SETTINGS = {
   members: v.array(v.strictObject({ number: countSchema, address: addressSchema })),
   /** The last rates set by `mt limits`; null if never set. */
   limits: v.strictObject({ up: limitSchema, down: limitSchema }),
+  /** The size of the read cache, as last set by `--cache`. */
+  cache_bytes: countSchema,
   /** The peer port to use when none is configured. */
   port: portSchema,
   /** The client id under which the trackers deduplicate the outbox's commands. */

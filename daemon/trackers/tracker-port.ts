@@ -89,7 +89,7 @@ export async function hasVersion(
 }
 
 /** The version is sent only when it is set, because older trackers do not know the field. */
-function ofVersion({ version, manifestHash, ...file }: VersionRef) {
+export function ofVersion({ version, manifestHash, ...file }: VersionRef) {
   if (manifestHash) return { ...ofFile(file), manifest_hash: Uint8Array.from(manifestHash) };
   return { ...ofFile(file), ...(version !== undefined && { version }) };
 }

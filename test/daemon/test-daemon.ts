@@ -8,6 +8,7 @@ import type { TlsIdentity } from '../../codec/identity.ts';
 import type { Address } from '../../codec/ids.ts';
 import type { Manifest } from '../../codec/manifest.ts';
 import { startDataPlane } from '../../daemon/data-plane.ts';
+import type { FetchContext } from '../../daemon/download/context.ts';
 import type { ServableShare } from '../../daemon/store/share-store.ts';
 import { openStore, type Sqlite } from '../../daemon/store/store.ts';
 import type { FetchedContent, WantedContent } from '../../daemon/transfer/folder-ports.ts';
@@ -29,6 +30,7 @@ export class TestDaemon {
   readonly folder: TestFolder;
   readonly log: string[] = [];
   plane!: DataPlane;
+  fetching!: FetchContext;
   address!: Address;
   session: string | null;
   #db!: Sqlite;
@@ -45,7 +47,7 @@ export class TestDaemon {
 
   async start({ limits = { up: 0, down: 0 } }: DaemonOptions = {}): Promise<void> {
     this.#db = openStore(join(this.dir, 'peer.sqlite'));
-    const { dataPlane, listenPort } = await startDataPlane({
+    const { dataPlane, listenPort, fetching } = await startDataPlane({
       ports: this.#world.portsOf(this),
       listen: { host: '127.0.0.1', port: 0 },
       keptPort: { get: () => null, set: () => {} },
@@ -57,6 +59,7 @@ export class TestDaemon {
       },
     });
     this.plane = dataPlane;
+    this.fetching = fetching;
     this.address = listenPort.address!;
     dataPlane.onSession(this.session);
     this.#world.online(this);

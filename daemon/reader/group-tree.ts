@@ -1,0 +1,194 @@
+// A group at one revision, or as it is at each call, as a `FileTree` (codec/file-tree.ts). A bundle is a directory. A link is what it leads to,
+// and does not exist if it dangles, leaves the root, or leads to a directory that contains it, since a tree with a cycle has no end.
+import { posix } from 'node:path';
+import { isMtError, MtError } from '../../codec/errors.ts';
+import type { ByteRange, ByteSink, FileNode, FileTree, ListCursor, TreeNode, TreePage } from '../../codec/file-tree.ts';
+import { fileNameOfPath, isBelow, parentOf, pathProblem } from '../../codec/group-path.ts';
+import { printable } from '../../codec/ids.ts';
+import type { PathRow } from '../../codec/path-rpc.ts';
+import { forEachConcurrently } from '../system/concurrently.ts';
+import { hexOf } from '../system/hex.ts';
+import type { BundleEntry, Bundles } from './bundles.ts';
+import type { ContentRef, ReadAccess, Wait } from './ports.ts';
+import type { Reader } from './reader.ts';
+
+/** The links that one path may lead through, as in Linux. */
+const LINKS_MAX = 40;
+const LINKS_AT_ONCE = 16;
+
+export interface GroupTreeOptions {
+  readonly reader: Reader;
+  readonly bundles: Bundles;
+  readonly access: ReadAccess;
+  readonly groupId: string;
+  /** null: the newest. */
+  readonly revision: number | null;
+  /** The group's path of the tree's top, which nothing leads out of. Default: the whole group. */
+  readonly root?: string;
+  readonly timeoutMs: number;
+}
+
+/** One resolution of a path. */
+interface Walk {
+  readonly wait: Wait;
+  /** Fixed by the first answer. */
+  revision: number | null;
+  linksLeft: number;
+}
+
+/** Where a path has led: to an entry that is no link, and for a bundle to a path inside it. */
+interface Place {
+  readonly row: PathRow;
+  readonly inner: string;
+  /** The links on the way. */
+  readonly links: readonly string[];
+}
+
+const TOP: PathRow = { path: '', kind: 'directory', size: 0, changed_at: 0 };
+
+export class GroupTree implements FileTree {
+  readonly #options: GroupTreeOptions;
+  readonly #root: string;
+
+  constructor(options: GroupTreeOptions) {
+    this.#options = options;
+    this.#root = options.root ?? '';
+  }
+
+  async find(path: string, signal: AbortSignal): Promise<TreeNode> {
+    const walk = this.#walk(signal, this.#options.revision);
+    const place = await this.#resolveTyped(path, walk);
+    return (place && (await this.#nodeAt(place, path, walk.wait))) ?? this.#notFound(path);
+  }
+
+  /** As `find`, for a numbered version of the file or bundle. The file may have been removed since. */
+  async findVersion(path: string, version: number, signal: AbortSignal): Promise<TreeNode> {
+    const { access, reader, groupId } = this.#options;
+    const walk = this.#walk(signal, null);
+    const place = await this.#resolveTyped(path, walk);
+    if (place?.row.kind === 'directory') return { kind: 'directory', path, changed_at: place.row.changed_at };
+    if (!place && pathProblem(path) !== null) this.#notFound(path);
+    const real = place?.row.path ?? join(this.#root, path);
+    const named = { groupId, fileName: fileNameOfPath(real), version };
+    const { file } = await access.fetching.ports.trackers.locateFile(named, walk.wait);
+    const row: PathRow = {
+      path: real,
+      kind: 'file',
+      size: file.size,
+      changed_at: file.published_at,
+      hash: file.manifest_hash,
+    };
+    const { treeSize } = await reader.manifest(access, this.#contentOf(row), walk.wait);
+    const kind = treeSize === undefined ? 'file' : 'bundle';
+    const then = { row: { ...row, kind }, inner: place?.inner ?? '', links: [] } as const;
+    return (await this.#nodeAt(then, path, walk.wait)) ?? this.#notFound(path, ` in version ${version}`);
+  }
+
+  async list(path: string, cursor: ListCursor | null, signal: AbortSignal): Promise<TreePage> {
+    const { access, bundles, groupId } = this.#options;
+    const walk = this.#walk(signal, cursor?.revision ?? this.#options.revision);
+    const place = await this.#resolveTyped(path, walk);
+    if (!place || (await this.#nodeAt(place, path, walk.wait))?.kind !== 'directory') return this.#notFound(path);
+    const { row, inner } = place;
+    const pathOf = (child: { path: string }) => join(path, posix.basename(child.path));
+    if (row.kind === 'bundle') {
+      const { children } = await bundles.indexOf(access, this.#contentOf(row), walk.wait);
+      return { nodes: (children.get(inner) ?? []).map((child) => this.#node(row, pathOf(child), child)), next: null };
+    }
+    const at = { groupId, path: row.path, revision: walk.revision };
+    const { entries, next } = await access.paths.listDirectory(at, cursor?.from ?? null, walk.wait);
+    const nodes = entries.map((child) => (child.kind === 'link' ? null : this.#node(child, pathOf(child))));
+    const links = [...entries.entries()].filter(([, { kind }]) => kind === 'link');
+    await forEachConcurrently(links, LINKS_AT_ONCE, async ([index, link]) => {
+      nodes[index] = await this.#linkedNode(link, place, pathOf(link), this.#walk(signal, walk.revision));
+    });
+    return {
+      nodes: nodes.filter((node) => node !== null),
+      next: next === null ? null : { revision: walk.revision!, from: next },
+    };
+  }
+
+  async read(file: FileNode, { first, length }: ByteRange, sink: ByteSink, signal: AbortSignal): Promise<void> {
+    const { reader, access, groupId, timeoutMs } = this.#options;
+    if (first + length > file.size) throw new MtError('INVALID_ARGUMENT', `The range is outside "${file.path}"`);
+    const ref = { groupId, fileName: file.file_name, hash: file.hash };
+    await reader.read(access, ref, { first: file.offset + first, length }, sink, { signal, timeoutMs });
+  }
+
+  #walk(signal: AbortSignal, revision: number | null): Walk {
+    return { wait: { signal, timeoutMs: this.#options.timeoutMs }, revision, linksLeft: LINKS_MAX };
+  }
+
+  /** @param path untrusted, below the root. */
+  async #resolveTyped(path: string, walk: Walk): Promise<Place | null> {
+    return path === '' || pathProblem(path) === null ? await this.#resolve(join(this.#root, path), [], walk) : null;
+  }
+
+  /** @param path in the group. */
+  async #resolve(path: string, links: readonly string[], walk: Walk): Promise<Place | null> {
+    const { access, groupId } = this.#options;
+    if (path !== '' && pathProblem(path) !== null) return null;
+    const { revision, entry } = await access.paths.findEntry({ groupId, path, revision: walk.revision }, walk.wait);
+    walk.revision = revision;
+    const row = path === '' ? TOP : entry;
+    if (!row) return null;
+    const rest = path.slice(row.path.length + 1);
+    if (row.kind !== 'link') return { row, inner: rest, links };
+    const target = await this.#follow(row, links, walk);
+    if (!target || rest === '') return target;
+    return await this.#resolve(join(join(target.row.path, target.inner), rest), target.links, walk);
+  }
+
+  async #follow(link: PathRow, before: readonly string[], walk: Walk): Promise<Place | null> {
+    const target = link.target!.normalize();
+    const joined = posix.join('.', parentOf(link.path), target).replace(/\/$/, '');
+    const path = joined === '.' ? '' : joined;
+    const isInside = !target.startsWith('/') && (path === this.#root || isBelow(path, this.#root));
+    const place = isInside && walk.linksLeft-- > 0 ? await this.#resolve(path, [], walk) : null;
+    const links = [...before, link.path];
+    return place && !links.some((passed) => isBelow(passed, place.row.path)) ? { ...place, links } : null;
+  }
+
+  /** A link into a bundle that is unavailable is left out, so that its directory can still be listed. */
+  async #linkedNode(link: PathRow, { links }: Place, path: string, walk: Walk): Promise<TreeNode | null> {
+    const target = await this.#follow(link, links, walk);
+    try {
+      return target && (await this.#nodeAt(target, path, walk.wait));
+    } catch (error) {
+      if (isMtError(error, 'NO_SEEDERS')) return null;
+      throw error;
+    }
+  }
+
+  async #nodeAt({ row, inner }: Place, path: string, wait: Wait): Promise<TreeNode | null> {
+    if (inner === '') return this.#node(row, path);
+    if (row.kind !== 'bundle') return null;
+    const { access, bundles } = this.#options;
+    const entry = (await bundles.indexOf(access, this.#contentOf(row), wait)).entries.get(inner);
+    return entry ? this.#node(row, path, entry) : null;
+  }
+
+  /** @param inner the entry of the bundle `row`, if the node is inside it. */
+  #node(row: PathRow, path: string, inner?: BundleEntry): TreeNode {
+    const { changed_at, thinned = false } = row;
+    if (inner ? inner.kind === 'directory' : row.kind !== 'file') return { kind: 'directory', path, changed_at };
+    const { fileName: file_name, hash } = this.#contentOf(row);
+    const [size, offset] = [inner?.size ?? row.size, inner?.offset ?? 0];
+    const executable = inner ? inner.kind === 'executable' : row.executable === true;
+    return { kind: 'file', path, changed_at, size, executable, file_name, hash, offset, thinned };
+  }
+
+  #contentOf({ path, source, hash }: PathRow): ContentRef {
+    return { groupId: this.#options.groupId, fileName: source ?? fileNameOfPath(path), hash: hexOf(hash!) };
+  }
+
+  #notFound(path: string, when = this.#options.revision === null ? '' : ' at that moment'): never {
+    const { groupId } = this.#options;
+    const message = `${groupId} has no file "${printable(path)}"${when}`;
+    throw new MtError('NO_SUCH_FILE', message, `See its files with: mt list_files ${groupId}`);
+  }
+}
+
+function join(directory: string, path: string): string {
+  return directory === '' || path === '' ? directory + path : `${directory}/${path}`;
+}

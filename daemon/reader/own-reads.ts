@@ -1,0 +1,55 @@
+// The reader as the daemon uses it: for the one user who is logged in, with a cache in the data directory that follows that user's
+// memberships.
+import type { Logger } from 'pino';
+import { MtError, notLoggedIn } from '../../codec/errors.ts';
+import type { SettingsStore } from '../store/settings-store.ts';
+import { Bundles } from './bundles.ts';
+import { GroupTree, type GroupTreeOptions } from './group-tree.ts';
+import type { ReadAccess } from './ports.ts';
+import { Reader } from './reader.ts';
+import { CACHE_BYTES_DEFAULT, SliceCache } from './slice-cache.ts';
+
+export interface OwnReadsParts {
+  readonly access: ReadAccess;
+  readonly directory: string;
+  readonly settings: SettingsStore;
+  readonly log: Logger;
+}
+
+export class OwnReads {
+  readonly reader: Reader;
+  readonly #bundles: Bundles;
+  readonly #parts: OwnReadsParts;
+
+  constructor(parts: OwnReadsParts) {
+    const { directory, settings, log } = parts;
+    const sizeBytesMax = settings.get('cache_bytes') ?? CACHE_BYTES_DEFAULT;
+    this.#parts = parts;
+    this.reader = new Reader(new SliceCache({ directory, sizeBytesMax, log }));
+    this.#bundles = new Bundles(this.reader);
+  }
+
+  tree(options: Pick<GroupTreeOptions, 'groupId' | 'revision' | 'timeoutMs'>): GroupTree {
+    return new GroupTree({ ...options, reader: this.reader, bundles: this.#bundles, access: this.#parts.access });
+  }
+
+  /** The size applies at once, even if the disk is too full to remember it. */
+  async resizeCache(sizeBytes: number): Promise<void> {
+    await this.reader.cache.resize(sizeBytes);
+    try {
+      this.#parts.settings.set('cache_bytes', sizeBytes);
+    } catch (error) {
+      this.#parts.log.warn({ err: error }, 'the size of the cache could not be stored');
+    }
+  }
+
+  onLogout(): void {
+    void this.reader.drop(() => true, notLoggedIn());
+  }
+
+  /** @param isMember of the user's groups as the trackers have just reported them. */
+  onMemberships(isMember: (groupId: string) => boolean): void {
+    const error = new MtError('NOT_MEMBER', 'You are no longer a member of the group');
+    void this.reader.drop(({ groupId }) => !isMember(groupId), error);
+  }
+}

@@ -1,0 +1,202 @@
+// The bounded disk cache of slices: one file each, evicted least recently used first. It trusts nothing and flushes nothing, because the
+// reader verifies every slice that it gets from here. It does not know who may read, and is never offered to peers.
+import { readdirSync, statSync } from 'node:fs';
+import { open, statfs, unlink, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Logger } from 'pino';
+import { MtError } from '../../codec/errors.ts';
+import { PIECE_SIZE_MIN } from '../../codec/limits.ts';
+import { freeBytes } from '../../codec/system/disks.ts';
+import { makePrivateDirectory } from '../../codec/system/private.ts';
+import { isDiskFull, stateError } from '../system/disk-error.ts';
+import type { ContentRef } from './ports.ts';
+
+const MIB = 1024 * 1024;
+export const CACHE_BYTES_DEFAULT = 1024 * MIB;
+/** The cache leaves 1 % of its disk free, within these bounds, so that it never starves the database beside it. */
+const RESERVE_BYTES_MIN = 4 * MIB;
+const RESERVE_BYTES_MAX = 1024 * MIB;
+
+export type CachedContent = Pick<ContentRef, 'groupId' | 'hash'>;
+
+export class SliceCache {
+  readonly #directory: string;
+  readonly #log: Logger;
+  #sizeBytesMax: number;
+  /** What each file counts, by its name, least recently used first. Read from the disk at first use. */
+  #known: Map<string, number> | null = null;
+  #sizeBytes = 0;
+  /** The last write or deletion of each name that is still running. Operations on one name keep their order. */
+  readonly #busy = new Map<string, Promise<void>>();
+  /** Writes are admitted one at a time, so that two never count on the same free space. */
+  #admission: Promise<void> = Promise.resolve();
+  /** The sizes of the admitted writes that are still running, by name. */
+  readonly #writing = new Map<string, number>();
+
+  constructor({ directory, sizeBytesMax, log }: { directory: string; sizeBytesMax: number; log: Logger }) {
+    this.#directory = directory;
+    this.#sizeBytesMax = sizeBytesMax;
+    this.#log = log;
+  }
+
+  get sizeBytesMax(): number {
+    return this.#sizeBytesMax;
+  }
+
+  async resize(sizeBytesMax: number): Promise<void> {
+    this.#sizeBytesMax = sizeBytesMax;
+    await this.#delete(this.#oldest(this.#excessBytes));
+  }
+
+  /** Fills `into` with unverified bytes. @returns false if the slice is not here. */
+  async get(content: CachedContent, index: number, into: Buffer): Promise<boolean> {
+    const name = nameOf(content, index);
+    const counted = this.#files.get(name);
+    if (counted === undefined) return false;
+    this.#files.delete(name);
+    this.#files.set(name, counted);
+    await this.#busy.get(name);
+    const file = await open(join(this.#directory, name)).catch(() => null);
+    const read = await file?.read(into, 0, into.length, 0).catch(() => null);
+    await file?.close();
+    return read?.bytesRead === into.length;
+  }
+
+  /** Stores a slice in place of what is here, unless it is larger than the cache. @throws MtError DISK_FULL, PERMISSION */
+  async put(content: CachedContent, index: number, bytes: Buffer): Promise<void> {
+    const name = nameOf(content, index);
+    if (countedSize(bytes.length) > this.#sizeBytesMax) return;
+    this.#forget(name);
+    this.#add(name, bytes.length);
+    const evicted = this.#delete(this.#oldest(this.#excessBytes));
+    try {
+      await this.#inOrder(name, async () => {
+        await evicted;
+        const admitted = this.#admission.then(() => this.#admit(name, bytes.length));
+        this.#admission = admitted.catch(() => {});
+        await admitted;
+        await writeFile(join(this.#directory, name), bytes, { mode: 0o600 }).finally(() => this.#writing.delete(name));
+      });
+    } catch (error) {
+      await this.#delete([name]);
+      throw isDiskFull(error) ? this.#diskFull() : stateError(`The cache ${this.#directory} cannot be written`, error);
+    }
+  }
+
+  /** Deletes every slice of the contents that match, including those that are being written. */
+  async drop(matches: (content: CachedContent) => boolean): Promise<void> {
+    await this.#delete([...this.#files.keys()].filter((name) => matches(contentOf(name))));
+    await Promise.all(this.#busy.values());
+  }
+
+  get #files(): Map<string, number> {
+    if (this.#known) return this.#known;
+    this.#known = new Map();
+    for (const { name, size } of filesIn(this.#directory)) this.#add(name, size);
+    return this.#known;
+  }
+
+  get #excessBytes(): number {
+    return this.#files.size === 0 ? 0 : this.#sizeBytes - this.#sizeBytesMax;
+  }
+
+  #add(name: string, size: number): void {
+    this.#files.set(name, countedSize(size));
+    this.#sizeBytes += countedSize(size);
+  }
+
+  #forget(name: string): void {
+    this.#sizeBytes -= this.#files.get(name) ?? 0;
+    this.#files.delete(name);
+  }
+
+  /** The least recently used files that together have this many bytes, or all. */
+  #oldest(sizeBytes: number, isEligible = (_name: string) => true): string[] {
+    const names: string[] = [];
+    let sum = 0;
+    for (const [name, counted] of this.#files) {
+      if (sum >= sizeBytes) break;
+      if (!isEligible(name)) continue;
+      names.push(name);
+      sum += counted;
+    }
+    return names;
+  }
+
+  /** Evicts until the disk has room for this write above its reserve. @throws NodeJS.ErrnoException ENOSPC if nothing is left to evict. */
+  async #admit(name: string, size: number): Promise<void> {
+    for (;;) {
+      const writing = [...this.#writing];
+      const lackingBytes = writing.reduce((sum, [, other]) => sum + other, size) - (await this.#spareBytes());
+      if (lackingBytes <= 0) return void this.#writing.set(name, size);
+      // A busy name may be waiting for its own admission.
+      const idle = this.#oldest(lackingBytes, (other) => !this.#busy.has(other));
+      if (idle.length > 0) await this.#delete(idle);
+      else if (writing.length > 0) await this.#busy.get(writing[0]![0]);
+      else throw Object.assign(new Error('no room above the reserve'), { code: 'ENOSPC' });
+    }
+  }
+
+  async #spareBytes(): Promise<number> {
+    const disk = await statfs(this.#directory).catch(() => {
+      makePrivateDirectory(this.#directory);
+      return statfs(this.#directory);
+    });
+    const totalBytes = freeBytes({ ...disk, bavail: disk.blocks }) ?? 0;
+    return (freeBytes(disk) ?? Infinity) - Math.min(RESERVE_BYTES_MAX, Math.max(RESERVE_BYTES_MIN, totalBytes / 100));
+  }
+
+  async #delete(names: readonly string[]): Promise<void> {
+    const deletions = names.map((name) => {
+      this.#forget(name);
+      return this.#inOrder(name, () => unlink(join(this.#directory, name))).catch((error: NodeJS.ErrnoException) => {
+        if (error.code !== 'ENOENT') this.#log.warn({ err: error }, 'a cached slice could not be deleted');
+      });
+    });
+    await Promise.all(deletions);
+  }
+
+  #inOrder(name: string, work: () => Promise<void>): Promise<void> {
+    const done = (this.#busy.get(name) ?? Promise.resolve()).then(work);
+    const onSettled = () => void (this.#busy.get(name) === settled && this.#busy.delete(name));
+    const settled: Promise<void> = done.then(onSettled, onSettled);
+    this.#busy.set(name, settled);
+    return done;
+  }
+
+  #diskFull(): MtError {
+    return new MtError(
+      'DISK_FULL',
+      `The disk of the cache ${this.#directory} is full`,
+      'Free some space there, or read without a cache: add --cache 0.',
+    );
+  }
+}
+
+/** A small file counts as one piece, which bounds the number of files. */
+function countedSize(size: number): number {
+  return Math.max(size, PIECE_SIZE_MIN);
+}
+
+/** The group is in hex, since some disks ignore case. */
+function nameOf({ groupId, hash }: CachedContent, index: number): string {
+  return `${Buffer.from(groupId).toString('hex')}-${hash}-${index}`;
+}
+
+function contentOf(name: string): CachedContent {
+  const [group = '', hash = ''] = name.split('-');
+  return { groupId: Buffer.from(group, 'hex').toString(), hash };
+}
+
+/** Oldest first. A directory that cannot be read is an empty cache, and the next write reports why. */
+function filesIn(directory: string): { name: string; size: number }[] {
+  try {
+    const files = readdirSync(directory).map((name) => {
+      const { size = 0, mtimeMs = 0 } = statSync(join(directory, name), { throwIfNoEntry: false }) ?? {};
+      return { name, size, mtimeMs };
+    });
+    return files.sort((a, b) => a.mtimeMs - b.mtimeMs);
+  } catch {
+    return [];
+  }
+}

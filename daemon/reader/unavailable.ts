@@ -1,0 +1,41 @@
+// Explains why no holder delivered a content, and names who has it.
+import { MtError } from '../../codec/errors.ts';
+import { pathOfFileName } from '../../codec/group-path.ts';
+import type { Unavailable } from './holders.ts';
+
+const NAMED_MAX = 5;
+
+export interface HolderFacts {
+  /** Users with a complete copy; null if the trackers did not say. */
+  readonly holders: readonly string[] | null;
+  /** Users that the trackers list as online with the content, and those of them that are banned. */
+  readonly online: readonly string[];
+  readonly banned: readonly string[];
+  readonly problems: Unavailable['problems'];
+}
+
+export function unavailableError(fileName: string, facts: HolderFacts): MtError {
+  const start = `"${pathOfFileName(fileName)}" cannot be read right now`;
+  const userIds = [...new Set([...facts.online, ...facts.problems.keys(), ...(facts.holders ?? [])])];
+  if (userIds.length === 0) {
+    const why = facts.holders ? 'no computer has this version any more' : 'nobody who has it is online';
+    return new MtError('NO_SEEDERS', `${start}: ${why}`, 'See which versions have a copy with: mt list_versions');
+  }
+  const named = userIds.slice(0, NAMED_MAX).map((userId) => `${userId} (${stateOf(userId, facts)})`);
+  const more = userIds.length > NAMED_MAX ? ` and ${userIds.length - NAMED_MAX} more` : '';
+  return new MtError(
+    'NO_SEEDERS',
+    `${start}. Who has it: ${named.join(', ')}${more}`,
+    'Try again when a computer with an intact copy is online.',
+  );
+}
+
+function stateOf(userId: string, { online, banned, problems }: HolderFacts): string {
+  const problem = problems.get(userId);
+  if (banned.includes(userId)) return 'sent wrong bytes, and is banned';
+  if (problem === 'outdated') return 'needs a newer mini-torrent to send it in parts';
+  if (problem === 'silent' || problem?.code === 'PROTOCOL') return 'does not send it';
+  if (problem?.code === 'NO_SUCH_SHARE') return 'the copy there has changed or is missing';
+  if (problem?.code === 'FORBIDDEN' || problem?.code === 'OVERLOADED') return `refused: ${problem.message}`;
+  return problem || online.includes(userId) ? 'cannot be reached' : 'offline';
+}
