@@ -1,0 +1,128 @@
+// Answers GET and HEAD for one version of a file, with ranges and conditions as in RFC 9110. The caller has authorised the request, and
+// sets the media type and the headers that keep the content from running.
+import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
+import { TLSSocket } from 'node:tls';
+import { type ErrorCode, MtError } from '../errors.ts';
+import { type ByteRange, type ByteSink, type FileNode, type FileTree, versionTagOf } from '../file-tree.ts';
+
+/** TLS encrypts a whole write into new memory, which a slow client would hold for long. */
+const WRITE_SIZE_MAX = 256 * 1024;
+
+const STATUS_OF: Partial<Record<ErrorCode, number>> = {
+  INVALID_ARGUMENT: 400,
+  NOT_LOGGED_IN: 403,
+  NOT_MEMBER: 403,
+  FORBIDDEN: 403,
+  NO_SUCH_GROUP: 404,
+  NO_SUCH_FILE: 404,
+  PATH_NOT_FOUND: 410,
+  TOO_LARGE: 413,
+  INTERNAL: 500,
+  DISK_FULL: 507,
+};
+
+export interface Servable {
+  readonly size: number;
+  /** Differs whenever the bytes do. */
+  readonly tag: string;
+  readonly changedAtMs: number;
+  read(range: ByteRange, sink: ByteSink, signal: AbortSignal): Promise<void>;
+}
+
+export function servableOf(tree: FileTree, file: FileNode): Servable {
+  const read: Servable['read'] = (range, sink, signal) => tree.read(file, range, sink, signal);
+  return { size: file.size, tag: versionTagOf(file), changedAtMs: file.changed_at, read };
+}
+
+/**
+ * The status is sent with the first verified bytes, so a file that nobody can supply still gets a proper error.
+ * @throws what the read throws. Pass it to `sendError`.
+ */
+export async function sendFile(request: IncomingMessage, response: ServerResponse, file: Servable): Promise<void> {
+  const { headers } = request;
+  const { size } = file;
+  const etag = `"${file.tag}"`;
+  const validators = { etag, 'last-modified': httpDate(file.changedAtMs), 'accept-ranges': 'bytes' };
+  const unmet = unmetCondition(headers, etag);
+  if (unmet !== null) return void response.writeHead(unmet, validators).end();
+  // A date in If-Range never matches: two versions may have the same modification time.
+  const range = (headers['if-range'] ?? etag) === etag ? rangeOf(headers.range, size) : null;
+  if (range && range.length <= 0) return void response.writeHead(416, { 'content-range': `bytes */${size}` }).end();
+  const { first, length } = range ?? { first: 0, length: size };
+  const begin = (): void => {
+    if (response.headersSent) return;
+    const part = range && { 'content-range': `bytes ${first}-${first + length - 1}/${size}` };
+    response.writeHead(range ? 206 : 200, { ...validators, ...part, 'content-length': length });
+  };
+  const sink: ByteSink = async (bytes) => {
+    begin();
+    for (let at = 0; at < bytes.length; at += WRITE_SIZE_MAX) {
+      await write(response, bytes.subarray(at, at + WRITE_SIZE_MAX));
+    }
+  };
+  if (request.method !== 'HEAD' && length > 0) await file.read({ first, length }, sink, closeSignal(response));
+  begin();
+  response.end();
+}
+
+/** Answers with the error's sentence. If the answer has begun, it cuts the connection, so that the client cannot take a part for the whole. */
+export function sendError(response: ServerResponse, error: MtError): void {
+  if (!response.headersSent) return sendText(response, STATUS_OF[error.code] ?? 503, `${error.message}.`);
+  const { socket } = response;
+  // A reset also discards what the kernel would still deliver to a slow client. Node cannot send one through TLS.
+  if (socket?.remotePort !== undefined && !(socket instanceof TLSSocket)) socket.resetAndDestroy();
+  response.destroy();
+}
+
+export function sendText(response: ServerResponse, status: number, sentence: string): void {
+  response.removeHeader('content-disposition');
+  response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8', 'x-content-type-options': 'nosniff' });
+  response.end(`${sentence}\n`);
+}
+
+/** Aborted when the response is over, or the client has gone. */
+export function closeSignal(response: ServerResponse): AbortSignal {
+  const closed = new AbortController();
+  if (response.destroyed) closed.abort(clientGone());
+  else response.once('close', () => closed.abort(clientGone()));
+  return closed.signal;
+}
+
+/** Resolves when the kernel has taken the bytes. @throws MtError CANCELLED */
+export function write(response: ServerResponse, bytes: Uint8Array | string): Promise<void> {
+  return new Promise((resolve, reject) => {
+    // Node drops the callback of a write to a socket that is already destroyed.
+    const onClose = () => reject(clientGone());
+    response.once('close', onClose);
+    response.write(bytes, (error) => {
+      response.off('close', onClose);
+      if (error) onClose();
+      else resolve();
+    });
+  });
+}
+
+/** Members choose modification times, and HTTP's years have four digits. */
+export function httpDate(unixMs: number): string {
+  return new Date(Math.min(unixMs, Date.UTC(9999, 11, 31))).toUTCString();
+}
+
+function clientGone(): MtError {
+  return new MtError('CANCELLED', 'The client has gone');
+}
+
+/** RFC 9110 §13.2.2, for entity tags. */
+function unmetCondition(headers: IncomingHttpHeaders, etag: string): 304 | 412 | null {
+  const names = (header: string, tags: readonly string[]) => header.split(',').some((tag) => tags.includes(tag.trim()));
+  if (!names(headers['if-match'] ?? '*', ['*', etag])) return 412;
+  return names(headers['if-none-match'] ?? '', ['*', etag, `W/${etag}`]) ? 304 : null;
+}
+
+/** One range of RFC 9110 §14.1.2; its length is not positive if it is outside the file. Any other header is ignored. */
+function rangeOf(header: string | undefined, size: number): ByteRange | null {
+  const [, from, to] = /^bytes=(\d*)-(\d*)$/i.exec(header ?? '') ?? [];
+  if (size === 0 || (!from && !to)) return null;
+  const first = from ? Number(from) : Math.max(0, size - Number(to));
+  const end = from && to ? Math.min(Number(to) + 1, size) : size;
+  return { first, length: end - first };
+}

@@ -1,0 +1,141 @@
+// A read-only WebDAV server (RFC 4918, class 1) over a `FileTree`. It answers one request that the caller has authorised. Listening,
+// authentication and limits on connections are the caller's.
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { MtError, toMtError } from '../errors.ts';
+import { type FileTree, pagesOf, type TreeNode } from '../file-tree.ts';
+import { isValidFileName } from '../ids.ts';
+import { TREE_PATH_BYTES_MAX } from '../limits.ts';
+import {
+  CONTENT_TYPE,
+  FINITE_DEPTH_ERROR,
+  MULTISTATUS_END,
+  MULTISTATUS_START,
+  parsePropfind,
+  responseXml,
+} from './propfind.ts';
+import { closeSignal, sendError, sendFile, sendText, servableOf, write } from './send-file.ts';
+
+const ALLOW = 'OPTIONS, GET, HEAD, PROPFIND';
+const XML = { 'content-type': 'application/xml; charset=utf-8' };
+const BODY_BYTES_MAX = 16 * 1024;
+/** A bundle's directory comes as one page of up to 50,000 nodes. */
+const NODES_PER_WRITE = 250;
+
+export interface WebDavShare {
+  readonly tree: FileTree;
+  /** The URL path of the tree's top, percent-encoded, without a closing slash. The request's path begins with it. */
+  readonly base: string;
+  /** Called for each failed request, unless the client went away or only asked for a path that does not exist. */
+  readonly onError?: (error: MtError) => void;
+}
+
+/** Never throws. */
+export async function serveWebDav(
+  request: IncomingMessage,
+  response: ServerResponse,
+  share: WebDavShare,
+): Promise<void> {
+  const signal = closeSignal(response);
+  let node: TreeNode | null = null;
+  try {
+    const { method = '' } = request;
+    if (method === 'OPTIONS') return answerOptions(response);
+    if (!ALLOW.split(', ').includes(method)) return refuseMethod(response, 'This drive is read-only.');
+    const wanted = method === 'PROPFIND' ? parsePropfind(await readBody(request)) : null;
+    node = await share.tree.find(pathOf(request, share.base), signal);
+    if (wanted !== null) {
+      const describe = (one: TreeNode) => responseXml(one, hrefOf(one, share.base), wanted);
+      return await propfind(request, response, { tree: share.tree, node, describe, signal });
+    }
+    if (node.kind === 'directory')
+      return refuseMethod(response, 'This is a directory. Open its address in a WebDAV client.');
+    // Members choose the content, so a browser must never render it.
+    response.setHeader('content-type', CONTENT_TYPE).setHeader('content-disposition', 'attachment');
+    response.setHeader('x-content-type-options', 'nosniff').setHeader('content-security-policy', 'sandbox');
+    await sendFile(request, response, servableOf(share.tree, node));
+  } catch (thrown) {
+    const error = toMtError(thrown);
+    const isOrdinary = signal.aborted || error.code === 'CANCELLED' || (node === null && error.code === 'NO_SUCH_FILE');
+    if (!isOrdinary) share.onError?.(error);
+    sendError(response, error);
+  }
+}
+
+/** Class 1 without locks makes Finder mount it read-only. */
+export function answerOptions(response: ServerResponse): void {
+  response.writeHead(200, { dav: '1', allow: ALLOW, 'ms-author-via': 'DAV', 'content-length': 0 }).end();
+}
+
+interface Propfind {
+  readonly tree: FileTree;
+  readonly node: TreeNode;
+  readonly describe: (node: TreeNode) => string;
+  readonly signal: AbortSignal;
+}
+
+async function propfind(request: IncomingMessage, response: ServerResponse, query: Propfind): Promise<void> {
+  const { tree, node, describe, signal } = query;
+  const { depth = 'infinity' } = request.headers;
+  if (node.kind === 'file' || depth === '0') {
+    return void response.writeHead(207, XML).end(MULTISTATUS_START + describe(node) + MULTISTATUS_END);
+  }
+  // RFC 4918 §9.1 lets a server refuse a listing of the whole tree.
+  if (depth !== '1') return void response.writeHead(403, XML).end(FINITE_DEPTH_ERROR);
+  for await (const nodes of pagesOf(tree, node.path, signal)) {
+    if (!response.headersSent) await write(response.writeHead(207, XML), MULTISTATUS_START + describe(node));
+    for (let at = 0; at < nodes.length; at += NODES_PER_WRITE) {
+      await write(
+        response,
+        nodes
+          .slice(at, at + NODES_PER_WRITE)
+          .map(describe)
+          .join(''),
+      );
+    }
+  }
+  response.end(MULTISTATUS_END);
+}
+
+/** Each segment is decoded once, and must be one valid name: `..` and an encoded slash name nothing. @throws MtError NO_SUCH_FILE */
+function pathOf({ url = '' }: IncomingMessage, base: string): string {
+  const segments = url.split('?', 1)[0]!.slice(base.length).split('/');
+  const names = segments.filter((segment) => segment !== '').map(decodeName);
+  const path = names.join('/');
+  if (names.every(isValidFileName) && path.length <= TREE_PATH_BYTES_MAX) return path;
+  throw new MtError('NO_SUCH_FILE', 'No file can have this path');
+}
+
+/** macOS sends names decomposed. @returns '' if the segment is not percent-encoded UTF-8. */
+function decodeName(segment: string): string {
+  try {
+    return decodeURIComponent(segment).normalize();
+  } catch {
+    return '';
+  }
+}
+
+function hrefOf({ path, kind }: TreeNode, base: string): string {
+  const encoded = path.split('/').map(encodeURIComponent).join('/');
+  return `${base}/${encoded}${kind === 'directory' && path !== '' ? '/' : ''}`;
+}
+
+function refuseMethod(response: ServerResponse, sentence: string): void {
+  sendText(response.setHeader('allow', ALLOW), 405, sentence);
+}
+
+/** @throws MtError TOO_LARGE; CANCELLED if the client goes away. */
+async function readBody(request: IncomingMessage): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  let size = 0;
+  try {
+    for await (const chunk of request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
+      size += chunk.length;
+      if (size > BODY_BYTES_MAX) break;
+      chunks.push(chunk);
+    }
+  } catch {
+    throw new MtError('CANCELLED', 'The client has gone');
+  }
+  if (size > BODY_BYTES_MAX) throw new MtError('TOO_LARGE', `A request has at most ${BODY_BYTES_MAX} bytes`);
+  return Buffer.concat(chunks);
+}
