@@ -1,6 +1,7 @@
 // One connection to the daemon over its Unix socket, and the errors of that connection in the user's words.
 // Never retries: a command whose answer did not come is OUTCOME_UNKNOWN when it could have changed something.
 import { randomBytes } from 'node:crypto';
+import type { Duplex } from 'node:stream';
 import { type ControlApi, controlApi, controlHelloSchema } from '../codec/control-api.ts';
 import { isMtError, MtError } from '../codec/errors.ts';
 import { CONTROL_PAYLOAD_BYTES_MAX } from '../codec/limits.ts';
@@ -36,10 +37,14 @@ export class ControlClient {
   /**
    * @throws MtError DAEMON_UNREACHABLE, DAEMON_VERSION, TIMEOUT, or INTERRUPTED when `signal` aborts.
    */
-  static async open(socketPath: string, options: { signal: AbortSignal; timeoutMs: number }): Promise<ControlClient> {
-    let own: ReturnType<typeof connectOwn>;
+  static async open(
+    socketPath: string,
+    options: { signal: AbortSignal; timeoutMs: number },
+    connect: (path: string) => { socket: Duplex; pipe: Pipe | null } = connectOwn,
+  ): Promise<ControlClient> {
+    let own: ReturnType<typeof connect>;
     try {
-      own = connectOwn(socketPath);
+      own = connect(socketPath);
     } catch (error) {
       throw unreachable(socketPath, error as NodeJS.ErrnoException);
     }

@@ -157,7 +157,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   },
   NO_SEEDERS: {
     means: 'Nobody who has the file can be reached right now.',
-    why: 'All members who have it are offline or cannot be reached from here, or they have only some of its pieces. `mt` stops waiting after 30 s, but the download stays in the daemon.',
+    why: 'All members who have it are offline or cannot be reached from here, or they have only some of its pieces. `mt` stops waiting after 30 s, but the download stays in the daemon. `mt cat` stops within its `--timeout`, and must be run again.',
     todo: 'You need not do anything: the download continues when somebody can be reached. `mt list_seeders <group_id> <file_name>` shows who has the file. To give it up, use `mt cancel_download`.',
   },
   TIMEOUT: {
@@ -172,7 +172,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
   },
   DISK_FULL: {
     means: 'The disk is full.',
-    why: 'There is no room for the file, or you have used up your quota.',
+    why: 'There is no room for the file or for the read cache, or you have used up your quota.',
     todo: 'Free some space. A download then continues by itself.',
   },
   DISK_FAILED: {

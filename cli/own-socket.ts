@@ -1,7 +1,7 @@
 // Connects to the daemon's socket after making sure that it belongs to this user, because passwords are sent to it. The
 // directory of the socket is held open meanwhile, so that nobody can swap it between the check and the connection.
 import { closeSync, constants, existsSync, fstatSync, lstatSync, openSync, type Stats } from 'node:fs';
-import { connect, type Socket } from 'node:net';
+import { connect, type OnReadOpts, type Socket } from 'node:net';
 import { basename, dirname } from 'node:path';
 import { AS_PLACE, rootOf } from '../codec/system/open-files.ts';
 import { HAS_PIPES, type Pipe, readPipe } from '../codec/system/pipes.ts';
@@ -16,10 +16,10 @@ const OTHERS_WRITE = constants.S_IWGRP | constants.S_IWOTH;
  *   knows the pipe's key.
  * @throws NodeJS.ErrnoException: ENOENT, or EACCES when others can put a socket there. Root may speak to anyone's daemon.
  */
-export function connectOwn(path: string): { socket: Socket; pipe: Pipe | null } {
-  if (!HAS_PIPES) return { socket: connectHeld(afterLogout(path)), pipe: null };
+export function connectOwn(path: string, onread?: OnReadOpts): { socket: Socket; pipe: Pipe | null } {
+  if (!HAS_PIPES) return { socket: connectHeld(afterLogout(path), onread), pipe: null };
   const pipe = readPipe(path);
-  return { socket: connect(pipe.name), pipe };
+  return { socket: connect({ path: pipe.name, onread }), pipe };
 }
 
 /**
@@ -31,16 +31,16 @@ function afterLogout(path: string): string {
   return existsSync(lastingSocket(process.env)) ? lastingSocket(process.env) : path;
 }
 
-function connectHeld(path: string): Socket {
+function connectHeld(path: string, onread?: OnReadOpts): Socket {
   const uid = ownUid();
-  if (uid === 0) return connect(path);
+  if (uid === 0) return connect({ path, onread });
   const directory = openSync(dirname(path), AS_PLACE);
   try {
     const held = `${rootOf(directory, dirname(path))}/${basename(path)}`;
     const isOwn = lstatSync(held).uid === uid && !mayOthersReplace(fstatSync(directory), uid);
     if (!isOwn) throw Object.assign(new Error('others can put a socket there'), { code: 'EACCES' });
     // connect(2) is called synchronously, while the directory is still open.
-    return connect(held);
+    return connect({ path: held, onread });
   } finally {
     closeSync(directory);
   }

@@ -80,7 +80,7 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
   ): Promise<RunningPage> {
     const { keep, newKey, readKept } = await import('../web/always.ts');
     const { startPage } = await import('../web/server.ts');
-    const { DaemonClient } = await import('../web/daemon-client.ts');
+    const { DaemonClient } = await import('../daemon-client.ts');
     const socket = socketPath(this.globals.socket, process.env);
     const kept = flags.always ? readKept(socket) : null;
     const daemon = new DaemonClient(socket, this.timeoutMs);

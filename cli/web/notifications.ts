@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { FolderRow } from '../../codec/folder-api.ts';
 import { describeHold } from '../../codec/hold-text.ts';
 import { notify } from '../../codec/system/desktop.ts';
-import type { DaemonClient } from './daemon-client.ts';
+import type { DaemonClient } from '../daemon-client.ts';
 
 const POLL_MS = 10_000;
 

@@ -9,13 +9,14 @@ import { decodeInvitation } from '../../codec/invitation.ts';
 import { revealFile } from '../../codec/system/open-file.ts';
 import { startAtLogin } from '../at-login.ts';
 import type { ControlMethod } from '../control-client.ts';
+import type { DaemonClient } from '../daemon-client.ts';
 import { startDaemon } from '../daemon-process.ts';
 import { shouldMove, startElsewhere, startFor } from '../joining.ts';
-import { locate, openDocument, type Previews } from './content.ts';
-import type { DaemonClient } from './daemon-client.ts';
+import { locate, openDocument } from './content.ts';
 import { addReceived, discard, receivePart, shareReceived } from './dropped.ts';
 import { aboutComputer, listFolder, measureFolder } from './folders.ts';
 import type { OneTimeLinks } from './links.ts';
+import type { Previews } from './previews.ts';
 
 export interface RouteContext {
   readonly daemon: DaemonClient;
@@ -55,7 +56,7 @@ const ROUTES: Readonly<Record<string, Route>> = {
     finish(response, {});
   },
   'POST /preview': async (request, response, { daemon, previews, signal }) =>
-    finish(response, { url: await previews.grant(await locate(await readJson(request), daemon, signal)) }),
+    finish(response, { url: await previews.grant(await readJson(request), daemon, signal) }),
   'POST /open-file': async (request, response, { daemon, signal }) => {
     await openDocument(await locate(await readJson(request), daemon, signal));
     finish(response, {});
@@ -94,7 +95,8 @@ export function queryOf({ url = '/' }: IncomingMessage, name: string): string {
 export function routeFor(request: IncomingMessage): Route {
   const pathname = pathOf(request);
   const asked = /^\/ask\/(\w+)$/.exec(pathname)?.[1];
-  if (request.method === 'POST' && asked !== undefined && Object.hasOwn(controlApi, asked)) {
+  // `read_file` needs a connection of its own, and previews have their own route.
+  if (request.method === 'POST' && asked !== undefined && asked !== 'read_file' && Object.hasOwn(controlApi, asked)) {
     return (...call) => askDaemon(asked as ControlMethod, ...call);
   }
   const route = `${request.method} ${pathname}`;

@@ -1,7 +1,8 @@
 // Identifies the user at the other end of a loopback connection.
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { SYSTEM } from './kind.ts';
+import { runTool } from './tools.ts';
 import { ownUid } from './users.ts';
 
 /**
@@ -11,11 +12,22 @@ import { ownUid } from './users.ts';
 export function isFromOwnUser({ remotePort, localPort }: Pick<Socket, 'remotePort' | 'localPort'>): boolean {
   if (SYSTEM !== 'linux') return true;
   try {
-    const uids = makersOf(readFileSync('/proc/net/tcp', 'utf8'), remotePort!, localPort!);
+    const makersIn = (table: string) => makersOf(readFileSync(`/proc/net/${table}`, 'utf8'), remotePort!, localPort!);
+    const uids = makersIn('tcp');
+    // Java connects to an IPv4 address with an IPv6 socket.
+    if (existsSync('/proc/net/tcp6')) uids.push(...makersIn('tcp6'));
     return uids.length > 0 && uids.every((uid) => uid === ownUid());
   } catch {
     return false; // a container without /proc
   }
+}
+
+/** As `isFromOwnUser`, but macOS is asked too, because it shows every user the URL of a mount. */
+export async function isOwnConnection(socket: Pick<Socket, 'remotePort' | 'localPort'>): Promise<boolean> {
+  if (SYSTEM !== 'macos') return isFromOwnUser(socket);
+  const { remotePort, localPort } = socket;
+  const { output } = await runTool('lsof', ['-nP', '-a', `-u${ownUid()}`, `-iTCP:${remotePort}`, '-Fn']);
+  return output.split('\n').includes(`n127.0.0.1:${remotePort}->127.0.0.1:${localPort}`);
 }
 
 /** Columns: number, local and remote address, state, queues, timer, retransmits, uid. Ports are in hex. */

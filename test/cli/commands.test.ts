@@ -459,6 +459,8 @@ test('every command that asks the daemon has a case here', () => {
     'list_snapshots',
     'remove_snapshot',
     'download_snapshot',
+    'cat',
+    'mount',
     'change_role',
     'lock',
     'unlock',

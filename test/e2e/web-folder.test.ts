@@ -329,4 +329,41 @@ atPage('previews run nothing, and Open launches no program', HOSTILE, async ({ p
   assert.equal(alerts, []);
 });
 
+/** Silence, which a browser plays and seeks in like a film: 16 KB a second. */
+function wavOf(size: number): Buffer {
+  const wav = Buffer.alloc(size);
+  Buffer.from('524946460000000057415645666d74201000000001000100401f0000803e00000200100064617461', 'hex').copy(wav);
+  wav.writeUInt32LE(size - 8, 4);
+  wav.writeUInt32LE(size - 44, 40);
+  return wav;
+}
+
+atPage('files that are only in the group are previewed, and a recording seeks', { a: 'a' }, async ({ page, a, b }) => {
+  const size = 96 * 2 ** 20;
+  const files = { 'far.txt': 'only in the group', 'far.pdf': pdfWith(), 'long.wav': wavOf(size), 'late.txt': 'late' };
+  await a.ok('sync', ...Object.keys(files).flatMap((name) => ['--skip', name]));
+  for (const [name, content] of Object.entries(files)) writeFileSync(b.path(name), content);
+  await settle(b, a);
+  const show = async (name: string) => {
+    await page.keyboard.press('Escape');
+    await click(page, name);
+  };
+  await show('far.txt');
+  assert.is(await page.getByLabel('Text of far.txt').inputValue(), files['far.txt']);
+  await inspect(page, 'remote-preview');
+  await show('far.pdf');
+  await page.locator('iframe').waitFor();
+  await show('long.wav');
+  const audio = page.locator('audio');
+  await until('the length is known', () => audio.evaluate(({ duration }) => duration > 6_000));
+  await audio.evaluate((player) => (player.currentTime = 6_000));
+  await until('it has sought', () => audio.evaluate(({ seeking, readyState }) => !seeking && readyState >= 2));
+  assert.is(await audio.evaluate(({ currentTime }) => currentTime), 6_000);
+  assert.ok((await a.member.ok('status')).bytes_downloaded < size * 0.75);
+  await b.member.program.stop();
+  await show('late.txt');
+  await page.getByText('Who has it: bob (offline)').waitFor();
+  await inspect(page, 'remote-offline');
+});
+
 test.run();

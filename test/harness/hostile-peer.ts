@@ -124,7 +124,7 @@ export class HostilePeer {
         }
         const frame = decodePeerFrame(type as PeerFrameType, payload);
         if (type === 'accept') this.#onAccept(socket, lie, (frame as [number, number])[1]);
-        else if (type === 'describe') this.#onAccept(socket, lie, (frame as [number])[0]);
+        else if (type === 'describe' || type === 'parts') this.#onAccept(socket, lie, (frame as [number])[0]);
         else if (type === 'ping' && (frame as [number])[0] > 0)
           socket.write(encodePeerFrame('pong', frame as [number]));
         else if (type === 'got' || type === 'decline') offerMore(1);

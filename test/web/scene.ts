@@ -1,7 +1,7 @@
 // The page's server in this process, beside a daemon that a test plays.
 import { join } from 'node:path';
+import { DaemonClient } from '../../cli/daemon-client.ts';
 import { newKey } from '../../cli/web/always.ts';
-import { DaemonClient } from '../../cli/web/daemon-client.ts';
 import { type RunningPage, startPage } from '../../cli/web/server.ts';
 import type { ControlApi } from '../../codec/control-api.ts';
 import type { Handlers } from '../../codec/rpc.ts';

@@ -56,7 +56,7 @@ export function ConflictDialog({ groupId, path, original, onClose }: ConflictPro
             {entry && <p class="quiet">{describe(entry, authors[side])}</p>}
             {diff ? (
               <Lines {...diff[side]!} />
-            ) : entry?.local_path ? (
+            ) : entry ? (
               <Preview groupId={groupId} entry={entry} />
             ) : (
               <p class="quiet">Not on this computer.</p>

@@ -60,16 +60,16 @@ export function FileDialog({ groupId, entry, onClose, children }: FileDialogProp
   }
   return (
     <Dialog key="facts" title={lastNameOf(path)} onClose={onClose}>
-      {local_path !== null && kind === 'file' && <Preview groupId={groupId} entry={entry} />}
+      {kind === 'file' && <Preview groupId={groupId} entry={entry} />}
       {local_path === null && file && (
         <div class="no-preview">
-          <p class="quiet">This file is not on this computer yet.</p>
+          <p class="quiet">This file is not on this computer.</p>
           {transfer && transfer.state !== 'complete' ? (
             <ProgressLine transfer={transfer} />
           ) : (
             entry.state === 'remote' && (
               <button type="button" onClick={() => download({ ...ref, version: null })}>
-                Download and preview
+                Download
               </button>
             )
           )}

@@ -1,4 +1,4 @@
-// Shows a file that is on this computer. Its content never becomes markup: SVG is an <img>, and HTML is text.
+// Shows a file, whether it is on this computer or only in the group. Its content never becomes markup: SVG is an <img>, and HTML is text.
 import { useEffect, useState } from 'preact/hooks';
 import type { EntryRow } from '../../../codec/browse-api.ts';
 import { previewKindOf } from '../file-types.ts';
@@ -21,11 +21,11 @@ export function useContent(group_id: string, entry: EntryRow | null | undefined)
     let isShown = true;
     setContent(null);
     const show = (outcome: Content | AnswerError) => isShown && setContent(outcome);
-    if (entry?.local_path) load(group_id, entry).then(show, show);
+    if (entry) load(group_id, entry).then(show, show);
     return () => {
       isShown = false;
     };
-  }, [entry?.local_path, entry?.changed_at, entry?.size, entry?.state]);
+  }, [entry?.path, entry?.local_path, entry?.changed_at, entry?.size, entry?.state]);
   return content;
 }
 
@@ -50,8 +50,9 @@ export function Preview({ groupId, entry }: { groupId: string; entry: EntryRow }
   const { url, text, isCut } = content;
   const kind = previewKindOf(entry.path);
   const media = { class: 'preview', src: url, onError: () => setFailedUrl(url) };
+  const isHere = entry.local_path !== null;
   if (failedUrl === url || (kind === 'text' && text === null)) {
-    return <p class="no-preview quiet">There is no preview for this file. Use Open or Show in folder.</p>;
+    return <p class="no-preview quiet">There is no preview for this file.{isHere && ' Use Open or Show in folder.'}</p>;
   }
   if (kind === 'image') return <img {...media} alt={`Preview of ${entry.path}`} />;
   if (kind === 'pdf') return <iframe class="preview" src={url} title={`Preview of ${entry.path}`} />;
@@ -68,7 +69,9 @@ export function Preview({ groupId, entry }: { groupId: string; entry: EntryRow }
         aria-label={`Text of ${entry.path}`}
         value={text!}
       />
-      {isCut && <p class="quiet">This is only the beginning. Use Open to see all of it.</p>}
+      {isCut && (
+        <p class="quiet">This is only the beginning. {isHere ? 'Use Open' : 'Download it'} to see all of it.</p>
+      )}
     </>
   );
 }

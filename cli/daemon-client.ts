@@ -1,32 +1,34 @@
-// One connection to the daemon for all of the page's requests. It reconnects after the daemon restarts.
-import type { ControlApi } from '../../codec/control-api.ts';
-import type { EventOf, Params, Result } from '../../codec/rpc.ts';
-import { ControlClient, type ControlMethod } from '../control-client.ts';
+// One connection to the daemon for a command that runs for long, such as the page's server. It reconnects after the daemon restarts.
+import type { ControlApi } from '../codec/control-api.ts';
+import type { EventOf, Params, Result } from '../codec/rpc.ts';
+import { ControlClient, type ControlMethod } from './control-client.ts';
 
 export interface AskOptions<M extends ControlMethod> {
   readonly signal: AbortSignal;
+  /** Disables the client's deadline, as `onEvent` does. */
+  readonly unbounded?: boolean;
   readonly onEvent?: (event: EventOf<ControlApi, M>) => void;
 }
 
 export class DaemonClient {
   readonly socketPath: string;
-  readonly #timeoutMs: number;
+  readonly timeoutMs: number;
   #opening: Promise<ControlClient> | null = null;
 
   constructor(socketPath: string, timeoutMs: number) {
     this.socketPath = socketPath;
-    this.#timeoutMs = timeoutMs;
+    this.timeoutMs = timeoutMs;
   }
 
   /** @throws MtError as the daemon answers, or DAEMON_UNREACHABLE. */
   async ask<M extends ControlMethod>(
     method: M,
     params: Params<ControlApi, M>,
-    { signal, onEvent }: AskOptions<M>,
+    { signal, onEvent, unbounded = onEvent !== undefined }: AskOptions<M>,
   ): Promise<Result<ControlApi, M>> {
     const client = await this.#client();
     try {
-      const options = { signal, timeoutMs: this.#timeoutMs, unbounded: onEvent !== undefined };
+      const options = { signal, timeoutMs: this.timeoutMs, unbounded };
       return await client.call(method, params, onEvent ? { ...options, onEvent } : options);
     } finally {
       // Other calls share this connection, so it is dropped only if it has closed, whatever the answer was.
@@ -37,7 +39,7 @@ export class DaemonClient {
   /** Resolves when the daemon's process has ended. */
   async stopDaemon(signal: AbortSignal): Promise<void> {
     const client = await this.#client();
-    await client.stopDaemon({ signal, timeoutMs: this.#timeoutMs });
+    await client.stopDaemon({ signal, timeoutMs: this.timeoutMs });
     this.close();
   }
 
@@ -49,7 +51,7 @@ export class DaemonClient {
   #client(): Promise<ControlClient> {
     if (this.#opening) return this.#opening;
     const signal = new AbortController().signal;
-    const opening = ControlClient.open(this.socketPath, { signal, timeoutMs: this.#timeoutMs });
+    const opening = ControlClient.open(this.socketPath, { signal, timeoutMs: this.timeoutMs });
     this.#opening = opening;
     opening.catch(() => {
       if (this.#opening === opening) this.#opening = null;

@@ -1,0 +1,63 @@
+// The listener of `mt mount`: WebDAV on loopback, for this user only. Every local user can reach the port, so a request needs a secret as the
+// first name of its path, and its connection must be this user's wherever the system can tell.
+import { hash, randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { AddressInfo, Socket } from 'node:net';
+import type { MtError } from '../../codec/errors.ts';
+import type { FileTree } from '../../codec/file-tree.ts';
+import { sendText } from '../../codec/http/send-file.ts';
+import { answerOptions, serveWebDav } from '../../codec/http/webdav.ts';
+import { isOwnConnection } from '../../codec/system/connections.ts';
+
+const HOST = '127.0.0.1';
+/** Longer than rclone keeps an idle connection, so that it never sends a request into one that is closing. */
+const KEEP_ALIVE_MS = 120_000;
+
+export class LoopbackServer {
+  readonly #server = createServer({ keepAliveTimeout: KEEP_ALIVE_MS }, (...call) => void this.#answer(...call));
+  /** By the hash of their secret, so that the time of a lookup tells nothing about it. */
+  readonly #trees = new Map<string, FileTree>();
+  readonly #isOwn = new WeakMap<Socket, Promise<boolean>>();
+  readonly #onError: (error: MtError) => void;
+
+  private constructor(onError: (error: MtError) => void) {
+    this.#onError = onError;
+  }
+
+  static async start(onError: (error: MtError) => void): Promise<LoopbackServer> {
+    const server = new LoopbackServer(onError);
+    await once(server.#server.listen(0, HOST), 'listening');
+    return server;
+  }
+
+  /** @param label the readable start of the secret. @returns the tree's URL. */
+  add(tree: FileTree, label: string): string {
+    const secret = `${label}-${randomBytes(16).toString('hex')}`;
+    this.#trees.set(hash('sha256', secret), tree);
+    return `http://${HOST}:${(this.#server.address() as AddressInfo).port}/${secret}/`;
+  }
+
+  async close(): Promise<void> {
+    const closed = once(this.#server.close(), 'close');
+    this.#server.closeAllConnections();
+    await closed;
+  }
+
+  async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const [base = '', secret = ''] = /^\/([^/?]*)/.exec(request.url ?? '') ?? [];
+    const tree = this.#trees.get(hash('sha256', secret));
+    // Windows asks the server's root what it supports.
+    if (!tree && request.method === 'OPTIONS') return answerOptions(response);
+    if (!tree || !(await this.#isFromOwnUser(request.socket))) {
+      return sendText(response, 403, 'Only the user who runs mt mount can read here, at the address that it printed.');
+    }
+    await serveWebDav(request, response, { tree, base, onError: this.#onError });
+  }
+
+  #isFromOwnUser(socket: Socket): Promise<boolean> {
+    const isOwn = this.#isOwn.get(socket) ?? isOwnConnection(socket);
+    this.#isOwn.set(socket, isOwn);
+    return isOwn;
+  }
+}

@@ -1,0 +1,99 @@
+// Checks and prepares the place where a group is mounted.
+import { mkdirSync, readdirSync, readlinkSync, realpathSync, rmdirSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
+import { MtError } from '../../codec/errors.ts';
+import type { FolderRoot } from '../../codec/folder-api.ts';
+import { isRunning } from '../../codec/system/processes.ts';
+import type { WebDavClient } from '../../codec/system/webdav-client.ts';
+import { foldersAround } from '../group-paths.ts';
+
+const LINKS_MAX = 40;
+
+export interface MountPoint {
+  /** Absolute and without links, or a drive letter. */
+  readonly path: string;
+  /** Removes the directory if it was made for this mount. */
+  release(): void;
+}
+
+/** The system's table of mounts shows this name, by which a later `mt mount` knows the mount and its process. */
+export const OWN_SOURCE = `mini-torrent-${process.pid}`;
+
+/**
+ * Clears what a killed `mt mount` has left there, and makes the directory if it is missing.
+ * @throws MtError INVALID_ARGUMENT, DESTINATION_EXISTS, PATH_NOT_FOUND, PERMISSION
+ */
+export async function prepareMountPoint(
+  absolute: string,
+  { client, folders }: { client: WebDavClient; folders: readonly FolderRoot[] },
+): Promise<MountPoint> {
+  const path = client.usesDriveLetters ? absolute : withoutLinks(resolve(absolute), LINKS_MAX);
+  await clearStale(path, client);
+  if (client.usesDriveLetters) return { path, release: () => {} };
+  const [folder] = foldersAround(folders, path);
+  if (folder) {
+    const message = `${path} is inside the synced folder of ${folder.group_id}, which would publish the drive's files`;
+    throw new MtError('INVALID_ARGUMENT', message, `Name a directory outside ${folder.path}.`);
+  }
+  const isMade = requireEmptyDirectory(path);
+  return { path, release: () => void (isMade && removeIfEmpty(path)) };
+}
+
+async function clearStale(path: string, client: WebDavClient): Promise<void> {
+  const source = await client.sourceAt(path);
+  const pid = Number(/\bmini-torrent-(\d+)/.exec(source ?? '')?.[1]);
+  if (Number.isNaN(pid)) return;
+  if (pid !== process.pid && isRunning(pid, 'mt')) {
+    const message = `Another mt mount (process ${pid}) already uses ${path}`;
+    throw new MtError('DESTINATION_EXISTS', message, 'End it with Ctrl-C, or name another directory.');
+  }
+  await client.unmount(path);
+}
+
+/** @returns whether it had to be made. */
+function requireEmptyDirectory(path: string): boolean {
+  try {
+    if (readdirSync(path).length === 0) return false;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw unusable(path, error);
+    return makeDirectory(path);
+  }
+  const message = `${path} is not empty, and the drive would hide what is in it`;
+  throw new MtError('DESTINATION_EXISTS', message, 'Name an empty or a new directory.');
+}
+
+function makeDirectory(path: string): true {
+  try {
+    mkdirSync(path);
+    return true;
+  } catch (error) {
+    throw unusable(path, error);
+  }
+}
+
+function unusable(path: string, cause: unknown): MtError {
+  const { code } = cause as NodeJS.ErrnoException;
+  const advice = 'Name an empty or a new directory of your own.';
+  if (code === 'ENOENT') return new MtError('PATH_NOT_FOUND', `${dirname(path)} does not exist`, advice);
+  if (code === 'ENOTDIR') return new MtError('INVALID_ARGUMENT', `${path} is not a directory`, advice);
+  return new MtError('PERMISSION', `${path} cannot be a mount point (${code})`, advice, { cause });
+}
+
+function removeIfEmpty(path: string): void {
+  try {
+    rmdirSync(path);
+  } catch {
+    // Something else uses it now.
+  }
+}
+
+/** Unlike `realpath`, it works for a path that is missing or is a dead mount. */
+function withoutLinks(path: string, linksLeft: number): string {
+  let place = path;
+  try {
+    place = join(realpathSync(dirname(path)), basename(path));
+    return linksLeft > 0 ? withoutLinks(resolve(dirname(place), readlinkSync(place)), linksLeft - 1) : place;
+  } catch {
+    return place;
+  }
+}

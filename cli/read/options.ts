@@ -1,0 +1,38 @@
+// The options that `mt cat` and `mt mount` share.
+import * as Flags from '@oclif/core/flags';
+import { parseSize } from '../../codec/typed-size.ts';
+import { READ_ERRORS } from '../error-sets.ts';
+import type { Ask } from '../folders.ts';
+import { parseMoment } from '../moment.ts';
+
+export const atFlag = Flags.string({
+  description: 'As it was then: a snapshot, a revision (r8123), an age (2h) or a local date and time',
+  helpValue: 'WHEN',
+});
+export const cacheFlag = Flags.string({
+  description: "The size of this computer's read cache, from now on (at first: 1G)",
+  helpValue: 'SIZE',
+});
+
+export const TREE_ERRORS = [
+  ...READ_ERRORS,
+  'INVALID_NAME',
+  'INVALID_ARGUMENT',
+  'NO_SUCH_GROUP',
+  'NO_SUCH_SNAPSHOT',
+  'NOT_MEMBER',
+] as const;
+
+export interface TreeFlags {
+  readonly at?: string | undefined;
+  readonly cache?: string | undefined;
+}
+
+/** Checks both flags, and then applies `--cache`. @returns the revision of `--at`; null without it. */
+export async function applyTreeFlags(groupId: string, { at, cache }: TreeFlags, ask: Ask): Promise<number | null> {
+  const moment = at === undefined ? null : parseMoment(at, Date.now());
+  const size = cache === undefined ? null : parseSize('--cache', cache);
+  const revision = moment && (await ask('resolve_moment', { group_id: groupId, moment })).revision;
+  if (size !== null) await ask('resize_cache', { size });
+  return revision;
+}

@@ -1,0 +1,46 @@
+// A group's `FileTree` (codec/file-tree.ts) as the daemon serves it over the control socket (codec/read-api.ts).
+import type { ByteRange, ByteSink, FileNode, FileTree, ListCursor, TreeNode, TreePage } from '../../codec/file-tree.ts';
+import { ControlClient } from '../control-client.ts';
+import type { DaemonClient } from '../daemon-client.ts';
+import { connectForBytes } from './bytes-connection.ts';
+
+export class RemoteTree implements FileTree {
+  readonly #daemon: DaemonClient;
+  readonly #at: { readonly group_id: string; readonly revision: number | null };
+
+  /** @param revision null is the newest. */
+  constructor(daemon: DaemonClient, groupId: string, revision: number | null) {
+    this.#daemon = daemon;
+    this.#at = { group_id: groupId, revision };
+  }
+
+  find(path: string, signal: AbortSignal): Promise<TreeNode> {
+    return this.#daemon.ask('find_path', { ...this.#at, path }, { signal, unbounded: true });
+  }
+
+  list(path: string, cursor: ListCursor | null, signal: AbortSignal): Promise<TreePage> {
+    return this.#daemon.ask('list_path', { ...this.#at, path, cursor }, { signal, unbounded: true });
+  }
+
+  /** A sink that does not return holds back the daemon's error too, behind the bytes that are on their way. */
+  async read(file: FileNode, range: ByteRange, sink: ByteSink, signal: AbortSignal): Promise<void> {
+    const { socketPath, timeoutMs } = this.#daemon;
+    const failed = new AbortController();
+    const failing: ByteSink = (bytes) =>
+      sink(bytes).catch((error: unknown) => {
+        failed.abort(error);
+        throw error;
+      });
+    const client = await ControlClient.open(socketPath, { signal, timeoutMs }, (path) =>
+      connectForBytes(path, failing),
+    );
+    try {
+      const options = { signal: AbortSignal.any([signal, failed.signal]), timeoutMs, unbounded: true };
+      await client.call('read_file', { group_id: this.#at.group_id, file, ...range }, options);
+    } catch (error) {
+      throw failed.signal.aborted ? failed.signal.reason : error;
+    } finally {
+      client.close();
+    }
+  }
+}
