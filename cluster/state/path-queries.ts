@@ -58,11 +58,13 @@ export function listDirectory(
 }
 
 export function listHolders(state: State, actor: Actor, params: OfContent) {
-  const userIds = new Set<string>();
+  const isOnline = new Map<string, boolean>();
   for (const { complete, daemon } of fileMeant(state, requireSession(state, actor).daemon, params).sharers.values()) {
-    if (complete && userIds.add(daemon.user.id).size === HOLDERS_TOLD_MAX) break;
+    const { id } = daemon.user;
+    if (complete) isOnline.set(id, isOnline.get(id) === true || daemon.session?.online === true);
+    if (isOnline.size === HOLDERS_TOLD_MAX) break;
   }
-  return { user_ids: [...userIds] };
+  return { holders: [...isOnline].map(([user_id, online]) => ({ user_id, online })) };
 }
 
 function groupAt(state: State, actor: Actor, { group_id, revision }: OfPath): { group: Group; revision: number } {

@@ -115,8 +115,8 @@ export class OpenContent {
     const wait = { signal: this.signal, timeoutMs: NAMING_MS_MAX };
     const { peers } = this.#located;
     const holders = await this.access.paths.listHolders(versionRefOf(this.ref), wait).catch(() => null);
-    const banned = peers.filter(({ fingerprint }) => this.#bans.has(this.ref.hash, fingerprint));
-    const [online, bannedIds] = [peers, banned].map((some) => some.map(({ user_id }) => user_id));
-    return unavailableError(this.ref.fileName, { holders, online: online!, banned: bannedIds!, problems });
+    const sources = peers.map(({ user_id }) => user_id);
+    const banned = sources.filter((_, at) => this.#bans.has(this.ref.hash, peers[at]!.fingerprint));
+    return unavailableError(this.ref.fileName, { holders, sources, banned, problems });
   }
 }

@@ -1,6 +1,6 @@
 // What the reader needs from the process around it. Everything that depends on who reads is in `ReadAccess`, so that one reader, with one
 // cache and one memory budget, can serve many sessions.
-import type { PathRow } from '../../codec/path-rpc.ts';
+import type { Holder, PathRow } from '../../codec/path-rpc.ts';
 import type { FetchContext } from '../download/context.ts';
 import type { VersionRef } from '../transfer/ports.ts';
 
@@ -21,7 +21,7 @@ export interface GroupPath {
 export interface PathPort {
   findEntry(at: GroupPath, wait: Wait): Promise<{ revision: number; entry: PathRow | null }>;
   listDirectory(at: GroupPath, from: string | null, wait: Wait): Promise<{ entries: PathRow[]; next: string | null }>;
-  listHolders(file: VersionRef, wait: Wait): Promise<string[]>;
+  listHolders(file: VersionRef, wait: Wait): Promise<Holder[]>;
 }
 
 /** One session's view: its tracker calls, its key for dialling peers, and its local copies. Reads share links only within one such object. */

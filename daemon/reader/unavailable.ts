@@ -1,22 +1,25 @@
 // Explains why no holder delivered a content, and names who has it.
 import { MtError } from '../../codec/errors.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
+import type { Holder } from '../../codec/path-rpc.ts';
 import type { Unavailable } from './holders.ts';
 
 const NAMED_MAX = 5;
+const NO_COPY = 'the copy there is changed, damaged or missing';
 
 export interface HolderFacts {
   /** Users with a complete copy; null if the trackers did not say. */
-  readonly holders: readonly string[] | null;
-  /** Users that the trackers list as online with the content, and those of them that are banned. */
-  readonly online: readonly string[];
+  readonly holders: readonly Holder[] | null;
+  /** Users that the trackers list as sources, and those of them that are banned. */
+  readonly sources: readonly string[];
   readonly banned: readonly string[];
   readonly problems: Unavailable['problems'];
 }
 
 export function unavailableError(fileName: string, facts: HolderFacts): MtError {
   const start = `"${pathOfFileName(fileName)}" cannot be read right now`;
-  const userIds = [...new Set([...facts.online, ...facts.problems.keys(), ...(facts.holders ?? [])])];
+  const holderIds = (facts.holders ?? []).map(({ user_id }) => user_id);
+  const userIds = [...new Set([...facts.sources, ...facts.problems.keys(), ...holderIds])];
   if (userIds.length === 0) {
     const why = facts.holders ? 'no computer has this version any more' : 'nobody who has it is online';
     return new MtError('NO_SEEDERS', `${start}: ${why}`, 'See which versions have a copy with: mt list_versions');
@@ -30,12 +33,13 @@ export function unavailableError(fileName: string, facts: HolderFacts): MtError 
   );
 }
 
-function stateOf(userId: string, { online, banned, problems }: HolderFacts): string {
+function stateOf(userId: string, { holders, sources, banned, problems }: HolderFacts): string {
   const problem = problems.get(userId);
   if (banned.includes(userId)) return 'sent wrong bytes, and is banned';
   if (problem === 'outdated') return 'needs a newer mini-torrent to send it in parts';
   if (problem === 'silent' || problem?.code === 'PROTOCOL') return 'does not send it';
-  if (problem?.code === 'NO_SUCH_SHARE') return 'the copy there has changed or is missing';
+  if (problem?.code === 'NO_SUCH_SHARE') return NO_COPY;
   if (problem?.code === 'FORBIDDEN' || problem?.code === 'OVERLOADED') return `refused: ${problem.message}`;
-  return problem || online.includes(userId) ? 'cannot be reached' : 'offline';
+  if (problem || sources.includes(userId)) return 'cannot be reached';
+  return holders?.some(({ user_id, online }) => user_id === userId && online) ? NO_COPY : 'offline';
 }

@@ -8,6 +8,6 @@ export function makePathPort(client: Pick<TrackerClient, 'read'>): PathPort {
   return {
     findEntry: (at, wait) => client.read('find_entry', ofPath(at), wait),
     listDirectory: (at, from, wait) => client.read('list_directory', { ...ofPath(at), from }, wait),
-    listHolders: async (file, wait) => (await client.read('list_holders', ofVersion(file), wait)).user_ids,
+    listHolders: async (file, wait) => (await client.read('list_holders', ofVersion(file), wait)).holders,
   };
 }

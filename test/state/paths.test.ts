@@ -91,8 +91,9 @@ test('holders are named while they are logged out, and only members may ask', ()
   const { world, folder, find, pages } = scene();
   const { revision } = folder.commit([folder.put('f')]);
   const holders = (user: string) => listHolders(world.state, world.actor(user), { group_id: 'g', file_name: 'f' });
+  assert.equal(holders('bob').holders, [{ user_id: 'ann', online: true }]);
   world.run('ann', 'logout', {});
-  assert.equal(holders('bob').user_ids, ['ann']);
+  assert.equal(holders('bob').holders, [{ user_id: 'ann', online: false }]);
   for (const ask of [() => holders('eve'), () => find('f', null, 'eve'), () => pages('', null, 'eve')]) {
     assert.throws(ask, /member/);
   }

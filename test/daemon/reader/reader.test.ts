@@ -82,7 +82,9 @@ class Scene {
   }: ReadOptions = {}) {
     const { hash, holders } = this.world.files.get('f')!;
     const listHolders = async () =>
-      this.world.daemons.filter(({ identity }) => holders.has(identity.fingerprint)).map(({ user }) => user);
+      this.world.daemons
+        .filter(({ identity }) => holders.has(identity.fingerprint))
+        .map(({ user }) => ({ user_id: user, online: user === 'bob' }));
     if (!this.#accesses.has(by)) this.#accesses.set(by, { fetching: by.fetching, paths: { listHolders } });
     let count = 0;
     const sink = async (bytes: Uint8Array) => {
@@ -333,6 +335,25 @@ test(
     );
     await scene.ann.start();
     assert.is(await scene.read(), null);
+  }),
+);
+
+test(
+  'a damaged local copy is never served, and is named',
+  inScene(async (scene) => {
+    scene.publish(MIB);
+    corrupt(scene.copyTo(scene.bob), MIB);
+    await scene.ann.stop();
+    assert.match((await scene.read())!.message, 'bob (the copy there is changed, damaged or missing)');
+  }),
+);
+
+test(
+  'a holder behind a closed port is asked to dial back',
+  inScene(async (scene) => {
+    scene.world.closed.add('ann');
+    scene.publish(4 * MIB, MIB);
+    assert.equal([await scene.cost(), scene.world.calls], [4 * MIB, 1]);
   }),
 );
 
