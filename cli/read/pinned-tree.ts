@@ -4,11 +4,24 @@ import type { ByteRange, ByteSink, FileNode, FileTree, ListCursor, TreeNode, Tre
 import { pagesOf, versionTagOf } from '../../codec/file-tree.ts';
 import { parentOf } from '../../codec/group-path.ts';
 
+/**
+ * rclone counts a listing's age from its request. One that takes longer than rclone caches it would be requested again for every file, so a
+ * listing is reused for this many times its own duration.
+ */
+const REUSE_FACTOR = 4;
+
+interface Listing {
+  /** By path. */
+  readonly nodes: ReadonlyMap<string, TreeNode>;
+  /** By performance.now(). */
+  readonly reuseUntilMs: number;
+}
+
 export class PinnedTree implements FileTree {
   readonly #tree: FileTree;
   readonly #openPaths: () => Promise<ReadonlySet<string>>;
-  /** The files of each directory's last listing, by path. */
-  readonly #listed = new Map<string, ReadonlyMap<string, FileNode>>();
+  /** The last listing of each directory. */
+  readonly #listings = new Map<string, Listing>();
 
   /** @param openPaths the tree's paths that programs have open now. It is called only when a listed file has changed. */
   constructor(tree: FileTree, openPaths: () => Promise<ReadonlySet<string>>) {
@@ -17,25 +30,31 @@ export class PinnedTree implements FileTree {
   }
 
   async find(path: string, signal: AbortSignal): Promise<TreeNode> {
-    return this.#listed.get(parentOf(path))?.get(path) ?? (await this.#tree.find(path, signal));
+    return this.#listings.get(parentOf(path))?.nodes.get(path) ?? (await this.#tree.find(path, signal));
   }
 
   /** The whole directory, as one page. */
   async list(path: string, _cursor: ListCursor | null, signal: AbortSignal): Promise<TreePage> {
-    const nodes = new Map<string, TreeNode>();
-    for await (const page of pagesOf(this.#tree, path, signal)) for (const node of page) nodes.set(node.path, node);
-    const outdated = [...(this.#listed.get(path)?.values() ?? [])].filter(
-      (file) => !isSame(file, nodes.get(file.path)),
-    );
-    const open = outdated.length > 0 ? await this.#openPaths() : null;
-    for (const file of outdated) if (open!.has(file.path)) nodes.set(file.path, file);
-    const files = [...nodes.values()].filter((node) => node.kind === 'file');
-    this.#listed.set(path, new Map(files.map((file) => [file.path, file])));
-    return { nodes: [...nodes.values()], next: null };
+    const last = this.#listings.get(path);
+    const listing = last && performance.now() < last.reuseUntilMs ? last : await this.#listAgain(path, signal);
+    this.#listings.set(path, listing);
+    return { nodes: [...listing.nodes.values()], next: null };
   }
 
   read(file: FileNode, range: ByteRange, sink: ByteSink, signal: AbortSignal): Promise<void> {
     return this.#tree.read(file, range, sink, signal);
+  }
+
+  async #listAgain(path: string, signal: AbortSignal): Promise<Listing> {
+    const beganMs = performance.now();
+    const nodes = new Map<string, TreeNode>();
+    for await (const page of pagesOf(this.#tree, path, signal)) for (const node of page) nodes.set(node.path, node);
+    const before = [...(this.#listings.get(path)?.nodes.values() ?? [])];
+    const outdated = before.filter((node) => node.kind === 'file' && !isSame(node, nodes.get(node.path)));
+    const open = outdated.length > 0 ? await this.#openPaths() : null;
+    for (const file of outdated) if (open!.has(file.path)) nodes.set(file.path, file);
+    const nowMs = performance.now();
+    return { nodes, reuseUntilMs: nowMs + REUSE_FACTOR * (nowMs - beganMs) };
   }
 }
 
