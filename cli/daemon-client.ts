@@ -27,13 +27,8 @@ export class DaemonClient {
     { signal, onEvent, unbounded = onEvent !== undefined }: AskOptions<M>,
   ): Promise<Result<ControlApi, M>> {
     const client = await this.#client();
-    try {
-      const options = { signal, timeoutMs: this.timeoutMs, unbounded };
-      return await client.call(method, params, onEvent ? { ...options, onEvent } : options);
-    } finally {
-      // Other calls share this connection, so it is dropped only if it has closed, whatever the answer was.
-      if (!client.isOpen) this.#opening = null;
-    }
+    const options = { signal, timeoutMs: this.timeoutMs, unbounded };
+    return await client.call(method, params, onEvent ? { ...options, onEvent } : options);
   }
 
   /** Resolves when the daemon's process has ended. */
@@ -48,7 +43,16 @@ export class DaemonClient {
     this.#opening = null;
   }
 
-  #client(): Promise<ControlClient> {
+  /** Replaces a connection that has closed, so that the first request after a restart succeeds. */
+  async #client(): Promise<ControlClient> {
+    const opening = this.#connect();
+    const client = await opening;
+    if (client.isOpen) return client;
+    if (this.#opening === opening) this.#opening = null;
+    return await this.#connect();
+  }
+
+  #connect(): Promise<ControlClient> {
     if (this.#opening) return this.#opening;
     const signal = new AbortController().signal;
     const opening = ControlClient.open(this.socketPath, { signal, timeoutMs: this.timeoutMs });

@@ -113,7 +113,8 @@ export class OpenContent {
 
   async #explain({ problems }: Unavailable): Promise<MtError> {
     const wait = { signal: this.signal, timeoutMs: NAMING_MS_MAX };
-    const { peers } = this.#located;
+    const { identity } = this.access.fetching.ports;
+    const peers = this.#located.peers.filter(({ fingerprint }) => fingerprint !== identity.fingerprint);
     const holders = await this.access.paths.listHolders(versionRefOf(this.ref), wait).catch(() => null);
     const sources = peers.map(({ user_id }) => user_id);
     const banned = sources.filter((_, at) => this.#bans.has(this.ref.hash, peers[at]!.fingerprint));

@@ -6,7 +6,7 @@ import { PinnedTree } from '../../cli/read/pinned-tree.ts';
 const test = suite('cli/read pinned tree');
 const { signal } = new AbortController();
 let nowMs = 0;
-test.before(() => void (performance.now = () => nowMs));
+performance.now = () => nowMs;
 
 /** `files` has each file's version. A listing takes `listingMs`. */
 function scene(files: Record<string, string>, listingMs = 0) {

@@ -88,6 +88,10 @@ runSideBySide('mt mount', [
           'bundle/sub/<in> 5%': 'inside',
         };
         assert.equal(await filesIn(drive), { ...content, ...more });
+        const listing = async () => (await fetch(mount.url, { method: 'PROPFIND', headers: { depth: '1' } })).status;
+        await carl.program.stop();
+        await carl.start();
+        assert.is(await listing(), 207, 'the first request after a restart of the daemon');
         const [rclone] = childrenOf(mount.mt.child.pid!);
         const visible = [`/proc/${rclone}/cmdline`, '/proc/self/mountinfo']
           .map((path) => readFileSync(path, 'utf8'))
