@@ -286,6 +286,24 @@ export abstract class BaseCommand extends Command {
     if (!this.globals.quiet) print(process.stderr, WARNING_PREFIX + withSlashes(sentence));
   }
 
+  protected get canAsk(): boolean {
+    return !this.globals['no-input'] && process.stdin.isTTY === true && process.stderr.isTTY === true;
+  }
+
+  /**
+   * Shows the consequences and asks. Without a terminal it warns and goes ahead, as scripts expect of a released command.
+   * @throws MtError INTERRUPTED unless the answer is yes.
+   */
+  protected async confirm(consequences: readonly string[], question: string): Promise<void> {
+    if (consequences.length === 0) return;
+    if (!this.canAsk) return this.warning(consequences.join(' '));
+    const { askLine } = await import('./passwords.ts');
+    print(process.stderr, consequences.join('\n'));
+    if (!/^y(es)?$/i.test(await askLine(`${question} (y/n)`, 'n', this.signal))) {
+      throw new MtError('INTERRUPTED', 'Nothing was changed');
+    }
+  }
+
   /** Resolves a typed path against the working directory. A trailing slash, which means a directory, is kept. */
   protected absolutePath(typed: string): string {
     // An unset variable in a script would otherwise mean the working directory, and share all of it.

@@ -14,6 +14,7 @@ import { keepApi } from './keep-api.ts';
 import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from './limits.ts';
 import { memberRoleSchema, roleSchema } from './lock-api.ts';
 import { methodsOf, ofFile, ofGroup, userCommands } from './logged-commands.ts';
+import { previewApi } from './preview-api.ts';
 import { seederSchema } from './reach.ts';
 import { readApi } from './read-api.ts';
 import { rewindApi } from './rewind-api.ts';
@@ -332,6 +333,7 @@ export const controlApi = {
   ...careApi,
   ...keepApi,
   ...folderApi,
+  ...previewApi,
   ...rewindApi,
   ...readApi,
   tracker_status: read({}, trackerStatusSchema),

@@ -47,6 +47,10 @@ export const rewindApi = {
   /** `bytes` null: the default. */
   limit_archive: change({ ...ofGroup, bytes: v.nullable(countSchema) }),
   snapshot: change(ofSnapshot, snapshotRowSchema),
+  /** Unix ms by the leader's clock, which dates the changes, when the request arrived. */
+  tracker_time: read({}, v.strictObject({ now: countSchema })),
+  /** Unlike `list_snapshots`, it does not read the snapshots. */
+  list_snapshot_names: read(ofGroup, v.strictObject({ names: v.array(idSchema) })),
   list_snapshots: read(ofGroup, v.strictObject({ snapshots: v.array(snapshotRowSchema) })),
   /** `check`: only compares, and fails with INTEGRITY if the directory differs. */
   download_snapshot: change(

@@ -1,23 +1,28 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as Flags from '@oclif/core/flags';
 import type { ControlApi } from '../../codec/control-api.ts';
+import { parentOf, pathOfFileName } from '../../codec/group-path.ts';
 import { requireId } from '../../codec/ids.ts';
 import { TEAMS_SINCE } from '../../codec/limits.ts';
 import type { Result } from '../../codec/rpc.ts';
+import { fileArgument } from '../../codec/system/shell-word.ts';
 import { groupArg, optionalPathArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
+import { didYouMean } from '../did-you-mean.ts';
 import { READ_ERRORS } from '../error-sets.ts';
-import { withPath } from '../group-paths.ts';
+import { entryExists, isAtOrBelow, withPath } from '../group-paths.ts';
 import { type Burst, burstsOf, describeBurst } from '../render/bursts.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { formatTime } from '../render/units.ts';
+
+type Page = Result<ControlApi, 'history'>;
 
 const FOLLOW_MS = 1_000;
 
 export default class History extends BaseCommand {
   static override description = `Shows the history of a group, oldest first. Only members can see it.
 
-It tells who published, replaced, renamed, restored, removed or fetched a file, and who joined or left. A burst of changes is one line, which ends with the revision before it; --json lists every event. The trackers keep the last few thousand events of each group.`;
+It tells who published, replaced, renamed, restored or removed a file, and who joined or left. A burst of changes is one line, which ends with the revision before it; --json lists every event, fetches included. The trackers keep only a group's recent events, and fewer fetches than changes.`;
   static override examples = [
     'mt history lab',
     { description: 'Of one file:', command: 'mt history lab report.pdf' },
@@ -25,9 +30,10 @@ It tells who published, replaced, renamed, restored, removed or fetched a file, 
   ];
   static override args = {
     group_id: groupArg,
-    file_name: optionalPathArg('Only what happened to this file'),
+    file_name: optionalPathArg('Only what happened to this file, or in this directory'),
   };
   static override flags = {
+    fetches: Flags.boolean({ description: 'Also show who fetched files' }),
     follow: Flags.boolean({ description: 'Go on with what happens from now on; with --json one document a line' }),
   };
   static override errors = [...READ_ERRORS, 'INVALID_NAME', 'NO_SUCH_GROUP', 'NOT_MEMBER'] as const;
@@ -36,30 +42,55 @@ It tells who published, replaced, renamed, restored, removed or fetched a file, 
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(History);
     const group_id = requireId('group', args.group_id);
-    const file_name =
-      args.file_name === undefined
-        ? null
-        : (await this.readPath(group_id, args.file_name, { includeRemoved: true })).fileName;
+    const options = { allowTop: true, includeRemoved: true };
+    const typed = args.file_name === undefined ? null : await this.readPath(group_id, args.file_name, options);
+    const path = typed?.path ?? '';
     const wantsRevisions = !this.globals.json && (await this.client()).protocolVersion >= TEAMS_SINCE;
-    let after: string | null = null;
-    do {
-      const { events, cursor }: Result<ControlApi, 'history'> = await this.ask('history', {
-        group_id,
-        file_name,
-        after,
-        ...(wantsRevisions && { revisions: true }),
-      });
-      if (!flags.follow) {
-        if (events.length === 0) this.note('Nothing has happened yet.');
-        return this.answer({ events: events.map(withPath) }, () => burstsOf(events).map(lineOf).join('\n'));
-      }
-      const lines = this.globals.json
-        ? events.map((event) => JSON.stringify(withPath(event)))
-        : burstsOf(events).map(lineOf);
+    const read = (file_name: string | null, after: string | null) =>
+      this.ask('history', { group_id, file_name, after, ...(wantsRevisions && { revisions: true }) });
+    // The trackers select one file's events. Those of a directory are selected here.
+    let file_name = typed === null || typed.isDirectory ? null : typed.fileName;
+    let page = await read(file_name, null);
+    if (file_name !== null && page.events.length === 0) {
+      file_name = null;
+      page = await read(null, null);
+    }
+    const eventsOf = ({ events }: Page): Page['events'] =>
+      path === '' || file_name !== null
+        ? events
+        : events.filter((event) => isAtOrBelow(withPath(event).path ?? '', path));
+    const linesOf = (events: Page['events']): string[] =>
+      burstsOf(events.filter(({ type }) => flags.fetches || type !== 'fetched')).map(lineOf);
+
+    const first = eventsOf(page);
+    if (first.length === 0) await this.#explainNothing(group_id, path);
+    else if (linesOf(first).length === 0) this.note('There are only fetches. Show them with --fetches.');
+    if (flags.fetches && first.some(({ type }) => type === 'fetched')) {
+      this.note('The trackers keep only the latest fetches, so their counts may be too low.');
+    }
+    if (!flags.follow) return this.answer({ events: first.map(withPath) }, () => linesOf(first).join('\n'));
+    for (;;) {
+      const events = eventsOf(page);
+      const lines = this.globals.json ? events.map((event) => JSON.stringify(withPath(event))) : linesOf(events);
       if (lines.length > 0) process.stdout.write(`${lines.join('\n')}\n`);
-      after = cursor;
       await sleep(FOLLOW_MS);
-    } while (flags.follow);
+      page = await read(file_name, page.cursor);
+    }
+  }
+
+  /** Not an error, since scripts may ask for a file before it is published. */
+  async #explainNothing(groupId: string, path: string): Promise<void> {
+    if (path === '') return this.note('Nothing has happened yet.');
+    const shown = escapeForTerminal(path);
+    const context = { groupId, roots: [], ask: this.ask.bind(this), includeRemoved: true };
+    if (await entryExists(path, context)) {
+      return this.note(`The history that the trackers keep has no event for ${shown}.`);
+    }
+    const { files } = await this.ask('list_files', { group_id: groupId });
+    const paths = files.map(({ file_name }) => pathOfFileName(file_name));
+    const near = didYouMean(path, [...new Set([...paths, ...paths.map(parentOf)])]);
+    const advice = near ? ` Did you mean: mt history ${groupId} ${fileArgument(near)}` : '';
+    this.warning(escapeForTerminal(`${groupId} has no file or directory ${path}.${advice}`));
   }
 }
 

@@ -1,18 +1,25 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { MtError } from '../../codec/errors.ts';
 import { printable, requireId } from '../../codec/ids.ts';
+import { resolveTypedPath } from '../../codec/system/typed-path.ts';
 import { IGNORE_RULE_LENGTH_MAX, IGNORE_RULES_MAX } from '../../codec/tree-rpc.ts';
+import { withoutMark } from '../../codec/typed-text.ts';
 import { groupArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
+import { unlessTooOld } from '../folders.ts';
+import { isDiskPath, pathBelow } from '../group-paths.ts';
 import { escapeForTerminal } from '../render/escape.ts';
+import { anchoredRule, matchesText, noMatchText, withSeparators } from '../render/ignore-rules.ts';
 import { table } from '../render/table.ts';
 
 export default class Ignore extends BaseCommand {
   static override description = `Lists or changes the rules for paths that do not sync.
 
-Rules use .gitignore syntax. Quote them, so that your shell does not expand them. Ignoring a path never deletes it, here or in the group.
+Rules use .gitignore syntax. Quote them, so that your shell does not expand them. A path on disk inside the folder becomes the rule for that path. It says how many paths a new rule matches, and warns if none. Ignoring a path never deletes it, here or in the group.
 
 A rule has one of four sources. fixed: always applies (.git, our own files, links that leave the folder, sockets, devices). default: hidden files (except in a --team group), temporary and lock files of editors and databases; --remove or a rule that begins with ! overrides it. group: set by the owner, applies to every member. local: set with --local, applies to this computer.`;
   static override examples = [
@@ -45,15 +52,16 @@ A rule has one of four sources. fixed: always applies (.git, our own files, link
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Ignore);
     const group_id = requireId('group', args.group_id);
-    const patterns = requirePatterns(args.pattern ?? []);
+    const typed = args.pattern ?? [];
     const { remove, local, why } = flags;
     if (why !== undefined) {
-      if (patterns.length === 0 && !remove) return await this.#explain(group_id, why);
+      if (typed.length === 0 && !remove) return await this.#explain(group_id, why);
       throw new MtError('USAGE', '--why cannot be combined with a change of rules');
     }
-    if (remove && patterns.length === 0) {
+    if (remove && typed.length === 0) {
       throw new MtError('USAGE', '--remove needs a rule', `List them: mt ignore ${group_id}`);
     }
+    const patterns = await this.#rulesOf(group_id, typed, remove);
     const change = remove ? { add: [], remove: patterns } : { add: patterns, remove: [] };
     const { rules } = await this.ask('ignore', { group_id, ...change, local });
     if (patterns.length === 0) {
@@ -61,10 +69,42 @@ A rule has one of four sources. fixed: always applies (.git, our own files, link
       return this.answer({ rules }, () => table(['pattern', { left: 'source', whole: true }], rows));
     }
     const scope = local ? 'on this computer' : 'for every member';
-    this.done(
-      { rules },
-      `${remove ? 'Removed' : 'Added'} in ${group_id}, ${scope}: ${escapeForTerminal(patterns.join(' '))}`,
-    );
+    if (remove)
+      return this.done({ rules }, `Removed in ${group_id}, ${scope}: ${escapeForTerminal(patterns.join(' '))}`);
+    // The rules are in force already, so a count that fails is only left out.
+    const counted = await this.ask('count_matches', { group_id, patterns }, { unbounded: true }).catch(() => null);
+    const matches = patterns.map((pattern, at) => ({ pattern, paths: counted?.counts[at] ?? null }));
+    const added = matches.map(({ pattern, paths }) => pattern + matchesText(paths)).join(', ');
+    this.done({ rules, matches }, `Added in ${group_id}, ${scope}: ${escapeForTerminal(added)}`);
+    for (const { pattern, paths } of matches) if (paths === 0) this.warning(escapeForTerminal(noMatchText(pattern)));
+  }
+
+  async #rulesOf(group_id: string, typed: readonly string[], isRemoval: boolean): Promise<string[]> {
+    if (typed.length > IGNORE_RULES_MAX) {
+      throw new MtError('TOO_LARGE', `A group has at most ${IGNORE_RULES_MAX} rules`, "Quote wildcards: '*.o'");
+    }
+    if (typed.length === 0) return [];
+    const roots = await this.rootsOf(group_id);
+    // A rule that exists is removed as it is written, however it would be read today.
+    const listed = isRemoval ? (await this.ask('ignore', { group_id, add: [], remove: [], local: false })).rules : [];
+    const rules: string[] = [];
+    for (const text of typed) {
+      const isListed = listed.some(({ pattern }) => pattern === text.normalize('NFC'));
+      const rule = (isListed ? text : ruleOf(text, roots)).normalize('NFC');
+      const problem = patternProblem(rule);
+      if (problem !== null) throw new MtError('INVALID_ARGUMENT', `"${printable(rule)}" is not a rule`, problem);
+      rules.push(isListed ? rule : await this.#withMeantBackslashes(group_id, rule));
+    }
+    return [...new Set(rules)];
+  }
+
+  /** In `keys\*.pem` the backslash is a valid escape. It is taken for a separator if only that reading matches. */
+  async #withMeantBackslashes(group_id: string, rule: string): Promise<string> {
+    if (!rule.includes('\\')) return rule;
+    const patterns = [rule, rule.replaceAll('\\', '/')];
+    const counted = await unlessTooOld(this.ask('count_matches', { group_id, patterns }, { unbounded: true }));
+    const [escaped, separated] = counted?.counts ?? [];
+    return !escaped && separated ? patterns[1]! : rule;
   }
 
   async #explain(group: string, typed: string): Promise<void> {
@@ -77,16 +117,20 @@ A rule has one of four sources. fixed: always applies (.git, our own files, link
   }
 }
 
-function requirePatterns(typed: readonly string[]): string[] {
-  if (typed.length > IGNORE_RULES_MAX) {
-    throw new MtError('TOO_LARGE', `A group has at most ${IGNORE_RULES_MAX} rules`, "Quote wildcards: '*.o'");
+/** A pattern stays as typed, unless it can only be a place on this disk or has Windows' separators. */
+function ruleOf(typed: string, roots: readonly string[]): string {
+  const [, negation, text] = /^(!?)(.*?)\r?$/s.exec(withoutMark(typed))!;
+  const pattern = withSeparators(text!);
+  const isFromTop = !/^\.\.?(\/|$)/.test(pattern) && roots.some((root) => existsSync(join(root, pattern)));
+  // `sub/x`, typed in the directory that has it.
+  const isFromHere = /\/./.test(pattern) && existsSync(pattern);
+  const place = !isFromTop && (isDiskPath(pattern) || isFromHere) ? resolveTypedPath(pattern, process.env) : null;
+  const path = place === null ? null : pathBelow(roots, place);
+  if (path === null) return negation + pattern;
+  if (path === '') {
+    throw new MtError('INVALID_ARGUMENT', `"${printable(typed)}" is the whole folder`, 'Name a path inside it.');
   }
-  const patterns = typed.map((pattern) => pattern.normalize('NFC'));
-  for (const pattern of patterns) {
-    const problem = patternProblem(pattern);
-    if (problem !== null) throw new MtError('INVALID_ARGUMENT', `"${printable(pattern)}" is not a rule`, problem);
-  }
-  return [...new Set(patterns)];
+  return `${negation}${existsSync(place!) ? anchoredRule(path) : `/${path}`}${pattern.endsWith('/') ? '/' : ''}`;
 }
 
 function patternProblem(pattern: string): string | null {

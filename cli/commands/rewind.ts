@@ -1,20 +1,23 @@
 import * as Flags from '@oclif/core/flags';
-import * as v from 'valibot';
-import { MtError } from '../../codec/errors.ts';
-import { idSchema, requireId } from '../../codec/ids.ts';
+import { isMtError, MtError } from '../../codec/errors.ts';
+import { requireId } from '../../codec/ids.ts';
 import type { Rewound } from '../../codec/rewind-api.ts';
 import type { Moment } from '../../codec/rewind-rpc.ts';
 import { groupArg, optionalPathArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
-import { parseMoment } from '../moment.ts';
-import { askLine } from '../passwords.ts';
+import { readMoment } from '../moment.ts';
 import { escapeForTerminal } from '../render/escape.ts';
-import { print } from '../render/screen.ts';
-import { plural } from '../render/units.ts';
+import { formatTime, plural } from '../render/units.ts';
 
 /** Paths of each kind in the text. --json has all that are left alone. */
 const NAMED_MAX = 20;
+
+interface Scope {
+  readonly group_id: string;
+  readonly path: string | null;
+  readonly to: Moment;
+}
 
 export default class Rewind extends BaseCommand {
   static override description =
@@ -32,7 +35,7 @@ It shows what it will do and asks first. It adds new versions and erases no hist
   };
   static override flags = {
     to: Flags.string({
-      description: 'A snapshot, a revision (r8123), an age (2h) or a local time (2026-03-04 14:30)',
+      description: 'A snapshot, a revision (r8123), an age (1h30m) or a local time (2pm, yesterday, 2026-03-04 14:30)',
       helpValue: 'WHEN',
     }),
     by: Flags.string({ description: "Undo only this user's changes", helpValue: 'USER_ID' }),
@@ -59,36 +62,27 @@ It shows what it will do and asks first. It adds new versions and erases no hist
     if (flags.to === undefined)
       throw new MtError('USAGE', '--to is missing', `For example: mt rewind ${group_id} --to 2h`);
     const by = flags.by === undefined ? null : requireId('user', flags.by);
-    const to = await this.#momentOf(group_id, flags.to);
+    const to = await readMoment(this.ask.bind(this), group_id, flags.to);
     const request = { group_id, path: await this.#pathOf(group_id, args.path), to, by, timeout_ms: this.timeoutMs };
     const ask = (dry_run: boolean, until: number | null) =>
-      this.ask('rewind', { ...request, dry_run, until }, { unbounded: true });
-    if (flags['dry-run']) return this.#report(group_id, await ask(true, null), true);
-    if (flags.yes) return this.#report(group_id, await ask(false, null), false);
+      this.ask('rewind', { ...request, dry_run, until }, { unbounded: true }).catch((error: unknown) => {
+        if (!isMtError(error, 'INVALID_ARGUMENT') || !('at' in to)) throw error;
+        throw new MtError(error.code, error.message.replace(/^That time/, formatTime(to.at)), error.suggestion);
+      });
+    if (flags['dry-run']) return this.#report(request, await ask(true, null), true);
+    if (flags.yes) return this.#report(request, await ask(false, null), false);
 
     const preview = await ask(true, null);
-    if (flags['no-input'] || !process.stdin.isTTY || !process.stderr.isTTY) {
+    if (!this.canAsk) {
       throw new MtError(
         'USAGE',
-        `This would ${effectOf(preview)}`,
+        `Rewinding ${targetOf(request, preview)} would ${effectOf(preview)}`,
         'Add --yes to do it, or --dry-run to see the files.',
       );
     }
-    if (isEmpty(preview)) return this.#report(group_id, preview, false);
-    print(process.stderr, describe(group_id, preview, true));
-    if (!/^y(es)?$/i.test(await askLine('Rewind for every member? (y/n)', 'n', this.signal))) {
-      throw new MtError('INTERRUPTED', 'Nothing was changed');
-    }
-    this.#report(group_id, await ask(false, preview.undo), false);
-  }
-
-  /** A snapshot's name takes precedence over a date that is spelled the same. */
-  async #momentOf(group_id: string, text: string): Promise<Moment> {
-    if (/^\d[\d.-]+$/.test(text) && v.is(idSchema, text)) {
-      const { snapshots } = await this.ask('list_snapshots', { group_id }, { unbounded: true });
-      if (snapshots.some(({ name }) => name === text)) return { snapshot: text };
-    }
-    return parseMoment(text, Date.now());
+    if (isEmpty(preview)) return this.#report(request, preview, false);
+    await this.confirm([describe(request, preview, true)], 'Rewind for every member?');
+    this.#report(request, await ask(false, preview.undo), false);
   }
 
   async #pathOf(groupId: string, typed: string | undefined): Promise<string | null> {
@@ -96,10 +90,18 @@ It shows what it will do and asks first. It adds new versions and erases no hist
     return (await this.readPath(groupId, typed, { allowTop: true, includeRemoved: true })).path || null;
   }
 
-  #report(group_id: string, result: Rewound, dry_run: boolean): void {
+  #report(scope: Scope, result: Rewound, dry_run: boolean): void {
     const { examples, undo, ...counts } = result;
-    const json = { group_id, ...counts, undo: `r${undo}`, dry_run, ...(dry_run && { examples }) };
-    const text = describe(group_id, result, dry_run);
+    const json = {
+      group_id: scope.group_id,
+      path: scope.path,
+      ...('at' in scope.to && scope.to),
+      ...counts,
+      undo: `r${undo}`,
+      dry_run,
+      ...(dry_run && { examples }),
+    };
+    const text = describe(scope, result, dry_run);
     if (dry_run || result.unavailable.length + result.skipped.length > 0) this.answer(json, () => text);
     else this.done(json, text);
   }
@@ -114,8 +116,16 @@ function effectOf({ restored, removed, directories }: Rewound): string {
   return `restore ${plural(restored, 'file')} and remove ${removed}${ofDirectories}`;
 }
 
-function describe(groupId: string, result: Rewound, isPreview: boolean): string {
-  const { revision, restored, removed, undo } = result;
+/** `docs in lab to 2026-03-04 14:30:00 (r8123)` */
+function targetOf({ group_id, path, to }: Scope, { revision }: Rewound): string {
+  const what = path === null ? group_id : `${escapeForTerminal(path)} in ${group_id}`;
+  const name = 'at' in to ? formatTime(to.at) : 'snapshot' in to ? `the snapshot ${to.snapshot}` : null;
+  return `${what} to ${name === null ? `r${revision}` : `${name} (r${revision})`}`;
+}
+
+function describe(scope: Scope, result: Rewound, isPreview: boolean): string {
+  const target = targetOf(scope, result);
+  const { restored, removed, undo } = result;
   const section = (title: string, lines: readonly string[], count = lines.length): string[] => {
     const more = count > NAMED_MAX ? [`  and ${count - NAMED_MAX} more`] : [];
     return count === 0
@@ -126,18 +136,15 @@ function describe(groupId: string, result: Rewound, isPreview: boolean): string 
     ({ action, path, from }) => `${action.padEnd(7)} ${path}${from ? ` (now ${from})` : ''}`,
   );
   const head = isEmpty(result)
-    ? [`Nothing to change in ${groupId}.`]
+    ? [`Nothing to change: rewinding ${target} has no effect.`]
     : isPreview
-      ? [
-          `Rewinding ${groupId} to r${revision} will ${effectOf(result)}.`,
-          ...section('', changes, restored + removed).slice(1),
-        ]
-      : [`Rewound ${groupId} to r${revision}: ${plural(restored, 'file')} restored, ${removed} removed.`];
+      ? [`Rewinding ${target} will ${effectOf(result)}.`, ...section('', changes, restored + removed).slice(1)]
+      : [`Rewound ${target}: ${plural(restored, 'file')} restored, ${removed} removed.`];
   return [
     ...head,
     ...section('Unavailable, since no computer has the earlier content:', result.unavailable),
     ...section('Left alone, since they were changed later:', result.skipped),
     ...section('The exact version was thinned out, so these get an older one:', result.thinned),
-    ...(isPreview || isEmpty(result) ? [] : [`To undo it: mt rewind ${groupId} --to r${undo}`]),
+    ...(isPreview || isEmpty(result) ? [] : [`To undo it: mt rewind ${scope.group_id} --to r${undo}`]),
   ].join('\n');
 }

@@ -4,7 +4,7 @@ import { requireId } from '../../codec/ids.ts';
 import { groupArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
-import { requireSnapshotName } from '../moment.ts';
+import { REVISION_OR_AGE, requireSnapshotName } from '../moment.ts';
 import { formatSize, plural } from '../render/units.ts';
 
 export default class Snapshot extends BaseCommand {
@@ -31,7 +31,7 @@ It contains what has been published, so run mt wait first. An edit in place dest
     const { args } = await this.parseLine(Snapshot);
     const group_id = requireId('group', args.group_id);
     const name = requireSnapshotName(args.name);
-    if (/^(r\d+|[\d.]+(s|min|m|h|d|w))$/.test(name)) {
+    if (REVISION_OR_AGE.test(name)) {
       throw new MtError(
         'INVALID_NAME',
         `mt rewind would read "${name}" as a revision or an age`,

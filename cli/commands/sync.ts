@@ -8,9 +8,11 @@ import { requireNotEverything } from '../arguments.ts';
 import { offerAtLogin } from '../at-login.ts';
 import { BaseCommand } from '../base-command.ts';
 import { DIRECTORY_ERRORS } from '../error-sets.ts';
+import { unlessTooOld } from '../folders.ts';
 import { readGroupPath } from '../group-paths.ts';
 import { askLine } from '../passwords.ts';
 import { escapeForTerminal } from '../render/escape.ts';
+import { firstSyncWarnings } from '../render/first-sync.ts';
 import { folderDetails, folderList, selectionText } from '../render/folders.ts';
 import { guardReport } from '../render/guard.ts';
 import { formatSize } from '../render/numbers.ts';
@@ -31,6 +33,8 @@ In a group made with --team, every member may edit every file. Otherwise only a 
 --only, --skip and --all replace this computer's selection. Deselected files leave this disk, but not the group. Unpublished changes and last copies stay.
 
 The guard stops publishing when this computer deletes or overwrites at least 100 files and a third of the folder within ten minutes. --confirm publishes the held changes. --undo fetches the group's versions, and moves the changed and new files to the archive for 30 days. The guard is on by default in a team group.
+
+Before the first sync of a directory that has files, it says how many will go to how many people, and asks.
 
 Syncing continues across restarts until mt unsync. If you move the folder, run the command again with the new path. For one direction only, use mt watch (send) or mt keep (receive).`;
   static override examples = [
@@ -54,6 +58,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     guard: Flags.option({ description: 'Hold back mass changes', options: ['on', 'off'] as const })(),
     confirm: Flags.boolean({ description: 'Publish the held changes' }),
     undo: Flags.boolean({ description: 'Give up the held changes' }),
+    yes: Flags.boolean({ description: 'Do not ask before publishing a directory or deleting earlier versions' }),
     'archive-limit': Flags.string({
       description: 'Disk space for earlier versions, or "default" (a fifth of the disk)',
       helpValue: 'SIZE',
@@ -97,6 +102,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
 
     const path = args.directory === undefined ? null : await requireNotEverything(this.absolutePath(args.directory));
     const selection = selects ? await this.#selectionOf(flags, group_id, path) : null;
+    if (path !== null && !flags.yes) await this.#confirmFirstSync(group_id, path);
     const synced = await this.ask('sync', { group_id, path, selection, paused }, { unbounded: true });
     const guarded = action && (await this.ask('guard', { group_id, action }, { unbounded: true }));
     const where = escapeForTerminal(synced.path);
@@ -111,13 +117,20 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     this.done(synced, lines.join('\n'));
     if (selection !== null) await this.#warnOfUnknown(group_id, selection);
     if (path === null) return;
-    await this.#explainEditRights(group_id, synced.new_sync);
+    await this.#explainEditRights(group_id, synced.new_sync && !flags.yes);
     await offerAtLogin({
       after: 'sync',
-      flags: this.globals,
+      flags: { ...this.globals, 'no-input': flags['no-input'] || flags.yes },
       status: () => this.ask('status', {}),
       signal: this.signal,
     });
+  }
+
+  async #confirmFirstSync(group_id: string, path: string): Promise<void> {
+    if (this.globals.quiet && !this.canAsk) return;
+    const preview = await unlessTooOld(this.ask('preview_sync', { group_id, path }, { unbounded: true }));
+    const warnings = firstSyncWarnings(group_id, path, preview?.first ?? null);
+    await this.confirm(warnings.map(escapeForTerminal), 'Sync it?');
   }
 
   async #limitArchive(group: string, typed: string): Promise<void> {
@@ -165,7 +178,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     }
   }
 
-  async #explainEditRights(group_id: string, isNew: boolean): Promise<void> {
+  async #explainEditRights(group_id: string, mayAsk: boolean): Promise<void> {
     if (this.globals.json || this.globals.quiet) return;
     const group = await this.ask('list_members', { group_id }).catch(unanswered);
     if (group === null || group.everyone_edits) return;
@@ -179,8 +192,11 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
       return;
     }
     this.note(`In ${group_id}, other members may edit only the files that they published.`);
-    const canAsk = isNew && !this.globals['no-input'] && process.stdin.isTTY && process.stderr.isTTY;
-    if (canAsk && /^y(es)?$/i.test(await askLine('Let every member edit every file? (y/n)', 'n', this.signal))) {
+    if (
+      mayAsk &&
+      this.canAsk &&
+      /^y(es)?$/i.test(await askLine('Let every member edit every file? (y/n)', 'n', this.signal))
+    ) {
       await this.ask('allow_edits', { group_id, everyone: true });
       this.note(`Every member of ${group_id} may now edit every file.`);
     } else this.note(`To let every member edit every file: ${command}`);

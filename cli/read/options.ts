@@ -3,7 +3,7 @@ import * as Flags from '@oclif/core/flags';
 import { parseSize } from '../../codec/typed-size.ts';
 import { READ_ERRORS } from '../error-sets.ts';
 import type { Ask } from '../folders.ts';
-import { parseMoment } from '../moment.ts';
+import { readMoment } from '../moment.ts';
 
 export const atFlag = Flags.string({
   description: 'As it was then: a snapshot, a revision (r8123), an age (2h) or a local date and time',
@@ -30,7 +30,7 @@ export interface TreeFlags {
 
 /** Checks both flags, and then applies `--cache`. @returns the revision of `--at`; null without it. */
 export async function applyTreeFlags(groupId: string, { at, cache }: TreeFlags, ask: Ask): Promise<number | null> {
-  const moment = at === undefined ? null : parseMoment(at, Date.now());
+  const moment = at === undefined ? null : await readMoment(ask, groupId, at);
   const size = cache === undefined ? null : parseSize('--cache', cache);
   const revision = moment && (await ask('resolve_moment', { group_id: groupId, moment })).revision;
   if (size !== null) await ask('resize_cache', { size });

@@ -36,16 +36,8 @@ export interface Burst {
 
 /** @param rows oldest first. @returns oldest first, by the start of each burst. */
 export function burstsOf(rows: readonly HistoryRow[]): Burst[] {
-  const runs: Burst[][] = [];
-  /** By user and type, so that other members' events in between do not split a burst. */
-  const open = new Map<string, Burst[]>();
   const singles = singlesOf(rows);
-  for (const single of singles) {
-    const key = `${single.user_id} ${single.type}`;
-    const run = single.path === null ? undefined : open.get(key);
-    if (run && single.at - run.at(-1)!.at <= PAUSE_MS_MAX) run.push(single);
-    else open.set(key, runs[runs.push([single]) - 1]!);
-  }
+  const runs = runsOf(singles);
   const merged = new Map<Burst, Burst | null>();
   for (const run of runs) {
     const count = new Set(run.map(({ path }) => path)).size;
@@ -56,6 +48,38 @@ export function burstsOf(rows: readonly HistoryRow[]): Burst[] {
     merged.set(run[0]!, { ...run[0]!, count, path, from, version: null });
   }
   return singles.flatMap((single) => (merged.has(single) ? (merged.get(single) ?? []) : single));
+}
+
+/**
+ * Joins the events of one user and type, also across other events. A burst is listed at its start, so it must not take
+ * an event that depends on something in between: a change to the same file, or a restore, which may be a rewind.
+ */
+function runsOf(singles: readonly Burst[]): Burst[][] {
+  const runs: Burst[][] = [];
+  /** Indexes of runs: the open one of each user and type, and the one that last changed each path. */
+  const open = new Map<string, number>();
+  const lastChange = new Map<string, number>();
+  const keyOf = ({ user_id, type }: Burst): string => `${user_id} ${type}`;
+  for (const single of singles) {
+    const paths = single.type === 'fetched' ? [] : [single.path, single.from].filter((path) => path !== null);
+    const earlier = paths.flatMap((path) => lastChange.get(path) ?? []);
+    let index = single.path === null ? undefined : open.get(keyOf(single));
+    if (index === undefined || single.at - runs[index]!.at(-1)!.at > PAUSE_MS_MAX || Math.max(...earlier) > index) {
+      // The removals of a rewind's own log entry stay open.
+      for (const [key, other] of single.type === 'restored' ? open : []) {
+        if (runs[other]![0]!.rewindTo !== single.rewindTo) open.delete(key);
+      }
+      index = runs.push([]) - 1;
+      open.set(keyOf(single), index);
+    }
+    runs[index]!.push(single);
+    for (const other of earlier) {
+      const key = keyOf(runs[other]![0]!);
+      if (other !== index && open.get(key) === other) open.delete(key);
+    }
+    for (const path of paths) lastChange.set(path, index);
+  }
+  return runs;
 }
 
 /** `removed 254 files in Papers/`, to follow the user's name. Paths are not escaped. */

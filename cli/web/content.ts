@@ -8,11 +8,9 @@ import type { Servable } from '../../codec/http/send-file.ts';
 import { idSchema } from '../../codec/ids.ts';
 import { openFile } from '../../codec/system/open-file.ts';
 import type { DaemonClient } from '../daemon-client.ts';
-import { isOpenable } from './file-types.ts';
+import { beginsLikeProgram, isOpenable } from './file-types.ts';
 
 const READ_SIZE = 256 * 1024;
-/** Some desktops choose the program by a file's first bytes. */
-const PROGRAM = /^(#!|MZ|.ELF)|\[Desktop Entry\]|<(!doctype html|html|script|svg)/is;
 
 const entrySchema = v.strictObject({ group_id: idSchema, path: v.string() });
 
@@ -38,10 +36,11 @@ export async function locate(request: unknown, daemon: DaemonClient, signal: Abo
 
 /** @throws MtError FORBIDDEN for anything but a document or a media file. */
 export async function openDocument(path: string): Promise<void> {
-  const head = await withFile(path, async (file) =>
-    (await file.read({ length: 1_024, position: 0 })).buffer.toString('latin1', 0, 1_024),
-  );
-  if (isOpenable(path) && !PROGRAM.test(head)) return await openFile(path);
+  const head = await withFile(path, async (file) => {
+    const { buffer, bytesRead } = await file.read({ length: 1_024, position: 0 });
+    return buffer.toString('latin1', 0, bytesRead);
+  });
+  if (isOpenable(path) && !beginsLikeProgram(head)) return await openFile(path);
   throw new MtError(
     'FORBIDDEN',
     'This file could run a program, so the page does not open it',

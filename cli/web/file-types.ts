@@ -31,3 +31,12 @@ export function isOpenable(path: string): boolean {
   const extension = extensionOf(path);
   return extension !== 'svg' && (MEDIA_TYPES.has(extension) || DOCUMENTS.split(' ').includes(extension));
 }
+
+/**
+ * Some desktops choose the program by a file's first bytes. A text may begin with `MZ`, but has no NUL.
+ * @param head those bytes, as Latin-1.
+ */
+export function beginsLikeProgram(head: string): boolean {
+  const isBinary = head.startsWith('\x7fELF') || (head.startsWith('MZ') && head.includes('\0'));
+  return isBinary || /^#!|\[Desktop Entry\]|<(!doctype html|html|script|svg)/i.test(head);
+}

@@ -4,24 +4,33 @@ import { constants, inflateSync } from 'node:zlib';
 
 const INFLATED_BYTES_MAX = 64 * 2 ** 20;
 
-/** A name may spell any letter as `#` and its hex code. */
+/** Matches one of these names. Case matters, but any letter may be spelled as `#` and its hex code. */
 function namePattern(...names: string[]): string {
-  const spelled = names.map((name) =>
-    [...name].map((letter) => `(?:${letter}|#${letter.charCodeAt(0).toString(16)})`).join(''),
-  );
+  const hexOf = (letter: string): string =>
+    letter
+      .charCodeAt(0)
+      .toString(16)
+      .replace(/[a-f]/, (digit) => `[${digit}${digit.toUpperCase()}]`);
+  const spelled = names.map((name) => [...name].map((letter) => `(?:${letter}|#${hexOf(letter)})`).join(''));
   return `/(?:${spelled.join('|')})(?=[\\s\\0\\x80\\xff()<>[\\]{}/%])`;
 }
 
-const ACTIVE = new RegExp(namePattern('JavaScript', 'JS', 'XFA', 'Launch', 'Encrypt'), 'i');
-const OBJECT_STREAM = new RegExp(namePattern('ObjStm'), 'gi');
+const ACTIVE = new RegExp(namePattern('JavaScript', 'Launch', 'Encrypt'));
+/**
+ * A few megabytes of compressed images contain such short names by chance. Without the name `JavaScript`, a viewer runs
+ * them only for a form, so they count only in a PDF that has one.
+ */
+const ACTIVE_IN_FORM = new RegExp(namePattern('JS', 'XFA'));
+const FORM = new RegExp(namePattern('AcroForm', 'Widget'));
+const OBJECT_STREAM = new RegExp(namePattern('ObjStm'), 'g');
 /** An object stream whose dictionary has nothing but the usual keys, and so no other filter and no predictor. */
 const PLAIN_STREAM =
-  /obj\s{0,8}<<((?:\s{0,8}\/(?:Type\s?\/ObjStm|Filter\s?(?:\/FlateDecode|\[\s?\/FlateDecode\s?\])|(?:N|First|Length|Extends) \d+(?: \d+ R)?)){1,8})\s{0,8}>>\s{0,8}stream\r?\n/g;
+  /obj\s{0,32}<<((?:\s{0,32}\/(?:Type\s?\/ObjStm|Filter\s?(?:\/FlateDecode|\[\s?\/FlateDecode\s?\])|(?:N|First|Length|Extends) \d+(?: \d+ R)?)){1,8})\s{0,32}>>\s{0,32}stream\r?\n/g;
 
 /** Also true if objects are encrypted, or compressed in a way that is not checked. */
 export function mayHaveScripts(pdf: Buffer): boolean {
   const text = pdf.toString('latin1');
-  if (ACTIVE.test(text)) return true;
+  const texts = [text];
   const streams = [...text.matchAll(PLAIN_STREAM)].filter(([, keys]) => keys!.includes('/ObjStm'));
   if (streams.length !== (text.match(OBJECT_STREAM)?.length ?? 0)) return true;
   let maxOutputLength = INFLATED_BYTES_MAX;
@@ -30,11 +39,13 @@ export function mayHaveScripts(pdf: Buffer): boolean {
     try {
       const options = { maxOutputLength, finishFlush: constants.Z_SYNC_FLUSH };
       const objects = inflateSync(pdf.subarray(index + head.length), options).toString('latin1');
-      if (ACTIVE.test(`${objects} `) || `${objects} `.match(OBJECT_STREAM)) return true;
+      if (`${objects} `.match(OBJECT_STREAM)) return true;
+      texts.push(`${objects} `);
       maxOutputLength -= objects.length;
     } catch {
       return true;
     }
   }
-  return false;
+  const has = (name: RegExp): boolean => texts.some((one) => name.test(one));
+  return has(ACTIVE) || (has(ACTIVE_IN_FORM) && has(FORM));
 }

@@ -11,6 +11,7 @@ import { decodeText, LINE_BREAK } from '../typed-text.ts';
 
 /** A hand-written file has a few lines. */
 const FILE_BYTES_MAX = 64 * 1024;
+const BACKSLASH_ADVICE = "In TOML a path with backslashes needs single quotes: name = 'D:\\data'.";
 
 export interface ConfigFile {
   readonly path: string;
@@ -34,6 +35,19 @@ export function readConfigFile(
   if (text !== null) return { path, values: valuesOf(withPlainBlanks(text), path, options) };
   if (named === undefined) return null;
   throw new MtError('PATH_NOT_FOUND', `The configuration file ${path} does not exist`);
+}
+
+/**
+ * Between double quotes, TOML reads the `\t` and `\f` of D:\team\files as a tab and a form feed, and `C:\x64` as `C:d`.
+ * @throws MtError INVALID_ARGUMENT
+ */
+export function requireUnescapedPath(text: string, where: string): void {
+  if (!/\p{Cc}|^[A-Z]:[^\\/]/u.test(text)) return;
+  throw new MtError(
+    'INVALID_ARGUMENT',
+    `${where} reads as "${printable(text)}": between double quotes a backslash begins an escape, such as \\t for a tab`,
+    BACKSLASH_ADVICE,
+  );
 }
 
 /** `MT_PEERD_DATA_DIR` of mt-peerd's --data-dir. */
@@ -91,6 +105,6 @@ function parsed(text: string, path: string): Record<string, unknown> {
 
 function adviceFor(line: string): string {
   if (/[“”„‘’]/.test(line)) return 'Replace the typographic quotation marks with plain ones: name = "value".';
-  if (/".*\\/.test(line)) return "In TOML a path with backslashes needs single quotes: name = 'D:\\data'.";
+  if (/".*\\/.test(line)) return BACKSLASH_ADVICE;
   return 'It is TOML: name = "value".';
 }

@@ -5,7 +5,7 @@ import { dirname } from 'node:path';
 import { MtError } from '../errors.ts';
 import { printable } from '../ids.ts';
 import { resolveTypedPath } from '../system/typed-path.ts';
-import { environmentName, readConfigFile } from './config-file.ts';
+import { environmentName, readConfigFile, requireUnescapedPath } from './config-file.ts';
 
 /**
  * The option's type. A relative `path` is resolved against the working directory or, in a configuration file, against
@@ -82,7 +82,9 @@ export function loadSettings<T extends OptionTable>(request: SettingsRequest<T>)
     else if (inEnvironment) settings.set(name, { text: read(inEnvironment, variable), from: 'environment' });
     else if (last[name] !== undefined) settings.set(name, { text: last[name], from: 'last start' });
     else if (inFile !== undefined) {
-      settings.set(name, { text: read(inFile, `${name} in ${file!.path}`, dirname(file!.path)), from: 'file' });
+      const where = `${name} in ${file!.path}`;
+      if (kind === 'path') requireUnescapedPath(inFile, where);
+      settings.set(name, { text: read(inFile, where, dirname(file!.path)), from: 'file' });
     }
   }
   return new Settings(file?.path ?? null, settings);

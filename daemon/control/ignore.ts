@@ -6,7 +6,7 @@ import type { ControlApi } from '../../codec/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
 import type { Handlers } from '../../codec/rpc.ts';
-import { type GroupSettings, IGNORE_RULES_MAX } from '../../codec/tree-rpc.ts';
+import { type GroupSettings, IGNORE_RULE_LENGTH_MAX, IGNORE_RULES_MAX } from '../../codec/tree-rpc.ts';
 import { pathWithin } from '../folder/disk/root.ts';
 import { isTemporary } from '../folder/rules/failures.ts';
 import { IgnoreRules } from '../folder/rules/ignore.ts';
@@ -83,7 +83,8 @@ function resolveRemovals(
   add: readonly string[],
   remove: readonly string[],
 ): RuleChange {
-  const change: RuleChange = { add: [...add], remove: add.map((pattern) => `!${pattern}`) };
+  const negations = add.map((pattern) => `!${pattern}`).filter(({ length }) => length <= IGNORE_RULE_LENGTH_MAX);
+  const change: RuleChange = { add: [...add], remove: negations };
   for (const pattern of remove) {
     const sources = rules.filter((rule) => rule.pattern === pattern).map((rule) => rule.source);
     const shown = `"${printable(pattern)}"`;

@@ -57,6 +57,16 @@ export function rewindHandlers({
       await client.command('create_snapshot', { group_id, name }, waitOf(rest));
       return describe(group_id, name, waitOf(rest, signal));
     },
+    tracker_time: async (params, { signal }) => {
+      const wait = waitOf(params, signal);
+      const askedAtMs = performance.now();
+      const { leader } = await client.read('tracker_status', {}, wait);
+      const { now, others } = await client.read('read_clocks', {}, wait);
+      const aheadMs = others.find(({ number }) => number === leader)?.ahead_ms ?? 0;
+      return { now: Math.round(now + aheadMs - (performance.now() - askedAtMs)) };
+    },
+    list_snapshot_names: ({ group_id, ...rest }, { signal }) =>
+      client.read('list_snapshot_names', { group_id }, waitOf(rest, signal)),
     list_snapshots: async ({ group_id, ...rest }, { signal }) => {
       const wait = waitOf(rest, signal);
       const snapshots: SnapshotRow[] = [];

@@ -22,6 +22,7 @@ import { invitationHandlers } from './invitations.ts';
 import { keepHandlers } from './keeps.ts';
 import { listenPrivately } from './listen.ts';
 import { lockHandlers } from './locks.ts';
+import { previewHandlers } from './previews.ts';
 import { type ReadMethod, readHandlers } from './reads.ts';
 import { rewindHandlers } from './rewind.ts';
 import { shareHandlers } from './shares.ts';
@@ -66,6 +67,7 @@ export class ControlServer {
       ...lockHandlers(context),
       ...guardHandlers(context),
       ...ignoreHandlers(context),
+      ...previewHandlers(context),
       ...shareHandlers(context),
       ...transferHandlers(context),
       ...watchHandlers(context),

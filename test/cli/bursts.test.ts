@@ -36,6 +36,19 @@ test('a few files, and many saves of one file, stay in their order', () => {
   ]);
 });
 
+test('a burst takes no event from behind a rewind, or behind another change to the same file', () => {
+  const first = '1 ann replaced a b c d';
+  assert.equal(lines(first, '2 bob restored x', '3 ann replaced e'), [
+    'ann replaced 4 files 0',
+    'bob restored x 1',
+    'ann replaced e 2',
+  ]);
+  assert.equal(lines(first, '2 bob removed a', '3 ann replaced e').at(-1), 'ann replaced e 2');
+  assert.equal(lines(first, '2 bob published e', '3 ann replaced e').at(-1), 'ann replaced e 2');
+  const rewind = [1, 2, 3, 4].flatMap((name) => [`5 ann removed new${name}`, `5 ann restored old${name}`]);
+  assert.equal(lines(...rewind), ['ann removed 4 files 4', 'ann restored 4 files 4']);
+});
+
 test('a removal and a publication are a rename only within one log entry', () => {
   assert.equal(lines('2 ann removed a', '2 ann published b'), ['ann renamed a to b 1']);
   assert.equal(lines('2 ann removed a', '3 ann published b'), ['ann removed a 1', 'ann published b 2']);

@@ -47,6 +47,7 @@ const DAEMON: Played = {
   list_folder_roots: () => ({ folders: [{ ...lab, path: TEAM, mode: 'two-way' }] }),
   list_entries: () => ({ entries: [], total: 0, next: null, is_offline: false }),
   show_shares: () => ({ shares: [] }),
+  preview_sync: () => ({ first: null }),
   show_folder: () => details,
   sync: ({ path }) => ({ ...lab, path: path ?? TEAM, new_sync: path !== null }),
   unsync: () => ({ ...lab, path: TEAM }),
@@ -54,6 +55,7 @@ const DAEMON: Played = {
   list_tree: () => ({ entries: [{ path: 'docs', kind: 'directory', size: 0, executable: false, target: '' }] }),
   wait_for_folder: () => ({ ...lab, revision: 7 }),
   ignore: () => ({ rules: [{ pattern: '.git', source: 'fixed' }] }),
+  count_matches: ({ patterns }) => ({ counts: patterns.map(() => 1) }),
   explain_ignore: ({ path }) => ({ path, ignored: true, rule: '*.o' }),
 };
 
@@ -66,7 +68,7 @@ async function withDaemon<T>(handlers: Played, body: (server: ControlServer) => 
 function run(words: readonly string[], { cwd = home, handlers = {} }: { cwd?: string; handlers?: Played } = {}) {
   return withDaemon(handlers, async ({ socketPath, calls }) => {
     const result = await mtHere(words, { socket: socketPath, cwd });
-    const requests = calls.filter(({ method }) => !/^(list_|show_shares|whoami)/.test(method));
+    const requests = calls.filter(({ method }) => !/^(list_|show_shares|whoami|preview_|count_)/.test(method));
     return { ...result, requests: requests.map(({ method, params: { timeout_ms: _, ...rest } }) => [method, rest]) };
   });
 }
@@ -96,7 +98,7 @@ for (const [words, request, cwd] of [
   ],
   [['ignore', 'lab'], ignore({})],
   [['ignore', 'lab', '*.o', '!keep.o', '--local'], ignore({ add: ['*.o', '!keep.o'], local: true })],
-  [['ignore', 'lab', '--remove', '.*'], ignore({ remove: ['.*'] })],
+  [['ignore', 'lab', '\\#a', 'a\\b', '!~x'], ignore({ add: ['\\#a', 'a/b', '!~x'] })],
   [
     ['ignore', 'lab', '--why', 'src/a.o'],
     ['explain_ignore', { ...lab, path: 'src/a.o' }],

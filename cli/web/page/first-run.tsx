@@ -1,12 +1,11 @@
 // The steps after a new installation has joined a group: choose its folder, and start at login.
 import { signal } from '@preact/signals';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { Folder } from '../answers.ts';
 import { attempt, forgetErrors } from './notices.tsx';
 import { AnswerError, ask, request } from './server.ts';
-import { describeFolder } from './share.tsx';
 import { computer } from './store.ts';
 import { useSubmit } from './submit.ts';
+import { firstSyncWarning } from './team-folder.tsx';
 
 /** null: no first run is under way. `groupId` is null until the user has joined a group. */
 export const firstRun = signal<{
@@ -41,8 +40,8 @@ function FolderStep({ groupId }: { groupId: string }) {
         suggestion,
       });
     }
-    const found = existing === null && (await exists(path)) ? await describeFolder(path) : null;
-    if (found && !found.isEmpty) return setExisting(found.text);
+    const warning = existing === null ? await firstSyncWarning(groupId, path) : null;
+    if (warning !== null) return setExisting(warning);
     await ask('sync', { group_id: groupId, path, selection: null, paused: null });
     next();
   };
@@ -60,11 +59,7 @@ function FolderStep({ groupId }: { groupId: string }) {
           }}
         />
       </label>
-      <p role="status">
-        {existing === null
-          ? `The files of ${groupId} appear here, and what you put here goes to everybody.`
-          : `${existing} can then be downloaded by everybody in ${groupId}.`}
-      </p>
+      <p role="status">{existing ?? `The files of ${groupId} appear here, and what you put here goes to everybody.`}</p>
       <button type="button" class="link" onClick={next}>
         Continue without a folder
       </button>
@@ -116,13 +111,4 @@ function Step({ title, action, onSubmit, children }: StepProps) {
       </form>
     </>
   );
-}
-
-async function exists(path: string): Promise<boolean> {
-  try {
-    return !(await request<Folder>('GET', `/folder?${new URLSearchParams({ path })}`)).is_part;
-  } catch (error) {
-    if (error instanceof AnswerError && error.code === 'PATH_NOT_FOUND') return false;
-    throw error;
-  }
 }

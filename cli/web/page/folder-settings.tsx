@@ -1,6 +1,7 @@
 // A synced folder's settings: which directories this computer holds, and the ignore rules.
 import { useState } from 'preact/hooks';
 import type { Selection } from '../../../codec/folder-api.ts';
+import { matchesText, noMatchText, withSeparators } from '../../render/ignore-rules.ts';
 import { lastNameOf, parentOf } from '../../render/paths.ts';
 import { ConfirmButton } from './dialog.tsx';
 import { shortPath } from './fetching.ts';
@@ -37,7 +38,7 @@ export function FolderSettings({ groupId, folder, isOwner, onChanged }: Settings
           <Directories groupId={groupId} directory="" selection={folder} onSelect={select} />
         </section>
       )}
-      <IgnoreRules groupId={groupId} isOwner={isOwner} isSynced={folder !== null} />
+      <IgnoreRules groupId={groupId} isOwner={isOwner} root={folder?.path ?? null} />
       {folder && (
         <section>
           <h2>Stop syncing</h2>
@@ -127,14 +128,35 @@ function Directories(props: DirectoriesProps) {
   );
 }
 
-function IgnoreRules({ groupId, isOwner, isSynced }: { groupId: string; isOwner: boolean; isSynced: boolean }) {
+/** A pasted path inside the folder becomes the rule for that path. */
+function ruleOf(typed: string, root: string | null): string {
+  const text = withSeparators(
+    typed
+      .normalize()
+      .trim()
+      .replace(/^"(.*)"$/, '$1'),
+  );
+  const prefixes = root === null ? [] : [root, shortPath(root)].map((path) => `${path.replaceAll('\\', '/')}/`);
+  const prefix = prefixes.find((one) => text.startsWith(one) && text !== one);
+  return prefix === undefined ? text.replace(/^\.\//, '/') : text.slice(prefix.length - 1);
+}
+
+/** @param root the synced folder, if there is one. */
+function IgnoreRules({ groupId, isOwner, root }: { groupId: string; isOwner: boolean; root: string | null }) {
+  const isSynced = root !== null;
   const unchanged = { group_id: groupId, add: [], remove: [], local: false };
   const { answer, problem, refresh } = useAnswer('ignore', unchanged, REFRESH_MS);
   const [pattern, setPattern] = useState('');
+  const [outcome, setOutcome] = useState('');
   const [isForAll, setIsForAll] = useState(false);
   const { isBusy, submit } = useSubmit(async () => {
-    if (await attempt(() => ask('ignore', { ...unchanged, add: [pattern], local: isSynced && !isForAll })))
+    const rule = ruleOf(pattern, root);
+    await attempt(async () => {
+      await ask('ignore', { ...unchanged, add: [rule], local: isSynced && !isForAll });
       setPattern('');
+      const [count = null] = (await ask('count_matches', { group_id: groupId, patterns: [rule] })).counts;
+      setOutcome(count === 0 ? noMatchText(rule) : `Added ${rule}${matchesText(count)}.`);
+    });
     await refresh();
   });
   const remove = (rule: string, local: boolean) =>
@@ -188,6 +210,7 @@ function IgnoreRules({ groupId, isOwner, isSynced }: { groupId: string; isOwner:
           </button>
         </form>
       )}
+      <p role="status">{outcome}</p>
       <details>
         <summary>Built-in rules</summary>
         {answer.rules

@@ -28,7 +28,7 @@ export function HistoryView({ groupId }: { groupId: string }) {
           revisions: true,
         });
         after = page.cursor;
-        rows = rows.concat(page.events);
+        rows = rows.concat(page.events.filter(({ type }) => type !== 'fetched'));
         if (bursts.value === null || page.events.length > 0) bursts.value = burstsOf(rows).slice(-LINES_MAX).reverse();
         problem.value = null;
       } catch (error) {

@@ -54,16 +54,10 @@ export function ShareDialog({ groupId, onClose, onShared }: ShareProps) {
 
 /** Asks for confirmation: a folder may contain more than expected, and sharing cannot be undone. */
 async function askAboutFolder(groupId: string, path: string): Promise<boolean> {
-  const { text: found } = await describeFolder(path);
+  const { files, bytes, is_all } = await request<FolderSize>('GET', `/size?${new URLSearchParams({ path })}`);
+  const found = `${is_all ? '' : 'More than '}${plural(files, 'file')} (${formatSize(bytes)}) in ${path}`;
   const text = `${found}, hidden ones too, can then be downloaded by everybody in ${groupId}.`;
   return (await choose(`Share this folder in ${groupId}?`, text, ['Go back', 'Share it'])) === 'Share it';
-}
-
-/** @returns such as `12 files (3 MB) in /home/ann/notes`. */
-export async function describeFolder(path: string): Promise<{ isEmpty: boolean; text: string }> {
-  const { files, bytes, is_all } = await request<FolderSize>('GET', `/size?${new URLSearchParams({ path })}`);
-  const text = `${is_all ? '' : 'More than '}${plural(files, 'file')} (${formatSize(bytes)}) in ${path}`;
-  return { isEmpty: files === 0 && is_all, text };
 }
 
 export function sharePath(group_id: string, path: string): Promise<void> {

@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks';
 import type { ControlApi } from '../../../codec/control-api.ts';
 import { heldChanges } from '../../../codec/hold-text.ts';
 import type { Result } from '../../../codec/rpc-types.ts';
+import { firstSyncWarnings } from '../../render/first-sync.ts';
 import { statusSummary } from '../../render/folder-status.ts';
 import { plural } from '../../render/numbers.ts';
 import { Chooser } from './chooser.tsx';
@@ -13,7 +14,6 @@ import { Icon, type IconName } from './icons.tsx';
 import { attempt } from './notices.tsx';
 import { choose } from './question.tsx';
 import { ask } from './server.ts';
-import { describeFolder } from './share.tsx';
 import { computer } from './store.ts';
 import { formatWhen } from './when.ts';
 import { withoutCommands } from './words.ts';
@@ -139,9 +139,9 @@ export function SyncOffer({
   onChanged: () => Promise<void>;
 }) {
   const [isOpen, setIsOpen] = useState(false);
-  const start = async (folder: string, isNew: boolean) => {
+  const start = async (folder: string) => {
     setIsOpen(false);
-    if (!isNew && !(await isSure(groupId, folder))) return;
+    if (!(await isSure(groupId, folder))) return;
     const done = `${shortPath(folder)} is the folder of ${groupId} now.`;
     await attempt(() => ask('sync', { group_id: groupId, path: folder, selection: null, paused: null }), done);
     await refresh();
@@ -150,7 +150,7 @@ export function SyncOffer({
     <div class="status-line team-folder">
       <Icon name="folder" />
       <span class="name">Have these files in a folder of yours</span>
-      <button type="button" class="quiet-button" onClick={() => (known ? start(known.path, false) : setIsOpen(true))}>
+      <button type="button" class="quiet-button" onClick={() => (known ? start(known.path) : setIsOpen(true))}>
         {known ? `Sync ${shortPath(known.path)}` : 'Sync a folder'}
       </button>
       {isOpen && (
@@ -163,12 +163,12 @@ export function SyncOffer({
             {({ path: folder, parent, entries }) => (
               <>
                 {parent !== null && folder !== computer.value?.home && (
-                  <button type="button" class="quiet-button" onClick={() => start(folder, false)}>
+                  <button type="button" class="quiet-button" onClick={() => start(folder)}>
                     Use this folder
                   </button>
                 )}
                 {entries.every(({ name }) => name !== groupId) && (
-                  <button type="button" onClick={() => start(within(folder, groupId), true)}>
+                  <button type="button" onClick={() => start(within(folder, groupId))}>
                     New folder “{groupId}” here
                   </button>
                 )}
@@ -197,13 +197,19 @@ function Troubles({ of: { troubles } }: { of: SyncedFolder }) {
   );
 }
 
+/** @returns null if syncing the directory publishes nothing. */
+export async function firstSyncWarning(groupId: string, path: string): Promise<string | null> {
+  const { first } = await ask('preview_sync', { group_id: groupId, path });
+  return firstSyncWarnings(groupId, shortPath(path), first).join(' ') || null;
+}
+
 /** Asks for confirmation: the existing files are shared too, which cannot be undone. */
 async function isSure(groupId: string, path: string): Promise<boolean> {
   let isSure = false;
   await attempt(async () => {
-    const { isEmpty, text } = await describeFolder(path);
-    const warning = `${text} can then be downloaded by everybody in ${groupId}.`;
-    isSure = isEmpty || (await choose(`Sync ${shortPath(path)}?`, warning, ['Go back', 'Sync it'])) === 'Sync it';
+    const warning = await firstSyncWarning(groupId, path);
+    isSure =
+      warning === null || (await choose(`Sync ${shortPath(path)}?`, warning, ['Go back', 'Sync it'])) === 'Sync it';
   });
   return isSure;
 }

@@ -74,6 +74,12 @@ export class IgnoreRules {
   }
 }
 
+/** Tests paths against one pattern alone. */
+export function patternMatcher(pattern: string): (path: string, isDirectory: boolean) => boolean {
+  const matcher = new Matcher([pattern]);
+  return (path, isDirectory) => matcher.ruleOf(isDirectory ? `${path}/` : path) !== null;
+}
+
 class Matcher {
   readonly #patterns: readonly string[];
   #ignore: Ignore | null = null;

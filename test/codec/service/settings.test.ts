@@ -123,4 +123,16 @@ test('no-break spaces count as blanks outside strings; ~ and line ends are taken
   assert.equal([settings.get('dir'), settings.isOn('eager')], [join(folder, 'c'), true]);
 });
 
+test('a Windows path between double quotes is refused, whether or not TOML knows its escapes', () => {
+  for (const path of ['D:\\team\\files', 'D:\\new\\backup', 'C:\\data', 'C:\\x64', '\\\\server\\share', 'E:\\']) {
+    const config = file(`dir = "${path}"`);
+    assert.throws(
+      () => load({ config }),
+      (error: { suggestion: string }) => /single quotes/.test(error.suggestion),
+      path,
+    );
+  }
+  assert.match(load({ config: file("dir = 'D:\\team'") }).get('dir')!, 'D:\\team');
+});
+
 test.run();

@@ -1,0 +1,38 @@
+// Ignore rules as people type them, for `mt ignore` and the page. It is pure.
+import { plural } from './numbers.ts';
+
+/** A backslash before a letter or digit, or at the end, escapes nothing: it can only be Windows' separator. */
+export function withSeparators(pattern: string): string {
+  const hasSeparator = [...pattern.matchAll(/\\(.?)/gsu)].some(([, next]) => /^[\p{L}\p{N}_]?$/u.test(next!));
+  return hasSeparator ? pattern.replaceAll('\\', '/') : pattern;
+}
+
+/** The rule for exactly this path from the top of the folder. */
+export function anchoredRule(path: string): string {
+  return `/${path.replaceAll(/[*?[\]\\]| $/g, '\\$&')}`;
+}
+
+export function matchesText(count: number | null): string {
+  return count ? ` (matches ${plural(count, 'path')})` : '';
+}
+
+/** The warning for a rule that matches no path, with the likely cause. */
+export function noMatchText(pattern: string): string {
+  const cause = CAUSES.find(([sign]) => sign.test(pattern.replace(/^!/, '')))?.[1];
+  const usual = 'A rule is case-sensitive, and one with a slash inside counts from the top of the folder.';
+  return `The rule ${pattern} matches nothing now. ${cause ?? usual}`;
+}
+
+const CAUSES: readonly (readonly [sign: RegExp, cause: string])[] = [
+  [
+    /^(~\w*\/|\$\{?HOME|%\w+%|[a-z]:\/|file:|\/(home|Users|mnt|media|srv|tmp|var)\/.+\/)/i,
+    'It looks like a place on this disk, but no folder of the group is there. Write the path from the top of the folder, such as /private.',
+  ],
+  [/^(['"‘“]).*['"’”]$/, 'Its quotation marks count as part of the name.'],
+  [/\{.*,.*\}/, 'Braces list no alternatives here: give one rule for each.'],
+  [/[,;|]/, 'A comma, semicolon or bar does not separate rules: give each rule by itself.'],
+  [/\\/, 'A backslash escapes the next character. Separate directories with a slash.'],
+  [/^\^|\$$|\.[*+]./, 'A rule is not a regular expression: * stands for any text, as in *.log.'],
+  [/\s/, 'A space is part of the name, and does not separate rules.'],
+  [/^\.\w{1,5}$/, 'For every file with this ending, put * before it.'],
+];

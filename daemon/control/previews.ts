@@ -1,0 +1,110 @@
+// Control methods that show what a first sync would publish, and what an ignore rule would match. They only read names and sizes.
+import { existsSync } from 'node:fs';
+import { lstat, readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { ControlApi } from '../../codec/control-api.ts';
+import type { previewApi } from '../../codec/preview-api.ts';
+import type { Handlers } from '../../codec/rpc.ts';
+import { fixedRuleOf, IgnoreRules, PRIVATE_DIRECTORY, patternMatcher } from '../folder/rules/ignore.ts';
+import type { CallSettings } from '../trackers/client.ts';
+import { type ControlContext, waitOf } from './context.ts';
+
+/** Somebody waits for the answer. This many take a few seconds. */
+const ENTRIES_MAX = 200_000;
+
+interface Entry {
+  readonly path: string;
+  readonly isDirectory: boolean;
+}
+
+export function previewHandlers({
+  client,
+  folders,
+  modes,
+}: ControlContext): Pick<Handlers<ControlApi>, keyof typeof previewApi> {
+  const recordsOf = async (groupId: string) =>
+    (await folders.active()).map(({ record }) => record).filter((record) => record.groupId === groupId);
+
+  async function* groupEntries(group_id: string, wait: CallSettings): AsyncGenerator<Entry> {
+    let after: string | null = null;
+    do {
+      const params: { group_id: string; since: number; after: string | null } = { group_id, since: 0, after };
+      const page = await client.read('changes', params, wait);
+      for (const { path, kind } of page.changes)
+        if (kind !== 'removed') yield { path, isDirectory: kind === 'directory' };
+      after = page.next;
+    } while (after !== null);
+  }
+
+  return {
+    preview_sync: async ({ group_id, path, ...rest }, { signal }) => {
+      const records = await recordsOf(group_id);
+      const synced = records.find(({ mode }) => mode === 'two-way');
+      if (synced && (synced.path === path || existsSync(join(path, PRIVATE_DIRECTORY)))) return { first: null };
+      const wait = waitOf(rest, signal);
+      const members = await client.listAll('list_members', { group_id }, wait);
+      const { team, rules: group } = await modes.settingsOf(group_id, wait);
+      const local = records.find((record) => record.path === path)?.localRules ?? [];
+      const rules = new IgnoreRules({ mode: 'two-way', isTeam: team, group, local, nested: [], isDeep: true });
+      const first = { files: 0, size: 0, is_complete: true, others: members.length - 1 };
+      for await (const entry of diskEntries(
+        path,
+        (one) => rules.ignoredBy(one.path, one.isDirectory) === null,
+        signal,
+      )) {
+        const stats = entry.isDirectory ? null : await lstat(join(path, entry.path)).catch(() => null);
+        if (!stats?.isFile()) continue;
+        if (first.files === ENTRIES_MAX) return { first: { ...first, is_complete: false } };
+        first.files++;
+        first.size += stats.size;
+      }
+      return { first };
+    },
+    count_matches: async ({ group_id, patterns, ...rest }, { signal }) => {
+      const matchers = patterns.map((pattern) => patternMatcher(pattern.replace(/^!/, '')));
+      const counts = patterns.map(() => 0);
+      /** Counts for the patterns that match nothing so far. @returns whether it saw every entry. */
+      const count = async (entries: AsyncIterable<Entry>): Promise<boolean> => {
+        const open = [...counts.keys()].filter((at) => counts[at] === 0);
+        let triesLeft = ENTRIES_MAX;
+        if (open.length === 0) return true;
+        for await (const { path, isDirectory } of entries) {
+          for (const at of open) if (matchers[at]!(path.normalize(), isDirectory)) counts[at]!++;
+          triesLeft -= open.length;
+          if (triesLeft <= 0) return false;
+        }
+        return true;
+      };
+      let isComplete = true;
+      const records = await recordsOf(group_id);
+      for (const { path } of records) {
+        if (!(await count(diskEntries(path, (entry) => fixedRuleOf(entry.path) === null, signal)))) isComplete = false;
+      }
+      // A folder lacks what is deselected. Without a tracker, the folder's answer stands.
+      const canAsk = records.length === 0 || client.tracker !== null;
+      if (canAsk && !(await count(groupEntries(group_id, waitOf(rest, signal))))) isComplete = false;
+      return { counts: counts.map((found) => (found > 0 || isComplete ? found : null)) };
+    },
+  };
+}
+
+/** The wanted entries below a directory, level by level. It follows no link, and skips what it cannot read. */
+async function* diskEntries(
+  root: string,
+  isWanted: (entry: Entry) => boolean,
+  signal: AbortSignal,
+): AsyncGenerator<Entry> {
+  const directories = [''];
+  for (const directory of directories) {
+    signal.throwIfAborted();
+    for (const found of await readdir(join(root, directory), { withFileTypes: true }).catch(() => [])) {
+      const entry = {
+        path: directory === '' ? found.name : `${directory}/${found.name}`,
+        isDirectory: found.isDirectory(),
+      };
+      if (!isWanted(entry)) continue;
+      if (entry.isDirectory) directories.push(entry.path);
+      yield entry;
+    }
+  }
+}
