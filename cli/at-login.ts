@@ -30,7 +30,13 @@ export function startAtLogin({ socket, data_dir }: DaemonPlaces): { text: string
     ...(isUsual(socket) ? [] : ['--socket', socket]),
   ];
   const { place, warning } = installAutostart(
-    { name: nameOf(socket), description: 'mini-torrent daemon', args: ['daemon', 'start', ...places], forks: true },
+    {
+      name: nameOf(socket),
+      description: 'mini-torrent daemon',
+      args: ['daemon', 'start', ...places],
+      forks: true,
+      waitFlag: '--wait',
+    },
     env,
   );
   return { text: `It starts when you log in: ${place}`, warning };

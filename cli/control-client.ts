@@ -122,6 +122,11 @@ export class ControlClient {
     }
   }
 
+  /** @throws MtError INTERRUPTED */
+  async untilClosed(signal: AbortSignal): Promise<void> {
+    await withDeadline(this.#connection.closed, signal, 0);
+  }
+
   async #requireProof(pipe: Pipe, options: { signal: AbortSignal; timeoutMs: number }): Promise<void> {
     const challenge = randomBytes(16).toString('hex');
     const { proof } = await this.call('prove_socket', { challenge }, options);

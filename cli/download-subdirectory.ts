@@ -8,6 +8,7 @@ import type { ControlApi } from '../codec/control-api.ts';
 import { isMtError, MtError } from '../codec/errors.ts';
 import { fileNameOfPath, isInsideLink } from '../codec/group-path.ts';
 import type { Result } from '../codec/rpc.ts';
+import { portableTarget } from '../codec/system/links.ts';
 import type { Ask } from './folders.ts';
 import type { TransferProgress } from './render/progress.ts';
 import { formatSize, plural } from './render/units.ts';
@@ -179,7 +180,8 @@ function makeDirectory(path: string): void {
 
 function makeLink(path: string, target: string): void {
   onDisk(path, () => {
-    const isThere = lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() && readlinkSync(path) === target;
+    const isThere =
+      lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() && portableTarget(readlinkSync(path)) === target;
     if (!isThere) symlinkSync(target, path);
   });
 }

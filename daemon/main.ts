@@ -5,6 +5,7 @@ import { formatAddress } from '../codec/ids.ts';
 import { createLog } from '../codec/service/log.ts';
 import { notifySystemd } from '../codec/service/notify.ts';
 import { onReloadSignal, onStopSignal } from '../codec/system/signals.ts';
+import { enterDirectory } from '../codec/system/working-directory.ts';
 import { monitorDaemon } from './control/metrics.ts';
 import { limitsAtStart } from './control/transfers.ts';
 import { type RunningDaemon, startDaemon, VERSION } from './daemon.ts';
@@ -37,6 +38,7 @@ async function run(args: DaemonArguments): Promise<void> {
   process.on('uncaughtException', fatal);
   process.on('unhandledRejection', fatal);
   const daemon = await startDaemon(args, log);
+  const toFirstDirectory = enterDirectory(args.dataDir);
   const monitor = await monitorIfAsked(args, daemon);
   let isStopping = false;
   const stop = async () => {
@@ -48,7 +50,11 @@ async function run(args: DaemonArguments): Promise<void> {
   };
   onStopSignal(() => void stop().catch(fatal));
   void daemon.stopAsked.then(stop).catch(fatal);
-  onReloadSignal(() => reload(daemon, log));
+  onReloadSignal(() => {
+    toFirstDirectory(); // the command line may have relative paths
+    reload(daemon, log);
+    enterDirectory(args.dataDir);
+  });
   if (monitor) log.info({ port: monitor.port }, 'metrics are served on loopback');
   rememberStart(args, log);
   process.stdout.write(`mt-peerd ready on ${formatAddress(daemon.address)}, socket ${daemon.socket}\n`);

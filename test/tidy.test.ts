@@ -122,6 +122,17 @@ test('what differs between Linux, macOS and Windows is in codec/system alone', (
   assert.equal(found, []);
 });
 
+test('no program is started by its bare name', () => {
+  const product = sources.filter(
+    (file) => /^(cli|daemon|cluster|codec)\/(?!packaging)/.test(file) && read(file).includes('child_process'),
+  );
+  const bare = /\b(spawn|spawnSync|execFile\)?|execFileSync|run)\(\s*(['"`][^/]|command\b)/;
+  assert.equal(
+    product.filter((file) => bare.test(read(file))),
+    [],
+  );
+});
+
 test('nothing unfinished, silenced or left over is in the sources', () => {
   // In pieces, so that this file does not contain them.
   const markers = [

@@ -1,6 +1,7 @@
+import { existsSync } from 'node:fs';
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import { isMtError } from '../../codec/errors.ts';
+import { isMtError, MtError } from '../../codec/errors.ts';
 import { startAtLogin, startsAtLogin, stopAtLogin } from '../at-login.ts';
 import { BaseCommand } from '../base-command.ts';
 import { ControlClient } from '../control-client.ts';
@@ -44,6 +45,9 @@ start returns as soon as the daemon is ready. Without arguments, it starts the d
       description: 'For start: start it whenever you log in, too. For stop: no longer do that',
     }),
     config: Flags.string({ description: 'For start: the configuration file of mt-peerd', helpValue: 'FILE' }),
+    wait: Flags.boolean({
+      description: 'For start: stay until the daemon ends, and fail if it crashed, as launchd needs',
+    }),
     'data-dir': Flags.string({ description: 'For start: the data directory of the daemon', helpValue: 'DIR' }),
     'map-port': Flags.boolean({
       description:
@@ -87,6 +91,19 @@ start returns as soon as the daemon is ready. Without arguments, it starts the d
     if (flags['at-login']) lines.push(await this.#startAtLogin(started.socket ?? socket));
     const more = { ...(page !== null && { page }), ...(flags['at-login'] && { at_login: true }) };
     this.done({ pid: started.pid, socket: started.socket, ...more }, lines.join('\n'));
+    if (flags.wait) await this.#waitForEnd(started.socket ?? socket);
+  }
+
+  /** A daemon that stops cleanly removes its socket before it closes its connections. */
+  async #waitForEnd(socket: string): Promise<void> {
+    const client = await ControlClient.open(socket, { signal: this.signal, timeoutMs: this.timeoutMs });
+    await client.untilClosed(this.signal).finally(() => client.close());
+    if (!existsSync(socket)) return;
+    throw new MtError(
+      'DAEMON_UNREACHABLE',
+      'The daemon ended without being stopped',
+      'See why in peerd.log in its data directory.',
+    );
   }
 
   /** @param socket the running daemon's, which a configuration file may have changed. */

@@ -4,6 +4,9 @@ import * as Flags from '@oclif/core/flags';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { openBrowser } from '../../codec/system/desktop.ts';
 import { IS_SINGLE } from '../../codec/system/own-files.ts';
+import { stateDir } from '../../codec/system/places.ts';
+import { makePrivateDirectory } from '../../codec/system/private.ts';
+import { enterDirectory } from '../../codec/system/working-directory.ts';
 import { BaseCommand } from '../base-command.ts';
 import { DAEMON_ERRORS } from '../error-sets.ts';
 import { socketPath } from '../socket-path.ts';
@@ -44,11 +47,16 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
     }
     const ended = new AbortController();
     const page = await this.#start(flags, () => ended.abort());
-    await this.#show(page, flags.open);
-    this.note('The page is open until you press Ctrl-C.');
-    const end = AbortSignal.any([this.signal, ended.signal]);
-    if (!end.aborted) await new Promise((resolve) => end.addEventListener('abort', resolve, { once: true }));
-    await page.close();
+    const goBack = enterOwnDirectory();
+    try {
+      await this.#show(page, flags.open);
+      this.note('The page is open until you press Ctrl-C.');
+      const end = AbortSignal.any([this.signal, ended.signal]);
+      if (!end.aborted) await new Promise((resolve) => end.addEventListener('abort', resolve, { once: true }));
+      await page.close();
+    } finally {
+      goBack(); // for `mt shell`
+    }
   }
 
   /** What the menu entry and a double-click run. */
@@ -104,6 +112,16 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
       await daemon.close();
     };
     return { ...page, close };
+  }
+}
+
+/** The state directory, or the root if that cannot be made. */
+function enterOwnDirectory(): () => void {
+  try {
+    makePrivateDirectory(stateDir(process.env));
+    return enterDirectory(stateDir(process.env));
+  } catch {
+    return enterDirectory('/');
   }
 }
 

@@ -26,7 +26,7 @@ export async function aboutComputer(env: NodeJS.ProcessEnv): Promise<Computer> {
  * @throws MtError PATH_NOT_FOUND, PERMISSION
  */
 export async function listFolder(asked: string): Promise<Folder> {
-  const wanted = resolveTypedPath(asked.trimStart() || homeDir(process.env), process.env);
+  const wanted = resolveTypedPath(asked.trimStart() || homeDir(process.env), process.env, homeDir(process.env));
   const isFolder = (await stat(wanted).catch(() => null))?.isDirectory() ?? false;
   const [path, beginning] = isFolder ? [wanted, ''] : [dirname(wanted), basename(wanted).toLowerCase()];
   const found = await readdir(path, { withFileTypes: true }).catch((cause: NodeJS.ErrnoException) => {

@@ -1,8 +1,10 @@
 // Tells systemd the state of a Type=notify service (NOTIFY_SOCKET; see sd_notify(3)). Node has no datagram Unix sockets, so systemd's
 // own small program sends the line. It waits until systemd has read it, and the unit needs NotifyAccess=all.
+
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import type { Logger } from 'pino';
+import { systemProgram } from '../system/tools.ts';
 
 const NOTIFY_MS_MAX = 5_000;
 const run = promisify(execFile);
@@ -11,7 +13,7 @@ const run = promisify(execFile);
 export async function notifySystemd(log: Logger, ...state: string[]): Promise<void> {
   if (!process.env.NOTIFY_SOCKET) return;
   try {
-    await run('systemd-notify', [`--pid=${process.pid}`, ...state], { timeout: NOTIFY_MS_MAX });
+    await run(systemProgram('systemd-notify'), [`--pid=${process.pid}`, ...state], { timeout: NOTIFY_MS_MAX });
   } catch (error) {
     log.warn({ err: error }, 'systemd could not be told how this service is');
   }

@@ -11,6 +11,8 @@ export interface AutostartEntry {
   readonly env: Readonly<Record<string, string>>;
   /** Whether the command exits after starting a background process. */
   readonly forks: boolean;
+  /** For a command that forks: the flag that makes it stay, and fail if that process crashes. launchd follows no fork. */
+  readonly waitFlag?: string;
   /** The file for the command's output, where the system has no journal. */
   readonly log: string;
 }
@@ -51,7 +53,7 @@ function unitWord(text: string): string {
 }
 
 /** See launchd.plist(5). */
-export function launchdAgent({ name, program, args, env, forks, log }: AutostartEntry): string {
+export function launchdAgent({ name, program, args, env, forks, waitFlag, log }: AutostartEntry): string {
   const text = (value: string) => value.replaceAll(/[&<>]/g, (char) => `&#${char.charCodeAt(0)};`);
   const string = (value: string) => `<string>${text(value)}</string>`;
   return [
@@ -62,7 +64,7 @@ export function launchdAgent({ name, program, args, env, forks, log }: Autostart
     `  <key>Label</key>${string(name)}`,
     '  <key>ProgramArguments</key>',
     '  <array>',
-    ...[...program, ...args].map((word) => `    ${string(word)}`),
+    ...[...program, ...args, ...(waitFlag ? [waitFlag] : [])].map((word) => `    ${string(word)}`),
     '  </array>',
     '  <key>EnvironmentVariables</key>',
     '  <dict>',

@@ -1,4 +1,5 @@
 // Installs and removes the entry that makes the system start a program when its user logs in. It starts and stops nothing itself.
+
 import { spawnSync } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { existsSync, lstatSync, mkdirSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
@@ -10,6 +11,7 @@ import { SYSTEM } from './kind.ts';
 import { IS_SINGLE } from './own-files.ts';
 import { configDir, homeDir, stateDir } from './places.ts';
 import { makePrivateDirectory } from './private.ts';
+import { systemProgram } from './tools.ts';
 
 const RUN_KEY = 'HKCU\\Software\\Microsoft\\Windows\\CurrentVersion\\Run';
 /** Windows does not run a longer command from that key. */
@@ -65,7 +67,7 @@ const launchd: Registry = {
 
 const runKey: Registry = {
   place: (name) => `${RUN_KEY}\\${name}`,
-  has: (name, env) => runTool(regExe(env), ['query', RUN_KEY, '/v', name], env),
+  has: (name, env) => runTool('reg', ['query', RUN_KEY, '/v', name], env),
   add(entry, env) {
     const line = windowsCommandLine(entry);
     if (line.length > RUN_COMMAND_LENGTH_MAX) {
@@ -75,11 +77,10 @@ const runKey: Registry = {
         'Use shorter paths, or put the options into the configuration file.',
       );
     }
-    if (!runTool(regExe(env), ['add', RUN_KEY, '/v', entry.name, '/d', line, '/f'], env))
-      throw new Error('reg add failed');
+    if (!runTool('reg', ['add', RUN_KEY, '/v', entry.name, '/d', line, '/f'], env)) throw new Error('reg add failed');
   },
   remove(name, env) {
-    if (!runTool(regExe(env), ['delete', RUN_KEY, '/v', name, '/f'], env)) throw new Error('reg delete failed');
+    if (!runTool('reg', ['delete', RUN_KEY, '/v', name, '/f'], env)) throw new Error('reg delete failed');
   },
 };
 
@@ -102,7 +103,7 @@ export function hasAutostart(name: string, env: Env): boolean {
  * @returns where the entry is, and why it will have no effect here, if so. @throws MtError PERMISSION, DISK_FULL, INVALID_ARGUMENT
  */
 export function installAutostart(
-  wanted: Pick<AutostartEntry, 'name' | 'description' | 'args' | 'forks'>,
+  wanted: Pick<AutostartEntry, 'name' | 'description' | 'args' | 'forks' | 'waitFlag'>,
   env: Env,
 ): { place: string; warning: string | null } {
   const carried = CARRIED_VARIABLES.flatMap((name) => (env[name] ? [[name, env[name]]] : []));
@@ -141,13 +142,11 @@ function unitLink(name: string, env: Env): string {
   return join(unitsDir(env), 'default.target.wants', `${name}.service`);
 }
 
-/** By its full path: Windows looks in the working directory first, which may be a shared folder. */
-function regExe(env: Env): string {
-  return join(env.SystemRoot ?? 'C:\\Windows', 'System32', 'reg.exe');
-}
-
 function runTool(command: string, args: readonly string[], env: Env): boolean {
-  return spawnSync(command, args, { env, stdio: 'ignore', windowsHide: true, timeout: TOOL_MS_MAX }).status === 0;
+  return (
+    spawnSync(systemProgram(command), args, { env, stdio: 'ignore', windowsHide: true, timeout: TOOL_MS_MAX })
+      .status === 0
+  );
 }
 
 function replaceFile(path: string, text: string): void {

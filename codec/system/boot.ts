@@ -1,9 +1,11 @@
 // Identifies the current boot, so that a program can tell whether its unsynced writes may have been lost.
+
 import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { SYSTEM } from './kind.ts';
+import { systemProgram } from './tools.ts';
 
 /** No computer boots twice within this time. */
 const BOOT_MS_MIN = 10_000;
@@ -37,5 +39,5 @@ function readBootId(): Buffer {
 function ask(): string {
   if (SYSTEM === 'linux') return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8');
   if (SYSTEM === 'windows') return '';
-  return execFileSync('sysctl', ['-n', 'kern.bootsessionuuid'], { encoding: 'utf8', stdio: 'pipe' });
+  return execFileSync(systemProgram('sysctl'), ['-n', 'kern.bootsessionuuid'], { encoding: 'utf8', stdio: 'pipe' });
 }

@@ -1,6 +1,8 @@
 // Desktop integration for each operating system.
+
 import { spawn } from 'node:child_process';
 import { SYSTEM } from './kind.ts';
+import { systemProgram } from './tools.ts';
 
 const OPENERS = {
   linux: ['xdg-open'],
@@ -23,7 +25,7 @@ export const CLOCK_ADVICE = {
 export function openBrowser(url: string): void {
   const [command, ...words] = OPENERS[SYSTEM];
   const isScript = SYSTEM === 'macos';
-  const child = spawn(command, isScript ? words : [...words, url], {
+  const child = spawn(systemProgram(command), isScript ? words : [...words, url], {
     stdio: [isScript ? 'pipe' : 'ignore', 'ignore', 'ignore'],
     detached: true,
   });
@@ -47,7 +49,11 @@ const NOTIFIERS = {
 /** Shows a desktop notification. A computer without the command shows none, and that is no error. */
 export function notify(text: string): void {
   const [command, ...words] = NOTIFIERS[SYSTEM](text);
-  const child = spawn(command!, words, { stdio: 'ignore', windowsHide: true, env: { ...process.env, MT_TEXT: text } });
+  const child = spawn(systemProgram(command!), words, {
+    stdio: 'ignore',
+    windowsHide: true,
+    env: { ...process.env, MT_TEXT: text },
+  });
   child.on('error', () => {});
   child.unref();
 }

@@ -1,10 +1,12 @@
 // Makes files and names survive a power loss. Node's fsync is a full one on macOS already, and Windows has none for directories.
+
 import { execFile } from 'node:child_process';
 import { closeSync, constants, fsyncSync, openSync, renameSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
 import { SYSTEM } from './kind.ts';
+import { systemProgram } from './tools.ts';
 
 /** Windows flushes only files that are open for writing. */
 export const FOR_SYNC = SYSTEM === 'windows' ? constants.O_RDWR : constants.O_RDONLY;
@@ -55,7 +57,7 @@ export async function syncDirectory(path: string): Promise<void> {
  */
 export async function syncWholeDisk(path: string): Promise<boolean> {
   if (SYSTEM !== 'linux') return false;
-  return await promisify(execFile)('sync', ['-f', '--', path]).then(
+  return await promisify(execFile)(systemProgram('sync'), ['-f', '--', path]).then(
     () => true,
     () => false,
   );

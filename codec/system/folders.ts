@@ -1,8 +1,10 @@
 // The platform differences of synced folders: mount points, open files, file watching, and hiding a directory.
+
 import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { SYSTEM } from './kind.ts';
 import { CAN_HOLD } from './open-files.ts';
+import { systemProgram } from './tools.ts';
 
 /** Windows and macOS watch a whole tree with one handle. A handle for each directory would block renames on Windows. */
 export const HAS_RECURSIVE_WATCH = SYSTEM !== 'linux';
@@ -41,5 +43,5 @@ function openFilesOf(pid: string): string[] {
 
 /** A leading dot hides nothing on Windows. A failure leaves the directory visible, which does no harm. */
 export function hideDirectory(path: string): void {
-  if (SYSTEM === 'windows') execFile('attrib', ['+h', path], { windowsHide: true }, () => {});
+  if (SYSTEM === 'windows') execFile(systemProgram('attrib'), ['+h', path], { windowsHide: true }, () => {});
 }

@@ -1,8 +1,10 @@
 // Finds the default gateway on each operating system.
+
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { SYSTEM } from './kind.ts';
+import { systemProgram } from './tools.ts';
 
 const run = promisify(execFile);
 /** The flag RTF_GATEWAY in /proc/net/route: the route uses a gateway. */
@@ -16,7 +18,7 @@ export async function defaultGateway(): Promise<string | null> {
       const { stdout } = await run('/sbin/route', ['-n', 'get', 'default']);
       return /gateway: ([\d.]+)$/m.exec(stdout)?.[1] ?? null;
     }
-    const { stdout } = await run('route', ['print', '-4', '0.0.0.0'], { windowsHide: true });
+    const { stdout } = await run(systemProgram('route'), ['print', '-4', '0.0.0.0'], { windowsHide: true });
     return /^\s*0\.0\.0\.0\s+0\.0\.0\.0\s+([\d.]+)\s/m.exec(stdout)?.[1] ?? null;
   } catch {
     return null;

@@ -1,14 +1,16 @@
 // Tells a start by double-click from one in a terminal or a script.
+
 import { spawnSync } from 'node:child_process';
 import { fstatSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { SYSTEM } from './kind.ts';
+import { systemProgram } from './tools.ts';
 
 /** Always false on macOS, where the Finder runs an executable in a Terminal window, as if it had been typed. */
 export function isLaunchedFromDesktop(env: NodeJS.ProcessEnv): boolean {
   if (SYSTEM === 'windows') {
     const filter = ['/FI', `PID eq ${process.ppid}`, '/FO', 'CSV', '/NH'];
-    const { stdout } = spawnSync(`${env.SystemRoot}\\System32\\tasklist.exe`, filter, {
+    const { stdout } = spawnSync(systemProgram('tasklist'), filter, {
       encoding: 'utf8',
       windowsHide: true,
     });

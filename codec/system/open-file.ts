@@ -1,8 +1,10 @@
 // Hands a file to the system's own programs. The caller decides whether the file is safe to open.
+
 import { spawn } from 'node:child_process';
 import { dirname } from 'node:path';
 import { MtError } from '../errors.ts';
 import { SYSTEM } from './kind.ts';
+import { systemProgram } from './tools.ts';
 
 /** @param path absolute. @throws MtError PATH_NOT_FOUND if the system has no program for it. */
 export function openFile(path: string): Promise<void> {
@@ -18,7 +20,7 @@ export function revealFile(path: string): Promise<void> {
 
 function launch(command: string, words: readonly string[]): Promise<void> {
   return new Promise((resolve, reject) => {
-    const child = spawn(command, words, { stdio: 'ignore', detached: true });
+    const child = spawn(systemProgram(command), words, { stdio: 'ignore', detached: true });
     child.once('spawn', resolve).once('error', (cause) => {
       reject(
         new MtError('PATH_NOT_FOUND', `This computer has no ${command}`, 'Open the file from your file manager.', {

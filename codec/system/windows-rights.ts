@@ -1,8 +1,10 @@
 // File ACLs on Windows. Node knows only modes, so this runs icacls, which is part of Windows.
+
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmdirSync, rmSync } from 'node:fs';
 import { homedir, tmpdir, userInfo } from 'node:os';
 import { join, relative } from 'node:path';
+import { systemProgram } from './tools.ts';
 
 /** LocalSystem, in any language: backups and virus scanners run as it. */
 const LOCAL_SYSTEM = '*S-1-5-18';
@@ -57,5 +59,5 @@ function closingWords(path: string, isDirectory: boolean): string[] {
 }
 
 function icacls(words: readonly string[]): void {
-  execFileSync('icacls', words, { stdio: 'ignore', windowsHide: true });
+  execFileSync(systemProgram('icacls'), words, { stdio: 'ignore', windowsHide: true });
 }

@@ -7,6 +7,7 @@ import { MtError } from '../../codec/errors.ts';
 import { isInsideLink } from '../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../codec/limits.ts';
 import type { SnapshotEntry } from '../../codec/rewind-rpc.ts';
+import { portableTarget } from '../../codec/system/links.ts';
 import { isRefusedName } from '../../codec/system/names.ts';
 import { HAS_MODES } from '../../codec/system/users.ts';
 import { hashBytes } from '../folder/disk/hash-bytes.ts';
@@ -172,7 +173,7 @@ export async function checkSnapshot(
 async function matches(entry: SnapshotEntry, diskPath: string, { hashOf }: SnapshotPorts): Promise<boolean> {
   const stats = await lstat(diskPath);
   if (entry.kind === 'directory') return stats.isDirectory();
-  if (entry.kind === 'link') return stats.isSymbolicLink() && (await readlink(diskPath)) === entry.target;
+  if (entry.kind === 'link') return stats.isSymbolicLink() && portableTarget(await readlink(diskPath)) === entry.target;
   const isSameMode = !HAS_MODES || entry.executable === ((stats.mode & 0o100) !== 0);
   const isAlike =
     entry.kind === 'bundle' ? stats.isDirectory() : stats.isFile() && stats.size === entry.size && isSameMode;

@@ -1,6 +1,6 @@
 // Starting at login, and outliving a logout. No service manager runs here: the tests run what the entries say, without a shell or a PATH.
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -103,7 +103,7 @@ test(
 );
 
 test(
-  'the launchd agent starts the same daemon',
+  'the launchd agent starts the same daemon, and fails if that crashes, so that launchd starts it again',
   asUser(async (user, world) => {
     const dataDir = join(world.dir, 'my data');
     await user.mt('daemon', 'start', world.trackerInfo, '--data-dir', dataDir, '--at-login');
@@ -111,11 +111,45 @@ test(
     const path = user.path('Library/LaunchAgents/mini-torrent.plist');
     const agent = readFileSync(path, 'utf8');
     const words = [.../<array>(.*)<\/array>/s.exec(agent)![1]!.matchAll(/<string>(.*)</g)].map(([, word]) => word!);
-    user.logIn(words, { XDG_STATE_HOME: /XDG_STATE_HOME<\/key><string>(.*)</.exec(agent)![1] });
-    assert.is((await user.mt('daemon', 'status')).data_dir, dataDir);
+    const launch = async () => {
+      const job = world.spawn('agent', words[1]!, words.slice(2));
+      await job.ready();
+      return { job, status: await user.mt<{ pid: number; data_dir: string }>('daemon', 'status') };
+    };
+    const crashed = await launch();
+    assert.is(crashed.status.data_dir, dataDir);
+    process.kill(crashed.status.pid, 'SIGKILL');
+    assert.is((await crashed.job.exit()).code, 3);
+    const stopped = await launch();
     await user.mt('daemon', 'stop', '--at-login');
+    assert.is((await stopped.job.exit()).code, 0, stopped.job.stderr);
     assert.not.ok(existsSync(path));
   }, true),
+);
+
+test(
+  'the daemon and the page leave the directory in which they were started',
+  asUser(async (user, world) => {
+    const folder = user.path('Team');
+    mkdirSync(folder);
+    writeFileSync(join(folder, 'peerd.toml'), 'upload-limit = "1M"');
+    const started = await world.mt(
+      '',
+      ['daemon', 'start', world.trackerInfo, '--config', 'peerd.toml', '--json'],
+      folder,
+    );
+    const { pid } = JSON.parse(started.stdout);
+    const page = world.spawn('page', BINS.mt, ['web'], undefined, folder);
+    await until('the page is open', () => page.stdout);
+    const state = join(world.env.XDG_STATE_HOME!, 'mini-torrent');
+    assert.equal(
+      [pid, page.pid].map((one) => readlinkSync(`/proc/${one}/cwd`)),
+      [join(state, 'peer'), state],
+    );
+    writeFileSync(join(folder, 'peerd.toml'), 'upload-limit = "2M"');
+    process.kill(pid, 'SIGHUP');
+    await until('the relative file is read again', async () => (await user.mt('limits')).up === 2 * 2 ** 20);
+  }),
 );
 
 test(

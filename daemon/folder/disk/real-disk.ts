@@ -14,6 +14,7 @@ import {
   syncWholeDisk,
 } from '../../../codec/system/durable.ts';
 import { HAS_RECURSIVE_WATCH, hideDirectory, isOpenElsewhere, mountPoints } from '../../../codec/system/folders.ts';
+import { portableTarget } from '../../../codec/system/links.ts';
 import { AS_PLACE, rootOf } from '../../../codec/system/open-files.ts';
 import { HAS_MODES } from '../../../codec/system/users.ts';
 import type { FileHasher } from '../../disk/hash.ts';
@@ -153,7 +154,7 @@ export class RealDisk implements Disk {
   }
 
   readLink(path: string): string {
-    return fs.readlinkSync(this.#at(path));
+    return portableTarget(fs.readlinkSync(this.#at(path)));
   }
 
   space(): DiskSpace {
