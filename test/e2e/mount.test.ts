@@ -164,7 +164,10 @@ runSideBySide('mt mount', [
       for (const pid of [...childrenOf(third.mt.child.pid!), third.mt.child.pid!]) process.kill(pid, 'SIGKILL');
       await third.mt.exit;
       assert.ok(isMounted(drive));
-      await withDrive(mount(), async ({ mt }) => {
+      const fourth = mount();
+      // A dead mount would keep the world from being removed.
+      await fourth.catch(() => run('fusermount3', ['-uz', drive]));
+      await withDrive(fourth, async ({ mt }) => {
         assert.equal(await readdir(drive), ['kept']);
         await run('fusermount3', ['-u', drive]);
         assert.equal([await mt.exit, isMounted(drive)], [0, false]);

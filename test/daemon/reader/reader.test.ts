@@ -12,6 +12,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MtError } from '../../../codec/errors.ts';
@@ -147,7 +148,8 @@ function once(act: () => unknown): () => unknown {
   return () => ++calls === 1 && act();
 }
 
-const forever = () => new Promise(() => {});
+/** A consumer that is stuck for longer than any read may take to notice a removal. */
+const stuck = () => sleep(20_000, null, { ref: false });
 
 test(
   'any range is right, for any size of piece and cache',
@@ -397,7 +399,7 @@ test(
       await until('the read was checked', () => world.locates > locates);
       world.trackerError = null;
       world.removed.add('bob');
-      await forever();
+      await stuck();
     };
     assert.is((await scene.read({ onBytes: remove }))?.code, 'NOT_MEMBER');
   }),
