@@ -83,6 +83,10 @@ export class SliceCache {
     }
   }
 
+  remove(content: CachedContent, index: number): Promise<void> {
+    return this.#delete([nameOf(content, index)]);
+  }
+
   /** Deletes every slice of the contents that match, including those that are being written. */
   async drop(matches: (content: CachedContent) => boolean): Promise<void> {
     await this.#delete([...this.#files.keys()].filter((name) => matches(contentOf(name))));

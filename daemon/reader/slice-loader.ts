@@ -34,6 +34,8 @@ export class SliceLoader {
   readonly #memory: ReadAhead;
   /** Of pieces with several slices, least recently used first. */
   readonly #proofs = new Map<number, PieceProof>();
+  /** Slices that are cached only from the proof of their piece until they are read. */
+  readonly #staged = new Set<number>();
   /** Pieces that are being proved, and slices that are being fetched for the cache. Other reads wait instead of fetching them too. */
   readonly #running = new Map<string, Promise<unknown>>();
 
@@ -49,7 +51,9 @@ export class SliceLoader {
     const proof = await this.#proofOf(slice.piece, plan);
     const fill = (into: Buffer) => this.#fill({ slice, into, proof, demand }, plan);
     const load = () => this.#withBuffer(slice, fill);
-    return await (plan.isCached(index) ? this.#exclusively(`slice ${index}`, load) : load());
+    const bytes = await (plan.isCached(index) ? this.#exclusively(`slice ${index}`, load) : load());
+    if (this.#staged.delete(index) && !plan.isCached(index)) void this.#cache.remove(this.#content.ref, index);
+    return bytes;
   }
 
   async #fill(
@@ -108,6 +112,7 @@ export class SliceLoader {
         const sender = await this.#content.fetch({ slice, into, demand, affinity, patienceMs: plan.patienceMs });
         senders.set(sender.fingerprint, sender);
         if (fits) await this.#store(slice, into);
+        if (fits && !plan.isCached(slice.index)) this.#staged.add(slice.index);
         return true;
       };
       const proof = await this.#scan(piece, holder, plan.signal);

@@ -14,7 +14,7 @@ import { run, startMount, withDrive } from '../harness/mounts.ts';
 import { BINS } from '../harness/program.ts';
 import { World } from '../harness/world.ts';
 import { median } from './side-by-side.ts';
-import { cpuSeconds, peakMiB, warmPages } from './transfer-scenarios.ts';
+import { cpuSeconds, peakMiB } from './transfer-scenarios.ts';
 
 const { values } = parseArgs({
   options: {
@@ -63,7 +63,7 @@ function childSeconds(): number {
 /** Runs a command with its output in a file. Its CPU and both daemons' are counted. */
 async function timed(command: readonly string[], output: string) {
   await restartBob();
-  warmPages(world, { sizeBytes: SIZE, leechers: 1 });
+  await run('sync', [world.dir, '--file-system']);
   const cpu = () => cpuSeconds(ann.program.pid) + cpuSeconds(bob.program.pid) + childSeconds();
   const [fd, before, beganMs] = [openSync(output, 'w'), cpu(), performance.now()];
   const env = { ...world.env, MT_SOCKET: bob.socket };
@@ -210,7 +210,6 @@ async function secondsOf(work: () => Promise<unknown>): Promise<number> {
 try {
   await world.group('lab', ann, bob);
   if (values.only !== 'list') await ann.ok('upload_file', ann.file('large', SIZE).path, 'lab');
-  await run('sync', [ann.dir, '--file-system']);
   for (const name of values.only.split(',')) await { cat, mount, crowd, list }[name]();
 } finally {
   if (process.env.PROFILE) await bob.program.stop();

@@ -226,6 +226,20 @@ test(
 );
 
 test(
+  'so does a long read of large pieces, which pass through the cache',
+  inScene(async (scene) => {
+    scene.publish(MIB);
+    await scene.cost();
+    const others = scene.cached();
+    scene.publish(40 * MIB, 2 * MIB);
+    await scene.ann.stop().then(() => scene.ann.start());
+    scene.startReader(40 * MIB);
+    assert.is(await scene.cost(), 40 * MIB);
+    await until('only its first 16 MiB stay', () => scene.cached().length === others.length + 16);
+  }),
+);
+
+test(
   'the least recently used slice is evicted',
   inScene(async (scene) => {
     scene.publish(8 * MIB, MIB);
