@@ -102,7 +102,7 @@ const batchHashes = v.pipe(
   byteString,
   v.check(({ length }) => length <= BATCH_HASHES_BYTES_MAX && length % HASH_SIZE === 0, 'a list of hashes'),
 );
-const run = v.tuple([countSchema, v.pipe(countSchema, v.minValue(1))]);
+const blockRange = v.tuple([countSchema, v.pipe(countSchema, v.minValue(1))]);
 
 /** Payload of each frame but `block`. The code that knows the file checks the pieces against it. */
 const payloads = {
@@ -115,7 +115,7 @@ const payloads = {
   getting: pieces,
   want: pieces,
   offer: v.tuple([piece, v.boolean()]),
-  accept: v.tuple([piece, piece, v.array(run), v.boolean()]),
+  accept: v.tuple([piece, piece, v.array(blockRange), v.boolean()]),
   decline: v.tuple([piece]),
   got: v.tuple([piece]),
   cancel: v.tuple([piece]),
@@ -218,9 +218,9 @@ function isPlainPayload(type: PeerFrameType, payload: readonly Plain[]): boolean
     case 'offer':
       return payload.length === 2 && isPiece(payload[0]!) && typeof payload[1] === 'boolean';
     case 'accept': {
-      const [offered, accepted, runs, reverse] = payload;
+      const [offered, accepted, ranges, reverse] = payload;
       const arePieces = payload.length === 4 && isPiece(offered!) && isPiece(accepted!);
-      return arePieces && Array.isArray(runs) && runs.every(isRun) && typeof reverse === 'boolean';
+      return arePieces && Array.isArray(ranges) && ranges.every(isRange) && typeof reverse === 'boolean';
     }
     default:
       return payload.length === 1 && isPiece(payload[0]!);
@@ -231,7 +231,7 @@ function isPiece(value: Plain): boolean {
   return typeof value === 'number' && value < PIECE_COUNT_MAX;
 }
 
-function isRun(value: Plain): boolean {
+function isRange(value: Plain): boolean {
   if (typeof value !== 'object' || value.length !== 2) return false;
   return typeof value[0] === 'number' && typeof value[1] === 'number' && value[1] >= 1;
 }

@@ -48,8 +48,8 @@ export function toMessage(
       return { type, piece, endgame };
     }
     case 'accept': {
-      const [offered, piece, runs, reverse] = decodePeerFrame(type, payload);
-      return { type, offered, piece, runs: runs.map(([first, count]) => ({ first, count })), reverse };
+      const [offered, piece, ranges, reverse] = decodePeerFrame(type, payload);
+      return { type, offered, piece, ranges: ranges.map(([first, count]) => ({ first, count })), reverse };
     }
     case 'alive':
       decodePeerFrame(type, payload);

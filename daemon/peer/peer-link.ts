@@ -188,8 +188,8 @@ export class PeerLink {
       case 'offer':
         return this.#say('offer', [message.piece, message.endgame]);
       case 'accept': {
-        const runs = message.runs.map(({ first, count }): [number, number] => [first, count]);
-        return this.#say('accept', [message.offered, message.piece, runs, message.reverse]);
+        const ranges = message.ranges.map(({ first, count }): [number, number] => [first, count]);
+        return this.#say('accept', [message.offered, message.piece, ranges, message.reverse]);
       }
       case 'alive':
         return this.#say('alive', []);

@@ -2,7 +2,7 @@
  * The state of one piece being received: which blocks have arrived, who is sending, and who contributed (to assign
  * blame for a bad hash). The bytes are in the shell's slots.
  */
-import type { BlockRun } from './messages.ts';
+import type { BlockRange } from './messages.ts';
 import type { NeighbourId } from './types.ts';
 
 export class Assembly {
@@ -44,15 +44,15 @@ export class Assembly {
   }
 
   /** The blocks still missing, ascending; empty means all of them, as in an accept message. */
-  missingRuns(): BlockRun[] {
+  missingRanges(): BlockRange[] {
     if (this.isEmpty) return [];
-    const runs: { first: number; count: number }[] = [];
+    const ranges: { first: number; count: number }[] = [];
     for (let block = 0; block < this.blockCount; block++) {
       if (!this.lacks(block)) continue;
-      const last = runs.at(-1);
+      const last = ranges.at(-1);
       if (last && last.first + last.count === block) last.count++;
-      else runs.push({ first: block, count: 1 });
+      else ranges.push({ first: block, count: 1 });
     }
-    return runs;
+    return ranges;
   }
 }

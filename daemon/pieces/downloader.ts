@@ -254,7 +254,7 @@ export class Downloader {
     core.table.setNeeded(piece, false);
     source.accept(piece, core.nowMs);
     source.deferred.delete(piece);
-    core.send(id, 'download', { type: 'accept', offered, piece, runs: assembly.missingRuns(), reverse });
+    core.send(id, 'download', { type: 'accept', offered, piece, ranges: assembly.missingRanges(), reverse });
   }
 
   private decline(source: Source, piece: number): void {

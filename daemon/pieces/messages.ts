@@ -15,7 +15,7 @@
  */
 
 /** `count` blocks, from block `first` on. Block b of a piece covers the bytes from b · BLOCK_SIZE. */
-export interface BlockRun {
+export interface BlockRange {
   readonly first: number;
   readonly count: number;
 }
@@ -56,14 +56,14 @@ interface OfferMessage {
 
 /**
  * Receiver → uploader: answers the offer of `offered` with the piece that shall be sent, usually the same.
- * `runs`: the missing blocks only, ascending and disjoint; empty = the whole piece. `reverse`: send the last block first
+ * `ranges`: the missing blocks only, ascending and disjoint; empty = the whole piece. `reverse`: send the last block first
  * (endgame: two sources work towards each other).
  */
 export interface AcceptMessage {
   readonly type: 'accept';
   readonly offered: number;
   readonly piece: number;
-  readonly runs: readonly BlockRun[];
+  readonly ranges: readonly BlockRange[];
   readonly reverse: boolean;
 }
 

@@ -7,7 +7,7 @@
  * The shell owns clocks, sockets, memory and disks; the policy owns every decision. One Transfer is one file on one node,
  * for downloading and for serving alike. `nowMs` is any monotonic clock in milliseconds and never runs backwards.
  */
-import type { BlockRun, PieceMessage } from './messages.ts';
+import type { BlockRange, PieceMessage } from './messages.ts';
 import type { UserFiles } from './user-shares.ts';
 
 /** A remote daemon, numbered by the shell. A daemon that restarted is a new neighbour: a new number. */
@@ -35,11 +35,11 @@ export interface TransferOptions {
   readonly firstPieces?: number;
 }
 
-/** Some of a piece for one receiver; `runs` are never empty here, and `reverse` means last block first. */
+/** Some of a piece for one receiver; `ranges` are never empty here, and `reverse` means last block first. */
 export interface UploadJob {
   readonly neighbour: NeighbourId;
   readonly piece: number;
-  readonly runs: readonly BlockRun[];
+  readonly ranges: readonly BlockRange[];
   readonly reverse: boolean;
 }
 

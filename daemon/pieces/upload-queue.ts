@@ -61,12 +61,12 @@ export class UploadQueue {
   private start(slot: Slot): void {
     const { geometry } = this.core;
     const { receiver, piece, reverse } = slot;
-    const runs =
-      slot.runs.length > 0 ? slot.runs : [{ first: 0, count: blockCount(geometry, pieceIndex(geometry, piece)!) }];
+    const ranges =
+      slot.ranges.length > 0 ? slot.ranges : [{ first: 0, count: blockCount(geometry, pieceIndex(geometry, piece)!) }];
     this.queued.delete(slot);
     this.enter(slot, 'running');
     this.running.add(slot);
-    this.core.act({ type: 'upload', neighbour: receiver.neighbour.id, piece, runs, reverse });
+    this.core.act({ type: 'upload', neighbour: receiver.neighbour.id, piece, ranges, reverse });
   }
 
   private get isLineFree(): boolean {

@@ -8,7 +8,7 @@
  */
 import type { Core } from './core.ts';
 import { LinkSpeed } from './link-speed.ts';
-import type { BlockRun } from './messages.ts';
+import type { BlockRange } from './messages.ts';
 import type { Neighbour } from './neighbour-table.ts';
 import type { Candidate } from './offer-picker.ts';
 import { Pacer } from './pacer.ts';
@@ -65,7 +65,7 @@ export interface Slot {
   /** When the state began. */
   sinceMs: number;
   /** Blocks to send; empty: all. */
-  runs: readonly BlockRun[];
+  ranges: readonly BlockRange[];
   reverse: boolean;
   /** Nobody else can be sending the piece to this receiver, so it may follow its offer without waiting. */
   isSole: boolean;
@@ -153,7 +153,7 @@ export class UploadWindow {
       openedAtMs: sinceMs,
       state: 'offered',
       sinceMs,
-      runs: [],
+      ranges: [],
       reverse: false,
       isSole,
       isFresh,

@@ -8,7 +8,7 @@
 import type { Core } from './core.ts';
 import { blockCount, pieceIndex } from './geometry.ts';
 import { GivenFresh } from './given-fresh.ts';
-import type { AcceptMessage, BlockRun } from './messages.ts';
+import type { AcceptMessage, BlockRange } from './messages.ts';
 import { GETTING_LIFETIME_MS, type Neighbour } from './neighbour-table.ts';
 import { pickEndgameOffer, pickOffer } from './offer-picker.ts';
 import type { NeighbourId } from './types.ts';
@@ -91,9 +91,9 @@ export class Uploader {
   /** Returns false if the message is invalid. */
   onAccept(id: NeighbourId, accept: AcceptMessage): boolean {
     const receiver = this.window.receivers.get(id)!;
-    const { runs } = accept;
+    const { ranges } = accept;
     const piece = pieceIndex(this.core.geometry, accept.piece);
-    if (piece === null || !areRunsValid(runs, blockCount(this.core.geometry, piece))) return false;
+    if (piece === null || !areRangesValid(ranges, blockCount(this.core.geometry, piece))) return false;
     const offered = receiver.slots.get(accept.offered);
     if (offered) this.window.noteAnswer(offered);
     // The receiver chose another piece. It may have been offered too, and crossed the answer: then the receiver ignores that offer.
@@ -107,8 +107,8 @@ export class Uploader {
       return true;
     }
     const isBlind = slot.state === 'running' || slot.state === 'sent';
-    if (slot.state === 'queued' || (isBlind && runs.length === 0)) return true;
-    slot.runs = runs;
+    if (slot.state === 'queued' || (isBlind && ranges.length === 0)) return true;
+    slot.ranges = ranges;
     slot.reverse = accept.reverse;
     this.queue.add(slot);
     return true;
@@ -282,9 +282,9 @@ function isWaiting(slot: Slot): boolean {
 }
 
 /** Ascending, disjoint, within the piece. */
-function areRunsValid(runs: readonly BlockRun[], blocks: number): boolean {
+function areRangesValid(ranges: readonly BlockRange[], blocks: number): boolean {
   let next = 0;
-  for (const { first, count } of runs) {
+  for (const { first, count } of ranges) {
     if (!Number.isInteger(first) || !Number.isInteger(count) || first < next || count < 1) return false;
     next = first + count;
   }

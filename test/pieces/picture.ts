@@ -8,7 +8,7 @@
  */
 import { BLOCK_SIZE } from '../../codec/limits.ts';
 import { Bitfield } from '../../daemon/pieces/bitfield.ts';
-import type { BlockRun, PieceMessage } from '../../daemon/pieces/messages.ts';
+import type { BlockRange, PieceMessage } from '../../daemon/pieces/messages.ts';
 import { Transfer } from '../../daemon/pieces/transfer.ts';
 import type { LinkRole, TransferAction, TransferEvent } from '../../daemon/pieces/types.ts';
 import type { UserFiles } from '../../daemon/pieces/user-shares.ts';
@@ -123,12 +123,12 @@ export const offer = (piece: number): PieceMessage => ({ type: 'offer', piece, e
 export const endgameOffer = (piece: number): PieceMessage => ({ type: 'offer', piece, endgame: true });
 export const accept = (
   piece: number,
-  more: { offered?: number; runs?: BlockRun[]; reverse?: boolean } = {},
+  more: { offered?: number; ranges?: BlockRange[]; reverse?: boolean } = {},
 ): PieceMessage => ({
   type: 'accept',
   offered: more.offered ?? piece,
   piece,
-  runs: more.runs ?? [],
+  ranges: more.ranges ?? [],
   reverse: more.reverse ?? false,
 });
 export const have = (...pieces: number[]): PieceMessage => ({ type: 'have', pieces });
@@ -152,9 +152,9 @@ function textOf(action: TransferAction): string {
     case 'send':
       return `→${action.neighbour} ${messageText(action.message)}`;
     case 'upload': {
-      const runs = action.runs.map(({ first, count }) => `${first}+${count}`).join(' ');
-      const isWhole = runs === `0+${BLOCKS}`;
-      return `upload ${action.piece} to ${action.neighbour}${isWhole ? '' : ` [${runs}]`}${action.reverse ? ' reverse' : ''}`;
+      const ranges = action.ranges.map(({ first, count }) => `${first}+${count}`).join(' ');
+      const isWhole = ranges === `0+${BLOCKS}`;
+      return `upload ${action.piece} to ${action.neighbour}${isWhole ? '' : ` [${ranges}]`}${action.reverse ? ' reverse' : ''}`;
     }
     case 'upload-stop':
       return `stop ${action.piece} to ${action.neighbour}`;
@@ -179,9 +179,9 @@ function messageText(message: PieceMessage): string {
     case 'offer':
       return `offer ${message.piece}${message.endgame ? ' endgame' : ''}`;
     case 'accept': {
-      const runs = message.runs.map(({ first, count }) => `${first}+${count}`).join(' ');
+      const ranges = message.ranges.map(({ first, count }) => `${first}+${count}`).join(' ');
       const swap = message.offered === message.piece ? '' : ` for ${message.offered}`;
-      return `accept ${message.piece}${swap}${runs ? ` [${runs}]` : ''}${message.reverse ? ' reverse' : ''}`;
+      return `accept ${message.piece}${swap}${ranges ? ` [${ranges}]` : ''}${message.reverse ? ' reverse' : ''}`;
     }
     case 'alive':
       return 'alive';

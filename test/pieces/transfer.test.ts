@@ -51,12 +51,12 @@ test('whoever breaks the protocol is banned', () => {
     ['an offer against the stream', offer(1), 'upload'],
     ['a got against the stream', got(1), 'download'],
     ['a decline of nothing', decline(9), 'upload'],
-    ['blocks beyond the piece', accept(0, { runs: [{ first: 3, count: 2 }] }), 'upload'],
-    ['no blocks', accept(0, { runs: [{ first: 3, count: 0 }] }), 'upload'],
+    ['blocks beyond the piece', accept(0, { ranges: [{ first: 3, count: 2 }] }), 'upload'],
+    ['no blocks', accept(0, { ranges: [{ first: 3, count: 0 }] }), 'upload'],
     [
       'blocks out of order',
       accept(0, {
-        runs: [
+        ranges: [
           { first: 2, count: 1 },
           { first: 1, count: 1 },
         ],
@@ -107,14 +107,14 @@ test('it wakes soon while something moves, and seldom otherwise', () => {
 const PIECES = 5;
 const peer = fc.nat(2);
 const piece = fc.integer({ min: -1, max: PIECES });
-const runs = fc.array(fc.record({ first: fc.integer({ min: -1, max: 4 }), count: fc.integer({ min: 0, max: 5 }) }), {
+const ranges = fc.array(fc.record({ first: fc.integer({ min: -1, max: 4 }), count: fc.integer({ min: 0, max: 5 }) }), {
   maxLength: 2,
 });
 const message: fc.Arbitrary<PieceMessage> = fc.oneof(
   fc.record({ type: fc.constantFrom('have', 'getting', 'want'), pieces: fc.array(piece, { maxLength: 3 }) }),
   fc.record({ type: fc.constantFrom('decline', 'got', 'cancel', 'withdraw'), piece }),
   fc.record({ type: fc.constant('offer' as const), piece, endgame: fc.boolean() }),
-  fc.record({ type: fc.constant('accept' as const), offered: piece, piece, runs, reverse: fc.boolean() }),
+  fc.record({ type: fc.constant('accept' as const), offered: piece, piece, ranges, reverse: fc.boolean() }),
   fc.record({ type: fc.constant('bitfield' as const), bytes: fc.uint8Array({ maxLength: 2 }) }),
   fc.constant({ type: 'alive' as const }),
 );

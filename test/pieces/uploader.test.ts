@@ -92,11 +92,11 @@ test('the receiver may take another piece, some blocks only, or last block first
   const scene = picture({ have: '####', peers: ['..++', '++++'] });
   const blind = scene.opening.find((line) => line.startsWith('upload'));
   assert.is(blind, undefined, 'nothing is fresh here');
-  const runs = [
+  const ranges = [
     { first: 1, count: 1 },
     { first: 3, count: 1 },
   ];
-  assert.equal(scene.hears(1, accept(3, { offered: 0, runs, reverse: true })), ['upload 3 to 1 [1+1 3+1] reverse']);
+  assert.equal(scene.hears(1, accept(3, { offered: 0, ranges, reverse: true })), ['upload 3 to 1 [1+1 3+1] reverse']);
 });
 
 test('beside another seeder nothing goes blind: both would send the same', () => {

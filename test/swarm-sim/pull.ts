@@ -125,8 +125,8 @@ export class PullPolicy implements TransferPolicy {
       for (const piece of Bitfield.fromBytes(message.bytes, this.mine.size)!.pieces()) this.learn(peer, piece);
     } else if (message.type === 'have') for (const piece of message.pieces) this.learn(peer, piece);
     else if (message.type === 'accept') {
-      const runs = [{ first: 0, count: blockCount(this.geometry, pieceIndex(this.geometry, message.piece)!) }];
-      this.jobs.push({ neighbour: from, piece: message.piece, runs, reverse: false });
+      const ranges = [{ first: 0, count: blockCount(this.geometry, pieceIndex(this.geometry, message.piece)!) }];
+      this.jobs.push({ neighbour: from, piece: message.piece, ranges, reverse: false });
     } else if (message.type === 'cancel') {
       const index = this.jobs.findIndex((job) => job.neighbour === from && job.piece === message.piece);
       if (index >= 0) this.jobs.splice(index, 1);
@@ -184,7 +184,7 @@ export class PullPolicy implements TransferPolicy {
       const piece = this.pick(lacking.filter((candidate) => !asked.has(candidate))) ?? this.endgamePick(peer, lacking);
       if (piece === null) return;
       peer.asked.add(piece);
-      this.send(id, 'download', { type: 'accept', offered: piece, piece, runs: [], reverse: false });
+      this.send(id, 'download', { type: 'accept', offered: piece, piece, ranges: [], reverse: false });
     }
   }
 

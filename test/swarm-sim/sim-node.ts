@@ -200,7 +200,7 @@ export class SimNode {
 
   private upload(job: UploadJob): void {
     if (this.spec.character === 'stalling') return;
-    const blocks = job.runs.flatMap(({ first, count }) => Array.from({ length: count }, (_, index) => first + index));
+    const blocks = job.ranges.flatMap(({ first, count }) => Array.from({ length: count }, (_, index) => first + index));
     if (job.reverse) blocks.reverse();
     const socket = this.sockets.get(job.neighbour);
     socket?.jobs.push({ job, blocks, sentOfBlock: 0, isTaken: false });

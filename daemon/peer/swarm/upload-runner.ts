@@ -82,11 +82,11 @@ export class UploadRunner {
     for (const job of lane.jobs.splice(0)) this.#drop(job);
   }
 
-  start({ neighbour, piece, runs, reverse }: UploadJob): void {
+  start({ neighbour, piece, ranges, reverse }: UploadJob): void {
     const lane = this.#lanes.get(neighbour);
     if (!lane) return;
     const pieceSize = this.#options.file.place(piece).size;
-    const blocks = runs.flatMap(({ first, count }) => Array.from({ length: count }, (_, i) => first + i));
+    const blocks = ranges.flatMap(({ first, count }) => Array.from({ length: count }, (_, i) => first + i));
     if (reverse) blocks.reverse();
     const rest = blocks.map((block) => {
       const offset = block * BLOCK_SIZE;
