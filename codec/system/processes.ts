@@ -1,11 +1,12 @@
 // Process information and scheduling priority. Where a system does not provide them, the answers are safe defaults.
 import { readFileSync, readlinkSync } from 'node:fs';
-import { setPriority } from 'node:os';
+import { getPriority, setPriority } from 'node:os';
 import { basename } from 'node:path';
 import { SYSTEM } from './kind.ts';
 
 /** A third of the normal CPU share under contention, and whole cores otherwise. */
 const NICENESS = 5;
+const NICENESS_MAX = 19;
 
 /** Whether this process runs and has `word` in its command line. Elsewhere than on Linux, whether it runs. */
 export function isRunning(pid: number, word: string): boolean {
@@ -50,7 +51,8 @@ export function isForeground(): boolean {
 export function yieldToMain(): void {
   if (SYSTEM !== 'linux') return;
   try {
-    setPriority(Number(basename(readlinkSync('/proc/thread-self'))), NICENESS);
+    const thread = Number(basename(readlinkSync('/proc/thread-self')));
+    setPriority(thread, Math.min(NICENESS_MAX, getPriority(thread) + NICENESS));
   } catch {
     // A container without /proc, or one that forbids it. The priority stays unchanged.
   }
