@@ -55,6 +55,10 @@ export const TREE_DEPTH_MAX = 64;
 export const FLAT_NAME_BYTES_MAX = TREE_PATH_BYTES_MAX + 2 * (TREE_DEPTH_MAX - 1);
 /** Content travels in blocks of at most this; 256 KiB measured best (1 MiB blocks stall, 16 KiB ones cost calls). */
 export const BLOCK_SIZE = 256 * KiB;
+/** The most consecutive pieces in one offer. A receiver holds them in memory until the last one has arrived. */
+export const RUN_PIECES_MAX = 8;
+/** Larger pieces do not travel in runs, where a frame holds a whole piece. */
+export const RUN_PIECE_SIZE_MAX = 1024 * 1024;
 /**
  * The largest file that may be fetched over a shared link. For larger ones, a dedicated connection costs comparatively
  * little.

@@ -19,6 +19,7 @@
 //   └────────────┴─────────────┴─────────────┴───────────────────────────┘
 //
 // A block (BLOCK_SIZE bytes of a piece) may come in several consecutive frames, so that notifications can interleave.
+// If the hello has `runs`, one frame may also hold a whole piece, and `offer`, `accept` and `got` may end with a number of pieces.
 import * as v from 'valibot';
 import { HASH_SIZE } from './batch.ts';
 import { decodeCbor, encodeCbor } from './cbor.ts';
@@ -28,7 +29,7 @@ import { encodeFrame, encodeFrameHeader, FRAME_PRELUDE_SIZE } from './frames.ts'
 import { versionRangeSchema } from './hello.ts';
 import { countSchema, fileNameSchema, idSchema, tokenSchema } from './ids.ts';
 import { lenient } from './lenient.ts';
-import { BLOCK_SIZE, PEER_PAYLOAD_BYTES_MAX, PIECE_COUNT_MAX } from './limits.ts';
+import { BLOCK_SIZE, PEER_PAYLOAD_BYTES_MAX, PIECE_COUNT_MAX, RUN_PIECES_MAX } from './limits.ts';
 import { decodePlain, encodePlainInto, type Plain, plainSizeMax } from './plain-cbor.ts';
 import { TICKET_BYTES_MAX } from './ticket.ts';
 import { BATCH_ITEMS_MAX } from './tree-rpc.ts';
@@ -46,7 +47,7 @@ const bitfieldBytes = v.pipe(
  * The dialler's hello: the wanted content and its ticket. `have`: its bitfield, so that content can follow the welcome
  * at once. `link`: the number by which parallel streams join. `small_files`: the link is for the group's small files,
  * and this file is not to be offered. `ranges`: the link only sends `parts`, and does not replace the dialler's other link for this
- * file. Release 0.1.0 accepts none of these four.
+ * file. `runs`: the dialler takes runs of pieces. Release 0.1.0 accepts none of these.
  */
 export const wantHelloSchema = v.strictObject({
   versions: versionRangeSchema,
@@ -60,6 +61,7 @@ export const wantHelloSchema = v.strictObject({
   have: v.optional(bitfieldBytes),
   link: v.optional(countSchema),
   small_files: v.optional(v.boolean()),
+  runs: v.optional(v.boolean()),
   ranges: v.optional(v.boolean()),
 });
 /**
@@ -102,6 +104,7 @@ const batchHashes = v.pipe(
   byteString,
   v.check(({ length }) => length <= BATCH_HASHES_BYTES_MAX && length % HASH_SIZE === 0, 'a list of hashes'),
 );
+const runCount = v.optional(v.pipe(countSchema, v.minValue(1), v.maxValue(RUN_PIECES_MAX)));
 const blockRange = v.tuple([countSchema, v.pipe(countSchema, v.minValue(1))]);
 
 /** Payload of each frame but `block`. The code that knows the file checks the pieces against it. */
@@ -114,10 +117,10 @@ const payloads = {
   have: pieces,
   getting: pieces,
   want: pieces,
-  offer: v.tuple([piece, v.boolean()]),
-  accept: v.tuple([piece, piece, v.array(blockRange), v.boolean()]),
+  offer: v.tuple([piece, v.boolean(), runCount]),
+  accept: v.tuple([piece, piece, v.array(blockRange), v.boolean(), runCount]),
   decline: v.tuple([piece]),
-  got: v.tuple([piece]),
+  got: v.tuple([piece, runCount]),
   cancel: v.tuple([piece]),
   withdraw: v.tuple([piece]),
   alive: v.tuple([]),
@@ -187,7 +190,9 @@ export function encodePeerFrame<T extends PeerFrameType>(type: T, payload: v.Inf
   if (!PLAIN.has(type)) return encodeFrame(type, encodeCbor(payload));
   const header = headers.get(type) ?? encodeFrameHeader(type, 0);
   headers.set(type, header);
-  const plain = payload as Plain;
+  // An absent count is left out.
+  const items = payload as readonly (Plain | undefined)[];
+  const plain = (items.at(-1) === undefined ? items.slice(0, -1) : items) as Plain;
   const frame = Buffer.allocUnsafe(header.length + plainSizeMax(plain));
   frame.set(header);
   const end = encodePlainInto(frame, header.length, plain);
@@ -216,15 +221,23 @@ function isPlainPayload(type: PeerFrameType, payload: readonly Plain[]): boolean
     case 'want':
       return payload.length > 0 && payload.length <= PIECE_COUNT_MAX && payload.every(isPiece);
     case 'offer':
-      return payload.length === 2 && isPiece(payload[0]!) && typeof payload[1] === 'boolean';
+      return hasLength(payload, 2) && isPiece(payload[0]!) && typeof payload[1] === 'boolean';
     case 'accept': {
       const [offered, accepted, ranges, reverse] = payload;
-      const arePieces = payload.length === 4 && isPiece(offered!) && isPiece(accepted!);
+      const arePieces = hasLength(payload, 4) && isPiece(offered!) && isPiece(accepted!);
       return arePieces && Array.isArray(ranges) && ranges.every(isRange) && typeof reverse === 'boolean';
     }
+    case 'got':
+      return hasLength(payload, 1) && isPiece(payload[0]!);
     default:
       return payload.length === 1 && isPiece(payload[0]!);
   }
+}
+
+/** Whether it has this many items, or one more that is the count of a run. */
+function hasLength(payload: readonly Plain[], length: number): boolean {
+  const count = payload.length === length ? 1 : payload[length];
+  return payload.length <= length + 1 && typeof count === 'number' && count >= 1 && count <= RUN_PIECES_MAX;
 }
 
 function isPiece(value: Plain): boolean {
@@ -298,7 +311,8 @@ export function readBlockHeader(
   const size = payloadSize - BLOCK_HEADER_SIZE;
   const header = { piece: bytes.readUInt32BE(at), offset: bytes.readUInt32BE(at + 4), size };
   const withinBlock = header.offset % BLOCK_SIZE;
-  if (size < 1 || withinBlock + size > BLOCK_SIZE) {
+  // The frame's size limit decides whether it may hold a whole piece.
+  if (size < 1 || (header.offset > 0 && withinBlock + size > BLOCK_SIZE)) {
     throw new MtError('PROTOCOL', `block: ${size} bytes at offset ${header.offset} do not lie in one block`);
   }
   return header;

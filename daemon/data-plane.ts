@@ -29,7 +29,7 @@ import { UserFiles } from './pieces/user-shares.ts';
 import { DownloadStore } from './store/download-store.ts';
 import type { Sqlite } from './store/store.ts';
 import { BackgroundLimiter } from './transfer/background-limiter.ts';
-import { BufferPool } from './transfer/buffer-pool.ts';
+import { BufferPool, PIECE_BUFFERS } from './transfer/buffer-pool.ts';
 import type { BatchRequest, StagedContent, StagingRequest } from './transfer/folder-ports.ts';
 import { Limiter } from './transfer/limiter.ts';
 import type {
@@ -101,6 +101,7 @@ class PeerDataPlane implements DataPlane {
       pool,
       disk: new PieceDisk(pool, onCrash),
       buffers: new BufferPool(),
+      pieceBuffers: new BufferPool(PIECE_BUFFERS),
       upLimiter: new Limiter(limits.up),
       downLimiter,
       keepLimiter: new BackgroundLimiter(downLimiter),

@@ -7,13 +7,14 @@
 //
 // A local basis delivers faster than any network: above 32 MiB a thread computes the whole hash while the main thread verifies.
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { RUN_PIECES_MAX } from '../../codec/limits.ts';
 import { JobThread } from '../system/job-thread.ts';
 import type { Slot, SlotPool } from '../transfer/slots.ts';
 import { NOT_BLOCKING, type PieceIo } from './piece-io.ts';
 import { type HashAlgorithm, type PieceAnswer, type PieceJob, PieceJobs } from './piece-jobs.ts';
 
 const MIB = 1024 * 1024;
-export const WITHOUT_THREAD_BYTES_MAX = 256 * MIB;
+const WITHOUT_THREAD_BYTES_MAX = 256 * MIB;
 const ONE_THREAD_BYTES_MAX = 512 * MIB;
 const UPDATE_WITHOUT_THREAD_BYTES_MAX = 32 * MIB;
 
@@ -60,11 +61,15 @@ class OwnLane implements Lane {
   }
 }
 
-/** A lane in a worker thread. It starts with the first download and lives as long as the daemon. */
+/**
+ * A lane in a worker thread. It starts with the first download and lives as long as the daemon. The jobs of one turn of
+ * the event loop, such as those of a run, share one message.
+ */
 class ThreadLane implements Lane {
   readonly #memory: SharedArrayBuffer;
   readonly #onCrash: (error: Error) => void;
-  #thread: JobThread<PieceJob, PieceAnswer> | null = null;
+  #thread: JobThread<PieceJob[], PieceAnswer[]> | null = null;
+  readonly #unposted: { readonly job: PieceJob; readonly onAnswer: OnAnswer }[] = [];
   #isClosed = false;
 
   constructor(memory: SharedArrayBuffer, onCrash: (error: Error) => void) {
@@ -72,15 +77,25 @@ class ThreadLane implements Lane {
     this.#onCrash = onCrash;
   }
 
-  start(): JobThread<PieceJob, PieceAnswer> {
+  start(): JobThread<PieceJob[], PieceAnswer[]> {
     this.#thread ??= new JobThread({ name: 'piece-worker', beside: import.meta.url, data: this.#memory });
     return this.#thread;
   }
 
   post(job: PieceJob, onAnswer: OnAnswer): void {
-    this.start()
-      .run(job)
-      .then(onAnswer, (error: Error) => this.#isClosed || this.#onCrash(error));
+    if (this.#unposted.push({ job, onAnswer }) === 1) queueMicrotask(() => this.#postAll());
+  }
+
+  #postAll(): void {
+    while (this.#unposted.length > 0) {
+      const some = this.#unposted.splice(0, RUN_PIECES_MAX);
+      const onAnswers = (answers: PieceAnswer[]): void => {
+        for (const [i, { onAnswer }] of some.entries()) onAnswer(answers[i]!);
+      };
+      this.start()
+        .run(some.map(({ job }) => job))
+        .then(onAnswers, (error: Error) => this.#isClosed || this.#onCrash(error));
+    }
   }
 
   async close(): Promise<void> {
@@ -117,7 +132,7 @@ export class PieceDisk {
   readonly #verifier: Lane;
   readonly #follower: Lane;
   #nextFollower = 1;
-  /** Bytes received but not yet written. */
+  /** Bytes in slots that wait for a job. */
   #backlogBytes = 0;
 
   /** @param onCrash called when a worker thread dies. That is a bug, and the daemon must exit. */
@@ -132,9 +147,9 @@ export class PieceDisk {
   }
 
   /** Starts the threads for a file of this size while its sources are still being located. */
-  warmUp(fileBytes: number): void {
+  warmUp(fileBytes: number, { hashesWhole } = { hashesWhole: true }): void {
     this.#verifierOf(fileBytes).start();
-    this.#followerOf(fileBytes).start();
+    if (hashesWhole) this.#followerOf(fileBytes).start();
   }
 
   /** Hashes the piece in `slot`; when it matches, writes and marks it. */
@@ -187,7 +202,9 @@ export class PieceDisk {
     slot: Slot | null,
     onAnswer: OnAnswer,
   ): void {
-    lane.post({ op: 'follow', follower: id, at: slot === null ? null : slot.offset, ...part }, onAnswer, io);
+    const job = { op: 'follow', follower: id, at: slot?.offset ?? null, ...part } as const;
+    // Counted, so that receiving waits for the hash. A hash that fell behind would run alone after the last piece.
+    lane.post(job, this.#counted(slot ? part.size : 0, onAnswer), io);
   }
 
   /** Returns the final hash and releases the follower. */

@@ -174,6 +174,11 @@ export class PieceFile {
     this.#map?.noteWritten(piece);
   }
 
+  /** Records pieces of zeros that were never written. */
+  async noteHoles(pieces: readonly number[]): Promise<void> {
+    await this.#map?.noteHoles(pieces);
+  }
+
   /** Reads referenced pieces from this content from now on, instead of from an earlier one. */
   async useReferences(referencedContent: ReferencedContent): Promise<void> {
     const before = this.#referencedContent;
@@ -213,14 +218,13 @@ export class PieceFile {
   read(
     { into, at, size, position }: { into: Buffer; at: number; size: number; position: number },
     done: (error: Error | null) => void,
-    io = NOT_BLOCKING,
   ): void {
     if (this.#closed) return done(new MtError('CLOSED', 'The file is closed'));
     this.hold();
     const part = into.subarray(at, at + size);
     const reading =
       this.#tree?.read(into, at, size, position) ??
-      (this.#referencedContent ? this.readAll(part, position) : this.#readOwn(part, position, io));
+      (this.#referencedContent ? this.readAll(part, position) : this.#readOwn(part, position));
     const end = (error: Error | null): void => {
       this.release();
       done(error);
@@ -229,6 +233,29 @@ export class PieceFile {
       () => end(null),
       (cause: unknown) => end(toError(cause)),
     );
+  }
+
+  /**
+   * As `read`, but synchronous while the disk is quick.
+   * @returns null if the bytes are there already. Errors reject the promise.
+   */
+  readQuickly(into: Buffer, at: number, size: number, position: number): Promise<void> | null {
+    const readRest = (done: number) =>
+      new Promise<void>((resolve, reject) => {
+        const rest = { into, at: at + done, size: size - done, position: position + done };
+        this.read(rest, (error) => (error ? reject(error) : resolve()));
+      });
+    if (this.#closed || this.#tree || this.#referencedContent) return readRest(0);
+    try {
+      const count = this.io.read(this.fd, into.subarray(at), size, position);
+      if (count === size) return null;
+      this.hold();
+      return Promise.resolve(count)
+        .then((done) => (done < size ? readRest(done) : undefined))
+        .finally(() => this.release());
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   /** Fills `into` from `position` on, of a file that is at its full size. @throws BasisChanged */
@@ -246,9 +273,9 @@ export class PieceFile {
     }
   }
 
-  async #readOwn(into: Uint8Array, position: number, io = NOT_BLOCKING): Promise<void> {
+  async #readOwn(into: Uint8Array, position: number): Promise<void> {
     for (let done = 0; done < into.length; ) {
-      const bytesRead = await io.read(this.fd, into.subarray(done), into.length - done, position + done);
+      const bytesRead = await NOT_BLOCKING.read(this.fd, into.subarray(done), into.length - done, position + done);
       if (bytesRead === 0) throw new MtError('CLOSED', 'The file is shorter than it was');
       done += bytesRead;
     }

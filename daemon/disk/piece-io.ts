@@ -1,6 +1,7 @@
 // I/O strategies for pieces: synchronous calls, Node's thread pool, or an adaptive choice between the two by measured
 // disk latency.
 import { read, readSync, write, writeSync } from 'node:fs';
+import { isLocal } from '../system/local-disks.ts';
 
 const MIB = 1024 * 1024;
 /** An average call time above this means that calls block on the disk. Page cache hits take under a millisecond. */
@@ -10,6 +11,8 @@ const AVERAGED_CALLS = 16;
 /** After slow calls, the thread pool is used for this long, and for 20 times the duration of the last call. */
 const PAUSE_MS = 30_000;
 const PAUSE_FACTOR = 20;
+/** After this long without a read, the disk may have to spin up, so the next read uses the thread pool. */
+const IDLE_MS = 1_000;
 
 /** Each method makes one call and returns the number of bytes transferred. @throws NodeJS.ErrnoException */
 export interface PieceIo {
@@ -41,13 +44,14 @@ export const NOT_BLOCKING: PieceIo = {
 };
 
 /**
- * Synchronous calls for as long as they are fast, for a download to a local disk. Its pieces only pass through the page
+ * Synchronous calls for as long as they are fast, for a file on a local disk. Pieces mostly pass through the page
  * cache, which costs less than a round trip to a thread.
  */
 export class BlockingWhileQuick implements PieceIo {
   readonly #now: () => number;
   #averageMs = 0;
   #pausedUntilMs = 0;
+  #readAtMs = Number.NEGATIVE_INFINITY;
 
   /** @param now a monotonic clock, in ms. */
   constructor(now = () => performance.now()) {
@@ -59,7 +63,14 @@ export class BlockingWhileQuick implements PieceIo {
   }
 
   read(fd: number, into: Uint8Array, size: number, position: number): number | Promise<number> {
-    return this.#call((io) => io.read(fd, into, size, position));
+    const nowMs = this.#now();
+    if (nowMs - this.#readAtMs < IDLE_MS) {
+      this.#readAtMs = nowMs;
+      return this.#call((io) => io.read(fd, into, size, position));
+    }
+    return Promise.resolve(NOT_BLOCKING.read(fd, into, size, position)).finally(() => {
+      this.#readAtMs = this.#now();
+    });
   }
 
   write(fd: number, bytes: Uint8Array, position: number): number | Promise<number> {
@@ -80,4 +91,9 @@ export class BlockingWhileQuick implements PieceIo {
       }
     }
   }
+}
+
+/** The strategy for a file. A call to a network file system may hang for minutes, so it never runs on the main thread. */
+export async function pieceIoFor(path: string): Promise<PieceIo> {
+  return (await isLocal(path)) ? new BlockingWhileQuick() : NOT_BLOCKING;
 }

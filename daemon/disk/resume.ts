@@ -212,6 +212,12 @@ export class ResumeMap {
     await this.#mark(pieces, REFERENCED);
   }
 
+  /** Marks pieces that need no write, because the file has a hole there. */
+  async noteHoles(pieces: readonly number[]): Promise<void> {
+    await this.#mark(pieces, WRITTEN);
+    for (const piece of pieces) this.noteWritten(piece);
+  }
+
   /** The worker has marked this piece. */
   noteWritten(piece: number): void {
     this.#unsynced.push(piece);

@@ -11,19 +11,13 @@ import { ReadHasher } from './referenced-content.ts';
 /** The most bytes read back in one job. */
 const READ_BACK_SIZE_MAX = 8 * 1024 * 1024;
 /** With more unhashed slots than this, slots are released at once and the file is read back instead. */
-const SLOTS_HELD_MAX = 6;
-/**
- * Higher for an update: a basis delivers in order and can wait, but referenced pieces are slow to read again
- * (download/delta/piece-pipeline.ts).
- */
-export const UPDATE_SLOTS_HELD_MAX = 24;
+export const SLOTS_HELD_MAX = 32;
 
 export class WholeHash {
   readonly #file: PieceFile;
   readonly #disk: PieceDisk;
   readonly #follower: Follower;
   readonly #verified: Uint8Array;
-  readonly #slotsMax: number;
   /** Created with the first referenced piece. */
   #referenceHasher: ReadHasher | null = null;
   /** Pieces before this one were given to the worker. */
@@ -39,7 +33,6 @@ export class WholeHash {
   constructor(file: PieceFile, disk: PieceDisk, verified: readonly number[], isUpdate = false) {
     this.#file = file;
     this.#disk = disk;
-    this.#slotsMax = isUpdate ? UPDATE_SLOTS_HELD_MAX : SLOTS_HELD_MAX;
     this.#follower = disk.follower(file.content.manifest.size, isUpdate);
     this.#verified = new Uint8Array(file.content.manifest.pieceCount);
     for (const piece of verified) this.#verified[piece] = 1;
@@ -50,7 +43,7 @@ export class WholeHash {
   onVerified(piece: number, slot: Slot | null, done: () => void): void {
     this.#verified[piece] = 1;
     // Referenced pieces are added in several steps, which must not be interleaved.
-    if (piece !== this.#next || !slot || this.#isReadingReferenced || this.#slotsHeld >= this.#slotsMax) {
+    if (piece !== this.#next || !slot || this.#isReadingReferenced || this.#slotsHeld >= SLOTS_HELD_MAX) {
       done();
     } else {
       this.#next++;
@@ -90,7 +83,7 @@ export class WholeHash {
 
   /** Reads back and hashes the verified pieces from `next` on, one contiguous run at a time. */
   #readOn(): void {
-    if (!this.#isReading && !this.#isBroken && this.#slotsHeld < this.#slotsMax && this.#isStretchDue()) {
+    if (!this.#isReading && !this.#isBroken && this.#slotsHeld < SLOTS_HELD_MAX && this.#isStretchDue()) {
       const { position } = this.#file.place(this.#next);
       const isReferenced = this.#file.isReferenced(this.#next);
       let size = 0;

@@ -2,12 +2,11 @@
 // file's identity: an unmounted disk or a restored backup can put another file at the path.
 import { constants, type FileHandle, lstat, rm } from 'node:fs/promises';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import { type PieceDisk, WITHOUT_THREAD_BYTES_MAX } from '../disk/piece-disk.ts';
+import type { PieceDisk } from '../disk/piece-disk.ts';
 import { PieceFile, type PieceFileContent } from '../disk/piece-file.ts';
-import { BlockingWhileQuick } from '../disk/piece-io.ts';
+import { pieceIoFor } from '../disk/piece-io.ts';
 import { openInPlace } from '../system/directory-handle.ts';
 import { fileError } from '../system/disk-error.ts';
-import { isLocal } from '../system/local-disks.ts';
 import type { Slot } from '../transfer/slots.ts';
 
 /** Pieces hashed at once: enough to keep a disk busy. */
@@ -17,6 +16,15 @@ const COPY_SIZE = 1024 * 1024;
 export interface PartPaths {
   readonly partPath: string;
   readonly mapPath: string;
+}
+
+export interface OpenedPart {
+  readonly file: PieceFile;
+  readonly verified: number[];
+  /** Those of them for which the map's word was taken. */
+  readonly unhashed: number[];
+  /** The file was empty, so it is one hole now. */
+  readonly isNew: boolean;
 }
 
 /**
@@ -29,24 +37,24 @@ export async function openPartFile(
   { partPath, mapPath }: PartPaths,
   content: PieceFileContent,
   takesAnything = false,
-): Promise<{ file: PieceFile; verified: number[] }> {
+): Promise<OpenedPart> {
   if (takesAnything) await makeIfGone(partPath);
   const { file, state, doubtful, sizeBytes } = await PieceFile.openPart(partPath, mapPath, content);
   try {
+    file.io = await pieceIoFor(partPath);
     const { verified, candidates } = state;
     // The file is new, or a power loss left it empty.
     if (sizeBytes === 0 && (takesAnything || verified.length === 0)) {
       await file.begin([]);
-      const isSmall = content.manifest.size <= WITHOUT_THREAD_BYTES_MAX;
-      if (isSmall && (await isLocal(partPath))) file.io = new BlockingWhileQuick();
-      return { file, verified: [] };
+      return { file, verified: [], unhashed: [], isNew: true };
     }
     if (sizeBytes !== content.manifest.size) throw notThatFile(partPath);
     if (!takesAnything && !(await areRight(file, disk, doubtful))) throw notThatFile(partPath);
     const unsure = new Set(takesAnything ? doubtful : []);
     const sure = verified.filter((piece) => !unsure.has(piece));
     await file.begin(sure);
-    return { file, verified: sure.concat(await checkPieces(file, disk, [...candidates, ...unsure])) };
+    const hashed = await checkPieces(file, disk, [...candidates, ...unsure]);
+    return { file, verified: sure.concat(hashed), unhashed: sure, isNew: false };
   } catch (error) {
     await file.close();
     throw isMtError(error) ? error : fileError(error, partPath);

@@ -60,6 +60,7 @@ interface LinkTaker {
   readonly isBulk?: boolean;
   /** As in `DialOptions`. */
   readonly isForRanges?: boolean;
+  readonly takesRuns?: boolean;
   /** The bitfield of local pieces. */
   readonly have?: () => Uint8Array;
   readonly onLink: (link: PeerLink) => void;
@@ -72,6 +73,7 @@ export function joining(swarm: Swarm): LinkTaker {
   return {
     isBanned: (fingerprint) => swarm.isBanned(fingerprint),
     isBulk: swarm.file.content.manifest.size >= BULK_BYTES_MIN,
+    takesRuns: true,
     have: () => swarm.bitfield,
     onLink: (link) => swarm.addLink(link),
     onTicket: (ticket) => {
@@ -265,7 +267,7 @@ export class Sources {
   }
 
   #dial(source: Source, ticket: Uint8Array): void {
-    const { file, manifestHash, onLink, isBulk = false, isForRanges = false, have } = this.#options;
+    const { file, manifestHash, onLink, isBulk = false, isForRanges = false, takesRuns = false, have } = this.#options;
     const { dialler } = this.#context;
     const peer = source.info;
     // An open link stays in use while a direct route is tried.
@@ -284,6 +286,7 @@ export class Sources {
         ...(have && { have }),
         mayRelay,
         isForRanges,
+        takesRuns,
         isBulk: isBulk && this.#sources.size === 1,
       },
       (link) => {

@@ -51,6 +51,8 @@ export interface DialOptions {
   readonly ticket: Uint8Array;
   /** The bitfield of local pieces. */
   readonly have?: () => Uint8Array;
+  /** The link's owner takes runs of pieces. */
+  readonly takesRuns?: boolean;
   /** The link is for the group's small files in general, not for this file (group-links.ts). */
   readonly isForGroup?: boolean;
   /** The link only requests byte ranges (daemon/reader/). */
@@ -268,7 +270,7 @@ class Dial {
 
   /** The peer is authenticated: sends the hello. */
   #choose(attempt: Attempt): void {
-    const { groupId, fileName, manifestHash, ticket, have, peer, isForGroup, isForRanges } = this.#options;
+    const { groupId, fileName, manifestHash, ticket, have, peer, isForGroup, isForRanges, takesRuns } = this.#options;
     this.#chosen = attempt;
     attempt.linkReader.isHeard = true;
     this.#endTries(attempt);
@@ -280,6 +282,7 @@ class Dial {
     const told = peer.reach && {
       ...(have && { have: have() }),
       ...(streams && { link: streams.number }),
+      ...(takesRuns && { runs: true }),
       ...(isForGroup && { small_files: true }),
       ...(isForRanges && { ranges: true }),
     };
@@ -293,7 +296,7 @@ class Dial {
     const { versions, link: number, ...welcome } = decodePeerHello(payload, welcomeSchema);
     agreeOnVersion(OWN_VERSIONS, versions);
     clearTimeout(this.#timer);
-    const { peer } = this.#options;
+    const { peer, takesRuns = false } = this.#options;
     this.#link = new PeerLink({
       role: 'download',
       socket: this.#chosen!.socket,
@@ -302,6 +305,7 @@ class Dial {
       rttMs: performance.now() - this.#helloSentAtMs,
       input: this.#chosen!.linkReader,
       isRelayed: this.#chosen!.isRelayed,
+      takesRuns,
       welcome,
     });
     const { linkReader, streams } = this.#chosen!;

@@ -44,12 +44,23 @@ export function toMessage(
     case 'want':
       return { type, pieces: decodePeerFrame(type, payload) };
     case 'offer': {
-      const [piece, endgame] = decodePeerFrame(type, payload);
-      return { type, piece, endgame };
+      const [piece, endgame, count] = decodePeerFrame(type, payload);
+      return { type, piece, endgame, ...(count && { count }) };
     }
     case 'accept': {
-      const [offered, piece, ranges, reverse] = decodePeerFrame(type, payload);
-      return { type, offered, piece, ranges: ranges.map(([first, count]) => ({ first, count })), reverse };
+      const [offered, piece, ranges, reverse, count] = decodePeerFrame(type, payload);
+      return {
+        type,
+        offered,
+        piece,
+        ranges: ranges.map(([first, count]) => ({ first, count })),
+        reverse,
+        ...(count && { count }),
+      };
+    }
+    case 'got': {
+      const [piece, count] = decodePeerFrame(type, payload);
+      return { type, piece, ...(count && { count }) };
     }
     case 'alive':
       decodePeerFrame(type, payload);

@@ -8,8 +8,8 @@ import { FrameReader, readByCopying } from './frame-reader.ts';
 import type { PeerLink } from './peer-link.ts';
 
 /**
- * Each TLS record (at most 16 KiB) is one callback, so byte counts are reported in batches: after this long, or at the
- * end of a block.
+ * Each TLS record (at most 16 KiB) is one callback, which only counts its bytes. They are reported at the end of a block, or after this
+ * long on a slow link.
  */
 const CONTENT_TOLD_MS = 20;
 
@@ -33,9 +33,9 @@ export class LinkReader {
   #socket: Socket | null = null;
   /** Why the socket is paused; empty while it reads. */
   readonly #pauses = new Set<PauseReason>();
-  /** Bytes not yet reported to the link's owner, and the time of the last report. */
+  /** Bytes not yet reported to the link's owner. */
   #untoldBytes = 0;
-  #toldAtMs = 0;
+  #timer: NodeJS.Timeout | null = null;
   /** The owner's `isContentLimited` at the last report. */
   #isLimited = true;
 
@@ -115,25 +115,33 @@ export class LinkReader {
   }
 
   end(): void {
+    if (this.#timer) clearTimeout(this.#timer);
     this.#reader.end();
   }
 
   #onBytes(count: number): boolean {
-    const nowMs = performance.now();
-    this.link?.heard(nowMs);
-    this.#untoldBytes += this.#reader.taken(count);
-    const { link } = this;
-    if (!link?.isOpen) return true;
-    const isDue = this.#isLimited || nowMs - this.#toldAtMs >= CONTENT_TOLD_MS || this.#reader.block === null;
-    if (isDue && this.#untoldBytes > 0) {
-      const bytes = this.#untoldBytes;
-      this.#untoldBytes = 0;
-      this.#toldAtMs = nowMs;
-      this.#isLimited = link.owner?.isContentLimited === true;
-      link.owner?.onContent(link, bytes);
-    }
-    if (this.#reader.isWaiting) this.pause('memory');
+    const reader = this.#reader;
+    this.#untoldBytes += reader.taken(count);
+    if (reader.block === null || this.#isLimited) this.#report();
+    else this.#timer ??= setTimeout(() => this.#onTimer(), CONTENT_TOLD_MS);
+    if (reader.isWaiting && this.link?.isOpen) this.pause('memory');
     return !this.isPaused;
+  }
+
+  #onTimer(): void {
+    this.#timer = null;
+    if (this.#untoldBytes > 0) this.#report();
+  }
+
+  #report(): void {
+    const { link } = this;
+    if (!link?.isOpen) return;
+    link.heard();
+    const bytes = this.#untoldBytes;
+    if (bytes === 0) return;
+    this.#untoldBytes = 0;
+    this.#isLimited = link.owner?.isContentLimited === true;
+    link.owner?.onContent(link, bytes);
   }
 
   /** A peer's error closes the link. Our own error crashes the process. */

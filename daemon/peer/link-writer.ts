@@ -1,10 +1,10 @@
 // The writing side of one connection. The control frames of one event loop turn are written together, then one block at
 // a time.
 import type { TLSSocket } from 'node:tls';
-import { BLOCK_SIZE } from '../../codec/limits.ts';
+import { RUN_PIECE_SIZE_MAX } from '../../codec/limits.ts';
 
-/** Unsent control bytes for a peer that does not read, plus two blocks. */
-const UNSENT_BYTES_MAX = 1024 * 1024 + 2 * BLOCK_SIZE;
+/** Unsent control bytes for a peer that does not read, plus the largest content frame. */
+const UNSENT_BYTES_MAX = 1024 * 1024 + RUN_PIECE_SIZE_MAX;
 /** The timeout for writing one block to a peer that does not read: a floor of about 8 KB/s. */
 const STUCK_MS_MAX = 30_000;
 

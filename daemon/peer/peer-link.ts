@@ -2,8 +2,9 @@
 // and shutdown. The swarm interprets the messages.
 import type { TLSSocket } from 'node:tls';
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
-import { PROTOCOL_VERSION_MIN } from '../../codec/limits.ts';
+import { PROTOCOL_VERSION_MIN, RUN_PIECE_SIZE_MAX } from '../../codec/limits.ts';
 import {
+  BLOCK_HEADER_SIZE,
   decodePeerFrame,
   encodePeerFrame,
   isPeerFrameType,
@@ -80,6 +81,8 @@ export interface LinkOptions {
   readonly input: LinkReader | null;
   /** Its bytes go through a relay. */
   readonly isRelayed?: boolean;
+  /** The dialler's hello has `runs`. */
+  readonly takesRuns?: boolean;
   /** From the peer's welcome: its optional protocol features, and the file's attributes. */
   readonly welcome?: WelcomeFields;
 }
@@ -89,6 +92,7 @@ export class PeerLink {
   readonly fingerprint: string;
   readonly userId: string;
   readonly isRelayed: boolean;
+  readonly takesRuns: boolean;
   readonly welcome: WelcomeFields;
   /** The smallest round trip seen, which excludes queueing delay. */
   rttMs: number | null;
@@ -119,6 +123,7 @@ export class PeerLink {
     this.userId = options.userId;
     this.rttMs = options.rttMs;
     this.isRelayed = options.isRelayed ?? false;
+    this.takesRuns = options.takesRuns ?? false;
     this.welcome = options.welcome ?? {};
     this.#sockets = [options.socket];
     this.#linkReaders = options.input ? [options.input] : [];
@@ -135,6 +140,7 @@ export class PeerLink {
 
   /** Largest payload that the other side may send now. */
   payloadMax(type: string): number | undefined {
+    if (type === 'block' && this.takesRuns && this.role === 'download') return BLOCK_HEADER_SIZE + RUN_PIECE_SIZE_MAX;
     return peerPayloadMax(type, this.role === 'upload' ? 'dialler' : 'acceptor', true);
   }
 
@@ -169,7 +175,8 @@ export class PeerLink {
         return this.owner?.onDetail(this, toDetail(type, payload));
       default: {
         const message = toMessage(type, payload);
-        if (message.type === 'got') this.#stripedWriter.onArrived(message.piece, true);
+        if (message.type === 'got')
+          for (let i = 0; i < (message.count ?? 1); i++) this.#stripedWriter.onArrived(message.piece + i, true);
         else if (message.type === 'cancel' || message.type === 'decline')
           this.#stripedWriter.onArrived(message.piece, false);
         this.owner?.onMessage(this, message);
@@ -186,11 +193,13 @@ export class PeerLink {
       case 'want':
         return this.#put(notificationFrame(message));
       case 'offer':
-        return this.#say('offer', [message.piece, message.endgame]);
+        return this.#say('offer', [message.piece, message.endgame, message.count]);
       case 'accept': {
         const ranges = message.ranges.map(({ first, count }): [number, number] => [first, count]);
-        return this.#say('accept', [message.offered, message.piece, ranges, message.reverse]);
+        return this.#say('accept', [message.offered, message.piece, ranges, message.reverse, message.count]);
       }
+      case 'got':
+        return this.#say('got', [message.piece, message.count]);
       case 'alive':
         return this.#say('alive', []);
       default:

@@ -8,7 +8,7 @@ import type { FileRef } from '../../codec/ids.ts';
 import type { WantHello } from '../../codec/peer-messages.ts';
 import type { PeerCall } from '../../codec/reach.ts';
 import type { Ticket } from '../../codec/ticket.ts';
-import { NOT_BLOCKING } from '../disk/piece-io.ts';
+import { pieceIoFor } from '../disk/piece-io.ts';
 import { compareShare } from '../disk/tree/tree-index.ts';
 import { Bitfield } from '../pieces/bitfield.ts';
 import type { ServableShare } from '../store/share-store.ts';
@@ -124,7 +124,6 @@ export class Serving implements Gate {
   becomeShare(file: FileRef, swarm: Swarm, share: ServableShare): void {
     const served = this.#entries(file, share.manifestHash).find((entry) => entry.swarm === swarm);
     if (served) served.content = { share, isInFolder: false };
-    swarm.file.io = NOT_BLOCKING; // it will not stay in the page cache
   }
 
   /** The download ended without becoming a share. Its owner closes the swarm. */
@@ -209,6 +208,7 @@ export class Serving implements Gate {
     const opened = await this.#contents.open(file, wanted);
     if (!opened) throw notShared();
     const { pieceFile } = opened;
+    pieceFile.io = await pieceIoFor(opened.content.share.path);
     // While the file was being opened, the share may have stopped or a download of it may have begun.
     const other = this.#find(file, wanted);
     const content = this.#contents.current(opened.content);

@@ -43,6 +43,14 @@ export class Assembly {
     this.progressAtMs = nowMs;
   }
 
+  /** The whole piece came in one frame, which replaces the earlier blocks. */
+  fill(from: NeighbourId): void {
+    this.received.fill(1);
+    this.receivedCount = this.blockCount;
+    this.contributors.clear();
+    this.contributors.add(from);
+  }
+
   /** The blocks still missing, ascending; empty means all of them, as in an accept message. */
   missingRanges(): BlockRange[] {
     if (this.isEmpty) return [];

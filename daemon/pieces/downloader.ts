@@ -12,7 +12,8 @@
 import { Assembly } from './assembly.ts';
 import { first } from './bitfield.ts';
 import type { Core } from './core.ts';
-import { blockAround, blockAt, blockCount, pieceIndex } from './geometry.ts';
+import { blockAround, blockAt, blockCount, isWholePiece, pieceIndex } from './geometry.ts';
+import { type AcceptMessage, isWhole } from './messages.ts';
 import type { Neighbour } from './neighbour-table.ts';
 import { rarest } from './offer-picker.ts';
 import { Source } from './source.ts';
@@ -25,6 +26,8 @@ const ENDGAME_SOURCES_MAX = 3;
 const PROBES_MAX = 64;
 /** A neighbour is banned after contributing to this many corrupt pieces that had several sources. */
 const SUSPICIONS_MAX = 3;
+/** After this long, the arrived pieces of a run no longer wait for the rest. */
+const RUN_WAIT_MS = 50;
 
 export class Downloader {
   bytesUseless = 0;
@@ -72,20 +75,22 @@ export class Downloader {
     for (const piece of [...source.accepted.keys()]) this.release(source, piece, false);
   }
 
-  onOffer(id: NeighbourId, piece: number, endgame: boolean): void {
+  /** Each piece of a run is answered like a single offer. Accepts of consecutive whole pieces are merged. */
+  onOffer(id: NeighbourId, offer: { piece: number; endgame: boolean; count?: number }): void {
     const source = this.sources.get(id)!;
-    const cameAhead = source.ahead.delete(piece);
-    // This offer crossed an accept that already chose the same piece, so it needs no answer.
-    if (source.accepted.has(piece)) return;
-    if (this.paused || (cameAhead && !this.core.table.needed.has(piece))) return this.decline(source, piece);
-    if (source.mustDefer(this.core)) {
-      source.deferred.set(piece, endgame);
-      if (source.isFlooding) this.core.ban(source.neighbour, 'protocol');
-      return;
+    const accepts: AcceptMessage[] = [];
+    for (let piece = offer.piece; piece < offer.piece + (offer.count ?? 1); piece++) {
+      const last = accepts.at(-1);
+      const count = last?.count ?? 1;
+      const accept = this.answer(source, piece, offer.endgame, last ? last.piece + count : null);
+      if (!accept) continue;
+      const isNext = last && accept.offered === last.offered + count && accept.piece === last.piece + count;
+      if (isNext && isWhole(last) && isWhole(accept)) {
+        accepts[accepts.length - 1] = { ...last, count: count + 1 };
+        source.continued.add(accept.piece - 1);
+      } else accepts.push(accept);
     }
-    const choice = this.choose(source, piece, endgame);
-    if (choice === null) this.decline(source, piece);
-    else this.accept(source, piece, choice);
+    for (const accept of accepts) this.core.send(id, 'download', accept);
   }
 
   onWithdraw(id: NeighbourId, piece: number): void {
@@ -114,16 +119,17 @@ export class Downloader {
    */
   wantsBlock(id: NeighbourId, { piece, offset, size }: BlockClaim, mayBeAhead = false): boolean {
     const index = pieceIndex(this.core.geometry, piece);
-    const block = index === null ? null : blockAround(this.core.geometry, index, offset, size);
-    if (block === null) return false;
+    if (index === null) return false;
+    const block = blockAround(this.core.geometry, index, offset, size);
+    if (block === null && !isWholePiece(this.core.geometry, index, offset, size)) return false;
     const source = this.sources.get(id);
     const isExpected = source?.isExpected(piece) === true;
     if (source && !this.paused && (isExpected || mayBeAhead) && this.core.table.needed.has(piece)) {
       if (!isExpected) source.ahead.add(piece);
-      this.accept(source, piece, piece);
+      this.core.send(id, 'download', this.accept(source, piece, piece));
     }
     const assembly = this.assemblies.get(piece);
-    return assembly?.sources.has(id) === true && assembly.lacks(block);
+    return assembly?.sources.has(id) === true && (block === null || assembly.lacks(block));
   }
 
   onBlock(id: NeighbourId, claim: BlockClaim & { kept: boolean }): void {
@@ -131,7 +137,8 @@ export class Downloader {
     if (!source) return;
     const index = pieceIndex(this.core.geometry, claim.piece);
     const block = index === null ? null : blockAt(this.core.geometry, index, claim.offset, claim.size);
-    if (block === null) return this.core.ban(source.neighbour, 'protocol');
+    const isPiece = index !== null && isWholePiece(this.core.geometry, index, claim.offset, claim.size);
+    if (block === null && !isPiece) return this.core.ban(source.neighbour, 'protocol');
     source.onData(claim.size, this.core.nowMs);
     this.timings.hasContent = true;
     if (!claim.kept || !this.wantsBlock(id, claim)) {
@@ -139,7 +146,8 @@ export class Downloader {
       return;
     }
     const assembly = this.assemblies.get(claim.piece)!;
-    assembly.add(block, id, this.core.nowMs);
+    if (block === null) assembly.fill(id);
+    else assembly.add(block, id, this.core.nowMs);
     if (assembly.isFull) this.finish(assembly, source);
   }
 
@@ -178,6 +186,7 @@ export class Downloader {
     const { nowMs } = this.core;
     for (const source of this.sources.values()) {
       if (source.accepted.size === 0 && source.deferred.size === 0) continue;
+      if (source.arrived && nowMs - source.arrived.sinceMs >= RUN_WAIT_MS) this.acknowledge(source);
       const pieceMs = source.accepted.size > 0 ? this.timings.expectedMs(source) : 0;
       if (source.hasFailed(nowMs)) this.takeBack(source, [...source.accepted.keys()]);
       else if (source.isSilent(nowMs, pieceMs) || source.isIdling(nowMs, pieceMs)) {
@@ -191,8 +200,28 @@ export class Downloader {
     }
   }
 
-  /** The piece to accept in answer to an offer: the offered one, another one, or null. */
-  private choose(source: Source, offered: number, endgame: boolean): number | null {
+  /** Declines or defers the offer of one piece, or returns the accept to send. @param next as in `choose`. */
+  private answer(source: Source, piece: number, endgame: boolean, next: number | null): AcceptMessage | null {
+    const cameAhead = source.ahead.delete(piece);
+    // This offer crossed an accept that already chose the same piece, so it needs no answer.
+    if (source.accepted.has(piece)) return null;
+    const isUnwanted = this.paused || (cameAhead && !this.core.table.needed.has(piece));
+    if (!isUnwanted && source.mustDefer(this.core)) {
+      source.deferred.set(piece, endgame);
+      if (source.isFlooding) this.core.ban(source.neighbour, 'protocol');
+      return null;
+    }
+    const choice = isUnwanted ? null : this.choose(source, piece, endgame, next);
+    if (choice !== null) return this.accept(source, piece, choice);
+    this.decline(source, piece);
+    return null;
+  }
+
+  /**
+   * The piece to accept in answer to an offer: the offered one, another one, or null.
+   * @param next the piece that would continue the run that is being accepted.
+   */
+  private choose(source: Source, offered: number, endgame: boolean, next: number | null): number | null {
     const { table } = this.core;
     for (let piece = 0; piece < this.firstPieces; piece++) {
       if (table.needed.has(piece) && source.neighbour.have.has(piece)) return piece;
@@ -201,6 +230,7 @@ export class Downloader {
     if (orphan !== null) return orphan;
     if (table.needed.has(offered)) return offered;
     if (this.isEndgameWelcome(source, offered, endgame)) return offered;
+    if (next !== null && source.neighbour.have.has(next) && table.needed.has(next)) return next;
     return this.other(source.neighbour);
   }
 
@@ -235,7 +265,7 @@ export class Downloader {
     return table.receiverCount > 0 ? rarest(this.core, candidates) : first(candidates);
   }
 
-  private accept(source: Source, offered: number, piece: number): void {
+  private accept(source: Source, offered: number, piece: number): AcceptMessage {
     const { core } = this;
     const id = source.neighbour.id;
     let assembly = this.assemblies.get(piece);
@@ -254,7 +284,7 @@ export class Downloader {
     core.table.setNeeded(piece, false);
     source.accept(piece, core.nowMs);
     source.deferred.delete(piece);
-    core.send(id, 'download', { type: 'accept', offered, piece, ranges: assembly.missingRanges(), reverse });
+    return { type: 'accept', offered, piece, ranges: assembly.missingRanges(), reverse };
   }
 
   private decline(source: Source, piece: number): void {
@@ -265,21 +295,39 @@ export class Downloader {
     const { piece } = assembly;
     this.assemblies.delete(piece);
     this.verifying.set(piece, assembly);
+    this.core.holdback.noteArrival(piece, last.neighbour, this.core.nowMs);
+    const isContinued = last.continued.has(piece) && last.accepted.has(piece + 1) && assembly.sources.size === 1;
     for (const id of assembly.sources) {
       const source = this.sources.get(id)!;
       source.accepted.delete(piece);
-      this.core.send(id, 'download', { type: source === last ? 'got' : 'cancel', piece });
+      source.continued.delete(piece);
+      if (source === last) continue;
+      this.acknowledge(source);
+      this.core.send(id, 'download', { type: 'cancel', piece });
     }
-    this.core.holdback.noteArrival(piece, last.neighbour, this.core.nowMs);
-    this.core.act({ type: 'verify', piece });
+    if (last.arrived && last.arrived.piece + last.arrived.count !== piece) this.acknowledge(last);
+    last.arrived ??= { piece, count: 0, sinceMs: this.core.nowMs };
+    last.arrived.count++;
+    if (isContinued) return;
+    this.acknowledge(last);
     for (const id of assembly.sources) this.answerDeferred(this.sources.get(id)!);
+  }
+
+  /** Sends `got` for the source's arrived pieces, and has them verified. */
+  private acknowledge(source: Source): void {
+    if (!source.arrived) return;
+    const { piece, count } = source.arrived;
+    const run = count > 1 ? { piece, count } : { piece };
+    source.arrived = null;
+    this.core.send(source.neighbour.id, 'download', { type: 'got', ...run });
+    this.core.act({ type: 'verify', ...run });
   }
 
   private answerDeferred(source: Source): void {
     for (const [piece, endgame] of source.deferred) {
       if (source.mustDefer(this.core)) return;
       source.deferred.delete(piece);
-      this.onOffer(source.neighbour.id, piece, endgame);
+      this.onOffer(source.neighbour.id, { piece, endgame });
     }
   }
 
@@ -300,7 +348,9 @@ export class Downloader {
 
   /** The source no longer sends the piece; without another one it is needed again, its blocks kept. */
   private release(source: Source, piece: number, isTold: boolean): void {
+    this.acknowledge(source);
     source.accepted.delete(piece);
+    source.continued.delete(piece);
     const assembly = this.assemblies.get(piece)!;
     assembly.sources.delete(source.neighbour.id);
     if (isTold) this.core.send(source.neighbour.id, 'download', { type: 'cancel', piece });

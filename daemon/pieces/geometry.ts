@@ -83,6 +83,11 @@ export function blockAt(geometry: Geometry, piece: PieceIndex, offset: number, s
   return block !== null && offset % BLOCK_SIZE === 0 && blockLength(geometry, piece, block) === size ? block : null;
 }
 
+/** Whether the bytes are all of a piece of several blocks. */
+export function isWholePiece(geometry: Geometry, piece: PieceIndex, offset: number, size: number): boolean {
+  return size > BLOCK_SIZE && offset === 0 && size === pieceLength(geometry, piece);
+}
+
 /** The block in which `size` bytes at `offset` of the piece are; null if they span several. */
 export function blockAround(geometry: Geometry, piece: PieceIndex, offset: number, size: number): number | null {
   const block = Math.floor(offset / BLOCK_SIZE);

@@ -11,6 +11,8 @@
  *        ◀──────────────────────────────── got 7 ──      last block is here: frees the uploader's window slot
  *                                                        hash good: `have 7` to all its neighbours
  *
+ * On a fast link, an offer, accept or got may have a `count`. It then stands for that many messages about consecutive pieces: a run.
+ *
  * bitfield, have, getting and want are notifications; they travel in both directions on any link.
  */
 
@@ -52,6 +54,7 @@ interface OfferMessage {
   readonly type: 'offer';
   readonly piece: number;
   readonly endgame: boolean;
+  readonly count?: number;
 }
 
 /**
@@ -65,6 +68,12 @@ export interface AcceptMessage {
   readonly piece: number;
   readonly ranges: readonly BlockRange[];
   readonly reverse: boolean;
+  readonly count?: number;
+}
+
+/** Whether an accept asks for every block, in order. Only such pieces form runs. */
+export function isWhole({ ranges, reverse }: Pick<AcceptMessage, 'ranges' | 'reverse'>): boolean {
+  return ranges.length === 0 && !reverse;
 }
 
 /** Receiver → uploader: no to the offer of `piece`. */
@@ -77,6 +86,7 @@ interface DeclineMessage {
 interface GotMessage {
   readonly type: 'got';
   readonly piece: number;
+  readonly count?: number;
 }
 
 /** Receiver → uploader: stop sending an accepted piece, or do not start. Blocks under way are thrown away on arrival. */

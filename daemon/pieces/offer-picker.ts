@@ -56,6 +56,28 @@ export function pickOffer<C extends Candidate>(
   return { receiver, piece };
 }
 
+/**
+ * Widens a chosen piece to a run of at most `countMax`, with adjacent pieces that are at least as rare.
+ * @param isOpen whether the receiver may be offered a piece.
+ */
+export function runAround(
+  { table }: Core,
+  chosen: number,
+  countMax: number,
+  isOpen: (piece: number) => boolean,
+): { piece: number; count: number } {
+  const fits = (piece: number) =>
+    piece >= 0 &&
+    piece < table.mine.size &&
+    table.offerable.has(piece) &&
+    table.rarityOf(piece) <= table.rarityOf(chosen) &&
+    isOpen(piece);
+  let [piece, count] = [chosen, 1];
+  while (count < countMax && fits(piece + count)) count++;
+  for (; count < countMax && fits(piece - 1); count++) piece--;
+  return { piece, count };
+}
+
 /** A piece that somebody is getting elsewhere, for a node that has nothing else to give. */
 export function pickEndgameOffer<C extends Candidate>(
   core: Core,

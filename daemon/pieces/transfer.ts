@@ -72,6 +72,11 @@ export class Transfer implements TransferPolicy {
     return this.downloader.wantsBlock(neighbour, claim, mayBeAhead);
   }
 
+  /** The actions that `wantsBlock` caused. Unless they are taken here, the next step returns them. */
+  takeActions(): TransferAction[] {
+    return this.core.takeActions();
+  }
+
   /** Pieces are under way, of which each may take seconds. */
   isSlow(neighbour: NeighbourId, role: LinkRole): boolean {
     return role === 'download' ? this.downloader.isSlow(neighbour) : this.uploader.isSlow(neighbour);
@@ -123,13 +128,15 @@ export class Transfer implements TransferPolicy {
       case 'held':
         return this.downloader.onHeld(event.neighbour);
       case 'verified':
-        return this.onVerified(event.piece);
+        for (let i = 0; i < (event.count ?? 1); i++) this.onVerified(event.piece + i);
+        return;
       case 'rejected':
         return this.downloader.onLost(event.piece, true);
       case 'write-failed':
         return this.downloader.onLost(event.piece, false);
       case 'upload-sent':
-        return this.uploader.onSent(event.neighbour, event.piece);
+        for (let i = 0; i < (event.count ?? 1); i++) this.uploader.onSent(event.neighbour, event.piece + i);
+        return;
       case 'upload-failed':
         return this.uploader.onFailed(event.piece);
       case 'upload-blocked':
@@ -137,7 +144,7 @@ export class Transfer implements TransferPolicy {
       case 'upload-writable':
         return this.uploader.setBlocked(event.neighbour, false);
       case 'upload-rate':
-        return this.uploader.setRate(event.bytesPerS);
+        return this.uploader.setRate(event.bytesPerS, event.isLimit ?? false);
       case 'rtt':
         return this.table.noteRtt(event.neighbour, event.rttMs);
       case 'pause':
@@ -166,12 +173,12 @@ export class Transfer implements TransferPolicy {
     this.downloader.tick();
   }
 
-  private linkUp({ neighbour: id, role, userId, rttMs }: EventOf<'link-up'>): void {
+  private linkUp({ neighbour: id, role, userId, rttMs, takesRuns = false }: EventOf<'link-up'>): void {
     const reason = this.banned.get(id);
     if (reason) return this.core.act({ type: 'ban', neighbour: id, reason });
     if (this.table.neighbours.get(id)?.[role]) this.linkDown(id, role);
     const neighbour = this.table.linkUp(id, role, { userId, rttMs });
-    if (role === 'upload') this.uploader.linkUp(neighbour);
+    if (role === 'upload') this.uploader.linkUp(neighbour, takesRuns);
     else this.downloader.linkUp(neighbour);
     this.core.send(id, role, { type: 'bitfield', bytes: this.bitfieldBytes() });
     const getting = this.downloader.gettingPieces();
@@ -207,7 +214,7 @@ export class Transfer implements TransferPolicy {
       case 'alive':
         return true;
       default:
-        if (!this.exists(message.piece)) return false;
+        if (!this.exists(message.piece) || !this.exists(message.piece + countOf(message) - 1)) return false;
         return role === 'upload' ? this.onReceiverSays(neighbour, message) : this.onUploaderSays(neighbour, message);
     }
   }
@@ -215,13 +222,16 @@ export class Transfer implements TransferPolicy {
   private onReceiverSays({ id }: Neighbour, message: PieceMessage): boolean {
     switch (message.type) {
       case 'accept':
-        return this.uploader.onAccept(id, message);
+        for (let i = 0; i < countOf(message); i++)
+          if (!this.uploader.onAccept(id, { ...message, offered: message.offered + i, piece: message.piece + i }))
+            return false;
+        return true;
       case 'decline':
         this.uploader.onDecline(id, message.piece);
         return true;
       case 'got':
       case 'cancel':
-        this.uploader.onDone(id, message.piece, message.type === 'got');
+        for (let i = 0; i < countOf(message); i++) this.uploader.onDone(id, message.piece + i, message.type === 'got');
         return true;
       default:
         return false;
@@ -231,8 +241,9 @@ export class Transfer implements TransferPolicy {
   private onUploaderSays(neighbour: Neighbour, message: PieceMessage): boolean {
     switch (message.type) {
       case 'offer':
-        if (this.table.markHave(neighbour, message.piece)) this.uploader.onHave(neighbour.id, message.piece, false);
-        this.downloader.onOffer(neighbour.id, message.piece, message.endgame);
+        for (let piece = message.piece; piece < message.piece + countOf(message); piece++)
+          if (this.table.markHave(neighbour, piece)) this.uploader.onHave(neighbour.id, piece, false);
+        this.downloader.onOffer(neighbour.id, message);
         return true;
       case 'withdraw':
         this.downloader.onWithdraw(neighbour.id, message.piece);
@@ -292,4 +303,8 @@ export class Transfer implements TransferPolicy {
       this.core.act({ type: 'complete' });
     }
   }
+}
+
+function countOf(message: PieceMessage): number {
+  return ('count' in message && message.count) || 1;
 }

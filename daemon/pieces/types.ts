@@ -41,6 +41,8 @@ export interface UploadJob {
   readonly piece: number;
   readonly ranges: readonly BlockRange[];
   readonly reverse: boolean;
+  /** Set on a fast link: the job is this many consecutive whole pieces, and each may travel in one frame. */
+  readonly count?: number;
 }
 
 export type TransferEvent =
@@ -52,6 +54,8 @@ export type TransferEvent =
       readonly userId: string;
       /** null: not measured yet. */
       readonly rttMs: number | null;
+      /** On an upload link: the receiver understands runs. Default: false. */
+      readonly takesRuns?: boolean;
     }
   | { readonly type: 'link-down'; readonly neighbour: NeighbourId; readonly role: LinkRole }
   | {
@@ -61,7 +65,7 @@ export type TransferEvent =
       readonly message: PieceMessage;
     }
   /**
-   * A whole block arrived on the download link. The shell asked `wantsBlock` when its header came; `kept`: all its bytes are in
+   * A whole block, or a whole piece in one frame, arrived on the download link. The shell asked `wantsBlock` when its header came; `kept`: all its bytes are in
    * the piece's slot (not so if the answer was no, or the slot was given up while they came).
    */
   | {
@@ -79,21 +83,21 @@ export type TransferEvent =
    * neighbour's fault. Needed once a second while that lasts.
    */
   | { readonly type: 'held'; readonly neighbour: NeighbourId }
-  /** The answer to `verify`: the hash matched and the piece is written … */
-  | { readonly type: 'verified'; readonly piece: number }
+  /** The answer to `verify`: the hash matched and the piece (or each of `count` pieces) is written … */
+  | { readonly type: 'verified'; readonly piece: number; readonly count?: number }
   /** … or the hash did not match. The piece's memory is free again. */
   | { readonly type: 'rejected'; readonly piece: number }
   /** The piece could not be written (the shell pauses the download by itself); it is as if it had never come. */
   | { readonly type: 'write-failed'; readonly piece: number }
   /** The last byte of a job was handed to the socket. */
-  | { readonly type: 'upload-sent'; readonly neighbour: NeighbourId; readonly piece: number }
+  | { readonly type: 'upload-sent'; readonly neighbour: NeighbourId; readonly piece: number; readonly count?: number }
   /** A job could not be read from disk: the policy withdraws the piece and no longer offers it. */
   | { readonly type: 'upload-failed'; readonly neighbour: NeighbourId; readonly piece: number }
   /** This neighbour's socket is full while a job waits in it / takes data again. The shell goes on with the job by itself. */
   | { readonly type: 'upload-blocked'; readonly neighbour: NeighbourId }
   | { readonly type: 'upload-writable'; readonly neighbour: NeighbourId }
   /** What this node can send in total: its limit, or what it measured. */
-  | { readonly type: 'upload-rate'; readonly bytesPerS: number }
+  | { readonly type: 'upload-rate'; readonly bytesPerS: number; readonly isLimit?: boolean }
   | { readonly type: 'rtt'; readonly neighbour: NeighbourId; readonly rttMs: number }
   /** Stop receiving: partial pieces are discarded, offers declined. Serving goes on. */
   | { readonly type: 'pause' }
@@ -113,10 +117,10 @@ export type TransferAction =
    * those whose socket is full.
    */
   | ({ readonly type: 'upload' } & UploadJob)
-  /** Send no more blocks of this job (a block half written is finished); no `upload-sent` is due for it. */
+  /** Send no more blocks of this piece (a block half written is finished). No `upload-sent` is due for a job without other pieces. */
   | { readonly type: 'upload-stop'; readonly neighbour: NeighbourId; readonly piece: number }
-  /** Every block of the piece is in its slot: hash it, write it, answer `verified`, `rejected` or `write-failed`. */
-  | { readonly type: 'verify'; readonly piece: number }
+  /** Every block of the piece (or of `count` pieces) is in its slot: hash it, write it, answer `verified`, `rejected` or `write-failed`. */
+  | { readonly type: 'verify'; readonly piece: number; readonly count?: number }
   /** Throw the received blocks of this piece away and free its slot. */
   | { readonly type: 'discard'; readonly piece: number }
   /** This neighbour lied or broke the protocol for this file: close both links and do not dial it again for it. */

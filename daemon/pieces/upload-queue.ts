@@ -4,6 +4,7 @@
  */
 import type { Core } from './core.ts';
 import { blockCount, pieceIndex } from './geometry.ts';
+import { isWhole } from './messages.ts';
 import type { Receiver, Slot, SlotState, UploadWindow } from './upload-window.ts';
 
 export class UploadQueue {
@@ -63,10 +64,28 @@ export class UploadQueue {
     const { receiver, piece, reverse } = slot;
     const ranges =
       slot.ranges.length > 0 ? slot.ranges : [{ first: 0, count: blockCount(geometry, pieceIndex(geometry, piece)!) }];
-    this.queued.delete(slot);
-    this.enter(slot, 'running');
-    this.running.add(slot);
-    this.core.act({ type: 'upload', neighbour: receiver.neighbour.id, piece, ranges, reverse });
+    const isRun = receiver.runPieces !== null && isWhole(slot);
+    const slots = isRun ? this.runFrom(slot) : [slot];
+    for (const one of slots) {
+      this.queued.delete(one);
+      this.enter(one, 'running');
+      one.startedAtMs = one.sinceMs;
+      this.running.add(one);
+    }
+    const job = { neighbour: receiver.neighbour.id, piece, ranges, reverse };
+    this.core.act({ type: 'upload', ...job, ...(isRun && { count: slots.length }) });
+  }
+
+  /** The slot, and those of the following pieces that are as ready to be sent. */
+  private runFrom(first: Slot): Slot[] {
+    const { slots, runPieces } = first.receiver;
+    const run = [first];
+    while (run.length < runPieces!) {
+      const next = slots.get(first.piece + run.length);
+      if (next?.state !== first.state || !isWhole(next) || (next.state === 'offered' && !next.isSole)) break;
+      run.push(next);
+    }
+    return run;
   }
 
   private get isLineFree(): boolean {

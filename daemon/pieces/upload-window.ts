@@ -4,14 +4,16 @@
  *
  * A slot is held from the offer until the receiver's `got`, not until the last written byte. A socket buffers
  * megabytes, and the window must measure what reached the receiver: a transfer then takes 1.02 times the ideal
- * time instead of 1.24 to 1.89 times.
+ * time instead of 1.24 to 1.89 times. On a fast link, the window counts runs instead of pieces.
  */
+import { RUN_PIECE_SIZE_MAX } from '../../codec/limits.ts';
 import type { Core } from './core.ts';
 import { LinkSpeed } from './link-speed.ts';
 import type { BlockRange } from './messages.ts';
 import type { Neighbour } from './neighbour-table.ts';
 import type { Candidate } from './offer-picker.ts';
 import { Pacer } from './pacer.ts';
+import { RunLength } from './run-length.ts';
 import type { NeighbourId } from './types.ts';
 import type { UserShares } from './user-shares.ts';
 
@@ -20,6 +22,8 @@ const WINDOW_BASE = 3;
 /** A lone receiver gets more ahead: nothing is to be chosen, and event loops pause for this long (garbage, TLS). */
 const WINDOW_LONE = 5;
 const LONE_PAUSE_MS = 10;
+/** In runs, each of which outlasts such a pause. */
+const WINDOW_LONE_RUNS = 4;
 /**
  * The window in round trips. For a lone receiver, TCP alone should limit the rate. A leecher needs an answer to each
  * offer before it sends. A seeder sends fresh pieces at once, and each such choice is final.
@@ -64,6 +68,8 @@ export interface Slot {
   state: SlotState;
   /** When the state began. */
   sinceMs: number;
+  /** When its upload began. */
+  startedAtMs: number;
   /** Blocks to send; empty: all. */
   ranges: readonly BlockRange[];
   reverse: boolean;
@@ -75,6 +81,10 @@ export interface Slot {
 
 export interface Receiver extends Candidate {
   readonly slots: Map<number, Slot>;
+  /** null if it does not take runs. */
+  readonly runLength: RunLength | null;
+  /** The pieces in its next run; null while its link is not known to be fast. */
+  runPieces: number | null;
   /** See given-fresh.ts. */
   deficit: number;
   /** Since when its socket is full; null: it is not. */
@@ -93,12 +103,19 @@ function isFar({ rttMs }: Neighbour): boolean {
   return rttMs >= FAR_RTT_MS;
 }
 
+/** How much of the window the receiver holds. */
+function loadOf({ slots, runPieces }: Receiver): number {
+  return Math.ceil(slots.size / (runPieces ?? 1));
+}
+
 export class UploadWindow {
   readonly receivers = new Map<NeighbourId, Receiver>();
   /** Invariant: those with slots. */
   readonly busy = new Set<Receiver>();
   /** Bytes a second that this node sends in total, limited or measured; 0: unknown. */
   bytesPerS = 0;
+  /** The upload limit. */
+  bytesPerSMax = Number.POSITIVE_INFINITY;
   readonly line: LinkSpeed;
   /** True for a small file until its first piece is acknowledged. */
   isCautious: boolean;
@@ -121,7 +138,8 @@ export class UploadWindow {
     this.isCautious = core.geometry.sizeBytes <= SMALL_BYTES;
   }
 
-  join(neighbour: Neighbour): void {
+  join(neighbour: Neighbour, takesRuns: boolean): void {
+    const { geometry } = this.core;
     // The pace may be that of slow receivers, and not of the link.
     this.pacer = null;
     if (this.line.arrivedAtMs > 0) this.pacedFromMs = this.core.nowMs + NEWCOMER_MS;
@@ -129,6 +147,8 @@ export class UploadWindow {
     this.receivers.set(neighbour.id, {
       neighbour,
       slots: new Map(),
+      runLength: takesRuns && geometry.pieceSizeBytes <= RUN_PIECE_SIZE_MAX ? new RunLength(geometry) : null,
+      runPieces: null,
       deficit: 0,
       blockedAtMs: null,
       aliveAtMs: this.core.nowMs,
@@ -153,6 +173,7 @@ export class UploadWindow {
       openedAtMs: sinceMs,
       state: 'offered',
       sinceMs,
+      startedAtMs: sinceMs,
       ranges: [],
       reverse: false,
       isSole,
@@ -178,7 +199,11 @@ export class UploadWindow {
   }
 
   /** A receiver has every block of the piece. */
-  noteArrival({ receiver, piece, openedAtMs, sinceMs }: Slot): void {
+  noteArrival({ receiver, piece, openedAtMs, sinceMs, startedAtMs }: Slot): void {
+    const { runLength } = receiver;
+    runLength?.noteArrival({ startedAtMs, nowMs: this.core.nowMs });
+    // The pacer releases single pieces.
+    receiver.runPieces = runLength && !this.pacer ? runLength.pieces(this.bytesPerSMax) : null;
     this.line.noteArrival(openedAtMs);
     this.pacer?.noteArrival({ sentAtMs: sinceMs, nowMs: this.core.nowMs });
     this.isCautious = false;
@@ -190,7 +215,7 @@ export class UploadWindow {
     if (!fromHere.delete(piece) && !slots.has(piece)) this.passedOnAtMs = this.core.nowMs;
   }
 
-  /** Pieces that may be offered now. */
+  /** Offers that may be made now. */
   get room(): number {
     if (this.receivers.size === 0) return 0;
     const room = this.size() - this.outstandingCount;
@@ -253,7 +278,7 @@ export class UploadWindow {
   /** The slots that count against the window: those of receivers that keep up. */
   get outstandingCount(): number {
     let count = 0;
-    for (const receiver of this.busy) if (!this.isClogged(receiver)) count += receiver.slots.size;
+    for (const receiver of this.busy) if (!this.isClogged(receiver)) count += loadOf(receiver);
     return count;
   }
 
@@ -268,7 +293,7 @@ export class UploadWindow {
     const isEachToHaveOne = this.isCautious && this.receivers.size > 1;
     const shareMax = isEachToHaveOne ? 1 : Math.ceil((2 * this.pieces) / Math.max(1, userCount));
     const isFree = (receiver: Receiver) =>
-      receiver.slots.size < shareMax && receiver.neighbour.cameComplete !== null && !this.isStuck(receiver);
+      loadOf(receiver) < shareMax && receiver.neighbour.cameComplete !== null && !this.isStuck(receiver);
     const { pieceSizeBytes } = this.core.geometry;
     return this.shares.fair(takers.filter(isFree), (receiver) => receiver.neighbour.userId, pieceSizeBytes);
   }
@@ -278,21 +303,25 @@ export class UploadWindow {
    * and its `got`, and some to choose from. The rate is the measured one, or the one that is expected of a link.
    */
   private size(): number {
-    let rttSumMs = 0;
-    for (const { neighbour } of this.receivers.values()) rttSumMs += neighbour.rttMs;
+    let [rttSumMs, runSum] = [0, 0];
+    for (const { neighbour, runPieces } of this.receivers.values()) {
+      rttSumMs += neighbour.rttMs;
+      runSum += runPieces ?? 1;
+    }
     const isLone = this.receivers.size === 1;
-    const rttMs = rttSumMs / this.receivers.size;
+    const [rttMs, run] = [rttSumMs / this.receivers.size, runSum / this.receivers.size];
     const rounds = isLone || !this.core.table.mine.complete ? ROUNDS : ROUNDS_SEEDER;
-    const waitMs = rounds * rttMs + (isLone ? LONE_PAUSE_MS : 0);
+    const waitMs = rounds * rttMs + (isLone && run === 1 ? LONE_PAUSE_MS : 0);
     const { pieceSizeBytes, pieceCount } = this.core.geometry;
-    const piecesAt = (bytesPerS: number) => (waitMs * bytesPerS) / 1000 / pieceSizeBytes;
-    const base = isLone ? WINDOW_LONE : this.line.isSlow ? WINDOW_SLOW : WINDOW_BASE;
+    const piecesAt = (bytesPerS: number) => (waitMs * bytesPerS) / 1000 / pieceSizeBytes / run;
+    const loneBase = run > 1 ? WINDOW_LONE_RUNS : WINDOW_LONE;
+    const base = isLone ? loneBase : this.line.isSlow ? WINDOW_SLOW : WINDOW_BASE;
     const known = base + Math.ceil(piecesAt(this.bytesPerS));
     const isFast = !this.line.isSlow && rttMs >= FAR_RTT_MS;
     const expected = isFast ? Math.min(base + piecesAt(BYTES_PER_S_EXPECTED), pieceCount * EXPECTED_PART) : 0;
     this.pieces = this.isCautious
       ? Math.max(WINDOW_SLOW, this.receivers.size)
-      : Math.min(WINDOW_MAX, Math.max(known, Math.floor(expected)));
+      : Math.min(Math.floor(WINDOW_MAX / run), Math.max(known, Math.floor(expected)));
     return this.pieces;
   }
 

@@ -10,7 +10,7 @@ import { blockCount, pieceIndex } from './geometry.ts';
 import { GivenFresh } from './given-fresh.ts';
 import type { AcceptMessage, BlockRange } from './messages.ts';
 import { GETTING_LIFETIME_MS, type Neighbour } from './neighbour-table.ts';
-import { pickEndgameOffer, pickOffer } from './offer-picker.ts';
+import { pickEndgameOffer, pickOffer, runAround } from './offer-picker.ts';
 import type { NeighbourId } from './types.ts';
 import { UploadQueue } from './upload-queue.ts';
 import { type Receiver, type Slot, UploadWindow } from './upload-window.ts';
@@ -59,8 +59,8 @@ export class Uploader {
     return receiver !== undefined && receiver.slots.size > 0 && (this.window.line.isSlow || this.window.isCautious);
   }
 
-  linkUp(neighbour: Neighbour): void {
-    this.window.join(neighbour);
+  linkUp(neighbour: Neighbour, takesRuns: boolean): void {
+    this.window.join(neighbour, takesRuns);
     this.givenFresh.join(neighbour);
   }
 
@@ -150,7 +150,8 @@ export class Uploader {
     if (receiver) receiver.blockedAtMs = isBlocked ? this.core.nowMs : null;
   }
 
-  setRate(bytesPerS: number): void {
+  setRate(bytesPerS: number, isLimit: boolean): void {
+    this.window.bytesPerSMax = isLimit ? bytesPerS : Number.POSITIVE_INFINITY;
     this.window.bytesPerS = bytesPerS;
   }
 
@@ -191,13 +192,14 @@ export class Uploader {
         this.core.table.markGetting(receiver.neighbour, piece, this.core.nowMs);
         continue;
       }
-      this.offer(receiver, piece, false);
+      const isOpen = (other: number) => !receiver.neighbour.known.has(other) && !receiver.slots.has(other);
+      this.offer(receiver, runAround(this.core, piece, receiver.runPieces ?? 1, isOpen), false);
       room--;
     }
     if (isCalm || room <= 0 || this.window.outstandingCount > 0 || (isComplete && this.window.isPassedOn)) return;
     const eligible = this.window.eligible().filter(({ endgameFromMs }) => endgameFromMs <= this.core.nowMs);
     const offer = pickEndgameOffer(this.core, eligible, (receiver, piece) => this.isEndgameOpen(receiver, piece));
-    if (offer) this.offer(offer.receiver, offer.piece, true);
+    if (offer) this.offer(offer.receiver, { piece: offer.piece, count: 1 }, true);
   }
 
   /** In order while nobody else gives out fresh pieces: two seeders in order would give out the same ones. */
@@ -209,7 +211,13 @@ export class Uploader {
     return this.core.nowMs - this.rivalAtMs < RIVAL_MS;
   }
 
-  private offer(receiver: Receiver, piece: number, endgame: boolean): void {
+  private offer(receiver: Receiver, { piece, count }: { piece: number; count: number }, endgame: boolean): void {
+    for (let i = 0; i < count; i++) this.open(receiver, piece + i, endgame);
+    receiver.aliveAtMs = this.core.nowMs;
+    this.core.send(receiver.neighbour.id, 'upload', { type: 'offer', piece, endgame, ...(count > 1 && { count }) });
+  }
+
+  private open(receiver: Receiver, piece: number, endgame: boolean): void {
     const { table, nowMs } = this.core;
     const isFresh = !endgame && table.rarityOf(piece) === 0;
     const isSole = isFresh || (!endgame && this.window.isOnlySource(receiver, piece));
@@ -223,8 +231,6 @@ export class Uploader {
       this.freshNext = piece + 1;
     }
     this.offersSent++;
-    receiver.aliveAtMs = nowMs;
-    this.core.send(receiver.neighbour.id, 'upload', { type: 'offer', piece, endgame });
   }
 
   /** What it gets from here it is getting, however long that takes: a limited link needs longer than `getting` is believed. */

@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert';
 import { encodeCbor } from '../../codec/cbor.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { readFrameHeader } from '../../codec/frames.ts';
-import { BLOCK_SIZE } from '../../codec/limits.ts';
+import { BLOCK_SIZE, RUN_PIECES_MAX } from '../../codec/limits.ts';
 import {
   BLOCK_FRAME_HEADER_SIZE,
   BLOCK_HEADER_SIZE,
@@ -146,9 +146,20 @@ test('a block frame lies in one block and is not empty', () => {
   const isProtocol = (error: unknown) => isMtError(error, 'PROTOCOL');
   assert.throws(read(0, 0), isProtocol);
   assert.throws(read(0, -5), isProtocol);
-  assert.throws(read(0, BLOCK_SIZE + 1), isProtocol);
+  assert.throws(read(BLOCK_SIZE, BLOCK_SIZE + 1), isProtocol);
+  assert.is(read(0, 4 * BLOCK_SIZE)().size, 4 * BLOCK_SIZE, 'a whole piece');
   assert.throws(read(BLOCK_SIZE - 1, 2), isProtocol);
   assert.is(read(BLOCK_SIZE - 1, 1)().size, 1);
+});
+
+test('a run has a bounded count, and a single piece has the bytes that released daemons expect', () => {
+  const payloadOf = (frame: Buffer) => frame.subarray(8 + 'got'.length);
+  assert.equal([...payloadOf(encodePeerFrame('got', [7, undefined]))], [0x81, 7]);
+  assert.equal(decodePeerFrame('got', payloadOf(encodePeerFrame('got', [7, RUN_PIECES_MAX]))), [7, RUN_PIECES_MAX]);
+  for (const count of [0, RUN_PIECES_MAX + 1]) {
+    const decode = () => decodePeerFrame('got', payloadOf(encodePeerFrame('got', [7, count])));
+    assert.throws(decode, (error: unknown) => isMtError(error, 'PROTOCOL'));
+  }
 });
 
 test.run();

@@ -37,7 +37,7 @@ class Taker implements LinkOwner {
     const { piece } = message;
     if (this.piece !== null) return link.send({ type: 'decline', piece });
     this.piece = piece;
-    link.send({ type: 'accept', offered: piece, piece, runs: [], reverse: false });
+    link.send({ type: 'accept', offered: piece, piece, ranges: [], reverse: false });
   }
   onBlock(_link: PeerLink, { piece, offset, size }: BlockHeader): Buffer | null {
     return piece === this.piece && !this.isDone ? this.got.subarray(offset, offset + size) : null;

@@ -25,7 +25,7 @@ const peerFrames: Target[] = PEER_TYPES.split(' ').map((type) => ({
       refused: { code: 'FORBIDDEN', message: 'no' },
       ticket: [new Uint8Array(random(100))],
       bitfield: [new Uint8Array(random(1_025))],
-      offer: [piece, true],
+      offer: [piece, true, 1 + random(8)].slice(0, 2 + random(2)),
       accept: [
         piece,
         piece,

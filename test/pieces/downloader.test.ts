@@ -200,7 +200,7 @@ test('the endgame: a second source in reverse, cancelled when the piece is whole
   scene.gets(1, 1, [0]);
   assert.equal(scene.hears(2, endgameOffer(1)), ['→2 accept 1 [1+3] reverse']);
   scene.gets(2, 1, [3, 2]);
-  assert.equal(scene.gets(1, 1, [1]), ['→1 got 1', '→2 cancel 1', 'verify 1']);
+  assert.equal(scene.gets(1, 1, [1]), ['→2 cancel 1', '→1 got 1', 'verify 1']);
   scene.gets(2, 1, [1]);
   assert.is(scene.transfer.stats().bytesUseless, BLOCK_SIZE);
 });

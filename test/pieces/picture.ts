@@ -26,6 +26,7 @@ export interface Picture {
   readonly firstPieces?: number;
   /** How many files users take; by default this one. */
   readonly userFiles?: UserFiles;
+  readonly takesRuns?: boolean;
   /** Of every peer; default 0. */
   readonly rttMs?: number;
 }
@@ -77,6 +78,12 @@ export class Scene {
     });
   }
 
+  /** A piece arrives in one frame. */
+  getsWhole(peer: number, piece: number): string[] {
+    const claim = { piece, offset: 0, size: BLOCKS * BLOCK_SIZE };
+    return this.on({ type: 'block', neighbour: peer, ...claim, kept: this.transfer.wantsBlock(peer, claim) });
+  }
+
   /** Time passes in ticks of 50 ms. */
   waits(ms: number): string[] {
     const lines: string[] = [];
@@ -99,7 +106,7 @@ export function picture(spec: Picture): Scene & { opening: string[] } {
   const scene = new Scene(spec);
   const link = (type: 'link-up' | 'link-down', neighbour: number, role: LinkRole): string[] => {
     const userId = spec.users?.[neighbour - 1] ?? `user${neighbour}`;
-    return scene.on({ type, neighbour, role, userId, rttMs: spec.rttMs ?? 0 });
+    return scene.on({ type, neighbour, role, userId, rttMs: spec.rttMs ?? 0, takesRuns: spec.takesRuns ?? false });
   };
   spec.peers.forEach((peer, index) => {
     link('link-up', index + 1, 'download');
@@ -147,6 +154,10 @@ function roleFor({ type }: PieceMessage): LinkRole {
 
 const isNews = (text: string) => /^→\d+ (bitfield|have|getting|want)/.test(text);
 
+/** `4`, or for a run `4-7`. */
+const piecesText = ({ piece, count = 1 }: { piece: number; count?: number }) =>
+  count > 1 ? `${piece}-${piece + count - 1}` : `${piece}`;
+
 function textOf(action: TransferAction): string {
   switch (action.type) {
     case 'send':
@@ -154,13 +165,13 @@ function textOf(action: TransferAction): string {
     case 'upload': {
       const ranges = action.ranges.map(({ first, count }) => `${first}+${count}`).join(' ');
       const isWhole = ranges === `0+${BLOCKS}`;
-      return `upload ${action.piece} to ${action.neighbour}${isWhole ? '' : ` [${ranges}]`}${action.reverse ? ' reverse' : ''}`;
+      return `upload ${piecesText(action)} to ${action.neighbour}${isWhole ? '' : ` [${ranges}]`}${action.reverse ? ' reverse' : ''}`;
     }
     case 'upload-stop':
       return `stop ${action.piece} to ${action.neighbour}`;
     case 'verify':
     case 'discard':
-      return `${action.type} ${action.piece}`;
+      return `${action.type} ${piecesText(action)}`;
     case 'ban':
       return `ban ${action.neighbour}: ${action.reason}`;
     default:
@@ -177,15 +188,15 @@ function messageText(message: PieceMessage): string {
     case 'want':
       return `${message.type} ${message.pieces.join(' ')}`;
     case 'offer':
-      return `offer ${message.piece}${message.endgame ? ' endgame' : ''}`;
+      return `offer ${piecesText(message)}${message.endgame ? ' endgame' : ''}`;
     case 'accept': {
       const ranges = message.ranges.map(({ first, count }) => `${first}+${count}`).join(' ');
       const swap = message.offered === message.piece ? '' : ` for ${message.offered}`;
-      return `accept ${message.piece}${swap}${ranges ? ` [${ranges}]` : ''}${message.reverse ? ' reverse' : ''}`;
+      return `accept ${piecesText(message)}${swap}${ranges ? ` [${ranges}]` : ''}${message.reverse ? ' reverse' : ''}`;
     }
     case 'alive':
       return 'alive';
     default:
-      return `${message.type} ${message.piece}`;
+      return `${message.type} ${piecesText(message)}`;
   }
 }

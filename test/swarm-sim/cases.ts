@@ -59,6 +59,20 @@ function lines(count: number, bytesPerS: number, spec: Partial<SwarmSpec>): Swar
   });
 }
 
+/** Everybody uploads at 1 Gbit/s. */
+function gigabit(
+  count: number,
+  change: (index: number) => Partial<NodeSpec> = () => ({}),
+  spec: Partial<SwarmSpec> = {},
+): SwarmSpec {
+  const line = { uploadBytesPerS: 125_000_000 };
+  return swarm(count, (index) => ({ ...line, ...change(index) }), {
+    nodes: [{ ...seeder, ...line }],
+    sizeBytes: 256 * MiB,
+    ...spec,
+  });
+}
+
 /** Upload speeds from 1 to 10, evenly in the logarithm, around 20 MiB/s, in random order. */
 function tenfold(count: number, seed: number): number[] {
   const random = seededRandom(seed ^ 0x5eed);
@@ -130,6 +144,17 @@ export const swarmCases: readonly SwarmCase[] = [
     ratioMax: 1.05,
     make: () => swarm(1, () => ({}), { sizeBytes: 1024 * MiB, nodes: [fastSeeder] }),
   },
+  // Links that are fast enough for runs.
+  { name: 'gigabit', ratioMax: 1.06, make: () => gigabit(4) },
+  { name: 'gigabit-small', ratioMax: 1.06, make: () => gigabit(4, undefined, { sizeBytes: 64 * MiB }) },
+  { name: 'gigabit-far', ratioMax: 1.55, make: () => gigabit(1, undefined, { latencyMs: 25 }) },
+  { name: 'gigabit-seeders', ratioMax: 1.06, make: () => gigabit(4, (index) => ({ isSeeder: index < 3 })) },
+  {
+    name: 'gigabit-slow-taker',
+    ratioMax: 1.05,
+    make: () => gigabit(3, (index) => (index === 0 ? { downloadBytesPerS: 10 * MiB } : {})),
+  },
+  { name: 'gigabit-dies', ratioMax: null, make: () => gigabit(4, (index) => (index === 0 ? { dieAtMs: 700 } : {})) },
   { name: 'slow-source', ratioMax: 1.05, make: () => swarm(2, (index) => (index === 1 ? slowSeeder : {})) },
   {
     name: 'unequal-sources',

@@ -8,7 +8,7 @@
  */
 import { BLOCK_SIZE } from '../../codec/limits.ts';
 import { Bitfield } from '../../daemon/pieces/bitfield.ts';
-import { blockLength, type Geometry, type PieceIndex } from '../../daemon/pieces/geometry.ts';
+import { blockCount, blockLength, type Geometry, type PieceIndex } from '../../daemon/pieces/geometry.ts';
 import type { PieceMessage } from '../../daemon/pieces/messages.ts';
 import type { LinkRole, TransferAction, TransferEvent, TransferPolicy, UploadJob } from '../../daemon/pieces/types.ts';
 import { RateMeter } from '../../daemon/transfer/rate-meter.ts';
@@ -113,7 +113,7 @@ export class SimNode {
 
   linkUp(neighbour: number, role: LinkRole, userId: string, rttMs: number): void {
     if (role === 'upload') this.sockets.set(neighbour, openSocket(this.host.isSlowAtFirst));
-    this.step({ type: 'link-up', neighbour, role, userId, rttMs });
+    this.step({ type: 'link-up', neighbour, role, userId, rttMs, takesRuns: true });
     if (this.spec.character === 'hoarder') this.claimAll(neighbour, role);
   }
 
@@ -154,23 +154,20 @@ export class SimNode {
   }
 
   private perform(action: TransferAction): void {
-    const { clock } = this.host;
     switch (action.type) {
       case 'send':
         return this.send(action.neighbour, action.role, action.message);
       case 'upload':
-        return this.upload(action);
+        for (let i = 0; i < (action.count ?? 1); i++) this.upload(pieceOf(action, i, this.host.geometry));
+        return;
       case 'upload-stop': {
         const socket = this.sockets.get(action.neighbour);
         const index = socket?.jobs.findIndex(({ job }) => job.piece === action.piece) ?? -1;
         if (index >= 0) socket?.jobs.splice(index, 1);
         return;
       }
-      case 'verify': {
-        const isBad = this.badPieces.delete(action.piece);
-        clock.after(VERIFY_MS, () => this.step({ type: isBad ? 'rejected' : 'verified', piece: action.piece }));
-        return;
-      }
+      case 'verify':
+        return this.verify(action.piece, action.count ?? 1);
       case 'discard':
         this.badPieces.delete(action.piece);
         return;
@@ -179,6 +176,15 @@ export class SimNode {
       default:
         this.host.trace(this, action.type);
     }
+  }
+
+  private verify(first: number, count: number): void {
+    const pieces = Array.from({ length: count }, (_, i) => first + i);
+    const bad = new Set(pieces.filter((piece) => this.badPieces.delete(piece)));
+    this.host.clock.after(count * VERIFY_MS, () => {
+      if (bad.size === 0) this.step({ type: 'verified', piece: first, count });
+      else for (const piece of pieces) this.step({ type: bad.has(piece) ? 'rejected' : 'verified', piece });
+    });
   }
 
   private send(to: number, role: LinkRole, message: PieceMessage): void {
@@ -304,6 +310,13 @@ export class SimNode {
       this.step({ type: 'tick' });
     });
   }
+}
+
+/** One piece of a run, as a job of its own. */
+function pieceOf(job: UploadJob, index: number, geometry: Geometry): UploadJob {
+  if (index === 0) return job;
+  const piece = (job.piece + index) as PieceIndex;
+  return { ...job, piece, ranges: [{ first: 0, count: blockCount(geometry, piece) }] };
 }
 
 /** What a liar says instead of the truth: a boaster claims all pieces but the first. */

@@ -1,7 +1,7 @@
 // Streams pieces from the basis through receive slots, so that one read serves both the piece hash and the whole-file
 // hash.
 import type { PieceFile } from '../../disk/piece-file.ts';
-import { UPDATE_SLOTS_HELD_MAX } from '../../disk/whole-hash.ts';
+import { SLOTS_HELD_MAX } from '../../disk/whole-hash.ts';
 import type { Guess } from '../../pieces/guesses.ts';
 import { forEachConcurrently } from '../../system/concurrently.ts';
 import { SLOT_SIZE_MAX, type Slot, type SlotPool } from '../../transfer/slots.ts';
@@ -9,7 +9,7 @@ import { SLOT_SIZE_MAX, type Slot, type SlotPool } from '../../transfer/slots.ts
 /** Pieces in flight, to keep both the disk and the hashing thread busy. */
 const PIECES_AT_ONCE = 3;
 /** The whole-file hash may lag by this many pieces. Then it is waited for, since it would otherwise read them twice. */
-const BEHIND_MAX = UPDATE_SLOTS_HELD_MAX - PIECES_AT_ONCE;
+const BEHIND_MAX = SLOTS_HELD_MAX - PIECES_AT_ONCE;
 
 /** Called for each newly verified piece. Its slot, if any, stays valid until `done` is called. */
 export type OnGained = (piece: number, slot: Slot | null, done: () => void) => void;

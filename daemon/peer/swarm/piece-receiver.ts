@@ -1,10 +1,12 @@
 // The receive path of one swarm, from socket through hash to disk. Pieces that fit a slot are assembled in memory and
 // written once their hash matches. Larger ones are written block by block and hashed from the file. The policy decides
-// which blocks are wanted (`wants`).
+// which blocks are wanted (`wants`). A piece that comes in one frame gets a slot of its own, so that its sender cannot overwrite the
+// blocks of another source, who would be blamed.
 import { MtError } from '../../../codec/errors.ts';
-import { BLOCK_SIZE } from '../../../codec/limits.ts';
+import { BLOCK_SIZE, RUN_PIECE_SIZE_MAX, RUN_PIECES_MAX } from '../../../codec/limits.ts';
 import type { PieceDisk } from '../../disk/piece-disk.ts';
 import type { PieceFile } from '../../disk/piece-file.ts';
+import type { PieceAnswer } from '../../disk/piece-jobs.ts';
 import type { WholeHash } from '../../disk/whole-hash.ts';
 import type { BlockClaim, TransferEvent } from '../../pieces/types.ts';
 import { SLOT_SIZE_MAX, type Slot, type SlotPool } from '../../transfer/slots.ts';
@@ -12,21 +14,24 @@ import type { BlockHeader } from '../frame-reader.ts';
 import type { LinkReader } from '../link-reader.ts';
 import type { PeerLink } from '../peer-link.ts';
 
-/** Bytes received but not yet written. Above this, sockets pause, which applies backpressure to senders. */
-const BACKLOG_BYTES_MAX = 8 * 1024 * 1024;
+/**
+ * Received bytes that wait to be written or hashed: one run for each of the two threads, and one queued. Above this, sockets pause, which
+ * applies backpressure to senders.
+ */
+const BACKLOG_BYTES_MAX = 3 * RUN_PIECES_MAX * RUN_PIECE_SIZE_MAX;
 
 /** The block that a connection is receiving. Its frames arrive consecutively. */
 interface Incoming {
   readonly link: PeerLink;
   readonly piece: number;
   readonly block: number;
-  /** The size of the whole block. */
+  /** The size of the whole block, or of a piece in one frame. */
   readonly size: number;
   /** The offset in the piece at which the next frame must begin. */
   next: number;
   /** Whether the block is kept. False once the piece's slot is released. */
   wanted: boolean;
-  /** For a piece that is too large to assemble in memory. */
+  /** Set unless the bytes go into the piece's slot. */
   slot: Slot | null;
 }
 
@@ -84,10 +89,26 @@ export class PieceReceiver {
     if (!kept) incoming.wanted = false;
     if (incoming.next < incoming.block * BLOCK_SIZE + incoming.size) return;
     this.#incoming.delete(linkReader);
+    if (incoming.size > BLOCK_SIZE) return this.#onPiece(incoming);
     const { piece, block, size, wanted } = incoming;
     if (incoming.slot) this.#writeBlock(incoming);
     if (wanted) this.suppliers.set(piece, link.userId);
     this.#options.onBlock(link, { piece, offset: block * BLOCK_SIZE, size }, wanted);
+  }
+
+  /** A piece that came in one frame replaces the blocks that have arrived of it. */
+  #onPiece({ link, piece, size, wanted, slot }: Incoming): void {
+    const claim = { piece, offset: 0, size };
+    const isKept = wanted && this.#options.wants(link, claim);
+    let unused = slot;
+    if (isKept) {
+      this.#redirect(piece);
+      unused = this.#slots.get(piece) ?? null;
+      this.#slots.set(piece, slot!);
+      this.suppliers.set(piece, link.userId);
+    }
+    this.#options.onBlock(link, claim, isKept);
+    this.#give(unused);
   }
 
   /** Whether content of this link waits for memory. */
@@ -95,28 +116,44 @@ export class PieceReceiver {
     return [...this.#wakes.keys()].some((linkReader) => linkReader.link === link);
   }
 
-  /** Hashes, writes, marks and reports a piece whose blocks have all arrived. */
-  verify(piece: number): void {
-    this.#redirect(piece);
+  /** Hashes, writes and marks consecutive pieces whose blocks have all arrived, and reports them together. */
+  verify(first: number, count: number): void {
+    const answers: PieceAnswer[] = [];
+    const slots: (Slot | null)[] = [];
     const { file, disk } = this.#options;
-    const place = file.place(piece);
-    const slot = this.#unpinned(this.#slots.get(piece) ?? null);
-    this.#slots.delete(piece);
+    const target = { ...file.target, io: file.io };
+    let left = count;
     file.hold();
-    const onAnswer = (answer: { ok: boolean; error?: { code: string; message: string } }): void => {
-      file.release();
-      if (answer.ok) {
+    for (let i = 0; i < count; i++) {
+      const piece = first + i;
+      this.#redirect(piece);
+      const slot = this.#unpinned(this.#slots.get(piece) ?? null);
+      this.#slots.delete(piece);
+      slots.push(slot);
+      const onAnswer = (answer: PieceAnswer): void => {
+        answers[i] = answer;
+        if (--left > 0) return;
+        file.release();
+        this.#onAnswers(first, answers, slots);
+      };
+      if (slot) disk.verify(target, file.place(piece), file.sha256(piece), slot, onAnswer);
+      else disk.check(target, file.place(piece), file.sha256(piece), onAnswer);
+    }
+  }
+
+  #onAnswers(first: number, answers: readonly PieceAnswer[], slots: readonly (Slot | null)[]): void {
+    const { file, hash, report, onDiskError } = this.#options;
+    const isAllRight = answers.every(({ ok }) => ok);
+    for (const [i, { ok, error }] of answers.entries()) {
+      const [piece, slot] = [first + i, slots[i]!];
+      if (ok) {
         file.noteWritten(piece);
-        this.#options.hash.onVerified(piece, slot, () => this.#give(slot));
-        this.#options.report({ type: 'verified', piece });
-        return;
-      }
-      this.#give(slot);
-      if (answer.error) this.#options.onDiskError(answer.error);
-      this.#options.report({ type: answer.error ? 'write-failed' : 'rejected', piece });
-    };
-    if (slot) disk.verify({ ...file.target, io: file.io }, place, file.sha256(piece), slot, onAnswer);
-    else disk.check(file.target, place, file.sha256(piece), onAnswer);
+        hash.onVerified(piece, slot, () => this.#give(slot));
+      } else this.#give(slot);
+      if (error) onDiskError(error);
+      if (!isAllRight) report({ type: ok ? 'verified' : error ? 'write-failed' : 'rejected', piece });
+    }
+    if (isAllRight) report({ type: 'verified', piece: first, count: answers.length });
   }
 
   /** Releases the piece's slot. */
@@ -159,7 +196,8 @@ export class PieceReceiver {
     const { pieceCount } = this.#options.file.content.manifest;
     if (piece >= pieceCount) throw new MtError('PROTOCOL', `block: piece ${piece} of ${pieceCount}`);
     const pieceSize = this.#options.file.place(piece).size;
-    const size = Math.min(BLOCK_SIZE, pieceSize - offset);
+    const isPiece = this.#isAssembled && offset === 0 && header.size === pieceSize;
+    const size = isPiece ? pieceSize : Math.min(BLOCK_SIZE, pieceSize - offset);
     if (offset % BLOCK_SIZE !== 0 || header.size > size) {
       throw new MtError('PROTOCOL', `block: ${header.size} bytes at ${offset} are not the beginning of a block`);
     }
@@ -171,12 +209,13 @@ export class PieceReceiver {
 
   #slotFor(incoming: Incoming): Slot | null {
     const { pool, file, disk } = this.#options;
-    const known = this.#isAssembled ? this.#slots.get(incoming.piece) : incoming.slot;
+    const isShared = this.#isAssembled && incoming.size <= BLOCK_SIZE;
+    const known = isShared ? this.#slots.get(incoming.piece) : incoming.slot;
     if (known) return known;
     // The disk is behind. Its next completed job frees memory and wakes the waiters.
     if (disk.backlogBytes >= BACKLOG_BYTES_MAX) return null;
-    const slot = pool.take(this.#isAssembled ? file.place(incoming.piece).size : incoming.size);
-    if (slot && this.#isAssembled) this.#slots.set(incoming.piece, slot);
+    const slot = pool.take(isShared ? file.place(incoming.piece).size : incoming.size);
+    if (slot && isShared) this.#slots.set(incoming.piece, slot);
     else incoming.slot = slot;
     return slot;
   }

@@ -11,6 +11,8 @@ export interface SwarmResources {
   readonly disk: PieceDisk;
   readonly pool: SlotPool;
   readonly buffers: BufferPool;
+  /** For frames that hold a whole piece. */
+  readonly pieceBuffers: BufferPool;
   readonly upLimiter: Limiter;
   readonly downLimiter: Limiter;
   /** For background downloads. */

@@ -91,6 +91,7 @@ export class Swarm implements LinkOwner {
       file: options.file,
       limiter: options.upLimiter,
       buffers: options.buffers,
+      pieceBuffers: options.pieceBuffers,
       report,
       onContent: (bytes) => {
         this.#uploaded.add(bytes);
@@ -107,7 +108,10 @@ export class Swarm implements LinkOwner {
         wants: (link, claim) => {
           const neighbour = this.#byKey.get(link.neighbourKey);
           const mayBeAhead = link.connectionCount > 1;
-          return neighbour?.download === link && this.#transfer.wantsBlock(neighbour.id, claim, mayBeAhead);
+          const isWanted = neighbour?.download === link && this.#transfer.wantsBlock(neighbour.id, claim, mayBeAhead);
+          // At once, since a later `discard` of the piece's old blocks would take these bytes with it.
+          for (const action of this.#transfer.takeActions()) this.#perform(action);
+          return isWanted;
         },
         report,
         onBlock: (link, claim, kept) => {
@@ -167,7 +171,14 @@ export class Swarm implements LinkOwner {
     neighbour[link.role] = link;
     if (link.role === 'upload') this.#uploads.linkUp(neighbour.id, link);
     const { id, userId } = neighbour;
-    this.step({ type: 'link-up', neighbour: id, role: link.role, userId, rttMs: link.rttMs });
+    this.step({
+      type: 'link-up',
+      neighbour: id,
+      role: link.role,
+      userId,
+      rttMs: link.rttMs,
+      takesRuns: link.takesRuns,
+    });
     if (have) this.onMessage(link, { type: 'bitfield', bytes: have });
   }
 
@@ -278,7 +289,7 @@ export class Swarm implements LinkOwner {
       case 'upload-stop':
         return this.#uploads.stop(action.neighbour, action.piece);
       case 'verify':
-        return this.pieceReceiver?.verify(action.piece);
+        return this.pieceReceiver?.verify(action.piece, action.count ?? 1);
       case 'discard':
         return this.pieceReceiver?.discard(action.piece);
       case 'ban':
@@ -303,8 +314,8 @@ export class Swarm implements LinkOwner {
     const nowMs = performance.now();
     if (nowMs - this.#rateReportedAtMs < RATE_REPORT_MS) return;
     this.#rateReportedAtMs = nowMs;
-    const bytesPerS = this.#options.upLimiter.rate || this.#uploaded.rate(nowMs);
-    this.#events.push({ type: 'upload-rate', bytesPerS });
+    const limit = this.#options.upLimiter.rate;
+    this.#events.push({ type: 'upload-rate', bytesPerS: limit || this.#uploaded.rate(nowMs), isLimit: limit > 0 });
   }
 
   /** A source that this side has paused (rate limit, no memory) does not count as silent. */

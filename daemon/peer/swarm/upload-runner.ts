@@ -1,44 +1,33 @@
-// Runs the policy's upload jobs for one file. It reads ahead, obeys the upload limit, and keeps at most two blocks in a
-// socket.
+// Runs the policy's upload jobs for one file. Each receiver has one loop: take tokens, read a frame, write it, repeat. The loop is
+// synchronous unless it has to wait, and it keeps at most two frames in a socket, so that a read overlaps the previous write.
 import { MtError } from '../../../codec/errors.ts';
-import { BLOCK_SIZE } from '../../../codec/limits.ts';
+import { BLOCK_SIZE, RUN_PIECE_SIZE_MAX } from '../../../codec/limits.ts';
 import { BLOCK_FRAME_HEADER_SIZE, writeBlockFrameHeader } from '../../../codec/peer-messages.ts';
 import type { PieceFile } from '../../disk/piece-file.ts';
 import type { NeighbourId, TransferEvent, UploadJob } from '../../pieces/types.ts';
 import type { BufferPool } from '../../transfer/buffer-pool.ts';
 import type { Limiter } from '../../transfer/limiter.ts';
+import type { BlockHeader } from '../frame-reader.ts';
 import type { Parts } from '../link-messages.ts';
 import { type PeerLink, UNSENT_BLOCKS_MAX } from '../peer-link.ts';
 import { WAITING_MAX } from './delta-server.ts';
 
-/** The most reads of one job that are in progress or waiting to be sent. */
-const READ_AHEAD = 4;
 /** A socket that accepts nothing for this long is full, and other receivers may go first. */
 const BLOCKED_MS = 20;
 
-interface Part {
-  /** The offset in the piece. */
-  readonly offset: number;
-  readonly size: number;
-  readonly buffer: Buffer;
-  isRead: boolean;
-  /** Cancelled. Its buffer is released when the read ends. */
-  isDropped: boolean;
+/** Bytes of one piece that are still to be read. */
+interface Range {
+  readonly piece: number;
+  offset: number;
+  end: number;
 }
 
 interface Job {
-  readonly neighbour: NeighbourId;
-  readonly piece: number;
-  readonly lane: Lane;
-  /** Still to be read, in order. */
-  readonly rest: { offset: number; size: number }[];
-  /** Being read or waiting to be sent, in order. */
-  readonly ahead: Part[];
-  /** Bytes that the limiter granted and that are not sent yet. */
-  granted: number;
-  isAsking: boolean;
-  /** The policy has dropped the job, so no further events are reported. */
-  isStopped: boolean;
+  /** null for byte ranges that bypass the policy. */
+  readonly order: UploadJob | null;
+  /** The pieces that the policy still expects to be sent. */
+  readonly pieces: Set<number>;
+  ranges: Range[];
 }
 
 /** The jobs for one receiver, which run in order. */
@@ -46,15 +35,26 @@ interface Lane {
   readonly neighbour: NeighbourId;
   readonly link: PeerLink;
   readonly jobs: Job[];
-  awaitsBuffer: boolean;
+  /** The loop runs, or waits for tokens, a buffer or a read. */
+  isBusy: boolean;
+  /** Bytes that the limiter granted and that are not used yet. */
+  granted: number;
+  /** Since when its socket has been full while a job waits; null if it is not. */
+  fullAtMs: number | null;
   blockedTimer: NodeJS.Timeout | null;
   isBlocked: boolean;
+}
+
+interface Frame extends BlockHeader {
+  readonly buffer: Buffer;
+  readonly pool: BufferPool;
 }
 
 export interface UploadRunnerOptions {
   readonly file: PieceFile;
   readonly limiter: Limiter;
   readonly buffers: BufferPool;
+  readonly pieceBuffers: BufferPool;
   readonly report: (event: TransferEvent) => void;
   readonly onContent: (bytes: number) => void;
 }
@@ -68,7 +68,16 @@ export class UploadRunner {
   }
 
   linkUp(neighbour: NeighbourId, link: PeerLink): void {
-    const lane: Lane = { neighbour, link, jobs: [], awaitsBuffer: false, blockedTimer: null, isBlocked: false };
+    const lane: Lane = {
+      neighbour,
+      link,
+      jobs: [],
+      isBusy: false,
+      granted: 0,
+      fullAtMs: null,
+      blockedTimer: null,
+      isBlocked: false,
+    };
     this.#lanes.set(neighbour, lane);
     link.onJoined = () => this.#pump(lane);
     if (this.#lanes.size > 1) for (const other of this.#lanes.values()) other.link.narrow();
@@ -79,58 +88,39 @@ export class UploadRunner {
     if (!lane) return;
     this.#lanes.delete(neighbour);
     if (lane.blockedTimer) clearTimeout(lane.blockedTimer);
-    for (const job of lane.jobs.splice(0)) this.#drop(job);
+    lane.isBlocked = false;
+    for (const job of lane.jobs.splice(0)) job.pieces.clear();
   }
 
-  start({ neighbour, piece, ranges, reverse }: UploadJob): void {
-    const lane = this.#lanes.get(neighbour);
+  start(order: UploadJob): void {
+    const lane = this.#lanes.get(order.neighbour);
     if (!lane) return;
-    const pieceSize = this.#options.file.place(piece).size;
-    const blocks = ranges.flatMap(({ first, count }) => Array.from({ length: count }, (_, i) => first + i));
-    if (reverse) blocks.reverse();
-    const rest = blocks.map((block) => {
-      const offset = block * BLOCK_SIZE;
-      return { offset, size: Math.min(pieceSize - offset, BLOCK_SIZE) };
-    });
-    this.#begin({ neighbour, piece, lane, rest, ahead: [], granted: 0, isAsking: false, isStopped: false });
+    const pieces = Array.from({ length: order.count ?? 1 }, (_, i) => order.piece + i);
+    const ranges = pieces.flatMap((piece) => rangesOf(order, piece, this.#options.file.place(piece).size));
+    lane.jobs.push({ order, pieces: new Set(pieces), ranges });
+    this.#pump(lane);
   }
 
-  /** Sends byte ranges of a piece for a delta transfer, bypassing the policy. */
+  /** Sends byte ranges of a piece, bypassing the policy. */
   startParts(neighbour: NeighbourId, piece: number, parts: Parts): void {
     const lane = this.#lanes.get(neighbour);
     if (!lane) return;
-    if (lane.jobs.filter(({ isStopped }) => isStopped).length >= WAITING_MAX) {
+    if (lane.jobs.filter(({ order }) => !order).length >= WAITING_MAX) {
       return lane.link.fail(new MtError('PROTOCOL', 'parts: too many questions at once'));
     }
-    const rest = parts.flatMap(([begin, size]) => {
-      const within: { offset: number; size: number }[] = [];
-      for (let offset = begin; offset < begin + size; ) {
-        const end = Math.min(begin + size, (Math.floor(offset / BLOCK_SIZE) + 1) * BLOCK_SIZE);
-        within.push({ offset, size: end - offset });
-        offset = end;
-      }
-      return within;
-    });
-    this.#begin({ neighbour, piece, lane, rest, ahead: [], granted: 0, isAsking: false, isStopped: true });
-  }
-
-  #begin(job: Job): void {
-    const { lane } = job;
-    lane.jobs.push(job);
-    if (lane.jobs[0] === job) this.#pump(lane);
+    const ranges = parts.map(([offset, size]) => ({ piece, offset, end: offset + size }));
+    lane.jobs.push({ order: null, pieces: new Set(), ranges });
+    this.#pump(lane);
   }
 
   stop(neighbour: NeighbourId, piece: number): void {
     const lane = this.#lanes.get(neighbour);
-    const index = lane?.jobs.findIndex((job) => job.piece === piece) ?? -1;
-    if (!lane || index < 0) return;
-    // The receiver expects whole blocks, so the current one is completed.
-    const job = lane.jobs[index]!;
-    job.isStopped = true;
-    this.#cutAfterBlock(job);
-    if (job.rest.length + job.ahead.length > 0) return;
-    this.#refund(job, 0);
-    lane.jobs.splice(index, 1);
+    const job = lane?.jobs.find(({ pieces }) => pieces.has(piece));
+    if (!lane || !job) return;
+    job.pieces.delete(piece);
+    // The receiver expects whole blocks, so one that was begun is completed.
+    job.ranges = job.ranges.filter((range) => range.piece !== piece || range.offset % BLOCK_SIZE > 0);
+    for (const range of job.ranges) if (range.piece === piece) range.end = endOfBlock(range);
     this.#pump(lane);
   }
 
@@ -139,156 +129,146 @@ export class UploadRunner {
   }
 
   #pump(lane: Lane): void {
-    const job = lane.jobs[0];
-    if (!job) return this.#unblock(lane);
-    this.#readAhead(job);
-    while (lane.jobs[0] === job && job.ahead[0]?.isRead) {
-      if (lane.link.unsentBlocks >= UNSENT_BLOCKS_MAX) return this.#noteFull(lane);
-      if (job.ahead[0].size > this.#releaseSize) return this.#readAgain(job);
-      if (!this.#isGranted(job)) return;
-      this.#sendNext(job);
+    if (lane.isBusy) return;
+    lane.isBusy = true;
+    for (let job = lane.jobs[0]; job; job = lane.jobs[0]) {
+      if (job.ranges.length === 0) this.#finish(lane);
+      else if (lane.link.unsentBlocks >= UNSENT_BLOCKS_MAX) break;
+      else if (!this.#sendNext(lane, job)) return;
     }
+    lane.isBusy = false;
+    this.#refund(lane);
+    if (lane.jobs.length > 0) this.#noteFull(lane);
+    else this.#unblock(lane);
   }
 
-  #readAhead(job: Job): void {
-    const { file, buffers } = this.#options;
-    const { userId } = job.lane.link;
-    while (job.ahead.length < READ_AHEAD && job.rest.length > 0) {
-      const buffer = buffers.take(userId);
-      if (!buffer) return this.#awaitBuffer(job.lane);
-      const { offset, size } = this.#cutNext(job.rest);
-      const part: Part = { offset, size, buffer, isRead: false, isDropped: false };
-      job.ahead.push(part);
-      const position = file.place(job.piece).position + offset;
-      const onRead = (error: Error | null): void => {
-        if (part.isDropped) return buffers.give(buffer, userId);
-        part.isRead = true;
-        if (error) return this.#failed(job);
-        if (job.lane.jobs[0] === job) this.#pump(job.lane);
-      };
-      file.read({ into: buffer, at: BLOCK_FRAME_HEADER_SIZE, size, position }, onRead, file.io);
+  #resume(lane: Lane): void {
+    lane.isBusy = false;
+    this.#pump(lane);
+  }
+
+  /** @returns false if it has to wait. It then resumes the loop itself. */
+  #sendNext(lane: Lane, job: Job): boolean {
+    const frame = this.#cutFrame(lane, job);
+    if (!frame) return false;
+    const { file } = this.#options;
+    const { buffer, piece, offset, size } = frame;
+    const reading = file.readQuickly(buffer, BLOCK_FRAME_HEADER_SIZE, size, file.place(piece).position + offset);
+    if (!reading) this.#write(lane, job, frame);
+    void reading
+      ?.then(
+        () => this.#write(lane, job, frame),
+        () => this.#fail(lane, job, frame),
+      )
+      .then(() => this.#resume(lane));
+    return !reading;
+  }
+
+  /** Takes the job's next bytes, with tokens and a buffer for them. @returns null if it has to wait, as `#sendNext`. */
+  #cutFrame(lane: Lane, job: Job): Frame | null {
+    const { limiter, buffers, pieceBuffers } = this.#options;
+    const { userId } = lane.link;
+    const range = job.ranges[0]!;
+    const { piece, offset } = range;
+    // The limit may have changed since tokens were granted.
+    const sizeMax = limiter.releaseSize(lane.granted || RUN_PIECE_SIZE_MAX);
+    const isPiece = job.order?.count !== undefined && offset === 0 && range.end > BLOCK_SIZE && range.end <= sizeMax;
+    const blockSize = Math.min(sizeMax, endOfBlock(range) - offset);
+    if (!this.#isGranted(lane, isPiece ? range.end : blockSize)) return null;
+    const pieceBuffer = isPiece ? pieceBuffers.take(userId) : null;
+    const buffer = pieceBuffer ?? buffers.take(userId);
+    if (!buffer) {
+      buffers.whenFree(userId, () => this.#resume(lane));
+      return null;
     }
+    const size = pieceBuffer ? range.end : blockSize;
+    lane.granted -= size;
+    this.#refund(lane);
+    range.offset += size;
+    if (range.offset === range.end) job.ranges.shift();
+    return { piece, offset, size, buffer, pool: pieceBuffer ? pieceBuffers : buffers };
   }
 
-  get #releaseSize(): number {
-    return this.#options.limiter.releaseSize(BLOCK_SIZE);
+  #isGranted(lane: Lane, size: number): boolean {
+    if (lane.granted > 0) return true;
+    lane.granted = size;
+    return this.#options.limiter.take(size, lane.link.userId, () => this.#resume(lane));
   }
 
-  /** Takes as much of the first remaining block as the limiter releases at a time. */
-  #cutNext(rest: { offset: number; size: number }[]): { offset: number; size: number } {
-    const { offset, size: left } = rest.shift()!;
-    const size = Math.min(left, this.#releaseSize);
-    if (size < left) rest.unshift({ offset: offset + size, size: left - size });
-    return { offset, size };
+  #refund(lane: Lane): void {
+    this.#options.limiter.refund(lane.granted);
+    lane.granted = 0;
   }
 
-  /** After the limit was lowered, the parts read ahead exceed one release, so they are cut and read again. */
-  #readAgain(job: Job): void {
-    const parts = job.ahead.splice(0);
-    job.rest.unshift(...parts.map(({ offset, size }) => ({ offset, size })));
-    this.#dropParts(job, parts);
-    this.#readAhead(job);
-  }
-
-  #awaitBuffer(lane: Lane): void {
-    if (lane.awaitsBuffer) return;
-    lane.awaitsBuffer = true;
-    this.#options.buffers.whenFree(lane.link.userId, () => {
-      lane.awaitsBuffer = false;
-      this.#pump(lane);
-    });
-  }
-
-  #isGranted(job: Job): boolean {
-    if (job.granted > 0) return true;
-    if (job.isAsking) return false;
-    const { lane, ahead } = job;
-    const { size } = ahead[0]!;
-    const isNow = this.#options.limiter.take(size, lane.link.userId, () => {
-      job.isAsking = false;
-      job.granted = size;
-      if (!lane.jobs.includes(job)) this.#refund(job, 0);
-      else if (lane.jobs[0] === job) this.#pump(lane);
-    });
-    job.granted = isNow ? size : 0;
-    job.isAsking = !isNow;
-    return isNow;
-  }
-
-  #refund(job: Job, used: number): void {
-    if (job.granted > used) this.#options.limiter.refund(job.granted - used);
-    job.granted = 0;
-  }
-
-  #sendNext(job: Job): void {
-    const { lane, piece } = job;
-    const { offset, size, buffer } = job.ahead.shift()!;
-    this.#refund(job, size);
-    writeBlockFrameHeader(buffer, { piece, offset, size });
+  #write(lane: Lane, job: Job, frame: Frame): void {
+    const { link } = lane;
+    const { buffer, pool, piece, offset, size } = frame;
+    if (!link.isOpen) return pool.give(buffer, link.userId);
+    writeBlockFrameHeader(buffer, frame);
     this.#options.onContent(size);
     const onTaken = (): void => {
-      this.#options.buffers.give(buffer, lane.link.userId);
-      if (this.#lanes.get(lane.neighbour) !== lane) return;
+      pool.give(buffer, link.userId);
       this.#unblock(lane);
       this.#pump(lane);
     };
-    const frame = buffer.subarray(0, BLOCK_FRAME_HEADER_SIZE + size);
-    lane.link.sendContent(frame, onTaken, job.isStopped ? null : piece, offset % BLOCK_SIZE > 0);
-    if (job.rest.length + job.ahead.length > 0) return this.#readAhead(job);
-    lane.jobs.shift();
-    if (!job.isStopped) this.#options.report({ type: 'upload-sent', neighbour: job.neighbour, piece });
-    this.#pump(lane);
+    const bytes = buffer.subarray(0, BLOCK_FRAME_HEADER_SIZE + size);
+    link.sendContent(bytes, onTaken, job.pieces.has(piece) ? piece : null, offset % BLOCK_SIZE > 0);
   }
 
-  #failed(job: Job): void {
-    const { lane, neighbour, piece } = job;
-    const index = lane.jobs.indexOf(job);
-    if (index >= 0) lane.jobs.splice(index, 1);
-    this.#drop(job);
-    if (!job.isStopped) this.#options.report({ type: 'upload-failed', neighbour, piece });
-    this.#pump(lane);
+  #finish(lane: Lane): void {
+    const { order, pieces } = lane.jobs.shift()!;
+    if (!order || pieces.size === 0) return;
+    this.#options.report({
+      type: 'upload-sent',
+      neighbour: lane.neighbour,
+      piece: order.piece,
+      count: order.count ?? 1,
+    });
   }
 
-  #cutAfterBlock(job: Job): void {
-    const begun = job.ahead[0] ?? job.rest[0];
-    const isWithin = begun !== undefined && begun.offset % BLOCK_SIZE !== 0;
-    const end = isWithin ? (Math.floor(begun.offset / BLOCK_SIZE) + 1) * BLOCK_SIZE : 0;
-    const isNeeded = (part: { offset: number }) => isWithin && part.offset >= begun.offset && part.offset < end;
-    this.#dropParts(
-      job,
-      job.ahead.filter((part) => !isNeeded(part)),
-    );
-    job.ahead.splice(0, job.ahead.length, ...job.ahead.filter(isNeeded));
-    job.rest.splice(0, job.rest.length, ...job.rest.filter(isNeeded));
-  }
-
-  #drop(job: Job): void {
-    this.#refund(job, 0);
-    this.#dropParts(job, job.ahead.splice(0));
-    job.rest.length = 0;
-  }
-
-  #dropParts({ lane }: Job, parts: readonly Part[]): void {
-    for (const part of parts) {
-      part.isDropped = true;
-      if (part.isRead) this.#options.buffers.give(part.buffer, lane.link.userId);
-    }
+  #fail({ link, neighbour }: Lane, job: Job, { buffer, pool, piece }: Frame): void {
+    pool.give(buffer, link.userId);
+    job.ranges = job.ranges.filter((range) => range.piece !== piece);
+    if (job.pieces.delete(piece)) this.#options.report({ type: 'upload-failed', neighbour, piece });
   }
 
   #noteFull(lane: Lane): void {
-    if (lane.isBlocked || lane.blockedTimer) return;
-    lane.blockedTimer = setTimeout(() => {
-      lane.blockedTimer = null;
-      lane.isBlocked = true;
-      this.#options.report({ type: 'upload-blocked', neighbour: lane.neighbour });
-    }, BLOCKED_MS);
+    if (lane.isBlocked) return;
+    lane.fullAtMs ??= performance.now();
+    lane.blockedTimer ??= setTimeout(() => this.#checkBlocked(lane), BLOCKED_MS);
+  }
+
+  /** The timer is left running when the socket drains, which on a fast link happens after every frame. */
+  #checkBlocked(lane: Lane): void {
+    lane.blockedTimer = null;
+    if (lane.fullAtMs === null) return;
+    const leftMs = Math.floor(lane.fullAtMs + BLOCKED_MS - performance.now());
+    lane.isBlocked = leftMs <= 0;
+    if (lane.isBlocked) this.#options.report({ type: 'upload-blocked', neighbour: lane.neighbour });
+    else lane.blockedTimer = setTimeout(() => this.#checkBlocked(lane), leftMs);
   }
 
   #unblock(lane: Lane): void {
-    if (lane.blockedTimer) clearTimeout(lane.blockedTimer);
-    lane.blockedTimer = null;
+    lane.fullAtMs = null;
     if (!lane.isBlocked) return;
     lane.isBlocked = false;
     this.#options.report({ type: 'upload-writable', neighbour: lane.neighbour });
   }
+}
+
+/** The bytes of one of the job's pieces, in the order of sending. */
+function rangesOf({ ranges, reverse, count }: UploadJob, piece: number, pieceSize: number): Range[] {
+  if (count !== undefined) return [{ piece, offset: 0, end: pieceSize }];
+  const blocks = ranges.flatMap(({ first, count }) => Array.from({ length: count }, (_, i) => first + i));
+  if (reverse) blocks.reverse();
+  return blocks.map((block) => ({
+    piece,
+    offset: block * BLOCK_SIZE,
+    end: Math.min(pieceSize, (block + 1) * BLOCK_SIZE),
+  }));
+}
+
+/** Where the range's first block ends. */
+function endOfBlock({ offset, end }: Range): number {
+  return Math.min(end, (Math.floor(offset / BLOCK_SIZE) + 1) * BLOCK_SIZE);
 }

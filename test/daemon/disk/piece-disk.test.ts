@@ -133,4 +133,20 @@ test('the main thread writes by itself while the disk is quick, and leaves a slo
   rmSync(dir, { recursive: true });
 });
 
+test('a disk that may be asleep is woken by the thread pool, and read directly from then on', async () => {
+  const fd = openSync(import.meta.filename, 'r');
+  let nowMs = 0;
+  const io = new BlockingWhileQuick(() => nowMs);
+  const areDirect = async (count: number) => {
+    const answers = Array.from({ length: count }, () => io.read(fd, new Uint8Array(1), 1, 0));
+    await Promise.all(answers);
+    return answers.map((answer) => typeof answer === 'number');
+  };
+  assert.equal(await areDirect(2), [false, false]);
+  assert.equal(await areDirect(2), [true, true]);
+  nowMs += 60_000;
+  assert.equal(await areDirect(1), [false]);
+  closeSync(fd);
+});
+
 test.run();

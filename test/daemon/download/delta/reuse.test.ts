@@ -6,7 +6,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { encodeManifest, manifestHash } from '../../../../codec/manifest.ts';
 import { PieceDisk } from '../../../../daemon/disk/piece-disk.ts';
-import { UPDATE_SLOTS_HELD_MAX } from '../../../../daemon/disk/whole-hash.ts';
+import { SLOTS_HELD_MAX } from '../../../../daemon/disk/whole-hash.ts';
 import { type OnGained, passPieces } from '../../../../daemon/download/delta/piece-pipeline.ts';
 import { reuseBasis } from '../../../../daemon/download/delta/reuse.ts';
 import { chooseVersion } from '../../../../daemon/download/locating.ts';
@@ -86,7 +86,7 @@ test('whoever hashes the whole is waited for, so that nothing is read twice', as
     const before = gained.length;
     await new Promise((resolve) => setImmediate(resolve));
     if (gained.length > before) continue;
-    assert.ok(held.length > 0 && held.length <= UPDATE_SLOTS_HELD_MAX, `${held.length} pieces in memory`);
+    assert.ok(held.length > 0 && held.length <= SLOTS_HELD_MAX, `${held.length} pieces in memory`);
     held.shift()!();
   }
   for (const done of held) done();

@@ -1,0 +1,50 @@
+/**
+ * Sizes the runs for one receiver. A run is a series of consecutive pieces that share one offer, accept, `got` and disk job. On a fast
+ * link those events, not the bytes, are most of the CPU time.
+ */
+import { RUN_PIECES_MAX } from '../../codec/limits.ts';
+import type { Geometry } from './geometry.ts';
+
+/** The time that one run should take. */
+const RUN_MS = 20;
+/** A slower link gets single pieces: its CPU cost is small, and choices that are made late spread pieces better. */
+const BYTES_PER_MS_MIN = 25_000;
+/** A swarm ends a few run times after its fluid bound, so a run is at most this part of the file. */
+const FILE_PART_MAX = 1 / 64;
+/** The half-life of the measured rate, in the time during which pieces were in flight. */
+const HALF_LIFE_MS = 100;
+/** Added to the measured time, so that one quick acknowledgement proves little. */
+const PRIOR_MS = 4;
+
+export class RunLength {
+  private readonly pieceSizeBytes: number;
+  private readonly piecesMax: number;
+  /** Both decay exponentially. */
+  private bytes = 0;
+  private busyMs = 0;
+  private arrivedAtMs = 0;
+
+  constructor({ pieceSizeBytes, pieceCount }: Geometry) {
+    this.piecesMax = Math.min(RUN_PIECES_MAX, pieceCount * FILE_PART_MAX);
+    this.pieceSizeBytes = pieceSizeBytes;
+  }
+
+  /** The receiver has acknowledged a piece whose upload began at `startedAtMs`. */
+  noteArrival({ startedAtMs, nowMs }: { startedAtMs: number; nowMs: number }): void {
+    const ms = nowMs - Math.max(startedAtMs, this.arrivedAtMs);
+    const decay = 2 ** (-ms / HALF_LIFE_MS);
+    this.bytes = this.bytes * decay + this.pieceSizeBytes;
+    this.busyMs = this.busyMs * decay + ms;
+    this.arrivedAtMs = nowMs;
+  }
+
+  /**
+   * @param bytesPerSMax this node's upload limit. It caps the measured rate, which a token bucket's burst would inflate.
+   * @returns the pieces in a run, or null if the link is not fast.
+   */
+  pieces(bytesPerSMax: number): number | null {
+    const bytesPerMs = Math.min(bytesPerSMax / 1000, this.bytes / (this.busyMs + PRIOR_MS));
+    if (bytesPerMs < BYTES_PER_MS_MIN) return null;
+    return Math.max(1, Math.floor(Math.min(this.piecesMax, (bytesPerMs * RUN_MS) / this.pieceSizeBytes)));
+  }
+}
