@@ -93,13 +93,13 @@ async function isOldContent(record: DownloadRecord, shares: SharePort, isCancell
  * @returns false if pieces changed on disk after verification. They are marked missing.
  * @throws MtError INTEGRITY if all pieces match and the whole does not: the publisher announced a wrong SHA-1.
  */
-export async function checkWhole(
+async function checkWhole(
   record: DownloadRecord,
   { file, hash, references }: Whole,
   disk: PieceDisk,
 ): Promise<boolean> {
   const { manifest } = file.content;
-  const digest = await hash.digest();
+  const digest = await hash?.digest();
   if (digest && Buffer.compare(digest, manifest.sha1) === 0) return true;
   const all = Array.from({ length: manifest.pieceCount }, (_, piece) => piece);
   const own = all.filter((piece) => !file.isReferenced(piece));

@@ -22,6 +22,7 @@ import { isAt, openPartFile, restorePart } from './part-file.ts';
 import { makePieceMap, type PieceMap } from './piece-map.ts';
 import { explainStall, type Reason } from './reasons.ts';
 import { joining, Sources } from './sources.ts';
+import { takeZeroPieces } from './zero-pieces.ts';
 
 /** A download counts as active for this long after content arrived. */
 const MOVING_MS = 3_000;
@@ -53,7 +54,10 @@ type Reused = Awaited<ReturnType<typeof reuseEarlier>>;
 
 export class OpenDownload {
   readonly file: PieceFile;
-  readonly hash: WholeHash;
+  /** null for a folder's download, which relies on the pieces' SHA-256 alone. */
+  readonly hash: WholeHash | null;
+  /** The pieces of an earlier run that this one has not hashed. */
+  readonly unhashed: readonly number[];
   readonly swarm: Swarm;
   /** For a directory: the pieces that are referenced in its basis. */
   readonly references: BasisReferences | null;
@@ -76,7 +80,13 @@ export class OpenDownload {
     context: OpenContext,
     record: DownloadRecord,
     events: OpenDownloadEvents,
-    opened: { file: PieceFile; hash: WholeHash; verified: readonly number[]; reused: Reused },
+    opened: {
+      file: PieceFile;
+      hash: WholeHash | null;
+      verified: readonly number[];
+      unhashed: readonly number[];
+      reused: Reused;
+    },
   ) {
     this.#context = context;
     this.#record = record;
@@ -86,6 +96,7 @@ export class OpenDownload {
     this.#listPieces = new Set(Array.from({ length: Math.ceil(treeSize / pieceSize) }, (_, piece) => piece));
     for (const piece of opened.verified) this.#listPieces.delete(piece);
     this.hash = opened.hash;
+    this.unhashed = opened.unhashed;
     this.references = opened.reused.references;
     this.#fetchedBefore = opened.reused.bytesFetched;
     this.swarm = this.#makeSwarm(opened.verified);
@@ -106,24 +117,38 @@ export class OpenDownload {
   ): Promise<OpenDownload> {
     const content = { manifest, manifestHash: record.manifestHash };
     const paths = { partPath: record.partPath, mapPath: context.mapPath(record) };
-    const { file, verified } = await openPartFile(context.resources.disk, paths, content, events.takesAnything);
+    const { disk } = context.resources;
+    const part = await openPartFile(disk, paths, content, events.takesAnything);
+    const { file, unhashed } = part;
     try {
       await events.onOpened(file);
+      // A directory's update links its unchanged files, which needs all their pieces from the basis.
+      const zeros = basis?.tree
+        ? []
+        : await takeZeroPieces(disk, part).catch((error: unknown) => Promise.reject(fileError(error, record.partPath)));
+      const verified = part.verified.concat(zeros);
       // The hash runs while the basis is searched.
-      const hash = new WholeHash(file, context.resources.disk, verified, basis !== null);
+      const hash = record.isKept ? null : new WholeHash(file, disk, verified, basis !== null);
       const gained: number[] = [];
       let bytesVerified = verified.reduce((sum, piece) => sum + file.place(piece).size, 0);
       const onGained: OnGained = (piece, slot, done) => {
         gained.push(piece);
         bytesVerified += file.place(piece).size;
         events.onFound(bytesVerified);
-        hash.onVerified(piece, slot, done);
+        if (hash) hash.onVerified(piece, slot, done);
+        else done();
       };
       // If an earlier version is built entirely from the newer one, the trackers would otherwise not learn of the
       // download.
       if (record.isEarlier && !record.isKept) await announceOnce(context, record, signal);
       const reused = await reuseEarlier(context, record, { file, verified }, { basis, onGained, signal, located });
-      return new OpenDownload(context, record, events, { file, hash, reused, verified: verified.concat(gained) });
+      return new OpenDownload(context, record, events, {
+        file,
+        hash,
+        reused,
+        unhashed,
+        verified: verified.concat(gained),
+      });
     } catch (error) {
       await file.close();
       throw error;
@@ -259,7 +284,8 @@ export class OpenDownload {
       have: have.toBytes(),
       hash: {
         onVerified: (piece, slot, done) => {
-          this.hash.onVerified(piece, slot, done);
+          if (this.hash) this.hash.onVerified(piece, slot, done);
+          else done();
           this.#noteListed(piece);
         },
       },

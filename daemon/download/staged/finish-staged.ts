@@ -3,6 +3,7 @@ import { lstat, rename, unlink } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { syncDirectory } from '../../../codec/system/durable.ts';
 import { decodeTree } from '../../../codec/tree.ts';
+import type { PieceDisk } from '../../disk/piece-disk.ts';
 import { readTreeIndex } from '../../disk/tree/tree-index.ts';
 import { syncTree, unpackTree } from '../../disk/tree/unpack.ts';
 import type { DownloadRecord } from '../../store/download-store.ts';
@@ -10,7 +11,19 @@ import { findSpaceProblem } from '../destination.ts';
 import { wasReplaced } from '../directory.ts';
 import { blamingPublisher, packedOf } from '../finish-tree.ts';
 import type { OpenDownload } from '../open-download.ts';
+import { checkPieces } from '../part-file.ts';
 import { inStaging, PART_SUFFIX, UNPACK_SUFFIX } from './staging-files.ts';
+
+/**
+ * Hashes the pieces that an earlier run left. They may have changed on the disk since, and no whole-file hash would notice.
+ * @returns false if some did. They are marked missing.
+ */
+export async function areKeptPiecesIntact({ file, unhashed }: OpenDownload, disk: PieceDisk): Promise<boolean> {
+  const right = new Set(await checkPieces(file, disk, unhashed));
+  const damaged = unhashed.filter((piece) => !right.has(piece));
+  await file.clearPieces(damaged);
+  return damaged.length === 0;
+}
 
 /** Closes the download. */
 export async function finishFile({ destination, partPath }: DownloadRecord, open: OpenDownload): Promise<void> {

@@ -14,14 +14,13 @@ import type { StagedContent, StagingRequest } from '../../transfer/folder-ports.
 import type { LocatedFile } from '../../transfer/ports.ts';
 import type { OpenContext } from '../context.ts';
 import { findSpaceProblem } from '../destination.ts';
-import { checkWhole } from '../finish.ts';
 import { isDirectory, roomToFinish } from '../finish-tree.ts';
 import { type Found, locate } from '../locating.ts';
 import { OpenDownload, type OpenDownloadEvents } from '../open-download.ts';
 import type { PieceMap } from '../piece-map.ts';
 import { noSeeders } from '../reasons.ts';
 import { downloadRow } from '../row.ts';
-import { finishDirectory, finishFile } from './finish-staged.ts';
+import { areKeptPiecesIntact, finishDirectory, finishFile } from './finish-staged.ts';
 import { PART_SUFFIX, type StagingFiles } from './staging-files.ts';
 
 const CHECK_MS = 250;
@@ -155,13 +154,14 @@ export class StagedDownload {
     const basis = this.#findBasis(record, hasPeers);
     const isHopeless = !hasPeers && !basis && manifest.size > 0 && !(await this.#files.hasContent(record.destination));
     if (isHopeless) throw noSeeders(record.fileName);
+    this.#context.resources.disk.warmUp(manifest.size, { hashesWhole: false });
     await this.#files.prepare(record.destination, manifest);
     const open = await OpenDownload.open(this.#context, record, manifest, this.#events(), { signal, located, basis });
     this.#open = open;
     try {
       if (!open.isWhole && !hasPeers) throw noSeeders(record.fileName);
       await this.#transfer(record, open, located);
-      if (!(await checkWhole(record, open, this.#context.resources.disk))) return null;
+      if (!(await areKeptPiecesIntact(open, this.#context.resources.disk))) return null;
       signal.throwIfAborted();
       const tree = isDirectory(record) ? await finishDirectory(record, open, signal) : null;
       if (!tree) await finishFile(record, open);
@@ -238,7 +238,7 @@ export class StagedDownload {
   }
 }
 
-/** `isKept` and `isEarlier` make the shared code yield to users' downloads and name the content by its hash. */
+/** `isKept` and `isEarlier` make the shared code yield to users' downloads, skip the whole-file SHA-1, and name the content by its hash. */
 function recordOf(userId: string, request: StagingRequest, { located: { file }, manifest }: Found): DownloadRecord {
   const { groupId, fileName, destination } = request;
   return {

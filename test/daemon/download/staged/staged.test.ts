@@ -96,6 +96,47 @@ test('after an abort and a restart it waits to be asked, and then fetches only t
   assert.ok(bob.plane.rates().bytesDownloaded <= SIZE - 200_000);
 });
 
+test('a piece of an earlier run that rotted unnoticed is fetched again', async ({ alice, bob }) => {
+  const content = randomBytes(SIZE);
+  const item = alice.sync('big', content);
+  const first = await stageSlowly(alice, bob, item);
+  first.abort();
+  await first.code;
+  // As bit rot does, the change leaves the file as the resume map describes it.
+  const [part, mapPath] = [`${first.destination}.mt-part`, join(bob.dir, 'staging', mapsOf(bob)[0]!)];
+  writeFileSync(part, 'rot', { flag: 'r+' });
+  const map = readFileSync(mapPath);
+  map.writeBigInt64BE(statSync(part, { bigint: true }).mtimeNs, map.length - 8);
+  writeFileSync(mapPath, map);
+  alice.plane.limits({ up: 0, down: null });
+  await stage(bob, item).result;
+  assert.ok(readFileSync(first.destination).equals(content));
+});
+
+test("a false whole-file SHA-1 stops a person's download, but not a folder's", async ({ alice, bob }) => {
+  const content = randomBytes(SIZE);
+  const staged = stage(bob, alice.sync('big', content, { more: { sha1: new Uint8Array(20) } }));
+  await staged.result;
+  assert.ok(readFileSync(staged.destination).equals(content));
+  assert.is(await bob.download('big').answer.catch((error: MtError) => error.code), 'INTEGRITY');
+});
+
+test('pieces of zeros do not travel, and stay holes', async ({ alice, bob }) => {
+  const content = Buffer.alloc(SIZE);
+  content.write('in the second piece', 65_536);
+  const item = alice.sync('image', content);
+  const staged = stage(bob, item);
+  await Promise.all([staged.result, bob.download('image').answer]);
+  assert.is(bob.plane.rates().bytesDownloaded, 2 * 65_536);
+  for (const path of [staged.destination, bob.path('image')]) {
+    assert.ok(readFileSync(path).equals(content));
+    assert.ok(statSync(path).blocks * 512 < SIZE / 10, path);
+  }
+  writeFileSync(staged.destination, 'not zeros', { flag: 'r+' });
+  await stage(bob, item).result;
+  assert.ok(readFileSync(staged.destination).equals(content), 'what an existing file has there is not trusted');
+});
+
 test('whatever a crash left at the destination is verified, and a file with a second name is not written', async (t) => {
   const { alice, bob } = t;
   const content = randomBytes(SIZE);
