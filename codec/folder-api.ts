@@ -32,8 +32,11 @@ const holdSchema = v.strictObject({
 export type Hold = v.InferOutput<typeof holdSchema>;
 
 const pathsSchema = v.pipe(v.array(groupPathSchema), v.maxLength(SELECTED_PATHS_MAX));
-/** A path is selected if it is in `only` (or `only` is empty) and not in `skip`. The most specific entry decides. */
-const selectionSchema = v.strictObject({ only: pathsSchema, skip: pathsSchema });
+/**
+ * A path is selected if it is in `only` (or `only` is empty) and not in `skip`. The most specific entry decides.
+ * `pinned` paths count like those of `only`, but deselect nothing else: they are exceptions inside skipped directories.
+ */
+const selectionSchema = v.strictObject({ only: pathsSchema, skip: pathsSchema, pinned: v.optional(pathsSchema) });
 export type Selection = v.InferOutput<typeof selectionSchema>;
 
 const folderEntries = {
@@ -77,6 +80,8 @@ export const folderApi = {
     },
     v.strictObject({ ...ofGroup, path: v.string(), new_sync: v.boolean() }),
   ),
+  /** Adds a path to the folder's selection. Unless `detach`, it waits until the folder has it. The totals are of the group's files there. */
+  fetch_in_place: change({ ...ofPath, detach: v.boolean() }, v.strictObject({ files: countSchema, size: countSchema })),
   /** `released`: the hold that the action answered. `held`: it continues, because files are still changing. */
   guard: change(
     { ...ofGroup, action: v.picklist(['on', 'off', 'confirm', 'undo']) },

@@ -19,6 +19,11 @@ export type FirstSync = v.InferOutput<typeof firstSyncSchema>;
 export const previewApi = {
   /** What `sync` would publish from this directory. null: it is the group's two-way folder already, here or before a move. */
   preview_sync: read({ ...ofGroup, path: pathSchema }, v.strictObject({ first: v.nullable(firstSyncSchema) })),
+  /** The archive's contents, and the limit that `default` stands for: null if the disk does not tell its size. */
+  preview_archive: read(
+    ofGroup,
+    v.strictObject({ files: countSchema, size: countSchema, default_limit: v.nullable(countSchema) }),
+  ),
   /**
    * How many paths each ignore rule matches, in the folders here or else in the group. A leading `!` is disregarded.
    * null: none so far, but there are too many paths to try them all.

@@ -24,7 +24,11 @@ export function parseSize(name: string, typed: string, warn: Warn = warnOnStderr
 
 /** Bytes a second, as `parseSize`; 0 is no limit. */
 export function parseRate(name: string, typed: string, warn: Warn = warnOnStderr): number {
-  return NO_LIMIT.test(typed.trim()) ? 0 : parse({ name, typed, isRate: true }, warn);
+  return meansNoLimit(typed) ? 0 : parse({ name, typed, isRate: true }, warn);
+}
+
+export function meansNoLimit(typed: string): boolean {
+  return NO_LIMIT.test(typed.trim());
 }
 
 /**

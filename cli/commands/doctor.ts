@@ -18,7 +18,7 @@ const LEVEL_COLUMNS = 9;
 export default class Doctor extends BaseCommand {
   static override description = `Checks this computer, and says how to fix what is broken.
 
-It looks at the daemon, your login, the trackers, the clocks, the port that other members use, disk space, open files, keys, shares and folders. A warning means that everything still works. If something is broken, the exit number is that of the first broken thing.`;
+It looks at the daemon, your login, the trackers, the clocks, the port that other members use, disk space, open files, keys, shares and folders. A warning means that nothing here is broken. If something is broken, the exit number is that of the first broken thing.`;
   static override examples = ['mt doctor', 'mt doctor --json'];
   static override errors = [
     ...DAEMON_ERRORS,
@@ -135,5 +135,7 @@ function summary(findings: readonly checks.Finding[]): string {
   const [broken, warnings] = [count('broken'), count('warning')];
   const also = warnings === 0 ? '' : `, and there ${warnings === 1 ? 'is' : 'are'} ${plural(warnings, 'warning')}`;
   if (broken > 0) return `${plural(broken, 'thing is', 'things are')} broken${also}.`;
+  const isBehind = findings.some(({ folder_status = 'up_to_date' }) => folder_status !== 'up_to_date');
+  if (isBehind) return `Nothing here is broken, but a folder is not up to date${also}.`;
   return warnings === 0 ? 'Everything works.' : `Everything works${also}.`;
 }

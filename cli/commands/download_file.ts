@@ -6,8 +6,10 @@ import { requireId } from '../../codec/ids.ts';
 import { fileArgument } from '../../codec/system/shell-word.ts';
 import { groupArg, pathArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
+import { downloadInPlace } from '../download-in-place.ts';
 import { downloadSubdirectory, type SubdirectoryRequest, subdirectoryText } from '../download-subdirectory.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
+import { pathBelow } from '../group-paths.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { ProgressBar, progressText } from '../render/progress.ts';
 import { formatSize, parseVersion, shortHash } from '../render/units.ts';
@@ -22,7 +24,9 @@ If you have an earlier version, only what differs is fetched, and the new file t
 
 A directory needs twice its size on the disk while it is fetched for the first time, and a newer version of it only room for what changed. It is never merged with an existing directory; one that you have an earlier version of is replaced as a whole, and with --force also one that you changed: that stays beside it as <name>.old.
 
-A path that ends with a slash fetches that subdirectory of a synced folder once, file by file. Run it again to fetch what is new; nothing is deleted.`;
+Inside the group's synced folder, and without a destination, a file or directory is fetched into its own place and added to this computer's selection.
+
+Elsewhere, a path that ends with a slash fetches that subdirectory of a synced folder once, file by file. Run it again to fetch what is new; nothing is deleted.`;
   static override examples = [
     'mt download_file lab node.tar',
     {
@@ -65,6 +69,7 @@ A path that ends with a slash fetches that subdirectory of a synced folder once,
     'PERMISSION',
     'ALREADY_DOWNLOADED',
     'DESTINATION_EXISTS',
+    'NEEDS_ATTENTION',
   ] as const;
   static override subject = 'FILES' as const;
 
@@ -77,6 +82,13 @@ A path that ends with a slash fetches that subdirectory of a synced folder once,
     const typed = await this.readPath(group_id, args.file_name, { includeRemoved: version !== null });
     const { path, fileName: file_name } = typed;
     const { force, detach, json, quiet, progress } = flags;
+    const root = (await this.folders()).find((one) => one.group_id === group_id && one.mode === 'two-way')?.path;
+    const isInFolder = root !== undefined && pathBelow([root], destination) !== null;
+    if (isInFolder && args.destination_path === undefined && version === null) {
+      if (peer !== null) this.warning('A folder fetches from every member who has the file, so --peer has no effect.');
+      const answer = await downloadInPlace(this.ask.bind(this), { group_id, path, root, force, detach });
+      if (answer !== null) return this.done(answer.json, escapeForTerminal(answer.text));
+    }
     const bar = new ProgressBar(path, json || quiet || detach);
     if (typed.isDirectory && version === null) {
       const request = { group_id, path, destination, force, detach, peer };
@@ -87,6 +99,9 @@ A path that ends with a slash fetches that subdirectory of a synced folder once,
       const params = { group_id, file_name, destination, force, detach, peer, ...(version !== null && { version }) };
       const result = await this.ask('download_file', params, { unbounded: true, onEvent });
       bar.stop();
+      if (isInFolder && pathBelow([root], result.destination) !== path) {
+        this.warning(`The copy is inside the synced folder, so it is published in ${group_id} as another file.`);
+      }
       if (result.warning !== null) this.warning(escapeForTerminal(result.warning));
       const sentence =
         result.state === 'complete'

@@ -3,7 +3,7 @@ import * as Flags from '@oclif/core/flags';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { type FolderRow, SELECTED_PATHS_MAX, type Selection } from '../../codec/folder-api.ts';
 import { requireId } from '../../codec/ids.ts';
-import { parseSize } from '../../codec/typed-size.ts';
+import { meansNoLimit, parseSize } from '../../codec/typed-size.ts';
 import { requireNotEverything } from '../arguments.ts';
 import { offerAtLogin } from '../at-login.ts';
 import { BaseCommand } from '../base-command.ts';
@@ -11,6 +11,7 @@ import { DIRECTORY_ERRORS } from '../error-sets.ts';
 import { unlessTooOld } from '../folders.ts';
 import { readGroupPath } from '../group-paths.ts';
 import { askLine } from '../passwords.ts';
+import { archiveLimitWarnings } from '../render/archive-limit.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { firstSyncWarnings } from '../render/first-sync.ts';
 import { folderDetails, folderList, selectionText } from '../render/folders.ts';
@@ -60,7 +61,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     undo: Flags.boolean({ description: 'Give up the held changes' }),
     yes: Flags.boolean({ description: 'Do not ask before publishing a directory or deleting earlier versions' }),
     'archive-limit': Flags.string({
-      description: 'Disk space for earlier versions, or "default" (a fifth of the disk)',
+      description: 'Disk space for earlier versions, "default" (a fifth of the disk) or "none" (no limit)',
       helpValue: 'SIZE',
     }),
   };
@@ -81,7 +82,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     const action = answer ?? flags.guard;
     if (flags['archive-limit'] !== undefined) {
       if (args.group_id && isGuardOnly && !action)
-        return await this.#limitArchive(args.group_id, flags['archive-limit']);
+        return await this.#limitArchive(args.group_id, flags['archive-limit'], flags.yes);
       throw new MtError(
         'USAGE',
         '--archive-limit takes only the group',
@@ -133,14 +134,21 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     await this.confirm(warnings.map(escapeForTerminal), 'Sync it?');
   }
 
-  async #limitArchive(group: string, typed: string): Promise<void> {
+  async #limitArchive(group: string, typed: string, isConfirmed: boolean): Promise<void> {
     const group_id = requireId('group', group);
-    const bytes = typed === 'default' ? null : parseSize('--archive-limit', typed);
-    await this.ask('limit_archive', { group_id, bytes });
-    const limit = bytes === null ? 'a fifth of the disk' : formatSize(bytes);
+    const isUnlimited = meansNoLimit(typed);
+    const bytes = isUnlimited || /^default$/i.test(typed.trim()) ? null : parseSize('--archive-limit', typed);
+    if (!isUnlimited && !isConfirmed) {
+      const archive = await unlessTooOld(this.ask('preview_archive', { group_id }));
+      await this.confirm(archiveLimitWarnings(group_id, { typed, bytes }, archive), 'Set this limit?');
+    }
+    await this.ask('limit_archive', { group_id, bytes: isUnlimited ? Number.MAX_SAFE_INTEGER : bytes });
+    const limit = isUnlimited
+      ? 'has no limit'
+      : `is limited to ${bytes === null ? 'a fifth of the disk' : formatSize(bytes)}`;
     this.done(
-      { group_id, archive_limit: bytes },
-      `The archive of ${group_id} on this computer is limited to ${limit}.`,
+      { group_id, archive_limit: bytes, ...(isUnlimited && { unlimited: true }) },
+      `The archive of ${group_id} on this computer ${limit}.`,
     );
   }
 

@@ -7,6 +7,7 @@ import { networkInterfaces } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { ControlApi } from '../../codec/control-api.ts';
 import type { ErrorCode } from '../../codec/errors.ts';
+import type { FolderRow } from '../../codec/folder-api.ts';
 import type { Result } from '../../codec/rpc.ts';
 import { CLOCK_ADVICE } from '../../codec/system/desktop.ts';
 import { freeBytes } from '../../codec/system/disks.ts';
@@ -36,6 +37,8 @@ export interface Finding {
   advice: string | null;
   /** The error that this leads to, or may lead to; null when all is well. */
   code: ErrorCode | null;
+  /** In a folder's finding: its status, as in `mt sync`. */
+  folder_status?: FolderRow['status'];
 }
 
 /** Below it the next large download may not fit … */

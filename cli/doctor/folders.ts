@@ -6,7 +6,10 @@ import { detailsCommand, statusSummary, troubleText } from '../render/folder-sta
 import { bad, type Finding, good, warn } from './checks.ts';
 
 export async function checkFolders(ask: Ask): Promise<Finding[]> {
-  return ((await foldersIfKnown(ask)) ?? []).map(checkFolder);
+  return ((await foldersIfKnown(ask)) ?? []).map((folder) => ({
+    ...checkFolder(folder),
+    folder_status: folder.status,
+  }));
 }
 
 function checkFolder(folder: FolderRow): Finding {
@@ -24,6 +27,10 @@ function checkFolder(folder: FolderRow): Finding {
     case 'offline':
       return warn('folder', 'TRACKER_UNREACHABLE', detail, advise('It continues by itself when it is back online.'));
     default:
+      // Files that wait for an offline computer: nobody need act here, but the folder is not up to date.
+      if (troubles.length > 0) {
+        return warn('folder', 'NO_SEEDERS', detail, advise(`See every path: ${detailsCommand(folder)}`));
+      }
       return notes.length === 0 ? good('folder', detail) : warn('folder', 'NEEDS_ATTENTION', detail, notes.join(' '));
   }
 }

@@ -84,9 +84,10 @@ export function folderFacts(folders: readonly FolderRow[]): Fact[] {
   ]);
 }
 
-export function selectionText({ only, skip }: Selection): string {
+export function selectionText({ only, skip, pinned = [] }: Selection): string {
   const selected = only.length === 0 ? 'everything' : `only ${only.join(', ')}`;
-  return skip.length === 0 ? selected : `${selected} except ${skip.join(', ')}`;
+  const also = pinned.length === 0 ? '' : `; also ${pinned.join(', ')}`;
+  return skip.length === 0 ? selected : `${selected} except ${skip.join(', ')}${also}`;
 }
 
 function remarksOn(folder: FolderRow, troublesMax: number): string[] {

@@ -1,4 +1,4 @@
-// Control methods that show what a first sync would publish, and what an ignore rule would match. They only read names and sizes.
+// Control methods that show what a first sync would publish, what an ignore rule would match, and what an archive limit would delete. They only read names and sizes.
 import { existsSync } from 'node:fs';
 import { lstat, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -59,6 +59,10 @@ export function previewHandlers({
         first.size += stats.size;
       }
       return { first };
+    },
+    preview_archive: async ({ group_id }) => {
+      await folders.active();
+      return modes.requireReceiver(group_id).engine.view.archiveTotals();
     },
     count_matches: async ({ group_id, patterns, ...rest }, { signal }) => {
       const matchers = patterns.map((pattern) => patternMatcher(pattern.replace(/^!/, '')));

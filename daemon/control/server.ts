@@ -13,6 +13,7 @@ import { accountHandlers } from './accounts.ts';
 import { outliveLogout } from './after-logout.ts';
 import { commandHandlers } from './commands.ts';
 import type { ControlContext } from './context.ts';
+import { fetchInPlaceHandlers } from './fetch-in-place.ts';
 import { fileHandlers } from './files.ts';
 import { folderHandlers } from './folders.ts';
 import { groupHandlers } from './groups.ts';
@@ -64,6 +65,7 @@ export class ControlServer {
       ...treeHandlers(context),
       ...rewindHandlers(context),
       ...folderHandlers(context),
+      ...fetchInPlaceHandlers(context),
       ...lockHandlers(context),
       ...guardHandlers(context),
       ...ignoreHandlers(context),

@@ -112,6 +112,7 @@ test('what is broken has its advice and its exit number; a warning ends with 0',
     ['version', 0, { status: { version: '9.9.9' } }],
     ['folder', 9, { folder: { status: 'attention', troubles: [{ file: 'a', message: 'It is not yours' }] } }],
     ['folder', 9, { folder: { status: 'held' } }],
+    ['folder', 0, { folder: { status: 'syncing', troubles: [{ file: 'a', message: 'Nobody who has it is online' }] } }],
     ['folder', 0, { folder: { status: 'paused' } }],
     ['folder', 0, { folder: { status: 'offline' } }],
     ['folder', 0, { folder: { notes: ['Raise the inotify limit.'] } }],
@@ -203,6 +204,12 @@ test('a check that the daemon refuses is a finding; no daemon is the only one', 
   const { exit, stdout } = await mt(['doctor'], { socket: '/nonexistent/s' });
   assert.is(exit, 3);
   assert.match(stdout, /^broken +daemon +mini-torrent is not running.*\n.*mt daemon start/m);
+});
+
+test('it does not say that everything works while a folder is not up to date', async () => {
+  ailment = { folder: { status: 'syncing', pending: 13 } };
+  const { stdout } = await mt(['doctor'], { socket: server.socketPath });
+  assert.match(stdout, /syncing, 13 pending\n\nNothing here is broken, but a folder is not up to date/);
 });
 
 test.run();

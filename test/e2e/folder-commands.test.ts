@@ -114,4 +114,68 @@ runSideBySide('folder commands', [
       );
     },
   },
+  {
+    name: 'a download inside the folder goes to its place, and changes nothing else of the selection',
+    async run(scene) {
+      const content = { 'Data/x': 'x', 'Data/y': 'y', 'Data/sub/z': 'z', 'docs/a': 'a' };
+      const [a, b] = await scene.join();
+      a.write(content);
+      await settle(await a.sync(), await b.sync('--skip', 'Data'));
+      const get = (cwd: string, ...words: string[]) =>
+        scene.world.mt(b.member.socket, ['download_file', ...words, '--json'], b.path(cwd));
+      const fetched = await get('', scene.group, 'Data/x');
+      assert.is(JSON.parse(fetched.stdout).destination, b.path('Data/x'), describe(fetched));
+      assert.equal(b.content(), { 'Data/x': 'x', 'docs/a': 'a' });
+      assert.is(JSON.parse((await get('Data', 'sub')).stdout).files, 1);
+      assert.is((await get('docs', 'Data/x')).code, 10);
+      assert.is((await get('', 'Data/none')).code, 2);
+      a.write({ 'Data/x': 'newer', 'Data/new': 'n', later: 'l' });
+      await settle(a, b);
+      assert.equal(b.content(), { 'Data/sub/z': 'z', 'Data/x': 'newer', 'docs/a': 'a', later: 'l' });
+      assert.equal(await a.listed(), ['Data/new', 'Data/sub/z', 'Data/x', 'Data/y', 'docs/a', 'later']);
+      assert.match((await typed(b, 'sync')).stdout, 'everything except Data; also Data/x, Data/sub');
+      await b.ok('sync', '--pause');
+      assert.is((await get('', 'Data/y')).code, 9);
+    },
+  },
+  {
+    name: 'an archive limit says what it will delete, and none means no limit',
+    async run(scene) {
+      const [a, b] = await scene.pair({ 'a.txt': 'a first version, of more than twenty bytes' });
+      a.write({ 'a.txt': 'second' });
+      await settle(a, b);
+      const mt = new RunningMt(['sync', scene.group, '--archive-limit', '20'], {
+        socket: b.member.socket,
+        terminal: true,
+      });
+      await mt.shows('Set this limit?');
+      assert.match(mt.stdout, /has 1 earlier version .*\(42 B\)[\s\S]*write 20G/);
+      mt.type('n\r');
+      assert.is((await mt.done).exit, 130);
+      for (const limit of ['none', '5G', 'default'])
+        assert.is((await typed(b, 'sync', '--archive-limit', limit)).stderr, '');
+      assert.match(
+        (await typed(b, 'sync', '--archive-limit', '0')).stderr,
+        /^Warning: .*\(42 B\).* deletes them all .* none\n/,
+      );
+    },
+  },
+  {
+    name: 'history lists an edit after the rewind that preceded it',
+    async run(scene) {
+      const files = (text: string) => Object.fromEntries(['a', 'b', 'c', 'd'].map((name) => [name, text + name]));
+      const [a, b] = await scene.pair({ ...files('1'), e: '1' });
+      await a.ok('snapshot', 'start');
+      a.write(files('22'));
+      await settle(a, b);
+      await a.ok('rewind', '--to', 'start', '--yes');
+      await settle(a);
+      a.write({ e: '333' });
+      await settle(a);
+      assert.match(
+        (await typed(a, 'history')).stdout,
+        /replaced 4 files.*\n.* restored 4 files.*\n.* replaced e .*\n$/,
+      );
+    },
+  },
 ]);

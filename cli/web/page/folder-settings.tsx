@@ -58,16 +58,19 @@ export function FolderSettings({ groupId, folder, isOwner, onChanged }: Settings
 /** The most specific entry at or above the path decides, as in the daemon. */
 function isChosen(path: string, selection: Selection): boolean {
   if (path === '') return selection.only.length === 0;
-  return !selection.skip.includes(path) && (selection.only.includes(path) || isChosen(parentOf(path), selection));
+  const isNamed = selection.only.includes(path) || selection.pinned?.includes(path) === true;
+  return !selection.skip.includes(path) && (isNamed || isChosen(parentOf(path), selection));
 }
 
 function withChoice(before: Selection, path: string, isOn: boolean): Selection {
   const isOutside = (other: string) => other !== path && !other.startsWith(`${path}/`);
-  const [only, skip] = [before.only.filter(isOutside), before.skip.filter(isOutside)];
+  const [only, skip, pinned] = [before.only, before.skip, before.pinned ?? []].map((list) =>
+    list.filter(isOutside),
+  ) as [string[], string[], string[]];
   // An empty `only` means everything, so its last entry is overridden instead of removed.
-  if (only.length === 0 && before.only.length > 0) return { only: [path], skip: isOn ? skip : [...skip, path] };
-  if (isChosen(path, { only, skip }) !== isOn) (isOn ? only : skip).push(path);
-  return { only, skip };
+  if (only.length === 0 && before.only.length > 0) return { only: [path], skip: isOn ? skip : [...skip, path], pinned };
+  if (isChosen(path, { only, skip, pinned }) !== isOn) (!isOn ? skip : only.length > 0 ? only : pinned).push(path);
+  return { only, skip, ...(pinned.length > 0 && { pinned }) };
 }
 
 interface DirectoriesProps {
@@ -90,7 +93,8 @@ function Directories(props: DirectoriesProps) {
       {paths.length === 0 && <li class="quiet">No folders here.</li>}
       {paths.map((path) => {
         const isOn = isChosen(path, selection);
-        const isMixed = (isOn ? selection.skip : selection.only).some((other) => other.startsWith(`${path}/`));
+        const exceptions = isOn ? selection.skip : [...selection.only, ...(selection.pinned ?? [])];
+        const isMixed = exceptions.some((other) => other.startsWith(`${path}/`));
         return (
           <li key={path}>
             <label class="check">

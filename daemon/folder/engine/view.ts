@@ -5,6 +5,7 @@ import type { MtError } from '../../../codec/errors.ts';
 import { RETIRED_MS } from '../../../codec/limits.ts';
 import { originalOf } from '../core/conflict-name.ts';
 import type { Row } from '../core/entries.ts';
+import { ARCHIVE_SHARE_DEFAULT } from '../core/retention.ts';
 import type { Policy } from '../core/steps.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Stat } from '../ports/disk.ts';
@@ -142,6 +143,17 @@ export class FolderView {
       file: `${disk.root}/${this.#parts.archive.diskPathOf(file)}`,
       until: file.archivedAtMs + RETIRED_MS,
     }));
+  }
+
+  /** The archived files, and the default limit on their size. Reads the whole table. @throws NodeJS.ErrnoException */
+  archiveTotals(): { files: number; size: number; default_limit: number | null } {
+    const totals = { files: 0, size: 0 };
+    for (const page of this.#space.archived.pages(1_000)) {
+      totals.files += page.length;
+      for (const { local } of page) totals.size += local.size;
+    }
+    const { capacityBytes } = this.#space.disk.space();
+    return { ...totals, default_limit: capacityBytes ? Math.floor(capacityBytes * ARCHIVE_SHARE_DEFAULT) : null };
   }
 
   /** The figures of `mt show_kept`. Reads the whole table. */

@@ -1,4 +1,5 @@
 // The small pure rules of a folder: what is ignored and selected, what a conflict copy is called, and what the archive keeps.
+
 import ignore from 'ignore';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -6,8 +7,9 @@ import { pathProblem } from '../../../codec/group-path.ts';
 import { RETIRED_MS } from '../../../codec/limits.ts';
 import { conflictName, originalOf } from '../../../daemon/folder/core/conflict-name.ts';
 import { retain } from '../../../daemon/folder/core/retention.ts';
-import { isSelected } from '../../../daemon/folder/core/selection.ts';
+import { isSelected, withSelected } from '../../../daemon/folder/core/selection.ts';
 import { IgnoreRules, type RuleSources } from '../../../daemon/folder/rules/ignore.ts';
+import { fc } from '../../harness/fast-check.ts';
 
 const test = suite('folder rules');
 
@@ -72,6 +74,23 @@ test('a keeper takes what members shared on purpose, but no hidden path in a sub
   const keeper = { mode: 'receive', isTeam: false } as const;
   for (const path of ['a.tmp', '.env']) assert.is(ruleFor(path, keeper), null, path);
   for (const path of ['.ssh/authorized_keys', 'a/.envrc']) assert.is.not(ruleFor(path, keeper), null, path);
+});
+
+test('adding a path to a selection selects all below it, and changes no other file', () => {
+  const directories = ['a', 'b', 'a/a', 'a/b', 'a/a/a', 'a/a/b'];
+  const files = ['f', ...directories.map((path) => `${path}/f`)];
+  const lists = fc.subarray(directories);
+  const check = (only: string[], skip: string[], added: string[]) => {
+    let selection = { only, skip };
+    for (const path of added) {
+      const before = selection;
+      selection = withSelected(before, path);
+      for (const file of files) {
+        assert.is(isSelected(file, selection), `${file}/`.startsWith(`${path}/`) || isSelected(file, before), file);
+      }
+    }
+  };
+  fc.assert(fc.property(lists, lists, fc.shuffledSubarray([...directories, ...files]), check), { numRuns: 1_000 });
 });
 
 test('the most specific entry of a selection decides', () => {
