@@ -20,7 +20,8 @@ export async function foldersIfKnown(ask: Ask): Promise<FolderRow[] | null> {
 /** Where the folders are. It needs no tracker, and is empty if nobody is logged in. */
 export async function folderRoots(ask: Ask): Promise<FolderRoot[]> {
   const known = await unlessTooOld(ask('list_folder_roots', {}));
-  if (known !== null) return known.folders;
+  const folders = known?.folders ?? (await foldersIfKnown(ask));
+  if (folders !== null) return folders;
   const [receiving, sending] = await Promise.all([
     unlessTooOld(ask('show_kept', {})),
     unlessTooOld(ask('list_watches', {})),

@@ -4,7 +4,7 @@
 import { escapeBidi } from '../../codec/bidi.ts';
 import type { DownloadRow, ShareRow } from '../../codec/control-api.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
-import { positionalsOf } from '../arguments.ts';
+import { GROUP_PATH_ARGUMENTS, groupArg, positionalsOf } from '../arguments.ts';
 import type { MtCommandClass } from '../base-command.ts';
 import { BaseCommand } from '../base-command.ts';
 import { COMMAND_NAMES, commandNamed, loadCommand } from '../command-table.ts';
@@ -45,7 +45,11 @@ export async function candidatesFor(before: readonly string[], current: string, 
   const argument = Object.keys(command.args)[given.length];
   if (argument === undefined) return NONE;
   if (PATHS.has(argument)) return { words: [], paths: true };
-  return startingWith(current, await valuesOf(name, argument, given, lists));
+  const found = startingWith(current, await valuesOf(name, argument, given, lists));
+  // What begins like no group may be the path of a line that leaves the group out.
+  const [first, second = ''] = Object.keys(command.args);
+  const mayBePath = argument === first && command.args[first] === groupArg && GROUP_PATH_ARGUMENTS.has(second);
+  return mayBePath && current !== '' && found.words.length === 0 ? { words: [], paths: true } : found;
 }
 
 export function flagsOf(command: MtCommandClass): string[] {

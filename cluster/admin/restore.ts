@@ -184,7 +184,7 @@ function nextSteps(args: TrackerArguments, address: Address | undefined, isAlone
   return [
     ...(address ? [`Members look for it at ${formatAddress(address)}, so this computer needs that address.`] : []),
     isAlone
-      ? 'Their computers publish again what changed after the backup. Later accounts and memberships are lost.'
+      ? 'Their computers publish again what changed after the backup. Accounts and memberships are as they were then: remove again whoever was removed since.'
       : `It will join the other trackers. Only if most of them are lost too, first run: ${recover.map((word) => shellWord(word)).join(' ')}`,
   ];
 }

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ALIASES, COMMAND_NAMES, commandsByTask, loadCommand, summaryOf } from '../../cli/command-table.ts';
+import { candidatesFor } from '../../cli/shell/candidates.ts';
 import { testOrSkip } from '../harness/skip.ts';
 import { mt } from './run-mt.ts';
 
@@ -72,6 +73,13 @@ test('mt help lists a dozen everyday commands, and mt help all every command', a
   assert.match(all.stdout, /^ {2}lock, unlock, list_locks /m);
   assert.match(all.stdout, "Returns a group's files, or one directory, to an earlier moment\n");
   assert.match(all.stdout, /SINGLE FILES.*\n {2}upload_file /);
+});
+
+test('a first word that begins like no group is completed as a path, where the group may be left out', async () => {
+  const lists = { groups: async () => ['lab'] };
+  assert.equal(await candidatesFor(['lock'], 'l', lists), { words: ['lab'], paths: false });
+  assert.equal(await candidatesFor(['lock'], 'pl', lists), { words: [], paths: true });
+  assert.equal(await candidatesFor(['remove_file'], 'pl', lists), { words: [], paths: false });
 });
 
 const SHELLS = ['bash', 'zsh', 'fish'];
