@@ -5,7 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { makeFile, sha1Of } from '../harness/files.ts';
 import { Meter } from '../harness/meter.ts';
-import { BINS, inNetns } from '../harness/program.ts';
+import { inNetns } from '../harness/program.ts';
+import { unpackRelease } from '../harness/release.ts';
 import { until } from '../harness/until.ts';
 import type { WideNetwork } from '../harness/wide-network.ts';
 import { type Daemon, World } from '../harness/world.ts';
@@ -43,12 +44,21 @@ export function setLines(network: WideNetwork, { rttMs, bytesPerS, queueMs, loss
   network.set(TRACKER, { up: 0 });
 }
 
-/** Until the last of them has it, with daemons that know nobody yet. Asked over open sockets, as the other product is. */
-export async function moveByOurs(network: WideNetwork, wan: WanCase, timeoutMs: number): Promise<Moved> {
+/**
+ * Until the last of them has it, with daemons that know nobody yet. Asked over open sockets, as the other product is.
+ * @param release whose programs run instead of this checkout's.
+ */
+export async function moveByOurs(
+  network: WideNetwork,
+  wan: WanCase,
+  timeoutMs: number,
+  release?: string,
+): Promise<Moved> {
   const addresses = [{ host: network.address(TRACKER), port: 5353 }];
   const world = new World({ trackerCount: 1, addresses, netns: network.netns(TRACKER) });
   try {
-    await world.spawn('init', BINS.trackerd, ['init']).exit();
+    if (release) world.bins = unpackRelease(release, world.dir);
+    await world.spawn('init', world.bins.trackerd, ['init']).exit();
     await world.startTracker(1);
     const enter = async (name: string, host: number): Promise<Daemon> => {
       const daemon = world.daemon(name, network.netns(host));

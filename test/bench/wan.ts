@@ -1,4 +1,4 @@
-// npm run bench:wan [-- --only one-20,four-20,…,thin] [--rounds 1] [--rate MB/S] [--loss PERCENT] [--ours]
+// npm run bench:wan [-- --only one-20,four-20,…,thin] [--rounds 1] [--rate MB/S] [--loss PERCENT] [--ours] [--release 0.3.0]
 // One person's file on its way to others over lines as people have them, beside libtorrent in the same hosts: time ÷ the least that the
 // lines allow, and how often the seeder's line carried the file. Needs root, `ip` and a C compiler; nothing leaves the network it makes.
 import { readFileSync } from 'node:fs';
@@ -13,6 +13,7 @@ const { values } = parseArgs({
     rounds: { type: 'string', default: '1' },
     rate: { type: 'string', default: '10' },
     loss: { type: 'string', default: '0' },
+    release: { type: 'string' },
     ours: { type: 'boolean', default: false },
   },
 });
@@ -75,7 +76,7 @@ console.log(
 );
 const row = (...cells: readonly (string | number)[]) =>
   console.log(cells.map((cell) => String(cell).padEnd(27)).join(''));
-row('case', 'at most', 'mini-torrent', 'libtorrent');
+row('case', 'at most', values.release ?? 'mini-torrent', 'libtorrent');
 for (const name of values.only ? values.only.split(',') : Object.keys(CASES)) {
   const wan = CASES[name];
   if (!wan) throw new Error(`no case ${name}; there are: ${Object.keys(CASES).join(', ')}`);
@@ -84,7 +85,7 @@ for (const name of values.only ? values.only.split(',') : Object.keys(CASES)) {
   for (let round = 0; round < Number(values.rounds); round++) {
     const network = await WideNetwork.open(SEEDER + wan.leechers);
     try {
-      const ours = await cellOf(bound, () => moveByOurs(network, wan, timeoutMs));
+      const ours = await cellOf(bound, () => moveByOurs(network, wan, timeoutMs, values.release));
       row(
         name,
         wan.ratioMax,
