@@ -116,6 +116,8 @@ export const folderApi = {
       ignored_paths: v.array(v.strictObject({ path: v.string(), rule: v.string() })),
       /** Archived files that the trackers cannot restore. `file` is absolute. */
       archived: v.array(v.strictObject({ path: v.string(), file: v.string(), until: countSchema })),
+      /** Unix ms. A limit has removed versions that were replaced until then from this computer's archive; null if none. */
+      undo_since: v.optional(v.nullable(countSchema)),
       /** Absent if there are none, or no tracker answers. */
       locks: v.optional(v.array(lockRowSchema)),
       /** Empty while no tracker answers. */
@@ -125,6 +127,8 @@ export const folderApi = {
           name: v.string(),
           online: v.boolean(),
           up_to_date: v.boolean(),
+          /** As that computer last reported it. */
+          status: v.optional(v.picklist([...folderEntries.status.options, 'missing'])),
           last_seen: countSchema,
         }),
       ),

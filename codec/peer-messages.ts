@@ -9,6 +9,7 @@
 //     accept, decline, got, cancel, ticket ──▶                  ticket: a fresh one before the old runs out
 //     describe, parts ──▶   ◀── outline, block                  of a piece whose older version the dialler has: codec/chunk-signatures.ts
 //     batch {number, ticket, hashes, wanted} ──▶                on a link for small files: many of them (codec/batch.ts)
+//     confirm {number, copies} ──▶   ◀── confirmed {answers}    on such a link too: fresh proof (codec/proof.ts)
 //     join {link} ──▶   ◀── block                                on another connection: from then on, blocks come there
 //
 // A block frame carries raw bytes behind a fixed header, never copied into an encoder:
@@ -26,11 +27,13 @@ import { decodeCbor, encodeCbor } from './cbor.ts';
 import { SIGNATURES_SIZE_MAX } from './chunk-signatures.ts';
 import { errorWireSchema, MtError } from './errors.ts';
 import { encodeFrame, encodeFrameHeader, FRAME_PRELUDE_SIZE } from './frames.ts';
+import { groupPathSchema } from './group-path.ts';
 import { versionRangeSchema } from './hello.ts';
 import { countSchema, fileNameSchema, idSchema, tokenSchema } from './ids.ts';
 import { lenient } from './lenient.ts';
 import { BLOCK_SIZE, PEER_PAYLOAD_BYTES_MAX, PIECE_COUNT_MAX, RUN_PIECES_MAX } from './limits.ts';
 import { decodePlain, encodePlainInto, type Plain, plainSizeMax } from './plain-cbor.ts';
+import { CONFIRM_BYTES_MAX } from './proof.ts';
 import { TICKET_BYTES_MAX } from './ticket.ts';
 import { BATCH_ITEMS_MAX } from './tree-rpc.ts';
 
@@ -78,6 +81,8 @@ export const welcomeSchema = v.strictObject({
   versions: versionRangeSchema,
   describes: v.optional(v.boolean()),
   batches: v.optional(v.boolean()),
+  /** It knows `confirm`. */
+  confirms: v.optional(v.boolean()),
   /** It knows the hello's `ranges`, and answers `parts` for pieces of any size. */
   ranges: v.optional(v.boolean()),
   link: v.optional(countSchema),
@@ -106,6 +111,10 @@ const batchHashes = v.pipe(
 );
 const runCount = v.optional(v.pipe(countSchema, v.minValue(1), v.maxValue(RUN_PIECES_MAX)));
 const blockRange = v.tuple([countSchema, v.pipe(countSchema, v.minValue(1))]);
+const manifestHashBytes = v.pipe(
+  byteString,
+  v.check(({ length }) => length === HASH_SIZE, 'a SHA-256'),
+);
 
 /** Payload of each frame but `block`. The code that knows the file checks the pieces against it. */
 const payloads = {
@@ -127,6 +136,8 @@ const payloads = {
   describe: v.tuple([piece]),
   outline: v.tuple([piece, signaturesSchema]),
   parts: v.tuple([piece, v.pipe(v.array(part), v.minLength(1), v.maxLength(PARTS_MAX))]),
+  confirm: v.tuple([piece, v.array(v.tuple([manifestHashBytes, v.nullable(groupPathSchema)]))]),
+  confirmed: v.tuple([piece, v.array(v.boolean())]),
   batch: v.tuple([piece, ticketBytes, batchHashes, bitfieldBytes]),
 } as const;
 export type PeerFrameType = keyof typeof payloads;
@@ -142,6 +153,7 @@ const FROM_DIALLER: ReadonlySet<string> = new Set([
   'describe',
   'parts',
   'batch',
+  'confirm',
 ]);
 const FROM_ACCEPTOR: ReadonlySet<string> = new Set([
   ...NOTIFICATIONS,
@@ -151,6 +163,7 @@ const FROM_ACCEPTOR: ReadonlySet<string> = new Set([
   'alive',
   'block',
   'outline',
+  'confirmed',
 ]);
 /** Payloads that grow with the number of pieces or blocks; all others are a few numbers. */
 const LONG: ReadonlySet<string> = new Set(['have', 'getting', 'want', 'accept', 'bitfield']);
@@ -181,6 +194,7 @@ export function peerPayloadMax(type: string, from: 'dialler' | 'acceptor', hello
   if (type === 'block') return BLOCK_HEADER_SIZE + BLOCK_SIZE;
   if (type === 'refused') return REFUSED_BYTES_MAX;
   if (type === 'ticket') return TICKET_BYTES_MAX + SHORT_BYTES_MAX;
+  if (type === 'confirm' || type === 'confirmed') return CONFIRM_BYTES_MAX + SHORT_BYTES_MAX;
   if (type === 'batch') return TICKET_BYTES_MAX + BATCH_HASHES_BYTES_MAX + BATCH_ITEMS_MAX / 8 + SHORT_BYTES_MAX;
   if (type === 'outline' || type === 'parts') return SIGNATURES_SIZE_MAX + SHORT_BYTES_MAX;
   return LONG.has(type) ? PEER_PAYLOAD_BYTES_MAX : SHORT_BYTES_MAX;

@@ -26,6 +26,8 @@ import { ReversalRequester } from './peer/nat/reversal-requester.ts';
 import { ReversalResponder } from './peer/nat/reversal-responder.ts';
 import { Serving } from './peer/serving.ts';
 import { UserFiles } from './pieces/user-shares.ts';
+import { askForProof } from './proof/asker.ts';
+import type { Copy, Holder } from './proof/gather.ts';
 import { DownloadStore } from './store/download-store.ts';
 import type { Sqlite } from './store/store.ts';
 import { BackgroundLimiter } from './transfer/background-limiter.ts';
@@ -193,6 +195,10 @@ class PeerDataPlane implements DataPlane {
 
   fetchToStaging(request: StagingRequest): Promise<StagedContent> {
     return this.#staged.fetch(request);
+  }
+
+  askForProof(groupId: string, holder: Holder, copies: readonly Copy[], signal: AbortSignal) {
+    return askForProof(this.#fetching, groupId, holder, copies, signal);
   }
 
   discardStaging(directory: string, wanted: ReadonlySet<string>): Promise<void> {

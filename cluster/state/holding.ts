@@ -113,8 +113,10 @@ export function isProven(
 ): boolean {
   const named = new Set(proof.confirmers);
   if (named.size < Math.max(others, Number(needsCopy([...filesWith(group, hash)])))) return false;
-  const isValid = ({ fingerprint, folders }: Daemon): boolean =>
-    named.has(fingerprint) && folders.every((folder) => folder.group !== group || folder.evictedAt <= proof.asked_at);
+  const isValid = (holder: Daemon): boolean =>
+    named.has(holder.fingerprint) &&
+    !isFolderMissing(holder, group) &&
+    holder.folders.every((folder) => folder.group !== group || folder.evictedAt <= proof.asked_at);
   const valid = [...otherHolders(group, daemon, hash).keys()].filter(isValid);
   return new Set(valid.map(({ fingerprint }) => fingerprint)).size === named.size;
 }

@@ -1,13 +1,16 @@
 // The platform differences of synced folders: mount points, open files, file watching, and hiding a directory.
 
 import { execFile } from 'node:child_process';
-import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { SYSTEM } from './kind.ts';
 import { CAN_HOLD } from './open-files.ts';
 import { systemProgram } from './tools.ts';
 
 /** Windows and macOS watch a whole tree with one handle. A handle for each directory would block renames on Windows. */
 export const HAS_RECURSIVE_WATCH = SYSTEM !== 'linux';
+
+/** O_ACCMODE of open(2); 0 is O_RDONLY. */
+const ACCESS_MODE = 3;
 
 /** What to do when the kernel refuses another watch. */
 export const WATCH_LIMIT_ADVICE = 'Raise the limit with: sysctl fs.inotify.max_user_watches=1048576';
@@ -22,23 +25,41 @@ export function mountPoints(): Set<string> {
   return new Set(lines.map((line) => unescaped(line.split(' ')[4] ?? '')));
 }
 
-/** Whether another process of this user has the file open. null if this system cannot tell. @param path absolute, without links */
-export function isOpenElsewhere(path: string): boolean | null {
+/** How some process has a file open. */
+export type OpenFiles = (file: { readonly dev: bigint; readonly ino: bigint }) => 'read' | 'write' | null;
+
+/**
+ * The files that the other processes of this user have open now, by device and inode, so under any name and mount.
+ * null if this system cannot tell.
+ */
+export function openFiles(): OpenFiles | null {
   if (!CAN_HOLD) return null;
-  const others = readdirSync('/proc').filter((name) => /^\d+$/.test(name) && name !== String(process.pid));
-  return others.some((pid) => openFilesOf(pid).includes(path));
+  const byInode = new Map<string, { link: string; isWriting: boolean }[]>();
+  for (const pid of readdirSync('/proc').filter((name) => /^\d+$/.test(name) && name !== String(process.pid))) {
+    for (const fd of orNull(() => readdirSync(`/proc/${pid}/fd`)) ?? []) {
+      const link = `/proc/${pid}/fd/${fd}`;
+      // proc_pid_fdinfo(5). Unlike stat, it asks no file system, which might hang or be served by this very process. `ino` needs Linux 5.14.
+      const info = orNull(() => readFileSync(`/proc/${pid}/fdinfo/${fd}`, 'latin1')) ?? '';
+      const inode = /^ino:\s*(\d+)/m.exec(info)?.[1] ?? orNull(() => String(statSync(link, { bigint: true }).ino));
+      const flags = Number.parseInt(/^flags:\s*(\d+)/m.exec(info)?.[1] ?? '2', 8);
+      if (inode !== null)
+        byInode.set(inode, [...(byInode.get(inode) ?? []), { link, isWriting: (flags & ACCESS_MODE) !== 0 }]);
+    }
+  }
+  return ({ dev, ino }) => {
+    const isOnDevice = ({ link }: { link: string }): boolean =>
+      orNull(() => statSync(link, { bigint: true }).dev) === dev;
+    const handles = (byInode.get(String(ino)) ?? []).filter(isOnDevice);
+    return handles.length === 0 ? null : handles.some(({ isWriting }) => isWriting) ? 'write' : 'read';
+  };
 }
 
-function openFilesOf(pid: string): string[] {
-  const orNothing = <T>(read: () => T[]): T[] => {
-    try {
-      return read();
-    } catch {
-      return []; // another user's process, or one that has ended
-    }
-  };
-  const descriptors = orNothing(() => readdirSync(`/proc/${pid}/fd`));
-  return descriptors.flatMap((fd) => orNothing(() => [readlinkSync(`/proc/${pid}/fd/${fd}`)]));
+function orNull<T>(read: () => T): T | null {
+  try {
+    return read();
+  } catch {
+    return null; // another user's process, or one that has ended
+  }
 }
 
 /** A leading dot hides nothing on Windows. A failure leaves the directory visible, which does no harm. */

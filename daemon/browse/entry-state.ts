@@ -5,8 +5,8 @@ import type { ListedEntry } from '../../codec/browse-rpc.ts';
 import { fileNameOfPath, isBelow } from '../../codec/group-path.ts';
 import { originalOf } from '../folder/core/conflict-name.ts';
 import type { Row } from '../folder/core/entries.ts';
-import { isPending } from '../folder/core/entries.ts';
 import { isSelected } from '../folder/core/selection.ts';
+import { PENDING } from '../folder/core/states.ts';
 import { sentenceOf } from '../folder/rules/failures.ts';
 import type { Folder } from '../folder/service/folder.ts';
 import type { Folders } from '../folder/service/folders.ts';
@@ -37,7 +37,7 @@ function inFolder(folder: Folder, row: Row, { path, kind, revision }: ListedEntr
   const below = kind === 'directory' ? folder.view.stateBelow(path) : null;
   if (below) return as(below);
   if (state === 'unselected') return as('remote');
-  if (isPending(row) || !local || (remote?.revision ?? 0) < revision) return as('pending');
+  if (PENDING.includes(state) || !local || (remote?.revision ?? 0) < revision) return as('pending');
   const { only, skip } = folder.record.selection;
   const isPartial = kind === 'directory' && [...only, ...skip].some((other) => isBelow(other, path));
   return as('synced', isPartial ? 'Only the selected parts are on this computer' : null);

@@ -7,7 +7,7 @@ import type { FolderStatus } from '../folder/engine/engine.ts';
 import { rowOf } from '../folder/engine/engine.ts';
 import type { Devices } from '../folder/ports/trackers.ts';
 import type { Folder } from '../folder/service/folder.ts';
-import { isUpToDate, waitForFolders } from '../folder/service/wait.ts';
+import { stateOfDevice, waitForFolders } from '../folder/service/wait.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import { noTracker } from '../trackers/errors.ts';
 import { type ControlContext, waitOf } from './context.ts';
@@ -39,8 +39,10 @@ export function folderHandlers({ client, folders, modes }: ControlContext): Pick
       const { status, group } = await currentStatus(client, folder, signal);
       const devices = (group?.devices ?? []).map((device) => {
         const { user_id, name, online, last_seen, is_caller } = device;
-        const up_to_date = is_caller ? status.status === 'up_to_date' : isUpToDate(device, group!.revision);
-        return { user_id, name, online, up_to_date, last_seen };
+        const reported = stateOfDevice(device, group!.revision);
+        const own = status.failure?.code === 'PATH_NOT_FOUND' ? 'missing' : status.status;
+        const state = is_caller ? own : reported === 'unpublished' ? 'attention' : reported;
+        return { user_id, name, online, up_to_date: state === 'up_to_date', status: state, last_seen };
       });
       const isLocked = group !== null && Object.keys(folder.view.progress.locks ?? {}).length > 0;
       const locks =
@@ -51,6 +53,7 @@ export function folderHandlers({ client, folders, modes }: ControlContext): Pick
         conflict_files: folder.view.conflictFiles(),
         ignored_paths: folder.view.ignoredPaths(),
         archived: folder.view.orphans(),
+        undo_since: folder.view.undoSinceMs,
       };
       return { ...rowOf(status), ...folder.record.selection, ...details, devices };
     },

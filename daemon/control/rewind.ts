@@ -1,6 +1,5 @@
 // Control methods about rewinds and named snapshots. They need no folder on this computer.
 
-import { join } from 'node:path';
 import type { ControlApi } from '../../codec/control-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { encodeManifest, manifestHash } from '../../codec/manifest.ts';
@@ -84,10 +83,7 @@ export function rewindHandlers({
       const ports: SnapshotPorts = {
         groupId: group_id,
         transfers: dataPlane,
-        findLocal: (hash) => {
-          const file = folders.contents.findFile(group_id, hash);
-          return file && join(file.root, file.relative);
-        },
+        findLocal: (hash) => folders.contents.findOwn(group_id, hash),
         hashOf: async (path) => {
           const request = {
             path,

@@ -1,10 +1,12 @@
 // Links over which a peer fetches small files of a group in batches (batch-sender.ts). They belong to no particular file, so they stay open
 // while the group's files change.
+
 import { HASH_SIZE } from '../../codec/batch.ts';
 import { MtError } from '../../codec/errors.ts';
 import type { Grant } from '../../codec/ticket.ts';
 import { Bitfield } from '../pieces/bitfield.ts';
 import type { PieceMessage } from '../pieces/messages.ts';
+import type { Confirmer } from '../proof/confirmer.ts';
 import type { TicketCheck } from './auth/ticket-check.ts';
 import type { TicketHolders } from './auth/ticket-holders.ts';
 import { BatchReader, type BatchSources } from './batch-reader.ts';
@@ -17,6 +19,7 @@ export interface GroupLinksParts extends BatchSources {
   readonly tickets: TicketCheck;
   readonly holders: TicketHolders;
   readonly resources: SwarmResources;
+  readonly confirmer: Confirmer;
 }
 
 export class GroupLinks implements LinkOwner {
@@ -46,6 +49,7 @@ export class GroupLinks implements LinkOwner {
   onDetail(link: PeerLink, detail: Detail): void {
     const { groupId, batches } = this.#links.get(link)!;
     if (detail.type === 'batch') return batches.add(detail.piece, () => this.#admitBatch(link, groupId, detail));
+    if (detail.type === 'confirm') return this.#parts.confirmer.answer(link, groupId, detail);
     link.fail(new MtError('PROTOCOL', `${detail.type}: this link is for small files`));
   }
 

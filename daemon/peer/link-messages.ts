@@ -5,6 +5,9 @@ import type { PieceMessage } from '../pieces/messages.ts';
 
 /** See codec/chunk-signatures.ts. */
 export type Detail =
+  // See codec/proof.ts. The question's number takes the place of the piece index.
+  | { readonly type: 'confirm'; readonly piece: number; readonly copies: [hash: Uint8Array, path: string | null][] }
+  | { readonly type: 'confirmed'; readonly piece: number; readonly answers: boolean[] }
   | { readonly type: 'describe'; readonly piece: number }
   | { readonly type: 'outline'; readonly piece: number; readonly bytes: Uint8Array }
   | { readonly type: 'parts'; readonly piece: number; readonly parts: Parts }
@@ -77,7 +80,15 @@ export function toDetail(type: Detail['type'], payload: Buffer): Detail {
     const [piece, parts] = decodePeerFrame(type, payload);
     return { type, piece, parts };
   }
+  if (type === 'confirmed') {
+    const [piece, answers] = decodePeerFrame(type, payload);
+    return { type, piece, answers };
+  }
   // Copied, because the payload is valid only during this call.
+  if (type === 'confirm') {
+    const [piece, copies] = decodePeerFrame(type, Buffer.from(payload));
+    return { type, piece, copies };
+  }
   if (type === 'batch') {
     const [piece, ticket, hashes, wanted] = decodePeerFrame(type, Buffer.from(payload));
     return { type, piece, ticket, hashes, wanted };

@@ -188,7 +188,7 @@ export class PeerListener {
       const mayJoin = isLone && onOpen !== null;
       const features = {
         describes: true,
-        ...(hello.small_files && { batches: true }),
+        ...(hello.small_files && { batches: true, confirms: true }),
         ...(hello.ranges && { ranges: true }),
         ...(mayJoin && { link: hello.link! }),
         ...(attributes && { modified_at: attributes.modifiedAtMs, executable: attributes.isExecutable }),

@@ -172,6 +172,8 @@ export class PeerLink {
       case 'outline':
       case 'parts':
       case 'batch':
+      case 'confirm':
+      case 'confirmed':
         return this.owner?.onDetail(this, toDetail(type, payload));
       default: {
         const message = toMessage(type, payload);
@@ -211,6 +213,8 @@ export class PeerLink {
     const { type, piece } = detail;
     if (type === 'describe') this.#say(type, [piece]);
     else if (type === 'outline') this.#say(type, [piece, detail.bytes]);
+    else if (type === 'confirm') this.#say(type, [piece, detail.copies]);
+    else if (type === 'confirmed') this.#say(type, [piece, detail.answers]);
     else if (type === 'batch') this.#say(type, [piece, detail.ticket, detail.hashes, detail.wanted]);
     else this.#say(type, [piece, detail.parts.map(([offset, size]): [number, number] => [offset, size])]);
   }

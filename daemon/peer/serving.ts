@@ -11,6 +11,7 @@ import type { Ticket } from '../../codec/ticket.ts';
 import { pieceIoFor } from '../disk/piece-io.ts';
 import { compareShare } from '../disk/tree/tree-index.ts';
 import { Bitfield } from '../pieces/bitfield.ts';
+import { Confirmer } from '../proof/confirmer.ts';
 import type { ServableShare } from '../store/share-store.ts';
 import { hexOf } from '../system/hex.ts';
 import { sameBytes } from '../system/same-bytes.ts';
@@ -66,7 +67,14 @@ export class Serving implements Gate {
     this.#contents = contents;
     this.#tickets = new TicketCheck(identity);
     this.#holders = new TicketHolders(trackers, this.#tickets.revocations, (revocation) => this.revoke(revocation));
-    this.#groupLinks = new GroupLinks({ folders, contents, tickets: this.#tickets, holders: this.#holders, resources });
+    this.#groupLinks = new GroupLinks({
+      folders,
+      contents,
+      tickets: this.#tickets,
+      holders: this.#holders,
+      resources,
+      confirmer: new Confirmer(ports),
+    });
     this.#timer = every(WATCH_MS, () => this.#watch());
   }
 

@@ -1,10 +1,10 @@
 // Writes a named snapshot into an empty directory, or compares a directory with it. The files are not shared from there.
 
 import { writeFileSync } from 'node:fs';
-import { chmod, lstat, mkdir, readdir, readFile, readlink, rename, rm, symlink, utimes } from 'node:fs/promises';
+import { chmod, cp, lstat, mkdir, readdir, readFile, readlink, rename, rm, symlink, utimes } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
-import { isInsideLink } from '../../codec/group-path.ts';
+import { fileNameOfPath, isInsideLink } from '../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../codec/limits.ts';
 import type { SnapshotEntry } from '../../codec/rewind-rpc.ts';
 import { portableTarget } from '../../codec/system/links.ts';
@@ -23,7 +23,7 @@ const STAGING = '.mt-tmp-snapshot';
 export interface SnapshotPorts {
   readonly groupId: string;
   readonly transfers: FolderTransfers;
-  /** Where this computer may have a small content. The caller verifies it. */
+  /** Where this computer may have a content. The caller verifies it. */
   readonly findLocal: (hash: string) => string | null;
   /** The manifest hash, in hex, of a file or directory on this disk. */
   readonly hashOf: (path: string) => Promise<string>;
@@ -36,7 +36,9 @@ export async function writeSnapshot(
   directory: string,
   ports: SnapshotPorts,
 ): Promise<void> {
-  const lost = entries.filter(({ hash, size, source }) => hash !== null && size > 0 && source === null);
+  const lost = entries.filter(
+    ({ hash, size, source }) => hash !== null && size > 0 && source === null && !ports.findLocal(hexOf(hash)),
+  );
   if (lost.length > 0) {
     const paths = named(lost.map(({ path }) => path));
     throw new MtError('NO_SEEDERS', `No computer has these files of the snapshot: ${paths}`, 'Nothing was written.');
@@ -98,8 +100,8 @@ async function fill(
 ): Promise<void> {
   const { groupId, transfers, signal } = ports;
   const ofKind = (kind: SnapshotEntry['kind']) => entries.filter((entry) => entry.kind === kind);
-  const wantedOf = ({ source, hash, size }: SnapshotEntry): WantedContent => {
-    return { fileName: source!, hash: hexOf(hash!), sizeBytes: size, basis: null };
+  const wantedOf = ({ path, source, hash, size }: SnapshotEntry): WantedContent => {
+    return { fileName: source ?? fileNameOfPath(path), hash: hexOf(hash!), sizeBytes: size, basis: null };
   };
   for (const { path } of ofKind('directory')) await mkdir(join(root, path));
   const small = ofKind('file').filter(({ size }) => size <= SMALL_FILE_BYTES_MAX);
@@ -125,7 +127,8 @@ async function fill(
   for (const entry of [...ofKind('file').filter(({ size }) => size > SMALL_FILE_BYTES_MAX), ...ofKind('bundle')]) {
     const wanted = wantedOf(entry);
     const [destination, final] = [join(staging, wanted.hash), join(root, entry.path)];
-    await transfers.fetchToStaging({ ...wanted, groupId, destination, signal });
+    if (!(await copyLocal(wanted.hash, destination, ports)))
+      await transfers.fetchToStaging({ ...wanted, groupId, destination, signal });
     if (await lstat(final).catch(() => null))
       throw new MtError('FILE_EXISTS', `This disk confuses "${entry.path}" with another name`);
     await rename(destination, final);
@@ -141,6 +144,16 @@ async function fill(
       throw new MtError('FILE_EXISTS', `A link is in the way of "${path}"`);
     await symlink(target, join(root, path));
   }
+}
+
+/** @returns false if this computer has no such content. */
+async function copyLocal(hash: string, destination: string, { findLocal, hashOf }: SnapshotPorts): Promise<boolean> {
+  const local = findLocal(hash);
+  if (local === null) return false;
+  const copied = cp(local, destination, { recursive: true, verbatimSymlinks: true }).then(() => hashOf(destination));
+  if ((await copied.catch(() => null)) === hash) return true;
+  await rm(destination, { recursive: true, force: true });
+  return false;
 }
 
 /** @throws MtError INTEGRITY, naming the differences. */

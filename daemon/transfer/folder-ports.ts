@@ -2,6 +2,7 @@
 // folder's files or rows, and registers no share for them.
 import type { MtError } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
+import type { Copy, Holder, ProofPorts } from '../proof/gather.ts';
 import type { ServableShare } from '../store/share-store.ts';
 import type { FileAttributes } from '../system/attributes.ts';
 import type { FileIdentity } from '../system/file-identity.ts';
@@ -54,6 +55,16 @@ export interface FolderTransfers {
   discardStaging(directory: string, wanted: ReadonlySet<string>): Promise<void>;
 }
 
+export interface ProofTransfers {
+  /** As `ProofPorts.ask`. */
+  askForProof(
+    groupId: string,
+    holder: Holder,
+    copies: readonly Copy[],
+    signal: AbortSignal,
+  ): ReturnType<ProofPorts['ask']>;
+}
+
 /** A file that held a content when it was last scanned. */
 export interface ContentFile extends FileIdentity {
   /** The folder's root: absolute, without links. */
@@ -71,6 +82,8 @@ export interface FolderContents {
   copiesOf(file: FileRef, which: 'intact' | 'all'): ServableShare[];
   /** Whether a folder that receives files has bytes at this absolute path that its group does not have. */
   isUnpublished(path: string): boolean;
+  /** Fresh proof for another daemon: whether a folder has each copy on its disk now. */
+  confirm(groupId: string, copies: readonly Copy[]): boolean[];
   /** The file was not as `findFile` or `findShare` described it. */
   reportChanged(groupId: string, hash: string): void;
 }

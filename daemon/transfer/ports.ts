@@ -11,7 +11,7 @@ import type { TrackerApi } from '../../codec/tracker-rpc.ts';
 import type { PieceFile } from '../disk/piece-file.ts';
 import type { BanReason } from '../pieces/types.ts';
 import type { ServableShare } from '../store/share-store.ts';
-import type { FolderContents, FolderTransfers } from './folder-ports.ts';
+import type { FolderContents, FolderTransfers, ProofTransfers } from './folder-ports.ts';
 
 export type DownloadRequest = Params<ControlApi, 'download_file'>;
 export type DownloadAnswer = Result<ControlApi, 'download_file'>;
@@ -104,7 +104,7 @@ export interface FetchRequest {
   readonly onStall: (why: string | null) => void;
 }
 
-export interface DataPlane extends Downloads, DataPlaneEvents, FolderTransfers {
+export interface DataPlane extends Downloads, DataPlaneEvents, FolderTransfers, ProofTransfers {
   /** Fetches pieces to repair a share (piece-fetch.ts). */
   fetchPieces(request: FetchRequest): Promise<PieceFile>;
   /** Stops listening, ends all transfers and persists their state. */

@@ -4,6 +4,7 @@ import { encodeTree } from '../../codec/tree.ts';
 import { encodeTreeIndex } from '../../daemon/disk/tree/tree-index.ts';
 import { sha256 } from '../state/world.ts';
 import type { FileSystem } from './file-system.ts';
+import { hashOf } from './ledger.ts';
 import type { Sim } from './sim.ts';
 
 export interface Bundle {
@@ -28,6 +29,7 @@ export function uploadBundle(sim: Sim, name: string): boolean {
   const hash = Buffer.from(manifestHash(manifest));
   sim.bundles.set(hash.toString('hex'), { manifest, entries, tree: encodeTreeIndex(document, stamps) });
   sim.trackers.share(name, { manifest_hash: new Uint8Array(hash), size, sha1, piece_size: 65_536, piece_count: 1 });
+  if (!sim.trackers.entryAt(name)) for (const [, text] of files) sim.ledger.live.delete(text!);
   return true;
 }
 
@@ -39,4 +41,10 @@ export function unpack(fs: FileSystem, { entries }: Bundle, destination: string)
     fs.add(`${destination}/${path}`, Object.assign(node, { durableText: node.text }));
   }
   fs.flushNames();
+}
+
+export function isInBundle({ bundles }: Sim, hash: string): boolean {
+  return [...bundles.values()].some(({ entries }) =>
+    entries.some(([, text]) => text !== null && hashOf(text) === hash),
+  );
 }

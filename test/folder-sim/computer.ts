@@ -62,7 +62,8 @@ export class Computer {
     this.fs = new FileSystem(() => sim.tick(), disk);
     this.fs.onEvent = (directory, entry) => {
       const { running } = this;
-      sim.activity++;
+      // A step that a limit refuses is tried again for ever, and each attempt advances the marker.
+      if (!entry.startsWith('.folder-')) sim.activity++;
       for (const [path, node] of running?.disk.watched ?? []) {
         if (node === directory) running!.events.push(path === '' ? entry : `${path}/${entry}`);
       }
@@ -145,6 +146,7 @@ export class Computer {
   /** A new data directory beside the old folder. */
   reinstall(): void {
     this.kill();
+    this.#sim.trackers.endFolder(this);
     this.#databases.push(new Database(':memory:'));
     this.record = { ...this.record, id: tokenOf(`${this.name} ${this.#databases.length}`) };
   }

@@ -3,6 +3,8 @@
 import { RETIRED_MS } from '../../codec/limits.ts';
 import { isSelected } from '../../daemon/folder/core/selection.ts';
 import { hashBytes } from '../../daemon/folder/disk/hash-bytes.ts';
+import type { Copy } from '../../daemon/proof/gather.ts';
+import { isInBundle } from './bundles.ts';
 import type { Computer } from './computer.ts';
 import type { Node } from './file-system.ts';
 import type { Sim } from './sim.ts';
@@ -79,7 +81,13 @@ export class Ledger {
     else this.entangled.add(text);
   }
 
-  onConfirmed(asker: Computer, hash: string): void {
+  /** @param confirmer undefined: the owner. */
+  onConfirmed(asker: Computer, confirmer: Computer | undefined, { hash, path }: Copy): void {
+    const isThere = ([name, { text }]: [string, Node]) =>
+      hashOf(text) === hash && (path === null || name.normalize() === path || name.startsWith('.mt-kept/'));
+    const isTrue =
+      !confirmer || this.#sim.bundles.has(hash) || (!confirmer.unplugged && filesOn(confirmer).some(isThere));
+    if (!isTrue) this.#sim.fail(`invariant 9: ${confirmer.name} confirmed ${path}, which it has not`);
     this.#provenAtMs.set(`${asker.name} ${hash}`, this.#sim.nowMs);
   }
 
@@ -99,13 +107,13 @@ export class Ledger {
   }
 
   #whyNot(computer: Computer, node: Node): string | null {
-    const { trackers, computers, nowMs, bundles } = this.#sim;
+    const { trackers, computers, nowMs } = this.#sim;
     const hash = hashOf(node.text);
     const has = (other: Computer) => filesOn(other).filter(([, { text }]) => text === node.text);
     if (computer.fs.handle === node) return 'which a program has open';
     if (has(computer).some(([path]) => path.startsWith('.mt-kept/'))) return null;
     // The uploader of a bundle keeps it.
-    if ([...bundles.values()].some(({ entries }) => entries.some(([, text]) => text === node.text))) return null;
+    if (isInBundle(this.#sim, hash)) return null;
     const provenAtMs = this.#provenAtMs.get(`${computer.name} ${hash}`);
     const isElsewhere = computers.some((other) => other !== computer && has(other).length > 0);
     const isProven = provenAtMs !== undefined && (isElsewhere || (this.#destroyedAtMs.get(hash) ?? 0) >= provenAtMs);

@@ -11,13 +11,22 @@ import { scenarioOf } from './scenario.ts';
 const text = { type: 'string' } as const;
 const flag = { type: 'boolean' } as const;
 const { values } = parseArgs({
-  options: { seeds: text, from: text, seconds: text, seed: text, theme: text, mutants: flag, 'stop-at-first': flag },
+  options: {
+    seeds: text,
+    from: text,
+    seconds: text,
+    seed: text,
+    theme: text,
+    'no-shrink': flag,
+    mutants: flag,
+    'stop-at-first': flag,
+  },
 });
 
 async function replay(seed: number): Promise<boolean> {
   let scenario = scenarioOf(seed);
   const { violation } = await run(scenario);
-  if (violation) scenario = await shrink(scenario, violation);
+  if (violation && !values['no-shrink']) scenario = await shrink(scenario, violation);
   const outcome = await run(scenario);
   console.log(JSON.stringify({ ...scenario, actions: scenario.actions.length }));
   console.log(outcome.lines.join('\n'));

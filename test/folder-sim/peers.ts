@@ -7,11 +7,23 @@ import type { Computer } from './computer.ts';
 import type { Sim } from './sim.ts';
 import type { Process } from './sim-disk.ts';
 
-export function peersOf(sim: Sim, computer: Computer, process: Process): Pick<EnginePorts, 'transfers'> {
+export function peersOf(sim: Sim, computer: Computer, process: Process): Pick<EnginePorts, 'transfers' | 'proof'> {
   const isReachable = (other: Computer) => other !== computer && computer.isOnline && other.isOnline && !other.isFrozen;
   const serves = (other: Computer) => isReachable(other) && !other.record.isPaused && !other.isMissing;
   const noSeeders = new MtError('NO_SEEDERS', 'nobody sends it');
   return {
+    proof: {
+      locate: (hashes) => sim.trackers.locate(computer, process, hashes),
+      async ask({ peer }, copies) {
+        await process.gate();
+        const other = sim.computers.find(({ name }) => name === peer.user_id);
+        // The owner has only what it has uploaded, and loses nothing.
+        const answers = other ? (isReachable(other) && other.engine?.confirm(copies)) || [] : copies.map(() => true);
+        for (const copy of copies.filter((_, index) => answers[index])) sim.ledger.onConfirmed(computer, other, copy);
+        await process.gate();
+        return answers;
+      },
+    },
     transfers: {
       async fetchBatch({ items, onContent, signal }) {
         const errors = new Map<number, MtError>();

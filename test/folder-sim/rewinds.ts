@@ -5,6 +5,7 @@ import { MtError } from '../../codec/errors.ts';
 import type { Change } from '../../codec/tree-rpc.ts';
 import { type RewindTrackers, rewind } from '../../daemon/rewind/rewind.ts';
 import { ok, restoreFrom, snapshotOf } from '../state/world.ts';
+import { isInBundle } from './bundles.ts';
 import type { Node } from './file-system.ts';
 import { hashOf } from './ledger.ts';
 import { type Sim, Violation } from './sim.ts';
@@ -32,7 +33,7 @@ export async function checkRetention(sim: Sim): Promise<void> {
   const { world, trees } = sim.trackers;
   const { snapshots } = world.state.groups.get('g')!.tree!.timeline;
   const hashes = snapshots.flatMap(({ revision }) => trees.get(revision) ?? []).map(({ hash }) => hexOf(hash));
-  const present = hashes.filter((hash) => isOnDisk(sim, hash));
+  const present = hashes.filter((hash) => isOnDisk(sim, hash) && !isInBundle(sim, hash));
   for (const computer of sim.computers) {
     computer.hasArchiveLimit = true;
     computer.command((engine) => engine.store({ archiveLimitBytes: 0 }));

@@ -5,17 +5,27 @@ import { run } from './run.ts';
 import { scenarioOf } from './scenario.ts';
 
 const test = suite('folder simulator');
-const SEEDS = 50;
+const SEEDS = 200;
 const SEEDS_PER_TEST = 50;
 
 for (let from = 1; from <= SEEDS; from += SEEDS_PER_TEST) {
   test(`seeds ${from} to ${from + SEEDS_PER_TEST - 1} keep the invariants`, async () => {
     for (let seed = from; seed < from + SEEDS_PER_TEST; seed++) {
-      if (scenarioOf(seed).theme !== 'edits' || scenarioOf(seed).guardWeight > 1) continue;
       assert.is((await run(scenarioOf(seed))).violation, null, `npm run sim:folders -- --seed ${seed}`);
     }
   });
 }
+
+test('with readers and locks, no forbidden change is committed and no file stays read-only', async () => {
+  let protectedCount = 0;
+  const seeds = Array.from({ length: 200 }, (_, index) => SEEDS + 1 + index);
+  for (const seed of seeds.filter((one) => scenarioOf(one).theme === 'access')) {
+    const { violation, lines } = await run(scenarioOf(seed));
+    assert.is(violation, null, `npm run sim:folders -- --seed ${seed}`);
+    protectedCount += lines.filter((line) => line.includes('chmod 444')).length;
+  }
+  assert.ok(protectedCount > 0);
+});
 
 test('a seed replays exactly', async () => {
   // Archived files have random names.

@@ -82,8 +82,28 @@ export class SimDisk implements Disk {
     throw new Error('the simulator has no large files');
   }
 
-  isDatabaseInUse() {
-    return false;
+  readHead(path: string, size: number) {
+    return this.read(path).subarray(0, size);
+  }
+
+  statsBelow(path: string) {
+    const node = this.#fs.find(path);
+    return node
+      ? [path, ...this.#fs.entries(node, `${path}/`).map(([inner]) => inner)].map((one) => this.stat(one)!)
+      : [];
+  }
+
+  openHandles() {
+    const { handle } = this.#fs;
+    return (path: string) => (handle !== null && this.#fs.find(path) === handle ? ('write' as const) : null);
+  }
+
+  copy(from: string, to: string) {
+    this.#process.step(`copy ${from} ${to}`);
+    if (this.#fs.freeFiles === 0) throw errno('ENOSPC', to);
+    this.read(from);
+    this.#fs.add(to, { ...this.#fs.copy(this.#require(from, 'file')), archivedAtMs: this.#fs.nowMs() });
+    this.#fs.flushNames();
   }
 
   makeDirectory(path: string) {

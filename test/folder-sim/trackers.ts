@@ -1,6 +1,7 @@
 // The real tracker state behind a network that loses requests and answers, and delivers requests late.
 import { type LoggedStep, payloadOfCommit } from '../../cluster/state/commit-payload.ts';
 import { listContents } from '../../cluster/state/copy-queries.ts';
+import { locateHolders } from '../../cluster/state/proof-queries.ts';
 import type { State } from '../../cluster/state/state.ts';
 import { changes, checkContents, checkPast, listDevices } from '../../cluster/state/tree-queries.ts';
 import type { Payloads } from '../../cluster/state/types.ts';
@@ -167,6 +168,20 @@ export class Trackers {
     this.#run(this.#owner, 'share_file', { ...G, file_name, ...content });
   }
 
+  /** A new installation keeps its identity here, so the record of the old one must not stand for it. */
+  endFolder({ name, record }: Computer): void {
+    const { created_at } = this.#changes(name, { since: 0, after: null }).settings!;
+    const send = (previous: number) => {
+      const folder = { id: record.id, mode: 'off', name, previous, next: 1, applied: 0 } as const;
+      const { reply } = ok(
+        this.#run(name, 'commit', { ...G, created_at, folder, steps: [], hold: [], release: [], evict: [] }),
+      );
+      return (reply as { result: CommitResult }).result;
+    };
+    const first = send(0);
+    if (first.outcome === 'other_token') send(first.token);
+  }
+
   get hasRules(): boolean {
     return this.#changes(this.#owner, { since: this.revision, after: null }).settings!.rules.length > 0;
   }
@@ -203,18 +218,7 @@ export class Trackers {
   portFor(computer: Computer, process: Process): FolderTrackers {
     const { world } = this;
     const actor = () => world.actor(computer.name);
-    const call = async <T>(run: () => T, mayComeLate = false): Promise<T> => {
-      await process.gate();
-      const isLost = () => !computer.isOnline || this.#sim.prng.chance(this.failureRate);
-      if (isLost()) {
-        if (mayComeLate) this.late.push(run);
-        throw new MtError('OUTCOME_UNKNOWN', 'the request was lost');
-      }
-      const result = run();
-      await process.gate();
-      if (isLost()) throw new MtError('OUTCOME_UNKNOWN', 'the answer was lost');
-      return result;
-    };
+    const call = <T>(run: () => T, mayComeLate = false) => this.#call(computer, process, run, mayComeLate);
     return {
       epoch: () => (computer.isOnline ? tokenOf(`epoch ${this.#epoch}`) : null),
       async *listVersions() {
@@ -223,9 +227,28 @@ export class Trackers {
       changes: (position) => call(() => this.#page(computer, position)),
       commit: (commit) => call(() => this.#commit(computer, { ...G, ...commit }), true),
       checkPast: (items) => call(() => checkPast(world.state, actor(), { ...G, items }).past),
-      checkLost: (hashes) => call(() => checkContents(world.state, actor(), { ...G, hashes }).lost),
       checkContents: (hashes) => call(() => checkContents(world.state, actor(), { ...G, hashes })),
     };
+  }
+
+  locate(computer: Computer, process: Process, hashes: readonly string[]) {
+    const params = { ...G, hashes: hashes.map((hash) => Buffer.from(hash, 'hex')) };
+    return this.#call(computer, process, () =>
+      locateHolders(this.world.state, this.world.actor(computer.name), params),
+    );
+  }
+
+  async #call<T>(computer: Computer, process: Process, run: () => T, mayComeLate = false): Promise<T> {
+    await process.gate();
+    const isLost = () => !computer.isOnline || this.#sim.prng.chance(this.failureRate);
+    if (isLost()) {
+      if (mayComeLate) this.late.push(run);
+      throw new MtError('OUTCOME_UNKNOWN', 'the request was lost');
+    }
+    const result = run();
+    await process.gate();
+    if (isLost()) throw new MtError('OUTCOME_UNKNOWN', 'the answer was lost');
+    return result;
   }
 
   #page({ name }: Computer, position: Parameters<FolderTrackers['changes']>[0]) {
@@ -238,8 +261,7 @@ export class Trackers {
   #commit(computer: Computer, commit: Commit): CommitResult {
     if (commit.epoch !== tokenOf(`epoch ${this.#epoch}`)) throw new MtError('VERSION_CONFLICT', 'another epoch');
     const payload = payloadOfCommit(commit);
-    this.#sim.activity++;
-    this.world.at = this.#sim.nowMs;
+    this.world.at = this.#sim.tick();
     const [before, tree] = [this.#protectedFrom(computer.name), this.tree()];
     const { reply } = this.world.run(computer.name, 'commit', payload);
     this.#tree = null;
@@ -251,12 +273,13 @@ export class Trackers {
     const outcome = result.outcome === 'refused' ? JSON.stringify(result.refusals) : result.outcome;
     this.#sim.trace(`  ${computer.name} commits [${payload.steps.map(describe).join(', ')}] ${claims}: ${outcome}`);
     if (result.outcome !== 'applied') return result;
+    this.#sim.activity++;
     for (const [index, { hash }] of commit.evict.entries()) {
       if (!result.kept.includes(index) && !this.#isNeeded(hexOf(hash)))
         this.#unneeded.add(`${computer.name} ${hexOf(hash)}`);
     }
     if (payload.steps.length > 0) this.#judge(computer, payload.steps, tree);
-    this.onChanged(commit.hold.length + commit.release.length + commit.evict.length > 0);
+    this.onChanged();
     return result;
   }
 

@@ -1,7 +1,7 @@
 // Checks a world that has come to rest with its pauses, holds, rules and missing disks: what each computer says of itself and of the others
 // must be true.
 import { isSelected } from '../../daemon/folder/core/selection.ts';
-import { isUpToDate, waitForFolders } from '../../daemon/folder/service/wait.ts';
+import { stateOfDevice, waitForFolders } from '../../daemon/folder/service/wait.ts';
 import type { Computer } from './computer.ts';
 import { groupPicture, pictureOf, requireCopies } from './invariants.ts';
 import { hashOf } from './ledger.ts';
@@ -12,18 +12,24 @@ export async function checkTruth(sim: Sim): Promise<void> {
   const { trackers } = sim;
   requireCopies(sim);
   requireOldNames(sim);
+  // A keeper repeats a refused eviction now and then, and is `syncing` until its next plan.
+  for (let count = 0; count < 4; count++) {
+    if (sim.computers.some(({ record, engine }) => record.mode === 'receive' && engine!.view.rows.has('problem')))
+      sim.nowMs += 500;
+    await sim.drain();
+  }
   const members = sim.computers.filter(({ name, record }) => trackers.isMember(name) && record.mode !== 'send');
   for (const computer of members) {
     const { name, engine } = computer;
-    const { status, troubles } = engine!.status(trackers.revision);
+    const { status, troubles, ...details } = engine!.status(trackers.revision);
     const lacking = lackOf(sim, computer);
     if (status === 'up_to_date' && lacking)
       throw new Violation(`invariant 6: ${name} is up_to_date without ${lacking}`);
     if (status === 'syncing' && troubles.length === 0)
       throw new Violation(`invariant 6: ${name} stays syncing without a reason`);
     const seen = trackers.devices(name).devices.find(({ user_id }) => user_id === name);
-    if ((seen !== undefined && isUpToDate(seen, trackers.revision)) !== (status === 'up_to_date'))
-      throw new Violation(`invariant 6: ${name} is ${status}, and the others see ${JSON.stringify(seen)}`);
+    if ((seen !== undefined && stateOfDevice(seen, trackers.revision) === 'up_to_date') !== (status === 'up_to_date'))
+      throw new Violation(`invariant 6: ${name} is ${status}, and the others see ${JSON.stringify({ seen, details })}`);
   }
   const [first] = members;
   if (!first || !(await waits(sim, first))) return;

@@ -218,6 +218,7 @@ export const USER_ACTIONS = {
       );
     // Whatever has that name when the command runs is deleted.
     const work = async (engine: Engine) => {
+      giveUp();
       sim.onStep.add(giveUp);
       await engine.edits.delete(path.normalize()).finally(() => sim.onStep.delete(giveUp));
     };
@@ -247,7 +248,7 @@ export function browse(sim: Sim, computer: Computer): string | undefined {
 export function fixNames(sim: Sim, computer: Computer): true | undefined {
   const paths = visibleEntries(computer).flatMap(([path]) => (path.endsWith(BAD_NAME) ? path : []));
   for (const path of paths.reverse())
-    new User(sim, computer).rename(path, path.slice(0, -BAD_NAME.length) + `n${sim.newToken()}`);
+    new User(sim, computer).rename(path, `${path.slice(0, -BAD_NAME.length)}n${sim.newToken()}`);
   computer.fs.flushNames();
   return paths.length > 0 || undefined;
 }

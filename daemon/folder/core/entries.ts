@@ -1,5 +1,6 @@
 // The three trees of a folder, one row for each path: local (the latest scan), remote (the replica of the group's tree) and base (the pair on
 // which the two last agreed).
+import type { RowState } from './states.ts';
 
 /** What the scanner found at a path. Fields that do not apply to the kind are 0, '' or false. */
 export interface Local {
@@ -20,6 +21,8 @@ export interface Local {
   readonly executable: boolean;
   /** The ignore rule, the problem, or for a mount point the identity of its volume. */
   readonly note: string;
+  /** Of a file: its birth time, which tells it from a later file with the same inode. '' if that is not known. */
+  readonly birth: string;
 }
 
 /** An entry of the group's tree, as in `changeSchema`. */
@@ -40,6 +43,9 @@ export interface Remote {
 /** `began` of a base that does not prove that the file was in this directory. Its absence is not published as a deletion or a move. */
 export const UNCONFIRMED = -1;
 
+/** `began` of the base that a file got from the bundle that contained it. It stands for any version with that content. */
+export const BUNDLED = -2;
+
 /** `ctime` of a local entry that a single share described, and that no scan has seen yet. */
 export const IMPORTED = 'imported';
 
@@ -48,41 +54,6 @@ export interface Base {
   readonly local: Local;
   readonly remote: Remote;
 }
-
-export type RowState =
-  /** To be reconciled. `removing` rows come after all others, so that a move is recognised before its source is removed. */
-  | 'dirty'
-  | 'removing'
-  /** A step is under way. */
-  | 'publishing'
-  | 'queued'
-  | 'queued-large'
-  | 'fetching'
-  /** Reconciled again after the scanner (`unsettled`) or any other row has made progress. `moving`: for the source of a move. */
-  | 'unsettled'
-  | 'waiting'
-  | 'moving'
-  /** The guard holds its change back. */
-  | 'held'
-  /** A directory that the group removed or this computer deselected, kept alive by files that do not sync. */
-  | 'lingering'
-  | 'synced'
-  | 'ignored'
-  | 'unselected'
-  /** A keeper's quota has no place for it. */
-  | 'deferred'
-  | 'problem';
-
-/** The states of rows that are being scanned, reconciled or transferred. */
-export const IN_PROGRESS: readonly RowState[] = [
-  'dirty',
-  'removing',
-  'publishing',
-  'queued',
-  'queued-large',
-  'fetching',
-  'unsettled',
-];
 
 export interface Problem {
   /** An ErrorCode. */
@@ -109,8 +80,11 @@ export interface Marks {
   readonly corrupt?: true | undefined;
   /** The `stopStamp` of an entry whose sharing the user ended with stop_share. */
   readonly stopped?: string | undefined;
-  /** The file content of the base that it had when it became ignored. If the group still has that, another local content is an edit. */
-  readonly lastAgreed?: string | undefined;
+  /**
+   * For a path that is not selected. `stays`: the user has changed it there, so it syncs like a selected one. `leaves`: the change that is
+   * being debounced is older than the selection.
+   */
+  readonly deselected?: 'stays' | 'leaves' | undefined;
   /** The local content that the user confirmed to the guard; '' for a deletion. */
   readonly confirmed?: string | undefined;
   /** The rule that makes it ignored. */
@@ -133,7 +107,7 @@ export interface TreeView {
   /** An empty row if nothing is known of the path. */
   get(path: string): Row;
   children(path: string): readonly Row[];
-  /** Rows whose base has this inode; without a base, whose local entry has it. */
+  /** Rows whose base or local entry has this inode. */
   withInode(inode: string): readonly Row[];
   withBaseId(id: number): readonly Row[];
 }
@@ -147,7 +121,25 @@ export const NO_LOCAL: Local = {
   ctime: '',
   executable: false,
   note: '',
+  birth: '',
 };
+
+/** The marks that outlast a step. */
+export function lastingMarks({ spelling, deselected }: Marks): Marks {
+  return { spelling, deselected };
+}
+
+/** Whether two local entries are one file, directory or link of the disk, perhaps renamed. An edited file is known by its birth time. */
+export function isSameFile(a: Local, b: Local): boolean {
+  if (a.inode !== b.inode || a.inode === '') return false;
+  if (a.birth !== '' && a.birth === b.birth) return true;
+  return isSame(a, b) && (a.kind !== 'directory' || a.ctime === b.ctime);
+}
+
+/** The row is in sync, and only waits to leave this disk. */
+export function isDelayedEviction({ code }: Problem): boolean {
+  return code === 'LAST_COPY' || code === 'IN_USE';
+}
 
 export function emptyRow(path: string): Row {
   return { path, base: null, local: null, remote: null, state: 'synced', problem: null, marks: {} };
@@ -196,19 +188,12 @@ export function assumedRemote({ kind, content, size }: Local): Remote {
   return { kind: kind as Remote['kind'], content, size, ...unknown };
 }
 
-/** Only a person can solve it. The others end when another computer comes online. */
+/** Only a person can solve it. The others end when another computer comes online, or a program closes the file. */
 export function needsPerson({ retry, code }: Problem): boolean {
-  return code === 'NO_COPY' || (retry !== 'source' && code !== 'LAST_COPY');
+  return code === 'NO_COPY' || retry !== 'source';
 }
 
 /** Whether the row has a content that is as the group last had it from this path. */
 export function isIntact({ base, local }: Row): boolean {
   return hasContent(local) && isSame(local, base?.local);
-}
-
-/** The states that a listing shows as pending. */
-export const PENDING: readonly RowState[] = [...IN_PROGRESS, 'waiting', 'moving'];
-
-export function isPending({ state }: Row): boolean {
-  return PENDING.includes(state);
 }

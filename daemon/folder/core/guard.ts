@@ -1,7 +1,9 @@
 // The guard's decisions: which pending changes destroy a file of the group, when there are too many of them, and how `--undo` turns a local
-// change into something to fetch. It is pure; ../guard.ts applies it.
+// change into something to fetch. It is pure; engine/guard.ts applies it.
+
 import { GUARD_FILES_MIN, GUARD_SHARE_DIVISOR } from '../../../codec/folder-api.ts';
-import { assumedRemote, hasContent, isSame, type Local, type Row, type TreeView } from './entries.ts';
+import { assumedRemote, hasContent, isSame, type Local, lastingMarks, type Row, type TreeView } from './entries.ts';
+import { isRenamed } from './moves.ts';
 import { reconcile, unconfirmed } from './reconcile.ts';
 import type { Policy, Step } from './steps.ts';
 
@@ -35,10 +37,15 @@ export function isMass(count: number, files: number): boolean {
 export function classify(row: Row, view: TreeView, policy: Policy): 'pending' | 'unsettled' | null {
   if (!hasContent(row.remote) || isSame(row.local, row.base?.local)) return null;
   const step = reconcile(row, view, policy);
+  // It may turn out to be an old copy.
+  if (step.op === 'ask') return 'unsettled';
   if (step.op !== 'rest') return destroys(row, step, view) ? 'pending' : null;
   if (step.state === 'unsettled') return 'unsettled';
-  const mayBeRenamed = step.state === 'waiting' && sameInode(row, view).some(isUnsettled);
-  return mayBeRenamed ? 'unsettled' : null;
+  if (step.state !== 'waiting') return null;
+  if (sameInode(row, view).some(isUnsettled)) return 'unsettled';
+  // A file that was edited and renamed: its removal follows once the new name is published.
+  const isRemoved = !row.local && row.base !== null && isRenamed(row, view);
+  return isRemoved && destroys(row, { op: 'remove' }, view) ? 'pending' : null;
 }
 
 /** Whether the step ends or replaces a file of the group, and the user has not confirmed that. */
@@ -61,14 +68,14 @@ export function confirmationOf({ local }: Row): string {
  */
 export function undone(row: Row, view: TreeView, policy: Policy): Pick<Row, 'base' | 'marks'> | null {
   const { base, local, remote, marks } = row;
-  if (!local) return base && { base: unconfirmed(base), marks };
+  if (!local) return base && { base: unconfirmed(base), marks: { ...marks, deselected: undefined } };
   if (!SYNCED_KINDS.has(local.kind)) return null;
   const step = reconcile(row, view, policy);
   // Without a base, the group's attributes win.
   if (step.op === 'touch') return { base: null, marks };
-  const isExcluded = step.op === 'problem' || (step.op === 'rest' && step.state === 'ignored');
+  const isExcluded = step.op === 'problem' || step.op === 'ignore' || (step.op === 'rest' && step.state === 'ignored');
   if (isExcluded || isSame(local, base?.local) || isSame(local, remote)) return null;
-  return { base: { local, remote: assumedRemote(local) }, marks: { spelling: marks.spelling, outdated: true } };
+  return { base: { local, remote: assumedRemote(local) }, marks: { ...lastingMarks(marks), outdated: true } };
 }
 
 /** Being debounced or hashed. A file that has kept changing for long has a note, and is a problem instead. */

@@ -1,5 +1,5 @@
 // Decides what a keeper fetches and what it evicts, from the group's contents, the local ones and the quota. It is pure. An eviction is
-// only a proposal: the trackers confirm it in their log, so two keepers never drop the last copies together.
+// only a proposal: it needs fresh proof and goes through the trackers' log, so two keepers never drop the last copies together.
 //
 //   fetch:  current versions with the fewest copies ──▶ retired versions, newest first
 //   evict:  expired versions ──▶ retired versions, oldest first ──▶ current versions with the most copies
@@ -46,6 +46,8 @@ export interface PlannedEviction<C extends Content> {
   readonly content: C;
   /** How many other daemons must have it. */
   readonly others: number;
+  /** Its time is over. Otherwise the quota needs its place. */
+  readonly isExpired?: true;
 }
 
 export interface Plan<C extends Content> {
@@ -95,7 +97,7 @@ export function planKeep<C extends Content>({ contents, options, usedBytes, nowM
     budget.take(content);
     fetch.push(content);
   }
-  const evict = [...expired.map((content) => ({ content, others: 0 })), ...budget.evictions];
+  const evict = [...expired.map((content) => ({ content, others: 0, isExpired: true as const })), ...budget.evictions];
   return { fetch, evict, cancel: [...cancel, ...stopped], short, sourceless };
 }
 

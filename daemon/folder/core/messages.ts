@@ -24,7 +24,10 @@ export const MESSAGES = {
   replaced: 'Somebody else published a newer version. To replace it with yours: mt upload_file --replace --force',
   removed:
     'It was removed from the group, or its sharing was stopped. It is shared again when it changes, or with mt upload_file',
-  lost: 'No computer has its current version any more. Put a copy here, or remove it with mt remove_file',
+  lost: 'No computer has its current version any more. Wait for its next version, put a copy here, or remove it with mt remove_file',
+  missingThere:
+    'Every computer that has its current version reports that its copy is missing. Bring one back, or remove the file with mt remove_file',
+  inUse: 'A program has it open for writing. It stays on this computer until that program closes it',
   otherFolderRule: 'another synced folder (if it no longer is one, delete its .mt-kept)',
   stoppedRule: 'mt stop_share',
   editedAtKeeper:
@@ -36,4 +39,14 @@ export const MESSAGES = {
   caseTwin:
     'This disk cannot tell its name from another one in the same directory. Rename one of them on another computer',
   databaseInUse: 'A program has this database open. It is updated when that program closes it',
+} as const;
+
+/** Why a file that is to leave this computer stays. */
+export const STAYS = {
+  last_copy: 'It stays on this computer until another one has a copy',
+  unconfirmed: 'It stays on this computer until another one that is online confirms its copy',
+  older_daemon:
+    'It stays on this computer, because the others that have it run an older release, which cannot confirm a copy. Upgrade one of them',
+  older_trackers:
+    'It stays on this computer, because the trackers run an older release, with which no copy can be confirmed. Upgrade them',
 } as const;

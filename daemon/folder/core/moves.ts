@@ -1,8 +1,9 @@
 // Recognises renames: on the disk by inode, in the group by entry id. A move is an optimisation that keeps history. When none is recognised,
 // the same change is reconciled as a creation and a removal, with the same resulting tree.
+
 import { isBelow } from '../../../codec/group-path.ts';
 import { ancestorsOf, hidesDescendants } from './ancestors.ts';
-import { isSame, type Local, type Remote, type Row, type TreeView, UNCONFIRMED } from './entries.ts';
+import { isSame, isSameFile, type Local, type Remote, type Row, type TreeView, UNCONFIRMED } from './entries.ts';
 import { type Policy, rest, type Step } from './steps.ts';
 
 /** For a local entry without a base: the step that treats it as renamed. */
@@ -22,8 +23,7 @@ export function localMove(row: Row, local: Local, view: TreeView, policy: Policy
   const isKnown = base.remote.id === 0 ? remote?.began === base.remote.began : remote?.id === base.remote.id;
   if (policy.mode === 'receive' || policy.isReader || row.marks.unmovable || !remote || !isKnown) return null;
   const isAllowed = remote.kind === base.remote.kind && (remote.kind === 'directory' || policy.mayEdit(remote));
-  const isSynced =
-    policy.ignoredBy(source.path, remote.kind === 'directory') === null && policy.want(source) !== 'evict';
+  const isSynced = policy.ignoredBy(source.path, remote.kind === 'directory') === null;
   return isAllowed && isSynced ? { op: 'move', from: source.path } : null;
 }
 
@@ -32,11 +32,24 @@ function wasEntry({ base }: Row, local: Local): boolean {
   return isSame(base.local, local) && (local.kind !== 'directory' || base.local.ctime === local.ctime);
 }
 
-/** Whether a missing entry may be the source of a move whose destination is not ready. */
-export function awaitsDestination({ path, base }: Row, view: TreeView): boolean {
-  return view.withInode(base!.local.inode).some((other) => {
-    if (other.path === path || other.base !== null) return false;
-    return other.state === 'moving' || (other.local?.kind === 'unsettled' && other.local.note === '');
+/** The other rows whose local entry has the inode of this row's base. */
+function successorsOf({ path, base }: Row, view: TreeView): Row[] {
+  const { inode } = base!.local;
+  return inode ? view.withInode(inode).filter((other) => other.path !== path && other.local?.inode === inode) : [];
+}
+
+/** Whether a missing entry has another name on the disk now. */
+export function isRenamed(row: Row, view: TreeView): boolean {
+  return successorsOf(row, view).some(({ local, state }) => state !== 'ignored' && isSameFile(row.base!.local, local!));
+}
+
+/** Whether a missing entry may have been renamed, and its new name is not published. Its removal depends on that. */
+export function awaitsDestination(row: Row, view: TreeView): boolean {
+  return successorsOf(row, view).some(({ base, local, remote, state }) => {
+    if (state === 'moving' || (local!.kind === 'unsettled' && local!.note === '')) return true;
+    // A directory must be removed before a file can take its name, and this entry may be in it.
+    if (remote?.kind === 'directory' || state === 'ignored') return false;
+    return !isSame(local, base?.local) && isSameFile(row.base!.local, local!);
   });
 }
 
@@ -46,6 +59,7 @@ export function remoteMove(row: Row, remote: Remote, view: TreeView, policy: Pol
   if (!source?.base || source.base.remote.began === UNCONFIRMED || source.remote?.id === remote.id) return null;
   const { local, base } = source;
   if (local?.kind !== remote.kind || base.local.kind !== remote.kind || source.state === 'publishing') return null;
+  if (policy.ignoredBy(source.path, local.kind === 'directory') !== null) return null;
   if (isBelow(row.path, source.path) || ancestorsOf(source.path, view).some(hidesDescendants)) return null;
   // A link's target may mean another place after a move. A keeper renames no local edit, and a directory may contain one.
   if (remote.kind === 'link') return null;

@@ -1,10 +1,12 @@
 // The reconciler: compares the local and the remote entry of one path with their base, and decides the next step. It is pure, and every
 // conflict is decided here. docs/folders.md has the rules as a table.
+
 import { isInsideLink } from '../../../codec/group-path.ts';
 import { ancestorsOf, hidesDescendants, isMissingMount } from './ancestors.ts';
 import {
   assumedRemote,
   type Base,
+  BUNDLED,
   hasContent,
   IMPORTED,
   isIdentical,
@@ -19,7 +21,7 @@ import {
   UNCONFIRMED,
 } from './entries.ts';
 import { MESSAGES } from './messages.ts';
-import { awaitsDestination, localMove, remoteMove } from './moves.ts';
+import { awaitsDestination, isRenamed, localMove, remoteMove } from './moves.ts';
 import { type Displace, type Policy, problem, rest, type Step } from './steps.ts';
 
 interface Situation {
@@ -39,6 +41,7 @@ export function reconcile(row: Row, view: TreeView, policy: Policy): Step {
   const moved = local && !base && !marks.unshared ? localMove(row, local, view, policy) : null;
   if (moved && (moved.op !== 'move' || mayPublishBelow(situation))) return moved;
   if (moved) return rest('moving');
+  if (isUnbundled(row)) return { op: 'unbundle' };
   if (local && remote && isSame(local, remote)) return agree(situation, local, remote);
   const installed = marks.incoming?.find((version) => isSame(version, local) && !isSame(local, base?.local));
   if (local && installed) return { op: 'record', base: { local, remote: installed } };
@@ -57,16 +60,13 @@ export function reconcile(row: Row, view: TreeView, policy: Policy): Step {
 }
 
 /** The base after the trackers answered whether an unverified local entry is an old copy. */
-export function baseAfterAsking({ base, local, remote, marks }: Row, isPast: boolean): Base | null {
+export function baseAfterAsking({ base, local, remote }: Row, isPast: boolean): Base | null {
   if (isPast) return { local: local!, remote: assumedRemote(local!) };
-  if (!remote) return null;
-  const edited = baseOfEdit(remote);
-  if (!base)
-    return local!.kind === 'file' && remote.kind === 'file' && marks.lastAgreed === remote.content ? edited : null;
+  if (!remote || !base) return null;
   if (isSame(base.remote, remote)) return base;
   // Only a base from another epoch gets here. If the group went back to an earlier version of this entry, it has lost the local one.
   const isLost = base.remote.id === remote.id && base.remote.version > remote.version;
-  return isLost ? edited : null;
+  return isLost ? baseOfEdit(remote) : null;
 }
 
 /** The base against which a local entry with another content is an edit of this remote one. */
@@ -77,13 +77,12 @@ export function baseOfEdit(remote: Remote): Base {
 /** The step for a path that cannot or must not sync. */
 function exclude({ row, ancestors, policy }: Situation): Step | null {
   const { path, local, remote } = row;
-  const rule = local?.kind === 'ignored' ? local.note : remote && policy.ignoredBy(path, remote.kind === 'directory');
-  if (rule) return { op: 'rest', state: 'ignored', forget: true, rule };
+  const rule = ruleOf(row, policy);
+  if (rule) return { op: 'ignore', rule };
   const ignoredAbove = ancestors.find(
     (ancestor) => ancestor.state === 'ignored' && ancestor.local?.kind !== 'directory',
   );
-  if (ignoredAbove && !local)
-    return { op: 'rest', state: 'ignored', forget: true, rule: ignoredAbove.marks.rule ?? '' };
+  if (ignoredAbove && !local) return { op: 'ignore', rule: ignoredAbove.marks.rule ?? '' };
   if (ancestors.some(hidesDescendants) && (row.base || local || remote)) return rest('waiting');
   if (local?.kind === 'unsettled') return local.note === '' ? rest('unsettled') : problem('TIMEOUT', local.note);
   if (local?.kind === 'problem') return problem(local.content, local.note);
@@ -102,6 +101,23 @@ function exclude({ row, ancestors, policy }: Situation): Step | null {
   return null;
 }
 
+/** The scanner keeps reading an ignored path that has a base, so its local entry may be of any kind. */
+function ruleOf({ path, base, local, remote }: Row, policy: Policy): string | null {
+  if (local?.kind === 'ignored') return local.note;
+  const rule = remote && policy.ignoredBy(path, remote.kind === 'directory');
+  if (rule || !base) return rule;
+  const { kind } = local && local.kind !== 'unsettled' && local.kind !== 'problem' ? local : base.local;
+  const isDirectory = kind === 'directory' || kind === 'bundle';
+  return remote && isDirectory === (remote.kind === 'directory') ? null : policy.ignoredBy(path, isDirectory);
+}
+
+/** Both sides have changed a bundle, and the result is a directory. */
+function isUnbundled({ base, local, remote, marks }: Row): boolean {
+  if (base?.local.kind !== 'bundle' || marks.unverified || local?.kind === 'bundle' || remote?.kind === 'bundle')
+    return false;
+  return local?.kind === 'directory' || remote?.kind === 'directory';
+}
+
 /** stop_share holds until the file changes here or in the group. */
 function isStopped({ base, local, remote, marks }: Row): boolean {
   if (!local || !marks.stopped) return false;
@@ -118,7 +134,7 @@ function agree(situation: Situation, local: Local, remote: Remote): Step {
     return { op: 'record', base: { local, remote } };
   }
   if (policy.mode === 'send' || policy.want(row) !== 'evict') return rest('synced');
-  if (hasContent(local)) return { op: 'evict' };
+  if (hasContent(local)) return rest('leaving');
   return local.kind === 'directory' ? deleteDirectory(situation) : { op: 'delete' };
 }
 
@@ -133,6 +149,9 @@ function mergeAttributes({ row, policy }: Situation, local: Local, remote: Remot
     const executable = isModeChanged ? local.executable : remote.executable;
     if (remote.mtimeMs !== mtimeMsOf(local) || executable !== local.executable) return { op: 'attributes', executable };
   }
+  // A version without attributes inherits the executable bit, and otherwise has that of its source.
+  const isInherited = isRemoteChanged && remote.mtimeMs === null && remote.executable && !local.executable;
+  if (isInherited && !isModeChanged && policy.mode !== 'send') return { op: 'attributes', executable: true };
   if (!base || policy.mode === 'receive') return null;
   if (!policy.mayEdit(remote)) return isModeChanged ? refusal(policy, remote) : null;
   if (!isModeChanged && mtimeMsOf(local) === mtimeMsOf(base.local)) return null;
@@ -150,17 +169,30 @@ function executableOf({ base, remote }: Row, local: Local): boolean {
 /** The group has an entry and the disk has none: a deletion to publish, or something to fetch. */
 function missingHere(situation: Situation, remote: Remote, isRemoteChanged: boolean): Step {
   const { row, view, policy } = situation;
-  const want = policy.want(row);
-  if (want === 'evict')
-    return { op: 'rest', state: policy.mode === 'receive' ? 'deferred' : 'unselected', forget: true };
   // An edit survives a deletion, and so does a version that was restored since the base.
-  const isDeleted = row.base !== null && !isRemoteChanged && row.base.remote.began === remote.began;
-  if (isDeleted && policy.mode === 'two-way' && !policy.isReader) {
+  const isGone = row.base !== null && !isRemoteChanged && isBaseOf(row.base, remote);
+  const isDeleted = isGone && policy.mode === 'two-way' && !policy.isReader;
+  if (policy.want(row) === 'evict' && !(isDeleted && isRenamed(row, view)))
+    return notWanted(situation, remote, isDeleted);
+  if (isDeleted) {
     if (awaitsDestination(row, view)) return rest('waiting');
     if (remote.kind === 'directory') return removeDirectory(situation, 'archive');
     if (policy.mayRemove(remote)) return { op: 'remove' };
   }
   return pull(situation, 'archive');
+}
+
+/**
+ * The disk lacks an entry that it is not to have. If the user has deleted a file that was still waiting to leave, that only frees space,
+ * unless it was the last copy: the evictor finds that out.
+ */
+function notWanted(situation: Situation, remote: Remote, isDeleted: boolean): Step {
+  const { row, view, policy } = situation;
+  if (isDeleted && awaitsDestination(row, view)) return rest('waiting');
+  if (isDeleted && hasContent(remote)) return rest('leaving');
+  if (isDeleted && view.children(row.path).some(({ base }) => base !== null)) return rest('waiting');
+  if (!row.base && remoteMove(row, remote, view, policy)) return pull(situation, 'archive');
+  return { op: 'rest', state: policy.mode === 'receive' ? 'deferred' : 'unselected', forget: true };
 }
 
 /** The local entry equals its base, and the group's does not. */
@@ -181,11 +213,18 @@ function changedHere(situation: Situation, local: Local): Step {
   if (row.marks.unshared) return problem('FORBIDDEN', MESSAGES.unshared);
   if (remote?.kind === 'directory') {
     if (policy.mode === 'send') return problem('FILE_EXISTS', MESSAGES.directoryInGroup);
-    const isConfirmed = row.base?.remote.began === remote.began;
+    const isConfirmed = row.base !== null && isBaseOf(row.base, remote);
     return isConfirmed ? removeDirectory(situation, 'conflict') : pull(situation, 'conflict');
   }
   if (remote && !policy.mayEdit(remote)) return refusal(policy, remote);
-  if (!mayPublishBelow(situation)) return rest('waiting');
+  if (!mayPublishBelow(situation)) {
+    // A watch does not replace what others have published.
+    const isTaken = ({ remote: above, state }: Row): boolean =>
+      state === 'synced' && above !== null && above.kind !== 'directory';
+    return policy.mode === 'send' && situation.ancestors.some(isTaken)
+      ? problem('FILE_EXISTS', MESSAGES.nameTaken)
+      : rest('waiting');
+  }
   if (local.kind === 'directory') return { op: 'mkdir' };
   if (remote?.kind === 'bundle' && local.kind !== 'bundle') return { op: 'remove' };
   return local.kind === 'link' ? { op: 'link' } : { op: 'put', executable: executableOf(row, local) };
@@ -232,7 +271,9 @@ function removeDirectory(situation: Situation, displace: Displace): Step {
   const remaining = situation.view.children(situation.row.path).filter((child) => child.remote !== null);
   if (remaining.every(({ state }) => state === 'publishing')) return { op: 'remove' };
   if (remaining.some(({ state }) => state === 'dirty' || state === 'removing')) return { op: 'remove' };
-  return remaining.some(isInProgress) ? rest('waiting') : pull(situation, displace);
+  if (remaining.some(isInProgress)) return rest('waiting');
+  const isLeftOut = !situation.row.local && !situation.policy.isSelected(situation.row.path);
+  return isLeftOut ? { op: 'rest', state: 'unselected', forget: true } : pull(situation, displace);
 }
 
 /** Deletes a local directory that the group removed or replaced, or that is not selected, once it is empty. */
@@ -261,9 +302,7 @@ function hasNewEntry(row: Row, view: TreeView): boolean {
 }
 
 function isInProgress({ state }: Row): boolean {
-  return (
-    state === 'waiting' || state === 'moving' || state === 'unsettled' || state === 'publishing' || state === 'held'
-  );
+  return ['waiting', 'moving', 'unsettled', 'publishing', 'leaving', 'held'].includes(state);
 }
 
 /** An entry can be created in the group unless a file has an ancestor's name there, or an ancestor is about to move. */
@@ -286,7 +325,9 @@ function pull({ row, ancestors, view, policy }: Situation, displace: Displace): 
   if (parent) {
     // The user deleted or replaced the directory, and this entry keeps it alive.
     const isDeleted = parent.base?.local.kind === 'directory' && ['removing', 'waiting', 'held'].includes(parent.state);
-    return isDeleted ? { op: 'pull', path: parent.path, displace: 'conflict' } : rest('waiting');
+    // A file that moves into a directory that is not selected keeps a visible name there until it is evicted.
+    const isLeftOut = parent.state === 'unselected' && !parent.local;
+    return isDeleted || isLeftOut ? { op: 'pull', path: parent.path, displace: 'conflict' } : rest('waiting');
   }
   const moved = !row.base && !row.local ? remoteMove(row, remote, view, policy) : null;
   if (moved) return moved;
@@ -294,7 +335,14 @@ function pull({ row, ancestors, view, policy }: Situation, displace: Displace): 
   return { op: 'pull', path: row.path, displace };
 }
 
+/** Whether the base proves that this folder had that very version. */
+function isBaseOf({ remote: { began } }: Base, remote: Remote): boolean {
+  return began === remote.began || began === BUNDLED;
+}
+
 /** The base for an entry whose absence must not be published. */
 export function unconfirmed(base: Base): Base {
-  return { local: base.local, remote: { ...base.remote, began: UNCONFIRMED } };
+  return base.remote.began === UNCONFIRMED
+    ? base
+    : { local: base.local, remote: { ...base.remote, began: UNCONFIRMED } };
 }

@@ -1,36 +1,85 @@
-// The retention policy of a folder's archive: decides which archived files are kept. It is pure.
+// The reasons for which an archived file may be deleted, and the order in which an archive sheds its versions. It is pure, and
+// engine/archive/destroyer.ts is the only code that acts on a reason. docs/folders.md has the table.
+
 import { RETIRED_MS } from '../../../codec/limits.ts';
-import { type Lifetime, worthOf } from '../../../codec/thinning.ts';
+import type { Lifetime } from '../../../codec/thinning.ts';
+import { worthOf } from '../../../codec/thinning.ts';
 
 /** Of the capacity of the folder's disk, unless the user sets a limit. */
 export const ARCHIVE_SHARE_DEFAULT = 1 / 5;
+/** Archived versions of one path, and how many of the latest are never thinned. The trackers have the same limits. */
+export const VERSIONS_PER_FILE_MAX = 200;
+const LATEST_KEPT = 20;
+const MIB = 2 ** 20;
 
-export interface Retained {
-  /** Unix ms. */
-  readonly archivedAtMs: number;
-  /** The group may never have received it, or has lost it in a recovery. */
-  readonly isExempt: boolean;
-  /** As `check_contents` answers: 0 if the trackers do not know the content, null if it is a current version. */
+export type DestroyReason = 'expired' | 'over the limit' | 'thinned' | 'held elsewhere' | 'duplicate';
+
+/** What the group says about an archived content, and what the archive's policy wants. Absent means false. */
+export interface Standing {
+  /** As `check_contents` answers: null for a current version, 0 if the trackers do not know it, else when it was replaced. */
   readonly retiredAtMs: number | null;
-  /** The folder also has the content under a visible name. */
-  readonly isInFolder: boolean;
   /** A snapshot needs it. */
   readonly isPinned?: boolean;
+  /** `mt keep --versions` covers it. */
+  readonly isKeptVersion?: boolean;
+  /** It was chosen to bring the archive, a keeper's quota or the disk back within its limit. */
+  readonly isOverLimit?: boolean;
+  /** It was chosen among too many versions of one file. */
+  readonly isThinned?: boolean;
+  /** Another archived file has the content, unchanged, and no program has that one open for writing. */
+  readonly hasDuplicate?: boolean;
+  /** Other daemons have just confirmed their copies, and the log has accepted the eviction. */
+  readonly isProven?: boolean;
+}
+
+export interface ArchivedFacts extends Standing {
+  /** Unix ms. */
+  readonly archivedAtMs: number;
+  /** `unreceived`: the group may never have received it, or has lost it in a recovery. `evicted`: it was current when it left the folder. */
+  readonly fate: 'retired' | 'unreceived' | 'evicted';
+  /** It was hashed after it was archived, and has not changed since. */
+  readonly isVerified: boolean;
+  /** How a program has it open. */
+  readonly handle: 'read' | 'write' | null;
 }
 
 /**
- * `evict`: it may go once the trackers confirm another copy.
- * @param isKeeper a keeper's quota decides about everything that the trackers know.
+ * These are no reasons: the trackers have forgotten the version; an equal file is in the folder; another computer is listed as a holder.
+ * @param nowMs by a clock that is surely not ahead. @returns null if the file must stay.
  */
-export function retain(file: Retained, nowMs: number, isKeeper: boolean): 'keep' | 'discard' | 'evict' {
-  const { archivedAtMs, retiredAtMs } = file;
-  if (file.isPinned) return 'keep';
-  const isRecent = nowMs - Math.max(archivedAtMs, retiredAtMs ?? 0) <= RETIRED_MS;
-  if (retiredAtMs === 0) return file.isExempt && isRecent ? 'keep' : 'discard';
-  if (retiredAtMs === null && file.isInFolder) return 'discard';
-  if (isKeeper) return 'keep';
-  if (retiredAtMs === null) return 'evict';
-  return isRecent ? 'keep' : 'discard';
+export function destroyReason(file: ArchivedFacts, nowMs: number): DestroyReason | null {
+  const { retiredAtMs, isOverLimit } = file;
+  if (!file.isVerified || file.handle === 'write') return null;
+  if (file.hasDuplicate && file.handle === null) return 'duplicate';
+  const isOld = nowMs - Math.max(file.archivedAtMs, retiredAtMs ?? 0) > RETIRED_MS;
+  if (retiredAtMs === null || file.isPinned) {
+    const isUnwanted = isOverLimit || (retiredAtMs === null && (file.fate === 'evicted' || (isOld && !file.isPinned)));
+    return isUnwanted && file.isProven ? 'held elsewhere' : null;
+  }
+  if (isOld && !file.isKeptVersion) return 'expired';
+  if (isUnreceived(file)) return null;
+  if (isOverLimit) return 'over the limit';
+  return file.isThinned && !file.isKeptVersion ? 'thinned' : null;
+}
+
+/** Such a content only expires. */
+export function isUnreceived({ fate, retiredAtMs }: Pick<ArchivedFacts, 'fate' | 'retiredAtMs'>): boolean {
+  return fate === 'unreceived' && retiredAtMs === 0;
+}
+
+/** The space that a folder leaves free: 1 % of its disk, within bounds. */
+export function reserveOf(capacityBytes: number): number {
+  return Math.min(1024 * MIB, Math.max(4 * MIB, capacityBytes / 100));
+}
+
+/** Of the versions of one path, those beyond the limit: first the ones that the trackers have forgotten, then the least useful. */
+export function chooseThinned<T extends Lifetime & Standing>(versions: readonly T[], nowMs: number): T[] {
+  if (versions.length <= VERSIONS_PER_FILE_MAX) return [];
+  const older = versions.toSorted((a, b) => a.untilMs - b.untilMs).slice(0, -LATEST_KEPT);
+  const isKnown = ({ retiredAtMs }: T): number => Number(retiredAtMs !== 0);
+  const lifeOf = ({ fromMs, untilMs }: T): number => untilMs - fromMs;
+  older.sort((a, b) => isKnown(a) - isKnown(b) || worthOf(a, nowMs) - worthOf(b, nowMs) || lifeOf(a) - lifeOf(b));
+  return older.slice(0, versions.length - VERSIONS_PER_FILE_MAX);
 }
 
 /** The versions to evict so that `excessBytes` become free: by their worth, then oldest first. */

@@ -1,5 +1,7 @@
 // What the reconciler decides for one path, and the policy that it decides by.
-import type { Base, Problem, Remote, Row, RowState } from './entries.ts';
+
+import type { Base, Problem, Remote, Row } from './entries.ts';
+import type { RowState } from './states.ts';
 
 export type Mode = 'two-way' | 'send' | 'receive';
 
@@ -9,6 +11,8 @@ export interface Policy {
   ignoredBy(path: string, isDirectory: boolean): string | null;
   /** `hold`: keep what is here and fetch nothing. `evict`: it is to leave this disk. */
   want(row: Row): 'fetch' | 'hold' | 'evict';
+  /** By the selection alone. */
+  isSelected(path: string): boolean;
   readonly isReader?: boolean;
   /** The other member who holds the file's lock. */
   lockedBy?(remote: Remote): string | null;
@@ -35,15 +39,17 @@ export type PublishStep =
   | { readonly op: 'mkdir' | 'link' | 'remove' }
   | { readonly op: 'move'; readonly from: string }
   /** The group's file becomes a conflict copy, because the local directory keeps the name. */
-  | { readonly op: 'move-aside' }
-  /** Deletes the local file once the trackers confirm that others have its content. */
-  | { readonly op: 'evict' };
+  | { readonly op: 'move-aside' };
 
 export type Step =
   | LocalStep
   | PublishStep
   /** Nothing to do. `forget` drops the base. */
   | { readonly op: 'rest'; readonly state: RowState; readonly forget?: true; readonly rule?: string }
+  /** Nothing to do until the rule goes. The base stays, frozen. */
+  | { readonly op: 'ignore'; readonly rule: string }
+  /** The directory was a bundle until somebody else changed it: each of its files gets a base. */
+  | { readonly op: 'unbundle' }
   | { readonly op: 'problem'; readonly problem: Problem }
   /** Replaces the base; the row is then reconciled again. */
   | { readonly op: 'record'; readonly base: Base | null }
@@ -65,6 +71,6 @@ export function problem(code: string, message: string): Step {
  * entry's new place. They run children first.
  */
 export function isRemoval(step: Step, { path, base, local, remote }: Row): boolean {
-  if (step.op !== 'pull') return step.op === 'remove' || step.op === 'delete' || step.op === 'evict';
+  if (step.op !== 'pull') return step.op === 'remove' || step.op === 'delete';
   return step.path === path && local !== null && base !== null && base.remote.id !== 0 && base.remote.id !== remote?.id;
 }

@@ -13,7 +13,7 @@ import {
   syncFileSync,
   syncWholeDisk,
 } from '../../../codec/system/durable.ts';
-import { HAS_RECURSIVE_WATCH, hideDirectory, isOpenElsewhere, mountPoints } from '../../../codec/system/folders.ts';
+import { HAS_RECURSIVE_WATCH, hideDirectory, mountPoints, openFiles } from '../../../codec/system/folders.ts';
 import { portableTarget } from '../../../codec/system/links.ts';
 import { AS_PLACE, rootOf } from '../../../codec/system/open-files.ts';
 import { HAS_MODES } from '../../../codec/system/users.ts';
@@ -21,8 +21,8 @@ import type { FileHasher } from '../../disk/hash.ts';
 import { Descent, DirectoryHandle, type DirectoryIdentity } from '../../system/directory-handle.ts';
 import { isLocal } from '../../system/local-disks.ts';
 import { mayBePlanted, planted } from '../../system/other-users.ts';
-import { join } from '../core/paths.ts';
-import type { DiskSpace } from '../ports/disk.ts';
+import { join, lastName } from '../core/paths.ts';
+import type { DiskSpace, OpenHandles } from '../ports/disk.ts';
 import { type Attributes, type Disk, errnoOf, RootChanged, type Stat } from '../ports/disk.ts';
 import { GIT_EXCLUSION, PRIVATE_DIRECTORY, TEMPORARY_PREFIX } from '../rules/ignore.ts';
 import type { Watcher } from './watcher.ts';
@@ -35,7 +35,6 @@ const read = promisify(fs.read);
 /** Beyond this many paths, one syncfs(2) is cheaper than an fsync for each. */
 const FSYNCS_MAX = 64;
 const FSYNCS_AT_ONCE = 16;
-const SQLITE_HEADER = Buffer.from('SQLite format 3\0');
 const NO_HARD_LINKS = new Set(['EPERM', 'ENOTSUP', 'ENOSYS', 'EXDEV', 'EMLINK', 'EISDIR', 'EACCES', 'EINVAL']);
 /** The path has gone, or the disk has nothing to flush there. */
 const NOT_FLUSHABLE = new Set([
@@ -126,20 +125,7 @@ export class RealDisk implements Disk {
 
   stat(path: string): Stat | null {
     const stats = this.#lstat(path);
-    if (!stats) return null;
-    const mode = Number(stats.mode);
-    const kind = KINDS[mode & fs.constants.S_IFMT] ?? 'other';
-    return {
-      kind,
-      inode: String(stats.ino),
-      size: Number(stats.size),
-      mtime: String(stats.mtimeNs),
-      ctime: String(stats.ctimeNs),
-      birth: kind === 'directory' ? String(stats.birthtimeNs) : '',
-      mode: mode & 0o7777,
-      executable: HAS_MODES && (mode & 0o100) !== 0,
-      linkCount: Number(stats.nlink),
-    };
+    return stats && statOf(stats);
   }
 
   list(path: string): string[] {
@@ -206,19 +192,36 @@ export class RealDisk implements Disk {
     });
   }
 
-  isDatabaseInUse(path: string): boolean {
-    const header = Buffer.alloc(SQLITE_HEADER.length);
-    try {
-      this.#withFile(path, O_RDONLY, (fd) => fs.readSync(fd, header));
-    } catch (error) {
-      if (error instanceof RootChanged) throw error;
-    }
-    if (!header.equals(SQLITE_HEADER)) return false;
-    // A log with frames belongs to this very file: beside another version it would corrupt that one.
-    if (this.stat(`${path}-wal`)?.size) return true;
-    return (
-      isOpenElsewhere(`${this.root}/${path}`) ?? ['-shm', '-journal'].some((end) => this.stat(path + end) !== null)
-    );
+  readHead(path: string, size: number): Uint8Array {
+    const head = Buffer.alloc(size);
+    return this.#withFile(path, O_RDONLY, (fd) => head.subarray(0, fs.readSync(fd, head)));
+  }
+
+  statsBelow(path: string): Stat[] {
+    const found: Stat[] = [];
+    const visit = (directory: Buffer, isWanted: (name: Buffer) => boolean): void => {
+      ifSupported(() => {
+        for (const name of fs.readdirSync(directory, 'buffer').filter(isWanted)) {
+          const at = Buffer.concat([directory, Buffer.from('/'), name]);
+          const stats = fs.lstatSync(at, { bigint: true, throwIfNoEntry: false });
+          if (stats) found.push(statOf(stats));
+          if (stats?.isDirectory()) visit(at, () => true);
+        }
+      });
+    };
+    // A name that is not UTF-8 can be reached only through the listing.
+    const parent = this.#descentFor(path).directory(parentOf(path));
+    visit(Buffer.from(parent), (name) => name.toString() === lastName(path));
+    return found;
+  }
+
+  openHandles(): OpenHandles | null {
+    const find = openFiles();
+    if (!find) return null;
+    return (path) => {
+      const stats = this.#lstat(path);
+      return stats && find(stats);
+    };
   }
 
   makeDirectory(path: string): void {
@@ -259,9 +262,13 @@ export class RealDisk implements Disk {
       fs.renameSync(source, target);
     } catch (error) {
       if (errnoOf(error) !== 'EXDEV' || !fs.lstatSync(source).isFile()) throw error;
-      copyAcross(source, target);
+      moveAcross(source, target);
     }
     if (!from.startsWith(`${PRIVATE_DIRECTORY}/`)) this.#leaveDirectories();
+  }
+
+  copy(from: string, to: string): void {
+    copyDurably(...this.#both(from, to));
   }
 
   hardLink(from: string, to: string): boolean {
@@ -413,6 +420,22 @@ const KINDS: Readonly<Record<number, Stat['kind']>> = {
   [fs.constants.S_IFLNK]: 'link',
 };
 
+function statOf(stats: fs.BigIntStats): Stat {
+  const mode = Number(stats.mode);
+  const kind = KINDS[mode & fs.constants.S_IFMT] ?? 'other';
+  return {
+    kind,
+    inode: String(stats.ino),
+    size: Number(stats.size),
+    mtime: String(stats.mtimeNs),
+    ctime: String(stats.ctimeNs),
+    birth: kind === 'directory' || stats.birthtimeNs > 0n ? String(stats.birthtimeNs) : '',
+    mode: mode & 0o7777,
+    executable: HAS_MODES && (mode & 0o100) !== 0,
+    linkCount: Number(stats.nlink),
+  };
+}
+
 function applyAttributes(fd: number, { mtimeMs, executable, mode }: Attributes): void {
   // Half a microsecond keeps the conversion from seconds from rounding down to the millisecond before.
   const seconds = mtimeMs === null ? null : (mtimeMs + (mtimeMs % 1000 === 0 ? 0 : 0.0005)) / 1000;
@@ -434,15 +457,21 @@ function ifSupported(change: () => void): void {
   }
 }
 
-/** Moves a file to another volume. The source goes only once the copy is durable, and only if nobody wrote to either name meanwhile. */
-function copyAcross(source: string, target: string): void {
+/** Moves a file to another volume. The source goes only once the copy is durable. */
+function moveAcross(source: string, target: string): void {
+  copyDurably(source, target);
+  fs.unlinkSync(source);
+}
+
+/** Fails if somebody writes to either name meanwhile. */
+function copyDurably(source: string, target: string): void {
   const directory = parentOf(target);
   const temporary = `${directory}/${TEMPORARY_PREFIX}${randomBytes(8).toString('hex')}`;
   const before = fs.lstatSync(source, { bigint: true });
   const changedAt = (): bigint | undefined => fs.lstatSync(target, { bigint: true, throwIfNoEntry: false })?.ctimeNs;
   const targetBefore = changedAt();
   try {
-    fs.copyFileSync(source, temporary, fs.constants.COPYFILE_EXCL);
+    fs.copyFileSync(source, temporary, fs.constants.COPYFILE_EXCL | fs.constants.COPYFILE_FICLONE);
     ifSupported(() => fs.utimesSync(temporary, Date.now() / 1000, (Number(before.mtimeNs / 1000n) + 0.5) / 1e6));
     syncFileSync(temporary);
     const after = fs.lstatSync(source, { bigint: true });
@@ -455,5 +484,4 @@ function copyAcross(source: string, target: string): void {
     throw error;
   }
   syncDirectorySync(directory);
-  fs.unlinkSync(source);
 }

@@ -7,6 +7,7 @@
 
 import { MtError } from '../../../codec/errors.ts';
 import type { Hold } from '../../../codec/folder-api.ts';
+import type { Copy } from '../../proof/gather.ts';
 import type { Row } from '../core/entries.ts';
 import { RootChanged } from '../ports/disk.ts';
 import type { EnginePorts } from '../ports/engine-ports.ts';
@@ -157,6 +158,7 @@ export class Engine {
     await this.#move.stop();
     try {
       await this.#turns.change(async () => {
+        if (record.selection !== before.record.selection && !isNamed) await this.#loop.scanPending();
         this.#loop.configure(settings);
         if (isNamed && record.movingFrom) await this.#move.markNewRoot();
         // The other directory may be an incomplete copy, whose missing files nobody deleted.
@@ -204,6 +206,11 @@ export class Engine {
       else this.#turns.change(() => archive.check(this.#space.archived.withContent(hash))).catch(() => {});
       this.wake();
     }
+  }
+
+  /** Fresh proof for another daemon. A folder that is missing, paused or not yet scanned confirms nothing, and its answer is empty. */
+  confirm(copies: readonly Copy[]): boolean[] {
+    return this.signal.aborted ? [] : this.#parts.holdings.confirm(copies);
   }
 
   /** Tells the trackers anew whether this daemon has these contents. */
@@ -265,16 +272,17 @@ export class Engine {
     try {
       if (this.#isSuperseded) throw new MtError('NEEDS_ATTENTION', CLONED.message, CLONED.advice);
       await this.#importer.run();
-      if (await this.#maintenance.round(epoch !== null)) this.wake();
+      // After a failure, another round tells the trackers that it is over.
+      if ((await this.#maintenance.round(epoch !== null)) || space.failure) this.wake();
       space.failure = null;
       this.#turns.wakeAt(this.#parts.scanner.debounce.nextDueMs);
       this.#keeper.afterRound();
       this.onRound();
     } catch (error) {
       this.#onFailure(error);
-      const isAbandoned = !space.isActive && space.failure?.code === 'PATH_NOT_FOUND';
+      const mayReport = space.failure !== null && epoch !== null && !this.#isCloned && !this.#isSuperseded;
       // After a failure the next tick tries again.
-      if (isAbandoned && epoch !== null) await this.#loop.withdraw().catch(() => {});
+      if (mayReport) await this.#loop.reportFailure().catch(() => {});
     }
   }
 

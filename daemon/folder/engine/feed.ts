@@ -20,13 +20,16 @@ export async function readFeed(space: Workspace): Promise<void> {
   let needed = since;
   for (let pageCount = 1; ; pageCount++) {
     space.disk.release();
-    const page = await trackers.changes({ since, after });
+    const { epoch, joined, cursor, isForgotten: hasLostCommits } = db.progress;
+    const page = await trackers.changes({ since, after, ...(cursor && { cursor }) });
     const madeAt = db.progress.settings?.created_at ?? space.record.groupMadeAt;
     if (page.settings && madeAt !== null && page.settings.created_at !== madeAt) throw new GroupReplaced(space.groupId);
-    const { epoch, joined } = db.progress;
-    const isForgotten = epoch !== null && (page.epoch !== epoch || page.joined !== joined);
-    if (isForgotten) await distrustGroup(space);
-    Object.assign(db.progress, { epoch: page.epoch, joined: page.joined });
+    // Older trackers know no cursor, and are noticed only until they have passed the revision.
+    const isOtherLog = page.epoch !== epoch || page.forked === true || page.revision < since || hasLostCommits === true;
+    const isForgotten = epoch !== null && (isOtherLog || page.joined !== joined);
+    if (isForgotten) await distrustGroup(space, isOtherLog);
+    const next = page.revision_at === undefined ? undefined : { revision: page.revision, at: page.revision_at };
+    Object.assign(db.progress, { epoch: page.epoch, joined: page.joined, cursor: next });
     const isFirstOfLoad = since === 0 && after === null;
     if (!isFirstOfLoad && (isForgotten || page.horizon > needed)) {
       db.progress.revision = 0;
@@ -87,21 +90,36 @@ async function forgetRemote(space: Workspace): Promise<void> {
 }
 
 /**
- * The group may have lost files that nobody deleted: the trackers were recovered from a backup, or the user left and took the only copies
- * along. Nothing is deleted on either side until the trackers have been asked about it.
+ * The group may have lost files that nobody deleted: the trackers went back to a backup, or the user left and took the only copies along.
+ * No file is deleted here until the trackers have been asked about it.
+ * @param isOtherLog revisions of the base mean nothing any more, so no deletion is published either.
  */
-async function distrustGroup(space: Workspace): Promise<void> {
+async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<void> {
   const { db, trees, archived, clock } = space;
   Object.assign(db.progress, { revision: 0, intent: null, applied: 0, reported: '', token: 0 });
+  delete db.progress.isForgotten;
+  if (isOtherLog) db.progress.hasStaleClaims = true;
   // A crashed run may have installed files that no row knows yet.
   db.progress.firstScan ??= 'new';
   for (const row of trees.below('')) {
     const marks = { ...row.marks, incoming: undefined, ...(row.local && { unverified: true as const }) };
-    trees.update(row.path, { base: row.base && unconfirmed(row.base), remote: null, marks, state: 'dirty' });
+    trees.update(row.path, {
+      base: row.base && isOtherLog ? unconfirmed(row.base) : row.base,
+      remote: null,
+      marks,
+      state: 'dirty',
+    });
     if (clock.isSliceOver()) await space.pause();
   }
   for (const page of archived.pages(1_000)) {
-    for (const file of page) archived.put({ ...file, fate: file.fate === 'restorable' ? 'exempt' : file.fate });
+    for (const file of page) archived.put({ ...file, fate: 'unreceived' });
   }
   space.contents.claimAll();
+}
+
+/** Has every content declared again for which the trackers count this daemon. @throws MtError */
+export async function claimCounted({ db, trackers, contents }: Workspace): Promise<void> {
+  for await (const page of trackers.listVersions())
+    for (const { hash, isCounted } of page) if (isCounted) contents.claim(hash);
+  delete db.progress.hasStaleClaims;
 }

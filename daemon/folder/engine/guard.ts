@@ -1,7 +1,8 @@
 // The guard against mass changes: it reviews the pending changes before each batch, and stops publishing once too many of them delete or
 // overwrite files. The hold is stored in the folder's database. core/guard.ts has the decisions.
+
 import { GUARD_FILES_MIN, GUARD_SHARE_DIVISOR, GUARD_WINDOW_MS, type Hold } from '../../../codec/folder-api.ts';
-import { hasContent, type Row, type RowState } from '../core/entries.ts';
+import { hasContent, type Row } from '../core/entries.ts';
 import {
   classify,
   confirmationOf,
@@ -13,13 +14,12 @@ import {
   verdictOf,
 } from '../core/guard.ts';
 import { localMove } from '../core/moves.ts';
+import type { RowState } from '../core/states.ts';
+import { UNPUBLISHED } from '../core/states.ts';
 import type { Step } from '../core/steps.ts';
 import { rebase } from './apply/rebase.ts';
 import { RecentChanges } from './store/recent-changes.ts';
 import type { Workspace } from './workspace.ts';
-
-/** A hold has nothing left to hold once no row is in these states. */
-const UNPUBLISHED: readonly RowState[] = ['held', 'moving', 'unsettled', 'dirty', 'removing'];
 
 export class Guard {
   readonly #space: Workspace;
@@ -28,6 +28,8 @@ export class Guard {
   /** null: the disk or the policy has changed since the last review. Publishing only moves files from `pending` to `published`. */
   #verdict: Exclude<Verdict, 'hold'> | null = null;
   #addedCount = 0;
+  /** By path, the steps of the next commit that destroy a file: whether each is a deletion. */
+  #queued = new Map<string, boolean>();
 
   constructor(space: Workspace) {
     this.#space = space;
@@ -57,6 +59,7 @@ export class Guard {
 
   /** Runs before each batch. */
   async review(): Promise<void> {
+    this.#queued.clear();
     if (this.isHolding || !this.#isActive()) return;
     const { clock, db } = this.#space;
     const nowMs = clock.wallMs();
@@ -75,24 +78,40 @@ export class Guard {
     if (op === 'move') return 'moving';
     // A file that was put back has a new mtime, which is no reason to keep holding.
     if (!this.isHolding || op === 'touch') return 'waiting';
-    // A held row releases its old content, so that nobody relies on that copy. The group's version must stay, as for an ignored file.
-    this.#space.db.progress.isIgnoring = true;
     return 'held';
   }
 
   /** The step is in the next commit. */
   onPublishing(row: Row, step: Step): void {
     if (!this.#isActive()) return;
-    const { trees, clock, db } = this.#space;
     if (step.op === 'put' && !row.remote) this.#addedCount++;
-    if (!destroys(row, step, trees)) return;
-    const isDeletion = !hasContent(row.local);
-    this.#recent.add(row.path, { atMs: clock.wallMs(), revision: db.progress.revision, isDeletion });
+    if (destroys(row, step, this.#space.trees)) this.#queued.set(row.path, !hasContent(row.local));
+  }
+
+  /** Judges the steps that the next commit really contains, whatever the review has foreseen. @returns false if it holds them. */
+  admitsCommit(): boolean {
+    const { clock, db, trees } = this.#space;
+    const queued = this.#queued;
+    this.#queued = new Map();
+    if (queued.size === 0) return true;
+    const recent = this.#recent.totals();
+    const count = recent.files + [...queued.keys()].filter((path) => !this.#recent.has(path)).length;
+    const weight = this.#weight;
+    const files =
+      count * weight < GUARD_FILES_MIN ? 0 : trees.fileCount(count * GUARD_SHARE_DIVISOR + 1) + recent.shrinkage;
+    if (isMass(count * weight, files * weight)) {
+      db.progress.heldAtMs = Math.floor(clock.wallMs());
+      return false;
+    }
+    for (const [path, isDeletion] of queued)
+      this.#recent.add(path, { atMs: clock.wallMs(), revision: db.progress.revision, isDeletion });
+    return true;
   }
 
   /** Ends a hold whose changes are gone, because the user has undone them or put the files back. */
   releaseIfEmpty(): void {
-    if (this.isHolding && !UNPUBLISHED.some((state) => this.#space.trees.has(state))) this.#release();
+    const isLeft = (state: RowState): boolean => state !== 'waiting' && this.#space.trees.has(state);
+    if (this.isHolding && !UNPUBLISHED.some(isLeft)) this.#release();
   }
 
   /** Turning it off publishes what is held. This and the following two are called within a transaction. */

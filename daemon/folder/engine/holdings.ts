@@ -1,6 +1,9 @@
 // Finds a content by its hash among a folder's files and in its archive.
 
-import { isSame, type Local } from '../core/entries.ts';
+import type { Copy } from '../../proof/gather.ts';
+import { heldBy } from '../core/copies.ts';
+import type { Row } from '../core/entries.ts';
+import { isIntact, isSame, type Local } from '../core/entries.ts';
 import { join } from '../core/paths.ts';
 import { hasStamp } from '../ports/disk.ts';
 import { bundleStamp } from './scan/bundle-stamp.ts';
@@ -37,6 +40,42 @@ export class Holdings {
     }
     for (const { name, local } of space.archived.withContent(hash)) {
       yield { diskPath: join(space.archiveDirectory, name), path: null, local };
+    }
+  }
+
+  /** Fresh proof for another daemon: whether the disk has each copy now, readable and with its stamp. */
+  confirm(copies: readonly Copy[]): boolean[] {
+    const { record, failure, fullScanCount, hasMarker, marker, db, disk, evicting } = this.#space;
+    try {
+      disk.release();
+      const isProven = !hasMarker || marker.compare(db.progress.generation) === 'same';
+      if (record.isPaused || record.movingFrom || failure || fullScanCount === 0 || !isProven) return [];
+    } catch {
+      return [];
+    }
+    return copies.map(
+      ({ hash, path }) => !evicting.has(hash) && this.#witnesses(hash, path).some((one) => this.#isSound(one)),
+    );
+  }
+
+  /** An ignored file is none, since its user may change it without publishing anything. */
+  #witnesses(hash: string, path: string | null): Pick<Holding, 'diskPath' | 'local'>[] {
+    const space = this.#space;
+    const rows = path === null ? space.trees.holding(hash) : [space.trees.get(path)];
+    const isWitness = (row: Row): boolean => heldBy(row) === hash && isIntact(row) && row.marks.rule === undefined;
+    const files = space.archived.withContent(hash).filter(({ isVerified }) => isVerified);
+    return [
+      ...rows.filter(isWitness).map((row) => ({ diskPath: space.diskPath(row.path), local: row.local! })),
+      ...files.map(({ name, local }) => ({ diskPath: join(space.archiveDirectory, name), local })),
+    ];
+  }
+
+  #isSound({ diskPath, local }: Pick<Holding, 'diskPath' | 'local'>): boolean {
+    try {
+      if (local.kind === 'file') this.#space.disk.readHead(diskPath, 1);
+      return this.isUnchanged(diskPath, local);
+    } catch {
+      return false;
     }
   }
 

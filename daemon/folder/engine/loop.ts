@@ -1,24 +1,25 @@
 // One round of the engine: it proves the root, reads the change feed, scans what was requested, reconciles one batch of dirty rows and
 // applies its steps. It has no timer, and no two of its calls may overlap: turns.ts runs them one at a time.
 
+import { isDeepStrictEqual } from 'node:util';
 import { isMtError } from '../../../codec/errors.ts';
+import type { Selection } from '../../../codec/folder-api.ts';
 import { isMissingMount } from '../core/ancestors.ts';
-import type { Problem, Row, RowState } from '../core/entries.ts';
+import type { Problem, Row } from '../core/entries.ts';
 import { MESSAGES } from '../core/messages.ts';
 import { unconfirmed } from '../core/reconcile.ts';
+import { isSelected } from '../core/selection.ts';
+import { RESTING, UNDER_WAY, WAITING } from '../core/states.ts';
 import { FolderCloned, FolderMissing } from '../rules/failures.ts';
 import { policyOf } from '../rules/policy.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
 import { type Committer, NO_STEPS } from './apply/committer.ts';
 import { resolveLost } from './apply/lost-versions.ts';
+import { collectArchive } from './archive/collector.ts';
 import { runBatch } from './batch.ts';
-import { readFeed } from './feed.ts';
+import { claimCounted, readFeed } from './feed.ts';
 import type { Parts } from './parts.ts';
 import type { Workspace } from './workspace.ts';
-
-const WAITING: readonly RowState[] = ['waiting', 'moving', 'lingering'];
-const UNDER_WAY: readonly RowState[] = ['dirty', 'removing', 'publishing', 'queued', 'queued-large', 'fetching'];
-const INACTIVE: readonly RowState[] = ['unsettled', 'ignored', 'unselected', 'deferred', 'problem', 'held'];
 
 export class Loop {
   readonly space: Workspace;
@@ -39,24 +40,41 @@ export class Loop {
 
   /** Whether the trees are known to be current and no step is under way. Rows may still wait, or have a problem. */
   get isSettled(): boolean {
-    const { scanner } = this.parts;
-    const isBusy = scanner.hasRequests || this.#needsRestart || UNDER_WAY.some((state) => this.space.trees.has(state));
+    const { scanner, bundles, evictor } = this.parts;
+    const isBusy =
+      scanner.hasRequests ||
+      bundles.isBusy ||
+      evictor.isBusy ||
+      this.#needsRestart ||
+      UNDER_WAY.some((state) => this.space.trees.has(state));
     return !isBusy && this.#committer.isFeedCurrent && this.#wokenAt === this.space.trees.changeCount;
   }
 
-  /** Releases every content of an ended folder whose directory is missing. They are claimed again when it is back. */
-  withdraw(): Promise<void> {
-    return this.transact(async () => {
-      const { db, contents } = this.space;
-      if (!db.progress.isWithdrawn) contents.claimAll();
-      db.progress.isWithdrawn = true;
+  /**
+   * Tells the trackers that the folder has failed, without touching its directory. An ended folder whose directory is missing also
+   * releases every content. They are claimed again when it is back.
+   */
+  async reportFailure(): Promise<void> {
+    const { db, contents, isActive, failure } = this.space;
+    const report = async (): Promise<void> => {
+      if (!isActive && failure?.code === 'PATH_NOT_FOUND' && !db.progress.isWithdrawn) {
+        contents.claimAll();
+        db.progress.isWithdrawn = true;
+      }
       await this.#withTrackers(async () => {
-        while (db.progress.settings && this.#committer.hasUnreported) {
-          await this.#catchUp();
+        await this.#catchUp();
+        while (this.#committer.hasUnreported) {
           await this.#committer.send(NO_STEPS);
+          await this.#catchUp();
         }
       });
-    });
+    };
+    this.space.isDetached = true;
+    try {
+      if (db.progress.settings) await this.transact(report);
+    } finally {
+      this.space.isDetached = false;
+    }
   }
 
   /**
@@ -75,6 +93,7 @@ export class Loop {
       await this.#scan();
       const mayStep = isCurrent && !this.space.record.isPaused && this.space.db.progress.firstScan !== 'restored';
       const hasStepped = mayStep && (await this.#withTrackers(() => this.#step()));
+      if (isCurrent && !mayStep && this.#committer.isReportDue) await this.#withTrackers(() => this.#report());
       // The trackers tell a former member nothing more, not even the end of a lock.
       if (isMtError(this.space.trackerError, 'NOT_MEMBER', 'NO_SUCH_GROUP')) this.space.db.progress.locks = {};
       await this.parts.protection.update(this.space.fullScanCount !== fullScanCount);
@@ -93,6 +112,7 @@ export class Loop {
       this.space.rollback();
       this.parts.publisher.clear();
       this.parts.fetcher.stop();
+      this.parts.evictor.stop();
       this.#committer.isFeedCurrent = false;
       this.#needsRestart = true;
       throw error;
@@ -101,21 +121,25 @@ export class Loop {
     }
   }
 
-  /** Applies the archive's retention rules. @param nowMs by a clock that is surely not ahead. @returns false if that has to wait. */
-  async collectArchive(nowMs: number, limitBytes = Number.POSITIVE_INFINITY): Promise<boolean> {
-    const mayRun =
-      this.space.hasMarker && this.isSettled && !this.space.db.progress.intent && !this.space.record.isPaused;
-    return (
-      mayRun &&
-      (await this.transact(() =>
-        this.#withTrackers(() => this.parts.evictor.collect(nowMs, this.space.quota !== null, limitBytes)),
-      ))
-    );
+  /** Applies the archive's retention rules. @returns false if that has to wait. */
+  async collectArchive(): Promise<boolean> {
+    const { hasMarker, db, record } = this.space;
+    const mayRun = hasMarker && this.isSettled && !db.progress.intent && !record.isPaused;
+    return mayRun && (await this.transact(() => this.#withTrackers(() => collectArchive(this.parts))));
+  }
+
+  /** Scans what has been requested, so that a change of the selection knows what was there before it. Call it within `transact`. */
+  async scanPending(): Promise<void> {
+    if (this.#needsRestart || this.space.failure || this.space.record.movingFrom) return;
+    await this.#enter();
+    if (!this.#needsRestart && this.#policyKey !== '') await this.#scan();
   }
 
   /** Tries again the steps that failed for a reason of this kind. Call it within `transact`. */
   retry(kind: NonNullable<Problem['retry']>): void {
     const all = this.space.trees.withProblem();
+    // No event tells what happens below a name that cannot be scanned, and a removal may wait for that.
+    if (kind === 'source' && all.some(({ local }) => local?.kind === 'problem')) this.#wokenAt = -1;
     // Every attempt at a refused step is a log entry, so one row tries for all. Its success wakes the others.
     const isRefused = ({ problem }: Row): boolean => problem!.retry === 'tracker' && problem!.code === 'FORBIDDEN';
     const refused = all.filter(isRefused);
@@ -135,7 +159,9 @@ export class Loop {
     if (isTwoWay(after) && !isTwoWay(before)) this.unconfirmBases();
     if (after.mode !== 'send' && before.mode === 'send') this.space.db.progress.generation = 0;
     if (after.mode === 'send' && after.isActive && !before.isActive) this.#forgetRemoved();
+    if (!isDeepStrictEqual(after.selection, before.selection)) this.#onSelected(before.selection, after.selection);
     this.parts.fetcher.stop();
+    this.parts.evictor.stop();
     this.space.settings = settings;
     this.#needsRestart = true;
   }
@@ -156,7 +182,7 @@ export class Loop {
     await disk.open();
     this.#needsRestart = true;
     if (hasMarker && db.progress.generation > 0 && marker.compare(db.progress.generation) === 'missing') {
-      return this.#distrustDisk('new');
+      return this.#distrustDisk('new', db.progress.root === this.#rootIdentity());
     }
     for (const { path, problem } of trees.withProblem()) {
       if (problem!.message !== MESSAGES.notMounted) continue;
@@ -166,11 +192,34 @@ export class Loop {
     }
   }
 
+  /** A change from before the selection is published as if the path were still selected, but keeps nothing on this disk. */
+  #onSelected(before: Selection, after: Selection): void {
+    const { trees } = this.space;
+    for (const { path, base, local, marks } of trees.below('')) {
+      const isSelectedNow = isSelected(path, after);
+      if (!isSelectedNow && !isSelected(path, before)) continue;
+      const isDeleted = base && (!local || (local.kind === 'unsettled' && local.inode === ''));
+      const deselected = isSelectedNow
+        ? undefined
+        : isDeleted
+          ? 'stays'
+          : local?.kind === 'unsettled'
+            ? 'leaves'
+            : undefined;
+      if (deselected !== marks.deselected) trees.update(path, { marks: { ...marks, deselected } });
+    }
+  }
+
   /** Watching a directory anew shares again what was removed from the group. */
   #forgetRemoved(): void {
     const { trees } = this.space;
     for (const { path, base, remote } of trees.below(''))
       if (base && !remote) trees.update(path, { base: null, state: 'dirty' });
+  }
+
+  #rootIdentity(): string {
+    const stat = this.space.disk.stat('');
+    return `${stat?.inode} ${stat?.birth}`;
   }
 
   /** Proves that the directory is the folder, and takes up whatever an earlier run left. */
@@ -191,6 +240,7 @@ export class Loop {
       await marker.create(generation);
       db.progress.generation = generation;
     }
+    if (hasMarker) db.progress.root = this.#rootIdentity();
     if (db.progress.isWithdrawn) this.space.contents.claimAll();
     delete db.progress.isWithdrawn;
     if (!this.#needsRestart) return;
@@ -199,19 +249,24 @@ export class Loop {
     this.parts.fetcher.stop();
     if (hasMarker) this.parts.fetcher.prepare();
     if (hasMarker) this.parts.archive.sweep();
-    trees.wake([...UNDER_WAY.filter((state) => state !== 'dirty'), ...WAITING, ...INACTIVE]);
+    trees.wake([...UNDER_WAY.filter((state) => state !== 'dirty'), ...WAITING, ...RESTING]);
     this.parts.scanner.request('', true);
     this.#policyKey = '';
   }
 
-  /** Starts a safe first sync: without a base, nothing counts as deleted. */
-  #distrustDisk(firstScan: 'new' | 'restored'): void {
+  /**
+   * Starts a safe first sync, in which nothing counts as deleted.
+   * @param isSameRoot only the marker is gone, so the base still tells an edit from a conflict.
+   */
+  #distrustDisk(firstScan: 'new' | 'restored', isSameRoot = false): void {
     const { trees, db, archived } = this.space;
-    for (const { path } of trees.below(''))
-      trees.update(path, { base: null, local: null, marks: {}, problem: null, state: 'dirty' });
+    for (const { path, base, marks } of trees.below('')) {
+      const kept = isSameRoot && base && ({ base: unconfirmed(base), marks: { ...marks, unverified: true } } as const);
+      trees.update(path, { ...(kept || { base: null, local: null, marks: {} }), problem: null, state: 'dirty' });
+    }
     for (const page of archived.pages(1_000)) for (const file of page) archived.put({ ...file, isVerified: false });
     const intent = db.progress.intent && { ...db.progress.intent, effects: [] };
-    Object.assign(db.progress, { generation: 0, firstScan, intent, applied: 0 });
+    Object.assign(db.progress, { generation: 0, firstScan, intent, applied: 0, hasStaleClaims: true });
     this.#needsRestart = true;
   }
 
@@ -222,9 +277,11 @@ export class Loop {
     while (!committer.isFeedCurrent || space.db.progress.intent) {
       committer.isFeedCurrent = true;
       await readFeed(space);
-      if (!space.db.progress.intent) break;
-      await committer.settle();
+      if (space.db.progress.intent) await committer.settle();
+      // After a gap the token shows whether the trackers still have this folder's last commit. No step may come before that.
+      else if (space.db.progress.reported === '' && space.db.progress.token !== 0) await committer.send(NO_STEPS);
     }
+    if (space.db.progress.hasStaleClaims) await claimCounted(space);
   }
 
   #updatePolicy(): void {
@@ -242,7 +299,7 @@ export class Loop {
     );
     this.space.policy = policy;
     this.parts.guard.invalidate();
-    trees.wake([...WAITING, ...INACTIVE]);
+    trees.wake([...WAITING, ...RESTING]);
     const rulesKey = JSON.stringify([group.team, group.rules, mode, localRules, settings.nested, isDeep]);
     if (rulesKey !== this.#rulesKey) this.parts.scanner.request('', true);
     this.#rulesKey = rulesKey;
@@ -255,6 +312,7 @@ export class Loop {
     const { scanner } = this.parts;
     const { progress } = this.space.db;
     const { changeCount } = this.space.trees;
+    this.parts.bundles.collect();
     if (await scanner.scan()) this.space.fullScanCount++;
     if (this.space.trees.changeCount !== changeCount) this.parts.guard.invalidate();
     const isCopying = progress.firstScan === 'restored' && scanner.debounce.isWaiting;
@@ -268,7 +326,7 @@ export class Loop {
     // The remote tree is durable before a step installs any of it, so that a crashed run's files can be recognised.
     if (trees.isRemoteChanged) await space.checkpoint();
     const sourceless = fetcher.collect();
-    if (this.space.record.mode === 'two-way') await resolveLost(space, sourceless);
+    if (await resolveLost(space, sourceless)) this.parts.guard.invalidate();
     if (!trees.has('dirty') && this.#wokenAt !== trees.changeCount) {
       this.#wokenAt = trees.changeCount;
       trees.wake(WAITING);
@@ -276,6 +334,7 @@ export class Loop {
     if (trees.has('dirty')) await runBatch(this.parts, false);
     else if (trees.has('removing')) await runBatch(this.parts, true);
     fetcher.start();
+    if (this.#committer.isFeedCurrent) await this.parts.evictor.step();
     if (!this.#committer.isFeedCurrent) return;
     // The first test is cheap. The second reads every row in progress, which may be the whole folder.
     if (!trees.has('dirty') && !trees.isBehind() && !this.space.quota?.isBehind) {
@@ -285,11 +344,16 @@ export class Loop {
     const isDrained = !trees.has('dirty') && !trees.has('removing');
     if (isDrained) {
       if (this.#wokenAt === trees.changeCount) this.parts.guard.releaseIfEmpty();
-      for (const hash of contents.abandoned) if (!this.parts.holdings.has(hash)) contents.delete(hash);
+      for (const hash of contents.abandoned)
+        if (!this.parts.holdings.has(hash) && !trees.withholds(hash)) contents.delete(hash);
       contents.abandoned.clear();
       space.stale.clear();
     }
-    if (isDrained && this.#committer.hasUnreported) await this.#committer.send(NO_STEPS);
+    if (isDrained && this.#wokenAt === trees.changeCount && this.#committer.hasUnreported) await this.#report();
+  }
+
+  async #report(): Promise<void> {
+    await this.#committer.send(NO_STEPS);
   }
 
   #hasWork(): boolean {

@@ -1,7 +1,6 @@
 // The periodic work of a folder: retrying failed steps, the safety scan, and checking and collecting the archive. It runs before and after
 // the engine's rounds.
 
-import { ARCHIVE_SHARE_DEFAULT } from '../core/retention.ts';
 import type { Loop } from './loop.ts';
 import type { Workspace } from './workspace.ts';
 
@@ -37,8 +36,10 @@ export class Maintenance {
   #roundAtMs = 0;
   #scanAtMs = Number.POSITIVE_INFINITY;
   #collectAtMs: number;
+  #collectedAtMs = 0;
   #collectCostMs = 0;
   #archivedCount = 0;
+  #evictedCount = 0;
   #archiveLimitBytes: number | undefined;
   #problemCount = 0;
   #pollAtMs = 0;
@@ -69,6 +70,7 @@ export class Maintenance {
 
   /** @returns when failed fetches are to be tried again. */
   onSources(): number {
+    if (this.#loop.parts.evictor.hasRefusals) this.#collectSoon(COLLECT_MS);
     const atMs = this.#sourceRetriedAtMs + SOURCE_RETRY_MS + this.#problemCount * RETRY_MS_PER_ROW;
     this.#retryAtMs.source = Math.min(this.#retryAtMs.source, atMs);
     return this.#problemCount > 0 ? atMs : Number.POSITIVE_INFINITY;
@@ -98,24 +100,29 @@ export class Maintenance {
     }
     if (loop.parts.archive.addedCount !== this.#archivedCount) {
       this.#archivedCount = loop.parts.archive.addedCount;
-      this.#collectAtMs = Math.min(this.#collectAtMs, nowMs + COLLECT_MS + this.#collectCostMs / SCAN_SHARE);
+      this.#collectSoon(COLLECT_MS);
       this.#isPolling = true;
       this.#pollAtMs = Math.min(this.#pollAtMs, nowMs + SECOND_MS);
+    }
+    if (loop.parts.archive.evictedCount !== this.#evictedCount) {
+      this.#evictedCount = loop.parts.archive.evictedCount;
+      if (this.#space.archived.hasEvicted()) this.#collectSoon(0);
     }
     const { archiveLimitBytes } = this.#space.db.progress;
     if (archiveLimitBytes !== this.#archiveLimitBytes) this.#collectAtMs = 0;
     this.#archiveLimitBytes = archiveLimitBytes;
     if (hasMore || !isOnline || nowMs < this.#collectAtMs) return hasMore;
-    const limitBytes = archiveLimitBytes ?? this.#defaultArchiveLimit();
-    const isCollected = await loop.collectArchive(this.#space.clock.surelyMs(), limitBytes);
+    const isCollected = await loop.collectArchive();
     this.#collectCostMs = this.#space.clock.monotonicMs() - nowMs;
+    this.#collectedAtMs = nowMs;
     this.#collectAtMs = nowMs + (isCollected ? HOUR_MS : COLLECT_MS);
     return isCollected;
   }
 
-  /** A file system that does not tell its capacity sets no limit. */
-  #defaultArchiveLimit(): number {
-    return (this.#space.disk.space().capacityBytes ?? Number.POSITIVE_INFINITY) * ARCHIVE_SHARE_DEFAULT;
+  /** Collections take a small share of the time, however often they are asked for. */
+  #collectSoon(delayMs: number): void {
+    const earliestMs = this.#collectedAtMs + this.#collectCostMs / SCAN_SHARE;
+    this.#collectAtMs = Math.min(this.#collectAtMs, Math.max(earliestMs, this.#space.clock.monotonicMs() + delayMs));
   }
 
   async #before(nowMs: number): Promise<void> {

@@ -7,9 +7,11 @@ import { Preconditions } from './apply/preconditions.ts';
 import { Publisher } from './apply/publisher.ts';
 import { WriteProtection } from './apply/write-protection.ts';
 import { Archive } from './archive/archive.ts';
+import { Destroyer } from './archive/destroyer.ts';
 import { Evictor } from './archive/evictor.ts';
 import { Guard } from './guard.ts';
 import { Holdings } from './holdings.ts';
+import { Bundles } from './scan/bundles.ts';
 import { Hasher } from './scan/hasher.ts';
 import { Scanner } from './scan/scanner.ts';
 import type { Workspace } from './workspace.ts';
@@ -25,25 +27,41 @@ export interface Parts {
   readonly protection: WriteProtection;
   readonly executor: Executor;
   readonly publisher: Publisher;
+  readonly bundles: Bundles;
+  readonly destroyer: Destroyer;
   readonly evictor: Evictor;
   readonly guard: Guard;
 }
 
 export function buildParts(space: Workspace): Parts {
   const hasher = new Hasher(space);
-  const scanner = new Scanner(space, hasher);
+  const bundles = new Bundles(space);
+  const scanner = new Scanner(space, hasher, bundles);
   const archive = new Archive(space, hasher, scanner);
   const holdings = new Holdings(space);
   const preconditions = new Preconditions(space);
   const fetcher = new Fetcher(space, holdings);
   const committer = new Committer(space, holdings, scanner);
   const protection = new WriteProtection(space);
-  const lower = { space, scanner, archive, holdings, preconditions, fetcher, committer, protection };
+  const destroyer = new Destroyer(space, archive);
+  const lower = {
+    space,
+    scanner,
+    bundles,
+    destroyer,
+    archive,
+    holdings,
+    preconditions,
+    fetcher,
+    committer,
+    protection,
+  };
+  const executor = new Executor(lower);
   return {
     ...lower,
-    executor: new Executor(lower),
+    executor,
     publisher: new Publisher(space, preconditions, committer),
-    evictor: new Evictor(space, committer, archive),
+    evictor: new Evictor({ ...lower, executor }),
     guard: new Guard(space),
   };
 }

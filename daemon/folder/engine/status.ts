@@ -5,15 +5,17 @@ import type { FolderRow } from '../../../codec/folder-api.ts';
 import { parentOf } from '../../../codec/group-path.ts';
 import { describeHold } from '../../../codec/hold-text.ts';
 import { WATCH_LIMIT_ADVICE } from '../../../codec/system/folders.ts';
-import { IN_PROGRESS, needsPerson, type Row, type RowState } from '../core/entries.ts';
+import type { Row } from '../core/entries.ts';
+import type { RowState } from '../core/states.ts';
+import { IN_PROGRESS, PENDING } from '../core/states.ts';
 import { explainFailure, isTemporary, sentenceOf } from '../rules/failures.ts';
 import { PRIVATE_DIRECTORY } from '../rules/ignore.ts';
 import type { Keeper } from './keeper/keeper.ts';
 import { describeShortfall } from './keeper/report.ts';
+import { ownStateOf } from './own-state.ts';
 import type { Parts } from './parts.ts';
 import type { Workspace } from './workspace.ts';
 
-const WAITING: readonly RowState[] = ['waiting', 'moving', 'held'];
 /** A listing names this many paths; the counts are complete. */
 export const LISTED_MAX = 100_000;
 
@@ -46,22 +48,22 @@ export function statusOf({ space, guard }: Parts, { probe, isWorking, keeper }: 
   const trackerError = isMtError(probe) ? probe : space.trackerError;
   const isOffline = trackerError !== null && isTemporary(trackerError);
   const failure = space.failure ?? (trackerError && !isOffline ? explainFailure(trackerError, record) : null);
-  const pending = sum([...IN_PROGRESS, ...WAITING], 'rows');
-  const missing = sum([...IN_PROGRESS, ...WAITING, 'problem', 'deferred'], 'missing');
+  const pending = sum([...PENDING, 'held'], 'rows');
+  const missing = sum([...PENDING, 'held', 'problem', 'deferred'], 'missing');
   const { short, isDiskFull, sourceless } = keeper.shortfall;
   const isProgressing = isWorking || trees.has('unsettled') || db.progress.revision < Number(probe);
   const isFull = short > 0 && !isProgressing;
-  const isBlocked = (isFull && isDiskFull) || problems.some(({ problem }) => needsPerson(problem!));
   // What --room leaves out is no trouble, and a full keeper would not fetch a file without a source either.
   const isLacking = short > 0 ? isDiskFull : sourceless > 0;
   const shortfall = isProgressing ? null : describeShortfall(keeper.shortfall);
   const status = ((): FolderRow['status'] => {
     if (failure) return failure.code === 'PROTOCOL_VERSION' ? 'paused' : 'attention';
-    if (record.isPaused) return 'paused';
-    if (hold) return 'held';
+    const own = ownStateOf(space);
+    if (own === 'paused' || own === 'held') return own;
     if (isOffline) return 'offline';
-    if (isBlocked) return 'attention';
-    return isProgressing || isLacking || pending + problems.length > 0 ? 'syncing' : 'up_to_date';
+    // A keeper that is working may be making room.
+    if (own === 'unpublished' || (own === 'attention' && (trees.isBlocked() || !isProgressing))) return 'attention';
+    return isProgressing || own !== 'up_to_date' ? 'syncing' : 'up_to_date';
   })();
   const isMoving =
     isProgressing && !failure && !record.isPaused && !isOffline && sum(IN_PROGRESS, 'rows') >= problems.length;
@@ -83,6 +85,7 @@ export function statusOf({ space, guard }: Parts, { probe, isWorking, keeper }: 
       ...(whole ? [{ file: null, message: sentenceOf(whole) }] : []),
       ...(hold ? [{ file: null, message: describeHold(hold) }] : []),
       ...(shortfall && isLacking ? [{ file: null, message: shortfall }] : []),
+      ...keeper.shortfall.losses.slice(0, LISTED_MAX).map(({ path, message }) => ({ file: path, message })),
       ...problems.slice(0, LISTED_MAX).map(({ path, problem }) => ({ file: path, message: problem!.message })),
     ],
     notes: space.disk.isAtWatchLimit

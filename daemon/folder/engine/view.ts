@@ -35,6 +35,9 @@ export function* readRows(databasePath: string): Generator<Row> {
   }
 }
 
+/** A status lists this many archived files that the trackers cannot restore. */
+const ORPHANS_MAX = 1_000;
+
 type TreeReads = 'get' | 'children' | 'below' | 'after' | 'inState' | 'has' | 'totals' | 'sharedCount' | 'sharedPaths';
 
 export class FolderView {
@@ -117,6 +120,20 @@ export class FolderView {
     return this.#space.disk.stat(this.diskPath(path));
   }
 
+  /** Whether another program has the file open now, as far as the system shows that. */
+  isOpen(path: string): boolean {
+    const { inUse } = this.#space;
+    inUse.reset();
+    return inUse.handleOf(this.diskPath(path)) !== null;
+  }
+
+  /** Unix ms from which this computer's archive has every version that it once had; null if no limit has shortened its 30 days. */
+  get undoSinceMs(): number | null {
+    const { db, clock } = this.#space;
+    const { undoSinceMs = 0 } = db.progress;
+    return clock.wallMs() - undoSinceMs < RETIRED_MS ? undoSinceMs : null;
+  }
+
   /** @param which `unsynced`: only the rows whose local side may differ from the group's tree. */
   findRows(query: EntryQuery, matches: (path: string) => boolean, which: 'all' | 'unsynced'): Promise<Row[]> {
     return findRows(this.#space, query, matches, which);
@@ -138,7 +155,7 @@ export class FolderView {
   /** Archived files that the trackers cannot restore. */
   orphans(): { path: string; file: string; until: number }[] {
     const { archived, disk } = this.#space;
-    return archived.orphans().map((file) => ({
+    return archived.orphans(ORPHANS_MAX).map((file) => ({
       path: file.path,
       file: `${disk.root}/${this.#parts.archive.diskPathOf(file)}`,
       until: file.archivedAtMs + RETIRED_MS,

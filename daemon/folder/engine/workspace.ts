@@ -4,7 +4,6 @@ import type { MtError } from '../../../codec/errors.ts';
 import { parentOf } from '../../../codec/group-path.ts';
 import { localDate } from '../../system/local-date.ts';
 import type { ConflictAuthor } from '../core/conflict-name.ts';
-import type { Row } from '../core/entries.ts';
 import { isAscii, join, lastName } from '../core/paths.ts';
 import type { Policy } from '../core/steps.ts';
 import type { Clock } from '../ports/clock.ts';
@@ -15,6 +14,7 @@ import { type IgnoreRules, PRIVATE_DIRECTORY } from '../rules/ignore.ts';
 import type { Quota } from '../rules/policy.ts';
 import { rulesOf } from '../rules/policy.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
+import { InUse } from './in-use.ts';
 import { Marker } from './scan/marker.ts';
 import { ArchiveStore } from './store/archive-store.ts';
 import { Contents } from './store/contents.ts';
@@ -37,6 +37,7 @@ export class Workspace {
   readonly trees: Trees;
   readonly archived: ArchiveStore;
   readonly marker: Marker;
+  readonly inUse: InUse;
   readonly archiveDirectory: string;
   readonly stagingDirectory: string;
   /** Set by the engine before the first scan. */
@@ -50,6 +51,10 @@ export class Workspace {
   trackerError: MtError | null = null;
   /** Counts the scans of the whole folder that have finished. */
   fullScanCount = 0;
+  /** Contents whose eviction is on its way through the log. No other daemon may rely on them. */
+  readonly evicting = new Set<string>();
+  /** The root cannot be reached, and only the database changes. */
+  isDetached = false;
   /** Paths whose step has failed its precondition since the engine was last at rest. */
   readonly stale = new Set<string>();
   readonly #unflushedFiles = new Set<string>();
@@ -68,10 +73,13 @@ export class Workspace {
     this.signal = life.signal;
     this.wake = life.wake;
     this.contents = new Contents(this.db);
-    this.trees = new Trees(this.db, this.contents);
+    this.trees = new Trees(this.db, this.contents, (err) =>
+      ports.log.error({ err, group: groupId }, 'folder sync has a bug'),
+    );
     this.archived = new ArchiveStore(this.db, this.contents);
     this.archiveDirectory = `${PRIVATE_DIRECTORY}/${this.groupId}`;
     this.stagingDirectory = `${this.archiveDirectory}/.staging-${id}`;
+    this.inUse = new InUse(this.disk);
     this.marker = new Marker(this.disk, this.groupId, id);
   }
 
@@ -104,13 +112,6 @@ export class Workspace {
     return { userId, date: localDate(this.clock.wallMs()) };
   }
 
-  /** A row loses its base because it is ignored. @returns its mark `lastAgreed`. */
-  onIgnored({ base, marks }: Row): string | undefined {
-    if (base?.remote.kind !== 'file') return marks.lastAgreed;
-    this.db.progress.isIgnoring = true;
-    return base.remote.content;
-  }
-
   /** The entry at this disk path, or its absence, must be durable before the next checkpoint stores a base that relies on it. */
   relyOn(diskPath: string, isFileContent = false): void {
     if (isFileContent) this.#unflushedFiles.add(diskPath);
@@ -124,6 +125,15 @@ export class Workspace {
 
   /** Makes everything so far durable: first the files, then the marker, then the database. @throws RootChanged */
   async checkpoint(): Promise<void> {
+    const { db, trees } = this;
+    if (!this.isDetached) await this.#flushDisk();
+    trees.flush();
+    db.commit();
+    trees.isBaseChanged = false;
+    trees.isRemoteChanged = false;
+  }
+
+  async #flushDisk(): Promise<void> {
     const { db, disk, trees } = this;
     if (this.#unflushedDirectories.size > 0) await disk.flush(this.#unflushedFiles, this.#unflushedDirectories);
     this.#unflushedFiles.clear();
@@ -132,10 +142,6 @@ export class Workspace {
       await this.marker.advance(db.progress.generation);
       db.progress.generation++;
     }
-    trees.flush();
-    db.commit();
-    trees.isBaseChanged = false;
-    trees.isRemoteChanged = false;
   }
 
   /** Returns to the last checkpoint, as a crash would. */

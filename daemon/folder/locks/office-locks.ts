@@ -5,12 +5,10 @@ import type { Logger } from 'pino';
 import { isMtError } from '../../../codec/errors.ts';
 import { parentOf } from '../../../codec/group-path.ts';
 import { HOUR_MS, LOCK_HOURS_DEFAULT } from '../../../codec/lock-api.ts';
-import { isOpenElsewhere } from '../../../codec/system/folders.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
 import { mtimeMsOf } from '../core/entries.ts';
 import { join, lastName } from '../core/paths.ts';
 import type { Engine, OfficeDocument } from '../engine/engine.ts';
-import type { Disk } from '../ports/disk.ts';
 import { fileEntry, type Stat } from '../ports/disk.ts';
 import { publishFile } from './sync-file.ts';
 
@@ -39,7 +37,6 @@ export function documentsOf(lockFile: string, siblings: () => readonly string[])
 
 export class OfficeLocks {
   readonly #engine: Engine;
-  readonly #disk: Pick<Disk, 'root'>;
   readonly #client: TrackerClient;
   readonly #log: Logger;
   readonly #lockFiles = new Set<string>();
@@ -47,9 +44,8 @@ export class OfficeLocks {
   #scanCount = 0;
   #isRunning = false;
 
-  constructor(engine: Engine, disk: Pick<Disk, 'root'>, { client, log }: { client: TrackerClient; log: Logger }) {
+  constructor(engine: Engine, { client, log }: { client: TrackerClient; log: Logger }) {
     this.#engine = engine;
-    this.#disk = disk;
     this.#client = client;
     this.#log = log;
   }
@@ -133,7 +129,7 @@ export class OfficeLocks {
     // A program that is still loading the document may not have it open yet.
     const isStarting = !document.wasOpen && (last?.misses ?? 0) < FIRST_PROBES;
     if (document.isAbandoned || (!isStarting && performance.now() - (last?.atMs ?? 0) < PROBE_MS)) return document;
-    const isOpen = isOpenElsewhere(`${this.#disk.root}/${view.diskPath(document.path)}`) === true;
+    const isOpen = view.isOpen(document.path);
     const misses = isOpen ? 0 : (last?.misses ?? 0) + 1;
     this.#probes.set(document.path, { atMs: performance.now(), misses });
     if (isOpen) return { ...document, wasOpen: true };

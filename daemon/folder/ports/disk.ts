@@ -1,4 +1,4 @@
-// What the engine needs of a file system. real-disk.ts implements it with system calls, and the simulator in memory.
+// What the engine needs of a file system. disk/real-disk.ts implements it with system calls, and the simulator in memory.
 //
 // Paths are relative to the folder's root, spelled as on the disk, with `/` between the names. No call follows a link. Calls are synchronous
 // where possible, so that a check and the step that depends on it are adjacent. Failures are NodeJS.ErrnoException.
@@ -11,6 +11,7 @@ export interface Stat {
   readonly size: number;
   readonly mtime: string;
   readonly ctime: string;
+  /** '' if the file system has none. */
   readonly birth: string;
   /** Permission bits. */
   readonly mode: number;
@@ -25,6 +26,9 @@ export interface Attributes {
   /** Permission bits to start from, instead of the file's own. */
   readonly mode?: number | undefined;
 }
+
+/** How a program has the file at this path open. */
+export type OpenHandles = (path: string) => 'read' | 'write' | null;
 
 export interface DiskSpace {
   /** null: the file system does not tell. */
@@ -57,8 +61,12 @@ export interface Disk {
   volumeOf(path: string): string;
   /** The encoded manifest of a large file, computed in other threads. */
   hash(path: string, size: number, signal: AbortSignal): Promise<Uint8Array>;
-  /** Whether it is a database that a program has open, or whose journal has not been merged. */
-  isDatabaseInUse(path: string): boolean;
+  /** At most the first `size` bytes of a file. */
+  readHead(path: string, size: number): Uint8Array;
+  /** The entry and everything below it, whatever their names. What cannot be read is left out. */
+  statsBelow(path: string): Stat[];
+  /** The files that other programs have open now; null if this system does not show them. */
+  openHandles(): OpenHandles | null;
 
   makeDirectory(path: string): void;
   makeLink(path: string, target: string): void;
@@ -70,6 +78,8 @@ export interface Disk {
   setMode(path: string, mode: number): void;
   /** Replaces a file at `to`. */
   rename(from: string, to: string): void;
+  /** Creates a durable copy of a file, with its mode and mtime. */
+  copy(from: string, to: string): void;
   /** Gives a file a second name; EEXIST if that is taken. @returns false if this disk cannot. */
   hardLink(from: string, to: string): boolean;
   unlink(path: string): void;
@@ -99,8 +109,8 @@ export class StaleScan extends Error {
   }
 }
 
-export function fileEntry({ inode, size, mtime, ctime, executable }: Stat, hash: string): Local {
-  return { kind: 'file', content: hash, inode, size, mtime, ctime, executable, note: '' };
+export function fileEntry({ inode, size, mtime, ctime, executable, birth }: Stat, hash: string): Local {
+  return { kind: 'file', content: hash, inode, size, mtime, ctime, executable, note: '', birth };
 }
 
 export function directoryEntry({ inode, birth }: Stat, volume: string): Local {

@@ -2,8 +2,10 @@
 
 import type { Logger } from 'pino';
 import type { GroupSettings } from '../../../codec/tree-rpc.ts';
+import type { ProofPorts } from '../../proof/gather.ts';
 import type { Shares } from '../../shares/registry.ts';
 import type { Sqlite } from '../../store/store.ts';
+import type { FileAttributes } from '../../system/attributes.ts';
 import type { DirectoryIdentity } from '../../system/directory-handle.ts';
 import type { FolderTransfers } from '../../transfer/folder-ports.ts';
 import type { RealDisk } from '../disk/real-disk.ts';
@@ -34,14 +36,17 @@ export interface EnginePorts {
   readonly clock: Clock;
   readonly trackers: FolderTrackers;
   readonly transfers: FolderTransfers;
+  readonly proof: ProofPorts;
   readonly log: Pick<Logger, 'warn' | 'error'>;
   readonly computerName: string;
-  /** A positive integer that no other copy of this folder draws. */
+  /** A random positive integer below 2^20. */
   newToken(): number;
   /** Whether another folder or a single share of this daemon has a content of the group. */
   isHeldElsewhere(hash: string): boolean;
   /** The unverified bytes of a small content from there. */
   readElsewhere(hash: string): Uint8Array | null;
+  /** The attributes of a single share with that content. */
+  attributesElsewhere?(hash: string): FileAttributes | null;
   readonly singles?: SingleShares;
   readonly move?: MovePorts;
   /** The group's settings, for a new folder until it has read them itself. */

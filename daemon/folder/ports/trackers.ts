@@ -30,8 +30,6 @@ export interface FolderTrackers {
   }): Promise<Result<typeof treeReads, 'changes'>>;
   commit(commit: Omit<Commit, 'group_id'>): Promise<CommitResult>;
   checkPast(items: { path: string; hash: Uint8Array<ArrayBuffer> | null }[]): Promise<readonly boolean[]>;
-  /** Whether no computer has each content. */
-  checkLost(hashes: Uint8Array<ArrayBuffer>[]): Promise<readonly boolean[]>;
   checkContents(hashes: Uint8Array<ArrayBuffer>[]): Promise<Result<typeof treeReads, 'check_contents'>>;
 }
 

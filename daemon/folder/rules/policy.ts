@@ -16,6 +16,8 @@ export interface Quota {
   othersFor(hash: string): number;
   /** Whether a deferred row may be one that the folder should have. The applied revision waits for it. */
   readonly isBehind: boolean;
+  /** What the files that it has left out mean for the folder's state; null: nothing. */
+  readonly lack: 'syncing' | 'attention' | null;
 }
 
 export function rulesOf({ record, nested }: FolderSettings, group: Pick<GroupSettings, 'team' | 'rules'>): IgnoreRules {
@@ -37,7 +39,9 @@ export function policyOf(
   return {
     mode,
     ignoredBy: (path, isDirectory) => rules.ignoredBy(path, isDirectory),
-    want: (row) => (isSelected(row.path, selection) ? (quota()?.want(row) ?? 'fetch') : 'evict'),
+    isSelected: (path) => isSelected(path, selection),
+    want: (row) =>
+      row.marks.deselected === 'stays' || isSelected(row.path, selection) ? (quota()?.want(row) ?? 'fetch') : 'evict',
     isReader,
     lockedBy,
     mayEdit: (remote) =>

@@ -5,10 +5,13 @@ import { hostname } from 'node:os';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { toMtError } from '../../../codec/errors.ts';
+import { PROOF_PROTOCOL } from '../../../codec/proof.ts';
 import type { FileHasher } from '../../disk/hash.ts';
+import { proofPortsOf } from '../../proof/ports.ts';
 import type { Ticker } from '../../system/ticks.ts';
 import { every } from '../../system/ticks.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
+import type { FolderTransfers, ProofTransfers } from '../../transfer/folder-ports.ts';
 import { RealDisk } from '../disk/real-disk.ts';
 import { Watcher } from '../disk/watcher.ts';
 import type { FolderView } from '../engine/engine.ts';
@@ -29,9 +32,13 @@ const RESUBSCRIBE_MS = 1_000;
 const CALL_MS_MAX = 10_000;
 
 export interface FolderParts
-  extends Pick<EnginePorts, 'database' | 'transfers' | 'singles' | 'firstGroup' | 'isHeldElsewhere' | 'readElsewhere'>,
+  extends Pick<
+      EnginePorts,
+      'database' | 'singles' | 'firstGroup' | 'isHeldElsewhere' | 'readElsewhere' | 'attributesElsewhere'
+    >,
     Pick<MovePorts, 'onMoved'> {
   readonly client: TrackerClient;
+  readonly transfers: FolderTransfers & ProofTransfers;
   readonly hasher: FileHasher;
   readonly log: Logger;
 }
@@ -59,11 +66,12 @@ export class Folder {
       disk,
       clock: realClock(client),
       trackers: trackersOf(client, groupId, this.signal),
+      proof: proofPortsOf(client, parts.transfers, groupId, this.signal),
       computerName: hostname().slice(0, 64),
-      newToken: () => randomInt(1, 2 ** 47),
+      newToken: () => randomInt(1, 2 ** 20),
       move: { diskAt: (directory) => new RealDisk(() => directory, watcher, hasher), onMoved },
     });
-    const officeLocks = new OfficeLocks(this.engine, disk, parts);
+    const officeLocks = new OfficeLocks(this.engine, parts);
     this.engine.onRound = () => officeLocks.check();
     this.view = this.engine.view;
     this.disk = disk;
@@ -113,10 +121,13 @@ function trackersOf(client: TrackerClient, group_id: string, signal: AbortSignal
   return {
     epoch: () => client.tracker?.clusterId ?? null,
     listVersions: () => listVersions(client, group_id, signal),
-    changes: (position) => client.read('changes', { group_id, ...position }, call),
+    changes: ({ cursor, ...position }) => {
+      // Trackers that went back to a backup of an older release refuse the field.
+      const isKnown = (client.link?.version ?? PROOF_PROTOCOL) >= PROOF_PROTOCOL;
+      return client.read('changes', { group_id, ...position, ...(isKnown && cursor && { cursor }) }, call);
+    },
     commit: (commit) => client.command('commit', { group_id, ...commit }, call),
     checkPast: async (items) => (await client.read('check_past', { group_id, items }, call)).past,
-    checkLost: async (hashes) => (await client.read('check_contents', { group_id, hashes }, call)).lost,
     checkContents: (hashes) => client.read('check_contents', { group_id, hashes }, call),
   };
 }

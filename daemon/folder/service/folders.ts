@@ -15,7 +15,7 @@ import type { Shares } from '../../shares/registry.ts';
 import type { Sqlite } from '../../store/store.ts';
 import { hexOf } from '../../system/hex.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
-import type { FolderTransfers } from '../../transfer/folder-ports.ts';
+import type { FolderTransfers, ProofTransfers } from '../../transfer/folder-ports.ts';
 import { diskPathWithin, pathWithin } from '../disk/root.ts';
 import { readRows } from '../engine/engine.ts';
 import type { FolderRecord } from '../rules/settings.ts';
@@ -31,7 +31,7 @@ export interface FoldersParts {
   readonly directory: string;
   readonly client: TrackerClient;
   readonly shares: Shares;
-  readonly transfers: () => FolderTransfers;
+  readonly transfers: () => FolderTransfers & ProofTransfers;
   readonly hasher: FileHasher;
   readonly log: Logger;
 }
@@ -205,6 +205,7 @@ export class Folders implements FolderPort {
           forgetStopped: () => this.#records.forgetStopped(record),
         },
         isHeldElsewhere: (hash) => this.contents.isHeldBeside(record, hash),
+        attributesElsewhere: (hash) => this.contents.attributesBeside(record, hash),
         readElsewhere: (hash) => this.contents.readBeside(record, hash),
         onMoved: (from) =>
           this.inTurn(async () => {

@@ -2,7 +2,8 @@
 
 import { MtError, toMtError } from '../../../codec/errors.ts';
 import { describeHold, holdAdvice } from '../../../codec/hold-text.ts';
-import { needsPerson } from '../core/entries.ts';
+import type { FolderState } from '../../../codec/tree-rpc.ts';
+import { isDelayedEviction, needsPerson } from '../core/entries.ts';
 import type { Engine, FolderStatus } from '../engine/engine.ts';
 import type { Devices } from '../ports/trackers.ts';
 import { isTemporary, sentenceOf } from '../rules/failures.ts';
@@ -30,9 +31,24 @@ export async function waitForFolders(engines: readonly Engine[], request: WaitRe
   return revision;
 }
 
-/** Whether another computer is up to date, by what it last told the trackers. */
-export function isUpToDate({ applied }: Devices['devices'][number], revision: number): boolean {
-  return applied !== null && applied >= revision;
+type Device = Devices['devices'][number];
+
+/** What keeps a computer from having the group's files, whatever revision it has applied. */
+const STOPPED: Partial<Record<FolderState, string>> = {
+  paused: 'its folder is paused',
+  held: 'the guard holds its changes',
+  missing: 'its folder is missing',
+  unpublished: 'it has changes that cannot be published',
+};
+
+/** Another computer's state, by what it last told the trackers. A daemon of an older release tells none. */
+export function stateOfDevice({ applied, state }: Device, revision: number): FolderState {
+  if (state !== undefined && state !== 'up_to_date') return state;
+  return applied !== null && applied >= revision ? 'up_to_date' : 'syncing';
+}
+
+function hasRevision({ applied, state }: Device, revision: number): boolean {
+  return applied !== null && applied >= revision && !(state && STOPPED[state]);
 }
 
 class Wait {
@@ -55,18 +71,21 @@ class Wait {
       scanCount = count;
     };
     engine.rescan().then(onScanning, () => {});
-    let target: number | MtError = await this.#revision();
+    let answer = await this.#devices();
+    let target = answer instanceof MtError ? answer : answer.revision;
     for (let isFirst = true; ; isFirst = false) {
       const { isActive, groupId } = engine.record;
       if (!isActive) throw new MtError('CANCELLED', `The folder of ${groupId} was ended before it was up to date`);
       // Counting rows costs as much as there are pending ones, so it waits until the folder comes to rest.
       const isResting = !engine.isBusy && scanCount !== Number.POSITIVE_INFINITY;
-      if (typeof target !== 'number' && !isFirst) target = await this.#revision();
+      const hasLeaving = isResting && view.rows.has('problem');
+      if (!isFirst && (answer instanceof MtError || hasLeaving)) answer = await this.#devices();
+      if (target instanceof MtError) target = answer instanceof MtError ? answer : answer.revision;
       if (isResting) {
         const status = engine.status(target);
         const isScanned = view.fullScanCount > scanCount;
         requireUnblocked(status, isScanned);
-        if (isScanned && status.status === 'up_to_date' && view.isReported) return view.progress.revision;
+        if (isScanned && this.#isDone(status, answer) && view.isReported) return view.progress.revision;
       }
       await this.#next(engine, () => describeOwn(engine.status(target)));
     }
@@ -80,7 +99,7 @@ class Wait {
         answer instanceof MtError
           ? null
           : answer.devices.filter(({ user_id }) => userId === null || user_id === userId);
-      const behind = devices?.filter(({ applied }) => applied === null || applied < revision) ?? [];
+      const behind = devices?.filter((device) => !hasRevision(device, revision)) ?? [];
       if (devices && (userId === null ? behind.length === 0 : behind.length < devices.length)) return;
       if (behind.length > 0 && behind.every(({ applied }) => applied === null)) {
         const advice = 'Upgrade that daemon, or wait for another member with --for.';
@@ -90,6 +109,12 @@ class Wait {
           advice,
         );
       }
+      // A pause is meant to end, and the state of an offline computer may be out of date.
+      const blocked = behind.filter(({ online, state }) => online && state && state !== 'paused' && STOPPED[state]);
+      if (blocked.length > 0 && (userId === null || blocked.length === behind.length)) {
+        const advice = `See its status there with: mt sync ${this.#engine.record.groupId}`;
+        throw new MtError('NEEDS_ATTENTION', `Another computer cannot go on (${namesOf(blocked)})`, advice);
+      }
       if (answer instanceof MtError && !isTemporary(answer)) throw answer;
       if (devices)
         this.#behind =
@@ -98,9 +123,20 @@ class Wait {
     }
   }
 
-  async #revision(): Promise<number | MtError> {
-    const answer = await this.#devices();
-    return answer instanceof MtError ? answer : answer.revision;
+  /** A file that only waits to leave this disk is in sync. It is waited for while another computer is still fetching. */
+  #isDone({ status, isProgressing, pending, problems, troubles }: FolderStatus, answer: Devices | MtError): boolean {
+    if (status !== 'syncing' || answer instanceof MtError) return status === 'up_to_date';
+    const isOnlyLeaving =
+      problems.length > 0 &&
+      troubles.length === problems.length &&
+      problems.every(({ problem }) => isDelayedEviction(problem!));
+    const isFetching = (device: Device): boolean =>
+      device.online &&
+      !device.is_caller &&
+      device.state !== undefined &&
+      !STOPPED[device.state] &&
+      !hasRevision(device, answer.revision);
+    return isOnlyLeaving && !isProgressing && pending === 0 && !answer.devices.some(isFetching);
   }
 
   #devices(): Promise<Devices | MtError> {
@@ -134,6 +170,12 @@ function requireUnblocked(status: FolderStatus, isScanned: boolean): void {
     throw new MtError('NEEDS_ATTENTION', describeHold(status.held), holdAdvice(group_id));
   if (isScanned && status.status === 'attention' && status.state === 'full' && status.problems.length === 0)
     throw new MtError('NEEDS_ATTENTION', status.shortfall!, `See the details with: mt show_kept`);
+  const [loss] =
+    status.status === 'attention' && status.problems.length === 0
+      ? status.troubles.filter(({ file }) => file !== null)
+      : [];
+  if (isScanned && loss)
+    throw new MtError('NEEDS_ATTENTION', `${loss.file}: ${loss.message}`, `See all of them with: mt sync ${group_id}`);
   const blocked = status.problems.filter(({ problem }) => needsPerson(problem!));
   if (!isScanned || status.isProgressing || blocked.length === 0) return;
   const more = blocked.length > 1 ? ` (and ${blocked.length - 1} more)` : '';
@@ -154,8 +196,8 @@ function describeOwn({ status, pending, troubles: [trouble], failure }: FolderSt
 }
 
 function namesOf(devices: Devices['devices']): string {
-  const names = devices.map(
-    ({ user_id, name, online }) => `${user_id}${name && ` on ${name}`}${online ? '' : ', offline'}`,
+  const names = devices.map(({ user_id, name, online, state }) =>
+    [`${user_id}${name && ` on ${name}`}`, online ? '' : 'offline', state && STOPPED[state]].filter(Boolean).join(', '),
   );
   return (
     names.slice(0, NAMED_MAX).join('; ') + (names.length > NAMED_MAX ? `; and ${names.length - NAMED_MAX} more` : '')

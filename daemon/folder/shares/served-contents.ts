@@ -4,8 +4,11 @@ import { lstatSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { FileRef } from '../../../codec/ids.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
+import type { Copy } from '../../proof/gather.ts';
 import type { Shares } from '../../shares/registry.ts';
 import type { ServableShare } from '../../store/share-store.ts';
+import type { FileAttributes } from '../../system/attributes.ts';
+import { attributesOf } from '../../system/attributes.ts';
 import type { ContentFile, FolderContents } from '../../transfer/folder-ports.ts';
 import { diskPathWithin } from '../disk/root.ts';
 import type { Holding } from '../engine/engine.ts';
@@ -73,6 +76,26 @@ export class ServedContents implements FolderContents {
     for (const { engine } of this.#foldersOf(groupId)) engine.reportChanged(hash);
   }
 
+  confirm(groupId: string, copies: readonly Copy[]): boolean[] {
+    const answers = this.#foldersOf(groupId).map(({ engine }) => engine.confirm(copies));
+    return copies.map((_, index) => answers.some((answer) => answer[index] === true));
+  }
+
+  /** For this user's own commands, so also from a paused folder: an absolute path that has the content. The caller verifies it. */
+  findOwn(groupId: string, hash: string): string | null {
+    for (const { view, disk } of this.#foldersOf(groupId).filter(({ view }) => !view.failure)) {
+      for (const { diskPath, local } of view.holdings.find(hash)) {
+        if (orNull(() => view.holdings.isUnchanged(diskPath, local))) return join(disk.root, diskPath);
+      }
+    }
+    return this.#findSingle(groupId, hash)?.path ?? null;
+  }
+
+  attributesBeside({ groupId }: FolderRecord, hash: string): FileAttributes | null {
+    const share = this.#findSingle(groupId, hash);
+    return share && orNull(() => attributesOf(statSync(share.path, { bigint: true })));
+  }
+
   /** Whether another folder of the group, or a single share, has the content. */
   isHeldBeside({ id, groupId }: FolderRecord, hash: string): boolean {
     const isInFolder = this.#foldersOf(groupId).some(
@@ -115,5 +138,13 @@ export class ServedContents implements FolderContents {
       if (folder.record.isPaused || folder.view.failure?.code === 'PATH_NOT_FOUND') continue;
       for (const holding of folder.view.holdings.find(hash)) yield [folder, holding];
     }
+  }
+}
+
+function orNull<T>(read: () => T): T | null {
+  try {
+    return read();
+  } catch {
+    return null;
   }
 }

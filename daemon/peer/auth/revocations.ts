@@ -59,7 +59,8 @@ export class Revocations {
   /** @param isGap the epoch may have risen while events were missed, so it is unknown who left. */
   noteEpoch(groupId: string, epoch: number, nowMs: number, isGap: boolean): void {
     const known = this.#epochs.get(groupId);
-    if (known && known.epoch >= epoch) return;
+    // After a gap the trackers tell their present epoch, which is lower if they went back to a backup.
+    if (known && (isGap ? known.epoch === epoch : known.epoch >= epoch)) return;
     let sinceMs = nowMs;
     // The first epoch seen after a start is not a change, so older tickets get no grace period.
     if (isGap) sinceMs = known ? nowMs - (RENEWAL_MS_MAX - RENEWAL_AFTER_GAP_MS) : 0;

@@ -75,6 +75,7 @@ const TWO_WAY: Policy = {
   mode: 'two-way',
   ignoredBy: () => null,
   want: () => 'fetch',
+  isSelected: () => true,
   mayEdit: () => true,
   mayRemove: () => true,
   nameProblem: () => null,
@@ -151,6 +152,9 @@ table('two-way', {}, [
   ['b1', 'b1', 'b2', 'pull f'],
   ['b1', 'dir', 'b1', 'mkdir'],
   ['b1', 'dir', 'b2', 'pull f (conflict)'],
+  ['b1', 'dir', 'dir', 'unbundle'],
+  ['b1', 'v1', 'dir', 'unbundle'],
+  ['b1', '-', 'dir', 'unbundle'],
   ['v1', 'v1+x', 'v1', 'touch +x'],
   ['v1', 'v1@2', 'v1', 'touch'],
   ['v1', 'v1', 'v1+x', 'attributes +x'],
@@ -158,7 +162,7 @@ table('two-way', {}, [
   ['v1', 'v2', 'v1+x', 'put +x'],
   ['v1', 'unsettled', 'v2', 'unsettled'],
   ['v1', 'problem', '-', 'PERMISSION'],
-  ['v1', 'ignored', 'v2', 'ignored, no base'],
+  ['v1', 'ignored', 'v2', 'ignore'],
   ['-', 'special', '-', 'ignored, no base'],
   ['v1', 'special', 'v1', 'FILE_EXISTS'],
   ['dir^', '-', 'dir', 'PATH_NOT_FOUND'],
@@ -205,18 +209,21 @@ table('receive', { mode: 'receive' }, [
   ['v1', 'v1+x', 'v1', 'record'],
 ]);
 
-table('not selected', { want: () => 'evict' }, [
+table('not selected', { want: () => 'evict', isSelected: () => false }, [
   ['-', '-', 'v1', 'unselected, no base'],
-  ['v1', '-', 'v1', 'unselected, no base'],
-  ['v1', 'v1', 'v1', 'evict'],
+  ['v1', '-', 'v1', 'leaving'],
+  ['v1?', '-', 'v1', 'unselected, no base'],
+  ['v1', 'v1', 'v1', 'leaving'],
   ['v1', 'v1', 'v2', 'delete'],
   ['v1', 'v2', 'v1', 'put'],
   ['-', 'v1', '-', 'put'],
 ]);
 
 table('ignored in the group', { ignoredBy: () => 'f' }, [
-  ['-', '-', 'v1', 'ignored, no base'],
-  ['v1', '-', 'v1', 'ignored, no base'],
+  ['-', '-', 'v1', 'ignore'],
+  ['v1', '-', 'v1', 'ignore'],
+  ['v1', 'v1', 'v2', 'ignore'],
+  ['v1', 'v1', '-', 'ignore'],
 ]);
 
 table('a name that this system refuses', { nameProblem: () => 'reserved' }, [['-', '-', 'v1', 'INVALID_NAME']]);

@@ -1,12 +1,10 @@
-// The small pure rules of a folder: what is ignored and selected, what a conflict copy is called, and what the archive keeps.
+// The small pure rules of a folder: what is ignored and selected, and what a conflict copy is called.
 
 import ignore from 'ignore';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { pathProblem } from '../../../codec/group-path.ts';
-import { RETIRED_MS } from '../../../codec/limits.ts';
 import { conflictName, originalOf } from '../../../daemon/folder/core/conflict-name.ts';
-import { retain } from '../../../daemon/folder/core/retention.ts';
 import { isSelected, withSelected } from '../../../daemon/folder/core/selection.ts';
 import { IgnoreRules, type RuleSources } from '../../../daemon/folder/rules/ignore.ts';
 import { fc } from '../../harness/fast-check.ts';
@@ -121,21 +119,6 @@ test('a conflict copy names its author, takes the next free number, and stays a 
     ['plan', null],
   );
   for (const path of ['plan (1).txt', 'd (bob 2026-12-25)/plan.txt']) assert.is(originalOf(path), null);
-});
-
-test('the archive keeps what can be restored, for 30 days, and never drops a current version by itself', () => {
-  const verdict = (retiredAtMs: number | null, nowMs: number, more = {}, isKeeper = false) =>
-    retain({ archivedAtMs: 10, isExempt: false, isInFolder: false, retiredAtMs, ...more }, nowMs, isKeeper);
-  const late = RETIRED_MS + 100;
-  assert.equal(
-    [verdict(5, 20), verdict(5, late), verdict(200, late), verdict(5, late, {}, true)],
-    ['keep', 'discard', 'keep', 'keep'],
-  );
-  assert.equal(
-    [verdict(0, 20), verdict(0, 20, { isExempt: true }), verdict(0, late, { isExempt: true })],
-    ['discard', 'keep', 'discard'],
-  );
-  assert.equal([verdict(null, late), verdict(null, 20, { isInFolder: true })], ['evict', 'discard']);
 });
 
 test('the shortcut past the default rules gives the answer of all rules', () => {

@@ -2,21 +2,27 @@
 // stored first. After a crash or a lost answer the token tells whether it was applied, so that the folder never mistakes its own change for
 // somebody else's.
 
-import { BATCH_ITEMS_MAX, type Commit, type CommitResult, type FolderMode } from '../../../../codec/tree-rpc.ts';
-import type { RowState } from '../../core/entries.ts';
+import { BATCH_ITEMS_MAX, type Commit, type CommitResult } from '../../../../codec/tree-rpc.ts';
+import { lastingMarks } from '../../core/entries.ts';
+import { UNJUDGED } from '../../core/states.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import { FolderCloned } from '../../rules/failures.ts';
 import type { Holdings } from '../holdings.ts';
+import { ownStateOf } from '../own-state.ts';
 import type { Scanner } from '../scan/scanner.ts';
 import type { Effect } from '../store/folder-db.ts';
 import type { Workspace } from '../workspace.ts';
 import { rebase } from './rebase.ts';
 
-export interface Batch extends Pick<Commit, 'steps' | 'evict'> {
+export interface Batch extends Pick<Commit, 'steps' | 'evict' | 'proof'> {
   readonly effects: readonly Effect[];
 }
 
-const UNDECIDED: readonly RowState[] = ['dirty', 'removing', 'publishing', 'unsettled'];
+type Body = Pick<Commit, 'steps' | 'evict' | 'proof' | 'hold' | 'release' | 'ignored'>;
+type Report = Pick<Commit['folder'], 'mode' | 'applied' | 'state' | 'versions'>;
+
+/** A folder that has reported `up_to_date` reports nothing else for a change that takes less than this. */
+const BRIEF_MS = 5_000;
 
 export const NO_STEPS: Batch = { steps: [], evict: [], effects: [] };
 
@@ -28,6 +34,7 @@ export class Committer {
   readonly #scanner: Scanner;
   /** One foreign token is a restored data directory. A second one means that its owner is still running. */
   #hasTakenOver = false;
+  #syncingSinceMs: number | null = null;
 
   constructor(space: Workspace, holdings: Holdings, scanner: Scanner) {
     this.#space = space;
@@ -35,12 +42,22 @@ export class Committer {
     this.#scanner = scanner;
   }
 
-  /** Whether the trackers lack a claim, the mode or the applied revision. */
+  /** Whether the trackers lack the mode, the applied revision or the state. */
+  get isReportDue(): boolean {
+    const { db, clock } = this.#space;
+    const state = ownStateOf(this.#space);
+    const isBrief = state === 'syncing' && db.progress.reported === reportKey(this.#report('up_to_date'));
+    this.#syncingSinceMs = isBrief ? (this.#syncingSinceMs ?? clock.monotonicMs()) : null;
+    if (isBrief && clock.monotonicMs() - this.#syncingSinceMs! < BRIEF_MS) return false;
+    return db.progress.reported !== reportKey(this.#report(state));
+  }
+
+  /** Whether the trackers lack a report or a claim. */
   get hasUnreported(): boolean {
-    const { db, contents } = this.#space;
-    if (db.progress.reported !== this.#report()) return true;
+    const { contents } = this.#space;
+    if (this.isReportDue) return true;
     const [first] = contents.claims(1);
-    if (first === undefined) return false;
+    if (first === undefined || !this.#mayClaim()) return false;
     if (this.#holds(first)) return true;
     const { held, released } = this.#claims();
     return held.length + released.length > 0;
@@ -50,8 +67,8 @@ export class Committer {
   async send(batch: Batch): Promise<CommitResult> {
     const space = this.#space;
     const { db, contents, trees } = space;
-    const { held, released } = this.#claims();
-    const next = 2 * space.ports.newToken();
+    const { held, released, isWithheld } = this.#claims();
+    const next = db.progress.token + 2 * space.ports.newToken();
     db.progress.intent = { next, effects: batch.effects };
     // A backup from before this commit must not pass for the state after it. Advancing the marker also proves the root once more.
     if (batch.effects.length > 0) trees.isBaseChanged = true;
@@ -59,15 +76,15 @@ export class Committer {
     if (batch.steps.length > 0) this.isFeedCurrent = false;
     const report = this.#report();
     const [hold, release] = [held.map(hashBytesOf), released.map(hashBytesOf)];
-    const result = await this.#commit(next, { steps: batch.steps, evict: batch.evict, hold, release });
+    const { effects: _, ...body } = batch;
+    const result = await this.#commit(next, report, { ...body, hold, release, ...(isWithheld && { ignored: true }) });
     if (result.outcome === 'applied') {
-      db.progress.reported = report;
+      db.progress.reported = reportKey(report);
       for (const [index, hash] of [...held, ...released].entries()) {
         contents.unclaim(hash);
-        if (!this.#holdings.has(hash)) contents.delete(hash);
+        if (!this.#holdings.has(hash) && !trees.withholds(hash)) contents.delete(hash);
         else if (!contents.setClaimed(hash, index < held.length)) this.#rehash(hash);
       }
-      if (contents.claims(1).length === 0) delete db.progress.isIgnoring;
       this.#apply(batch.effects, result.revision);
     } else if (result.outcome === 'other_token') {
       this.#takeOver(result.token);
@@ -83,7 +100,7 @@ export class Committer {
     if (!intent) return;
     this.isFeedCurrent = false;
     const fence = intent.next + 1;
-    const result = await this.#commit(fence, { steps: [], evict: [], hold: [], release: [] });
+    const result = await this.#commit(fence, this.#report(), { steps: [], evict: [], hold: [], release: [] });
     if (result.outcome === 'other_token') {
       if (result.token === intent.next) this.#apply(intent.effects, result.revision);
       if (result.token === intent.next || result.token === fence) db.progress.token = result.token;
@@ -94,47 +111,62 @@ export class Committer {
     this.#space.trees.wake(['publishing']);
   }
 
-  async #commit(next: number, body: Pick<Commit, 'steps' | 'evict' | 'hold' | 'release'>): Promise<CommitResult> {
-    const { db, contents, disk, trackers, record, ports } = this.#space;
-    const { epoch, settings, token: previous, applied } = db.progress;
+  async #commit(next: number, report: Report, body: Body): Promise<CommitResult> {
+    const { db, disk, trackers, record, ports } = this.#space;
+    const { epoch, settings, token: previous, cursor } = db.progress;
     disk.release();
-    const folder = { id: record.id, mode: this.#mode(), name: ports.computerName, previous, next, applied };
-    const ignored = db.progress.isIgnoring && { ignored: true as const };
+    const folder = { id: record.id, name: ports.computerName, previous, next, ...report };
     const result = await trackers.commit({
       epoch: epoch!,
       created_at: settings!.created_at,
       folder,
       ...body,
-      ...ignored,
+      ...(cursor && { cursor }),
     });
     if (result.outcome !== 'applied') return result;
     db.progress.token = next;
-    // The membership has ended in between, and with it everything that the trackers knew of this folder.
-    if (result.is_new && previous !== 0) contents.claimAll();
+    if (result.is_new && previous !== 0) this.#onForgotten();
     return result;
   }
 
   /**
-   * Releasing the last copy makes the trackers go back to an earlier version. So nothing is released while a row that may have the content
-   * is still to be scanned, judged or published.
+   * The claims for one commit, whose releases all have one reason (core/copies.ts). Nothing is released while a row that may have the
+   * content is still to be scanned, judged or published.
    */
-  #claims(): { held: string[]; released: string[] } {
+  #claims(): { held: string[]; released: string[]; isWithheld: boolean } {
     const { contents, trees, db } = this.#space;
-    const { held = [], released = [] } = Object.groupBy(contents.claims(BATCH_ITEMS_MAX), (hash) =>
-      this.#holds(hash) ? 'held' : 'released',
-    );
-    const mayRelease =
-      released.length > 0 && db.progress.firstScan === null && !UNDECIDED.some((state) => trees.has(state));
-    return { held, released: mayRelease || db.progress.isWithdrawn ? released : [] };
+    const { isWithdrawn, firstScan } = db.progress;
+    const claims = this.#mayClaim() ? contents.claims(BATCH_ITEMS_MAX) : [];
+    const kindOf = (hash: string) => (this.#holds(hash) ? 'held' : trees.withholds(hash) ? 'withheld' : 'gone');
+    const { held = [], withheld = [], gone = [] } = Object.groupBy(claims, kindOf);
+    const released = gone.length > 0 ? gone : withheld;
+    const mayRelease = released.length > 0 && firstScan === null && !UNJUDGED.some((state) => trees.has(state));
+    return {
+      held,
+      released: mayRelease || isWithdrawn ? released : [],
+      isWithheld: mayRelease && released === withheld,
+    };
   }
 
+  /** A folder that has failed knows nothing new about its files. */
+  #mayClaim(): boolean {
+    return !this.#space.isDetached || this.#space.db.progress.isWithdrawn === true;
+  }
+
+  /** Tokens rise, so a lower one is an earlier one of this folder: the trackers went back in time. */
   #takeOver(token: number): void {
     const { progress } = this.#space.db;
     // Token 0 follows a new epoch, in which any token is ours from before the backup.
-    if (progress.token !== 0 && this.#hasTakenOver) throw new FolderCloned();
-    if (progress.token !== 0) this.#hasTakenOver = true;
-    progress.token = token;
+    if (token < progress.token) this.#onForgotten();
+    else if (progress.token !== 0 && this.#hasTakenOver) throw new FolderCloned();
+    else if (progress.token !== 0) this.#hasTakenOver = true;
+    Object.assign(progress, { token, hasStaleClaims: true });
     this.#space.contents.claimAll();
+  }
+
+  #onForgotten(): void {
+    this.#space.db.progress.isForgotten = true;
+    this.isFeedCurrent = false;
   }
 
   #apply(effects: readonly Effect[], revision: number): void {
@@ -148,11 +180,10 @@ export class Committer {
       }
       const { path, base, isNewVersion } = effect;
       const applied = base && isNewVersion ? { ...base, remote: { ...base.remote, began: revision } } : base;
-      const { spelling } = trees.get(path).marks;
       trees.update(path, {
         base: applied,
         ...(isFeedOlder && { remote: applied?.remote ?? null }),
-        marks: { spelling },
+        marks: lastingMarks(trees.get(path).marks),
         problem: null,
         state: 'dirty',
       });
@@ -174,12 +205,17 @@ export class Committer {
     this.#scanner.request(row.path);
   }
 
-  #mode(): FolderMode {
-    const { isActive, mode } = this.#space.record;
-    return isActive ? mode : 'off';
+  #report(state = ownStateOf(this.#space)): Report {
+    const { record, db } = this.#space;
+    const mode = record.isActive ? record.mode : 'off';
+    // Older trackers and daemons know no state.
+    const applied = state === 'missing' ? 0 : db.progress.applied;
+    if (!db.progress.cursor) return { mode, applied };
+    const { versions } = record.keep;
+    return { mode, applied, state, ...(versions > 0 && { versions }) };
   }
+}
 
-  #report(): string {
-    return `${this.#mode()} ${this.#space.db.progress.applied}`;
-  }
+function reportKey({ mode, applied, state, versions }: Report): string {
+  return [mode, applied, state, versions].join(' ');
 }

@@ -3,7 +3,7 @@
 
 import { MtError } from '../../../../codec/errors.ts';
 import { parentOf } from '../../../../codec/group-path.ts';
-import { hasContent, isIdentical, type Local, NO_LOCAL, type Row } from '../../core/entries.ts';
+import { hasContent, isIdentical, type Local, lastingMarks, NO_LOCAL, type Row } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
 import { lastName } from '../../core/paths.ts';
 import type { Displace, LocalStep } from '../../core/steps.ts';
@@ -11,7 +11,6 @@ import { directoryEntry, errnoOf, fileEntry, linkEntry, StaleScan, type Stat } f
 import { type Archive, freeConflictName } from '../archive/archive.ts';
 import { bundleStamp } from '../scan/bundle-stamp.ts';
 import type { Scanner } from '../scan/scanner.ts';
-import type { ArchiveFate } from '../store/archive-store.ts';
 import type { Workspace } from '../workspace.ts';
 import type { Fetcher, Staged } from './fetcher.ts';
 import type { Preconditions } from './preconditions.ts';
@@ -46,14 +45,19 @@ export class Executor {
     } else if (step.op === 'attributes') this.#writable(row, (fresh) => this.#setAttributes(fresh, step.executable));
     else if (step.op === 'rename')
       this.#writable(this.#space.trees.get(step.from), (fresh) => this.#rename(fresh, row));
-    else this.delete(row);
+    else this.#delete(row);
     return true;
   }
 
-  delete(row: Row, fate?: ArchiveFate): void {
+  /** Moves a current version out of the folder, after the log has accepted that. @param name in the archive. */
+  evict(row: Row, name: string): void {
+    this.#delete(row, name);
+  }
+
+  #delete(row: Row, evictedAs?: string): void {
     this.#writable(row, (fresh) => {
       this.#requireReplaceable(fresh);
-      this.#remove(fresh, fate);
+      this.#remove(fresh, evictedAs);
     });
   }
 
@@ -70,7 +74,8 @@ export class Executor {
     const before = this.#requireReplaceable(row);
     const isUpdate = row.local?.kind === 'file' && remote.kind === 'file';
     if (isUpdate) {
-      const executable = remote.mtimeMs === null ? before!.executable : remote.executable;
+      const executable =
+        remote.executable || (remote.mtimeMs === null && (staged!.attributes?.isExecutable ?? before!.executable));
       disk.setAttributes(staged!.diskPath, { mtimeMs: null, executable, mode: before!.mode });
     }
     const expected = staged && this.#statStaged(path, staged);
@@ -86,7 +91,7 @@ export class Executor {
       contents.put(remote.content, staged.manifest, staged.tree);
     }
     const local = this.#describeInstalled(trees.get(path), expected);
-    const marks = { spelling: trees.get(path).marks.spelling };
+    const marks = { ...lastingMarks(row.marks), spelling: trees.get(path).marks.spelling };
     trees.update(path, { base: { local, remote }, local, marks, problem: null, state: 'dirty' });
     this.#onEntryChanged(path);
     if (local.kind === 'bundle') scanner.request(path);
@@ -177,7 +182,7 @@ export class Executor {
     // A local chmod that the group does not have yet stays visible as a change against the base.
     const agreed = executable === remote.executable ? local : { ...local, executable: remote.executable };
     this.#space.relyOn(diskPath, true);
-    trees.update(row.path, { local, base: { local: agreed, remote }, marks: { spelling: row.marks.spelling } });
+    trees.update(row.path, { local, base: { local: agreed, remote }, marks: lastingMarks(row.marks) });
   }
 
   #rename(source: Row, target: Row): void {
@@ -203,7 +208,7 @@ export class Executor {
     const { trees } = this.#space;
     const path = freeConflictName(this.#space, row.path);
     this.#move(row, path, false);
-    trees.update(path, { marks: isUnshared ? { unshared: true } : {} });
+    trees.update(path, { marks: { deselected: row.marks.deselected, ...(isUnshared && { unshared: true }) } });
   }
 
   #move(source: Row, path: string, keepsBase: boolean): void {
@@ -222,15 +227,13 @@ export class Executor {
     }
   }
 
-  #remove(row: Row, fate?: ArchiveFate): void {
+  #remove(row: Row, evictedAs?: string): void {
     const { disk, trees } = this.#space;
     const diskPath = this.#space.diskPath(row.path);
     const { kind } = row.local!;
-    // The trackers may have forgotten the file while this computer was away, and this may be its last copy.
-    const isDeletion = !row.remote && this.#space.policy.mode === 'two-way';
     if (kind === 'directory') this.#removeDirectory(row.path, diskPath);
     else if (kind === 'link') disk.unlink(diskPath);
-    else this.#parts.archive.take(row, fate ?? (isDeletion ? 'exempt' : undefined));
+    else this.#parts.archive.take(row, evictedAs === undefined ? undefined : 'evicted', evictedAs);
     if (kind === 'directory' || kind === 'bundle') {
       disk.unwatch(diskPath, kind === 'bundle');
       this.#parts.preconditions.reset();
@@ -248,9 +251,10 @@ export class Executor {
   }
 
   #requireReplaceable(row: Row): Stat | null {
-    const isInUse = row.local?.kind === 'file' && this.#space.disk.isDatabaseInUse(this.#space.diskPath(row.path));
+    const obstacle =
+      row.local?.kind === 'file' && this.#space.inUse.obstacle(this.#space.diskPath(row.path), 'replace');
     const stat = this.#parts.preconditions.require(row);
-    if (isInUse) throw new MtError('OVERLOADED', MESSAGES.databaseInUse);
+    if (obstacle) throw new MtError('OVERLOADED', obstacle);
     return stat;
   }
 

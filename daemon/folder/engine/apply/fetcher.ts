@@ -6,7 +6,7 @@ import { fileNameOfPath } from '../../../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
 import { decodeTree } from '../../../../codec/tree.ts';
 import { readTreeIndex } from '../../../disk/tree/tree-index.ts';
-import { fileError, isErrno } from '../../../system/disk-error.ts';
+import { fileError, isDiskFull, isErrno } from '../../../system/disk-error.ts';
 import type { FetchedContent, StagedContent, WantedContent } from '../../../transfer/folder-ports.ts';
 import { hasContent, isSame, type Problem, type Remote, type Row } from '../../core/entries.ts';
 import { join } from '../../core/paths.ts';
@@ -197,8 +197,15 @@ export class Fetcher {
     const stage = (hash: string, bytes: Uint8Array, content: FetchedContent): void => {
       for (const fetch of byContent.get(hash)!) {
         const diskPath = this.#newStagingPath();
-        disk.write(diskPath, bytes, attributesOf(fetch.remote, content));
-        staged.set(fetch, { ...content, tree: null, diskPath, remote: fetch.remote });
+        const described = this.#described(fetch, content);
+        try {
+          disk.write(diskPath, bytes, attributesOf(fetch.remote, described));
+          staged.set(fetch, { ...described, tree: null, diskPath, remote: fetch.remote });
+        } catch (error) {
+          // The files that fit are installed.
+          if (!isErrno(error) || !isDiskFull(error) || staged.size === 0) throw error;
+          fetch.outcome = fileError(error, fetch.path);
+        }
       }
     };
     try {
@@ -237,7 +244,7 @@ export class Fetcher {
     const resumable = join(stagingDirectory, fetch.remote.content);
     this.#hasLeftovers = true;
     const request = { ...this.#wanted(fetch), groupId, destination: `${this.#space.disk.root}/${resumable}`, signal };
-    const content = await this.#space.ports.transfers.fetchToStaging(request);
+    const content = this.#described(fetch, await this.#space.ports.transfers.fetchToStaging(request));
     const rule = content.tree && this.#space.policy.mode === 'two-way' ? fixedRuleIn(content.tree) : null;
     if (rule) {
       disk.removeTree(resumable);
@@ -248,6 +255,12 @@ export class Fetcher {
     if (!content.tree) disk.setAttributes(diskPath, attributesOf(fetch.remote, content));
     await disk.flush(content.tree ? [] : [diskPath], []);
     fetch.outcome = { ...content, diskPath, remote: fetch.remote };
+  }
+
+  /** A version without attributes takes those of its source, which may be a file that was uploaded from this computer. */
+  #described<T extends FetchedContent>({ remote }: Fetch, content: T): T {
+    if (remote.mtimeMs !== null || content.attributes) return content;
+    return { ...content, attributes: this.#space.ports.attributesElsewhere?.(remote.content) ?? null };
   }
 
   /** The unverified bytes of a small content that this computer may have. */
@@ -277,7 +290,7 @@ export class Fetcher {
 /** The entry's own attributes, or else those that the seeder told. */
 function attributesOf({ mtimeMs, executable }: Remote, { attributes }: FetchedContent): Attributes {
   if (mtimeMs !== null) return { mtimeMs, executable };
-  return { mtimeMs: attributes?.modifiedAtMs ?? null, executable: attributes?.isExecutable ?? false };
+  return { mtimeMs: attributes?.modifiedAtMs ?? null, executable: executable || (attributes?.isExecutable ?? false) };
 }
 
 function fixedRuleIn(treeIndex: Uint8Array): string | null {

@@ -1,25 +1,61 @@
 // Handles current versions that no computer has, online or not: their last copy was edited or deleted while it did not sync. Waiting for a
 // source would never end.
+
 import { BATCH_ITEMS_MAX } from '../../../../codec/tree-rpc.ts';
-import { isSame, type Row } from '../../core/entries.ts';
+import type { Row } from '../../core/entries.ts';
+import { isSame } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
 import { baseOfEdit } from '../../core/reconcile.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import type { Workspace } from '../workspace.ts';
 
-/** A local edit takes the place of a lost version, since there are no bytes for a conflict copy. @param rows found no source. @throws MtError */
-export async function resolveLost(space: Workspace, rows: readonly Row[]): Promise<void> {
+export interface Loss {
+  readonly path: string;
+  /** False: it has holders, but each reports that its copy is missing, as with a disk that is not mounted. */
+  readonly isGone: boolean;
+  readonly message: string;
+}
+
+/** @param rows whose remote content has no source. @throws MtError */
+export async function findLosses(space: Workspace, rows: readonly Row[]): Promise<Loss[]> {
+  const losses: Loss[] = [];
   for (let from = 0; from < rows.length; from += BATCH_ITEMS_MAX) {
     const page = rows.slice(from, from + BATCH_ITEMS_MAX);
     space.disk.release();
-    const lost = await space.trackers.checkLost(page.map(({ remote }) => hashBytesOf(remote!.content)));
-    for (const { path, base, local, remote, marks } of page.filter((_, index) => lost[index])) {
-      const isEdit = local?.kind === 'file' && !isSame(local, base?.local) && !marks.unverified && !marks.unshared;
-      if (isEdit && remote!.kind === 'file' && !marks.corrupt && space.policy.mayEdit(remote!)) {
-        space.trees.update(path, { base: baseOfEdit(remote!), problem: null, state: 'dirty' });
-      } else {
-        space.trees.update(path, { problem: { code: 'NO_COPY', message: MESSAGES.lost, retry: 'source' } });
-      }
+    const { lost, missing } = await space.trackers.checkContents(
+      page.map(({ remote }) => hashBytesOf(remote!.content)),
+    );
+    for (const [index, { path }] of page.entries()) {
+      if (lost[index]) losses.push({ path, isGone: true, message: MESSAGES.lost });
+      else if (missing?.[index]) losses.push({ path, isGone: false, message: MESSAGES.missingThere });
     }
   }
+  return losses;
+}
+
+/**
+ * Names each loss. A local edit takes the place of a version that is gone, since there are no bytes for a conflict copy.
+ * @returns whether that happened. @throws MtError
+ */
+export async function resolveLost(space: Workspace, rows: readonly Row[]): Promise<boolean> {
+  const { trees, policy } = space;
+  let hasEdits = false;
+  for (const { path, isGone, message } of await findLosses(space, rows)) {
+    const { base, local, remote, marks } = trees.get(path);
+    const isEdit = local?.kind === 'file' && !isSame(local, base?.local) && !marks.unverified && !marks.unshared;
+    if (
+      isGone &&
+      isEdit &&
+      remote!.kind === 'file' &&
+      !marks.corrupt &&
+      policy.mode === 'two-way' &&
+      policy.mayEdit(remote!)
+    ) {
+      trees.update(path, { base: baseOfEdit(remote!), problem: null, state: 'dirty' });
+      hasEdits = true;
+    } else {
+      trees.update(path, { problem: { code: 'NO_COPY', message, retry: 'source' } });
+    }
+  }
+  return hasEdits;
 }

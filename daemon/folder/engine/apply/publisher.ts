@@ -15,8 +15,6 @@ import type { Workspace } from '../workspace.ts';
 import type { Committer } from './committer.ts';
 import type { Preconditions } from './preconditions.ts';
 
-type TreeStep = Exclude<PublishStep, { op: 'evict' }>;
-
 interface Queued {
   /** The rows that wait for it; the first is the one that was reconciled. */
   readonly paths: readonly string[];
@@ -40,7 +38,7 @@ export class Publisher {
   }
 
   /** Queues a step, or leaves its row for the next commit. @throws StaleScan */
-  add(row: Row, step: TreeStep): void {
+  add(row: Row, step: PublishStep): void {
     const { trees } = this.#space;
     // Such a step changes what other rows mean, so it is committed alone.
     const isAlone = step.op === 'move-aside' || (step.op === 'move' && row.local!.kind === 'directory');
@@ -50,8 +48,14 @@ export class Publisher {
     this.#bytes += stepBytes(queued.step);
     this.isFull = isAlone || this.#bytes > COMMIT_BYTES_MAX;
     if (this.isFull && this.#queue.length > 0) return;
+    // Unlike `mkdir`, this is refused if somebody else has turned the bundle into a directory first.
+    if (step.op === 'mkdir' && row.remote?.kind === 'bundle') {
+      const removal = { op: 'remove', path: row.path, expect: row.remote.revision } as const;
+      this.#bytes += stepBytes(removal);
+      this.#queue.push({ paths: queued.paths, effect: null, step: removal });
+    }
     this.#queue.push(queued);
-    this.isFull ||= this.#queue.length === BATCH_ITEMS_MAX;
+    this.isFull ||= this.#queue.length >= BATCH_ITEMS_MAX - 1;
     for (const path of queued.paths) {
       trees.setState(path, 'publishing');
       this.#space.relyOn(this.#space.diskPath(path), trees.get(path).local?.kind === 'file');
@@ -80,7 +84,7 @@ export class Publisher {
     trees.wake(isRetry && result.outcome === 'applied' ? ['publishing', 'problem'] : ['publishing']);
   }
 
-  #describe(row: Row, step: TreeStep): Queued {
+  #describe(row: Row, step: PublishStep): Queued {
     const { path, local, remote } = row;
     const at = { path, expect: remote?.revision ?? 0 };
     const paths = [path];
@@ -100,7 +104,11 @@ export class Publisher {
         return { paths, effect, step: { op: 'put', ...attributes, manifest: this.#manifestOf(row) } };
       }
       case 'mkdir':
-        return { paths, effect: becomes({}, true), step: { op: 'mkdir', ...at } };
+        return {
+          paths,
+          effect: becomes({}, true),
+          step: { op: 'mkdir', path, expect: remote?.kind === 'bundle' ? 0 : at.expect },
+        };
       case 'link':
         return { paths, effect: becomes({}, true), step: { op: 'link', ...at, target: local!.content } };
       case 'remove':

@@ -18,7 +18,8 @@ export function rebase(trees: Trees, from: string, to: string, clearsRemote = fa
 export function moveLocal(trees: Trees, from: string, to: string, keep: (base: Base | null) => Base | null): void {
   for (const row of subtree(trees, from)) {
     const { local, base, marks } = row;
-    if (!local && !base) continue;
+    // A deletion below a conflict copy is still to be published at its old path.
+    if (!local && !keep(base)) continue;
     const spelling = row.path === from ? undefined : marks.spelling;
     const moved = { ...marks, spelling, incoming: undefined };
     const arrived = { local, base: keep(base), marks: moved, state: 'dirty' } as const;

@@ -29,8 +29,8 @@ export class WriteProtection {
     for (const path of this.#handled.keys()) if (!locked.has(path)) this.#handled.delete(path);
     const files = (db.progress.protected ?? []).flatMap((file) => this.#follow(file, locked, isFullyScanned));
     const due = [...locked].filter((path) => {
-      const { local } = trees.get(path);
-      return local?.kind === 'file' && local.inode !== this.#handled.get(path);
+      const { local, state } = trees.get(path);
+      return state !== 'ignored' && local?.kind === 'file' && local.inode !== this.#handled.get(path);
     });
     for (const path of due) {
       const stat = this.#stat(path);
@@ -71,13 +71,14 @@ export class WriteProtection {
       this.#handled.clear();
       return (renamed.length > 0 ? areRestored.every(Boolean) : isFullyScanned) ? [] : [file];
     }
-    const { local } = trees.get(path);
-    if (locked.has(path) && local?.kind === 'file' && local.inode === file.inode) return [file];
+    const { local, state } = trees.get(path);
+    const isLocked = locked.has(path) && state !== 'ignored' && local?.kind !== 'ignored';
+    if (isLocked && local?.kind === 'file' && local.inode === file.inode) return [file];
     const stat = this.#stat(path);
     if (stat === undefined) return [file];
     const moved = stat?.inode === file.inode ? [] : this.#follow({ ...file, path: null }, locked, false);
     // An editor that saves by renaming gives the new file the old one's mode.
-    const stays = stat && ((locked.has(path) && local?.kind !== 'ignored') || !this.#restore(path, file));
+    const stays = stat && (isLocked || !this.#restore(path, file));
     return stays ? [...moved, { ...file, inode: stat.inode }] : moved;
   }
 

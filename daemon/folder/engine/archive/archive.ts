@@ -6,6 +6,8 @@ import { parentOf } from '../../../../codec/group-path.ts';
 import { conflictName } from '../../core/conflict-name.ts';
 import { type Local, NO_LOCAL, type Row } from '../../core/entries.ts';
 import { join, lastName } from '../../core/paths.ts';
+import { unconfirmed } from '../../core/reconcile.ts';
+import type { Stat } from '../../ports/disk.ts';
 import { fileEntry, hasStamp, StaleScan } from '../../ports/disk.ts';
 import { bundleStamp } from '../scan/bundle-stamp.ts';
 import type { Hasher } from '../scan/hasher.ts';
@@ -27,6 +29,8 @@ export class Archive {
   readonly returned = new Set<string>();
   /** Rises with every archived file. */
   addedCount = 0;
+  /** Rises whenever an evicted file has been verified. */
+  evictedCount = 0;
   readonly #space: Workspace;
   readonly #hasher: Hasher;
   readonly #scanner: Scanner;
@@ -42,9 +46,13 @@ export class Archive {
   }
 
   /** Moves the row's file or bundle into the archive. */
-  take(row: Row, fate?: ArchiveFate): void {
-    const name = newName(row.local!);
-    this.#space.disk.rename(this.#space.diskPath(row.path), this.diskPathOf({ name }));
+  take(row: Row, fate?: ArchiveFate, name = newName(row.local!)): void {
+    const { disk } = this.#space;
+    const [diskPath, archived] = [this.#space.diskPath(row.path), this.diskPathOf({ name })];
+    if (this.#hasOtherNames(diskPath)) {
+      disk.copy(diskPath, archived);
+      disk.unlink(diskPath);
+    } else disk.rename(diskPath, archived);
     this.#add(name, row, fate);
   }
 
@@ -54,7 +62,8 @@ export class Archive {
     const diskPath = this.#space.diskPath(row.path);
     const name = newName(row.local!);
     const archived = this.diskPathOf({ name });
-    if (!disk.hardLink(diskPath, archived)) {
+    if (this.#hasOtherNames(diskPath)) disk.copy(diskPath, archived);
+    else if (!disk.hardLink(diskPath, archived)) {
       this.take(row);
       disk.rename(successor, diskPath);
       return;
@@ -83,7 +92,7 @@ export class Archive {
     const files = archived.unverified(VERIFIED_AT_ONCE);
     let done = 0;
     for (const file of files) {
-      if (this.#verify(file)) done++;
+      if (this.verifyOne(file)) done++;
       if (clock.isSliceOver()) await this.#space.pause();
     }
     return files.length === VERIFIED_AT_ONCE && done > 0;
@@ -96,36 +105,51 @@ export class Archive {
     return changed.length === 0;
   }
 
-  /** Deletes a file, unless it may hold bytes that the group never had. */
-  discard(file: Archived): void {
-    if (!file.isVerified || !this.check([file])) return;
-    this.#space.disk.removeTree(this.diskPathOf(file));
-    this.#space.archived.delete(file);
-  }
-
   /** Takes up the files that a crash or an earlier installation left without a row. */
   sweep(): void {
-    const { disk, archived, archiveDirectory, trees } = this.#space;
+    const { disk, archived, archiveDirectory, trees, db } = this.#space;
+    const { evicting = {} } = db.progress;
     for (const name of disk.list(archiveDirectory)) {
       const hash = NAME.exec(name)?.[1];
-      const stat = hash && !archived.has(name) ? disk.stat(this.diskPathOf({ name })) : null;
-      if (!hash || stat?.kind !== 'file') continue;
-      // A second name of a file that is still visible: `replace` was interrupted before its rename.
-      if (stat.linkCount > 1) disk.unlink(this.diskPathOf({ name }));
-      else
-        this.#add(
-          name,
-          { path: trees.holding(hash)[0]?.path ?? UNKNOWN_PATH, local: fileEntry(stat, hash), marks: {} },
-          'exempt',
-        );
+      const stat = hash && !archived.get(name) ? disk.stat(this.diskPathOf({ name })) : null;
+      if (!hash || !stat) continue;
+      const evicted = name in evicting ? trees.get(evicting[name]!) : null;
+      if (evicted?.base?.local.content === hash) {
+        this.#add(name, { ...evicted, local: evicted.base.local }, 'evicted');
+        // The absence of the file is no deletion.
+        trees.update(evicted.path, { base: unconfirmed(evicted.base), state: 'dirty' });
+      } else if (stat.kind === 'file' && stat.linkCount > 1) {
+        // A second name of a file that is still visible: `replace` was interrupted before its rename.
+        disk.unlink(this.diskPathOf({ name }));
+      } else if (stat.kind === 'file') {
+        const path = trees.holding(hash)[0]?.path ?? UNKNOWN_PATH;
+        this.#add(name, { path, local: fileEntry(stat, hash), marks: {} }, 'unreceived');
+      } else if (stat.kind === 'directory') this.#sweepBundle(name, hash, stat);
     }
+    delete db.progress.evicting;
+  }
+
+  #sweepBundle(name: string, hash: string, { inode }: Stat): void {
+    const { trees, disk } = this.#space;
+    const rows = trees.holding(hash);
+    // The directory that has its name now may be the one that the crashed run made, whose missing files nobody deleted.
+    for (const { path, base } of rows) trees.update(path, { base: unconfirmed(base!), state: 'dirty' });
+    const stamp = { inode, mtime: bundleStamp(disk, this.diskPathOf({ name })), size: rows[0]?.base?.local.size ?? 0 };
+    const local: Local = { ...NO_LOCAL, kind: 'bundle', content: hash, ...stamp };
+    this.#add(name, { path: rows[0]?.path ?? UNKNOWN_PATH, local, marks: {} }, 'unreceived');
+  }
+
+  /** Such a file is archived as a copy, or an edit under its other name would change the archived version. */
+  #hasOtherNames(diskPath: string): boolean {
+    const stat = this.#space.disk.stat(diskPath);
+    return stat?.kind === 'file' && stat.linkCount > 1;
   }
 
   #add(name: string, { path, local, marks }: Pick<Row, 'path' | 'local' | 'marks'>, fate?: ArchiveFate): void {
     const space = this.#space;
     this.addedCount++;
     space.relyOn(this.diskPathOf({ name }));
-    const kept = fate ?? (marks.outdated ? 'exempt' : 'restorable');
+    const kept = fate ?? (marks.outdated ? 'unreceived' : 'retired');
     space.archived.put({
       name,
       path,
@@ -144,7 +168,7 @@ export class Archive {
   }
 
   /** @returns false if the file stays unverified for now. */
-  #verify(file: Archived): boolean {
+  verifyOne(file: Archived): boolean {
     const { disk, archived, contents } = this.#space;
     try {
       const stat = disk.stat(this.diskPathOf(file));
@@ -163,13 +187,19 @@ export class Archive {
         }
       }
       if (!local) this.#giveBack(file);
-      else if (file.fate === 'released') this.discard({ ...file, local, isVerified: true });
       else archived.put({ ...file, local, isVerified: true });
+      if (local && file.fate === 'evicted') this.#onEvictedVerified(local.content);
       return true;
     } catch (error) {
       unreadable(error);
       return false;
     }
+  }
+
+  /** Unless it is deleted at once, it counts as a copy again, and the next collection asks for new proof. */
+  #onEvictedVerified(hash: string): void {
+    this.#space.contents.claim(hash);
+    this.evictedCount++;
   }
 
   #giveBack(file: Archived): void {
@@ -197,6 +227,6 @@ export function freeConflictName(space: Workspace, path: string, userId?: string
   });
 }
 
-function newName({ content }: Local): string {
+export function newName({ content }: Local): string {
   return `${content}-${randomBytes(4).toString('hex')}`;
 }

@@ -134,7 +134,7 @@ function addArchived(space: Workspace, name: string, single: Single, local: Loca
   space.archived.put({
     ...{ name, path: pathOfFileName(single.fileName), local, isVerified: false },
     archivedAtMs: isCopy ? single.addedAtMs : space.clock.wallMs(),
-    fate: isCopy && single.isUnanswered ? 'exempt' : 'restorable',
+    fate: isCopy && single.isUnanswered ? 'unreceived' : 'retired',
   });
 }
 

@@ -2,9 +2,14 @@
 
 import { hasContent, isSame, type Row } from '../../core/entries.ts';
 import type { Quota } from '../../rules/policy.ts';
-import type { Eviction } from '../archive/evictor.ts';
 import type { Trees } from '../store/trees.ts';
 import { isOutdated } from './inventory.ts';
+
+export interface Eviction {
+  readonly hash: string;
+  /** How many other daemons must have it. */
+  readonly others: number;
+}
 
 export interface AdmissionPorts {
   /** Whether a download needs a plan: there is a limit, or the disk is nearly full. */
@@ -12,6 +17,7 @@ export interface AdmissionPorts {
   /** The reconciler has deferred a path that no plan has seen. */
   readonly onDeferred: () => void;
   readonly isBehind: () => boolean;
+  readonly lack: () => Quota['lack'];
 }
 
 export class Admissions implements Quota {
@@ -28,6 +34,10 @@ export class Admissions implements Quota {
 
   get isBehind(): boolean {
     return this.#ports.isBehind();
+  }
+
+  get lack(): Quota['lack'] {
+    return this.#ports.lack();
   }
 
   want(row: Row): 'fetch' | 'hold' | 'evict' {
@@ -60,6 +70,7 @@ export class Admissions implements Quota {
   /** Adopts a plan, and has the rows reconciled whose verdict it changes. */
   set(trees: Trees, admitted: ReadonlyMap<string, string>, evicted: ReadonlyMap<string, Eviction>): void {
     const cancelled = [...this.#admitted.keys()].filter((path) => !admitted.has(path));
+    const spared = [...this.#evicted.keys()].filter((path) => !evicted.has(path));
     this.#admitted = admitted;
     this.#evicted = evicted;
     this.#others = new Map([...evicted.values()].map(({ hash, others }) => [hash, others]));
@@ -71,6 +82,7 @@ export class Admissions implements Quota {
     };
     wake(admitted.keys(), ({ state }) => state === 'deferred');
     wake(cancelled, ({ state }) => state !== 'synced' && state !== 'publishing');
+    wake(spared, ({ state }) => state === 'problem' || state === 'leaving');
     wake(evicted.keys(), ({ state }) => state === 'synced' || state === 'deferred');
   }
 }

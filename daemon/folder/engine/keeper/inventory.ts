@@ -1,11 +1,10 @@
 // Joins the trackers' listing with a folder's trees and archive into the planner's input.
 
-import { pathOfFileName } from '../../../../codec/group-path.ts';
+import { fileNameOfPath, pathOfFileName } from '../../../../codec/group-path.ts';
 import { hasContent, isSame, type Row } from '../../core/entries.ts';
 import type { Content } from '../../core/keeper-plan.ts';
 import { costOf } from '../../core/room.ts';
 import type { Listed } from '../../ports/trackers.ts';
-import type { Archived } from '../store/archive-store.ts';
 import type { Workspace } from '../workspace.ts';
 
 export interface Item extends Content {
@@ -32,8 +31,8 @@ export interface Inventory {
   readonly items: Item[];
   /** Space that `usageOf` does not see: files that are still being hashed, and staged files whose name the disk refuses. */
   reservedBytes: number;
-  /** Archived files that the folder also has under their name. */
-  readonly duplicates: Archived[];
+  /** Selected paths that wait for a version that the listing has a source for. */
+  readonly sourced: Set<string>;
   /** Selected paths that wait for a version that the listing does not have. */
   unlisted: number;
 }
@@ -51,7 +50,7 @@ export function isOutdated({ base, local, remote }: Row): boolean {
 export async function takeInventory(listing: readonly Listed[], parts: InventoryParts): Promise<Inventory> {
   const { space } = parts;
   const unlisted = space.trees.count('deferred').missing;
-  const inventory: Inventory = { items: [], reservedBytes: 0, duplicates: [], unlisted };
+  const inventory: Inventory = { items: [], reservedBytes: 0, sourced: new Set(), unlisted };
   /** Holdings are by hash, so an archived file stands for one version only: a current one, or else the latest. */
   const seen = new Set<string>();
   const current = listing.filter(({ isCurrent }) => isCurrent);
@@ -61,6 +60,7 @@ export async function takeInventory(listing: readonly Listed[], parts: Inventory
     const path = pathOfFileName(listed.fileName);
     const row = space.trees.get(path);
     if (listed.isCurrent && row.state === 'deferred' && row.remote?.content === listed.hash) inventory.unlisted--;
+    if (listed.isCurrent && row.state === 'deferred' && listed.seeders > 0) inventory.sourced.add(path);
     if (!listed.isCurrent && seen.has(listed.hash)) continue;
     const isWanted = parts.isSelected(path) && space.policy.ignoredBy(path, listed.treeBytes > 0) === null;
     if (!isWanted && (listed.isCurrent || space.archived.withContent(listed.hash).length === 0)) continue;
@@ -70,7 +70,35 @@ export async function takeInventory(listing: readonly Listed[], parts: Inventory
     const item = listed.isCurrent ? currentItem(version, row, parts, inventory) : retiredItem(version, row, parts);
     if (item) inventory.items.push(item);
   }
+  inventory.items.push(...leftoversOf(listing, inventory.items, parts));
   return inventory;
+}
+
+/** The archived contents that no item stands for: the trackers have forgotten them, or they are current and in the folder too. */
+function* leftoversOf(listing: readonly Listed[], items: readonly Item[], parts: InventoryParts): Generator<Item> {
+  const known = new Map(
+    listing.toSorted((a, b) => Number(a.isCurrent) - Number(b.isCurrent)).map((one) => [one.hash, one]),
+  );
+  const seen = new Set(items.flatMap(({ place, hash }) => (place === 'archive' ? hash : [])));
+  for (const page of parts.space.archived.pages(1_000)) {
+    for (const { path, local, fate, archivedAtMs, isVerified } of page) {
+      const hash = local.content;
+      const listed = known.get(hash);
+      // Content that the group never received only expires.
+      if (seen.has(hash) || !isVerified || (!listed && fate === 'unreceived')) continue;
+      seen.add(hash);
+      const counts = { copies: 0, keepers: 0, seeders: 0, ...listed };
+      const version = {
+        fileName: fileNameOfPath(path),
+        version: 0,
+        sizeBytes: local.size,
+        treeBytes: 0,
+        isCurrent: false,
+      };
+      const here = parts.hasFailed(hash) ? 'pinned' : 'kept';
+      yield { ...counts, ...version, hash, path, place: 'archive', here, retiredAtMs: archivedAtMs };
+    }
+  }
 }
 
 type Version = Omit<Item, 'here' | 'place'>;
@@ -87,7 +115,6 @@ function currentItem(version: Version, row: Row, parts: InventoryParts, inventor
   }
   const inFolder = (here: Item['here']): Item => ({ ...version, place: 'folder', here });
   if (isSame(row.local, row.remote) && isSame(row.local, row.base?.local)) {
-    if (row.state === 'synced') inventory.duplicates.push(...space.archived.withContent(hash));
     return inFolder(parts.isUsers(row) || parts.hasFailed(hash) ? 'pinned' : 'kept');
   }
   if (isFetching) return inFolder('fetching');

@@ -8,17 +8,18 @@
 
 import { type MtError, toMtError } from '../../../../codec/errors.ts';
 import { BATCH_ITEMS_MAX } from '../../../../codec/tree-rpc.ts';
-import { isSame, type Row } from '../../core/entries.ts';
+import { hasContent, isSame, type Row } from '../../core/entries.ts';
 import { type Plan, planKeep } from '../../core/keeper-plan.ts';
 import { costOf, peakOf } from '../../core/room.ts';
-import { isSelected } from '../../core/selection.ts';
 import type { Listed } from '../../ports/trackers.ts';
-import { PAUSE_MS_PER_VERSION } from '../../ports/trackers.ts';
+import { hashBytesOf, PAUSE_MS_PER_VERSION } from '../../ports/trackers.ts';
+import type { Quota } from '../../rules/policy.ts';
 import { isKeeper } from '../../rules/settings.ts';
-import type { Eviction } from '../archive/evictor.ts';
+import { findLosses } from '../apply/lost-versions.ts';
 import type { Parts } from '../parts.ts';
 import type { Turns } from '../turns.ts';
 import type { Workspace } from '../workspace.ts';
+import type { Eviction } from './admissions.ts';
 import { Admissions } from './admissions.ts';
 import { ArchiveFetcher } from './archive-fetcher.ts';
 import { type Item, isBlocked, isOutdated, takeInventory } from './inventory.ts';
@@ -39,7 +40,7 @@ const RETRY_PAUSES = 10;
 const DISK_CHECK_MS = 5_000;
 const FAILURE_MS: Readonly<Record<string, number>> = { INTEGRITY: 60 * 60_000, LAST_COPY: 60_000 };
 
-const NO_SHORTFALL: Shortfall = { short: 0, isDiskFull: false, sourceless: 0 };
+const NO_SHORTFALL: Shortfall = { short: 0, isDiskFull: false, sourceless: 0, losses: [] };
 
 export class Keeper {
   shortfall = NO_SHORTFALL;
@@ -74,6 +75,7 @@ export class Keeper {
       isLimited: () => this.#isLimited(),
       onDeferred: () => this.#request(),
       isBehind: () => this.#isBehind(),
+      lack: () => this.#lack(),
     });
     this.#archiveFetcher = new ArchiveFetcher(parts, turns, (item, error) => this.#onFetched(item, error));
     parts.space.signal.addEventListener('abort', () => this.#schedule.cancel());
@@ -116,7 +118,7 @@ export class Keeper {
   afterRound(): void {
     const { trees, record } = this.#space;
     if (this.#isOverdue && this.#mayPlan()) this.#schedule.within(0);
-    const changes = `${trees.changeCount} ${this.#parts.archive.addedCount}`;
+    const changes = `${trees.changeCount} ${this.#parts.archive.addedCount} ${this.#parts.evictor.outcomeCount}`;
     if (!isKeeper(record) || changes === this.#seenChanges) return;
     this.#seenChanges = changes;
     this.onSources();
@@ -153,6 +155,12 @@ export class Keeper {
     const { short, isDiskFull, sourceless } = this.shortfall;
     const isUnexplained = this.#planned !== this.#requested || (short > 0 ? isDiskFull : sourceless > 0);
     return isUnexplained && this.#space.trees.has('deferred');
+  }
+
+  #lack(): Quota['lack'] {
+    const { short, isDiskFull, sourceless, losses } = this.shortfall;
+    if (losses.length > 0 || (short > 0 && isDiskFull)) return 'attention';
+    return this.#isBehind() || (short === 0 && sourceless > 0) ? 'syncing' : null;
   }
 
   #onFetched({ hash, path }: Item, error: MtError | null): void {
@@ -202,6 +210,7 @@ export class Keeper {
     const isStale = revision !== this.#space.db.progress.revision && this.#space.trees.has('deferred');
     if (!isFinal || isStale) return this.#followUp();
     this.#planned = requested;
+    this.#space.wake();
     this.#followUpCount = 0;
     const isWaiting = this.shortfall.short + this.shortfall.sourceless + this.#failures.size > 0;
     return isWaiting ? Math.max(RETRY_MS, listing.length * PAUSE_MS_PER_VERSION * RETRY_PAUSES) : IDLE_MS;
@@ -220,7 +229,6 @@ export class Keeper {
     const staging = `${disk.root}/${space.stagingDirectory}`;
     const staged = readStaging(space);
     const inventory = await this.#takeInventory(listing, staged.resumable);
-    for (const file of inventory.duplicates) this.#parts.archive.discard(file);
     const usage = usageOf(space);
     const usedBytes = usage.usedBytes + inventory.reservedBytes;
     const diskBytes = usedBytes + usage.releasedBytes + staged.bytes + freeBytesOf(disk);
@@ -242,7 +250,14 @@ export class Keeper {
     );
     await this.#start([...running, ...started], inventory.items, plan, staging);
     const isDiskFull = roomBytes !== record.keep.roomBytes;
-    this.shortfall = { short: plan.short, isDiskFull, sourceless: plan.sourceless + Math.max(0, inventory.unlisted) };
+    const sourceless = plan.sourceless + Math.max(0, inventory.unlisted);
+    const isUnsourced = ({ path }: Row): boolean => !inventory.sourced.has(path) && space.policy.isSelected(path);
+    const waiting = sourceless > 0 ? space.trees.inState('deferred', Number.MAX_SAFE_INTEGER).filter(isUnsourced) : [];
+    const losses = await findLosses(
+      space,
+      waiting.filter(({ remote }) => hasContent(remote)),
+    );
+    this.shortfall = { short: plan.short, isDiskFull, sourceless, losses };
     // A download that waits for a bundle to be unpacked is admitted by the plan that this change brings.
     return plan.evict.length + plan.cancel.length + usage.releasedBytes === 0;
   }
@@ -261,7 +276,7 @@ export class Keeper {
     return takeInventory(listing, {
       space,
       countsOffline: this.#schedule.countsOffline(isOneOffline),
-      isSelected: (path) => isSelected(path, record.selection),
+      isSelected: (path) => space.policy.isSelected(path) || space.trees.get(path).marks.deselected === 'stays',
       isFetching: (place, path, hash) => {
         if (place === 'archive') return this.#archiveFetcher.has(hash);
         const { state } = space.trees.get(path);
@@ -272,24 +287,31 @@ export class Keeper {
         base!.remote.publisher === record.userId &&
         (record.mode === 'two-way' || space.contents.isUploaded(base!.local.content)),
       isHeldElsewhere: (hash) => space.ports.isHeldElsewhere(hash),
-      hasFailed: (hash) => this.#failures.has(hash),
+      hasFailed: (hash) => this.#failures.has(hash) || this.#parts.evictor.isRefused(hash),
     });
   }
 
   /** @returns the bytes that were freed. */
   async #evictArchived({ evict }: Plan<Item>): Promise<number> {
-    const { space, evictor, archive } = this.#parts;
+    const { space, evictor } = this.#parts;
     const batch = evict.filter(({ content }) => content.place === 'archive').slice(0, BATCH_ITEMS_MAX);
     if (batch.length === 0) return 0;
-    const released = await evictor.release(batch.map(({ content, others }) => ({ ...content, others })));
-    let bytes = 0;
-    for (const { content } of batch) {
-      const { hash, path } = content;
-      if (released.has(hash)) for (const file of space.archived.withContent(hash)) archive.discard(file);
-      if (space.archived.withContent(hash).length === 0) bytes += costOf(content);
-      else if (!released.has(hash)) this.#noteFailure(hash, path, 'LAST_COPY', null);
-    }
-    return bytes;
+    const answer = await space.trackers.checkContents(batch.map(({ content }) => hashBytesOf(content.hash)));
+    const evictions = batch.flatMap(({ content, others, isExpired }, index) => {
+      const standing = {
+        retiredAtMs: answer.retired_at[index] ?? null,
+        isPinned: answer.pinned[index]!,
+        isOverLimit: !isExpired,
+      };
+      return space.archived.withContent(content.hash).map((file) => ({ file, standing, others: Math.max(1, others) }));
+    });
+    await evictor.evict(evictions);
+    const left = batch.filter(({ content }) => space.archived.withContent(content.hash).length > 0);
+    // What waits for proof is planned again once the evictor has an answer.
+    for (const { content } of evictor.isBusy ? [] : left)
+      this.#noteFailure(content.hash, content.path, 'LAST_COPY', null);
+    const gone = batch.filter((eviction) => !left.includes(eviction));
+    return gone.reduce((bytes, { content }) => bytes + costOf(content), 0);
   }
 
   /** Makes `fetched` the only downloads, and evicts files of the folder. */

@@ -1,6 +1,7 @@
 // Computes the figures of `mt show_kept` and of the keeper's metrics.
 
 import type { Row } from '../../core/entries.ts';
+import type { Loss } from '../apply/lost-versions.ts';
 import type { Parts } from '../parts.ts';
 import { isBehind } from '../store/row-codec.ts';
 import { isBlocked } from './inventory.ts';
@@ -14,6 +15,8 @@ export interface Shortfall {
   readonly isDiskFull: boolean;
   /** Files that no online daemon has. */
   readonly sourceless: number;
+  /** Those of them that no daemon has at all. */
+  readonly losses: readonly Loss[];
 }
 
 export interface KeptTotals {

@@ -24,7 +24,8 @@ export function usageOf({ trees, archived, contents }: Workspace): Usage {
   const usage = { usedBytes: 0, releasedBytes: 0 };
   for (const held of trees.heldContents()) usage.usedBytes += cost(held);
   for (const page of archived.pages(1_000))
-    for (const { local, fate } of page) usage[fate === 'released' ? 'releasedBytes' : 'usedBytes'] += cost(local);
+    for (const { local, fate, isVerified } of page)
+      usage[fate === 'evicted' && !isVerified ? 'releasedBytes' : 'usedBytes'] += cost(local);
   return usage;
 }
 

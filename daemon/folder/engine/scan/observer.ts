@@ -1,8 +1,9 @@
 // Turns what the disk has at one path into a local entry. It reads only; scanner.ts stores the result.
+
 import { isMtError } from '../../../../codec/errors.ts';
 import { isInsideLink, pathProblem } from '../../../../codec/group-path.ts';
 import { isErrno } from '../../../system/disk-error.ts';
-import { type Local, NO_LOCAL, type Row } from '../../core/entries.ts';
+import { isSame, type Local, NO_LOCAL, type Row } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
 import { directoryEntry, errnoOf, fileEntry, hasStamp, linkEntry, type Stat } from '../../ports/disk.ts';
 import { PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
@@ -51,7 +52,7 @@ function describe(parts: ObserverParts, row: Row, diskPath: string, stat: Stat):
   const { disk, policy } = parts.space;
   const { path } = row;
   const rule = policy.ignoredBy(path, stat.kind === 'directory');
-  if (rule) return { ...NO_LOCAL, kind: 'ignored', note: rule };
+  if (rule && !mayBeUnchanged(row, stat)) return { ...NO_LOCAL, kind: 'ignored', note: rule };
   if (hasStamp(row.local, stat)) return row.local!;
   const imported = confirmImported(parts.space, row.local, diskPath, stat);
   if (imported) return imported;
@@ -66,6 +67,14 @@ function describe(parts: ObserverParts, row: Row, diskPath: string, stat: Stat):
   return isInside ? linkEntry(stat, target) : { ...NO_LOCAL, kind: 'special', note: MESSAGES.outsideLinkRule };
 }
 
+/** An ignored entry is still read while it may equal its base, so that its content is served. */
+function mayBeUnchanged({ base, local }: Row, stat: Stat): boolean {
+  if (!base) return false;
+  if (stat.kind === 'directory') return base.local.kind === 'directory' || base.local.kind === 'bundle';
+  if (stat.kind !== 'file' || base.local.kind !== 'file' || stat.size !== base.local.size) return false;
+  return hasStamp(base.local, stat) || !local || local.kind === 'unsettled' || isSame(local, base.local);
+}
+
 function describeFile(
   { space, debounce, hasher, rescan }: ObserverParts,
   row: Row,
@@ -78,7 +87,7 @@ function describeFile(
     ? undefined
     : space.trees.withInode(stat.inode).find(({ base }) => hasStamp(base?.local, stat));
   if (known) return known.base!.local;
-  const unsettled: Local = { ...NO_LOCAL, inode: stat.inode };
+  const unsettled: Local = { ...NO_LOCAL, inode: stat.inode, birth: stat.birth };
   const quiet = debounce.changed(row.path, stat);
   if (quiet !== 'quiet') {
     hasher.cancel(diskPath);

@@ -2,10 +2,12 @@
 // changed dirty. It changes nothing on the disk and publishes nothing.
 
 import { parentOf } from '../../../../codec/group-path.ts';
-import { isIdentical, type Local, type Marks, NO_LOCAL, type Row } from '../../core/entries.ts';
+import { isIdentical, isSame, type Local, type Marks, NO_LOCAL, type Row } from '../../core/entries.ts';
 import { join, lastName } from '../../core/paths.ts';
+import { unconfirmed } from '../../core/reconcile.ts';
 import { errnoOf } from '../../ports/disk.ts';
 import type { Workspace } from '../workspace.ts';
+import type { Bundles } from './bundles.ts';
 import { Debounce } from './debounce.ts';
 import type { Hasher } from './hasher.ts';
 import { needsListing, resolveNames } from './names.ts';
@@ -17,6 +19,7 @@ const CHANGES_PER_CHECKPOINT = 20_000;
 export class Scanner {
   readonly debounce: Debounce;
   readonly #space: Workspace;
+  readonly #bundles: Bundles;
   readonly #parts: ObserverParts;
   /** By path: whether everything below it is to be scanned too. */
   #requests = new Map<string, boolean>();
@@ -24,7 +27,8 @@ export class Scanner {
   readonly #listings = new Map<string, Map<string, string>>();
   #checkpointAt = 0;
 
-  constructor(space: Workspace, hasher: Hasher) {
+  constructor(space: Workspace, hasher: Hasher, bundles: Bundles) {
+    this.#bundles = bundles;
     this.#space = space;
     this.debounce = new Debounce(space.clock);
     this.#parts = { space, debounce: this.debounce, hasher, rescan: (path) => this.request(path) };
@@ -136,6 +140,8 @@ export class Scanner {
     if (!space.isActive && !row.base) return false;
     const diskPath = join(space.diskPath(parentOf(row.path)), spelling ?? '');
     let local = spelling === undefined ? null : observe(this.#parts, row, diskPath);
+    if (local?.kind === 'bundle') this.#bundles.onSeen(diskPath, local);
+    if (local?.kind === 'ignored' && !row.base && this.#isInIgnored(row)) local = null;
     if (local === null && row.local !== null && row.base !== null && this.debounce.missing(row.path) !== 'quiet') {
       local = NO_LOCAL;
     } else if (local?.kind !== 'unsettled') {
@@ -155,9 +161,33 @@ export class Scanner {
       row.remote?.kind === 'file' && (local?.kind === 'file' || local?.kind === 'unsettled') && !row.local;
     const isUnverified = (mayBeMoved || this.#mayBeOld(row)) && !row.base && policy.mode !== 'send';
     const marks: Marks = local
-      ? { ...row.marks, spelling: spelled, corrupt: undefined, ...(isUnverified && { unverified: true }) }
-      : { incoming: row.marks.incoming };
+      ? {
+          ...row.marks,
+          spelling: spelled,
+          corrupt: undefined,
+          deselected: this.#deselected(row, local),
+          ...(isUnverified && { unverified: true }),
+        }
+      : marksOfMissing(row);
     trees.update(row.path, { local, marks, state: 'dirty' });
+  }
+
+  /** An ignored directory is read only for the entries that have a base. */
+  #isInIgnored({ path }: Row): boolean {
+    const parent = parentOf(path);
+    return parent !== '' && this.#space.policy.ignoredBy(parent, true) !== null;
+  }
+
+  /** What the user creates or edits in a place that is not selected stays there. A first scan finds only what is older than the selection. */
+  #deselected({ path, base, local: before, marks }: Row, local: Local): Marks['deselected'] {
+    const { policy, db } = this.#space;
+    if (policy.mode !== 'two-way' || policy.isSelected(path)) return undefined;
+    if (marks.deselected === 'stays') return 'stays';
+    const isOlder = marks.deselected === 'leaves' || db.progress.firstScan !== null;
+    if (local.kind === 'unsettled') return isOlder ? 'leaves' : undefined;
+    const isChange =
+      !isSame(local, base?.local) && !isSame(local, before) && local.kind !== 'problem' && local.kind !== 'ignored';
+    return isChange && !isOlder ? 'stays' : undefined;
   }
 
   /** Whether the entry has been out of the engine's sight: in a safe first sync, or while it or a directory above it was ignored. */
@@ -181,14 +211,13 @@ export class Scanner {
       if (child.local?.kind === 'directory') disk.unwatch(this.#space.diskPath(child.path));
       this.debounce.forget(child.path);
       // Ignoring publishes nothing, and neither does a link or a socket in a directory's place.
-      const base = local?.kind === 'ignored' || local?.kind === 'special' ? null : child.base;
-      const lastAgreed = local?.kind === 'ignored' ? this.#space.onIgnored(child) : undefined;
-      trees.update(child.path, {
-        base,
-        local: null,
-        marks: { incoming: child.marks.incoming, lastAgreed },
-        state: 'dirty',
-      });
+      const base =
+        local?.kind === 'special'
+          ? null
+          : local?.kind === 'ignored'
+            ? child.base && unconfirmed(child.base)
+            : child.base;
+      trees.update(child.path, { base, local: null, marks: marksOfMissing({ ...child, base }), state: 'dirty' });
     }
   }
 
@@ -200,4 +229,8 @@ export class Scanner {
     }
     await space.pause();
   }
+}
+
+function marksOfMissing({ base, marks: { incoming, deselected, rule } }: Row): Marks {
+  return base ? { incoming, rule, deselected: deselected === 'stays' ? deselected : undefined } : { incoming };
 }

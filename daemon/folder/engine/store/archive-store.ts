@@ -1,15 +1,13 @@
 // The table `archive`: the replaced and deleted files in a folder's private directory. Knows only SQL.
+
 import type { Statement } from 'better-sqlite3';
 import type { Local } from '../../core/entries.ts';
+import type { ArchivedFacts } from '../../core/retention.ts';
 import type { Contents } from './contents.ts';
 import type { FolderDb } from './folder-db.ts';
 import { packLocal, unpackLocal } from './row-codec.ts';
 
-/**
- * `restorable`: kept while the trackers can restore it. `exempt`: kept for 30 days even if they cannot; `orphan`: the same, and they have
- * said that they cannot. `released`: the trackers no longer count it, and it is deleted once it is verified.
- */
-export type ArchiveFate = 'restorable' | 'exempt' | 'orphan' | 'released';
+export type ArchiveFate = ArchivedFacts['fate'];
 
 export interface Archived {
   /** In the archive directory. */
@@ -30,12 +28,15 @@ export class ArchiveStore {
   readonly #contents: Contents;
   readonly #statements = new Map<string, Statement<unknown[]>>();
   readonly #put: Statement<unknown[]>;
+  readonly #setOrphan: Statement<unknown[]>;
   readonly #delete: Statement<unknown[]>;
 
   constructor(db: FolderDb, contents: Contents) {
     this.#db = db;
     this.#contents = contents;
-    this.#put = db.sql.prepare('INSERT OR REPLACE INTO archive VALUES (?, ?, ?, ?, ?, ?, ?)');
+    this.#put = db.sql.prepare(`INSERT INTO archive VALUES (?, ?, ?, ?, ?, ?, ?, NULL) ON CONFLICT (name) DO UPDATE
+       SET local = excluded.local, archived_at = excluded.archived_at, verified = excluded.verified, fate = excluded.fate`);
+    this.#setOrphan = db.sql.prepare('UPDATE archive SET orphan = ? WHERE name = ? AND orphan IS NOT ?');
     this.#delete = db.sql.prepare('DELETE FROM archive WHERE name = ?');
   }
 
@@ -44,10 +45,10 @@ export class ArchiveStore {
     this.#put.run(name, path, local.content, JSON.stringify(packLocal(local)), archivedAtMs, Number(isVerified), fate);
   }
 
-  setFate({ name, fate: before }: Archived, fate: ArchiveFate): void {
-    if (fate === before) return;
+  /** Records whether the trackers cannot restore it. */
+  setOrphan({ name }: Archived, isOrphan: boolean): void {
     this.#db.begin();
-    this.#db.sql.prepare('UPDATE archive SET fate = ? WHERE name = ?').run(fate, name);
+    this.#setOrphan.run(isOrphan ? 1 : null, name, isOrphan ? 1 : null);
   }
 
   delete({ name, local }: Archived): void {
@@ -56,13 +57,13 @@ export class ArchiveStore {
     this.#contents.claim(local.content);
   }
 
-  has(name: string): boolean {
-    return this.#select('name = ?', name).length > 0;
+  get(name: string): Archived | undefined {
+    return this.#select('name = ?', name)[0];
   }
 
-  /** Files that can be served. */
+  /** Files that can be served. An evicted one that is still being verified is about to be deleted. */
   withContent(hash: string): Archived[] {
-    return this.#select(`hash = ? AND fate <> 'released' LIMIT 16`, hash);
+    return this.#select(`hash = ? AND (fate <> 'evicted' OR verified = 1) LIMIT 16`, hash);
   }
 
   /** The latest files that were at a path. */
@@ -78,8 +79,12 @@ export class ArchiveStore {
     return this.#select('archived_at >= ? ORDER BY archived_at DESC LIMIT ?', atMs, limit);
   }
 
-  orphans(): Archived[] {
-    return this.#select(`fate = 'orphan' ORDER BY path`);
+  hasEvicted(): boolean {
+    return this.#select(`fate = 'evicted' LIMIT 1`).length > 0;
+  }
+
+  orphans(limit: number): Archived[] {
+    return this.#select('orphan = 1 ORDER BY path LIMIT ?', limit);
   }
 
   /** All files, a page at a time. The caller may change them between two pages. */

@@ -8,6 +8,9 @@ export interface StoredContent {
   readonly tree: Uint8Array | null;
 }
 
+/** An entry of a bundle. */
+export type Member = [path: string, kind: 'file' | 'directory', content: string, size: number, executable: boolean];
+
 export class Contents {
   /** Hashes of unpublished files that have changed again. Their manifests can go unless something else uses them. */
   readonly abandoned = new Set<string>();
@@ -26,7 +29,7 @@ export class Contents {
     const { sql } = db;
     this.#db = db;
     this.#put = sql.prepare(
-      'INSERT INTO manifests VALUES (?, ?, ?, NULL, NULL) ON CONFLICT DO UPDATE SET tree = excluded.tree WHERE excluded.tree IS NOT NULL',
+      'INSERT INTO manifests (hash, manifest, tree) VALUES (?, ?, ?) ON CONFLICT DO UPDATE SET tree = excluded.tree WHERE excluded.tree IS NOT NULL',
     );
     this.#get = sql.prepare('SELECT manifest, tree FROM manifests WHERE hash = ?');
     this.#delete = sql.prepare('DELETE FROM manifests WHERE hash = ?');
@@ -50,6 +53,27 @@ export class Contents {
   delete(hash: string): void {
     this.#db.begin();
     this.#delete.run(Buffer.from(hash, 'hex'));
+  }
+
+  setMembers(hash: string, members: readonly Member[]): void {
+    this.#db.begin();
+    this.#db.sql
+      .prepare('UPDATE manifests SET members = ? WHERE hash = ?')
+      .run(JSON.stringify(members), Buffer.from(hash, 'hex'));
+  }
+
+  /** Parents first. Empty if they are not known. */
+  members(hash: string): Member[] {
+    const text = this.#db.sql
+      .prepare('SELECT members FROM manifests WHERE hash = ?')
+      .pluck()
+      .get(Buffer.from(hash, 'hex'));
+    return typeof text === 'string' ? (JSON.parse(text) as Member[]) : [];
+  }
+
+  lacksMembers(hash: string): boolean {
+    const query = 'SELECT 1 FROM manifests WHERE hash = ? AND members IS NULL';
+    return this.#db.sql.prepare(query).get(Buffer.from(hash, 'hex')) !== undefined;
   }
 
   markUploaded(hash: string): void {

@@ -1,81 +1,14 @@
 // The SQLite file of one folder. It has a connection of its own, so that one transaction can stay open while the engine waits for the disk:
 // no base is durable before the files that it describes.
+
 import Database from 'better-sqlite3';
-import { MtError } from '../../../../codec/errors.ts';
 import { FULL_SYNC } from '../../../../codec/system/durable.ts';
-import type { GroupSettings } from '../../../../codec/tree-rpc.ts';
+import type { Cursor, GroupSettings } from '../../../../codec/tree-rpc.ts';
 import type { Sqlite } from '../../../store/store.ts';
 import type { Base } from '../../core/entries.ts';
+import { migrate } from './schema.ts';
 
-const SCHEMA_VERSION = 1;
 const CACHE_KIB = 8_192;
-
-/** Files of the group whose local entry differs from its base. */
-export const CHANGED_HERE = `size IS NOT NULL AND base IS NOT NULL AND local IS NOT '='`;
-
-const SCHEMA = `
-  CREATE TABLE progress (value TEXT NOT NULL) STRICT; -- one row: Progress as JSON
-
-  CREATE TABLE entries (
-    parent   TEXT NOT NULL,    -- the path of its directory; '' at the top
-    name     TEXT NOT NULL,    -- NFC
-    state    TEXT NOT NULL,    -- RowState
-    base     TEXT,             -- JSON: [local, remote]
-    local    TEXT,             -- JSON; '=': as in the base
-    remote   TEXT,             -- JSON; '=': as in the base
-    marks    TEXT,             -- JSON
-    problem  TEXT,             -- JSON
-    woken    INTEGER,          -- 1: one statement set its state with many others, and left the following columns as they were
-    inode    INTEGER,          -- of the base, else of the local entry
-    base_id  INTEGER,          -- the entry id in the base
-    held     INTEGER,          -- the first 48 bits of the hash that the trackers count on
-    size     INTEGER,          -- bytes of the remote file; null: the group has no file here
-    behind   INTEGER NOT NULL, -- 1: the disk lacks the group's state of this path
-    conflict INTEGER,          -- 1: a local entry with the name of a conflict copy
-    UNIQUE (parent, name)
-  ) STRICT;
-  -- The last two columns let a status count the pending rows without reading them.
-  CREATE INDEX entries_by_state ON entries (state, parent, name, behind, size) WHERE state <> 'synced';
-  CREATE INDEX entries_by_inode ON entries (inode) WHERE inode IS NOT NULL;
-  CREATE INDEX entries_by_id ON entries (base_id) WHERE base_id IS NOT NULL;
-  CREATE INDEX entries_by_content ON entries (held) WHERE held IS NOT NULL;
-  CREATE INDEX entries_with_problem ON entries (parent, name) WHERE problem IS NOT NULL;
-  CREATE INDEX entries_in_conflict ON entries (parent, name) WHERE conflict IS NOT NULL;
-  CREATE INDEX entries_changed_here ON entries (parent, name) WHERE ${CHANGED_HERE};
-
-  -- The files that this computer has deleted or overwritten within the guard's window.
-  CREATE TABLE recent_changes (
-    path     TEXT PRIMARY KEY,
-    at       INTEGER NOT NULL, -- Unix ms
-    revision INTEGER NOT NULL, -- of the group before the change
-    shrinks  INTEGER NOT NULL  -- 1: a deletion that no later new file has made up for
-  ) STRICT, WITHOUT ROWID;
-
-  CREATE TABLE manifests (
-    hash     BLOB PRIMARY KEY, -- SHA-256 of the manifest
-    manifest BLOB NOT NULL,    -- codec/manifest.ts
-    tree     BLOB,             -- of a bundle: its tree index
-    uploaded INTEGER,          -- 1: the user shared it from this directory with upload_file
-    claimed  INTEGER           -- 1: the trackers were told that the daemon has the content
-  ) STRICT;
-
-  -- Contents that came or went. Whether the daemon has them is decided when the trackers are told.
-  CREATE TABLE claims (hash TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
-
-  CREATE TABLE archive (
-    name        TEXT PRIMARY KEY, -- in .mt-kept/<group>/
-    path        TEXT NOT NULL,    -- where it was in the folder
-    hash        TEXT NOT NULL,    -- hex
-    local       TEXT NOT NULL,    -- JSON: its stamp in the archive
-    archived_at INTEGER NOT NULL, -- Unix ms
-    verified    INTEGER NOT NULL, -- 1: hashed since it was archived
-    fate        TEXT NOT NULL     -- ArchiveFate
-  ) STRICT;
-  CREATE INDEX archive_by_content ON archive (hash);
-  CREATE INDEX archive_by_path ON archive (path);
-  CREATE INDEX archive_by_age ON archive (archived_at);
-  CREATE INDEX archive_unverified ON archive (name) WHERE verified = 0;
-`;
 
 /** What an applied commit changes in the base. A new version takes the revision of the commit as `began`. */
 export type Effect =
@@ -137,14 +70,24 @@ export interface Progress {
   token: number;
   intent: Intent | null;
   applied: number;
-  /** The mode and the applied revision that the trackers know. */
+  /** The mode, the applied revision and the state that the trackers know. */
   reported: string;
   /** A safe first sync whose scan has not finished. `restored`: another program may still be copying files back. */
   firstScan: 'new' | 'restored' | null;
   /** The folder has ended and its directory is missing, so the trackers do not count its contents. */
   isWithdrawn?: true;
-  /** Some of the waiting claims release files that have become ignored, and that still exist. */
-  isIgnoring?: true;
+  /** Identifies the log from which the remote tree came. Present exactly when the trackers follow log rules 4. */
+  cursor?: Cursor | undefined;
+  /** The trackers have forgotten commits of this folder, so the group is to be treated as after a recovery. */
+  isForgotten?: true;
+  /** The trackers may count copies that this folder gave up in commits that they have forgotten. */
+  hasStaleClaims?: true;
+  /** The inode and birth time of the root when it last had the marker. */
+  root?: string;
+  /** By their names in the archive, the paths of the files that are being evicted. A crash may have left them in either place. */
+  evicting?: Record<string, string>;
+  /** Unix ms at which the newest version was archived that a limit has removed. Earlier changes may not be undone from here. */
+  undoSinceMs?: number;
   /** The user's choice. Without one, the guard is on in a team group. */
   isGuarded?: boolean;
   /** Unix ms: since when the guard has stopped publishing. */
@@ -156,6 +99,11 @@ export interface Progress {
   documents?: OfficeDocument[];
 }
 
+const FIRST_PROGRESS: Progress = {
+  ...{ generation: 0, epoch: null, revision: 0, settings: null, token: 0, intent: null },
+  ...{ applied: 0, reported: '', firstScan: 'new' },
+};
+
 export class FolderDb {
   readonly sql: Sqlite;
   /** Changes are stored by the next `commit`. */
@@ -165,15 +113,10 @@ export class FolderDb {
   /** @param path of the file, or ':memory:' */
   constructor(path: string | Sqlite) {
     this.sql = typeof path === 'string' ? open(path) : path;
-    const version = this.sql.pragma('user_version', { simple: true }) as number;
-    if (version > SCHEMA_VERSION) {
-      throw new MtError(
-        'INTERNAL',
-        `${this.sql.name} belongs to a newer version of mt-peerd`,
-        'Start the newer version.',
-      );
-    }
-    if (version === 0) this.#create();
+    migrate(this.sql);
+    this.sql
+      .prepare('INSERT INTO progress SELECT ? WHERE NOT EXISTS (SELECT 1 FROM progress)')
+      .run(JSON.stringify(FIRST_PROGRESS));
     this.#storedProgress = this.sql.prepare('SELECT value FROM progress').pluck().get() as string;
     this.progress = JSON.parse(this.#storedProgress) as Progress;
   }
@@ -196,25 +139,6 @@ export class FolderDb {
   rollback(): void {
     if (this.sql.inTransaction) this.sql.exec('ROLLBACK');
     this.progress = JSON.parse(this.#storedProgress) as Progress;
-  }
-
-  #create(): void {
-    const progress: Progress = {
-      generation: 0,
-      epoch: null,
-      revision: 0,
-      settings: null,
-      token: 0,
-      intent: null,
-      applied: 0,
-      reported: '',
-      firstScan: 'new',
-    };
-    this.sql.transaction(() => {
-      this.sql.exec(SCHEMA);
-      this.sql.prepare('INSERT INTO progress VALUES (?)').run(JSON.stringify(progress));
-      this.sql.pragma(`user_version = ${SCHEMA_VERSION}`);
-    })();
   }
 }
 

@@ -1,6 +1,8 @@
 // How a row of the three trees is stored. A synced row stores its local and remote entries once, in the base.
+
 import { parentOf } from '../../../../codec/group-path.ts';
 import { originalOf } from '../../core/conflict-name.ts';
+import { heldBy, wantedBy, withheldBy } from '../../core/copies.ts';
 import {
   type Base,
   hasContent,
@@ -8,11 +10,12 @@ import {
   isSame,
   type Local,
   type Marks,
+  needsPerson,
   type Problem,
   type Remote,
   type Row,
-  type RowState,
 } from '../../core/entries.ts';
+import type { RowState } from '../../core/states.ts';
 
 export const READ_COLUMNS = 'parent, name, state, base, local, remote, marks, problem, woken';
 type Json = string | null;
@@ -26,19 +29,27 @@ interface Column {
 }
 
 const AS_IN_BASE = '=';
-/** In these states a local change has not been judged yet. Releasing its old content could make the trackers revert the file. */
-const UNDECIDED: ReadonlySet<RowState> = new Set(['dirty', 'removing', 'publishing', 'unsettled', 'waiting', 'moving']);
 const INACTIVE: ReadonlySet<RowState> = new Set(['synced', 'ignored', 'unselected', 'lingering']);
 
-type LocalTuple = [Local['kind'], string, string, number, string, string, number, string];
+type LocalTuple = [Local['kind'], string, string, number, string, string, number, string, string?];
 type RemoteTuple = [Remote['kind'], string, number, number, number, number, number, number | null, number, string];
 
 export function packLocal(l: Local): LocalTuple {
-  return [l.kind, l.content, l.inode, l.size, l.mtime, l.ctime, Number(l.executable), l.note];
+  return [l.kind, l.content, l.inode, l.size, l.mtime, l.ctime, Number(l.executable), l.note, l.birth];
 }
 
-export function unpackLocal([kind, content, inode, size, mtime, ctime, executable, note]: LocalTuple): Local {
-  return { kind, content, inode, size, mtime, ctime, executable: executable === 1, note };
+export function unpackLocal([
+  kind,
+  content,
+  inode,
+  size,
+  mtime,
+  ctime,
+  executable,
+  note,
+  birth = '',
+]: LocalTuple): Local {
+  return { kind, content, inode, size, mtime, ctime, executable: executable === 1, note, birth };
 }
 
 function packRemote(r: Remote): RemoteTuple {
@@ -112,12 +123,14 @@ const COLUMNS: Readonly<Record<string, Column>> = {
     },
   },
   base_id: { encode: ({ base }) => base?.remote.id || null },
-  held: {
-    encode: (row) => {
-      const held = heldBy(row);
-      return held === null ? null : contentKey(held);
-    },
+  new_inode: {
+    encode: ({ base, local }) =>
+      base && local?.inode && local.inode !== base.local.inode ? inodeKey(local.inode) : null,
   },
+  held: { encode: (row) => keyOrNull(heldBy(row)) },
+  withheld: { encode: (row) => keyOrNull(withheldBy(row)) },
+  wanted: { encode: (row) => keyOrNull(wantedBy(row)) },
+  blocked: { encode: ({ problem }) => (problem && needsPerson(problem) ? 1 : null) },
   size: { encode: ({ remote }) => (hasContent(remote) ? remote!.size : null) },
   behind: { encode: (row) => Number(isBehind(row)) },
   conflict: {
@@ -153,17 +166,13 @@ export function isBehind({ base, local, remote, state }: Row): boolean {
   return !INACTIVE.has(state) && (!isSame(remote, base?.remote) || (remote !== null && local === null));
 }
 
-/** The content for which the trackers should count this row as a copy. */
-export function heldBy({ base, local, state, problem, marks }: Row): string | null {
-  if (!base || marks.stopped || !hasContent(base.local)) return null;
-  // A row that is being retried was judged before.
-  const isUndecided = UNDECIDED.has(state) && problem === null;
-  return isSame(local, base.local) || isUndecided ? base.local.content : null;
-}
-
 /** Index keys are shortened, so a match is compared in full. */
 export function contentKey(hash: string): number {
   return Number.parseInt(hash.slice(0, 12), 16);
+}
+
+function keyOrNull(hash: string | null): number | null {
+  return hash === null ? null : contentKey(hash);
 }
 
 export function inodeKey(inode: string): number {

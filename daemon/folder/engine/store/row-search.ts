@@ -2,7 +2,9 @@
 
 import type { EntryQuery } from '../../../../codec/entry-order.ts';
 import { MtError } from '../../../../codec/errors.ts';
-import { PENDING, type Row, type RowState } from '../../core/entries.ts';
+import type { Row } from '../../core/entries.ts';
+import type { RowState } from '../../core/states.ts';
+import { PENDING } from '../../core/states.ts';
 import type { Workspace } from '../workspace.ts';
 import { decodeRow, keyOf, READ_COLUMNS, type Stored } from './row-codec.ts';
 

@@ -1,19 +1,15 @@
 // The base, local and remote trees of a folder in SQLite. Rows are ordered by directory, then name, so a parent comes before its children.
+
 import type { Statement } from 'better-sqlite3';
-import {
-  emptyRow,
-  hasContent,
-  isIdentical,
-  isSame,
-  type Local,
-  type Row,
-  type RowState,
-  type TreeView,
-} from '../../core/entries.ts';
+import { heldBy, withheldBy } from '../../core/copies.ts';
+import { emptyRow, hasContent, isIdentical, isSame, type Local, type Row, type TreeView } from '../../core/entries.ts';
+import type { RowState } from '../../core/states.ts';
+import { isLegalChange, UNPUBLISHED } from '../../core/states.ts';
 import type { Contents } from './contents.ts';
-import { CHANGED_HERE, type FolderDb } from './folder-db.ts';
-import { contentKey, decodeRow, heldBy, inodeKey, isStored, keyOf, READ_COLUMNS, type Stored } from './row-codec.ts';
+import type { FolderDb } from './folder-db.ts';
+import { contentKey, decodeRow, inodeKey, isStored, keyOf, READ_COLUMNS, type Stored } from './row-codec.ts';
 import { RowWriter } from './row-writer.ts';
+import { CHANGED_HERE } from './schema.ts';
 
 const PAGE_ROWS = 1_000;
 /** Recently used rows stay decoded: the engine reads a row several times in a batch, and its ancestors for every row. */
@@ -23,7 +19,7 @@ const MATCHES_MAX = 16;
 const SHARED = `base IS NOT NULL AND (size IS NOT NULL OR (state = 'dirty' AND held IS NOT NULL))
   AND (marks IS NULL OR marks ->> 'stopped' IS NULL)`;
 const PATH = `CASE parent WHEN '' THEN name ELSE parent || '/' || name END`;
-const UNPUBLISHED = `state <> 'synced' AND state IN ('held', 'moving', 'waiting', 'unsettled', 'dirty', 'removing')`;
+const IS_UNPUBLISHED = `state <> 'synced' AND state IN (${UNPUBLISHED.map((state) => `'${state}'`)})`;
 const DECIDED: ReadonlySet<RowState> = new Set(['problem', 'ignored', 'unselected', 'deferred']);
 
 type RowChange = Partial<Omit<Row, 'path'>>;
@@ -38,13 +34,16 @@ export class Trees implements TreeView {
   readonly #db: FolderDb;
   readonly #contents: Contents;
   readonly #statements = new Map<string, Statement<unknown[]>>();
+  readonly #onBug: (error: Error) => void;
   readonly #writer: RowWriter;
   /** Rows that were read after `wake` had changed them. */
   readonly #woken = new WeakSet<Row>();
   #cache = new Map<string, Row>();
   #olderCache = new Map<string, Row>();
 
-  constructor(db: FolderDb, contents: Contents) {
+  /** @param onBug told of an illegal change of a row's state. */
+  constructor(db: FolderDb, contents: Contents, onBug: (error: Error) => void = () => {}) {
+    this.#onBug = onBug;
     this.#db = db;
     this.#contents = contents;
     this.#writer = new RowWriter(db);
@@ -72,7 +71,8 @@ export class Trees implements TreeView {
   }
 
   withInode(inode: string): Row[] {
-    return this.#select(`inode = ? LIMIT ${MATCHES_MAX}`, inodeKey(inode));
+    const key = inodeKey(inode);
+    return this.#select(`(inode = ? OR new_inode = ?) LIMIT ${MATCHES_MAX}`, key, key);
   }
 
   withBaseId(id: number): Row[] {
@@ -82,6 +82,28 @@ export class Trees implements TreeView {
   /** Rows for which the trackers count this content. */
   holding(hash: string): Row[] {
     return this.#select(`held = ? LIMIT ${MATCHES_MAX}`, contentKey(hash)).filter((row) => heldBy(row) === hash);
+  }
+
+  /** Whether a change that may still be published has replaced this content. */
+  withholds(hash: string): boolean {
+    return this.#select(`withheld = ? LIMIT ${MATCHES_MAX}`, contentKey(hash)).some((row) => withheldBy(row) === hash);
+  }
+
+  /** The paths at which the group has this content and this folder has not. */
+  pathsWanting(hash: string): string[] {
+    const rows = this.#select('wanted = ?', contentKey(hash));
+    return rows.flatMap(({ path, remote }) => (remote?.content === hash ? path : []));
+  }
+
+  /** Whether a problem needs a person. */
+  isBlocked(): boolean {
+    return this.#prepare('SELECT 1 FROM entries WHERE blocked IS NOT NULL LIMIT 1').get() !== undefined;
+  }
+
+  /** Whether one of the group's files was changed here, and a problem keeps that from being published. */
+  hasBlockedChange(): boolean {
+    const where = `${CHANGED_HERE} AND (blocked IS NOT NULL OR (+state = 'waiting' AND local IS NULL))`;
+    return this.#prepare(`SELECT 1 FROM entries WHERE ${where} LIMIT 1`).get() !== undefined;
   }
 
   /** The first rows in a state other than `synced`; with `DESC`, children come before their parents. */
@@ -206,11 +228,15 @@ export class Trees implements TreeView {
 
   /** The paths of the group's files whose local entry differs from its base. */
   changedHere(): string[] {
-    return this.#prepare(`SELECT ${PATH} FROM entries WHERE ${CHANGED_HERE}`).pluck().all() as string[];
+    return this.#prepare(`SELECT ${PATH} FROM entries WHERE ${CHANGED_HERE} AND state <> 'ignored'`)
+      .pluck()
+      .all() as string[];
   }
 
   changedHereCount(): number {
-    return this.#prepare(`SELECT count(*) FROM entries WHERE ${CHANGED_HERE}`).pluck().get() as number;
+    return this.#prepare(`SELECT count(*) FROM entries WHERE ${CHANGED_HERE} AND state <> 'ignored'`)
+      .pluck()
+      .get() as number;
   }
 
   /** How many of the group's files have a base here, up to `limit`. */
@@ -221,7 +247,7 @@ export class Trees implements TreeView {
 
   /** The paths that may have a change to publish, parents first. */
   unpublished(): string[] {
-    const query = `SELECT ${PATH} FROM entries WHERE ${UNPUBLISHED} ORDER BY parent, name`;
+    const query = `SELECT ${PATH} FROM entries WHERE ${IS_UNPUBLISHED} ORDER BY parent, name`;
     return this.#prepare(query).pluck().all() as string[];
   }
 
@@ -230,7 +256,7 @@ export class Trees implements TreeView {
     const changed = `${CHANGED_HERE} AND state <> 'waiting'`;
     const query = `SELECT count(*) FILTER (WHERE ${changed} AND local IS NULL) AS deleted,
       count(*) FILTER (WHERE ${changed} AND local IS NOT NULL) AS overwritten,
-      count(*) FILTER (WHERE base IS NULL AND remote IS NULL AND local IS NOT NULL) AS added FROM entries WHERE ${UNPUBLISHED}`;
+      count(*) FILTER (WHERE base IS NULL AND remote IS NULL AND local IS NOT NULL) AS added FROM entries WHERE ${IS_UNPUBLISHED}`;
     return this.#prepare(query).get() as { deleted: number; overwritten: number; added: number };
   }
 
@@ -264,6 +290,8 @@ export class Trees implements TreeView {
 
   #change(before: Row, change: RowChange): Row {
     const row = { ...before, ...change };
+    if (isStored(before) && !isLegalChange(before.state, row.state))
+      this.#onBug(new Error(`${row.path} changes from ${before.state} to ${row.state}`));
     const kept = this.#remember(isStored(row) ? row : emptyRow(row.path));
     this.#writer.put(isStored(before) && !this.#woken.has(before) ? before : null, kept);
     if (before.base !== row.base) this.isBaseChanged = true;
@@ -285,6 +313,9 @@ export class Trees implements TreeView {
       this.#contents.claim(held);
     }
     if (heldBefore !== null && held !== heldBefore) this.#contents.claim(heldBefore);
+    // The content is back, or is gone now.
+    const withheld = heldBefore === null ? withheldBy(before) : null;
+    if (withheld !== null && withheld !== withheldBy(row)) this.#contents.claim(withheld);
   }
 
   #remember(row: Row): Row {

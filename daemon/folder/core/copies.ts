@@ -1,0 +1,33 @@
+// Which contents a row counts as having, and why it gives one up.
+//
+//   held       the bytes are here, or may be: the file is unchanged, unreadable, or its change has not been judged yet
+//   withheld   a user's change has replaced them and may still be published: it is ignored, held, being written or refused for now
+//   gone       anything else. Only this lets the trackers make an earlier version current
+
+import type { Row } from './entries.ts';
+import { hasContent, isIntact, isSame } from './entries.ts';
+import { UNDER_WAY, UNJUDGED } from './states.ts';
+
+/** The content for which the trackers should count this row as a copy. */
+export function heldBy({ base, local, state, problem, marks }: Row): string | null {
+  if (!base || marks.stopped || !hasContent(base.local)) return null;
+  // A row that is being retried was judged before, and so was an ignored one.
+  const isWaiting = UNJUDGED.includes(state) || state === 'waiting' || state === 'moving' || state === 'leaving';
+  const isUndecided = isWaiting && problem === null && marks.rule === undefined;
+  return isSame(local, base.local) || isUndecided || local?.kind === 'problem' ? base.local.content : null;
+}
+
+export function withheldBy(row: Row): string | null {
+  const { base, local, state, problem, marks } = row;
+  if (!base || marks.stopped || !hasContent(base.local) || heldBy(row) !== null) return null;
+  const isPending =
+    marks.rule !== undefined || state === 'held' || local?.kind === 'unsettled' || problem?.retry === 'tracker';
+  return isPending ? base.local.content : null;
+}
+
+/** The group's content at this path, if the row has come to rest without it. */
+export function wantedBy(row: Row): string | null {
+  const { remote, state } = row;
+  if (!hasContent(remote) || state === 'synced' || UNDER_WAY.includes(state)) return null;
+  return isIntact(row) && isSame(row.local, remote) ? null : remote!.content;
+}

@@ -1,0 +1,76 @@
+// The states of a row, and their legal changes.
+//
+//   any state ──▶ dirty ──▶ removing        a scan, the feed, a command or a retry; then the reconciler
+//   dirty, removing ──▶ any state           the reconciler's step
+//   any state ──▶ publishing                as the source of a move
+//   queued, queued-large ──▶ fetching ──▶ problem
+//   publishing ──▶ waiting, problem         a refused commit
+//   leaving ──▶ problem                     no proof, or the file is in use
+
+export type RowState =
+  /** To be reconciled. `removing` rows come after all others, so that a move is recognised before its source is removed. */
+  | 'dirty'
+  | 'removing'
+  /** A step is under way. */
+  | 'publishing'
+  | 'queued'
+  | 'queued-large'
+  | 'fetching'
+  /** It is to leave this disk, and other daemons are being asked to confirm their copies. */
+  | 'leaving'
+  /** Reconciled again after the scanner (`unsettled`) or any other row has made progress. `moving`: for the source of a move. */
+  | 'unsettled'
+  | 'waiting'
+  | 'moving'
+  /** The guard holds its change back. */
+  | 'held'
+  /** A directory that the group removed or this computer deselected, kept alive by files that do not sync. */
+  | 'lingering'
+  | 'synced'
+  | 'ignored'
+  | 'unselected'
+  /** A keeper's quota has no place for it. */
+  | 'deferred'
+  | 'problem';
+
+const OUTCOMES: Partial<Record<RowState, readonly RowState[]>> = {
+  queued: ['fetching'],
+  'queued-large': ['fetching'],
+  fetching: ['problem'],
+  publishing: ['waiting', 'problem'],
+  leaving: ['problem'],
+};
+
+export function isLegalChange(from: RowState, to: RowState): boolean {
+  return (
+    from === to ||
+    to === 'dirty' ||
+    to === 'publishing' ||
+    from === 'dirty' ||
+    from === 'removing' ||
+    (OUTCOMES[from]?.includes(to) ?? false)
+  );
+}
+
+/** A step is due or under way. */
+export const UNDER_WAY: readonly RowState[] = [
+  'dirty',
+  'removing',
+  'publishing',
+  'queued',
+  'queued-large',
+  'fetching',
+  'leaving',
+];
+/** Being scanned, reconciled or transferred. */
+export const IN_PROGRESS: readonly RowState[] = [...UNDER_WAY, 'unsettled'];
+/** What a listing shows as pending. */
+export const PENDING: readonly RowState[] = [...IN_PROGRESS, 'waiting', 'moving'];
+/** Woken whenever another row has changed. */
+export const WAITING: readonly RowState[] = ['waiting', 'moving', 'lingering'];
+/** Woken by a restart or a change of the policy. */
+export const RESTING: readonly RowState[] = ['unsettled', 'ignored', 'unselected', 'deferred', 'problem', 'held'];
+/** A local change has not been judged yet. */
+export const UNJUDGED: readonly RowState[] = ['dirty', 'removing', 'publishing', 'unsettled'];
+/** The row may have a change to publish. */
+export const UNPUBLISHED: readonly RowState[] = ['held', 'moving', 'waiting', 'unsettled', 'dirty', 'removing'];

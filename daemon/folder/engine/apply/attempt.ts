@@ -1,0 +1,53 @@
+// Runs one row's work on the disk, and turns a failure into that row's state.
+
+import { isMtError } from '../../../../codec/errors.ts';
+import { fileError, isErrno } from '../../../system/disk-error.ts';
+import type { Problem } from '../../core/entries.ts';
+import { errnoOf, StaleScan } from '../../ports/disk.ts';
+import type { Scanner } from '../scan/scanner.ts';
+import type { Workspace } from '../workspace.ts';
+import type { Preconditions } from './preconditions.ts';
+
+const KEEPS_CHANGING: Problem = {
+  code: 'TIMEOUT',
+  message: 'It changed on the disk while it was being synced. The daemon tries again',
+  retry: 'disk',
+};
+
+interface AttemptParts {
+  readonly space: Workspace;
+  readonly scanner: Scanner;
+  readonly preconditions: Preconditions;
+}
+
+/** A failure of the disk concerns only this row. */
+export function attempt({ space, scanner, preconditions }: AttemptParts, path: string, work: () => void): void {
+  try {
+    work();
+  } catch (error) {
+    if (error instanceof StaleScan) {
+      scanner.request(error.path, true);
+      // The scan may find nothing new if the change has been undone, so the row is tried again in any case: once at once, then with a pause.
+      if (space.stale.has(path)) space.trees.update(path, { state: 'problem', problem: KEEPS_CHANGING });
+      else space.trees.setState(path, 'dirty');
+      space.stale.add(path);
+      return;
+    }
+    if (!isErrno(error) && !isMtError(error)) throw error;
+    preconditions.reset();
+    scanner.request(path);
+    space.trees.update(path, { state: 'problem', problem: diskProblem(error, path) });
+  }
+}
+
+function diskProblem(error: unknown, path: string): Problem {
+  if (['EINVAL', 'EILSEQ', 'ENAMETOOLONG'].includes(errnoOf(error))) {
+    return {
+      code: 'INVALID_NAME',
+      message: 'This disk does not allow its name. Rename it on another computer',
+      retry: 'disk',
+    };
+  }
+  const { code, message, suggestion } = fileError(error, path);
+  return { code, message: suggestion ? `${message}. ${suggestion}` : message, retry: 'disk' };
+}

@@ -1,0 +1,45 @@
+// The only code that deletes a file from the archive, and so the only place where the daemon destroys a folder's bytes. It adds what the
+// disk shows at this moment to the caller's facts, and deletes only if core/retention.ts then names a reason.
+import { isErrno } from '../../../system/disk-error.ts';
+import type { DestroyReason, Standing } from '../../core/retention.ts';
+import { destroyReason } from '../../core/retention.ts';
+import type { Archived } from '../store/archive-store.ts';
+import type { Workspace } from '../workspace.ts';
+import type { Archive } from './archive.ts';
+
+export class Destroyer {
+  readonly #space: Workspace;
+  readonly #archive: Archive;
+
+  constructor(space: Workspace, archive: Archive) {
+    this.#space = space;
+    this.#archive = archive;
+  }
+
+  /** The reason that would hold if the file is unchanged and closed. It asks neither the disk nor anybody else. */
+  wouldDestroy(file: Archived, standing: Standing): DestroyReason | null {
+    return destroyReason({ ...file, ...standing, handle: null }, this.#space.clock.surelyMs());
+  }
+
+  /** Call `space.inUse.reset` after a pause. @returns null if the file stays. */
+  destroy({ name }: Archived, standing: Standing): DestroyReason | null {
+    const { archived, disk, inUse, clock, db } = this.#space;
+    const file = archived.get(name);
+    if (!file) return null;
+    const diskPath = this.#archive.diskPathOf(file);
+    try {
+      const handle = inUse.handleOf(diskPath);
+      const isVerified = file.isVerified && this.#archive.check([file]);
+      const reason = destroyReason({ ...file, ...standing, isVerified, handle }, clock.surelyMs());
+      if (reason === null) return null;
+      disk.removeTree(diskPath);
+      archived.delete(file);
+      if (reason === 'over the limit')
+        db.progress.undoSinceMs = Math.max(db.progress.undoSinceMs ?? 0, Math.ceil(file.archivedAtMs));
+      return reason;
+    } catch (error) {
+      if (!isErrno(error)) throw error;
+      return null; // the next collection tries again
+    }
+  }
+}

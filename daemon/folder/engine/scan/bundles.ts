@@ -1,0 +1,92 @@
+// Gives the files of a bundle a base of their own. A bundle has one hash, so a two-way folder hashes each of its files in the background
+// while it is unchanged. When both sides have changed the bundle, those hashes tell whose change each difference is.
+
+import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
+import { SYSTEM_FILES } from '../../../disk/tree/system-files.ts';
+import type { Base, Local, Row } from '../../core/entries.ts';
+import { assumedRemote, BUNDLED, IMPORTED, NO_LOCAL, UNCONFIRMED } from '../../core/entries.ts';
+import { join } from '../../core/paths.ts';
+import { hashBytes, hashedFrom } from '../../disk/hash-bytes.ts';
+import type { Member } from '../store/contents.ts';
+import type { Workspace } from '../workspace.ts';
+import { bundleStamp } from './bundle-stamp.ts';
+
+export class Bundles {
+  readonly #space: Workspace;
+  /** By the bundle's hash. null: it is being read. */
+  readonly #jobs = new Map<string, Member[] | null>();
+
+  constructor(space: Workspace) {
+    this.#space = space;
+  }
+
+  get isBusy(): boolean {
+    return this.#jobs.size > 0;
+  }
+
+  /** The scanner has found this bundle unchanged. */
+  onSeen(diskPath: string, bundle: Local): void {
+    const { record, contents, wake } = this.#space;
+    const hash = bundle.content;
+    if (record.mode !== 'two-way' || !record.isActive || this.#jobs.has(hash) || !contents.lacksMembers(hash)) return;
+    this.#jobs.set(hash, null);
+    // After a failure the next scan tries again.
+    void this.#read(diskPath, bundle)
+      .catch(() => null)
+      .then((members) => {
+        if (members) this.#jobs.set(hash, members);
+        else this.#jobs.delete(hash);
+        wake();
+      });
+  }
+
+  /** Stores what has been read. */
+  collect(): void {
+    for (const [hash, members] of this.#jobs) {
+      if (members) this.#space.contents.setMembers(hash, members);
+      if (members) this.#jobs.delete(hash);
+    }
+  }
+
+  /** Without the hashes, every file in the directory counts as new. */
+  unbundle({ path, base, local }: Row): void {
+    const { trees, contents, policy } = this.#space;
+    const began = base!.remote.began === UNCONFIRMED ? UNCONFIRMED : BUNDLED;
+    const baseOf = (entry: Local): Base => ({ local: entry, remote: { ...assumedRemote(entry), began } });
+    for (const [inner, kind, content, size, executable] of contents.members(base!.local.content)) {
+      const row = trees.get(join(path, inner));
+      if (row.base || policy.ignoredBy(row.path, kind === 'directory') !== null) continue;
+      const member = { ...NO_LOCAL, kind, content, size, executable, ctime: kind === 'file' ? IMPORTED : '' };
+      trees.update(row.path, { base: baseOf(member), state: 'dirty' });
+    }
+    trees.update(path, { base: baseOf(local?.kind === 'directory' ? local : { ...NO_LOCAL, kind: 'directory' }) });
+  }
+
+  /** @returns null if the bundle has changed meanwhile. */
+  async #read(root: string, bundle: Local): Promise<Member[] | null> {
+    const space = this.#space;
+    const { disk, signal } = space;
+    const members: Member[] = [];
+    const visit = async (directory: string): Promise<void> => {
+      for (const name of disk.list(directory === '' ? root : join(root, directory))) {
+        const inner = join(directory, name);
+        const diskPath = join(root, inner);
+        const stat = SYSTEM_FILES.has(name) ? null : disk.stat(diskPath);
+        if (stat?.kind === 'directory') {
+          members.push([inner.normalize(), 'directory', '', 0, false]);
+          await visit(inner);
+        } else if (stat?.kind === 'file') {
+          const isSmall = stat.size <= SMALL_FILE_BYTES_MAX;
+          const { hash } = isSmall
+            ? hashBytes(disk.read(diskPath))
+            : hashedFrom(await disk.hash(diskPath, stat.size, signal));
+          members.push([inner.normalize(), 'file', hash, stat.size, stat.executable]);
+        }
+        if (space.clock.isSliceOver()) await space.pause();
+      }
+    };
+    await space.pause();
+    await visit('');
+    return bundleStamp(disk, root) === bundle.mtime ? members : null;
+  }
+}

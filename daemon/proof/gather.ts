@@ -1,0 +1,90 @@
+// Gathers fresh proof (codec/proof.ts): asks the listed holders, in batches, to check their copies. It deletes nothing. The caller sends
+// the result with a commit, and may delete a content once the log has accepted its eviction.
+
+import type { Result } from '../../codec/rpc.ts';
+import type { TrackerApi } from '../../codec/tracker-rpc.ts';
+import type { Commit } from '../../codec/tree-rpc.ts';
+
+export type Holder = Result<TrackerApi, 'locate_holders'>['holders'][number];
+
+/** A copy that another daemon is asked about. A file of another name does not count, because its user may edit it. */
+export interface Copy {
+  /** Manifest hash, in hex. */
+  readonly hash: string;
+  /** The daemon must have the content at this path, or in its archive. null: anywhere. */
+  readonly path: string | null;
+}
+
+/** For one group. */
+export interface ProofPorts {
+  /** @returns null if the trackers are of an older release. @throws MtError */
+  locate(hashes: readonly string[]): Promise<Result<TrackerApi, 'locate_holders'> | null>;
+  /** Never fails: a daemon that cannot be reached confirms nothing. @returns `older` for a daemon of an older release. */
+  ask(holder: Holder, copies: readonly Copy[]): Promise<readonly boolean[] | 'older'>;
+}
+
+export interface Need {
+  readonly hash: string;
+  /** Each of these must be confirmed by `others` daemons. */
+  readonly paths: readonly (string | null)[];
+  readonly others: number;
+}
+
+/** `last_copy`: the trackers list no other holder, online or not. */
+export type NoProof = 'last_copy' | 'unconfirmed' | 'older_daemon' | 'older_trackers';
+
+export interface Proof {
+  /** The field `proof` of the commit. */
+  readonly commit: NonNullable<Commit['proof']>;
+  /** By hash: the field `by` of its eviction, or why there is no proof. */
+  readonly verdicts: ReadonlyMap<string, number[] | NoProof>;
+}
+
+/** @param needs at most BATCH_ITEMS_MAX, each content once. @throws MtError if the trackers cannot be asked. */
+export async function gatherProof(ports: ProofPorts, needs: readonly Need[]): Promise<Proof> {
+  const located = await ports.locate(needs.map(({ hash }) => hash));
+  if (!located) {
+    return {
+      commit: { asked_at: 0, confirmers: [] },
+      verdicts: new Map(needs.map(({ hash }) => [hash, 'older_trackers'])),
+    };
+  }
+  const tallies = needs.map((need) => ({
+    ...need,
+    counts: need.paths.map(() => 0),
+    by: new Set<number>(),
+    olderCount: 0,
+  }));
+  const confirmers: string[] = [];
+  for (const holder of located.holders) {
+    const open = holder.items
+      .flatMap((item) => tallies[item] ?? [])
+      .flatMap((tally) =>
+        tally.paths.flatMap((path, at) => (tally.counts[at]! < tally.others ? { tally, path, at } : [])),
+      );
+    if (open.length === 0) continue;
+    const answer = await ports.ask(
+      holder,
+      open.map(({ tally, path }) => ({ hash: tally.hash, path })),
+    );
+    if (answer === 'older') for (const tally of new Set(open.map((one) => one.tally))) tally.olderCount++;
+    if (answer === 'older' || !answer.includes(true)) continue;
+    for (const { tally, at } of open.filter((_, index) => answer[index])) {
+      tally.counts[at]!++;
+      tally.by.add(confirmers.length);
+    }
+    confirmers.push(holder.peer.fingerprint);
+  }
+  const verdictOf = (
+    { counts, others, by, olderCount }: (typeof tallies)[number],
+    index: number,
+  ): number[] | NoProof => {
+    if (located.copies[index] === 0) return 'last_copy';
+    if (counts.every((count) => count >= others)) return [...by];
+    return olderCount > 0 ? 'older_daemon' : 'unconfirmed';
+  };
+  return {
+    commit: { asked_at: located.index, confirmers },
+    verdicts: new Map(tallies.map((tally, index) => [tally.hash, verdictOf(tally, index)])),
+  };
+}
