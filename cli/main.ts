@@ -27,4 +27,6 @@ for (const stream of [process.stdout, process.stderr]) {
 runWords(process.argv.slice(2), interrupt.signal).then((exit) => {
   process.exitCode = exit;
   if (endedBy) process.kill(process.pid, endedBy);
+  // Output that a full pipe has not taken would keep the process alive after Ctrl-C.
+  else if (exit === EXIT_OF.INTERRUPTED && process.stdout.writableLength > 0) process.exit();
 });

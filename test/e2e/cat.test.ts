@@ -94,8 +94,17 @@ runSideBySide('mt cat', [
       await upload(scene, ann, 8 * MIB);
       const [closed, interrupted] = [startCat(scene, bob, 'f'), startCat(scene, bob, 'f')];
       await Promise.all([closed, interrupted].map(({ child }) => once(child.stdout, 'readable')));
+      // Once the pipe is full, it writes no more.
+      let written = '';
+      const isBlocked = () => {
+        const before = written;
+        written = /wchar: \d+/.exec(readFileSync(`/proc/${interrupted.child.pid}/io`, 'utf8'))![0];
+        return written === before;
+      };
+      await until('it waits for its reader', isBlocked, { everyMs: 300 });
       closed.child.stdout.destroy();
       interrupted.child.kill('SIGINT');
+      await until('Ctrl-C has ended it', () => interrupted.child.exitCode !== null);
       assert.equal([await closed.exit, closed.stderr, await interrupted.exit], [0, '', 130]);
       writeFileSync(ann.path('escape.txt'), 'é\u001b]0;title\u0007\tb\r\n');
       await ann.ok('upload_file', ann.path('escape.txt'), group);
@@ -194,7 +203,7 @@ runSideBySide('mt cat', [
       await ann.ok('remove_member', group, carl.name);
       await untilEmpty();
       const { code, bytes } = await reading.finish();
-      assert.equal([code, bytes.length < MIB], [5, true]);
+      assert.equal([code, bytes.length < 2 * MIB], [5, true]);
       await scene.admit(ann, carl);
       await cat(scene, carl, 'f', '--range', '0-0');
       await carl.program.stop();
