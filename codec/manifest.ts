@@ -37,6 +37,14 @@ export function pieceSha256(manifest: Manifest, index: number): Uint8Array {
   return manifest.rows.subarray(index * ROW_SIZE + SHA1_SIZE, (index + 1) * ROW_SIZE);
 }
 
+/** Whether two manifests describe the same bytes. Their hashes may still differ, if one has a false SHA-1. */
+export function describeSameBytes(a: Manifest, b: Manifest): boolean {
+  if (a.size !== b.size || a.pieceSize !== b.pieceSize || a.treeSize !== b.treeSize) return false;
+  for (let piece = 0; piece < a.pieceCount; piece++)
+    if (Buffer.compare(pieceSha256(a, piece), pieceSha256(b, piece)) !== 0) return false;
+  return true;
+}
+
 export function encodeManifest(manifest: Manifest): Uint8Array {
   const { treeSize } = manifest;
   const headerSize = treeSize === undefined ? HEADER_SIZE : TREE_HEADER_SIZE;

@@ -181,9 +181,10 @@ export class Archive {
       if (stat.kind === 'file' && !local) {
         const hashed = this.#hasher.hash(this.diskPathOf(file), stat, () => {});
         if (hashed === 'pending') return false;
-        if (hashed !== 'changed' && hashed.hash === file.local.content) {
-          local = fileEntry(stat, hashed.hash);
-          contents.put(hashed.hash, hashed.manifest);
+        const found = hashed === 'changed' ? null : this.#hasher.identify(hashed, [file.local.content]);
+        if (found?.hash === file.local.content) {
+          local = fileEntry(stat, found.hash);
+          contents.put(found.hash, found.manifest);
         }
       }
       if (!local) this.#giveBack(file);

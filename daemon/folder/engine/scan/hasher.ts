@@ -1,6 +1,7 @@
 // Hashes a folder's files: a small one at once, a large one in the background, so that it delays no other file.
 
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
+import { decodeManifest, describeSameBytes } from '../../../../codec/manifest.ts';
 import type { Hashed } from '../../disk/hash-bytes.ts';
 import { hashBytes, hashedFrom } from '../../disk/hash-bytes.ts';
 import { hasStamp, type Stat } from '../../ports/disk.ts';
@@ -36,6 +37,21 @@ export class Hasher {
     this.#jobs.delete(diskPath);
     if ('error' in job.outcome) throw job.outcome.error;
     return hashedFrom(job.outcome.manifest);
+  }
+
+  /**
+   * The known content that has the same bytes, or else `hashed`. A folder does not check a publisher's SHA-1, so a file that it received
+   * may hash to another manifest without having changed.
+   * @param known the hashes of the contents that the file may have.
+   */
+  identify(hashed: Hashed, known: readonly string[]): Hashed {
+    if (known.includes(hashed.hash)) return hashed;
+    for (const hash of known) {
+      const manifest = this.#space.contents.get(hash)?.manifest;
+      if (manifest && describeSameBytes(decodeManifest(manifest), decodeManifest(hashed.manifest)))
+        return { hash, manifest };
+    }
+    return hashed;
   }
 
   cancel(diskPath: string): void {

@@ -96,8 +96,12 @@ function describeFile(
   const hashed = hasher.hash(diskPath, stat, () => rescan(row.path));
   if (hashed === 'changed') rescan(row.path);
   if (typeof hashed === 'string') return unsettled;
-  space.contents.put(hashed.hash, hashed.manifest);
-  return fileEntry(stat, hashed.hash);
+  const earlier = (row.base ? [row] : space.trees.withInode(stat.inode)).flatMap(({ base }) =>
+    base?.local.kind === 'file' && base.local.size === stat.size ? base.local.content : [],
+  );
+  const { hash, manifest } = hasher.identify(hashed, earlier);
+  space.contents.put(hash, manifest);
+  return fileEntry(stat, hash);
 }
 
 function describeDirectory({ space }: ObserverParts, row: Row, diskPath: string, stat: Stat): Local {
