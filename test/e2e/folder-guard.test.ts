@@ -74,6 +74,17 @@ runSideBySide('the guard', [
     },
   },
   {
+    name: 'one confirmation publishes files that are overwritten and renamed',
+    async run(scene) {
+      const [a, b] = await scene.pair(files(0, 110));
+      encrypt(a, files(0, 110));
+      await heldIn(a);
+      await a.ok('sync', '--confirm');
+      const paths = Object.keys(files(0, 110));
+      await expectEverywhere([a, b], Object.fromEntries(paths.map((path) => [`${path}.locked`, `encrypted ${path}`])));
+    },
+  },
+  {
     name: 'a slow change adds up against the size that the folder had, and putting the files back ends the hold',
     async run(scene) {
       const [a, b] = await scene.pair(files(0, 330));

@@ -27,13 +27,18 @@ export function localMove(row: Row, local: Local, view: TreeView, policy: Policy
   return isAllowed && isSynced ? { op: 'move', from: source.path } : null;
 }
 
+/** A file may have been edited too. The move then gives it its base, against which the edit is published as the next version. */
 function wasEntry({ base }: Row, local: Local): boolean {
-  if (!base || base.remote.began === UNCONFIRMED || base.local.inode !== local.inode) return false;
-  return isSame(base.local, local) && (local.kind !== 'directory' || base.local.ctime === local.ctime);
+  return (
+    base !== null &&
+    base.remote.began !== UNCONFIRMED &&
+    base.local.kind === local.kind &&
+    isSameFile(base.local, local)
+  );
 }
 
 /** The other rows whose local entry has the inode of this row's base. */
-function successorsOf({ path, base }: Row, view: TreeView): Row[] {
+export function successorsOf({ path, base }: Row, view: TreeView): Row[] {
   const { inode } = base!.local;
   return inode ? view.withInode(inode).filter((other) => other.path !== path && other.local?.inode === inode) : [];
 }

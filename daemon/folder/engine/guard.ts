@@ -13,7 +13,7 @@ import {
   type Verdict,
   verdictOf,
 } from '../core/guard.ts';
-import { localMove } from '../core/moves.ts';
+import { localMove, successorsOf } from '../core/moves.ts';
 import type { RowState } from '../core/states.ts';
 import { UNPUBLISHED } from '../core/states.ts';
 import type { Step } from '../core/steps.ts';
@@ -126,7 +126,9 @@ export class Guard {
   async confirm(): Promise<void> {
     const { trees } = this.#space;
     await this.#forEach(trees.changedHere(), (row) => {
-      trees.update(row.path, { marks: { ...row.marks, confirmed: confirmationOf(row) } });
+      // The edit of a renamed file is published under its new name.
+      for (const one of row.base && !row.local ? [row, ...successorsOf(row, trees)] : [row])
+        trees.update(one.path, { marks: { ...one.marks, confirmed: confirmationOf(one) } });
     });
     this.#recent.clear();
     this.#release();

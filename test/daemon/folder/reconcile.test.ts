@@ -18,13 +18,14 @@ const test = suite('reconcile');
 
 /**
  * `-` nothing, `v1` a file with that content, `dir`, `>a` a link, `b1` a bundle, or a kind that only the disk has. After it: `+x` executable,
- * `@2` another mtime, `#2` another inode or entry id, `!` published again since, `?` an unconfirmed base, `^` a mount point.
+ * `@2` another mtime, `#2` another inode or entry id, `!` published again since, `?` an unconfirmed base, `^` a mount point,
+ * `*1` a birth time.
  */
 type Side = string;
 type Entry = readonly [base: Side, local: Side, remote: Side, more?: Partial<Row>];
 
 function parse(side: Side) {
-  const word = /^[^+@#!?^]*/.exec(side)![0];
+  const word = /^[^+@#!?^*]*/.exec(side)![0];
   const kind = { v: 'file', b: 'bundle', d: 'directory', '>': 'link' }[word[0]!] ?? word;
   const content = kind === 'link' ? word.slice(1) : kind === 'file' || kind === 'bundle' ? word : '';
   const numberAfter = (sign: string) => Number(side.split(sign)[1]?.[0] ?? 1);
@@ -43,6 +44,7 @@ function localOf(side: Side): Local | null {
     executable,
     mtime: `${time}000000`,
     inode: String(id),
+    birth: side.split('*')[1] ?? '',
     note,
   };
 }
@@ -238,6 +240,20 @@ const SEVERAL: readonly (readonly [string, Record<string, Entry>, string])[] = [
   ],
   ['a reused inode', { new: ['-', 'v2', '-'], old: ['v1', '-', 'v1'] }, 'put'],
   ['a hard link', { new: ['-', 'v1', '-'], old: ['v1', 'v1', 'v1'] }, 'put'],
+  ['a rename and an edit', { new: ['-', 'v2*1', '-'], old: ['v1*1', '-', 'v1'] }, 'move from old'],
+  ['the old name of a renamed and edited file', { old: ['v1*1', '-', 'v1'], new: ['-', 'v2*1', '-'] }, 'waiting'],
+  ['a new file with the inode of a deleted one', { new: ['-', 'v2*2', '-'], old: ['v1*1', '-', 'v1'] }, 'put'],
+  ['a rename and an edit on a disk without birth times', { new: ['-', 'v2', '-'], old: ['v1', '-', 'v1'] }, 'put'],
+  [
+    'an edited backup beside a new file of the old name',
+    { new: ['-', 'v2*1', '-'], old: ['v1*1', 'v3#2', 'v1'] },
+    'put',
+  ],
+  [
+    'the same rename on both sides, and an edit here',
+    { new: ['-', 'v2*1', 'v1'], old: ['v1*1', '-', '-'] },
+    'rebase from old',
+  ],
   ['a rename whose source is being debounced', { new: ['-', 'v1', '-'], old: ['v1', 'unsettled', 'v1'] }, 'moving'],
   ['a rename whose target is being debounced', { old: ['v1', '-', 'v1'], new: ['-', 'unsettled', '-'] }, 'waiting'],
   ['a rename of a file that the group has removed', { new: ['-', 'v1', '-'], old: ['v1', '-', '-'] }, 'put'],
