@@ -1,18 +1,24 @@
 // Keeps one tracker running, even if its data is damaged. The damaged data is quarantined and never used again. The
-// tracker then starts with an empty directory and refills from the others.
+// tracker then starts with an empty directory and refills from the others. A single tracker can only rebuild its state from its log.
+
 import { existsSync, mkdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { MtError } from '../codec/errors.ts';
 import { Tracker, type TrackerConfig } from './node/tracker.ts';
+import { StateDamageError } from './state/storage/database.ts';
 import { isDamage } from './store/database.ts';
+import { STATE_FILE } from './store/state-file.ts';
 import { DATABASE_FILE, MARK_FILE } from './store/store.ts';
 
-const FILES = [DATABASE_FILE, `${DATABASE_FILE}-wal`, `${DATABASE_FILE}-shm`, MARK_FILE];
+const withWal = (file: string): string[] => [file, `${file}-wal`, `${file}-shm`];
+const STATE_FILES = withWal(STATE_FILE);
+const FILES = [...STATE_FILES, ...withWal(DATABASE_FILE), MARK_FILE];
 
 export class Supervisor {
   readonly #config: TrackerConfig;
   #tracker: Tracker | null = null;
   #stopped = false;
+  #hasRebuilt = false;
   /** Why the data was quarantined. */
   #note: string | undefined;
   #onCommit: (elapsedMs: number) => void = () => {};
@@ -36,7 +42,9 @@ export class Supervisor {
   async start(): Promise<Tracker> {
     const tracker = await this.#startOnce().catch((error: unknown) => {
       this.#quarantine(error);
-      return this.#startOnce();
+      return this.#startOnce().catch((again: unknown) => {
+        throw isDamage(again) && this.#config.addresses.length === 1 ? this.#beyondRepair(again) : again;
+      });
     });
     await tracker.ready;
     return tracker;
@@ -61,7 +69,7 @@ export class Supervisor {
   /** Handles a fatal error of the running tracker. */
   #onFatal(tracker: Tracker, error: unknown): void {
     if (this.#stopped || tracker !== this.#tracker) return;
-    if (!isDamage(error) || this.#config.addresses.length === 1) {
+    if (!isDamage(error) || (this.#config.addresses.length === 1 && !this.#canRebuild(error))) {
       this.#config.onFatal(error);
       return;
     }
@@ -80,18 +88,26 @@ export class Supervisor {
   #quarantine(error: unknown): void {
     if (!isDamage(error)) throw error;
     const { dataDir, addresses, log } = this.#config;
-    if (addresses.length === 1) {
-      throw new MtError(
-        'INTEGRITY',
-        `The data in ${dataDir} is damaged, and no other tracker has a copy: ${error.message}`,
-        'Restore a backup of the directory.',
-        { cause: error },
-      );
-    }
+    const isAlone = addresses.length === 1;
+    if (isAlone && !this.#canRebuild(error)) throw this.#beyondRepair(error);
     const aside = join(dataDir, `damaged-${new Date().toISOString().replaceAll(':', '.')}`);
     mkdirSync(aside, { mode: 0o700 });
-    for (const file of FILES) if (existsSync(join(dataDir, file))) renameSync(join(dataDir, file), join(aside, file));
+    for (const file of isAlone ? STATE_FILES : FILES) {
+      if (existsSync(join(dataDir, file))) renameSync(join(dataDir, file), join(aside, file));
+    }
+    this.#hasRebuilt = isAlone;
     this.#note = `refills after damage was found (${error.message})`.slice(0, 500);
-    log.error({ why: error.message, aside }, 'damaged data was set aside; it is refilled from the other trackers');
+    const next = isAlone ? 'rebuilt from the log' : 'refilled from the other trackers';
+    log.error({ why: error.message, aside }, `damaged data was set aside; it is ${next}`);
+  }
+
+  /** Once in a run: a disk that damages a new file too needs a person. */
+  #canRebuild(error: Error): boolean {
+    return error instanceof StateDamageError && !this.#hasRebuilt;
+  }
+
+  #beyondRepair(cause: Error): MtError {
+    const message = `The data in ${this.#config.dataDir} is damaged, and no other tracker has a copy: ${cause.message}`;
+    return new MtError('INTEGRITY', message, 'Restore a backup of the directory.', { cause });
   }
 }

@@ -56,6 +56,7 @@ export const adminApi = {
        * it.
        */
       entries_total: v.optional(userLimit),
+      history_per_group: v.optional(v.pipe(countSchema, v.minValue(METADATA_PER_USER_MIN))),
     }),
     result: v.strictObject({
       groups_per_user: countSchema,
@@ -64,6 +65,8 @@ export const adminApi = {
       registration: registrationSchema,
       /** Absent: no limit. */
       entries_total: v.optional(countSchema),
+      /** Bytes. Since rules 4. */
+      history_per_group: v.optional(countSchema),
     }),
   },
   /** `groups` owned, `files` shared, and the bytes of their metadata. `last_seen` is in Unix ms; null: never. */

@@ -17,6 +17,11 @@ export const fileFactsSchema = v.strictObject({
   seeders: countSchema,
 });
 
+const amountEntries = { files: countSchema, size: countSchema };
+/** The current files at any depth of a directory. `copies` is the least number of any of them; null without files. */
+export const directoryTotalsSchema = v.strictObject({ ...amountEntries, copies: v.nullable(countSchema) });
+export type DirectoryTotals = v.InferOutput<typeof directoryTotalsSchema>;
+
 export const listedEntryEntries = {
   path: pathTextSchema,
   kind: v.picklist(['file', 'bundle', 'directory', 'link']),
@@ -27,21 +32,41 @@ export const listedEntryEntries = {
   editor: v.nullable(idSchema),
   file: v.nullable(fileFactsSchema),
 };
-const listedEntrySchema = v.strictObject({ ...listedEntryEntries, revision: countSchema });
+const listedEntrySchema = v.strictObject({
+  ...listedEntryEntries,
+  revision: countSchema,
+  /** Of a directory. Trackers before protocol 5 omit it. */
+  totals: v.optional(directoryTotalsSchema),
+});
 export type ListedEntry = v.InferOutput<typeof listedEntrySchema>;
 
-const deletedFileSchema = v.strictObject({
+const deletedEntries = {
   path: pathTextSchema,
   /** Its outermost ancestor that the group no longer has; else `path`. */
   top: pathTextSchema,
-  version: countSchema,
-  size: countSchema,
   /** Unix ms. */
   at: countSchema,
   /** null: the history no longer reaches back that far. */
   user_id: v.nullable(idSchema),
+};
+/** `revert` restores the entry with that id as it was at that revision. A file that was deleted before the history begins has neither. */
+const deletedFileSchema = v.strictObject({
+  ...deletedEntries,
+  version: countSchema,
+  size: countSchema,
+  entry: v.optional(countSchema),
+  revision: v.optional(countSchema),
 });
 export type DeletedFile = v.InferOutput<typeof deletedFileSchema>;
+
+/** A link, or a directory that was empty. */
+const deletedEntrySchema = v.strictObject({
+  ...deletedEntries,
+  kind: v.picklist(['link', 'directory']),
+  entry: countSchema,
+  revision: countSchema,
+});
+export type DeletedEntry = v.InferOutput<typeof deletedEntrySchema>;
 
 const cursorSchema = v.nullable(v.pipe(v.string(), v.maxLength(FLAT_NAME_BYTES_MAX)));
 const range = { session: tokenSchema, group_id: idSchema, from: cursorSchema };
@@ -57,9 +82,26 @@ export const browseReads = {
       resume: cursorSchema,
     }),
   },
-  /** The deleted files at or below `path` ('' for all) whose name is free, and whose last version some computer has. */
+  /** The deleted files at or below `path` ('' for all) whose name is free, and whose last version some computer has. `others` since rules 4. */
   list_deleted: {
     params: v.strictObject({ ...range, path: pathTextSchema }),
-    result: v.strictObject({ files: v.array(deletedFileSchema), resume: cursorSchema }),
+    result: v.strictObject({
+      files: v.array(deletedFileSchema),
+      others: v.optional(v.array(deletedEntrySchema)),
+      resume: cursorSchema,
+    }),
+  },
+  /** Protocol 5: the totals of a directory ('' for the top), and its files that no computer has, or only one. It reads no file. */
+  directory_totals: {
+    params: v.strictObject({ session: tokenSchema, group_id: idSchema, path: pathTextSchema }),
+    result: v.strictObject({
+      ...directoryTotalsSchema.entries,
+      no_copy: v.strictObject(amountEntries),
+      single_copy: v.strictObject(amountEntries),
+      /** The computers that have the single copies, those with most first. `name` is '' for one without a folder. */
+      single_holders: v.array(
+        v.strictObject({ user_id: idSchema, name: v.string(), is_caller: v.boolean(), ...amountEntries }),
+      ),
+    }),
   },
 } as const satisfies Api;

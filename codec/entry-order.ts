@@ -56,11 +56,16 @@ export function sortKeyOf({ path, kind, size, changed_at, editor }: Sortable, or
   return { path, is_directory: kind === 'directory', value };
 }
 
+/** The words of a search, folded. */
+export function wordsOf(text: string): string[] {
+  return [...new Set(fold(text).split(/[\s/]+/))].filter((word) => word !== '').slice(0, WORDS_MAX);
+}
+
 /** A search finds a path that has every word, and at least one of them in its last name. */
 export function matcherOf({ scope, text }: Pick<EntryQuery, 'scope' | 'text'>): (path: string) => boolean {
   if (scope === 'entry') return (path) => path === text;
   if (scope === 'directory') return (path) => isBelow(path, text) && parentOf(path).length === text.length;
-  const words = [...new Set(fold(text).split(/[\s/]+/))].filter((word) => word !== '').slice(0, WORDS_MAX);
+  const words = wordsOf(text);
   return (path) => {
     const folded = fold(path);
     if (!words.every((word) => folded.includes(word))) return false;

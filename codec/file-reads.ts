@@ -5,6 +5,7 @@ import { columnsSchema } from './columns.ts';
 import { countSchema, fileNameSchema, idSchema, sha1Schema, sha256Schema, tokenSchema } from './ids.ts';
 import { FILES_NAMED_MAX, PAGE_ITEMS_MAX } from './limits.ts';
 import { ofFile, ofGroup } from './logged-commands.ts';
+import { historySinceSchema } from './tree-rpc.ts';
 
 /** A read by a session, in pages: pass `next` as `after` until it is null. */
 export function listing<const E extends v.ObjectEntries, const R extends v.ObjectEntries>(entries: E, rows: R) {
@@ -159,6 +160,7 @@ export const versionReads = {
           version: v.nullable(countSchema),
         }),
       ),
+      history_since: historySinceSchema,
     },
   ),
 };

@@ -98,3 +98,9 @@ export function decodeManifest(input: Uint8Array): Manifest {
 export function manifestHash(encoded: Uint8Array): Uint8Array {
   return createHash('sha256').update(encoded).digest();
 }
+
+/** `treeSize` of a manifest that was checked before; null for a file's. */
+export function treeSizeIn(encoded: Uint8Array): number | null {
+  if (encoded[7] !== TREE_VERSION || encoded.length < TREE_HEADER_SIZE) return null;
+  return new DataView(encoded.buffer, encoded.byteOffset).getUint32(HEADER_SIZE);
+}

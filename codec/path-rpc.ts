@@ -1,6 +1,7 @@
 // The trackers' reads for reading without syncing (protocol 5): one path or one directory, now or at an earlier revision, and the holders
 // of a content. Part of tracker-rpc.ts.
 import * as v from 'valibot';
+import { directoryTotalsSchema } from './browse-rpc.ts';
 import { pathTextSchema } from './entry-order.ts';
 import { groupPathSchema } from './group-path.ts';
 import { countSchema, fileNameSchema, idSchema, sha256Schema, tokenSchema } from './ids.ts';
@@ -25,6 +26,9 @@ const pathRowSchema = v.strictObject({
   executable: v.optional(v.literal(true)),
   /** The version of that revision was thinned from the history. The row describes an older one. */
   thinned: v.optional(v.literal(true)),
+  /** At the newest revision only: a file's complete copies, and a directory's totals. */
+  copies: v.optional(countSchema),
+  totals: v.optional(directoryTotalsSchema),
 });
 export type PathRow = v.InferOutput<typeof pathRowSchema>;
 

@@ -4,11 +4,9 @@ import * as v from 'valibot';
 import { groupPathSchema } from './group-path.ts';
 import { countSchema, fileNameSchema, idSchema, sha256Schema, tokenSchema } from './ids.ts';
 import type { Api } from './rpc.ts';
+import { historySinceSchema } from './tree-rpc.ts';
 
-/**
- * The most reverts in one command. Its stored reply may refuse each one, and must fit a chunk of the trackers'
- * snapshot.
- */
+/** The most reverts in one command. Its stored reply may refuse each one. */
 export const REVERTS_MAX = 500;
 
 /** An earlier state of a tree. `at` is in Unix ms. */
@@ -21,7 +19,13 @@ export type Moment = v.InferOutput<typeof momentSchema>;
 
 const expected = { path: groupPathSchema, expect: countSchema };
 /** Makes `path` as it was at `revision`. `expect` is as in a commit. `from`: the entry has that name now, and moves back. */
-const revertSchema = v.strictObject({ ...expected, revision: countSchema, from: v.nullable(v.strictObject(expected)) });
+const revertSchema = v.strictObject({
+  ...expected,
+  revision: countSchema,
+  from: v.nullable(v.strictObject(expected)),
+  /** Since rules 4: `path` becomes what the entry with this id was at `revision`, wherever that was; with 0, nothing. `from` may be that directory. */
+  entry: v.optional(countSchema),
+});
 export type Revert = v.InferOutput<typeof revertSchema>;
 
 export const revertEntries = {
@@ -47,6 +51,8 @@ const differenceSchema = v.strictObject({
    * `overridden`: somebody else changed it later. `others`: only other users changed it.
    */
   verdict: v.picklist(['revert', 'thinned', 'unavailable', 'overridden', 'others']),
+  /** With `by_entry`: `before` is a directory that has this path now, and can move back. */
+  moved_to: v.optional(v.strictObject(expected)),
 });
 export type Difference = v.InferOutput<typeof differenceSchema>;
 
@@ -86,7 +92,13 @@ export const rewindReads = {
   /** `revision` is the moment's, `current` the tree's. */
   resolve_moment: {
     params: v.strictObject({ ...ofGroup, moment: momentSchema }),
-    result: v.strictObject({ revision: countSchema, current: countSchema }),
+    result: v.strictObject({
+      revision: countSchema,
+      current: countSchema,
+      history_since: historySinceSchema,
+      /** The trackers follow rules 4, so they take `by_entry` and `entry`. */
+      by_entry: v.optional(v.literal(true)),
+    }),
   },
   /**
    * The paths at or below `path` that differ from `revision`, sorted. A path that changed after `until` is `overridden`.
@@ -100,6 +112,8 @@ export const rewindReads = {
       until: countSchema,
       by: v.nullable(idSchema),
       after: cursor,
+      /** The caller reverts by entry id. If `path` had another name at `revision`, it is compared with what had that name. */
+      by_entry: v.optional(v.boolean()),
     }),
     result: v.strictObject({ differences: v.array(differenceSchema), next: cursor }),
   },

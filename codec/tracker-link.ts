@@ -62,6 +62,9 @@ export const snapshotHeaderSchema = v.strictObject({
 });
 export type SnapshotHeader = v.InferOutput<typeof snapshotHeaderSchema>;
 
+export const checkpointHeaderSchema = v.pick(snapshotHeaderSchema, ['meta', 'chain', 'size']);
+export type CheckpointHeader = v.InferOutput<typeof checkpointHeaderSchema>;
+
 /** [term, kind, data, SHA-256 of the manifest, size of the manifest] as in the log's table; indexes follow from the first. */
 export const historyRowSchema = v.strictTuple([
   countSchema,
@@ -126,7 +129,19 @@ export const linkApi = {
     }),
   },
 
-  /** A snapshot for a follower: header, chunks in order, end. A new header discards an unfinished snapshot. */
+  /** The leader's state file for a follower (log rules 4): header, bytes in order, end. A new header discards an unfinished one. */
+  checkpoint_begin: { params: checkpointHeaderSchema, result: nothing },
+  checkpoint_chunk: {
+    params: v.strictObject({ index: countSchema, offset: countSchema, data: bytes }),
+    result: nothing,
+  },
+  /** Repeated until the follower has verified every row, and installs it. `term` is the leader's. */
+  checkpoint_end: {
+    params: v.strictObject({ index: countSchema, term: countSchema }),
+    result: v.strictObject({ is_verified: v.boolean() }),
+  },
+
+  /** The same under rules 1 to 3, in the snapshot format of their releases. The follower asks for the manifests. */
   snapshot_begin: { params: snapshotHeaderSchema, result: nothing },
   snapshot_chunk: {
     params: v.strictObject({ index: countSchema, position: countSchema, data: bytes }),

@@ -180,6 +180,12 @@ export const changeSchema = v.strictObject({
   publisher: v.pipe(v.string(), v.maxLength(64)),
   /** Who holds the file's lock. */
   locked_by: v.optional(idSchema),
+  /** With `by_id`: the id of the directory that it is in; 0 at the top. */
+  parent: v.optional(countSchema),
+  /** With `by_id`: the revision at which this directory last moved. A step expects the highest of its entry's `revision` and all `moved` above it. */
+  moved: v.optional(countSchema),
+  /** With `by_id`: a path that the entry has left, in place of a row of kind `removed` for that. */
+  from: v.optional(groupPathSchema),
 });
 export type Change = v.InferOutput<typeof changeSchema>;
 
@@ -206,11 +212,14 @@ export const groupSettingsSchema = v.strictObject({
 });
 export type GroupSettings = v.InferOutput<typeof groupSettingsSchema>;
 
+/** Since rules 4: the Unix ms from which the trackers have a group's whole history; null if that is the group's creation. */
+export const historySinceSchema = v.optional(v.nullable(countSchema));
+
 const ofGroup = { session: tokenSchema, group_id: idSchema };
 
 export const treeReads = {
   /**
-   * Paths that changed after the revision `since`, ordered by revision and path. Pass `next` as `after` until it is null; then the reader
+   * Paths that changed after the revision `since`, in the order of their changes. Pass `next` as `after` until it is null; then the reader
    * has the tree at `revision`. A path that changes between two pages comes again.
    */
   changes: {
@@ -218,6 +227,11 @@ export const treeReads = {
       ...ofGroup,
       since: countSchema,
       after: v.nullable(v.string()),
+      /**
+       * Rules 4: the reader follows entries by id. What is in a directory gets no rows when that moves or is removed. A row replaces whatever
+       * had its parent and name, and a row of kind `removed` has the id of what left, or 0.
+       */
+      by_id: v.optional(v.boolean()),
       cursor: v.optional(cursorSchema),
     }),
     result: v.strictObject({
@@ -264,6 +278,7 @@ export const treeReads = {
     params: v.strictObject(ofGroup),
     result: v.strictObject({
       revision: countSchema,
+      history_since: historySinceSchema,
       devices: v.array(
         v.strictObject({
           user_id: idSchema,

@@ -13,22 +13,25 @@ const OWN = {
   'files-per-user': { type: 'string' },
   'metadata-per-user': { type: 'string' },
   'entries-total': { type: 'string' },
+  'history-per-group': { type: 'string' },
   registration: { type: 'string' },
 } as const;
 
 export const limits: Subcommand = {
-  usage: `[--groups-per-user N] [--files-per-user N] [--metadata-per-user SIZE] [--entries-total N] [--registration open|invited]   ${CLUSTER_USAGE}`,
-  summary: 'show or set what one user may have, and whether accounts need an invitation',
+  usage: `[--groups-per-user N] [--files-per-user N] [--metadata-per-user SIZE] [--entries-total N] [--history-per-group SIZE] [--registration open|invited]   ${CLUSTER_USAGE}`,
+  summary: 'show or set what one user and one group may have, and whether accounts need an invitation',
   async run(argv, env) {
     const { values, positionals } = parseOptions(argv, { ...CLUSTER_OPTIONS, ...OWN });
     if (positionals.length > 0) throw usage('limits takes options only');
     const entries_total = parseCount('entries-total', values['entries-total']);
+    const history_per_group = parseBytes('history-per-group', values['history-per-group']);
     const change = {
       groups_per_user: parseCount('groups-per-user', values['groups-per-user']),
       files_per_user: parseCount('files-per-user', values['files-per-user']),
-      metadata_per_user: parseMetadata(values['metadata-per-user']),
+      metadata_per_user: parseBytes('metadata-per-user', values['metadata-per-user']),
       registration: parseRegistration(values.registration),
       ...(entries_total !== null && { entries_total }),
+      ...(history_per_group !== null && { history_per_group }),
     };
     const now = await withCluster(values, env, (cluster) => cluster.call('limits', change, { timeoutMs: ADMIN_MS }));
     const sentences = [
@@ -36,17 +39,20 @@ export const limits: Subcommand = {
       `Files that one user may share: ${now.files_per_user}`,
       `What the trackers keep about one user's files: at most ${Math.floor(now.metadata_per_user / 1024)} KiB`,
       `Files, directories and links of all users: ${now.entries_total === undefined ? 'no limit' : `at most ${now.entries_total}`}`,
+      ...(now.history_per_group === undefined
+        ? []
+        : [`The history of one group: 30 days, within ${Math.floor(now.history_per_group / 1024)} KiB`]),
       now.registration === 'open' ? 'Everybody may make an account' : 'New accounts need an invitation',
     ];
     process.stdout.write(values.json ? `${JSON.stringify(now)}\n` : `${sentences.join('\n')}\n`);
   },
 };
 
-function parseMetadata(text: string | undefined): number | null {
+function parseBytes(name: string, text: string | undefined): number | null {
   if (text === undefined) return null;
-  const bytes = parseSize('--metadata-per-user', text);
+  const bytes = parseSize(`--${name}`, text);
   if (bytes >= METADATA_PER_USER_MIN) return bytes;
-  throw new MtError('INVALID_ARGUMENT', `--metadata-per-user takes a size of at least 64K, not "${printable(text)}"`);
+  throw new MtError('INVALID_ARGUMENT', `--${name} takes a size of at least 64K, not "${printable(text)}"`);
 }
 
 function parseRegistration(text: string | undefined): 'open' | 'invited' | null {

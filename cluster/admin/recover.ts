@@ -8,7 +8,6 @@ import { resolveTypedPath } from '../../codec/system/typed-path.ts';
 import type { TrackerInfo } from '../../codec/tracker-info.ts';
 import { parseNumber, parseOptions, usage } from '../arguments.ts';
 import { lockDataDir } from '../data-dir.ts';
-import { sha256 } from '../node/digest.ts';
 import { currentMembers, type RosterEntry, rosterOf } from '../node/roster.ts';
 import { randomToken } from '../node/server/tokens.ts';
 import { defaultDataDir } from '../paths.ts';
@@ -16,7 +15,6 @@ import { decodeMembership } from '../raft/membership.ts';
 import type { Membership, NodeInfo } from '../raft/types.ts';
 import type { Archive } from '../store/archive.ts';
 import { foundNewCluster, type NewCluster } from '../store/recover.ts';
-import { replay } from '../store/replay.ts';
 import { readTrackerInfo } from '../tracker-info-file.ts';
 import type { Subcommand } from './subcommand.ts';
 import { verifyArchive } from './verify.ts';
@@ -63,11 +61,9 @@ export const recover: Subcommand = {
 
 /** Verifies the data first, since a cluster must not be founded on damaged data. */
 export function inspect(archive: Archive, dataDir: string): Found {
-  verifyArchive(archive);
+  const { state } = verifyArchive(archive);
   const clusterId = archive.identity?.cluster_id ?? archive.origin?.cluster_id;
   if (!clusterId) throw new MtError('INVALID_ARGUMENT', `The data in ${dataDir} belongs to no cluster`);
-  const { state, more } = replay(archive, sha256);
-  for (const _ of more());
   const config = archive.log.configEntries().at(-1);
   const membership = config ? decodeMembership(config.data) : archive.snapshots.newest().meta.membership;
   return {
@@ -76,7 +72,7 @@ export function inspect(archive: Archive, dataDir: string): Found {
     lastIndex: archive.log.lastIndex(),
     commit: archive.commit(),
     lastAt: state.now,
-    counts: `${state.users.size} users, ${state.groups.size} groups, ${state.fileCount} files`,
+    counts: `${state.users.size} users, ${state.groups.size} groups, ${state.totals.files} files`,
   };
 }
 

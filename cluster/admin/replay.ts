@@ -4,6 +4,7 @@ import { maskBidi } from '../../codec/bidi.ts';
 import { MtError } from '../../codec/errors.ts';
 import { parseIndex, parseOptions, usage } from '../arguments.ts';
 import { sha256 } from '../node/digest.ts';
+import { filesOf } from '../state/queries.ts';
 import type { Group } from '../state/records.ts';
 import { type State, stateHash } from '../state/state.ts';
 import type { Archive } from '../store/archive.ts';
@@ -64,17 +65,18 @@ function dump(state: State, anchor: number) {
       created_at: createdAt,
       online: onlineCount > 0,
     })),
-    groups: [...state.groupsInOrder.values()].map(dumpGroup),
+    groups: [...state.groupsInOrder.values()].map((group) => dumpGroup(state, group)),
   };
 }
 
-function dumpGroup({ id, owner, members, requests, files }: Group) {
+function dumpGroup(state: State, group: Group) {
+  const { id, owner, members, requests } = group;
   return {
     group_id: id,
     owner: owner.id,
     members: [...members.values()].map(({ user }) => user.id),
     requests: [...requests.values()].map(({ user }) => user.id),
-    files: [...files.values()].map(({ name, content, publisher, sharers }) => ({
+    files: Array.from(filesOf(state, group), ({ name, content, publisher, sharers }) => ({
       file_name: name,
       size: content.size,
       sha1: content.sha1,

@@ -1,12 +1,17 @@
-// mt-trackerd verify: checks a data directory: every checksum, the hash chain, every manifest and every snapshot. It also applies the
-// log again and compares the result with the snapshot. It only reads, and works while the tracker runs.
+// mt-trackerd verify: checks a data directory: every checksum, the hash chain, every manifest and every row of the state. It also applies
+// the log again and compares the result with the state. It only reads, and works while the tracker runs.
+
 import { parseOptions, usage } from '../arguments.ts';
 import { sha256 } from '../node/digest.ts';
-import { manifestHashes } from '../state/lookups.ts';
-import { stateHash } from '../state/state.ts';
+import { scrubAll } from '../state/scrub.ts';
+import { type State, stateHash } from '../state/state.ts';
+import { LIMIT } from '../state/storage/database.ts';
+import { paged } from '../state/storage/sequences.ts';
+import type { EntryRow } from '../state/tables/entry.ts';
 import type { Archive } from '../store/archive.ts';
 import { DamageError } from '../store/database.ts';
-import { replay, restoreSnapshot } from '../store/replay.ts';
+import { replay, replayLatest } from '../store/replay.ts';
+import { StateFile } from '../store/state-file.ts';
 import { chooseDataDir } from './data-dir-option.ts';
 import type { Subcommand } from './subcommand.ts';
 import { withArchive } from './with-archive.ts';
@@ -17,49 +22,67 @@ export const verify: Subcommand = {
   async run(argv, env) {
     const { values, positionals } = parseOptions(argv, { 'data-dir': { type: 'string' } });
     if (positionals.length > 1) throw usage('Too many arguments');
-    const report = await withArchive(chooseDataDir(values['data-dir'], positionals[0], env), verifyArchive);
+    const { report } = await withArchive(chooseDataDir(values['data-dir'], positionals[0], env), verifyArchive);
     process.stdout.write(`${report}\n`);
   },
 };
 
-/** @returns a report. @throws DamageError */
-export function verifyArchive(archive: Archive): string {
-  const snapshot = restoredSnapshot(archive);
-  const { anchor, state, more, verifyRest } = replay(archive, sha256);
-  let entryCount = 0;
-  let compared = false;
-  const compare = () => {
-    if (snapshot === null || state.index !== snapshot.index) return;
-    const same = Buffer.from(stateHash(state, sha256)).equals(stateHash(snapshot, sha256));
-    if (!same) throw new DamageError(`the state replayed to ${state.index} is not the one of the snapshot`);
-    compared = true;
-  };
-  for (const _ of more()) {
-    entryCount++;
-    compare();
+/** @returns a report, and the state at the commit index, which ends with the archive. @throws DamageError @throws StateDamageError */
+export function verifyArchive(archive: Archive): { readonly report: string; readonly state: State } {
+  const hashOf = (state: State): string => Buffer.from(stateHash(state, sha256)).toString('hex');
+  if (archive.statePath !== null) scrubFile(archive.statePath);
+  for (const snapshot of archive.snapshots.all()) for (const _ of archive.snapshots.chunks(snapshot));
+  const latest = replayLatest(archive, sha256);
+  const { state } = latest;
+  const stored = { index: state.index, hash: hashOf(state) };
+  if (archive.statePath === null) scrubAll(state);
+
+  const earliest = stored.index === 0 ? latest : replay(archive, sha256);
+  const { anchor } = earliest;
+  if (anchor < stored.index) for (const { row } of earliest.more()) if (row.log_index === stored.index) break;
+  const isCompared = anchor < stored.index && earliest.state.index === stored.index;
+  const isEqual = isCompared && hashOf(earliest.state) === stored.hash;
+  // Trackers of the earlier releases could disagree with a replay of their own log, and then followed the majority.
+  if (isCompared && !isEqual && state.convertedAt <= anchor) {
+    throw new DamageError(`the state replayed to ${stored.index} is not the one of the snapshot`);
   }
-  // The stored commit index lags, so later entries may be acknowledged too, and `recover` keeps them.
-  const lastIndex = verifyRest();
-  let manifestCount = 0;
-  for (const hash of manifestHashes(state)) {
-    archive.manifests.require(hash);
-    manifestCount++;
-  }
+
+  for (const _ of latest.more());
+  // Later entries may be acknowledged too, and `recover` keeps them.
+  const lastIndex = latest.verifyRest();
   const start = anchor === 0 ? 'the first entry' : `the snapshot at ${anchor}`;
-  const hash = Buffer.from(stateHash(state, sha256)).toString('hex');
-  return [
-    `${entryCount} entries verified from ${start} to ${state.index}: checksums and hash chain are right`,
+  const comparison = isEqual
+    ? ', and the replayed state equals it'
+    : isCompared
+      ? `; it was converted at ${state.convertedAt}, and a replay from before differs`
+      : '';
+  const report = [
+    `${state.index - Math.min(anchor, stored.index)} entries verified from ${start} to ${state.index}: checksums and hash chain are right`,
     `the log ends at ${lastIndex}${lastIndex > state.index ? '; the later entries are intact too, but not recorded as committed' : ''}`,
-    `${manifestCount} manifests are right`,
-    snapshot
-      ? `snapshot at ${snapshot.index} is right${compared ? ', and the replayed state equals it' : ''}`
-      : 'no snapshot yet',
-    `state hash at ${state.index}: ${hash}`,
-  ].join('\n');
+    `${verifyManifests(state)} manifests are right`,
+    stored.index > 0 ? `snapshot at ${stored.index} is right${comparison}` : 'no snapshot yet',
+    `state hash at ${state.index}: ${hashOf(state)}`,
+  ];
+  return { report: report.join('\n'), state };
 }
 
-function restoredSnapshot(archive: Archive) {
-  return archive.snapshots.newest().chunkCount === 0
-    ? null
-    : restoreSnapshot(archive.snapshots, archive.snapshots.newest(), sha256);
+/** The file itself: a copy has new pages. */
+function scrubFile(path: string): void {
+  const file = new StateFile(path, 'read');
+  try {
+    scrubAll(file.state);
+  } finally {
+    file.close();
+  }
+}
+
+/** @returns how many there are. */
+function verifyManifests(state: State): number {
+  const condition = `rowid > ? AND kind = 0 ORDER BY rowid ${LIMIT}`;
+  for (const row of paged<EntryRow>((last, limit) =>
+    state.entries.table.select(null, condition, last?.rowid ?? 0, limit),
+  )) {
+    if (Buffer.from(sha256(state.manifests.of(row))).toString('hex') !== row.hash) throw new DamageError('a manifest');
+  }
+  return state.storage.number('SELECT count(*) FROM manifests');
 }

@@ -1,6 +1,7 @@
 // Runs the consensus core in the loop that raft/core.ts describes: it collects inputs, steps, sends, writes and applies. Everything that
 // arrives in one turn of the event loop goes through one step and one durable transaction. The write blocks the loop, so messages that
 // need not wait for it leave first.
+
 import assert from 'node:assert';
 import { createRaft } from '../raft/core.ts';
 import { decodeMembership } from '../raft/membership.ts';
@@ -8,11 +9,18 @@ import type { Message } from '../raft/messages.ts';
 import type { Entry, Index, Input, Membership, Output, Raft, RaftConfig, Status, Write } from '../raft/types.ts';
 import { advance, apply } from '../state/apply.ts';
 import { decodeCommand } from '../state/commands.ts';
+import { hasOldRules } from '../state/limits.ts';
 import type { State } from '../state/state.ts';
 import type { Applied } from '../state/types.ts';
+import { applyRows, manifestsOf } from '../store/replay.ts';
 import type { Snapshot } from '../store/snapshot-table.ts';
+import type { Image } from '../store/state-file.ts';
+import { removeStateFile, replaceStateFile, StateFile } from '../store/state-file.ts';
 import type { Store } from '../store/store.ts';
-import { APPLY_BYTES_MAX, TICK_MS, TICKS_AT_ONCE_MAX } from './settings.ts';
+import { APPLY_BYTES_MAX, APPLY_MS_MAX, TICK_MS, TICKS_AT_ONCE_MAX } from './settings.ts';
+
+/** After a save that found the disk full. Each try may cost a replay. */
+const SAVE_AGAIN_MS_MIN = 500;
 
 /** What the driver needs from the rest of the tracker. */
 export interface DriverHost {
@@ -24,7 +32,7 @@ export interface DriverHost {
   /** Receives the core's output, except the parts that the driver handles itself. */
   onOutput(output: Output): void;
   onApplied(applied: Applied): void;
-  /** A snapshot from the leader has replaced the state. */
+  /** A snapshot from the leader has replaced the state, or it was loaded anew. */
   onStateReplaced(): void;
   /** Every turn, after all of its steps. */
   onTurnEnd(): void;
@@ -35,14 +43,15 @@ export interface DriverHost {
 
 export interface ReceivedSnapshot {
   readonly snapshot: Snapshot;
-  readonly state: State;
+  /** Its state file, closed and durable. */
+  readonly path: string;
 }
 
 export class Driver {
   readonly #store: Store;
   readonly #host: DriverHost;
   readonly #raft: Raft;
-  #state: State;
+  #file: StateFile;
   #inputs: Input[] = [];
   #scheduled = false;
   #stopped = false;
@@ -58,27 +67,37 @@ export class Driver {
    * arrived.
    */
   readonly #received = new Map<Index, ReceivedSnapshot>();
-  /** Known to be committed and durable here. */
+  /** Known to be committed and durable here. The state may be behind it. */
   #commit: Index;
-  #noted: Index = 0;
+  /** Null unless the state could not be saved for lack of room. Else when to try again. */
+  #saveAgainAtMs: number | null = null;
+  #appliedAtMs = 0;
+  /** The bytes of the entries applied since the start. */
+  appliedBytes = 0;
 
-  constructor(store: Store, state: State, config: RaftConfig, host: DriverHost) {
+  constructor(store: Store, file: StateFile, config: RaftConfig, host: DriverHost) {
     this.#store = store;
-    this.#state = state;
+    const { state } = file;
+    this.#file = file;
     this.#host = host;
-    const { term, vote, commit } = store.hardState;
-    const initial = { hardState: { term, vote }, commit, applied: state.index };
+    const { term, vote } = store.hardState;
+    const initial = {
+      hardState: { term, vote },
+      commit: Math.max(store.commitIndex, state.index),
+      applied: state.index,
+    };
     this.#raft = createRaft(config, initial, store.log);
-    this.#commit = this.#raft.status().commitIndex;
-    this.#appliedMembership = store.snapshots.newest().meta.membership;
-    for (const entry of store.log.configEntries()) {
-      if (entry.index <= state.index) this.#appliedMembership = membershipIn(entry);
-    }
+    this.#commit = state.index;
+    this.#appliedMembership = store.positionAt(state.index).meta.membership;
     this.#ticksDueMs = performance.now() + TICK_MS;
   }
 
   get state(): State {
-    return this.#state;
+    return this.#file.state;
+  }
+
+  get stateFile(): StateFile {
+    return this.#file;
   }
 
   /** The membership in force at the applied index. */
@@ -111,14 +130,38 @@ export class Driver {
     clearInterval(this.#ticker);
   }
 
-  /** Called once a second. Writes store the commit index anyway, so this stores it only once it stops advancing. */
-  noteCommitWhenIdle(): void {
-    if (this.#noted === this.#commit) this.noteCommit();
-    this.#noted = this.#commit;
+  /** Stops, and hands an error that cannot be survived to the host. */
+  fail(error: unknown): void {
+    this.stop();
+    this.#host.onFatal(error);
   }
 
-  noteCommit(): void {
-    if (!this.#diskFull) this.#store.noteCommit(this.#commit);
+  /**
+   * Makes the state durable. A full disk takes the unsaved changes back: they are applied again from the log, and the tracker appends nothing
+   * until a save has succeeded. @returns false then.
+   */
+  saveState(): boolean {
+    const { index } = this.state;
+    const startedAtMs = performance.now();
+    const isSaved = this.#file.position?.meta.index === index || this.#file.save(this.#store.positionAt(index));
+    this.#saveAgainAtMs = null;
+    if (isSaved) return true;
+    for (const _ of applyRows(this.#store, this.state, this.#store.log.chainAt(this.state.index), index, 'required'));
+    this.#saveAgainAtMs = performance.now() + Math.max(SAVE_AGAIN_MS_MIN, 10 * (performance.now() - startedAtMs));
+    if (!this.#diskFull) this.input({ type: 'disk', state: 'full' });
+    this.#diskFull = true;
+    this.#host.onStateReplaced();
+    return false;
+  }
+
+  /** The state as the bytes of a file; null if that cannot be had now. */
+  freezeState(): Image | null {
+    return this.#file.isFrozen || (!this.#diskFull && this.saveState()) ? this.#file.freeze() : null;
+  }
+
+  /** Whether a snapshot at that index has been offered, and waits to be installed. */
+  hasSnapshot(index: Index): boolean {
+    return this.#received.has(index);
   }
 
   /** An input for this turn's step. */
@@ -134,7 +177,7 @@ export class Driver {
     setImmediate(this.#run);
   }
 
-  /** Takes a complete, verified snapshot. It is kept until it is installed, or the log has passed it. */
+  /** Takes a complete, verified snapshot. It is kept until it is installed or declined. */
   offerSnapshot(received: ReceivedSnapshot, message: Message): void {
     this.#received.set(received.snapshot.meta.index, received);
     this.input({ type: 'message', message });
@@ -146,20 +189,27 @@ export class Driver {
     try {
       this.#turn();
     } catch (error) {
-      this.stop();
-      this.#host.onFatal(error);
+      this.fail(error);
     }
   };
 
   #turn(): void {
+    // In a turn of its own, so that the answers and the messages of the last one have left.
+    if (this.#file.isSaveDue && !this.#diskFull) {
+      this.saveState();
+      return this.wake();
+    }
     const collected = this.#host.collect();
     let inputs = this.#inputs;
     this.#inputs = [];
     if (collected.length > 0) inputs = inputs.concat(collected);
-    while (inputs.length > 0) {
-      const output = this.#raft.step(inputs);
-      inputs = this.#carryOut(output);
-    }
+    const deadlineMs = performance.now() + APPLY_MS_MAX;
+    do {
+      inputs = inputs.length > 0 ? this.#carryOut(this.#raft.step(inputs)) : [];
+      if (this.#apply(deadlineMs)) inputs.push({ type: 'applied', upTo: this.state.index });
+    } while (inputs.length > 0);
+    if (this.state.index < this.#commit) this.wake();
+    if (this.#received.size > 0) this.#discardSnapshots();
     this.#host.onTurnEnd();
   }
 
@@ -173,10 +223,8 @@ export class Driver {
     this.#host.onOutput(output);
     if (output.commit) {
       this.#commit = output.commit.hi - 1;
-      this.#apply(output.commit.lo, output.commit.hi);
-      inputs.push({ type: 'applied', upTo: this.#commit });
+      this.#store.noteCommit(this.#commit);
     }
-    for (const index of this.#received.keys()) if (index <= this.#commit) this.#received.delete(index);
     return inputs;
   }
 
@@ -184,7 +232,7 @@ export class Driver {
     if (this.#writes.length > 0) {
       this.#host.flush();
       const received = (index: Index) => this.#received.get(index)?.snapshot ?? null;
-      if (!this.#store.commit({ writes: this.#writes, commit: this.#commit, received })) {
+      if (!this.#store.commit({ writes: this.#writes, received, asReleased: hasOldRules(this.state) })) {
         this.#diskFull = true;
         inputs.push({ type: 'disk', state: 'full' });
         return;
@@ -202,26 +250,48 @@ export class Driver {
   }
 
   /** Replaces the state with the received snapshot. */
-  #install({ snapshot, state }: ReceivedSnapshot): void {
-    assert.equal(state.index, snapshot.meta.index);
-    this.#state = state;
+  #install({ snapshot, path }: ReceivedSnapshot): void {
+    this.#file.close();
+    replaceStateFile(path, this.#file.path);
+    this.#file = new StateFile(this.#file.path);
+    assert.equal(this.state.index, snapshot.meta.index);
+    this.#saveAgainAtMs = null;
     this.#appliedMembership = snapshot.meta.membership;
     this.#commit = Math.max(this.#commit, snapshot.meta.index);
     this.#host.onStateReplaced();
   }
 
-  #apply(lo: Index, hi: Index): void {
-    let next = lo;
-    while (next < hi) {
-      for (const entry of this.#raft.entries(next, hi, APPLY_BYTES_MAX)) {
-        if (entry.kind === 'command') {
-          this.#host.onApplied(apply(this.#state, entry.index, decodeCommand(entry.data)));
-        } else {
-          if (entry.kind === 'config') this.#appliedMembership = membershipIn(entry);
-          advance(this.#state, entry.index);
-        }
-        next = entry.index + 1;
+  /** The core holds a snapshot back only while an apply is under way. Otherwise it has installed or declined each one that it was offered. */
+  #discardSnapshots(): void {
+    if (this.state.index < this.#commit || this.#writes.length > 0) return;
+    for (const { path } of this.#received.values()) removeStateFile(path);
+    this.#received.clear();
+  }
+
+  /** Applies committed entries until the deadline, and at least one in each turn. @returns whether it applied any. */
+  #apply(deadlineMs: number): boolean {
+    const before = this.state.index;
+    while (this.state.index < this.#commit && this.#appliedAtMs <= deadlineMs) {
+      for (const entry of this.#raft.entries(this.state.index + 1, this.#commit + 1, APPLY_BYTES_MAX)) {
+        this.#applyEntry(entry);
+        this.#appliedAtMs = performance.now();
+        if (this.#appliedAtMs > deadlineMs) break;
       }
+    }
+    return this.state.index > before;
+  }
+
+  #applyEntry(entry: Entry): void {
+    this.appliedBytes += entry.sizeBytes;
+    if (entry.kind === 'command') {
+      const command = decodeCommand(entry.data);
+      const attachment = this.#store.log.attachment(entry);
+      this.#host.onApplied(
+        apply(this.state, entry.index, command, attachment ? manifestsOf(command, attachment) : undefined),
+      );
+    } else {
+      if (entry.kind === 'config') this.#appliedMembership = membershipIn(entry);
+      advance(this.state, entry.index);
     }
   }
 
@@ -236,13 +306,18 @@ export class Driver {
     this.#ticksDueMs += ticks * TICK_MS;
     ticks = Math.min(ticks, TICKS_AT_ONCE_MAX);
     for (let i = 0; i < ticks; i++) this.#inputs.push({ type: 'tick' });
-    if (this.#diskFull) this.#retryDisk();
-    this.#host.onTick(ticks);
+    try {
+      if (this.#diskFull) this.#retryDisk();
+      this.#host.onTick(ticks);
+    } catch (error) {
+      this.fail(error);
+    }
     this.wake();
   }
 
   /** Retries, in order, the writes that failed on a full disk. */
   #retryDisk(): void {
+    if (this.#saveAgainAtMs !== null && (performance.now() < this.#saveAgainAtMs || !this.saveState())) return;
     const inputs: Input[] = [];
     this.#diskFull = false;
     this.#persist(inputs);

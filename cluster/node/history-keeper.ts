@@ -1,9 +1,11 @@
 // Maintains the log's history. It backfills, from other trackers, entries that a snapshot replaced here, and deletes
 // old ones (--retain-events). It does a little each second, since nothing waits for it.
+
 import type { Logger } from 'pino';
 import { toMtError } from '../../codec/errors.ts';
 import { isDiskFull } from '../store/database.ts';
 import type { Gap } from '../store/history.ts';
+import { isImage } from '../store/snapshot-forms.ts';
 import type { Store } from '../store/store.ts';
 import type { Links } from './links.ts';
 
@@ -11,6 +13,7 @@ const CALL_MS = 5_000;
 /** The answers fetched, and the rows deleted, in one round. */
 const ANSWERS_AT_ONCE = 20;
 const DELETED_AT_ONCE = 2_000;
+const CHUNKS_DELETED_AT_ONCE = 64;
 /** The pause in seconds after a missing answer, or one that did not fit the hash chain. */
 const BACKOFF_POLLS = 30;
 
@@ -41,7 +44,13 @@ export class HistoryKeeper {
   }
 
   async poll(): Promise<void> {
-    if (this.#retainEvents !== null) return this.#shorten(this.#retainEvents);
+    try {
+      this.#store.snapshots.deleteOrphans(CHUNKS_DELETED_AT_ONCE);
+      if (this.#retainEvents !== null) this.#shorten(this.#retainEvents);
+    } catch (error) {
+      if (!isDiskFull(error)) throw error; // otherwise the next round retries
+    }
+    if (this.#retainEvents !== null) return;
     if (this.#gap === null || this.#busy || this.#backoffPolls-- > 0) return;
     this.#busy = true;
     try {
@@ -97,11 +106,11 @@ export class HistoryKeeper {
   }
 
   #shorten(retained: number): void {
-    const upTo = this.#store.snapshots.anchorFor(this.#store.log.lastIndex() - retained);
-    try {
-      if (upTo > 0) this.#store.history.shorten(upTo, DELETED_AT_ONCE);
-    } catch (error) {
-      if (!isDiskFull(error)) throw error; // otherwise the next round retries
-    }
+    const { snapshots, log, history, manifests } = this.#store;
+    const anchor = snapshots.anchorFor(log.lastIndex() - retained);
+    if (anchor === undefined || history.shorten(anchor.meta.index, DELETED_AT_ONCE) > 0) return;
+    // An image has its own manifests. Entries that were appended before the upgrade was applied may have theirs in the old table.
+    if (manifests.hasAny() && isImage(snapshots, anchor) && !log.needsOldManifests())
+      manifests.deleteSome(DELETED_AT_ONCE);
   }
 }

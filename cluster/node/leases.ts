@@ -121,6 +121,12 @@ export class Leases {
     return this.#shortfalls.size === 0;
   }
 
+  /** The names of a group's files with a shortfall. */
+  readonly damagedIn = (group: string): string[] =>
+    [...this.#shortfalls.values()].flatMap((files) =>
+      [...files.keys()].map(partsOf).flatMap(([id, name]) => (id === group ? name : [])),
+    );
+
   /** The servable pieces of a daemon's share; null if all. See `ShortfallOf` in the queries. */
   readonly shortfallOf = (session: string, group: string, file: string): number | null => {
     return this.#shortfalls.get(session)?.get(keyOf(group, file)) ?? null;

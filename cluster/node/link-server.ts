@@ -8,6 +8,7 @@ import type { TrackerHello } from '../../codec/tracker-rpc.ts';
 import type { History } from '../store/history.ts';
 import type { ManifestTable } from '../store/manifest-table.ts';
 import { ownRow, type StatusRow, waitingRow } from './cluster-status.ts';
+import type { ReceivedSnapshot } from './driver.ts';
 import type { Formation } from './formation.ts';
 import type { Member } from './member.ts';
 
@@ -36,6 +37,15 @@ export function makeLinkHandlers(from: TrackerHello, context: LinkServerContext)
     if (member && from.cluster_id === context.own().cluster_id) return member;
     throw new MtError('FORBIDDEN', `Tracker ${context.own().number} is not in your cluster`);
   };
+  const offer = (received: ReceivedSnapshot, term: number): void => {
+    const ends = { from: from.incarnation, to: context.own().incarnation };
+    requireMember().engine.driver.offerSnapshot(received, {
+      type: 'install_snapshot',
+      ...ends,
+      term,
+      snapshot: received.snapshot.meta,
+    });
+  };
   return {
     confirm_founding: ({ founders }) => {
       requireForming().confirm(founders);
@@ -63,25 +73,29 @@ export function makeLinkHandlers(from: TrackerHello, context: LinkServerContext)
     status: () => statusRow(context, requireMember),
     clock: () => ({ now: Date.now() }),
     ...presenceHandlers(from, requireMember),
+    checkpoint_begin: (header) =>
+      requireMember()
+        .receiver.beginCheckpoint(header)
+        .then(() => ({})),
+    checkpoint_chunk: ({ index, offset, data }) =>
+      requireMember()
+        .receiver.checkpointChunk(index, offset, data)
+        .then(() => ({})),
+    checkpoint_end: async ({ index, term }) => {
+      const received = await requireMember().receiver.endCheckpoint(index);
+      if (received) offer(received, term);
+      return { is_verified: received !== null };
+    },
     snapshot_begin: (header) => {
-      requireMember().receiver.begin(header);
+      requireMember().receiver.beginReleased(header);
       return {};
     },
-    snapshot_chunk: ({ index, position, data }) => {
-      requireMember().receiver.chunk(index, position, data);
-      return {};
-    },
+    snapshot_chunk: ({ index, position, data }) =>
+      requireMember()
+        .receiver.releasedChunk(index, position, data)
+        .then(() => ({})),
     snapshot_end: async ({ index, term }) => {
-      const member = requireMember();
-      const received = await member.receiver.end(index, from.incarnation);
-      const message = {
-        type: 'install_snapshot',
-        from: from.incarnation,
-        to: context.own().incarnation,
-        term,
-        snapshot: received.snapshot.meta,
-      } as const;
-      member.engine.driver.offerSnapshot(received, message);
+      offer(await requireMember().receiver.endReleased(index, from.incarnation), term);
       return {};
     },
     get_manifest: ({ hash }) => {

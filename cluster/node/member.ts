@@ -7,12 +7,14 @@ import { LEASE_REPORT_MS } from '../../codec/limits.ts';
 import { LEASES_PER_REPORT_MAX, PROGRESS_PER_REPORT_MAX, REACHES_PER_REPORT_MAX } from '../../codec/tracker-link.ts';
 import type { InstallSnapshot } from '../raft/messages.ts';
 import type { Membership, NodeId, RoleChange } from '../raft/types.ts';
-import { expiredLock } from '../state/locks.ts';
+import { isWorkDue } from '../state/job-runner.ts';
 import { onlineSessions } from '../state/lookups.ts';
-import type { State } from '../state/state.ts';
+import type { Payloads } from '../state/payloads.ts';
+import type { StateFile } from '../store/state-file.ts';
 import type { Store } from '../store/store.ts';
 import { Administrator } from './administrator.ts';
 import { Calls } from './calls.ts';
+import { Checkpointer } from './checkpointer.ts';
 import { clockOf, clusterStatus, otherClocks, ownRow } from './cluster-status.ts';
 import { HistoryKeeper } from './history-keeper.ts';
 import { type DownloadProgress, Leases } from './leases.ts';
@@ -25,6 +27,7 @@ import { Reaches } from './reaches.ts';
 import { Reconciler } from './reconciler.ts';
 import { Relays } from './relays.ts';
 import { currentMembers } from './roster.ts';
+import { Scrubber } from './scrubber.ts';
 import { AddressBudgets } from './server/address-budgets.ts';
 import type { ServerContext } from './server/context.ts';
 import { KeptGroups } from './server/kept-groups.ts';
@@ -32,8 +35,8 @@ import { PeerReports } from './server/peer-reports.ts';
 import { WatchHub } from './server/watch-hub.ts';
 import { TreeWatches } from './server/watch-tree.ts';
 import { COMMAND_MS_DEFAULT, type SnapshotSettings } from './settings.ts';
-import { SnapshotMaker } from './snapshot-maker.ts';
-import { SnapshotReceiver, SnapshotSender } from './snapshot-transfer.ts';
+import { SnapshotReceiver } from './snapshot-receiver.ts';
+import { SnapshotSender } from './snapshot-sender.ts';
 import { StateCheck } from './state-check.ts';
 import type { ClusterKey } from './tls.ts';
 import { Upgrade } from './upgrade.ts';
@@ -46,7 +49,7 @@ const REPORT_MS = LEASE_REPORT_MS;
 export interface MemberOptions {
   readonly number: number;
   readonly store: Store;
-  readonly state: State;
+  readonly stateFile: StateFile;
   readonly links: Links;
   readonly key: ClusterKey;
   readonly log: Logger;
@@ -73,22 +76,24 @@ export class Member {
   readonly stateCheck: StateCheck;
   readonly #options: MemberOptions;
   readonly #sender: SnapshotSender;
-  readonly #maker: SnapshotMaker;
+  readonly #checkpointer: Checkpointer;
+  readonly #scrubber: Scrubber;
   readonly #reconciler: Reconciler;
   readonly #history: HistoryKeeper;
   readonly #clock: LogClock;
   readonly #upgrade: Upgrade;
   #timer: NodeJS.Timeout | undefined;
-  #expiring = false;
+  /** The `expire` commands in flight: one for jobs at most, and one for sessions. */
+  #expiringCount = 0;
   #eager: boolean;
 
   constructor(options: MemberOptions) {
-    const { store, state, links, log, key, number, onFatal } = options;
+    const { store, stateFile, links, log, key, number, onFatal } = options;
     this.#options = options;
     this.#eager = options.isFirst;
     this.engine = new RaftEngine({
       store,
-      state,
+      stateFile,
       links,
       log,
       onRoleChange: (change) => this.#onRoleChange(change),
@@ -97,7 +102,7 @@ export class Member {
         this.context?.watches.membersChanged();
       },
       onSnapshotToSend: (message) => this.#sendSnapshot(message),
-      onTick: () => this.#maker.poll(),
+      onTick: () => this.#checkpointer.poll(),
       nowMs: () => this.medianClock.nowMs(),
       onFatal,
     });
@@ -117,9 +122,11 @@ export class Member {
     });
     this.calls = new Calls(links);
     this.administrator = new Administrator(this.engine, links);
-    this.receiver = new SnapshotReceiver(store, links, log, () => this.engine.state.index);
-    this.#sender = new SnapshotSender(store, links, log, onFatal);
-    this.#maker = new SnapshotMaker(store, this.engine.driver, log, options.snapshots, () => this.receiver.isBusy);
+    const { driver } = this.engine;
+    this.#scrubber = new Scrubber(driver, log);
+    this.receiver = new SnapshotReceiver(store, links, log, driver);
+    this.#sender = new SnapshotSender(store, links, log, driver, () => this.#scrubber.start());
+    this.#checkpointer = new Checkpointer(store, driver, log, options.snapshots, options.retainEvents);
     const { cluster_id, founding } = store.identity;
     this.#reconciler = new Reconciler({ engine: this.engine, links, log, clusterId: cluster_id!, founders: founding });
     this.context = {
@@ -128,7 +135,6 @@ export class Member {
       epoch: cluster_id!,
       clock: this.#clock,
       medianClock: this.medianClock,
-      manifests: store.manifests,
       leases: this.leases,
       reaches: this.reaches,
       calls: this.calls,
@@ -149,26 +155,30 @@ export class Member {
     this.#history = new HistoryKeeper(store, links, log, options.retainEvents);
     this.stateCheck = new StateCheck({ engine: this.engine, links, log, onDiverged: onFatal });
     this.engine.watch((applied) => {
-      if (applied) return;
-      this.#maker.abandon();
-      this.#history.onSnapshotInstalled();
+      if (!applied) this.#history.onSnapshotInstalled();
+      else if (this.engine.isLeader && this.engine.state.jobs.size > 0) void this.#expire();
     });
   }
 
   start(): void {
     this.engine.start();
+    this.#scrubber.start();
     this.#timer = setInterval(() => this.#everySecond(), LEASE_REPORT_MS);
   }
 
   /** Before a planned stop. */
   async sayGoodbye(): Promise<void> {
     await this.engine.handOver(HAND_OVER_MS);
-    this.engine.driver.noteCommit();
+    this.#options.store.storeCommit();
+    if (!this.engine.driver.isDiskFull) this.engine.driver.saveState();
   }
 
   stop(): void {
     clearInterval(this.#timer);
-    this.#maker.abandon();
+    this.#checkpointer.stop();
+    this.#scrubber.stop();
+    this.#sender.stop();
+    this.receiver.stop();
     this.engine.stop();
   }
 
@@ -214,8 +224,8 @@ export class Member {
   #everySecond(): void {
     this.#reportLeases();
     this.#reportReaches();
-    this.engine.driver.noteCommitWhenIdle();
-    if (this.engine.isLeader) void this.#expireLeases();
+    if (this.engine.isLeader)
+      void this.#expire(this.leases.expired(onlineSessions(this.engine.state), performance.now()));
     else this.leases.prune(performance.now());
     this.reaches.prune(performance.now());
     void this.#reconciler.poll();
@@ -253,19 +263,21 @@ export class Member {
     }
   }
 
-  async #expireLeases(): Promise<void> {
-    const sessions = this.leases.expired(onlineSessions(this.engine.state), performance.now());
-    const isDue = this.#clock.isDue || expiredLock(this.engine.state, this.#clock.elapsedMs) !== undefined;
-    if ((sessions.length === 0 && !isDue) || this.#expiring) return;
-    this.#expiring = true;
+  /** Logs `expire` for these sessions, and whenever the state has work that only a command can do. Jobs get one after another. */
+  async #expire(sessions: Payloads['expire']['sessions'] = []): Promise<void> {
+    const isDue = this.#clock.isDue || isWorkDue(this.engine.state, this.#clock.elapsedMs);
+    if (sessions.length === 0 && (!isDue || this.#expiringCount > 0)) return;
+    if (this.#expiringCount > 1) return;
+    this.#expiringCount++;
     const nobody = { fingerprint: null, session: null };
     const command = { type: 'expire', clientId: null, seq: 0, acked: 0, actor: nobody, payload: { sessions } } as const;
     try {
       await this.engine.propose(command, { timeoutMs: COMMAND_MS_DEFAULT });
+      if (this.engine.isLeader && this.engine.state.jobs.size > 0) setImmediate(() => void this.#expire());
     } catch (error) {
       this.#options.log.debug({ err: error }, 'an expiry was not logged'); // retried in a second
     } finally {
-      this.#expiring = false;
+      this.#expiringCount--;
     }
   }
 

@@ -1,7 +1,9 @@
 // The operator's methods for users and groups (codec/admin-api.ts): `mt-trackerd users`, `groups` and `limits`. Any
 // tracker serves them.
+
 import type { AdminApi, UserLimits, UserLimitsChange } from '../../codec/admin-api.ts';
 import type { CallContext, Handlers } from '../../codec/rpc.ts';
+import { BOUNDED_SINCE, hasOldRules } from '../state/limits.ts';
 import { everyGroup, everyUser } from '../state/operator-queries.ts';
 import { TREE_SINCE } from '../state/tree-records.ts';
 import type { CommandType, Payloads } from '../state/types.ts';
@@ -49,12 +51,13 @@ function limitsNow({ state }: ServerContext): UserLimits {
     metadata_per_user: policy.metadataPerUser,
     registration: policy.byInvitation ? 'invited' : 'open',
     ...(policy.entriesTotal > 0 && { entries_total: policy.entriesTotal }),
+    ...(!hasOldRules(state()) && { history_per_group: policy.historyPerGroup }),
   };
 }
 
 async function setLimits(
   context: ServerContext,
-  { metadata_per_user = null, registration = null, entries_total, ...counts }: UserLimitsChange,
+  { metadata_per_user = null, registration = null, entries_total, history_per_group, ...counts }: UserLimitsChange,
   now: UserLimits,
   timeoutMs: number,
 ): Promise<UserLimits> {
@@ -75,6 +78,11 @@ async function setLimits(
     await requireRules(context, TREE_SINCE, 'this limit', timeoutMs);
     payload.entries_total = entries_total;
     set.entries_total = entries_total;
+  }
+  if (history_per_group !== undefined) {
+    await requireRules(context, BOUNDED_SINCE, 'this limit', timeoutMs);
+    payload.history_per_group = history_per_group;
+    set.history_per_group = history_per_group;
   }
   await proposeForCluster(context, 'set_limits', payload, timeoutMs);
   return set;

@@ -1,5 +1,6 @@
 // Implements the Engine interface with our Raft. It connects the driver, pending commands, read barriers and links. A follower passes
 // commands to the leader, which adds the time. It knows no method of the servers.
+
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
@@ -27,6 +28,7 @@ import type {
 import { encodeCommand, stampCommand } from '../state/commands.ts';
 import type { State } from '../state/state.ts';
 import type { Applied, Command, Reply } from '../state/types.ts';
+import type { StateFile } from '../store/state-file.ts';
 import type { Store } from '../store/store.ts';
 import { Changes, type TransferOutcome } from './changes.ts';
 import { Driver, type DriverHost } from './driver.ts';
@@ -42,8 +44,7 @@ const DRAIN_POLL_MS = 5;
 
 export interface RaftEngineOptions {
   readonly store: Store;
-  /** Restored from the newest snapshot. */
-  readonly state: State;
+  readonly stateFile: StateFile;
   readonly links: Links;
   readonly log: Logger;
   readonly onRoleChange: (change: RoleChange) => void;
@@ -76,11 +77,11 @@ export class RaftEngine implements Engine, DriverHost {
   #roundTripTicks = 0;
 
   constructor(options: RaftEngineOptions) {
-    const { store, state } = options;
+    const { store, stateFile } = options;
     this.#options = options;
     this.id = store.identity.incarnation;
     const config = { ...RAFT_SETTINGS, id: this.id, boot: store.identity.boot, seed: randomInt(2 ** 32) };
-    this.driver = new Driver(store, state, config, this);
+    this.driver = new Driver(store, stateFile, config, this);
     this.#membership = this.driver.status().membership;
   }
 

@@ -61,7 +61,7 @@ export const PENDING_COMMANDS_MAX = 20_000;
 export const COMMAND_MS_DEFAULT = 10_000;
 
 export interface SnapshotSettings {
-  /** Entries between two snapshots of the state; more when the state is large. */
+  /** Entries between two snapshots of the state; fewer when they are large (checkpointer.ts). */
   readonly everyEntries: number;
   /** Entries kept readable behind one, so that a follower that was away for a moment gets them instead of the snapshot. */
   readonly entriesKept: number;
@@ -70,8 +70,12 @@ export interface SnapshotSettings {
 export const SNAPSHOTS_DEFAULT: SnapshotSettings = { everyEntries: 25_000, entriesKept: 10_000 };
 /** Between two chunks of a snapshot being written: the loop is free for everyone else. */
 export const SNAPSHOT_CHUNK_PAUSE_MS = 4;
+/** For one call of a snapshot transfer. It bounds how long a stalled receiver holds the stream. */
+export const SNAPSHOT_CALL_MS = 30_000;
 /** Bytes of entries read at once when applying. */
-export const APPLY_BYTES_MAX = 4 * MiB;
+export const APPLY_BYTES_MAX = 256 * KiB;
+/** After this long, applying goes on in the next turn of the event loop, so that a backlog delays no heartbeat. */
+export const APPLY_MS_MAX = 10;
 
 /**
  * Connections to one tracker: every daemon of a large cluster when all but one tracker are down, at some 60 KB each. One address may

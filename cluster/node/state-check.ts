@@ -2,9 +2,11 @@
 // entries, and once a second the leader asks all voters for the same one. A tracker that differs from the majority,
 // even the leader, cannot trust its state: it quarantines its data and refills from the others. This finds bad memory,
 // and an `apply` that is not deterministic, before a second tracker is affected.
+
 import type { Logger } from 'pino';
 import { toMtError } from '../../codec/errors.ts';
 import type { NodeId } from '../raft/types.ts';
+import { hasOldRules } from '../state/limits.ts';
 import { stateHash } from '../state/state.ts';
 import { DamageError } from '../store/database.ts';
 import { sha256 } from './digest.ts';
@@ -68,9 +70,9 @@ export class StateCheck {
     }
   }
 
-  /** Under rules 1, a tracker of release 0.1.0 may be a member. Its error texts differ, and were part of its hash. */
+  /** Under rules 1 to 3, a tracker of an earlier release may be a member. Its hash has another form. */
   #remember(index: number): void {
-    if (this.#options.engine.state.version < 2) return;
+    if (hasOldRules(this.#options.engine.state)) return;
     this.#newest = index;
     this.#hashes.set(index, Uint8Array.from(stateHash(this.#options.engine.state, sha256)));
     if (this.#hashes.size > KEPT) this.#hashes.delete(this.#hashes.keys().next().value!);

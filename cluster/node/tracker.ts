@@ -10,7 +10,7 @@ import type { Founder, LinkApi, TrackerAt } from '../../codec/tracker-link.ts';
 import type { TrackerHello } from '../../codec/tracker-rpc.ts';
 import type { Membership } from '../raft/types.ts';
 import { isBrokenDisk, isDamage } from '../store/database.ts';
-import { loadState } from '../store/replay.ts';
+import { openState } from '../store/load-state.ts';
 import { Store } from '../store/store.ts';
 import { AdminServer } from './admin-server.ts';
 import { sha256 } from './digest.ts';
@@ -161,6 +161,7 @@ export class Tracker {
     this.#admins.close();
     this.#links.close();
     await closed;
+    this.#member?.engine.driver.stateFile.close();
     this.#store.close();
   }
 
@@ -241,7 +242,9 @@ export class Tracker {
     this.#member = new Member({
       number,
       store: this.#store,
-      state: loadState(this.#store, sha256),
+      stateFile: openState(this.#store, sha256, () =>
+        log.info('builds its state from the log; with many files this takes minutes'),
+      ),
       links: this.#links,
       key,
       log,

@@ -1,19 +1,21 @@
 // The role and lock check that every command passes before its rule runs. A command that names a group counts as a change of that group
 // unless PASSIVE lists it, so a new command is refused to readers by default.
+
 import { MtError } from '../../codec/errors.ts';
-import { pathOfFileName } from '../../codec/group-path.ts';
 import { toHex } from './bytes.ts';
 import { findSession } from './guards.ts';
-import type { File, Group, User } from './records.ts';
+import type { Group, User } from './records.ts';
+import type { State } from './state.ts';
+import type { Entry, File } from './tables/entry.ts';
 import type { Transaction } from './transaction.ts';
-import type { Entry } from './tree-records.ts';
+import type { Lock } from './tree-records.ts';
 import type { Command, CommandType, Payloads } from './types.ts';
 
-type Passive = { readonly [T in CommandType]?: (payload: Payloads[T], group: Group) => boolean };
+type Passive = { readonly [T in CommandType]?: (payload: Payloads[T], group: Group, state: State) => boolean };
 
 const always = (): boolean => true;
-const isListedContent = ({ file_name, manifest_hash }: Payloads['share_file'], group: Group): boolean =>
-  group.files.get(file_name)?.content.manifestHash === toHex(manifest_hash);
+const isListedContent = ({ file_name, manifest_hash }: Payloads['share_file'], group: Group, state: State): boolean =>
+  state.entries.file(group, file_name)?.content.manifestHash === toHex(manifest_hash);
 
 /** Commands that concern only the caller's own membership and copies. */
 const PASSIVE: Passive = {
@@ -40,7 +42,7 @@ export function requireAccess(tx: Transaction, { type, payload }: Command): void
   const group = 'group_id' in payload && payload.group_id !== null && tx.state.groups.get(payload.group_id);
   const user = group && findSession(tx.state, tx.actor)?.daemon.user;
   const member = group && user && group.members.get(user.id);
-  if (!member || PASSIVE[type]?.(payload as never, group)) return;
+  if (!member || PASSIVE[type]?.(payload as never, group, tx.state)) return;
   tx.session();
   if (member.isReader) {
     throw new MtError(
@@ -49,26 +51,30 @@ export function requireAccess(tx: Transaction, { type, payload }: Command): void
       `Its owner, ${group.owner.id}, can allow that: mt change_role ${group.id} ${user.id} member`,
     );
   }
-  if ('file_name' in payload) requireUnlocked(group.tree?.entries.get(pathOfFileName(payload.file_name)), user);
+  if ('file_name' in payload) requireUnlocked(tx.state.entries.file(group, payload.file_name), user);
 }
 
-export function isLockedAgainst(entry: Pick<Entry, 'lock'> | undefined, user: User): boolean {
-  return entry !== undefined && entry.lock !== null && entry.lock.user !== user;
+export function lockOf(entry: Entry | undefined): Lock | undefined {
+  return entry?.kind === 'file' && entry.retired === 0 ? entry.group.tree?.locks.get(entry.id) : undefined;
+}
+
+export function isLockedAgainst(entry: Entry | undefined, user: Pick<User, 'id'>): boolean {
+  const lock = lockOf(entry);
+  return lock !== undefined && lock.user.id !== user.id;
 }
 
 /** @throws MtError LOCKED */
 export function requireUnlocked(entry: Entry | undefined, user: User): void {
   if (!isLockedAgainst(entry, user)) return;
-  const { path, lock, tree } = entry!;
+  const holder = lockOf(entry)!.user.id;
   throw new MtError(
     'LOCKED',
-    `"${path}" is locked by ${lock!.user.id}`,
-    `Ask ${lock!.user.id} to unlock it. See when the lock expires: mt list_locks ${tree.group.id}`,
+    `"${entry!.path}" is locked by ${holder}`,
+    `Ask ${holder} to unlock it. See when the lock expires: mt list_locks ${entry!.group.id}`,
   );
 }
 
 /** Whether the file stays as it is when this user gives up its last copy: neither a reader nor a non-holder changes it that way. */
-export function isProtectedFrom({ group, name }: File, user: User): boolean {
-  const isReader = group.members.get(user.id)?.isReader === true;
-  return isReader || isLockedAgainst(group.tree?.entries.get(pathOfFileName(name)), user);
+export function isProtectedFrom(file: File, user: Pick<User, 'id'>): boolean {
+  return file.group.members.get(user.id)?.isReader === true || isLockedAgainst(file, user);
 }

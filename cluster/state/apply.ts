@@ -11,18 +11,21 @@ import { admit, forgetIdleClients, registerClient, remember } from './clients.ts
 import { passTime } from './clock.ts';
 import { clusterRules } from './cluster.ts';
 import { commitRules } from './commit.ts';
+import { enforceHistoryQuotas } from './expiry.ts';
 import { fileRules } from './files.ts';
 import { groupRules } from './groups.ts';
 import { findSession } from './guards.ts';
 import { rememberEvents } from './history.ts';
 import { ignoreRules } from './ignore-rules.ts';
 import { invitationRules } from './invitations.ts';
+import { runJobs } from './job-runner.ts';
 import { keeperRules } from './keeping.ts';
 import { lockRules } from './locks.ts';
 import { operatorRules } from './operators.ts';
 import { revertRules } from './revert.ts';
 import { roleRules } from './roles.ts';
 import type { State } from './state.ts';
+import { noManifests } from './tables/manifests.ts';
 import { type Rules, Transaction } from './transaction.ts';
 import { snapshotRules } from './tree-snapshots.ts';
 import type { Applied, Command, CommandType, Reply, ResultOf } from './types.ts';
@@ -53,10 +56,15 @@ export function advance(state: State, index: number): void {
 
 /**
  * Applies the command of the entry at `index`, which must be above all earlier ones.
- * @throws UnknownCommandError, or a plain Error for a broken invariant: the node must halt. A user's error is in the reply.
+ * @param manifests those that came with the entry.
+ * @throws UnknownCommandError, StateDamageError, or a plain Error for a broken invariant: the node must halt. A user's error is in the reply.
  */
-export function apply(state: State, index: number, command: Command): Applied {
+export function apply(state: State, index: number, command: Command, manifests = noManifests): Applied {
   advance(state, index);
+  return state.change(manifests, () => applyCommand(state, command));
+}
+
+function applyCommand(state: State, command: Command): Applied {
   passTime(state, command.at);
   state.stamp = { by: findSession(state, command.actor)?.daemon.user.id ?? '', at: state.now };
   forgetIdleClients(state);
@@ -65,7 +73,11 @@ export function apply(state: State, index: number, command: Command): Applied {
   const admission = command.clientId === null ? null : admit(state, command);
   if (admission?.client === null) return result(tx, admission.reply, admission.repeated);
   const reply = run(tx, command);
-  if (reply.ok) rememberEvents(tx, command);
+  if (reply.ok) {
+    runJobs(tx, command.type === 'expire');
+    rememberEvents(tx, command);
+    enforceHistoryQuotas(state);
+  }
   if (admission) remember(state, admission.client, command.seq, reply);
   return result(tx, reply);
 }

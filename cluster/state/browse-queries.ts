@@ -1,157 +1,142 @@
-// The reads of a file manager, in the shapes of codec/browse-rpc.ts. As in queries.ts, each checks who asks and changes nothing.
-import type { DeletedFile, ListedEntry } from '../../codec/browse-rpc.ts';
-import { type EntryQuery, matcherOf, PageSelector, type Sortable, sortKeyOf } from '../../codec/entry-order.ts';
-import { fileNameOfPath, isBelow, parentOf, pathOfFileName } from '../../codec/group-path.ts';
-import { eventsOf } from './history.ts';
+// The listing of a file manager (`browse` in codec/browse-rpc.ts). It selects a page by the sorted columns alone, and reads only that page's
+// rows whole. As in queries.ts, it checks who asks and changes nothing.
+import type { ListedEntry } from '../../codec/browse-rpc.ts';
 import {
-  copiesOf,
-  noShortfall,
-  noTree,
-  type OfGroup,
-  type ShortfallOf,
-  seedersOnline,
-  type TreeSizeOf,
-} from './queries.ts';
-import type { File } from './records.ts';
+  type EntryQuery,
+  matcherOf,
+  PageSelector,
+  type Sortable,
+  sortKeyOf,
+  wordsOf,
+} from '../../codec/entry-order.ts';
+import { copiesOf, noShortfall, type OfGroup, type ShortfallOf, seedersOnline } from './queries.ts';
+import type { Group } from './records.ts';
 import type { State } from './state.ts';
-import { fileOf } from './tree.ts';
+import { LIMIT, nameOfStored, storedName } from './storage/database.ts';
+import type { Place } from './tables/entries.ts';
+import type { Entry, File } from './tables/entry.ts';
+import { totalsOf } from './totals.ts';
+import { directoryAt } from './tree.ts';
 import { syncedGroup } from './tree-queries.ts';
-import type { Entry, Tree } from './tree-records.ts';
 import type { Actor } from './types.ts';
 
-/** What one call examines, at about 10 ms: entries, and retired versions. */
-const ENTRIES_PER_CALL = 20_000;
-const VERSIONS_PER_CALL = 5_000;
-const PAGE_BYTES_MAX = 384 * 1024;
-/** A deleted file without its paths. */
-const DELETED_BYTES_MAX = 128;
+/** What one call ranks, at about 30 ms; and the names that it searches, at about as much. */
+const RANKED_PER_CALL = 25_000;
+const SEARCHED_PER_CALL = 100_000;
 
-interface Range extends OfGroup {
-  readonly from: string | null;
+/** The value that `sortKeyOf` gives an entry, in SQL. */
+const SORTED: Readonly<Record<EntryQuery['order'], string>> = {
+  name: '0',
+  size: 'size',
+  changed: 'iif(mtime > 0, mtime - 1, published_at)',
+  editor: 'iif(kind = 2, owner, published_by)',
+};
+
+type Candidate = readonly [name: string, isDirectory: number, value: number | string, dir?: number, revision?: number];
+
+interface Range {
+  readonly candidates: readonly Candidate[];
+  readonly resume: string | null;
 }
 
 export function browse(
   state: State,
   actor: Actor,
-  { group_id, from, ...query }: Range & EntryQuery,
+  { group_id, from, ...query }: OfGroup & { readonly from: string | null } & EntryQuery,
   shortfallOf = noShortfall,
-  treeSizeOf = noTree,
 ) {
-  const { tree } = syncedGroup(state, actor, group_id);
-  const matches = matcherOf(query);
-  const selector = new PageSelector<Entry>(query);
-  let [examined, total] = [0, 0];
+  const group = syncedGroup(state, actor, group_id);
+  const selector = new PageSelector<Place>(query);
+  let total = 0;
   let resume: string | null = null;
-  for (const entry of tree ? candidates(tree, query, from ?? '') : []) {
-    if (examined++ === ENTRIES_PER_CALL) {
-      resume = entry.path;
-      break;
+  if (query.scope === 'entry') {
+    const entry = state.entries.at(group, query.text);
+    total = Number(entry !== undefined);
+    if (entry) selector.add(sortKeyOf(columnsOf(entry), query.order), entry);
+  } else {
+    const listed = query.scope === 'directory' ? state.directories.find(group, query.text) : undefined;
+    const matches = query.scope === 'search' ? matcherOf(query) : null;
+    const range = matches ? search(state, group, query, from) : childrenOf(state, listed, query, from ?? '');
+    for (const [name, isDirectory, value, id] of range.candidates) {
+      const place = { dir: listed ?? state.directories.get(id!), leaf: nameOfStored(name) };
+      const path = place.dir.prefix + place.leaf;
+      if (matches && !matches(path)) continue;
+      total++;
+      selector.add({ path, is_directory: isDirectory === 1, value }, place);
     }
-    if (!matches(entry.path)) continue;
-    total++;
-    const file = query.order !== 'name' && entry.kind === 'file' ? fileOf(entry) : null;
-    selector.add(sortKeyOf(columnsOf(entry, file), query.order), entry);
+    resume = range.resume;
   }
   const { items, hasMore } = selector.page();
-  return { entries: items.map((entry) => describe(entry, shortfallOf, treeSizeOf)), has_more: hasMore, total, resume };
+  const entries = items.flatMap((place) => state.entries.live(place) ?? []);
+  return { entries: entries.map((entry) => describe(state, entry, shortfallOf)), has_more: hasMore, total, resume };
 }
 
-function candidates(tree: Tree, { scope, text }: EntryQuery, from: string): Iterable<Entry> {
-  if (scope === 'search') return tree.entries.values(from);
-  if (scope === 'directory') return children(tree, text, from);
-  const entry = tree.entries.get(text);
-  return entry ? [entry] : [];
+function childrenOf(state: State, directory: Place['dir'] | undefined, { order }: EntryQuery, from: string): Range {
+  if (directory === undefined) return { candidates: [], resume: null };
+  const sql = `SELECT name, kind = 1, ${SORTED[order]} FROM entries WHERE dir = ? AND stage = 0 AND name >= ? ORDER BY name ${LIMIT}`;
+  const first = from.startsWith(directory.prefix) ? from.slice(directory.prefix.length) : '';
+  const candidates = state.storage.query(
+    sql,
+    directory.id,
+    storedName(first),
+    RANKED_PER_CALL + 1,
+  ) as unknown as Candidate[];
+  const beyond = candidates.length > RANKED_PER_CALL ? candidates.pop() : undefined;
+  return { candidates, resume: beyond ? directory.prefix + nameOfStored(beyond[0]) : null };
 }
 
-/** Seeks past the descendants of each child, so the cost does not depend on them. */
-function* children(tree: Tree, directory: string, from: string): Generator<Entry> {
-  const prefix = directory === '' ? '' : `${directory}/`;
-  for (let start: string | null = from > prefix ? from : prefix; start !== null; ) {
-    const entries: Iterable<Entry> = tree.entries.values(start);
-    start = null;
-    for (const entry of entries) {
-      if (!entry.path.startsWith(prefix)) return;
-      const slash = entry.path.indexOf('/', prefix.length);
-      if (slash >= 0) {
-        // '0' follows '/'.
-        start = `${entry.path.slice(0, slash)}0`;
-        break;
-      }
-      yield entry;
-    }
-  }
+/** The entries whose last name may have one of the words. The feed's index has the names, so other rows are not read. */
+function search(state: State, { number }: Group, { text, order }: EntryQuery, from: string | null): Range {
+  const { storage } = state;
+  const [revision = '', dir = '', name = ''] = from?.split('/') ?? [];
+  const first = [Number(revision) || 0, Number(dir) || 0, name];
+  const range =
+    'FROM entries INDEXED BY entries_feed WHERE retired = 0 AND tree = ? AND (revision, dir, name) >= (?, ?, ?)';
+  const sorted = 'ORDER BY revision, dir, name';
+  const [end] = storage.query(
+    `SELECT revision, dir, name ${range} ${sorted} LIMIT 1 OFFSET ${SEARCHED_PER_CALL}`,
+    number,
+    ...first,
+  );
+  const patterns = wordsOf(text).map((word) => `%${word.replace(/[%_\\]/g, '\\$&')}%`);
+  // LIKE ignores the case of ASCII letters only, so every other name is a candidate.
+  const mayMatch = [...patterns.map(() => "name LIKE ? ESCAPE '\\'"), 'octet_length(name) > length(name)'].join(' OR ');
+  const sql = `SELECT name, kind = 1, ${SORTED[order]}, dir, revision ${range} AND (revision, dir, name) < (?, ?, ?)
+    AND (${mayMatch}) AND stage = 0 ${sorted} ${LIMIT}`;
+  const last = (end ?? [Number.MAX_SAFE_INTEGER, 0, '']) as [number, number, string];
+  const candidates = storage.query(
+    sql,
+    number,
+    ...first,
+    ...last,
+    ...patterns,
+    RANKED_PER_CALL + 1,
+  ) as unknown as Candidate[];
+  const beyond = candidates.length > RANKED_PER_CALL ? candidates.pop() : undefined;
+  return { candidates, resume: (beyond ? [beyond[4], beyond[3], beyond[0]] : end)?.join('/') ?? null };
 }
 
-function columnsOf({ path, kind, maker }: Entry, file: File | null): Sortable {
-  if (file) return { path, kind, size: file.content.size, changed_at: file.mtime ?? file.publishedAt, editor: file.by };
-  return { path, kind, size: 0, changed_at: null, editor: kind === 'link' ? (maker?.id ?? null) : null };
+function columnsOf({ path, kind, content, mtime, publishedAt, by, publisher }: Entry): Sortable {
+  if (kind === 'file') return { path, kind, size: content.size, changed_at: mtime ?? publishedAt, editor: by };
+  return { path, kind, size: 0, changed_at: null, editor: kind === 'link' ? (publisher?.id ?? null) : null };
 }
 
-function describe(entry: Entry, shortfallOf: ShortfallOf, treeSizeOf: TreeSizeOf): ListedEntry {
-  const { kind, revision } = entry;
-  if (kind !== 'file')
-    return { ...columnsOf(entry, null), kind: kind === 'link' ? kind : 'directory', revision, file: null };
-  const file = fileOf(entry);
-  const { manifestHash, sha1, pieceCount } = file.content;
+function describe(state: State, entry: Entry, shortfallOf: ShortfallOf): ListedEntry {
+  const { kind, pathRevision: revision } = entry;
+  const listed = { ...columnsOf(entry), revision, file: null };
+  if (kind === 'link') return { ...listed, kind };
+  if (kind !== 'file') return { ...listed, kind: 'directory', totals: totalsOf(state, directoryAt(state, entry)) };
+  const file = entry as File;
   return {
-    ...columnsOf(entry, file),
-    kind: treeSizeOf(manifestHash) === null ? 'file' : 'bundle',
-    revision,
+    ...listed,
+    kind: file.treeSize === null ? 'file' : 'bundle',
     file: {
       version: file.version,
       publisher: file.publisher.id,
-      sha1,
-      piece_count: pieceCount,
+      sha1: file.content.sha1,
+      piece_count: file.content.pieceCount,
       copies: copiesOf(file, shortfallOf),
       seeders: seedersOnline(file, shortfallOf),
     },
   };
-}
-
-export function listDeleted(
-  state: State,
-  actor: Actor,
-  { group_id, from, path: within }: Range & { readonly path: string },
-  shortfallOf = noShortfall,
-) {
-  const group = syncedGroup(state, actor, group_id);
-  const prefix = fileNameOfPath(within);
-  const files: DeletedFile[] = [];
-  let [examined, bytes] = [0, 0];
-  let name: string | null = null;
-  for (const file of state.retired.values({ group, name: from ?? prefix, retired: 0 })) {
-    if (file.group !== group || !file.name.startsWith(prefix)) break;
-    if (file.name !== name) {
-      if (examined >= VERSIONS_PER_CALL || bytes > PAGE_BYTES_MAX) return { files, resume: file.name };
-      name = file.name;
-    }
-    examined++;
-    const path = pathOfFileName(file.name);
-    if (path !== within && !isBelow(path, within)) continue;
-    if (!file.removed || group.files.has(file.name) || copiesOf(file, shortfallOf) === 0) continue;
-    // Several files may have had this name. The last one counts.
-    if (files.at(-1)?.path === path) files.pop();
-    const user_id = removerOf(state, file);
-    files.push({
-      path,
-      top: outermostMissing(group.tree, path),
-      version: file.version,
-      size: file.content.size,
-      at: file.retiredAt,
-      user_id,
-    });
-    bytes += DELETED_BYTES_MAX + 6 * path.length;
-  }
-  return { files, resume: null };
-}
-
-function outermostMissing(tree: Tree | null, path: string): string {
-  const parent = parentOf(path);
-  return parent === '' || tree?.entries.has(parent) ? path : outermostMissing(tree, parent);
-}
-
-/** One log entry has one author, so any event at the index of the removal names the user. */
-function removerOf(state: State, { group, retired }: File): string | null {
-  const [event] = eventsOf(state, { group: group.id, index: retired, position: -1 });
-  return event?.index === retired ? event.user : null;
 }

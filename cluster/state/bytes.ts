@@ -21,11 +21,11 @@ export function fromHex(text: string): Uint8Array<ArrayBuffer> {
   return bytes;
 }
 
-/** An equal string that takes one byte for each character if it can. V8 keeps two in whatever was cut from text beyond Latin-1. */
-export function compact(text: string): string {
-  const codes: number[] = [];
-  for (let i = 0; i < text.length; i++) codes.push(text.charCodeAt(i));
-  return String.fromCharCode(...codes);
+/** The length of a text in UTF-8. */
+export function utf8Size(text: string): number {
+  let size = 0;
+  for (const character of text) size += character < '\x80' ? 1 : character < '\u0800' ? 2 : character.length + 2;
+  return size;
 }
 
 /** A broken invariant of our own: the node must stop, for whatever it did next could differ from the others. */

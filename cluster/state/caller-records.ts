@@ -1,7 +1,9 @@
 // Per-caller records: stored replies, and failed login counts.
-import type { Row } from './content-hash.ts';
+
 import type { Linked } from './recency.ts';
-import { type StateRecord, TABLE } from './records.ts';
+import { TABLE } from './records.ts';
+import type { Row } from './storage/content-hash.ts';
+import type { StateRecord } from './storage/record-store.ts';
 
 /** How the reply to a refused commit begins. Its refusals have messages, as errors do. */
 const REFUSED_COMMIT = '{"ok":true,"result":{"outcome":"refused"';
@@ -49,13 +51,12 @@ export class StoredReply implements StateRecord {
     return [TABLE.reply, this.client.id, this.seq, this.json];
   }
 
-  /** Without an error's sentences since rules 2: programs of two releases may word them in two ways, and have one state all the same. */
-  hashedRow(version: number): Row {
-    if (this.json.startsWith(REFUSED_COMMIT)) {
-      return [TABLE.reply, this.client.id, this.seq, this.json.replaceAll(/,"message":"(?:[^"\\]|\\.)*"/g, '')];
-    }
-    const end = version >= 2 && this.json.startsWith('{"ok":false') ? this.json.indexOf(',"message"') : -1;
-    return end < 0 ? this.row() : [TABLE.reply, this.client.id, this.seq, this.json.slice(0, end)];
+  /** Without what an error or a refusal says: programs of two releases may word it in two ways, and have one state all the same. */
+  hashedRow(): Row {
+    const { client, seq, json } = this;
+    if (json.startsWith(REFUSED_COMMIT)) return [TABLE.reply, client.id, seq, REFUSED_COMMIT];
+    const end = json.startsWith('{"ok":false') ? json.indexOf(',"message"') : -1;
+    return end < 0 ? this.row() : [TABLE.reply, client.id, seq, json.slice(0, end)];
   }
 }
 

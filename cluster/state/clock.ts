@@ -22,3 +22,9 @@ export function passTime(state: State, atMs: number): void {
 export function elapsedAfter({ elapsed }: State, ms: number): number {
   return elapsed + Math.min(Math.max(0, Math.floor(ms)), STEP_MS_MAX);
 }
+
+/** Such as `2026-03-01 14:05 UTC`, for messages. A tracker does not know its users' time zones. */
+export function utcTextOf(atMs: number): string {
+  const options = { timeZone: 'UTC', dateStyle: 'short', timeStyle: 'short' } as const;
+  return `${new Intl.DateTimeFormat('sv-SE', options).format(Math.min(atMs, 8.64e15))} UTC`;
+}

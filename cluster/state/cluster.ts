@@ -1,9 +1,12 @@
 // Commands of the cluster itself: the limits for users, and the version of these rules.
+
 import { RULES_VERSION } from '../../codec/logged-commands.ts';
 import { UnknownCommandError } from './commands.ts';
+import { addDay, Day } from './expiry.ts';
+import { BOUNDED_SINCE } from './limits.ts';
+import { beginRules2 } from './old-rules/rules-2.ts';
+import { beginRules3 } from './old-rules/rules-3.ts';
 import { Policy } from './policy.ts';
-import { beginRules2 } from './rules-2.ts';
-import { beginRules3 } from './rules-3.ts';
 import type { Rules } from './transaction.ts';
 
 export const clusterRules = {
@@ -12,8 +15,9 @@ export const clusterRules = {
     const { state } = tx;
     state.limits = { groupsPerUser: groups_per_user, filesPerUser: files_per_user };
     const { metadata_per_user = state.policy.metadataPerUser, by_invitation = state.policy.byInvitation } = more;
-    const { entries_total = state.policy.entriesTotal } = more;
-    if (Object.keys(more).length > 0) state.setPolicy(new Policy(metadata_per_user, by_invitation, entries_total));
+    const { entries_total = state.policy.entriesTotal, history_per_group = state.policy.historyPerGroup } = more;
+    if (Object.keys(more).length > 0)
+      state.setPolicy(new Policy(metadata_per_user, by_invitation, entries_total, history_per_group));
     tx.emit({ type: 'limits_changed', groups_per_user, files_per_user, ...more });
     return {};
   },
@@ -26,6 +30,7 @@ export const clusterRules = {
       tx.state.version = version;
       if (before < 2) beginRules2(tx.state);
       if (before < 3 && version >= 3) beginRules3(tx.state, before);
+      if (before < BOUNDED_SINCE && version >= BOUNDED_SINCE) addDay(tx.state, new Day(tx.index, tx.elapsed));
       tx.emit({ type: 'upgraded', version });
     }
     return {};

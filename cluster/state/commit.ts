@@ -23,17 +23,17 @@ import {
 } from './holding.ts';
 import { setKeeping } from './keeping.ts';
 import { FETCHED_PER_COMMIT_MAX } from './limits.ts';
-import { makeMetadataRoom } from './metadata-room.ts';
 import { move } from './moves.ts';
+import { makeMetadataRoom } from './old-rules/count-limits.ts';
 import { NO_CONTENT, withPast } from './past-contents.ts';
-import type { Daemon, File, Group, User } from './records.ts';
-import { changeFile } from './retired.ts';
-import { endSpan } from './timeline.ts';
+import type { Daemon, Group, User } from './records.ts';
+import type { File } from './tables/entry.ts';
+import { isHiddenName } from './tables/entry.ts';
 import type { Rules, Transaction } from './transaction.ts';
-import { createDirectory, createLink, entryOf, fileOf, removeEntry, touchEntry, treeOf } from './tree.ts';
+import { createDirectory, createLink, removeEntry, touchEntry, treeOf } from './tree.ts';
 import { Folder, PROOF_SINCE } from './tree-records.ts';
 import type { Payloads } from './types.ts';
-import { isHiddenName, makeRoom, placeOf, succeed } from './versions.ts';
+import { makeRoom, placeOf, succeed } from './versions.ts';
 
 type Commit = Payloads['commit'];
 
@@ -44,7 +44,7 @@ export const commitRules = {
     const { daemon, group } = memberOf(tx, commit.group_id);
     if (group.createdAt !== commit.created_at) throw replacedGroup(group);
     if (state.version < PROOF_SINCE && needsProofRules(commit)) throw needsNewerTrackers('This commit');
-    if (commit.cursor && isForked(group.tree, commit.cursor)) throw wentBack();
+    if (commit.cursor && isForked(state, group, commit.cursor)) throw wentBack();
     const report = commit.folder;
     const known = state.folders.get({ group, daemon, id: report.id });
     if (known !== undefined && known.token !== report.previous) {
@@ -70,11 +70,10 @@ export const commitRules = {
     const isSame = folder.mode === mode && folder.name === name && folder.applied === applied && folder.state === own;
     const reported = known === undefined || !isSame;
     const hasEvicted = commit.evict.some(({ by }, index) => by?.length && !kept.includes(index));
-    state.changing(folder);
+    state.records.update(folder);
     Object.assign(folder, { mode, name, applied, token, revision, seenAt: tx.now, state: own });
     folder.versions = own === null ? 0 : (report.versions ?? 0);
     folder.evictedAt = own === null ? 0 : hasEvicted ? tx.index : folder.evictedAt;
-    state.came(folder);
     const author = { user_id: daemon.user.id, fingerprint: daemon.fingerprint };
     tx.emit({ type: 'committed', group_id: group.id, ...author, steps: commit.steps.length, reported });
     return { outcome: 'applied', revision, is_new: known === undefined, kept };
@@ -103,28 +102,29 @@ export function applyStep(
   publishers: Set<User>,
 ): void {
   const { state } = tx;
-  const tree = treeOf(state, group);
+  treeOf(state, group);
   if (step.op === 'put') return void publishers.add(put(tx, group, daemon, step).publisher);
-  const entry = tree.entries.get(step.path);
+  const entry = state.entries.at(group, step.path);
   if (step.op === 'move') return move(tx, entry!, step.to, daemon.user);
-  if (step.op === 'touch') return touch(tx, fileOf(entry!), step);
+  if (step.op === 'touch') return touch(tx, entry as File, step);
   if (step.op === 'mkdir' && entry?.kind === 'directory')
     return touchEntry(state, entry, { origin: entry.origin || tx.index });
   if (step.op === 'link' && entry?.kind === 'link') {
     const past = step.target === entry.target ? entry.past : withPast(entry.past, NO_CONTENT);
     return touchEntry(state, entry, { target: step.target, origin: tx.index, past });
   }
-  if (entry?.kind === 'file') dropFile(tx, fileOf(entry), 'removed');
-  else if (entry !== undefined) removeEntry(state, entry, NO_CONTENT);
-  if (step.op === 'link') createLink(state, tree, step.path, step.target, daemon.user);
-  if (step.op === 'mkdir') createDirectory(state, tree, step.path, { maker: daemon.user, origin: tx.index });
+  if (entry?.kind === 'file') dropFile(tx, entry as File, 'removed');
+  else if (entry !== undefined) removeEntry(state, entry);
+  if (step.op === 'link') createLink(state, state.entries.ensurePlace(group, step.path), step.target, daemon.user);
+  if (step.op === 'mkdir')
+    createDirectory(state, state.entries.ensurePlace(group, step.path), { maker: daemon.user, origin: tx.index });
 }
 
 function put(tx: Transaction, group: Group, daemon: Daemon, step: Extract<LoggedStep, { op: 'put' }>): File {
   const name = fileNameOfPath(step.path);
   const content = contentIn(step);
   const attributes = { mtime: step.mtime_ms, executable: step.executable };
-  let file = group.files.get(name);
+  let file = tx.state.entries.file(group, name);
   if (file === undefined) {
     file = publish(tx, group, name, content, daemon.user, { ...attributes, hidden: isHiddenName(name) });
   } else if (file.content.manifestHash === content.manifestHash) {
@@ -142,9 +142,7 @@ function put(tx: Transaction, group: Group, daemon: Daemon, step: Extract<Logged
 }
 
 function touch({ state }: Transaction, file: File, step: { mtime_ms: number; executable: boolean }): void {
-  endSpan(state, entryOf(file)!);
-  changeFile(state, file, { mtime: step.mtime_ms, executable: step.executable });
-  touchEntry(state, entryOf(file)!);
+  touchEntry(state, file, { mtime: step.mtime_ms, executable: step.executable });
 }
 
 /** @returns the indexes of the evictions that were refused. */
@@ -160,7 +158,12 @@ function applyHoldings(tx: Transaction, group: Group, daemon: Daemon, commit: Co
     if (!verdicts.has(hash)) {
       const { others, by = [] } = eviction;
       const proof = commit.proof && { ...commit.proof, confirmers: by.map((at) => commit.proof!.confirmers[at]) };
-      verdicts.set(hash, proof ? isProven(group, daemon, hash, others, proof) : mayEvict(group, daemon, hash, others));
+      verdicts.set(
+        hash,
+        proof
+          ? isProven(tx.state, group, daemon, hash, others, proof)
+          : mayEvict(tx.state, group, daemon, hash, others),
+      );
       if (verdicts.get(hash)) release(tx, group, daemon, hash);
     }
     if (!verdicts.get(hash)) kept.push(index);
@@ -170,7 +173,7 @@ function applyHoldings(tx: Transaction, group: Group, daemon: Daemon, commit: Co
   const last = released.flatMap((hash) => release(tx, group, daemon, hash));
   if (commit.folder.mode !== 'two-way' || commit.ignored) return kept;
   // Since rules 4 a folder may say that a content is gone after it has given it up for another reason.
-  const lost = tx.state.version < PROOF_SINCE ? last : released.flatMap((hash) => unheldWith(group, hash));
+  const lost = tx.state.version < PROOF_SINCE ? last : released.flatMap((hash) => unheldWith(tx.state, group, hash));
   for (const file of lost)
     if (!isProtectedFrom(file, daemon.user) && fallBack(tx, file, daemon.user)) publishers.add(file.publisher);
   return kept;

@@ -1,5 +1,7 @@
 // Queries about copies (codec/file-reads.ts): the contents that keepers list, and the files that exist on one daemon
 // only.
+
+import { pathOfFileName } from '../../codec/group-path.ts';
 import { ONLY_HERE_NAMED } from '../../codec/limits.ts';
 import { fromHex, toHex } from './bytes.ts';
 import { FilePage, isVisible } from './file-pages.ts';
@@ -9,17 +11,26 @@ import {
   leftOf,
   membersGroup,
   noShortfall,
-  noTree,
   type OfFile,
   type OfGroup,
   type PageParams,
   type ShortfallOf,
   treeSizeRow,
 } from './queries.ts';
-import type { Daemon, File, Group } from './records.ts';
+import type { Daemon, Group } from './records.ts';
 import type { State } from './state.ts';
+import { LIMIT, storedName } from './storage/database.ts';
+import { grouped, mapped, paged } from './storage/sequences.ts';
+import type { Directory } from './tables/directories.ts';
+import { behind } from './tables/entries.ts';
+import type { File } from './tables/entry.ts';
+import { type Entry, isReachable } from './tables/entry.ts';
+import type { SharerSet } from './tables/sharers.ts';
+import { copiesIn, fileTallies } from './totals.ts';
 import type { Actor, Reader } from './types.ts';
 import { allWith } from './versions.ts';
+import type { Walk } from './walk.ts';
+import { flatBranches, walk } from './walk.ts';
 
 /** No log has this index. */
 const BEFORE_ALL = -1;
@@ -35,7 +46,6 @@ export function listContents(
     file_names,
   }: PageParams & OfGroup & { readonly file_names?: readonly string[] | undefined },
   shortfallOf = noShortfall,
-  treeSizeOf = noTree,
 ) {
   const group = membersGroup(state, actor, group_id);
   const { daemon } = requireSession(state, actor);
@@ -57,7 +67,7 @@ export function listContents(
         version: file.version,
         manifest_hash: fromHex(manifestHash),
         size,
-        ...treeSizeRow(treeSizeOf(manifestHash)),
+        ...treeSizeRow(file.treeSize),
         sha1: fromHex(sha1),
         listed: file.retired === 0,
         retired_at: file.retired === 0 ? null : Math.max(file.retiredAt, file.publishedAt),
@@ -72,25 +82,53 @@ export function listContents(
   };
 }
 
+/** The names of a group's files of which some daemon reports a shortfall. */
+export type DamagedIn = (groupId: string) => readonly string[];
+const noneDamaged: DamagedIn = () => [];
+
 /** This daemon's shares of which no other daemon has a complete copy. */
-export function listOnlyHere(state: State, actor: Reader, { after, limit }: PageParams, shortfallOf = noShortfall) {
-  const alone = filesAlone(requireSession(state, actor).daemon, shortfallOf);
-  const from = after === null ? 0 : alone.findIndex((file) => isBehind(file, after));
+export function listOnlyHere(
+  state: State,
+  actor: Reader,
+  { after, limit }: PageParams,
+  shortfallOf = noShortfall,
+  damagedIn = noneDamaged,
+) {
+  const [afterGroup, afterName] =
+    after === null ? ['', ''] : [after.slice(0, after.indexOf('/')), after.slice(after.indexOf('/') + 1)];
   const page = new FilePage<File>(actor, limit);
-  for (const file of from < 0 ? [] : alone.slice(from)) {
-    if (page.isFull) break;
-    page.add(file, file.name);
+  for (const alone of aloneByGroup(state, requireSession(state, actor).daemon, shortfallOf, damagedIn)) {
+    if (alone.groupId < afterGroup || page.isFull) continue;
+    for (const file of alone.files(alone.groupId === afterGroup ? behind(afterName) : '')) {
+      if (page.isFull) break;
+      page.add(file, file.name);
+    }
   }
   return { files: page.rows.map(placeOf), next: page.next(({ group, name }) => `${group.id}/${name}`) };
 }
 
 /** How many those are, and how many people wait for the user's decision. */
-export function overview(state: State, actor: Reader, _params: unknown, shortfallOf = noShortfall) {
+export function overview(
+  state: State,
+  actor: Reader,
+  _params: unknown,
+  shortfallOf = noShortfall,
+  damagedIn = noneDamaged,
+) {
   const { daemon } = requireSession(state, actor);
-  const alone = filesAlone(daemon, shortfallOf).filter((file) => isVisible(file, actor));
-  let requests = 0;
+  const named: File[] = [];
+  let [only_here, requests] = [0, 0];
+  for (const alone of aloneByGroup(state, daemon, shortfallOf, damagedIn)) {
+    only_here += alone.count;
+    for (const file of alone.files('')) {
+      // Only a reader that does not see hidden files needs all of them read.
+      if (named.length === ONLY_HERE_NAMED && !actor.isLegacy) break;
+      if (!isVisible(file, actor)) only_here--;
+      else if (named.length < ONLY_HERE_NAMED) named.push(file);
+    }
+  }
   for (const group of daemon.user.groups) if (group.owner === daemon.user) requests += group.requests.size;
-  return { only_here: alone.length, files: alone.slice(0, ONLY_HERE_NAMED).map(placeOf), requests };
+  return { only_here, files: named.map(placeOf), requests };
 }
 
 /** Counts the other holders of a content, and the online keepers among them. */
@@ -111,12 +149,14 @@ export function countCopies(
 }
 
 /** Counts the listed files with one, two or more complete copies, and the keepers, online or not. */
-export function copyNumbers({ groups, keepers }: State) {
+export function copyNumbers(state: State) {
+  const { groups, keepers } = state;
   const files = { 1: 0, 2: 0, more: 0 };
   for (const group of groups.values()) {
-    group.files.each(({ completeCount }) => {
-      if (completeCount > 0) files[completeCount === 1 || completeCount === 2 ? completeCount : 'more']++;
-    });
+    for (const tally of group.counts.files === 0 ? [] : fileTallies(state, { id: group.number })) {
+      const copies = copiesIn(state, tally);
+      if (copies > 0) files[copies === 1 || copies === 2 ? copies : 'more'] += tally.count;
+    }
   }
   const daemons = new Set(keepers.items().map(({ daemon }) => daemon));
   const online = [...daemons].filter(isOnline).length;
@@ -136,10 +176,9 @@ function holdersOf(file: File, shortfallOf: ShortfallOf): Daemon[] {
   return holders;
 }
 
-/** The daemon has something of it, and nobody else has all. Asked of every file in the user's groups at once. */
+/** The daemon has something of it, and nobody else has all. */
 function isAlone(file: File, daemon: Daemon, shortfallOf: ShortfallOf): boolean {
   const { sharers } = file;
-  if (shortfallOf === noShortfall && sharers.completeCount !== 1) return false;
   const own = sharers.get(daemon);
   if (!own?.complete || leftOf(file, own, shortfallOf) === 0) return false;
   return !sharers
@@ -151,22 +190,73 @@ function placeOf({ group, name }: File): { group_id: string; file_name: string }
   return { group_id: group.id, file_name: name };
 }
 
-/** By group, then name. */
-function filesAlone(daemon: Daemon, shortfallOf: ShortfallOf): File[] {
-  const alone: File[] = [];
-  if (daemon.shareCount === 0) return alone;
-  for (const { files } of [...daemon.user.groups].sort((a, b) => compareText(a.id, b.id))) {
-    files.each((file) => {
-      if (isAlone(file, daemon, shortfallOf)) alone.push(file);
-    });
-  }
-  return alone;
+/** The files of one group that only a daemon has. */
+interface Alone {
+  readonly groupId: string;
+  readonly count: number;
+  /** By name, from that one on. */
+  files(from: string): Iterable<File>;
 }
 
-function isBehind({ group, name }: File, after: string): boolean {
-  const cut = after.indexOf('/');
-  const [afterGroup, afterName] = [after.slice(0, cut), after.slice(cut + 1)];
-  return group.id > afterGroup || (group.id === afterGroup && name > afterName);
+/** The tallies say which sets of sharers have only this complete copy. Shortfalls are few, and make exceptions. */
+function* aloneByGroup(state: State, daemon: Daemon, shortfallOf: ShortfallOf, damagedIn: DamagedIn): Generator<Alone> {
+  const groups = daemon.shareCount === 0 ? [] : [...daemon.user.groups].filter(({ counts }) => counts.files > 0);
+  for (const group of groups.sort((a, b) => compareText(a.id, b.id))) {
+    const isOnlyCopy = (sharers: SharerSet): boolean =>
+      sharers.completeCount === 1 && sharers.get(daemon)?.complete === true;
+    const talliesIn = (directory: Directory) =>
+      fileTallies(state, directory).filter(({ sharers }) => isOnlyCopy(state.sharerSets.get(sharers)));
+    const top = state.directories.topOf(group);
+    const damaged = [...new Set(damagedIn(group.id))]
+      .sort(compareText)
+      .flatMap((name) => state.entries.file(group, name) ?? []);
+    const exceptions = damaged.filter((file) => isAlone(file, daemon, shortfallOf) !== isOnlyCopy(file.sharers));
+    const counted = talliesIn(top).reduce((sum, { count }) => sum + count, 0);
+    const source: Walk<Directory, File> = {
+      separator: '\u2215',
+      items: (directory, _prefix, from) => {
+        const sets = [...new Set(talliesIn(directory).map(({ sharers }) => sharers))];
+        return mapped(
+          grouped(
+            sets.map((set) => sharedIn(state, directory, set, from)),
+            ({ leaf }) => leaf,
+          ),
+          ([file]) => file!,
+        );
+      },
+      *branches(directory, from) {
+        for (const branch of flatBranches(state, directory, from)) if (talliesIn(branch[1]).length > 0) yield branch;
+      },
+      keyOf: ({ name }) => name,
+    };
+    yield {
+      groupId: group.id,
+      count: exceptions.reduce((sum, { sharers }) => sum + (isOnlyCopy(sharers) ? -1 : 1), counted),
+      *files(from) {
+        const sequences = [
+          counted === 0 ? [] : walk(source, top, '', from),
+          exceptions.filter(({ name }) => name >= from),
+        ];
+        for (const [file, exception] of grouped(sequences, ({ name }) => name))
+          if (exception === undefined) yield file!;
+      },
+    };
+  }
+}
+
+function sharedIn(state: State, { id }: Directory, sharers: number, from: string): Generator<File> {
+  const condition = `sharers > 0 AND sharers = ? AND dir = ? AND name >= ? AND retired = 0 ORDER BY name ${LIMIT}`;
+  return paged(
+    (last, limit) =>
+      state.entries.select(
+        'sharers',
+        condition,
+        sharers,
+        id,
+        storedName(last ? behind(last.leaf) : from),
+        limit,
+      ) as File[],
+  );
 }
 
 /** Retired ones first, in the order in which they were; a name has no slash. */
@@ -175,12 +265,12 @@ function keyOf({ name, retired }: File): string {
 }
 
 /** Behind this one a listing goes on. `retired`: 0: it is listed, and the last one of its name. */
-interface Place {
+interface Cursor {
   readonly name: string;
   readonly retired: number;
 }
 
-function placeAt(after: string): Place {
+function placeAt(after: string): Cursor {
   const cut = after.lastIndexOf('/');
   return { name: after.slice(0, cut), retired: Number.parseInt(after.slice(cut + 1), 10) || 0 };
 }
@@ -190,22 +280,31 @@ function* named(state: State, group: Group, names: readonly string[], after: str
   const from = after === null ? null : placeAt(after);
   for (const name of [...new Set(names)].sort(compareText)) {
     if (from && compareText(name, from.name) < 0) continue;
-    for (const file of contentsOf(state, group, name === from?.name ? from : { name, retired: BEFORE_ALL })) {
-      if (file.name !== name) break;
-      yield file;
-    }
+    const place = state.entries.place(group, pathOfFileName(name));
+    const all = [...state.entries.versions(place), ...[state.entries.file(group, name) ?? []].flat()];
+    yield* all.filter((file) => from === null || isBehind(file, from));
   }
 }
 
-function* contentsOf(state: State, group: Group, { name, retired: index }: Place): Generator<File> {
-  // Behind the listed file of that name come those of the next.
-  const isDone = index === 0;
-  const retired = state.retired.values({ group, name, retired: isDone ? Number.MAX_SAFE_INTEGER : index + 1 });
-  let next = retired.next().value;
-  for (const listed of group.files.values(name)) {
-    if (isDone && listed.name === name) continue;
-    for (; next?.group === group && next.name <= listed.name; next = retired.next().value) yield next;
-    yield listed;
+function* contentsOf(state: State, group: Group, from: Cursor): Generator<File> {
+  const source: Walk<Directory, Entry[]> = {
+    separator: '\u2215',
+    items: (directory, _prefix, name) =>
+      grouped<Entry>(
+        [state.entries.versionsIn(directory, name), state.entries.children(directory, name)],
+        ({ leaf }) => leaf,
+      ),
+    branches: (directory, key) => flatBranches(state, directory, key),
+    keyOf: ([entry]) => entry!.name,
+  };
+  for (const entries of walk(source, state.directories.topOf(group), '', from.name)) {
+    yield* entries.filter(
+      (entry): entry is File => entry.kind === 'file' && isReachable(entry) && isBehind(entry, from),
+    );
   }
-  for (; next?.group === group; next = retired.next().value) yield next;
+}
+
+/** Behind the listed file of a name come the versions of the next name. */
+function isBehind({ name, retired }: Entry, cursor: Cursor): boolean {
+  return name !== cursor.name || (cursor.retired !== 0 && (retired === 0 || retired > cursor.retired));
 }

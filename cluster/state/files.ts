@@ -9,18 +9,21 @@ import { isProtectedFrom } from './access.ts';
 import { fromHex, toHex } from './bytes.ts';
 import { requireFile, requireGroup, requireMember, requireMemberNamed } from './guards.ts';
 import { fallBack, inheritHolders, shareLimitOf, shareWhole } from './holding.ts';
-import { hasMetadataRoom, makeMetadataRoom, requireMetadataRoom } from './metadata-room.ts';
+import { hasMetadataRoom, requireMetadataRoom } from './metadata-room.ts';
+import { makeMetadataRoom } from './old-rules/count-limits.ts';
 import { requireNoFileAbove, requirePlace } from './places.ts';
-import { type Attributes, type Content, type Daemon, File, type Group, type User } from './records.ts';
-import { changeFile, unretireFile } from './retired.ts';
+import type { Attributes, Content, Daemon, Group, User } from './records.ts';
 import type { State } from './state.ts';
+import type { Entry, File } from './tables/entry.ts';
 import type { Rules, Transaction } from './transaction.ts';
-import { createFileEntry, entryOf, pruneParents, removeEntry, touchEntry } from './tree.ts';
+import { makeFileEntry, pruneParents, touchEntry, vacate } from './tree.ts';
 import { PROOF_SINCE, TREE_SINCE } from './tree-records.ts';
 import type { Payloads } from './types.ts';
 import {
   addVersion,
+  adoptDisplaced,
   allWith,
+  attributesOf,
   endEarlierShares,
   endLatestEarlierShare,
   findAnyContent,
@@ -29,6 +32,7 @@ import {
   isRemoved,
   makeRoom,
   mayHave,
+  newVersion,
   ownEarlier,
   placeOf,
   requireEditor,
@@ -37,6 +41,7 @@ import {
   succeed,
   VERSIONS_SINCE,
   versionMeant,
+  versionsAt,
   versionsOf,
 } from './versions.ts';
 
@@ -47,7 +52,7 @@ export const fileRules = {
   share_file(tx, payload) {
     const { daemon, group } = memberOf(tx, payload.group_id);
     const manifestHash = toHex(payload.manifest_hash);
-    const listed = group.files.get(payload.file_name);
+    const listed = tx.state.entries.file(group, payload.file_name);
     if (listed === undefined) {
       publishFirst(tx, group, daemon, payload);
       return { new_file: true };
@@ -73,7 +78,7 @@ export const fileRules = {
   /** A new version, unless the group has another one than this daemon saw. */
   replace_file(tx, payload) {
     const { daemon, group } = memberOf(tx, payload.group_id);
-    const listed = group.files.get(payload.file_name);
+    const listed = tx.state.entries.file(group, payload.file_name);
     if (listed === undefined) {
       return { new_file: true, version: publishFirst(tx, group, daemon, payload).version };
     }
@@ -103,7 +108,8 @@ export const fileRules = {
   /** An earlier version becomes the newest again, or a removed file comes back. */
   restore_file(tx, { group_id, file_name, version }) {
     const { daemon, group } = memberOf(tx, group_id);
-    const listed = group.files.get(file_name);
+    const listed = tx.state.entries.file(group, file_name);
+    if (!listed) adoptDisplaced(tx.state, group, file_name);
     const { earlier, removed } = versionsOf(tx.state, group, file_name);
     if (listed && version === null && removed.length > 0) throw nameTaken(listed);
     const all = listed ? [...earlier, listed] : removed;
@@ -128,15 +134,18 @@ export const fileRules = {
     }
     const { publisher } = listed ?? target;
     requireMetadataRoom(tx.state, publisher, target.content, listed);
-    if (!listed) requireNoFileAbove(group, file_name);
+    if (!listed) requireNoFileAbove(tx.state, group, file_name);
     if (!listed) requirePlace(tx.state, group, file_name);
     if (target.removed) bringBack(tx.state, target);
     const file =
       target.retired === 0
         ? target
-        : succeed(tx, newest, target.content, daemon.user, publisher, { ...target, hidden: newest.hidden });
+        : succeed(tx, newest, target.content, daemon.user, publisher, {
+            ...attributesOf(target),
+            hidden: newest.hidden,
+          });
     // It is the removed file itself, so all versions of the name are its own.
-    if (!listed && tx.state.version >= TREE_SINCE) touchEntry(tx.state, entryOf(file)!, { origin: 1 });
+    if (!listed && tx.state.version >= TREE_SINCE) touchEntry(tx.state, file, { origin: 1 });
     makeMetadataRoom(tx.state, publisher);
     tellVersion(tx, 'file_restored', file, daemon);
     inheritHolders(tx, file);
@@ -167,7 +176,7 @@ export const fileRules = {
 
   stop_share(tx, { group_id, file_name }) {
     const { daemon, group } = memberOf(tx, group_id);
-    const file = requireFile(group, file_name);
+    const file = requireFile(tx.state, group, file_name);
     // A daemon that has only an earlier version shares that.
     const isSharer = file.sharers.has(daemon);
     if (!isSharer && !ownEarlier(tx.state, file).some(({ sharers }) => sharers.has(daemon))) {
@@ -185,13 +194,13 @@ export const fileRules = {
 
   remove_file(tx, { group_id, file_name }) {
     const { daemon, group } = memberOf(tx, group_id);
-    remove(tx, requireFile(group, file_name), daemon);
+    remove(tx, requireFile(tx.state, group, file_name), daemon);
     return {};
   },
 
   remove_version(tx, { group_id, file_name, manifest_hash }) {
     const { daemon, group } = memberOf(tx, group_id);
-    const file = requireFile(group, file_name);
+    const file = requireFile(tx.state, group, file_name);
     if (file.content.manifestHash !== toHex(manifest_hash)) throw conflict(file);
     remove(tx, file, daemon);
     return {};
@@ -200,7 +209,7 @@ export const fileRules = {
   /** Again: nothing changes. */
   change_publisher(tx, { group_id, file_name, user_id }) {
     const { daemon, group } = memberOf(tx, group_id);
-    const file = requireFile(group, file_name);
+    const file = requireFile(tx.state, group, file_name);
     requirePublisher(file, daemon, 'hand it over');
     const { user } = requireMemberNamed(group, user_id);
     const { publisher: previous } = file;
@@ -212,8 +221,7 @@ export const fileRules = {
         `Choose another member, or ask ${user.id} to remove files that nobody needs.`,
       );
     }
-    for (const version of [...versionsOf(tx.state, group, file.name).earlier, file])
-      setPublisher(tx.state, version, user);
+    for (const version of [...versionsAt(tx.state, file).earlier, file]) setPublisher(tx.state, version, user);
     makeMetadataRoom(tx.state, user);
     tx.emit({ type: 'publisher_changed', ...placeOf(file), user_id, previous: previous.id });
     return {};
@@ -237,29 +245,30 @@ export function endShare(tx: Transaction, file: File, daemon: Daemon, how: 'stop
   const share = file.sharers.get(daemon);
   // Gone already with an earlier share of the same leaving member.
   if (share === undefined) return;
-  tx.state.removeShare(file, daemon);
+  tx.state.entries.setShare(file, daemon, null);
   if (file.retired > 0) return forgetLost(tx.state, file);
   if (file.completeCount > 0 || (!share.complete && tx.state.version >= TREE_SINCE)) return;
   if (how === 'dropped' && file.mtime !== null) return;
-  if (isProtectedFrom(file, daemon.user)) return;
-  if (how === 'left' && fallBack(tx, file, daemon.user)) return;
+  loseFile(tx, file, daemon.user, how === 'left');
+}
+
+/** The user has taken the last copy of a current version away. */
+export function loseFile(tx: Transaction, file: File, user: Pick<User, 'id'>, hasLeft: boolean): void {
+  if (isProtectedFrom(file, user) || (hasLeft && fallBack(tx, file, user))) return;
   // Nobody deleted what leaves with a member, so that member's folder may publish it again.
-  dropAndPrune(tx, file, 'last_share', how === 'left');
+  dropAndPrune(tx, file, 'last_share', hasLeft);
 }
 
 /** The change feed names the publisher of a current version. */
-export function setPublisher(state: State, file: File, publisher: User): void {
-  state.setPublisher(file, publisher);
-  const entry = file.retired === 0 ? entryOf(file) : undefined;
-  if (entry !== undefined) touchEntry(state, entry);
+export function setPublisher(state: State, entry: Entry, publisher: User): void {
+  state.entries.update(entry, entry.version === 1 ? { publisher, by: publisher.id } : { publisher });
+  if (entry.retired === 0 && entry.group.tree !== null) touchEntry(state, entry);
 }
 
 /** A removed file is listed again, as the version that it was. */
 function bringBack(state: State, file: File): void {
-  unretireFile(state, file);
-  if (state.version < TREE_SINCE) return;
-  changeFile(state, file, { began: state.index });
-  createFileEntry(state, file, file.publisher);
+  const listed = state.version < TREE_SINCE ? {} : makeFileEntry(state, file);
+  state.entries.update(file, { retired: 0, retiredAt: 0, removed: false, ...listed });
 }
 
 function remove(tx: Transaction, file: File, daemon: Daemon): void {
@@ -271,16 +280,16 @@ function remove(tx: Transaction, file: File, daemon: Daemon): void {
 /** A commit removes directories with steps of their own; the other commands have none. */
 function dropAndPrune(tx: Transaction, file: File, reason: 'removed' | 'last_share', isLost = false): void {
   dropFile(tx, file, reason, isLost);
-  if (file.group.tree !== null) pruneParents(tx.state, file.group.tree, pathOfFileName(file.name));
+  if (file.group.tree !== null) pruneParents(tx.state, file.dir);
 }
 
 /** @param isLost its content does not become a past content of the path. */
 export function dropFile(tx: Transaction, file: File, reason: 'removed' | 'last_share', isLost = false): void {
+  const { state } = tx;
   const { version } = file;
-  const entry = entryOf(file);
-  if (entry !== undefined) removeEntry(tx.state, entry, isLost ? '' : file.content.manifestHash);
-  if (tx.state.version >= VERSIONS_SINCE) retire(tx.state, file);
-  else tx.state.removeFile(file);
+  if (state.version < VERSIONS_SINCE) state.entries.delete(file);
+  else if (state.version < TREE_SINCE) retire(state, file);
+  else vacate(state, file, isLost ? '' : file.content.manifestHash, () => retire(state, file));
   const manifest_hash = fromHex(file.content.manifestHash);
   tx.emit({ type: 'file_removed', ...placeOf(file), reason, manifest_hash, version });
 }
@@ -314,10 +323,9 @@ export function publish(
   attributes: Attributes,
 ): File {
   const { state } = tx;
-  const removed = state.version < TREE_SINCE ? undefined : versionsOf(state, group, name).removed.at(-1);
-  const file = removed
-    ? succeed(tx, removed, content, user, user, attributes)
-    : new File(group, name, content, user, tx.now);
+  const place = state.entries.ensurePlace(group, pathOfFileName(name));
+  const removed = state.version < TREE_SINCE ? undefined : versionsAt(state, place).removed.at(-1);
+  const file = removed ? succeed(tx, removed, content, user, user, attributes) : newVersion(tx, place, content, user);
   if (removed) makeRoom(state, file);
   else addVersion(state, file, attributes);
   const about = {
@@ -378,13 +386,13 @@ function becomeSharer(tx: Transaction, file: File, daemon: Daemon, complete: boo
     requireRoom(tx, daemon);
     startShare(tx, file, daemon, complete);
   } else {
-    tx.state.setShare(file, daemon, true);
+    tx.state.entries.setShare(file, daemon, true);
     tx.emit({ type: 'share_completed', ...placeOf(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint });
   }
 }
 
 function startShare(tx: Transaction, file: File, daemon: Daemon, complete: boolean): void {
-  tx.state.setShare(file, daemon, complete);
+  tx.state.entries.setShare(file, daemon, complete);
   const { user, fingerprint } = daemon;
   tx.emit({ type: 'share_started', ...placeOf(file), user_id: user.id, fingerprint, complete });
 }
@@ -406,7 +414,7 @@ function contentOf(
   // A daemon that reports a complete copy of a removed file must learn of the removal.
   const isKnown = meant?.sharers.get(daemon)?.complete && isRemoved(tx.state, meant);
   if (meant !== undefined && !isKnown && mayHave(tx.state, meant, daemon)) return { daemon, file: meant };
-  const file = requireFile(group, payload.file_name);
+  const file = requireFile(tx.state, group, payload.file_name);
   throw new MtError(
     'NO_SUCH_FILE',
     `"${file.name}" in ${group.id} is a different file now, published by ${file.publisher.id}`,

@@ -1,8 +1,10 @@
 // Folder records: what each synced folder last reported, and the keeper status that follows from them.
+
 import type { FolderMode } from '../../codec/tree-rpc.ts';
 import { FOLDERS_PER_MEMBER_MAX } from './limits.ts';
-import type { Daemon, File, Group, User } from './records.ts';
+import type { Daemon, Group, User } from './records.ts';
 import type { State } from './state.ts';
+import type { File } from './tables/entry.ts';
 import type { Folder } from './tree-records.ts';
 
 /** A folder of this mode fetches the group's files. */
@@ -22,7 +24,7 @@ export function isFolderMissing({ folders }: Daemon, group: Group): boolean {
 }
 
 /** Whether a complete copy of the version would follow it to another name. */
-export function isInFolder({ sharers, group }: File): boolean {
+export function isInFolder({ sharers, group }: Pick<File, 'sharers' | 'group'>): boolean {
   return sharers.values().some(({ daemon, complete }) => complete && hasFolder(daemon, group));
 }
 
@@ -39,11 +41,11 @@ export function foldersOf(state: State, group: Group, user?: User): Folder[] {
 export function addFolder(state: State, folder: Folder): void {
   state.folders.insert(folder, folder);
   folder.daemon.folders = [...folder.daemon.folders, folder];
-  state.came(folder);
+  state.records.insert(folder);
 }
 
 export function removeFolder(state: State, folder: Folder): void {
-  state.changing(folder);
+  state.records.delete(folder);
   state.folders.delete(folder);
   folder.daemon.folders = folder.daemon.folders.filter((other) => other !== folder);
   state.dropIdle(folder.daemon);

@@ -1,17 +1,19 @@
 // Groups: creating them, asking to join, accepting, leaving. When a membership ends, the member's shares in this group end too.
 
 import { MtError } from '../../codec/errors.ts';
-import { dropFile, endShare } from './files.ts';
+import { dissolve } from './dissolving.ts';
 import { requireGroup, requireMember, requireMemberNamed, requireOwner, requireTreeRules } from './guards.ts';
 import { endInvitationsInto } from './invitations.ts';
 import { endKeeping } from './keeping.ts';
+import { endShares } from './leaving.ts';
+import { hasOldRules } from './limits.ts';
 import { endLocksOf } from './locks.ts';
-import { type Daemon, type File, Group, Member, Request, type User } from './records.ts';
+import { dropAllFiles, endSharesSingly } from './old-rules/leaving.ts';
+import { Group, Member, Request, type User } from './records.ts';
 import { setReader } from './roles.ts';
-import type { State } from './state.ts';
+import { oldGroupNumber } from './tables/directories.ts';
 import type { Rules, Transaction } from './transaction.ts';
-import { changeTree, raiseRevision, removeTree, treeOf } from './tree.ts';
-import { forgetRetired, retiredIn } from './versions.ts';
+import { changeTree, raiseRevision, treeOf } from './tree.ts';
 
 export const groupRules = {
   create_group(tx, { group_id, team }) {
@@ -33,7 +35,8 @@ export const groupRules = {
         'Leave one that you no longer need (mt leave_group <group_id>), or ask the operators of the trackers for more: mt trackerd limits --groups-per-user N',
       );
     }
-    const group = new Group(group_id, tx.now, user, tx.index);
+    const number = hasOldRules(state) ? oldGroupNumber(state, group_id, tx.now) : 2 * tx.index + 1;
+    const group = new Group({ id: group_id, number, createdAt: tx.now, epoch: tx.index }, user);
     group.everyoneEdits = team === true;
     state.addGroup(group);
     if (team) changeTree(state, treeOf(state, group), { team, revision: tx.index });
@@ -174,23 +177,17 @@ export function endMembership(tx: Transaction, member: Member, removed: boolean)
   const { state } = tx;
   const { group, user } = member;
   if (group.owner === user) endInvitationsInto(tx, group, user);
-  const shares = user.daemons.items().map((daemon) => ({ daemon, files: sharedBy(state, group, daemon) }));
   endLocksOf(tx, group, user);
   state.removeMember(member);
   endKeeping(state, group, user);
   state.setEpoch(group, tx.index);
   tx.emit({ type: 'member_left', group_id: group.id, user_id: user.id, removed, epoch: group.epoch });
-  // Copies of removed files first: a file that leaves now takes over who has the same content from before.
-  for (const { daemon, files } of shares)
-    for (const file of files) if (file.retired > 0) endShare(tx, file, daemon, 'left');
-  for (const { daemon, files } of shares) for (const file of files) endShare(tx, file, daemon, 'left');
+  if (hasOldRules(state)) endSharesSingly(tx, group, user);
+  else endShares(tx, group, user);
   if (group.members.size === 0) {
     for (const request of [...group.requests.values()]) state.removeRequest(request);
-    // A folder's files stay listed without a holder.
-    for (const file of group.files.items()) dropFile(tx, file, 'last_share');
-    forgetRetired(state, group);
-    removeTree(state, group);
-    state.removeGroup(group);
+    if (hasOldRules(state)) dropAllFiles(tx, group);
+    dissolve(state, group);
     tx.emit({ type: 'group_ended', group_id: group.id });
   } else if (group.owner === user) {
     const heir = longestStanding(group);
@@ -199,14 +196,6 @@ export function endMembership(tx: Transaction, member: Member, removed: boolean)
     raiseRevision(state, group);
     tx.emit({ type: 'owner_changed', group_id: group.id, user_id: heir.id, previous: user.id });
   }
-}
-
-/** The retired versions that the daemon shares in the group, and then the listed ones. */
-function sharedBy(state: State, group: Group, daemon: Daemon): File[] {
-  if (daemon.shareCount === 0) return [];
-  return retiredIn(state, group)
-    .concat(group.files.items())
-    .filter(({ sharers }) => sharers.has(daemon));
 }
 
 /** Scans every member, but only when an owner leaves. 100,000 members take about a millisecond. */

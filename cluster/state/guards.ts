@@ -1,8 +1,10 @@
 // Checks that commands and reads share: the caller is logged in, the group exists, the caller may do this. Each has one error, and none
 // changes anything.
+
 import { MtError } from '../../codec/errors.ts';
-import type { File, Group, Member, Session, User } from './records.ts';
+import type { Group, Member, Session, User } from './records.ts';
 import type { State } from './state.ts';
+import type { File } from './tables/entry.ts';
 import { TREE_SINCE } from './tree-records.ts';
 import type { Actor } from './types.ts';
 
@@ -19,6 +21,8 @@ export function requireSession(state: State, actor: Actor): Session {
 }
 
 export function requireGroup(state: State, groupId: string): Group {
+  // Every read of a group's files begins here.
+  if (!state.isApplying) state.directories.limitCache();
   const group = state.groups.get(groupId);
   if (group !== undefined) return group;
   throw new MtError('NO_SUCH_GROUP', `There is no group named ${groupId}`, 'List all groups with: mt list_groups');
@@ -54,8 +58,8 @@ export function requireOwner(group: Group, user: User): void {
   throw new MtError('NOT_OWNER', `Only the owner of ${group.id} can do this`, `Ask its owner, ${group.owner.id}.`);
 }
 
-export function requireFile(group: Group, name: string): File {
-  const file = group.files.get(name);
+export function requireFile(state: State, group: Group, name: string): File {
+  const file = state.entries.file(group, name);
   if (file !== undefined) return file;
   throw new MtError(
     'NO_SUCH_FILE',

@@ -4,9 +4,10 @@
 import { fromHex } from './bytes.ts';
 import { hasFolder, isFolderMissing } from './folders.ts';
 import { KEPT_FACTOR } from './limits.ts';
-import type { Daemon, File, Group, User } from './records.ts';
+import type { Daemon, Group, User } from './records.ts';
 import type { State } from './state.ts';
-import { isPinnedContent } from './timeline.ts';
+import { byNameAndAge } from './tables/entries.ts';
+import type { File } from './tables/entry.ts';
 import type { Transaction } from './transaction.ts';
 import { filesWith } from './tree.ts';
 import { TREE_SINCE } from './tree-records.ts';
@@ -37,15 +38,15 @@ export function shareWhole(tx: Transaction, file: File, daemon: Daemon): void {
   const share = file.sharers.get(daemon);
   if (share?.complete) return;
   const about = { ...placeOf(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint };
-  tx.state.setShare(file, daemon, true);
+  tx.state.entries.setShare(file, daemon, true);
   tx.emit(share ? { type: 'share_completed', ...about } : { type: 'share_started', ...about, complete: true });
 }
 
 /** @returns the current versions that the daemon did not have before. */
 export function hold(tx: Transaction, group: Group, daemon: Daemon, hash: string): File[] {
-  const files = [...filesWith(group, hash)];
+  const files = [...filesWith(tx.state, group, hash)].sort(byNameAndAge);
   // Of several versions of one name with the same content, the newest counts the holders.
-  const counting = files.filter(({ name }, i) => files[i + 1]?.name !== name);
+  const counting = files.filter(({ dir, leaf }, i) => files[i + 1]?.dir !== dir || files[i + 1]?.leaf !== leaf);
   return counting.filter((file) => addHolder(tx, file, daemon) && file.retired === 0);
 }
 
@@ -54,7 +55,7 @@ export function hold(tx: Transaction, group: Group, daemon: Daemon, hash: string
  * @returns the version that they were taken from.
  */
 export function inheritHolders(tx: Transaction, file: File): File | undefined {
-  for (const other of filesWith(file.group, file.content.manifestHash)) {
+  for (const other of filesWith(tx.state, file.group, file.content.manifestHash)) {
     if (other === file || other.completeCount === 0) continue;
     inheritFrom(tx, file, other);
     return other;
@@ -72,11 +73,11 @@ export function inheritFrom(tx: Transaction, file: File, source: File): void {
 /** @returns the current versions whose last copy this was. */
 export function release(tx: Transaction, group: Group, daemon: Daemon, hash: string): File[] {
   const lost: File[] = [];
-  for (const file of [...filesWith(group, hash)]) {
+  for (const file of [...filesWith(tx.state, group, hash)]) {
     const share = file.sharers.get(daemon);
     if (share === undefined) continue;
     tx.emit({ type: 'share_stopped', ...placeOf(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint });
-    tx.state.removeShare(file, daemon);
+    tx.state.entries.setShare(file, daemon, null);
     if (file.retired > 0) forgetLost(tx.state, file);
     else if (share.complete && file.completeCount === 0) lost.push(file);
   }
@@ -84,14 +85,16 @@ export function release(tx: Transaction, group: Group, daemon: Daemon, hash: str
 }
 
 /** The current versions with this content that no daemon has. */
-export function unheldWith(group: Group, hash: string): File[] {
-  return [...filesWith(group, hash)].filter(({ retired, completeCount }) => retired === 0 && completeCount === 0);
+export function unheldWith(state: State, group: Group, hash: string): File[] {
+  return [...filesWith(state, group, hash)].filter(
+    ({ retired, completeCount }) => retired === 0 && completeCount === 0,
+  );
 }
 
 /** The other daemons with a complete copy of a content, each with one version that it has. */
-export function otherHolders(group: Group, daemon: Daemon, hash: string): Map<Daemon, File> {
+export function otherHolders(state: State, group: Group, daemon: Daemon, hash: string): Map<Daemon, File> {
   const holders = new Map<Daemon, File>();
-  for (const file of filesWith(group, hash)) {
+  for (const file of filesWith(state, group, hash)) {
     for (const share of file.sharers.values()) {
       if (share.complete && share.daemon !== daemon && holders.get(share.daemon)?.retired !== 0)
         holders.set(share.daemon, file);
@@ -105,6 +108,7 @@ export function otherHolders(group: Group, daemon: Daemon, hash: string): Map<Da
  * asked does not count: it may have deleted the file that it confirmed, and hold the content only under another name.
  */
 export function isProven(
+  state: State,
   group: Group,
   daemon: Daemon,
   hash: string,
@@ -112,23 +116,25 @@ export function isProven(
   proof: { readonly asked_at: number; readonly confirmers: readonly (string | undefined)[] },
 ): boolean {
   const named = new Set(proof.confirmers);
-  if (named.size < Math.max(others, Number(needsCopy([...filesWith(group, hash)])))) return false;
+  if (named.size < Math.max(others, Number(needsCopy(state, [...filesWith(state, group, hash)])))) return false;
   const isValid = (holder: Daemon): boolean =>
     named.has(holder.fingerprint) &&
     !isFolderMissing(holder, group) &&
     holder.folders.every((folder) => folder.group !== group || folder.evictedAt <= proof.asked_at);
-  const valid = [...otherHolders(group, daemon, hash).keys()].filter(isValid);
+  const valid = [...otherHolders(state, group, daemon, hash).keys()].filter(isValid);
   return new Set(valid.map(({ fingerprint }) => fingerprint)).size === named.size;
 }
 
 /** Whether a content must keep a copy: it is a current version, or in a snapshot. @param files versions with that content. */
-export function needsCopy(files: readonly File[]): boolean {
-  return files.some(({ retired, group, content }) => retired === 0 || isPinnedContent(group, content.manifestHash));
+export function needsCopy(state: State, files: readonly File[]): boolean {
+  return files.some(
+    ({ retired, group, content }) => retired === 0 || state.spans.isPinned(group, content.manifestHash),
+  );
 }
 
 /** Whether enough other daemons have the content. A current version needs them under its own name, the only one that older daemons serve. */
-export function mayEvict(group: Group, daemon: Daemon, hash: string, others: number): boolean {
-  const files = [...filesWith(group, hash)];
+export function mayEvict(state: State, group: Group, daemon: Daemon, hash: string, others: number): boolean {
+  const files = [...filesWith(state, group, hash)];
   const held = files.filter(({ sharers }) => sharers.get(daemon)?.complete);
   const areEnough = (versions: readonly File[], needed: number) => {
     const shares = versions.flatMap(({ sharers }) => sharers.values());
@@ -139,7 +145,7 @@ export function mayEvict(group: Group, daemon: Daemon, hash: string, others: num
   if (held.length === 0) return true;
   const current = held.filter(({ retired }) => retired === 0);
   return (
-    areEnough(files, Math.max(others, Number(isPinnedContent(group, hash)))) &&
+    areEnough(files, Math.max(others, Number(state.spans.isPinned(group, hash)))) &&
     current.every((file) => areEnough([file], Math.max(others, 1)))
   );
 }
@@ -149,7 +155,7 @@ export function mayEvict(group: Group, daemon: Daemon, hash: string, others: num
  * same name do not count, or that file would come back.
  * @param cause whose release or leaving lost the version. @returns false when there is no such version.
  */
-export function fallBack(tx: Transaction, file: File, cause: User): boolean {
+export function fallBack(tx: Transaction, file: File, cause: Pick<User, 'id'>): boolean {
   if (tx.state.version < TREE_SINCE) return false;
   const held = ownEarlier(tx.state, file)
     .filter(({ completeCount }) => completeCount > 0)

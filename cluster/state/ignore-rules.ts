@@ -33,7 +33,7 @@ export const ignoreRules = {
     }
     if (after.join('\n') === before.join('\n')) return {};
     const tree = treeOf(state, group);
-    for (const rule of tree.rules.splice(0)) state.changing(rule);
+    for (const rule of tree.rules.splice(0)) state.records.delete(rule);
     for (const [position, pattern] of after.entries()) addIgnoreRule(state, new IgnoreRule(tree, position, pattern));
     raiseRevision(state, group);
     tx.emit({ type: 'ignore_rules_changed', group_id: group.id, user_id: user.id, added: add, removed: remove });
@@ -43,5 +43,5 @@ export const ignoreRules = {
 
 export function addIgnoreRule(state: State, rule: IgnoreRule): void {
   rule.tree.rules.push(rule);
-  state.came(rule);
+  state.records.insert(rule);
 }

@@ -1,8 +1,10 @@
 // The records of which daemons keep which groups, their order, and their mutators.
-import type { Row } from './content-hash.ts';
+
 import { type Compare, compareText, Ordered } from './ordered.ts';
-import { type Daemon, type DaemonKey, type Group, type StateRecord, TABLE, type User } from './records.ts';
+import { type Daemon, type DaemonKey, type Group, TABLE, type User } from './records.ts';
 import type { State } from './state.ts';
+import type { Row } from './storage/content-hash.ts';
+import type { StateRecord } from './storage/record-store.ts';
 
 interface KeeperKey {
   readonly group: { readonly id: string };
@@ -84,11 +86,11 @@ const NONE: ReadonlySet<Group> = new Set();
 
 export function addKeeper(state: State, keeper: Keeper): void {
   state.keepers.insert(keeper);
-  state.came(keeper);
+  state.records.insert(keeper);
 }
 
 export function removeKeeper(state: State, keeper: Keeper): void {
-  state.changing(keeper);
+  state.records.delete(keeper);
   state.keepers.delete(keeper);
   state.dropIdle(keeper.daemon);
 }

@@ -34,7 +34,7 @@ export const keeperRules = {
     const { daemon, group } = memberOf(tx, group_id);
     const files = allWith(tx.state, group, file_name, toHex(manifest_hash));
     if (files.some(({ sharers }) => sharers.get(daemon)?.complete)) {
-      const needed = Math.max(others, needsCopy(files) ? 1 : 0);
+      const needed = Math.max(others, needsCopy(tx.state, files) ? 1 : 0);
       const holders = new Set<Daemon>();
       for (const { sharers } of files) {
         for (const share of sharers.values()) if (share.complete && share.daemon !== daemon) holders.add(share.daemon);

@@ -4,6 +4,16 @@
 const SECOND_MS = 1_000;
 const MINUTE_MS = 60 * SECOND_MS;
 const HOUR_MS = 60 * MINUTE_MS;
+export const DAY_MS = 24 * HOUR_MS;
+const GIB = 1024 ** 3;
+
+/** The rules that brought history by age, directory moves in one row, and work in bounded steps. */
+export const BOUNDED_SINCE = 4;
+
+/** Whether the state follows the rules of releases 0.1.0 to 0.3.0. What only those do is in old-rules/. */
+export function hasOldRules({ version }: { readonly version: number }): boolean {
+  return version < BOUNDED_SINCE;
+}
 
 /** What one user may have unless `set_limits` says otherwise. */
 export const GROUPS_PER_USER_DEFAULT = 100;
@@ -12,11 +22,11 @@ export const GROUPS_PER_USER_AT_FIRST = 100_000;
 export const FILES_PER_USER_DEFAULT = 100_000;
 /** Bytes that a user's files take at the trackers, earlier versions and removed ones too: some 5 TB in files of 1 GB, or 400,000 small ones. */
 export const METADATA_PER_USER_DEFAULT = 256 * 1024 * 1024;
-/** The limits of a cluster that begins with rules 3: 1,000,000 files with their directories, and 5 TB. */
-export const FILES_PER_USER_NEW = 1_000_000;
-export const METADATA_PER_USER_NEW = 1024 * 1024 * 1024;
-/** Its files, directories and links over all accounts: about 1 KiB of memory each. */
-export const ENTRIES_TOTAL_NEW = 2_000_000;
+/** The limits of a new cluster: 10,000,000 files with their directories, and 50 TB. */
+export const FILES_PER_USER_NEW = 10_000_000;
+export const METADATA_PER_USER_NEW = 16 * GIB;
+/** Its files, directories and links over all accounts: about 700 bytes of disk each. */
+export const ENTRIES_TOTAL_NEW = 20_000_000;
 /** Of a user's metadata, what each file takes besides its pieces: name, hashes, who shares it … */
 export const FILE_METADATA_BYTES = 512;
 /** … and for each piece: SHA-1 and SHA-256. */
@@ -44,38 +54,37 @@ export const KEPT_FACTOR = 10;
 /** Daemons of one user that keep the same group. */
 export const KEEPERS_PER_MEMBER_MAX = 64;
 
-/** Earlier versions of one file that are remembered; each costs some 700 bytes, and its manifest on the disk. */
+/** Earlier versions of one file that are remembered; older ones are thinned out. */
 export const RETIRED_PER_FILE_MAX = 200;
 /** This many of the latest versions are always kept. Older ones may be evicted. */
 export const LATEST_KEPT = 20;
-/**
- * Over all files, including removed ones: about 70 MiB. Enough to restore a large group that was emptied by mistake.
- */
-export const RETIRED_FILES_MAX = 100_000;
+/** Bytes of a group's history unless `set_limits` says otherwise: about 4,000,000 changes of small files. */
+export const HISTORY_PER_GROUP_DEFAULT = 4 * GIB;
+/** What a span, a tombstone, a move or an event counts toward that. An earlier version counts as a file does. */
+export const HISTORY_ROW_BYTES = 256;
+/** Rows that one command handles of work that can be continued by the next (jobs.ts): about 25 ms. */
+export const JOB_ROWS_PER_COMMAND = 500;
 
 /** Folder records of one user in one group: several for each of the computers that may keep it. */
 export const FOLDERS_PER_MEMBER_MAX = 256;
-/** Removed paths that the change feed remembers, at about 250 bytes each. A folder that missed older ones reloads the tree. */
-export const TOMBSTONES_PER_GROUP_MAX = 200_000;
-export const TOMBSTONES_MAX = 1_000_000;
-/** What a group may keep even when all groups together have too many. */
-export const TOMBSTONES_PER_GROUP_MIN = 1_000;
+/**
+ * Removed paths and directory moves that the change feed remembers beyond the group's history. A folder that missed older ones reloads the
+ * tree.
+ */
+export const TOMBSTONES_KEPT = 200_000;
+export const MOVES_KEPT = 10_000;
 /** Earlier contents that a path remembers by hash prefix. An older one makes a conflict copy, which loses nothing. */
 export const PAST_CONTENTS_MAX = 32;
-/** Entries that one commit may move. Each blocks the event loop for 40 to 100 µs. */
-export const MOVED_ENTRIES_MAX = 25_000;
+/** Entries that the directory moves of one commit may have to handle singly, at about 40 µs each. Most moves handle none. */
+export const MOVED_SINGLY_MAX = 2_000;
 /** A move of more entries emits two events in all, instead of two for each file. */
 export const MOVE_EVENTS_MAX = 200;
-/** Refused steps that one reply names: it is stored, and must fit a snapshot's chunk. */
+/** Refused steps that one reply names: it is stored until the daemon has it. */
 export const REFUSALS_MAX = 64;
 /** Characters of all ignore rules of a group: they fit the first page of the change feed. */
 export const IGNORE_RULES_LENGTH_MAX = 64 * 1024;
 
-/** Events that members are told of their group's past, in all: some 5 MiB. One group cannot push out all others. */
-export const HISTORY_EVENTS_MAX = 32_768;
-export const HISTORY_PER_GROUP_MAX = 8_192;
-/** Since rules 3, at most this many of a group's events are fetches, so that they do not push out its changes. */
-export const FETCHED_PER_GROUP_MAX = 2_048;
+/** The fetches of one commit that become events. */
 export const FETCHED_PER_COMMIT_MAX = 100;
 
 /** Exactly-once clients in all: several times the daemons that a cluster serves. Who makes room: clients.ts. */
@@ -103,8 +112,3 @@ export const FAILURE_ENTRIES_MAX = 10_000;
 
 /** Expiries in one command: keeps it, and its apply, short. */
 export const EXPIRED_PER_COMMAND_MAX = 1_000;
-
-/** Bytes of a snapshot's chunk: well under a frame between trackers, encoded in about a millisecond. */
-export const SNAPSHOT_CHUNK_BYTES_MAX = 256 * 1024;
-/** Of one group. A folder that is further behind is not told if the trackers went back in time meanwhile. */
-export const REVISION_TIMES_MAX = 10_000;

@@ -1,4 +1,5 @@
 // Locating a file for a download: which content is meant, whether the caller may have it, and who holds it.
+
 import { MtError } from '../../codec/errors.ts';
 import { PEERS_TOLD_MAX } from '../../codec/limits.ts';
 import type { PeerInfo } from '../../codec/reach.ts';
@@ -7,9 +8,10 @@ import { fromHex, toHex } from './bytes.ts';
 import { shellWord } from './files.ts';
 import { requireFile, requireGroup, requireMember, requireSession } from './guards.ts';
 import { noShortfall, type OfFile, peerInfo } from './queries.ts';
-import type { Daemon, File } from './records.ts';
-import type { Sharer } from './sharers.ts';
+import type { Daemon } from './records.ts';
 import type { State } from './state.ts';
+import type { File } from './tables/entry.ts';
+import type { Sharer } from './tables/sharers.ts';
 import type { Actor } from './types.ts';
 import { allWith, findContent, mayHave, versionsOf } from './versions.ts';
 
@@ -54,7 +56,7 @@ function sharersFor(file: File, daemon: Daemon): Iterable<Sharer> {
   return new Set([...whole, ...around]);
 }
 
-/** For get_manifest: the file, if the caller may have it. */
+/** The file, if the caller may have it. */
 export function findFile(state: State, actor: Actor, params: OfContent): FileInfo {
   return fileInfo(fileMeant(state, requireSession(state, actor).daemon, params));
 }
@@ -72,7 +74,7 @@ export function fileMeant(
     if (all.length > 0) return all.reduce((most, file) => (file.completeCount >= most.completeCount ? file : most));
   }
   const { earlier, removed } = versionsOf(state, group, file_name);
-  const listed = group.files.get(file_name);
+  const listed = state.entries.file(group, file_name);
   if (listed === undefined) {
     const named = removed.find((file) => file.version === version && mayHave(state, file, daemon));
     // Holders of the same content are counted under the newest version that has it.
@@ -80,7 +82,7 @@ export function fileMeant(
   }
   const last = removed.at(-1);
   if (listed === undefined && last !== undefined && mayHave(state, last, daemon)) throw wasRemoved(last);
-  const newest = listed ?? requireFile(group, file_name);
+  const newest = listed ?? requireFile(state, group, file_name);
   if (manifest_hash === undefined && (version === undefined || version === newest.version)) return newest;
   const named = earlier.find((file) => file.version === version);
   if (named !== undefined) return findContent(state, group, file_name, named.content.manifestHash) ?? named;

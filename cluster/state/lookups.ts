@@ -1,12 +1,14 @@
-// Answers questions of the tracker itself about the state: logins, leases, watch streams, manifests on its disk. Answers for daemons are
+// Answers questions of the tracker itself about the state: logins, leases, watch streams. Answers for daemons are
 // in queries.ts, which also checks who may see them.
+
 import type { Address } from '../../codec/ids.ts';
 import type { PeerInfo } from '../../codec/reach.ts';
 import { addressOf } from './accounts.ts';
-import { fromHex, toHex } from './bytes.ts';
+import { fromHex } from './bytes.ts';
 import { findSession, requireSession } from './guards.ts';
 import { peerInfo, type ShortfallOf } from './queries.ts';
 import type { State } from './state.ts';
+import type { File } from './tables/entry.ts';
 import type { Actor, PasswordHash } from './types.ts';
 
 export { isKnownDevice, loginWaitMs, tooManyAttempts } from './attempts.ts';
@@ -79,7 +81,7 @@ export interface ShareKey {
 }
 
 export function isSharer(state: State, { group_id, file_name, user_id, fingerprint }: ShareKey): boolean {
-  const file = state.groups.get(group_id)?.files.get(file_name);
+  const file = listedFile(state, group_id, file_name);
   return file?.sharers.has({ user: { id: user_id }, fingerprint }) ?? false;
 }
 
@@ -89,17 +91,12 @@ export function peerOf(
   { group_id, file_name, user_id, fingerprint }: ShareKey,
   shortfallOf?: ShortfallOf,
 ): PeerInfo | null {
-  const file = state.groups.get(group_id)?.files.get(file_name);
+  const file = listedFile(state, group_id, file_name);
   const share = file?.sharers.get({ user: { id: user_id }, fingerprint });
   return file && share ? peerInfo(file, share, shortfallOf) : null;
 }
 
-/** Whether any file of any group has this manifest; when not, its bytes may go. */
-export function manifestInUse(state: State, manifestHash: Uint8Array): boolean {
-  return state.manifests.has(toHex(manifestHash));
-}
-
-/** Every manifest that this tracker must hold, once each. */
-export function* manifestHashes(state: State): IterableIterator<Uint8Array> {
-  for (const hash of state.manifests.keys()) yield fromHex(hash);
+function listedFile(state: State, groupId: string, name: string): File | undefined {
+  const group = state.groups.get(groupId);
+  return group && state.entries.file(group, name);
 }

@@ -22,11 +22,11 @@ export function everyUser(state: State, { after, limit }: PageParams, nowMs: num
 export function everyGroup(state: State, { after, limit }: PageParams) {
   const groups = state.groupsInOrder.page(after, limit);
   return {
-    groups: groups.map(({ id, owner, members, files }) => ({
+    groups: groups.map(({ id, owner, members, counts }) => ({
       group_id: id,
       owner: owner.id,
       members: members.size,
-      files: files.size,
+      files: counts.files,
     })),
     next: nextOf(groups, limit, ({ id }) => id),
   };

@@ -1,16 +1,15 @@
 // Commands of the operators of the cluster, who hold its key: they give a user a new password, and remove accounts and groups.
+
 import { MtError } from '../../codec/errors.ts';
 import { endSession, storedPassword } from './accounts.ts';
 import { forgiveUser } from './attempts.ts';
-import { setPublisher } from './files.ts';
 import { endMembership } from './groups.ts';
 import { requireGroup } from './guards.ts';
 import { endInvitation } from './invitations.ts';
-import { makeMetadataRoom } from './metadata-room.ts';
-import type { File, User } from './records.ts';
+import { closeAccount, isClosing } from './leaving.ts';
+import type { User } from './records.ts';
 import type { State } from './state.ts';
 import type { Rules, Transaction } from './transaction.ts';
-import { touchEntry } from './tree.ts';
 
 export const operatorRules = {
   /** Groups and files pass on as if the user had left; the name is free again, and inherits nothing. */
@@ -19,31 +18,18 @@ export const operatorRules = {
     const user = requireUser(state, user_id);
     endSessions(tx, user);
     for (const invitation of [...user.invitations.values()]) endInvitation(tx, invitation);
-    for (const group of [...user.groups]) endMembership(tx, group.members.get(user.id)!, true);
-    const heirs = new Set<User>();
-    const inherit = (file: File) => {
-      setPublisher(state, file, file.group.owner);
-      heirs.add(file.group.owner);
-    };
+    const memberships = [...user.groups].map(({ members }) => members.get(user.id)!);
+    for (const member of memberships.sort((a, b) => a.joined - b.joined)) endMembership(tx, member, true);
     // Only a scan of all groups finds those that the user is not a member of. This is rare.
-    for (const group of state.groups.values()) {
+    for (const group of state.groupsInOrder.items()) {
       const request = group.requests.get(user.id);
-      if (request !== undefined) {
-        state.removeRequest(request);
-        tx.emit({ type: 'request_withdrawn', group_id: group.id, user_id: user.id });
-      }
-      if (user.metadataBytes === 0) continue;
-      for (const file of group.files.values()) if (file.publisher === user) inherit(file);
-      for (const entry of group.tree?.entries.items() ?? []) {
-        if (entry.maker === user) touchEntry(state, entry, { maker: group.owner });
-      }
+      if (request === undefined) continue;
+      state.removeRequest(request);
+      tx.emit({ type: 'request_withdrawn', group_id: group.id, user_id: user.id });
     }
-    for (const file of state.retired.items()) if (file.publisher === user) inherit(file);
-    for (const heir of heirs) makeMetadataRoom(state, heir);
     forgiveUser(state, user);
     for (const { device } of [...user.daemons.values()]) if (device !== null) state.removeDevice(device);
-    state.removeUser(user);
-    tx.emit({ type: 'user_removed', user_id });
+    closeAccount(tx, user);
     return {};
   },
 
@@ -73,6 +59,6 @@ function endSessions(tx: Transaction, user: User): void {
 
 function requireUser(state: State, userId: string): User {
   const user = state.users.get(userId);
-  if (user !== undefined) return user;
+  if (user !== undefined && !isClosing(state, user)) return user;
   throw new MtError('NO_SUCH_MEMBER', `There is no user "${userId}"`, 'List all users: mt trackerd users list');
 }

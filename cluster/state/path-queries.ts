@@ -1,56 +1,53 @@
 // Reads of one path or directory at a revision, in the shapes of codec/path-rpc.ts. Each checks who asks and changes nothing.
+
 import { fileNameOfPath, parentOf } from '../../codec/group-path.ts';
 import { HOLDERS_TOLD_MAX, type PathRow } from '../../codec/path-rpc.ts';
 import { fromHex } from './bytes.ts';
 import { requireSession } from './guards.ts';
 import { fileMeant, type OfContent } from './locating.ts';
-import { noTree, type OfGroup, type TreeSizeOf } from './queries.ts';
+import type { PathRecords } from './path-history.ts';
+import { childrenOf, narrow, recordsAt, spanAt, stateAt, wholeTree } from './path-history.ts';
+import type { OfGroup } from './queries.ts';
 import type { Group } from './records.ts';
 import type { State } from './state.ts';
-import {
-  PAGE_BYTES_MAX,
-  type PathRecords,
-  pathsOf,
-  ROW_BYTES_MAX,
-  recordsAt,
-  requireKnown,
-  sourceOf,
-  stateAt,
-} from './timeline-queries.ts';
-import { Span } from './timeline-records.ts';
+import { leafOf } from './tables/entries.ts';
+import { isBundle, PAGE_BYTES_MAX, ROW_BYTES_MAX, requireKnown, sourceOf } from './timeline-queries.ts';
+import { totalsOf } from './totals.ts';
+import { directoryAt } from './tree.ts';
 import { syncedGroup } from './tree-queries.ts';
-import type { Tree } from './tree-records.ts';
 import type { Actor } from './types.ts';
 
 /** What a path that did not exist at the revision counts against a page, which bounds the time of one call. */
-const SKIPPED_BYTES = 32;
+const SKIPPED_BYTES = 64;
 
 interface OfPath extends OfGroup {
   readonly path: string;
   readonly revision: number | null;
 }
 
-export function findEntry(state: State, actor: Actor, params: OfPath, treeSizeOf = noTree) {
+export function findEntry(state: State, actor: Actor, params: OfPath) {
   const { group, revision } = groupAt(state, actor, params);
   for (let path = params.path; group.tree && path !== ''; path = parentOf(path)) {
-    const entry = rowAt(group, recordsAt(group.tree, path), revision, treeSizeOf);
+    const entry = rowAt(
+      state,
+      group,
+      recordsAt(state, wholeTree(state, group), path, { since: revision, until: revision }),
+      revision,
+    );
     if (entry) return { revision, entry: path === params.path || entry.kind !== 'directory' ? entry : null };
   }
   return { revision, entry: null };
 }
 
-export function listDirectory(
-  state: State,
-  actor: Actor,
-  params: OfPath & { readonly from: string | null },
-  treeSizeOf = noTree,
-) {
+export function listDirectory(state: State, actor: Actor, params: OfPath & { readonly from: string | null }) {
   const { group, revision } = groupAt(state, actor, params);
   const entries: PathRow[] = [];
   let bytes = 0;
-  for (const records of group.tree ? children(group.tree, params.path, params.from ?? '') : []) {
+  const window = { since: revision, until: revision };
+  const scope = narrow(state, wholeTree(state, group), params.path, window);
+  for (const records of childrenOf(state, scope, window, leafOf(params.from ?? ''))) {
     if (bytes > PAGE_BYTES_MAX) return { revision, entries, next: records.path };
-    const row = rowAt(group, records, revision, treeSizeOf);
+    const row = rowAt(state, group, records, revision);
     if (row) entries.push(row);
     bytes += row ? ROW_BYTES_MAX + 3 * (row.path.length + (row.source ?? row.target ?? '').length) : SKIPPED_BYTES;
   }
@@ -73,39 +70,24 @@ function groupAt(state: State, actor: Actor, { group_id, revision }: OfPath): { 
   return { group, revision: revision ?? group.tree?.revision ?? 0 };
 }
 
-/** Seeks past the descendants of each child, so the cost does not depend on them. */
-function* children(tree: Tree, directory: string, from: string): Generator<PathRecords> {
-  const prefix = directory === '' ? '' : `${directory}/`;
-  for (let start: string | null = from > prefix ? from : prefix; start !== null; ) {
-    const paths: Iterable<PathRecords> = pathsOf(tree, start);
-    start = null;
-    for (const records of paths) {
-      if (!records.path.startsWith(prefix)) return;
-      const slash = records.path.indexOf('/', prefix.length);
-      if (slash >= 0) {
-        // '0' follows '/'.
-        start = `${records.path.slice(0, slash)}0`;
-        break;
-      }
-      yield records;
-    }
-  }
-}
-
-function rowAt(group: Group, records: PathRecords, revision: number, treeSizeOf: TreeSizeOf): PathRow | null {
+function rowAt(state: State, group: Group, records: PathRecords, revision: number): PathRow | null {
   const held = stateAt(records, revision);
   if (held === null) return null;
   const { path, kind, size, content } = held;
   const row = { path, size, changed_at: held.mtime ?? held.stamp.at };
   if (kind === 'link') return { ...row, kind, target: content };
-  if (kind !== 'file') return { ...row, kind: 'directory' };
-  const source = sourceOf(group, held)?.name;
+  const isNow = revision === group.tree!.revision;
+  if (kind !== 'file')
+    return { ...row, kind: 'directory', ...(isNow && { totals: totalsOf(state, directoryAt(state, held.entry!)) }) };
+  const found = sourceOf(state, group, held);
+  const source = found?.name;
   return {
     ...row,
-    kind: treeSizeOf(content) === null ? 'file' : 'bundle',
+    kind: isBundle(state, group, held, found) ? 'bundle' : 'file',
     hash: fromHex(content),
+    ...(isNow && { copies: found?.completeCount ?? 0 }),
     ...(source !== undefined && source !== fileNameOfPath(path) && { source }),
     ...(held.executable && { executable: true }),
-    ...(held instanceof Span && held.exactUntil <= revision && { thinned: true }),
+    ...((spanAt(records, revision)?.exactUntil ?? revision + 1) <= revision && { thinned: true }),
   };
 }

@@ -109,6 +109,8 @@ export const payloads = {
     by_invitation: v.optional(v.boolean()),
     /** Since rules 3. */
     entries_total: v.optional(countSchema),
+    /** Since rules 4. */
+    history_per_group: v.optional(countSchema),
   }),
   /** From an operator, who holds the cluster key. */
   remove_user: v.strictObject({ user_id: idSchema }),

@@ -1,27 +1,30 @@
 // Whether a command that names one file may list it at its path in the tree. A commit's steps are checked in commit-plan.ts instead.
+
 import { MtError } from '../../codec/errors.ts';
 import { parentOf, pathOfFileName } from '../../codec/group-path.ts';
 import type { Group } from './records.ts';
 import type { State } from './state.ts';
-import { below } from './tree.ts';
-import type { Entry, Tree } from './tree-records.ts';
+import type { Entry } from './tables/entry.ts';
+import { talliesBelow } from './tree.ts';
 
 /**
  * Directories without any file or link in them do not stand in the way: older daemons can neither see nor remove them. Nor does a file
  * that has the name of a parent: when a directory replaces a file, they publish its contents before they remove the file.
  * @param name one that no listed file has. @throws MtError FILE_EXISTS or FORBIDDEN
  */
-export function requirePlace({ policy, entryCount }: State, { id, tree }: Group, name: string): void {
+export function requirePlace(state: State, group: Group, name: string): void {
+  const { policy, totals } = state;
+  const { id, tree } = group;
   const path = pathOfFileName(name);
-  const entry = tree && nearestEntry(tree, path);
-  if (entry?.path === path && holdsSomething(entry)) {
+  const entry = tree && nearestEntry(state, group, path);
+  if (entry?.path === path && holdsSomething(state, entry)) {
     throw new MtError('FILE_EXISTS', `The group ${id} has a ${entry.kind} named "${path}"`, 'Rename your file.');
   }
   // Not FILE_EXISTS, which older daemons answer by renaming the file, again and again.
   if (entry?.kind === 'link') {
     throw new MtError('FORBIDDEN', `"${entry.path}" is a link in ${id}, not a directory`, 'Rename your directory.');
   }
-  if (policy.entriesTotal === 0 || entryCount < policy.entriesTotal) return;
+  if (policy.entriesTotal === 0 || totals.entries < policy.entriesTotal) return;
   throw new MtError(
     'FORBIDDEN',
     `The trackers hold at most ${policy.entriesTotal} files, directories and links`,
@@ -30,8 +33,9 @@ export function requirePlace({ policy, entryCount }: State, { id, tree }: Group,
 }
 
 /** No folder could hold both a restored file and a file with the name of one of its directories. @throws MtError FILE_EXISTS */
-export function requireNoFileAbove({ id, tree }: Group, name: string): void {
-  const entry = tree && nearestEntry(tree, parentOf(pathOfFileName(name)));
+export function requireNoFileAbove(state: State, group: Group, name: string): void {
+  const { id, tree } = group;
+  const entry = tree && nearestEntry(state, group, parentOf(pathOfFileName(name)));
   if (entry?.kind !== 'file') return;
   throw new MtError(
     'FILE_EXISTS',
@@ -41,12 +45,12 @@ export function requireNoFileAbove({ id, tree }: Group, name: string): void {
 }
 
 /** The entry at the path, or else that of its nearest ancestor. */
-function nearestEntry(tree: Tree, path: string): Entry | undefined {
-  return path === '' ? undefined : (tree.entries.get(path) ?? nearestEntry(tree, parentOf(path)));
+function nearestEntry(state: State, group: Group, path: string): Entry | undefined {
+  return path === '' ? undefined : (state.entries.at(group, path) ?? nearestEntry(state, group, parentOf(path)));
 }
 
-function holdsSomething({ tree, path, kind }: Entry): boolean {
-  if (kind !== 'directory') return true;
-  for (const descendant of below(tree.entries, path)) if (descendant.kind !== 'directory') return true;
-  return false;
+function holdsSomething(state: State, entry: Entry): boolean {
+  return (
+    entry.kind !== 'directory' || talliesBelow(state, entry).some(({ kind }) => kind === 'file' || kind === 'link')
+  );
 }

@@ -1,25 +1,34 @@
 // The state's record of the operator's settings.
-import type { Row } from './content-hash.ts';
-import { METADATA_PER_USER_DEFAULT } from './limits.ts';
-import { type StateRecord, TABLE } from './records.ts';
 
-/** What operators have set besides the limits in a snapshot's head. There is one at most. */
+import { HISTORY_PER_GROUP_DEFAULT, METADATA_PER_USER_DEFAULT } from './limits.ts';
+import { TABLE } from './records.ts';
+import type { Row } from './storage/content-hash.ts';
+import type { StateRecord } from './storage/record-store.ts';
+
+/** What operators have set besides the limits in the state's head. There is one at most. */
 export class Policy implements StateRecord {
   readonly metadataPerUser: number;
   /** Accounts are made with an invitation only. */
   readonly byInvitation: boolean;
   /** Files, directories and links over all groups; 0: no limit. Since rules 3. */
   readonly entriesTotal: number;
+  /** Bytes of one group's history. Since rules 4. */
+  readonly historyPerGroup: number;
 
-  constructor(metadataPerUser: number, byInvitation: boolean, entriesTotal = 0) {
+  constructor(
+    metadataPerUser: number,
+    byInvitation: boolean,
+    entriesTotal = 0,
+    historyPerGroup = HISTORY_PER_GROUP_DEFAULT,
+  ) {
     this.metadataPerUser = metadataPerUser;
     this.byInvitation = byInvitation;
     this.entriesTotal = entriesTotal;
+    this.historyPerGroup = historyPerGroup;
   }
 
   row(): Row {
-    const row = [TABLE.policy, this.metadataPerUser, this.byInvitation];
-    return this.entriesTotal === 0 ? row : [...row, this.entriesTotal];
+    return [TABLE.policy, this.metadataPerUser, this.byInvitation, this.entriesTotal, this.historyPerGroup];
   }
 }
 

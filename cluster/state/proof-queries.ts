@@ -1,12 +1,14 @@
 // The read `locate_holders` (codec/proof.ts): whom a daemon can ask for fresh proof. It checks who asks and changes nothing.
+
 import type { PeerInfo } from '../../codec/reach.ts';
 import { CONFIRMERS_MAX } from '../../codec/tree-rpc.ts';
 import { fromHex, toHex } from './bytes.ts';
 import { requireSession } from './guards.ts';
 import { otherHolders } from './holding.ts';
 import { membersGroup, type OfGroup, peerInfo } from './queries.ts';
-import type { Daemon, File } from './records.ts';
+import type { Daemon } from './records.ts';
 import type { State } from './state.ts';
+import type { File } from './tables/entry.ts';
 import type { Actor } from './types.ts';
 
 export function locateHolders(
@@ -18,7 +20,7 @@ export function locateHolders(
   const { daemon: caller } = requireSession(state, actor);
   const found = new Map<Daemon, { peer: PeerInfo; items: number[]; file: File }>();
   const hashes = params.hashes.map(toHex);
-  const byHash = new Map([...new Set(hashes)].map((hash) => [hash, otherHolders(group, caller, hash)]));
+  const byHash = new Map([...new Set(hashes)].map((hash) => [hash, otherHolders(state, group, caller, hash)]));
   for (const [index, hash] of hashes.entries()) {
     for (const [daemon, file] of byHash.get(hash)!) {
       const peer = found.get(daemon)?.peer ?? peerInfo(file, { daemon, complete: true });

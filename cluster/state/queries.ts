@@ -1,6 +1,7 @@
 // Reads by a session, in the shapes of codec/tracker-rpc.ts: each checks who asks and what they may see, and changes nothing.
 // Listings come in pages by key order; `next` is the last key of a page, and passing it as `after` goes on behind it, whatever has
 // come or gone meanwhile.
+
 import type { Columns, Row } from '../../codec/columns.ts';
 import type { listedFile } from '../../codec/file-reads.ts';
 import type { PeerInfo } from '../../codec/reach.ts';
@@ -9,10 +10,14 @@ import { fromHex } from './bytes.ts';
 import { FilePage } from './file-pages.ts';
 import { requireFile, requireGroup, requireMember, requireOwner, requireSession } from './guards.ts';
 import { isOver } from './invitations.ts';
-import type { File, Group, User } from './records.ts';
-import type { Sharer } from './sharers.ts';
+import type { Group, User } from './records.ts';
 import type { State } from './state.ts';
+import type { Directory } from './tables/directories.ts';
+import type { Entry, File } from './tables/entry.ts';
+import type { Sharer } from './tables/sharers.ts';
 import type { Actor, Reader } from './types.ts';
+import type { Walk } from './walk.ts';
+import { flatBranches, walk } from './walk.ts';
 
 /** Which page: behind the key `after` (null: from the start), `limit` rows at most. */
 export interface PageParams {
@@ -135,23 +140,21 @@ export function listInvitations(
   };
 }
 
-/** @param treeSizeOf bytes of a directory's tree document, by its manifest; null: it is a file. */
 export function listFiles(
   state: State,
   actor: Reader,
   { group_id, after, limit, manifest_hashes = false }: PageParams & OfGroup & { readonly manifest_hashes?: boolean },
   shortfallOf = noShortfall,
-  treeSizeOf = noTree,
 ) {
   const page = new FilePage<File>(actor, limit);
-  for (const file of membersGroup(state, actor, group_id).files.values(after ?? undefined)) {
+  for (const file of filesOf(state, membersGroup(state, actor, group_id), after ?? '')) {
     if (page.isFull) break;
     if (file.name !== after) page.add(file, file.name);
   }
   const files = page.rows;
   const hashes = manifest_hashes && fromHex(files.map(({ content }) => content.manifestHash).join(''));
   const columns: FileColumns = {
-    ...fileColumns(files, shortfallOf, treeSizeOf),
+    ...fileColumns(files, shortfallOf),
     ...(hashes && { manifest_hash: hashes }),
   };
   return {
@@ -160,9 +163,21 @@ export function listFiles(
   };
 }
 
+/** The listed files by name, from `from` on. */
+export function* filesOf(state: State, group: Group, from = ''): Generator<File> {
+  const source: Walk<Directory, Entry> = {
+    separator: '\u2215',
+    items: (directory, _prefix, name) => state.entries.children(directory, name),
+    branches: (directory, key) => flatBranches(state, directory, key),
+    keyOf: ({ name }) => name,
+  };
+  for (const entry of walk(source, state.directories.topOf(group), '', from))
+    if (entry.kind === 'file') yield entry as File;
+}
+
 /** There may be 100,000: an object for each would take as long as all the rest. */
-export function fileColumns(files: readonly File[], shortfallOf: ShortfallOf, treeSizeOf: TreeSizeOf): FileColumns {
-  const treeSizes = files.map(({ content }) => treeSizeOf(content.manifestHash) ?? undefined);
+export function fileColumns(files: readonly File[], shortfallOf: ShortfallOf): FileColumns {
+  const treeSizes = files.map(({ treeSize }) => treeSize ?? undefined);
   return {
     file_name: files.map(({ name }) => name),
     ...(treeSizes.some((size) => size !== undefined) && { tree_size: treeSizes }),
@@ -189,7 +204,7 @@ export function listSeeders(
   shortfallOf = noShortfall,
   openOf: (session: string) => { readonly open?: boolean | null } = () => ({}),
 ) {
-  const file = requireFile(membersGroup(state, actor, group_id), file_name);
+  const file = requireFile(state, membersGroup(state, actor, group_id), file_name);
   const rows: { share: Sharer; left: number | null }[] = [];
   for (const share of file.sharers.values(after === null ? undefined : sharerKey(after))) {
     if (rows.length === limit) break;
@@ -233,10 +248,6 @@ export function peerInfo(file: File, share: Sharer, shortfallOf = noShortfall): 
 export function leftOf(file: File, { complete, daemon }: Sharer, shortfallOf: ShortfallOf): number | null {
   return complete && daemon.session ? shortfallOf(daemon.session.id, file.group.id, file.name) : null;
 }
-
-/** Bytes of a directory's tree document, by its manifest's hash in hex; null: it is a file. */
-export type TreeSizeOf = (manifestHash: string) => number | null;
-export const noTree: TreeSizeOf = () => null;
 
 export function treeSizeRow(treeSize: number | null): { tree_size?: number } {
   return treeSize === null ? {} : { tree_size: treeSize };

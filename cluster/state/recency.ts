@@ -40,6 +40,11 @@ export class Recency<T extends Linked<T>> {
     this.add(item);
   }
 
+  /** Restores the order of use, after the items were added in another one. */
+  sort(compare: (a: T, b: T) => number): void {
+    for (const item of [...this.values()].sort(compare)) this.touch(item);
+  }
+
   /** Oldest first. */
   *values(): IterableIterator<T> {
     for (let item = this.#oldest; item !== null; item = item.newer) yield item;

@@ -1,25 +1,24 @@
 /**
- * The records of the state and how they hang together. Each that is content has a `row()`: flat, canonical, for snapshots and the
- * content hash. Everything else here (lists by user, by daemon, counts) is derived from the rows; state.ts keeps both in step.
+ * The records that stay in memory, and how they hang together. Each has a `row()`: flat, canonical, as it is stored and hashed
+ * (stored-records.ts reads it back). Lists by user and by daemon are derived from the rows; state.ts keeps both in step. What grows with the
+ * number of files is in tables/.
  *
  *   User ──< Daemon >── Session?          a daemon of a user is here while something is known of it
- *    │          │
- *    │          └── SharerSet ──< File    shares outlive the session: the next login brings them back
- *    └──< Member >── Group ──< File
+ *    │          └── SharerSet ──< Entry   shares outlive the session: the next login brings them back
+ *    └──< Member >── Group ──< Entry
  */
-import type { Row } from './content-hash.ts';
+
 import { type Compare, compareText, Ordered } from './ordered.ts';
-import { NO_SHARERS } from './sharers.ts';
+import type { Row } from './storage/content-hash.ts';
+import type { StateRecord } from './storage/record-store.ts';
 import type { Folder, Tree } from './tree-records.ts';
 
-/** The tables, by the first number of each row. Numbers are in snapshots: never reuse one. */
+/** The kinds of records, by the first number of each row. Never reuse a number: old-rules/snapshot-import.ts has those that are missing here. */
 export const TABLE = {
   user: 1,
   group: 2,
   member: 3,
   request: 4,
-  file: 5,
-  share: 6,
   session: 7,
   client: 8,
   reply: 9,
@@ -27,27 +26,17 @@ export const TABLE = {
   invitation: 11,
   policy: 12,
   device: 14,
-  version: 15,
-  versionShare: 16,
-  event: 17,
   keeper: 18,
   tree: 19,
-  entry: 20,
   ignoreRule: 21,
   folder: 22,
-  treeVersion: 23,
-  lockedEntry: 30,
-  sharer: 24,
-  sharers: 25,
-  span: 26,
   treeSnapshot: 27,
-  revisionTime: 31,
-  reportingFolder: 32,
+  daemon: 31,
+  counts: 32,
+  lock: 33,
+  job: 34,
+  day: 35,
 } as const;
-
-export interface StateRecord {
-  row(): Row;
-}
 
 /** scrypt's result as it is kept: salt and hash in hex. */
 export interface StoredPassword {
@@ -63,30 +52,18 @@ export interface StoredPassword {
 export const byGroup: Compare<Group, string> = (group, id) => compareText(group.id, id);
 const byMember: Compare<Member, string> = (member, userId) => compareText(member.user.id, userId);
 const byRequest: Compare<Request, string> = (request, userId) => compareText(request.user.id, userId);
-const byFile: Compare<File, string> = (file, name) => compareText(file.name, name);
 const byDaemon: Compare<Daemon, string> = (daemon, fingerprint) => compareText(daemon.fingerprint, fingerprint);
-export const byVersion: Compare<File, FileKey> = (file, key) =>
-  compareText(file.group.id, key.group.id) || compareText(file.name, key.name) || file.retired - key.retired;
 
 /** Names a daemon of a user. */
 export interface DaemonKey {
   readonly user: { readonly id: string };
   readonly fingerprint: string;
 }
-/** Names a file. */
-export interface FileKey {
-  readonly group: { readonly id: string };
-  readonly name: string;
-  /** Of the one that the group lists: 0. */
-  readonly retired: number;
-}
 
 /** Most groups have none: all of those share one empty list, which nobody writes to, until they get one of their own (state.ts). */
 export const NO_REQUESTS = new Ordered<Request, string>(byRequest);
-export const NO_FILES = new Ordered<File, string>(byFile);
 const NO_FOLDERS: readonly Folder[] = [];
 export const requestList = () => new Ordered<Request, string>(byRequest);
-export const fileList = () => new Ordered<File, string>(byFile);
 
 export class User implements StateRecord {
   readonly id: string;
@@ -94,16 +71,16 @@ export class User implements StateRecord {
   password: StoredPassword;
   /** Unix ms when the last of the user's daemons went offline; 0: not known. */
   seenAt = 0;
-
-  /** Derived: groups that the user is a member of, in no order that anybody may rely on. */
-  readonly groups = new Set<Group>();
-  readonly daemons = new Ordered<Daemon, string>(byDaemon);
-  ownedGroups = 0;
   /** The listed files that the user's daemons share, summed over the daemons. */
   shareCount = 0;
   /** What the files that the user published take at the trackers, and how much of it those take that no group lists. */
   metadataBytes = 0;
   retiredBytes = 0;
+
+  /** Derived: groups that the user is a member of, in no order that anybody may rely on. */
+  readonly groups = new Set<Group>();
+  readonly daemons = new Ordered<Daemon, string>(byDaemon);
+  ownedGroups = 0;
   readonly invitations = new Map<string, Invitation>();
   sessionCount = 0;
   onlineCount = 0;
@@ -116,13 +93,15 @@ export class User implements StateRecord {
 
   row(): Row {
     const { n, r, p, salt, hash, version } = this.password;
-    const row = [TABLE.user, this.id, this.createdAt, n, r, p, salt, hash, version];
-    return this.seenAt === 0 ? row : [...row, this.seenAt];
+    const { id, createdAt, seenAt, shareCount, metadataBytes, retiredBytes } = this;
+    return [TABLE.user, id, createdAt, n, r, p, salt, hash, version, seenAt, shareCount, metadataBytes, retiredBytes];
   }
 }
 
 export class Group implements StateRecord {
   readonly id: string;
+  /** Names it in the tables. A later group of the same name has another one. */
+  readonly number: number;
   readonly createdAt: number;
   owner: User;
   /** Log index of the last leave or removal: grows over the life of the network, also when a group of this name comes again. */
@@ -133,19 +112,71 @@ export class Group implements StateRecord {
   /** Derived. */
   readonly members = new Ordered<Member, string>(byMember);
   requests = NO_REQUESTS;
-  files = NO_FILES;
   tree: Tree | null = null;
+  readonly counts: GroupCounts = new GroupCounts(this);
 
-  constructor(id: string, createdAt: number, owner: User, epoch: number) {
+  constructor({ id, number, createdAt, epoch }: Pick<Group, 'id' | 'number' | 'createdAt' | 'epoch'>, owner: User) {
     this.id = id;
+    this.number = number;
     this.createdAt = createdAt;
     this.owner = owner;
     this.epoch = epoch;
   }
 
   row(): Row {
-    const row = [TABLE.group, this.id, this.createdAt, this.owner.id, this.epoch];
-    return this.everyoneEdits ? [...row, true] : row;
+    return [TABLE.group, this.id, this.createdAt, this.owner.id, this.epoch, this.everyoneEdits, this.number];
+  }
+}
+
+/** How many rows of each kind there are. `entries` are files, directories and links; `spans` are those that no snapshot pins. */
+export const COUNTED = [
+  'files',
+  'entries',
+  'tombstones',
+  'versions',
+  'versionBytes',
+  'trashBytes',
+  'spans',
+  'pinnedSpans',
+  'events',
+  'fetches',
+  'moves',
+] as const;
+export type Counted = (typeof COUNTED)[number];
+
+export class Counts implements Record<Counted, number> {
+  files = 0;
+  entries = 0;
+  tombstones = 0;
+  versions = 0;
+  versionBytes = 0;
+  /** The part of that for the last versions of deleted files. */
+  trashBytes = 0;
+  spans = 0;
+  pinnedSpans = 0;
+  events = 0;
+  fetches = 0;
+  moves = 0;
+}
+
+export class GroupCounts extends Counts implements StateRecord {
+  readonly group: Group;
+  /** Unix ms of the latest change that expiry has taken from the group's history; 0 if there is none. */
+  forgottenAt = 0;
+  /** The log index through which the group's quota has removed all that it could. */
+  trimmedTo = 0;
+
+  constructor(group: Group) {
+    super();
+    this.group = group;
+  }
+
+  get isBlank(): boolean {
+    return this.forgottenAt + this.trimmedTo === 0 && COUNTED.every((name) => this[name] === 0);
+  }
+
+  row(): Row {
+    return [TABLE.counts, this.group.id, this.forgottenAt, this.trimmedTo, ...COUNTED.map((name) => this[name])];
   }
 }
 
@@ -205,77 +236,6 @@ export interface Attributes {
   readonly hidden: boolean;
 }
 
-/** One version of a file. The group lists the newest; earlier ones, and those of removed files, are in `State.retired`. */
-export class File implements StateRecord, Attributes {
-  readonly group: Group;
-  name: string;
-  readonly content: Content;
-  /** May replace, restore and remove the file. At first who shared version 1; change_publisher names another member, for all versions. */
-  publisher: User;
-  /** 1, 2, 3 … without gaps. */
-  version: number;
-  /** The user who published this version, and when (Unix ms). An id: the account may be gone. */
-  by: string;
-  readonly publishedAt: number;
-  /** Log index at which it stopped being what the group lists under this name; 0: it is. */
-  retired = 0;
-  /** Unix ms of that; 0: it is listed. */
-  retiredAt = 0;
-  /** It was the newest when the file left the group. */
-  removed = false;
-  /** Log index at which it became current; 0 if it was retired before rules 3. */
-  began = 0;
-  mtime: number | null = null;
-  executable = false;
-  hidden = false;
-
-  /** Has rows of its own (sharer-rows.ts). Before rules 3, a listed file has at least one complete sharer after each command. */
-  sharers = NO_SHARERS;
-
-  constructor(
-    group: Group,
-    name: string,
-    content: Content,
-    by: User,
-    publishedAt: number,
-    { version, publisher }: Pick<File, 'version' | 'publisher'> = { version: 1, publisher: by },
-  ) {
-    this.group = group;
-    this.name = name;
-    this.content = content;
-    this.publisher = publisher;
-    this.version = version;
-    this.by = by.id;
-    this.publishedAt = publishedAt;
-  }
-
-  get completeCount(): number {
-    return this.sharers.completeCount;
-  }
-
-  /** A file that was never replaced has the row of the first release, so that older programs read it. */
-  row(): Row {
-    const { size, sha1, pieceSize, pieceCount, manifestHash } = this.content;
-    const { group, name, publisher, publishedAt, version, by, retired, retiredAt, removed } = this;
-    const { began, mtime, executable, hidden } = this;
-    if (began > 0 || hidden) {
-      // biome-ignore format: one line for each group of fields
-      return [
-        TABLE.treeVersion, group.id, name, retired, removed, version,
-        size, sha1, pieceSize, pieceCount, manifestHash,
-        publisher.id, by, publishedAt, retiredAt,
-        began, mtime !== null, mtime ?? 0, executable, hidden,
-      ];
-    }
-    if (version > 1 || retired > 0) {
-      const content = [size, sha1, pieceSize, pieceCount, manifestHash];
-      const told = retiredAt === 0 ? [publishedAt] : [publishedAt, retiredAt];
-      return [TABLE.version, group.id, name, retired, removed, version, ...content, publisher.id, by, ...told];
-    }
-    return [TABLE.file, group.id, name, size, sha1, pieceSize, pieceCount, manifestHash, publisher.id, publishedAt];
-  }
-}
-
 export class Invitation implements StateRecord {
   readonly id: string;
   readonly maker: User;
@@ -304,8 +264,8 @@ export class Invitation implements StateRecord {
   }
 }
 
-/** One daemon key under one user. Derived: it has no row of its own. */
-export class Daemon implements DaemonKey {
+/** One daemon key under one user. */
+export class Daemon implements StateRecord, DaemonKey {
   readonly user: User;
   readonly fingerprint: string;
   session: Session | null = null;
@@ -318,6 +278,15 @@ export class Daemon implements DaemonKey {
   constructor(user: User, fingerprint: string) {
     this.user = user;
     this.fingerprint = fingerprint;
+  }
+
+  /** The records that name it bring it back. */
+  get isBlank(): boolean {
+    return this.shareCount === 0;
+  }
+
+  row(): Row {
+    return [TABLE.daemon, this.user.id, this.fingerprint, this.shareCount];
   }
 }
 

@@ -1,4 +1,5 @@
-// The command `revert` (codec/rewind-rpc.ts): one batch of a rewind. Each path becomes steps of a commit, which pass the same checks.
+// The command `revert` (codec/rewind-rpc.ts): one batch of a rewind, or of a restore from the trash. Each path becomes steps of a commit, which pass the same checks.
+
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import type { Revert } from '../../codec/rewind-rpc.ts';
 import { fromHex } from './bytes.ts';
@@ -6,21 +7,27 @@ import { applyStep } from './commit.ts';
 import type { LoggedStep } from './commit-payload.ts';
 import { refusalsOf } from './commit-plan.ts';
 import { memberOf, tellVersion } from './files.ts';
-import { requireTreeRules } from './guards.ts';
+import { needsNewerTrackers, requireTreeRules } from './guards.ts';
 import { inheritFrom, inheritHolders } from './holding.ts';
-import { makeMetadataRoom } from './metadata-room.ts';
-import { type Daemon, File, type Group, type User } from './records.ts';
-import { recordsAt, requireKnown, sourceOf, stateAt } from './timeline-queries.ts';
-import type { PathState } from './timeline-records.ts';
+import { hasOldRules } from './limits.ts';
+import { makeMetadataRoom } from './old-rules/count-limits.ts';
+import type { PathState } from './path-history.ts';
+import { stateOfEntry, stateOfPath } from './path-history.ts';
+import type { Daemon, Group, User } from './records.ts';
+import type { File } from './tables/entry.ts';
+import { isHiddenName } from './tables/entry.ts';
+import { requireKnown, sourceOf } from './timeline-queries.ts';
 import type { Rules, Transaction } from './transaction.ts';
-import { entryOf, touchEntry } from './tree.ts';
-import { addVersion, isHiddenName, makeRoom, mayEdit, succeed, versionsOf } from './versions.ts';
+import { touchEntry } from './tree.ts';
+import { addVersion, makeRoom, mayEdit, newVersion, succeed, versionsAt } from './versions.ts';
 
 export const revertRules = {
   revert(tx, { group_id, reverts }) {
     requireTreeRules(tx.state, 'A rewind');
     const { daemon, group } = memberOf(tx, group_id);
-    for (const { revision } of reverts) requireKnown(group, revision);
+    if (hasOldRules(tx.state) && reverts.some(({ entry }) => entry !== undefined))
+      throw needsNewerTrackers('This rewind');
+    for (const { revision, entry } of reverts) if (entry === undefined) requireKnown(group, revision);
     const publishers = new Set<User>([daemon.user]);
     const refused: { index: number; reason: string }[] = [];
     for (const [index, revert] of reverts.entries()) {
@@ -42,31 +49,33 @@ interface Context {
 }
 
 /** @returns the reason if it is refused; then nothing has changed. */
-function revertPath(tx: Transaction, context: Context, { path, expect, revision, from }: Revert): string | null {
+function revertPath(tx: Transaction, context: Context, { path, expect, revision, from, entry }: Revert): string | null {
+  const { state } = tx;
   const { group, daemon, publishers } = context;
-  const records = recordsAt(group.tree!, path);
-  const goal = stateAt(records, revision);
+  const now = state.entries.at(group, path);
+  const goal =
+    entry === undefined ? stateOfPath(state, group, path, revision) : stateOfEntry(state, group, entry, revision, path);
+  if (goal === null && entry) return 'unavailable';
   // A file that moved back has made its parents already.
-  if (goal?.kind === 'directory' && records.entry?.kind === 'directory') return null;
-  if ((records.entry?.revision ?? 0) !== expect) return 'stale';
-  // A rewind moves files one by one. A directory would escape the limit on what one command moves.
-  if (from && group.tree!.entries.get(from.path)?.kind === 'directory') return 'stale';
-  const present = group.files.get(fileNameOfPath(from?.path ?? path));
+  if (goal?.kind === 'directory' && now?.kind === 'directory') return null;
+  if ((now?.pathRevision ?? 0) !== expect) return 'stale';
+  const present = from ? state.entries.at(group, from.path) : now;
+  if (from && present?.kind === 'directory') {
+    return goal?.id === present.id && entry ? moveDirectory(tx, context, { op: 'move', ...from, to: path }) : 'stale';
+  }
   const isSameContent = goal?.kind === 'file' && present?.content.manifestHash === goal.content;
-  const source = isSameContent ? present : goal?.kind === 'file' ? sourceOf(group, goal, true) : null;
+  const source = isSameContent ? (present as File) : goal?.kind === 'file' ? sourceOf(state, group, goal, true) : null;
   if (source === undefined) return 'unavailable';
-  if (source !== null && records.entry?.kind !== 'file' && !mayEdit(source, daemon.user)) return 'forbidden';
+  if (source !== null && now?.kind !== 'file' && !mayEdit(source, daemon.user)) return 'forbidden';
 
   const write = (expected: number): LoggedStep => stepTo(goal, source, { path, expect: expected });
-  const isDirectoryInTheWay = records.entry?.kind === 'directory' && goal !== null && goal.kind !== 'directory';
+  const isDirectoryInTheWay = now?.kind === 'directory' && goal !== null && goal.kind !== 'directory';
   const inPlace = isDirectoryInTheWay ? [{ op: 'remove', path, expect } as const, write(0)] : [write(expect)];
-  const check = (steps: LoggedStep[]) =>
-    refusalsOf(tx.state, group, { daemon, shareLimit: Number.MAX_SAFE_INTEGER }, steps)[0]?.reason;
   let steps: LoggedStep[] = from ? [{ op: 'move', ...from, to: path }, write(from.expect)] : inPlace;
-  let reason = check(steps);
+  let reason = refusalOf(tx, context, steps);
   if (from && reason === 'unmovable') {
     steps = [...inPlace, { op: 'remove', ...from }];
-    reason = check(steps);
+    reason = refusalOf(tx, context, steps);
   }
   if (reason !== undefined) return reason;
   for (const step of steps) {
@@ -74,6 +83,20 @@ function revertPath(tx: Transaction, context: Context, { path, expect, revision,
     else applyStep(tx, group, daemon, step, publishers);
   }
   return null;
+}
+
+function refusalOf(
+  { state }: Transaction,
+  { group, daemon }: Context,
+  steps: readonly LoggedStep[],
+): string | undefined {
+  return refusalsOf(state, group, { daemon, shareLimit: Number.MAX_SAFE_INTEGER }, steps)[0]?.reason;
+}
+
+function moveDirectory(tx: Transaction, context: Context, step: LoggedStep): string | null {
+  const reason = refusalOf(tx, context, [step]);
+  if (reason === undefined) applyStep(tx, context.group, context.daemon, step, context.publishers);
+  return reason ?? null;
 }
 
 function stepTo(goal: PathState | null, source: File | null, at: { path: string; expect: number }): LoggedStep {
@@ -90,7 +113,7 @@ function restore(tx: Transaction, { group, daemon, publishers }: Context, goal: 
   const { state } = tx;
   const { path, mtime, executable } = goal;
   const name = fileNameOfPath(path);
-  const listed = group.files.get(name);
+  const listed = state.entries.file(group, name);
   if (listed?.content.manifestHash === goal.content) {
     const mtime_ms = mtime ?? listed.mtime;
     const isChanged = mtime_ms !== null && (mtime_ms !== listed.mtime || executable !== listed.executable);
@@ -99,13 +122,14 @@ function restore(tx: Transaction, { group, daemon, publishers }: Context, goal: 
   }
   const { publisher } = listed ?? source;
   const attributes = { mtime, executable, hidden: listed?.hidden ?? isHiddenName(name) };
-  const before = listed ?? versionsOf(state, group, name).removed.at(-1);
+  const place = state.entries.ensurePlace(group, path);
+  const before = listed ?? versionsAt(state, place).removed.at(-1);
   const file = before
     ? succeed(tx, before, source.content, daemon.user, publisher, attributes)
-    : new File(group, name, source.content, daemon.user, tx.now, { version: 1, publisher });
+    : Object.assign(newVersion(tx, place, source.content, publisher), { by: daemon.user.id });
   if (!before) addVersion(state, file, attributes);
   // It is the deleted file itself, so all versions of the name are its own.
-  if (!listed && source.name === name) touchEntry(state, entryOf(file)!, { origin: 1 });
+  if (!listed && source.name === name) touchEntry(state, file, { origin: 1 });
   tellVersion(tx, 'file_restored', file, daemon);
   inheritFrom(tx, file, source);
   inheritHolders(tx, file);

@@ -28,9 +28,8 @@ export const roleRules = {
 export function setReader(tx: Transaction, member: Member, isReader: boolean): void {
   if (member.isReader === isReader) return;
   const { group, user } = member;
-  tx.state.changing(member);
+  tx.state.records.update(member);
   member.isReader = isReader;
-  tx.state.came(member);
   endLocksOf(tx, group, user);
   raiseRevision(tx.state, group);
   tx.emit({ type: 'role_changed', group_id: group.id, user_id: user.id, role: isReader ? 'reader' : 'member' });

@@ -1,8 +1,12 @@
 // Reads a whole named snapshot in slices: its listing, whose SHA-256 is the snapshot's hash (docs/folders.md), its size and its copies.
-import type { Daemon, File } from './records.ts';
-import { pathsOf, sourceOf, stateAt } from './timeline-queries.ts';
-import type { PathState, TreeSnapshot } from './timeline-records.ts';
-import { fileOf } from './tree.ts';
+
+import type { PathState } from './path-history.ts';
+import { pathsOf, stateAt, wholeTree } from './path-history.ts';
+import type { Daemon } from './records.ts';
+import type { State } from './state.ts';
+import type { File } from './tables/entry.ts';
+import { sourceOf } from './timeline-queries.ts';
+import type { TreeSnapshot } from './tree-records.ts';
 
 export class SnapshotSummary {
   files = 0;
@@ -27,30 +31,26 @@ export class SnapshotSummary {
     return this.#holders?.length ?? 0;
   }
 
-  /** The tree may change between two calls. @returns the listing's lines for the next paths. */
-  read(pathCount: number): string {
-    const { tree, revision } = this.#snapshot;
+  /** The tree may change between two calls, and a checkpoint may replace the state. @returns the listing's lines for the next paths. */
+  read(state: State, pathCount: number): string {
+    const { revision } = this.#snapshot;
+    const { group } = this.#snapshot.tree;
+    state.directories.limitCache();
     let [lines, left] = ['', pathCount];
-    for (const records of pathsOf(tree, this.#next!)) {
-      const { path, entry } = records;
+    if (state.groups.get(group.id) !== group) left = 0;
+    for (const records of left === 0
+      ? []
+      : pathsOf(state, wholeTree(state, group), { since: revision, until: revision }, this.#next!)) {
       if (left-- === 0) {
-        this.#next = path;
+        this.#next = records.path;
         return lines;
       }
-      // Most files are unchanged, and need one look-up only.
-      const file = entry?.kind === 'file' && entry.revision <= revision ? fileOf(entry) : null;
-      const held = file
-        ? {
-            kind: 'file' as const,
-            path,
-            content: file.content.manifestHash,
-            size: file.content.size,
-            executable: file.executable,
-          }
-        : stateAt(records, revision);
+      const held = stateAt(records, revision);
       if (held === null) continue;
       lines += lineOf(held);
-      if (held.kind === 'file') this.#count(held.size, file ?? sourceOf(tree.group, held));
+      // Most files are unchanged, and need no further look-up.
+      if (held.kind === 'file')
+        this.#count(held.size, (held.entry as File | undefined) ?? sourceOf(state, group, held));
     }
     this.#next = null;
     return lines;

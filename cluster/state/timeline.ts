@@ -1,145 +1,106 @@
-// Keeps the earlier states of a tree's paths, within bounds. A span that a snapshot contains is pinned: it is never thinned or forgotten.
+// Keeps the earlier states of a tree's places. A span that a snapshot contains is pinned: it is never thinned or forgotten.
 import { leastWorth } from '../../codec/thinning.ts';
-import { LATEST_KEPT, RETIRED_PER_FILE_MAX } from './limits.ts';
-import type { File, Group } from './records.ts';
+import { type Job, startJob } from './jobs.ts';
+import { hasOldRules, LATEST_KEPT, RETIRED_PER_FILE_MAX } from './limits.ts';
+import { limitSpans } from './old-rules/count-limits.ts';
+import type { Group } from './records.ts';
 import type { State } from './state.ts';
-import { type PathState, Span } from './timeline-records.ts';
-import { fileOf, filesWith } from './tree.ts';
-import type { Entry, Tree } from './tree-records.ts';
+import { LIMIT, storedName } from './storage/database.ts';
+import type { Place } from './tables/entries.ts';
+import { ENTRY_KINDS, type Entry, type File } from './tables/entry.ts';
+import type { Span, SpanFields } from './tables/spans.ts';
+import { filesWith } from './tree.ts';
 
-/** Unpinned spans of all groups, at about 300 bytes each. */
-const SPANS_MAX = 500_000;
-/** Beyond that, this share of the largest timeline goes at once, so that it is sorted rarely. */
-const FORGOTTEN_SHARE = 1 / 16;
+/** What reading the 200 spans or versions of a place takes of a command's budget. */
+export const THINNING_ROWS = 25;
+const REMOVED = ENTRY_KINDS.indexOf('removed');
 
-export function stateOf(entry: Entry): PathState {
-  const { path, revision, stamp, kind, id } = entry;
-  const file = kind === 'file' ? fileOf(entry) : null;
-  const content = file?.content.manifestHash ?? entry.target;
-  const [size, mtime, executable] = [file?.content.size ?? 0, file?.mtime ?? null, file?.executable ?? false];
-  return { path, revision, stamp, kind, id, content, size, mtime, executable };
-}
-
-/** Oldest first. */
-export function spansAt({ timeline }: Tree, path: string): Span[] {
-  const spans: Span[] = [];
-  for (const span of timeline.spans.values({ path, revision: 0 })) {
-    if (span.path !== path) break;
-    spans.push(span);
-  }
-  return spans;
-}
-
-/** Records an entry that is about to change. It reads the entry's file, so it must run before that changes. A repetition does nothing. */
+/** Records an entry that is about to change, unless this command has changed it already. */
 export function endSpan(state: State, entry: Entry): void {
-  const { tree } = entry;
-  if (entry.revision === state.index || tree.timeline.spans.has(entry)) return;
-  addSpan(
-    state,
-    new Span(tree, stateOf(entry), {
-      ended: state.index,
-      endStamp: state.stamp,
-      exactUntil: state.index,
-      exactUntilAt: state.now,
-    }),
-  );
-  thin(state, spansAt(tree, entry.path));
-  if (state.unpinnedSpanCount > SPANS_MAX) forgetOldest(state);
+  const { dir, kind, revision, stamp, content, mtime, group } = entry;
+  const { index, now } = state;
+  if (revision === index) return;
+  addSpan(state, group, {
+    dir: dir.id,
+    name: entry.leaf,
+    tree: group.number,
+    revision,
+    author: stamp.by,
+    at: stamp.at,
+    ended: index,
+    end_author: state.stamp.by,
+    end_at: now,
+    exact_until: index,
+    exact_until_at: now,
+    pinned: false,
+    kind: ENTRY_KINDS.indexOf(kind),
+    id: kind === 'removed' ? 0 : entry.id,
+    hash: content.manifestHash,
+    target: entry.target,
+    size: content.size,
+    mtime: mtime === null ? 0 : mtime + 1,
+    executable: entry.executable,
+  });
+  if (state.spans.countAt(entry) > RETIRED_PER_FILE_MAX && mayThinNow(state, entry)) thinSpans(state, entry);
+  if (hasOldRules(state)) limitSpans(state);
 }
 
-export function addSpan(state: State, span: Span): void {
-  span.tree.timeline.spans.insert(span, span);
-  count(state, span, 1);
-  state.came(span);
+/** Sets `pinned`. A later snapshot is of a later revision, so it cannot contain the span. */
+export function addSpan(state: State, group: Group, span: SpanFields): void {
+  span.pinned = span.kind !== REMOVED && isInSnapshot(group, span);
+  state.spans.add(group, span);
 }
 
-function deleteSpan(state: State, span: Span): void {
-  state.changing(span);
-  span.tree.timeline.spans.delete(span);
-  count(state, span, -1);
+function isInSnapshot({ tree }: Group, { revision, ended }: SpanFields): boolean {
+  return tree!.snapshots.some((one) => revision <= one.revision && one.revision < ended);
 }
 
-function isPinned({ tree, kind, revision, ended }: Span): boolean {
-  return kind !== 'removed' && tree.timeline.snapshots.some((one) => revision <= one.revision && one.revision < ended);
+/** If the command has done enough of that already, a job thins the place later. */
+export function mayThinNow(state: State, { dir, leaf }: Place): boolean {
+  if (hasOldRules(state)) return true;
+  state.budget -= THINNING_ROWS;
+  if (state.budget < 0) startJob(state, { kind: 'thin', tree: dir.group.number, subject: `${dir.id}/${leaf}` });
+  return state.budget >= 0;
 }
 
-function count(state: State, span: Span, by: 1 | -1): void {
-  if (!isPinned(span)) {
-    state.unpinnedSpanCount += by;
-    return;
-  }
-  const { timeline } = span.tree;
-  timeline.pinnedCount += by;
-  state.pinnedSpanCount += by;
-  if (span.kind !== 'file') return;
-  const pins = (timeline.pins.get(span.content) ?? 0) + by;
-  if (pins === 0) timeline.pins.delete(span.content);
-  else timeline.pins.set(span.content, pins);
-}
-
-/** Runs `change`, which removes a snapshot at this revision, and updates the pins. */
-export function repin(state: State, { timeline }: Tree, revision: number, change: () => void): void {
-  const contained = timeline.spans.items().filter((span) => span.revision <= revision && revision < span.ended);
-  for (const span of contained) count(state, span, -1);
-  change();
-  for (const span of contained) count(state, span, 1);
-}
-
-/** Merges one span of a path that has too many into its predecessor. */
-function thin(state: State, spans: readonly Span[]): void {
-  if (spans.length <= RETIRED_PER_FILE_MAX) return;
-  const { snapshots } = spans[0]!.tree.timeline;
-  const free = spans.filter(
-    (span) => !snapshots.some((one) => span.revision <= one.revision && one.revision < span.ended),
-  );
-  if (free.length <= RETIRED_PER_FILE_MAX) return;
+/** Merges one span of a place that has too many into its predecessor. @returns whether it did. */
+export function thinSpans(state: State, place: Place): boolean {
+  const { group } = place.dir;
+  const spans = state.spans.at(place);
+  const free = spans.filter((span) => !isInSnapshot(group, span));
+  if (free.length <= RETIRED_PER_FILE_MAX) return false;
   const predecessors = new Map(spans.map((span) => [span.ended, span]));
   const candidates = free.slice(0, -LATEST_KEPT).filter(({ revision }) => predecessors.has(revision));
-  const span = leastWorth(candidates, ({ stamp, endStamp }) => ({ fromMs: stamp.at, untilMs: endStamp.at }), state.now);
-  if (span === undefined) return;
+  const span = leastWorth(candidates, ({ at, end_at }) => ({ fromMs: at, untilMs: end_at }), state.now);
+  if (span === undefined) return false;
   const before = predecessors.get(span.revision)!;
-  deleteSpan(state, span);
-  deleteSpan(state, before);
-  addSpan(
-    state,
-    new Span(span.tree, before, { ...span, exactUntil: before.exactUntil, exactUntilAt: before.exactUntilAt }),
-  );
+  state.spans.delete(group, span);
+  state.spans.delete(group, before);
+  addSpan(state, group, { ...before, ended: span.ended, end_author: span.end_author, end_at: span.end_at });
+  return true;
 }
 
-/** The group with the most spans loses its oldest, so no group can make the others forget. */
-function forgetOldest(state: State): void {
-  const freeCount = ({ timeline }: Tree): number => timeline.spans.size - timeline.pinnedCount;
-  const trees = state.groupsInOrder.items().flatMap(({ tree }) => tree ?? []);
-  const tree = trees.reduce((most, other) => (freeCount(other) > freeCount(most) ? other : most));
-  const free = tree.timeline.spans.items().filter((span) => !isPinned(span));
-  const oldest = free.sort((a, b) => a.ended - b.ended).slice(0, Math.ceil(free.length * FORGOTTEN_SHARE));
-  for (const span of oldest) deleteSpan(state, span);
-  const { ended, endStamp } = oldest.at(-1)!;
-  if (ended > tree.timeline.start) startTimeline(state, tree, ended, endStamp.at);
-}
-
-function startTimeline(state: State, tree: Tree, start: number, startAt: number): void {
-  state.changing(tree);
-  Object.assign(tree.timeline, { start, startAt });
-  state.came(tree);
-}
-
-/** The group has ended. */
-export function removeTimeline(state: State, { timeline }: Tree): void {
-  for (const span of timeline.spans.items()) deleteSpan(state, span);
-  for (const snapshot of timeline.snapshots) state.changing(snapshot);
-}
-
-/** Whether a snapshot needs this content at a path that has changed since. */
-export function isPinnedContent({ tree }: Group, hash: string): boolean {
-  return tree?.timeline.pins.has(hash) ?? false;
+/** The job that follows the removal of a snapshot: unpins the spans that no other one contains. */
+export function unpin(state: State, group: Group, job: Job): boolean {
+  const condition = `tree = ? AND pinned = 1 AND (ended, dir, name) > (?, ?, ?) ORDER BY ended, dir, name ${LIMIT}`;
+  const [ended, dir, name] = job.position<[number, number, string]>([0, 0, '']);
+  const limit = state.budget;
+  const spans = state.spans.table.select('age', condition, group.number, ended, dir, storedName(name), limit);
+  for (const span of spans.filter((one) => !isInSnapshot(group, one))) {
+    state.spans.delete(group, span);
+    addSpan(state, group, { ...span });
+  }
+  const last: Span | undefined = spans.at(-1);
+  if (last) job.setPosition([last.ended, last.dir, last.name]);
+  state.budget -= spans.length;
+  return spans.length < limit;
 }
 
 /** Whether forgetting this version would lose the manifest or holders of a pinned content. */
-export function isNeededBySnapshot(file: File): boolean {
+export function isNeededBySnapshot(state: State, file: File): boolean {
   const { group, content, completeCount } = file;
-  if (!isPinnedContent(group, content.manifestHash)) return false;
-  for (const twin of filesWith(group, content.manifestHash)) {
+  if (!state.spans.isPinned(group, content.manifestHash)) return false;
+  for (const twin of filesWith(state, group, content.manifestHash)) {
     if (twin !== file && twin.completeCount >= completeCount) return false;
   }
   return true;

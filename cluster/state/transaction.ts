@@ -15,6 +15,8 @@ export class Transaction {
   readonly events: StateEvent[] = [];
   /** The user on whose behalf it ran, once known. */
   by: string | null = null;
+  /** The users behind the events of jobs, which earlier commands may have started. */
+  readonly causes = new Map<StateEvent, string>();
 
   constructor(state: State, actor: Actor) {
     this.state = state;

@@ -1,91 +1,50 @@
 // The reads of a synced folder, in the shapes of codec/tree-rpc.ts. As in queries.ts, each checks who asks and changes nothing.
 
-import { fileNameOfPath } from '../../codec/group-path.ts';
+import { parentOf } from '../../codec/group-path.ts';
 import { PAGE_ITEMS_MAX } from '../../codec/limits.ts';
-import type { Change, Cursor, GroupSettings } from '../../codec/tree-rpc.ts';
-import { fromHex, toHex } from './bytes.ts';
+import type { Cursor, GroupSettings } from '../../codec/tree-rpc.ts';
+import { toHex } from './bytes.ts';
 import { isForked, revisionTimeOf } from './cursors.ts';
+import { historyStartOf } from './expiry.ts';
+import type { FeedRequest } from './feed.ts';
+import { feedPage } from './feed.ts';
 import { isFolderMissing, receives } from './folders.ts';
-import { requireMember, requireSession, requireTreeRules } from './guards.ts';
+import { needsNewerTrackers, requireMember, requireSession, requireTreeRules } from './guards.ts';
+import { hasOldRules } from './limits.ts';
 import { hasPast, NO_CONTENT } from './past-contents.ts';
-import { leftOf, membersGroup, noShortfall, noTree, type OfGroup, type TreeSizeOf } from './queries.ts';
+import type { Scope } from './path-history.ts';
+import { directoriesOf, narrow, since, wholeTree } from './path-history.ts';
+import { leftOf, membersGroup, noShortfall, type OfGroup } from './queries.ts';
 import type { Group } from './records.ts';
 import type { State } from './state.ts';
-import { isPinnedContent } from './timeline.ts';
-import { fileOf, filesWith, recordAt } from './tree.ts';
-import { type Entry, type FeedKey, PROOF_SINCE } from './tree-records.ts';
+import { leafOf } from './tables/entries.ts';
+import { filesWith } from './tree.ts';
+import { PROOF_SINCE } from './tree-records.ts';
 import type { Actor } from './types.ts';
-import { versionsOf } from './versions.ts';
 
-/** With the longest ignore rules (192 KiB), a page still fits a frame. */
-const PAGE_BYTES_MAX = 272 * 1024;
-/** A change without its path and target. */
-const CHANGE_BYTES_MAX = 256;
-
-interface FeedPosition {
-  readonly since: number;
-  readonly after: string | null;
-  readonly cursor?: Cursor | undefined;
-}
-
-/** The result of `changes` without `epoch`, which the state does not know. */
+/** The result of `changes` without `epoch`, which the state does not know. @param rowsMax ends a page early. */
 export function changes(
   state: State,
   actor: Actor,
-  { group_id, since, after, cursor }: OfGroup & FeedPosition,
-  treeSizeOf = noTree,
+  { group_id, cursor, ...request }: OfGroup & FeedRequest & { readonly cursor?: Cursor | undefined },
+  rowsMax?: number,
 ) {
   const group = syncedGroup(state, actor, group_id);
   const { tree } = group;
-  const from = after === null ? { revision: since + 1, path: '' } : keyAt(after);
-  const rows: Change[] = [];
-  let next: string | null = null;
-  let bytes = 0;
-  for (const entry of tree?.feed.values(from) ?? []) {
-    bytes += CHANGE_BYTES_MAX + 3 * (entry.path.length + entry.target.length);
-    if (bytes > PAGE_BYTES_MAX) {
-      next = `${entry.revision}/${entry.path}`;
-      break;
-    }
-    rows.push(changeOf(entry, treeSizeOf));
-  }
   const { joined, isReader } = requireMember(group, requireSession(state, actor).daemon.user);
-  const settings = after === null ? { ...settingsOf(group), ...(isReader && { reader: true }) } : null;
+  if (request.by_id && hasOldRules(state)) throw needsNewerTrackers('Following entries by id');
+  const settings = request.after === null ? { ...settingsOf(group), ...(isReader && { reader: true }) } : null;
   return {
-    ...{ revision: tree?.revision ?? 0, horizon: tree?.horizon ?? 0, joined, settings, changes: rows, next },
-    ...(state.version >= PROOF_SINCE && { revision_at: revisionTimeOf(tree) }),
-    ...(cursor && isForked(tree, cursor) && { forked: true as const }),
+    ...{ revision: tree?.revision ?? 0, horizon: tree?.horizon ?? 0, joined, settings },
+    ...feedPage(state, group, request, rowsMax),
+    ...(state.version >= PROOF_SINCE && { revision_at: revisionTimeOf(state, group) }),
+    ...(cursor && isForked(state, group, cursor) && { forked: true as const }),
   };
-}
-
-/** `after` names the first row of the next page. */
-function keyAt(after: string): FeedKey {
-  return { revision: Number.parseInt(after, 10) || 0, path: after.slice(after.indexOf('/') + 1) };
 }
 
 function settingsOf({ createdAt, owner, everyoneEdits, tree }: Group): GroupSettings {
   const rules = tree?.rules.map(({ pattern }) => pattern) ?? [];
   return { created_at: createdAt, owner: owner.id, team: tree?.team ?? false, everyone_edits: everyoneEdits, rules };
-}
-
-function changeOf(entry: Entry, treeSizeOf: TreeSizeOf): Change {
-  const { path, kind, revision, id, origin, target, maker } = entry;
-  const file = kind === 'file' ? fileOf(entry) : null;
-  return {
-    path,
-    kind: file && treeSizeOf(file.content.manifestHash) !== null ? 'bundle' : kind,
-    revision,
-    id,
-    began: file?.began ?? origin,
-    version: file?.version ?? 0,
-    size: file?.content.size ?? 0,
-    hash: file && fromHex(file.content.manifestHash),
-    mtime_ms: file?.mtime ?? null,
-    executable: file?.executable ?? false,
-    target,
-    publisher: (kind === 'link' ? maker : file?.publisher)?.id ?? '',
-    ...(entry.lock && { locked_by: entry.lock.user.id }),
-  };
 }
 
 interface PastItem {
@@ -95,11 +54,25 @@ interface PastItem {
 
 export function checkPast(state: State, actor: Actor, params: OfGroup & { readonly items: readonly PastItem[] }) {
   const group = syncedGroup(state, actor, params.group_id);
+  const scopes = new Map<string, Scope>();
   const past = params.items.map(({ path, hash }) => {
     const hex = hash === null ? NO_CONTENT : toHex(hash);
-    if (group.tree && hasPast(recordAt(group.tree, path)?.past ?? '', hex)) return true;
-    const { earlier, removed } = versionsOf(state, group, fileNameOfPath(path));
-    return [...earlier, ...removed].some(({ content }) => content.manifestHash === hex);
+    const parent = parentOf(path);
+    if (!scopes.has(parent)) scopes.set(parent, narrow(state, wholeTree(state, group), parent, since(0)));
+    return directoriesOf(scopes.get(parent)!.stays).some((dir) => {
+      const place = { dir, leaf: leafOf(path) };
+      const entry = state.entries.current(place);
+      if (hasPast(entry?.past ?? '', hex)) return true;
+      // It has left the path with its directory.
+      if (
+        entry &&
+        entry.kind !== 'removed' &&
+        entry.path !== path &&
+        (entry.content.manifestHash || NO_CONTENT) === hex
+      )
+        return true;
+      return state.entries.versions(place).some(({ content }) => content.manifestHash === hex);
+    });
   });
   return { past };
 }
@@ -113,7 +86,7 @@ export function checkContents(
   const group = syncedGroup(state, actor, params.group_id);
   const retiredAt = (hash: string) => {
     let latest = 0;
-    for (const file of filesWith(group, hash)) {
+    for (const file of filesWith(state, group, hash)) {
       if (file.retired === 0) return null;
       latest = Math.max(latest, file.retiredAt, file.publishedAt, 1);
     }
@@ -121,9 +94,9 @@ export function checkContents(
   };
   const hashes = params.hashes.map(toHex);
   const known = new Map([...new Set(hashes)].map((hash) => [hash, retiredAt(hash)]));
-  const held = new Set([...known.keys()].filter((hash) => isHeld(group, hash)));
+  const held = new Set([...known.keys()].filter((hash) => isHeld(state, group, hash)));
   const isMissing = (hash: string): boolean => {
-    for (const file of filesWith(group, hash)) {
+    for (const file of filesWith(state, group, hash)) {
       for (const share of file.sharers.values()) {
         if (share.complete && leftOf(file, share, shortfallOf) !== 0 && !isFolderMissing(share.daemon, group))
           return false;
@@ -136,12 +109,12 @@ export function checkContents(
     missing: hashes.map((hash) => missing.has(hash)),
     retired_at: hashes.map((hash) => known.get(hash) as number | null),
     lost: hashes.map((hash) => !held.has(hash)),
-    pinned: hashes.map((hash) => isPinnedContent(group, hash)),
+    pinned: hashes.map((hash) => state.spans.isPinned(group, hash)),
   };
 }
 
-function isHeld(group: Group, hash: string): boolean {
-  for (const { completeCount } of filesWith(group, hash)) if (completeCount > 0) return true;
+function isHeld(state: State, group: Group, hash: string): boolean {
+  for (const { completeCount } of filesWith(state, group, hash)) if (completeCount > 0) return true;
   return false;
 }
 
@@ -167,7 +140,8 @@ export function listDevices(state: State, actor: Actor, { group_id }: OfGroup, n
   if (devices.length > PAGE_ITEMS_MAX) {
     devices.sort((a, b) => Number(b.is_caller) - Number(a.is_caller) || (a.applied ?? 0) - (b.applied ?? 0));
   }
-  return { revision: group.tree?.revision ?? 0, devices: devices.slice(0, PAGE_ITEMS_MAX) };
+  const history = !hasOldRules(state) && { history_since: historyStartOf(group) };
+  return { revision: group.tree?.revision ?? 0, devices: devices.slice(0, PAGE_ITEMS_MAX), ...history };
 }
 
 export function syncedGroup(state: State, actor: Actor, groupId: string): Group {

@@ -1,46 +1,21 @@
 /**
- * The records of a group's tree (log rules 3). The tree holds paths, identities and revisions; contents, versions and holders stay in the
- * File records, under the flat name of the path (codec/group-path.ts).
+ * The records of a group's tree (log rules 3) that stay in memory. Its entries and their history are in tables/.
  *
- *   Group ── Tree ──< Entry         one for each path: a file, a directory, a link, or the tombstone of one
- *     │        ├──< IgnoreRule
- *     │        └──< RevisionTime
+ *   Group ── Tree ──< IgnoreRule, Lock, TreeSnapshot
  *     └──< Folder >── Daemon        what a synced folder last reported
  */
 
 import type { FolderMode, FolderState } from '../../codec/tree-rpc.ts';
-import type { Row } from './content-hash.ts';
-import { type Compare, compareText, Ordered } from './ordered.ts';
-import { type Daemon, type File, type Group, type StateRecord, TABLE, type User } from './records.ts';
-import { type Stamp, Timeline } from './timeline-records.ts';
+import { type Compare, compareText } from './ordered.ts';
+import { type Daemon, type Group, TABLE, type User } from './records.ts';
+import type { Row } from './storage/content-hash.ts';
+import type { StateRecord } from './storage/record-store.ts';
+import type { Stamp } from './tables/entry.ts';
 
 /** The log rules that brought trees. */
 export const TREE_SINCE = 3;
 /** The log rules that brought fresh proof, folder states and cursors. */
 export const PROOF_SINCE = 4;
-
-/** Indexes are in snapshots: only append. */
-export const ENTRY_KINDS = ['file', 'directory', 'link', 'removed'] as const;
-export type EntryKind = (typeof ENTRY_KINDS)[number];
-
-export interface FeedKey {
-  readonly revision: number;
-  readonly path: string;
-}
-interface ContentKey {
-  readonly content: { readonly manifestHash: string };
-  readonly name: string;
-  readonly retired: number;
-}
-
-export const byPath: Compare<{ readonly path: string }, string> = (entry, path) => compareText(entry.path, path);
-const byRevision: Compare<Entry, FeedKey> = (entry, key) =>
-  entry.revision - key.revision || compareText(entry.path, key.path);
-/** The versions of one name are ordered by age, so the current one (`retired` 0) is last. */
-const byContent: Compare<File, ContentKey> = (file, key) =>
-  compareText(file.content.manifestHash, key.content.manifestHash) ||
-  compareText(file.name, key.name) ||
-  (file.retired || Number.MAX_SAFE_INTEGER) - (key.retired || Number.MAX_SAFE_INTEGER);
 
 /** A group gets its tree with its first change under rules 3. */
 export class Tree implements StateRecord {
@@ -51,122 +26,70 @@ export class Tree implements StateRecord {
   horizon = 0;
   lastId = 0;
   team = false;
+  /** The oldest revision whose tree is completely known, and its time in Unix ms. Snapshots may be older. */
+  start = 0;
+  startAt = 0;
 
-  /** Derived. Invariant: the parent of every entry is in `entries`; it is a directory unless an older command made it a file. */
-  readonly entries = new Ordered<Entry, string>(byPath);
-  readonly tombstones = new Ordered<Entry, string>(byPath);
-  readonly tombstonesByAge = new Ordered<Entry, FeedKey>(byRevision);
-  /** Entries and tombstones. */
-  readonly feed = new Ordered<Entry, FeedKey>(byRevision);
-  /** Every version, current or retired, by content. */
-  readonly contents = new Ordered<File, ContentKey>(byContent);
-  /** The entries that have a lock. */
-  readonly locked = new Ordered<Entry, string>(byPath);
-  rules: IgnoreRule[] = [];
-  /** Oldest first. */
-  readonly revisionTimes: RevisionTime[] = [];
-  readonly timeline = new Timeline();
+  /** Derived. Locks are by entry id, and snapshots oldest first. */
+  readonly rules: IgnoreRule[] = [];
+  readonly locks = new Map<number, Lock>();
+  readonly snapshots: TreeSnapshot[] = [];
 
   constructor(group: Group) {
     this.group = group;
   }
 
   row(): Row {
-    const { start, startAt } = this.timeline;
+    const { start, startAt } = this;
     return [TABLE.tree, this.group.id, this.revision, this.horizon, this.lastId, this.team, start, startAt];
   }
 }
 
 /** One member's exclusive right to change a file (locks.ts). */
-export interface Lock {
+export class Lock implements StateRecord {
+  readonly tree: Tree;
+  /** The id of the file's entry. */
+  readonly entry: number;
   readonly user: User;
   /** Unix ms. */
   readonly since: number;
   /** `State.elapsed` at its end. */
   readonly endsAt: number;
   readonly automatic: boolean;
-}
 
-export const byLockEnd: Compare<Entry, Entry> = (entry, key) =>
-  entry.lock!.endsAt - key.lock!.endsAt ||
-  compareText(entry.tree.group.id, key.tree.group.id) ||
-  compareText(entry.path, key.path);
-
-export interface EntryFields {
-  /** Only of a file. */
-  readonly lock?: Lock | null;
-  readonly kind: EntryKind;
-  /** 0 for a tombstone. */
-  readonly id: number;
-  /**
-   * File: its first version; lower ones belong to a deleted file of the same name. Link or directory: the revision that made it, or 0 for
-   * an implicit directory, which no commit made and which exists only for the files in it.
-   */
-  readonly origin: number;
-  readonly target: string;
-  /** Whose metadata quota a link or directory counts against. Null for those that the upgrade made, and for other kinds. */
-  readonly maker: User | null;
-  /** What the path held before (past-contents.ts). */
-  readonly past: string;
-}
-
-/** Immutable: a change replaces the record. */
-export class Entry implements StateRecord, EntryFields, FeedKey {
-  readonly tree: Tree;
-  readonly path: string;
-  readonly revision: number;
-  readonly stamp: Stamp;
-  readonly kind: EntryKind;
-  readonly id: number;
-  readonly origin: number;
-  readonly target: string;
-  readonly maker: User | null;
-  readonly past: string;
-  readonly lock: Lock | null;
-
-  constructor(
-    tree: Tree,
-    path: string,
-    revision: number,
-    stamp: Stamp,
-    { kind, id, origin, target, maker, past, lock = null }: EntryFields,
-  ) {
+  constructor(tree: Tree, entry: number, terms: Pick<Lock, 'user' | 'since' | 'endsAt' | 'automatic'>) {
     this.tree = tree;
-    this.path = path;
-    this.revision = revision;
-    this.stamp = stamp;
-    this.kind = kind;
-    this.id = id;
-    this.origin = origin;
-    this.target = target;
-    this.maker = maker;
-    this.past = past;
-    this.lock = lock;
+    this.entry = entry;
+    this.user = terms.user;
+    this.since = terms.since;
+    this.endsAt = terms.endsAt;
+    this.automatic = terms.automatic;
   }
 
   row(): Row {
-    const { tree, path, revision, kind, id, origin, target, maker, past } = this;
-    const code = ENTRY_KINDS.indexOf(kind);
-    const { by, at } = this.stamp;
-    if (this.lock !== null) {
-      const { user, since, endsAt, automatic } = this.lock;
-      return [
-        TABLE.lockedEntry,
-        tree.group.id,
-        path,
-        revision,
-        id,
-        origin,
-        past,
-        user.id,
-        since,
-        endsAt,
-        automatic,
-        by,
-        at,
-      ];
-    }
-    return [TABLE.entry, tree.group.id, path, revision, code, id, origin, target, maker?.id ?? '', past, by, at];
+    return [TABLE.lock, this.tree.group.id, this.entry, this.user.id, this.since, this.endsAt, this.automatic];
+  }
+}
+
+export const byLockEnd: Compare<Lock, Lock> = (lock, key) =>
+  lock.endsAt - key.endsAt || compareText(lock.tree.group.id, key.tree.group.id) || lock.entry - key.entry;
+
+/** A named revision. */
+export class TreeSnapshot implements StateRecord {
+  readonly tree: Tree;
+  readonly name: string;
+  readonly revision: number;
+  readonly stamp: Stamp;
+
+  constructor(tree: Tree, name: string, revision: number, stamp: Stamp) {
+    this.tree = tree;
+    this.name = name;
+    this.revision = revision;
+    this.stamp = stamp;
+  }
+
+  row(): Row {
+    return [TABLE.treeSnapshot, this.tree.group.id, this.name, this.revision, this.stamp.by, this.stamp.at];
   }
 }
 
@@ -183,24 +106,6 @@ export class IgnoreRule implements StateRecord {
 
   row(): Row {
     return [TABLE.ignoreRule, this.tree.group.id, this.position, this.pattern];
-  }
-}
-
-/** When this log made a revision (cursors.ts). */
-export class RevisionTime implements StateRecord {
-  readonly tree: Tree;
-  readonly revision: number;
-  /** Unix ms. */
-  readonly at: number;
-
-  constructor(tree: Tree, revision: number, at: number) {
-    this.tree = tree;
-    this.revision = revision;
-    this.at = at;
-  }
-
-  row(): Row {
-    return [TABLE.revisionTime, this.tree.group.id, this.revision, this.at];
   }
 }
 
@@ -244,7 +149,6 @@ export class Folder implements StateRecord, FolderKey {
   row(): Row {
     const { group, daemon, id, mode, name, token, revision, applied, seenAt } = this;
     const fields = [group.id, daemon.user.id, daemon.fingerprint, id, mode, name, token, revision, applied, seenAt];
-    if (this.state === null) return [TABLE.folder, ...fields];
-    return [TABLE.reportingFolder, ...fields, this.state, this.versions, this.evictedAt];
+    return [TABLE.folder, ...fields, this.state ?? '', this.versions, this.evictedAt];
   }
 }

@@ -7,15 +7,15 @@
  *                stampCommand(bytes, atMs)                 the leader writes the time in place, without decoding
  *                decodeCommand(bytes) → Command            MtError PROTOCOL when malformed; UnknownCommandError: halt the node.
  *                                                          A leader decodes before it proposes: what is in the log must apply.
- *   state.ts     emptyState() → State
+ *   open.ts      createState(database), loadState(database) → State
+ *   state.ts     state.save()                              writes what is pending; the caller then commits
  *                stateHash(state, sha256) → 32 bytes       of the whole content at state.index; cheap, ask at any index
- *   apply.ts     apply(state, index, command) → Applied    for each `command` entry, in order
+ *   apply.ts     apply(state, index, command, manifests) → Applied    for each `command` entry, in order
  *                advance(state, index)                     for each `noop` and `config` entry
  *   queries.ts   every read of codec/tracker-rpc.ts, with the checks of who may see what
  *   tree-queries.ts  those of codec/tree-rpc.ts; commit-payload.ts turns a commit into its command
  *   lookups.ts   what a tracker needs for itself: logins, leases, watches, manifest storage
- *   snapshot.ts  takeSnapshot(state, sha256) → Snapshot    consistent though apply goes on between two chunks
- *   restore.ts   new SnapshotReader(sha256) .push(chunk) … .finish() → State
+ *   scrub.ts     verifies the stored rows, a few at a time
  */
 import type { ErrorWire } from '../../codec/errors.ts';
 import type { Address } from '../../codec/ids.ts';
@@ -197,6 +197,7 @@ export type StateEvent =
       readonly metadata_per_user?: number | undefined;
       readonly by_invitation?: boolean | undefined;
       readonly entries_total?: number | undefined;
+      readonly history_per_group?: number | undefined;
     }
   | { readonly type: 'upgraded'; readonly version: number };
 
@@ -204,17 +205,4 @@ export type StateEvent =
 export interface UserLimits {
   readonly groupsPerUser: number;
   readonly filesPerUser: number;
-}
-
-/** The bytes of a snapshot, one chunk at a time. */
-export interface Snapshot {
-  /** The log index whose state it holds. */
-  readonly index: number;
-  /**
-   * The next chunk, at most 256 KiB, or null at the end. Between two calls the state may go on: what changes is kept aside as
-   * it was. The same state gives the same bytes on every node.
-   */
-  next(): Uint8Array | null;
-  /** Gives up; needed only when the end is not reached. */
-  close(): void;
 }

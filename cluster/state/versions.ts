@@ -1,17 +1,19 @@
-// The versions of a file: which follow which, who has them, and for how long the earlier ones are remembered. The group lists the
-// newest; `State.retired` has the others, those of a removed file too, as long as somebody has one of them.
+// The versions of a file: which follow which, and who has them. The group lists the newest. The others stay at the same place, those of a
+// removed file too, as long as somebody has one of them. expiry.ts ends them.
 
 import { MtError } from '../../codec/errors.ts';
-import { isValidFileName } from '../../codec/ids.ts';
+import { pathOfFileName } from '../../codec/group-path.ts';
 import { leastWorth } from '../../codec/thinning.ts';
-import { EVICTED_SHARE, LATEST_KEPT, RETIRED_FILES_MAX, RETIRED_PER_FILE_MAX } from './limits.ts';
-import { withPast } from './past-contents.ts';
-import { type Attributes, type Content, type Daemon, File, type Group, type User } from './records.ts';
-import { forgetFile, renumber, retireFile, setRemoved } from './retired.ts';
+import { hasOldRules, LATEST_KEPT, RETIRED_PER_FILE_MAX } from './limits.ts';
+import { limitVersions } from './old-rules/count-limits.ts';
+import type { Attributes, Content, Daemon, Group, User } from './records.ts';
 import type { State } from './state.ts';
-import { endSpan, isNeededBySnapshot, isPinnedContent } from './timeline.ts';
+import type { EntryChange, Place } from './tables/entries.ts';
+import type { File } from './tables/entry.ts';
+import { Entry, NO_STAMP } from './tables/entry.ts';
+import { isNeededBySnapshot, mayThinNow } from './timeline.ts';
 import type { Transaction } from './transaction.ts';
-import { createFileEntry, entryOf, touchEntry, treeOf } from './tree.ts';
+import { inheritEntry, makeFileEntry } from './tree.ts';
 import { TREE_SINCE } from './tree-records.ts';
 
 /** The rules of the log (codec/logged-commands.ts, RULES_VERSION) that brought versions. */
@@ -26,28 +28,23 @@ export interface Versions {
 }
 
 export function versionsOf(state: State, group: Group, name: string): Versions {
-  let removed: File[] = [];
-  let earlier: File[] = [];
-  for (const file of state.retired.values({ group, name, retired: 0 })) {
-    if (file.group !== group || file.name !== name) break;
-    earlier.push(file);
-    if (!file.removed) continue;
-    removed = earlier;
-    earlier = [];
-  }
-  return { earlier, removed };
+  return versionsAt(state, state.entries.place(group, pathOfFileName(name)));
+}
+
+export function versionsAt(state: State, place: Place | undefined): Versions {
+  const all = state.entries.versions(place);
+  const removedCount = all.map(({ removed }) => removed).lastIndexOf(true) + 1;
+  return { earlier: all.slice(removedCount), removed: all.slice(0, removedCount) };
 }
 
 /** The earlier versions of a listed file, without those of a deleted file whose name it took. */
 export function ownEarlier(state: State, file: File): File[] {
-  const { earlier } = versionsOf(state, file.group, file.name);
-  const origin = earlier.length === 0 ? 0 : (entryOf(file)?.origin ?? 0);
-  return earlier.filter(({ version }) => version >= origin);
+  return versionsAt(state, file).earlier.filter(({ version }) => version >= file.origin);
 }
 
 /** The newest version of a listed file that has this content. */
 export function findContent(state: State, group: Group, name: string, manifestHash: string): File | undefined {
-  const listed = group.files.get(name);
+  const listed = state.entries.file(group, name);
   if (listed === undefined || listed.content.manifestHash === manifestHash) return listed;
   return newestWith(versionsOf(state, group, name).earlier, manifestHash);
 }
@@ -60,21 +57,49 @@ export function findAnyContent(state: State, group: Group, name: string, manifes
 
 /** It left the group, with the file whose version it is. */
 export function isRemoved(state: State, file: File): boolean {
-  return file.retired > 0 && versionsOf(state, file.group, file.name).removed.includes(file);
+  return file.retired > 0 && versionsAt(state, file).removed.some(({ retired }) => retired === file.retired);
 }
 
 /** What was removed is for those who may bring it back, and for keepers; the rest is for every member. */
 export function mayHave(state: State, file: File, daemon: Daemon): boolean {
-  if (!isRemoved(state, file) || isPinnedContent(file.group, file.content.manifestHash)) return true;
+  if (!isRemoved(state, file) || state.spans.isPinned(file.group, file.content.manifestHash)) return true;
   return mayEdit(file, daemon.user) || state.keepers.get(file.group, daemon) !== undefined;
 }
 
 /** Everything under this name that has this content: who has it may be counted with any of them. */
 export function allWith(state: State, group: Group, name: string, manifestHash: string): File[] {
-  const { earlier, removed } = versionsOf(state, group, name);
-  const listed = group.files.get(name);
-  const all = listed === undefined ? [...removed, ...earlier] : [...removed, ...earlier, listed];
-  return all.filter(({ content }) => content.manifestHash === manifestHash);
+  const withContent = (place: Place): File[] =>
+    [...state.entries.versions(place), state.entries.live(place)].filter(
+      (file): file is File => file?.content.manifestHash === manifestHash,
+    );
+  const path = pathOfFileName(name);
+  const place = state.entries.place(group, path);
+  const found = place ? withContent(place) : [];
+  return found.length > 0 ? found : displacedPlaces(state, group, path).flatMap(withContent);
+}
+
+/** Where the history of a path is that another directory has displaced. */
+function displacedPlaces(state: State, group: Group, path: string): Place[] {
+  if (hasOldRules(state)) return [];
+  const names = path.split('/');
+  const leaf = names.pop()!;
+  let directories = [state.directories.topOf(group)];
+  for (const name of names) directories = directories.flatMap((parent) => state.directories.allNamed(parent, name));
+  return directories.filter(({ isDisplaced }) => isDisplaced).map((dir) => ({ dir, leaf }));
+}
+
+/** The versions of a removed file whose directory was displaced. */
+export function displacedVersions(state: State, group: Group, name: string): readonly File[] {
+  const found = displacedPlaces(state, group, pathOfFileName(name)).map((place) => state.entries.versions(place));
+  return found.filter(({ length }) => length > 0).at(-1) ?? [];
+}
+
+/** Brings those to the present directory, if the name has no other versions there. */
+export function adoptDisplaced(state: State, group: Group, name: string): void {
+  const { entries } = state;
+  const path = pathOfFileName(name);
+  if (entries.versions(entries.place(group, path)).length > 0) return;
+  for (const file of displacedVersions(state, group, name)) entries.update(file, entries.ensurePlace(group, path));
 }
 
 function newestWith(files: readonly File[], manifestHash: string): File | undefined {
@@ -93,7 +118,7 @@ export function versionMeant(
   user: User,
 ): File | undefined {
   const { earlier, removed } = versionsOf(state, group, name);
-  const listed = group.files.get(name);
+  const listed = state.entries.file(group, name);
   const all = listed ? [...earlier, listed] : removed;
   if (version !== null) return all.find((file) => file.version === version);
   return listed ? earlier.at(-1) : all.filter((file) => mayEdit(file, user)).at(-1);
@@ -112,35 +137,58 @@ export function succeed(
   attributes: Attributes,
 ): File {
   const { state } = tx;
-  const { group, name, version } = before;
-  const wasListed = before.retired === 0;
-  if (wasListed && state.version >= TREE_SINCE) endSpan(state, entryOf(before)!);
-  if (wasListed) retireFile(state, before, false);
-  else setRemoved(state, before, false);
-  const next = new File(group, name, content, publisher, tx.now, { version: version + 1, publisher });
+  const next = newVersion(tx, before, content, publisher);
+  next.version = before.version + 1;
   next.by = by.id;
-  addVersion(state, next, attributes, wasListed ? before : undefined);
-  gatherCopies(state, versionsOf(state, group, name).earlier, next);
+  if (before.retired > 0) {
+    state.entries.update(before, { removed: false });
+    addVersion(state, next, attributes);
+  } else {
+    if (state.version >= TREE_SINCE) Object.assign(next, inheritEntry(state, before), storedAttributes(attributes));
+    retireFile(state, before, false);
+    state.entries.add(next);
+  }
+  for (const twin of state.entries.withContent(next.group, content.manifestHash)) {
+    if (twin === next) continue;
+    gatherCopies(state, versionsAt(state, next).earlier, next);
+    break;
+  }
   return next;
 }
 
-/** Lists a new version, and under rules 3 updates the tree. @param replaced the version that was listed until now. */
-export function addVersion(state: State, file: File, { mtime, executable, hidden }: Attributes, replaced?: File): void {
-  if (state.version < TREE_SINCE) return state.addFile(file);
-  treeOf(state, file.group);
-  file.began = state.index;
-  file.mtime = mtime;
-  file.executable = executable;
-  file.hidden = hidden;
-  state.addFile(file);
-  if (replaced === undefined) return createFileEntry(state, file, file.publisher);
-  const entry = entryOf(file)!;
-  touchEntry(state, entry, { past: withPast(entry.past, replaced.content.manifestHash) });
+/** Version 1 of a file, which is not listed yet. */
+export function newVersion(tx: Transaction, { dir, leaf }: Place, content: Content, publisher: User): File {
+  const file = new Entry(dir, leaf, 'file', publisher);
+  file.content = content;
+  file.version = 1;
+  file.by = publisher.id;
+  file.publishedAt = tx.now;
+  return file as File;
 }
 
-/** Whether older daemons must not see a file that a commit gave this name: they refuse long names and do not sync hidden paths. */
-export function isHiddenName(name: string): boolean {
-  return name.startsWith('.') || name.includes('\u2215.') || !isValidFileName(name);
+/** Lists a version under a name that has no file, and under rules 3 updates the tree. */
+export function addVersion(state: State, file: File, attributes: Attributes): void {
+  if (state.version >= TREE_SINCE) {
+    Object.assign(file, storedAttributes(attributes));
+    Object.assign(file, makeFileEntry(state, file));
+  }
+  state.entries.add(file);
+}
+
+export function attributesOf({ mtime, executable, hidden }: Attributes): Attributes {
+  return { mtime, executable, hidden };
+}
+
+function storedAttributes({ mtime, executable, hidden }: Attributes): EntryChange {
+  return { mtime, executable, wasHidden: hidden };
+}
+
+/** The group lists it no more, but it and who has it are remembered. @param removed the file left the group with it. */
+function retireFile(state: State, file: File, removed: boolean): void {
+  // One commit may retire several versions of a name.
+  const retired = Math.max(state.index, state.entries.summary(file).lastRetired + 1);
+  const noEntry = { revision: 0, stamp: NO_STAMP, id: 0, origin: 0, past: '' };
+  state.entries.update(file, { retired, retiredAt: state.now, removed, ...noEntry });
 }
 
 /** How events name a file. */
@@ -158,8 +206,8 @@ function gatherCopies(state: State, earlier: readonly File[], next: File): void 
     if (file === next || file.content.manifestHash !== next.content.manifestHash) continue;
     for (const { daemon, complete } of file.sharers.values()) {
       // In this order the daemon is never idle, and so never forgotten.
-      if (!next.sharers.get(daemon)?.complete) state.setShare(next, daemon, complete);
-      state.removeShare(file, daemon);
+      if (!next.sharers.get(daemon)?.complete) state.entries.setShare(next, daemon, complete);
+      state.entries.setShare(file, daemon, null);
     }
   }
 }
@@ -169,31 +217,30 @@ function gatherCopies(state: State, earlier: readonly File[], next: File): void 
  * it has of older versions, to bring them back, is not touched by that.
  */
 export function endLatestEarlierShare(state: State, file: File, daemon: Daemon): void {
-  if (state.retired.size === 0) return;
   for (const earlier of ownEarlier(state, file).reverse()) {
     const share = earlier.sharers.get(daemon);
-    if (share !== undefined) state.removeShare(earlier, daemon);
+    if (share !== undefined) state.entries.setShare(earlier, daemon, null);
     if (share?.complete) return;
   }
 }
 
 /** The daemon has no version of this file any more, the newest aside. */
 export function endEarlierShares(state: State, file: File, daemon: Daemon): void {
-  if (state.retired.size === 0) return;
-  for (const earlier of ownEarlier(state, file)) if (earlier.sharers.has(daemon)) state.removeShare(earlier, daemon);
+  for (const earlier of ownEarlier(state, file))
+    if (earlier.sharers.has(daemon)) state.entries.setShare(earlier, daemon, null);
 }
 
 /** The file leaves the group. Its versions can be brought back while somebody has one. */
 export function retire(state: State, file: File): void {
-  for (const { daemon, complete } of file.sharers.values()) if (!complete) state.removeShare(file, daemon);
-  const { earlier, removed } = versionsOf(state, file.group, file.name);
+  for (const { daemon, complete } of file.sharers.values()) if (!complete) state.entries.setShare(file, daemon, null);
+  const { earlier, removed } = versionsAt(state, file);
   retireFile(state, file, true);
   const last = removed.at(-1);
   if (last !== undefined) {
     // Nobody makes an end of what was removed before by sharing and removing another file of that name.
-    setRemoved(state, last, false);
+    state.entries.update(last, { removed: false });
     const own = [...earlier, file];
-    for (const one of own) renumber(state, one, last.version + one.version);
+    for (const one of own) state.entries.update(one, { version: last.version + one.version });
     for (const one of own.reverse()) gatherCopies(state, removed, one);
   }
   forgetLost(state, file);
@@ -201,60 +248,43 @@ export function retire(state: State, file: File): void {
 }
 
 /** Of a removed file of which nobody has any version, nothing is left to bring back. */
-export function forgetLost(state: State, { group, name }: File): void {
-  const { removed } = versionsOf(state, group, name);
-  if (removed.some(({ content }) => isPinnedContent(group, content.manifestHash))) return;
-  if (removed.every(({ completeCount }) => completeCount === 0)) for (const file of removed) forgetFile(state, file);
+export function forgetLost(state: State, file: File): void {
+  if (file.completeCount > 0 && file.removed) return;
+  const { removed } = versionsAt(state, file);
+  if (removed.some(({ completeCount }) => completeCount > 0)) return;
+  if (removed.some(({ content }) => state.spans.isPinned(file.group, content.manifestHash))) return;
+  for (const version of removed) state.entries.delete(version);
 }
 
-/** Keeps the earlier versions of a file, and all of them together, within bounds. */
-export function makeRoom(state: State, { group, name }: File): void {
-  const { earlier, removed } = versionsOf(state, group, name);
+/** Keeps the earlier versions of a file within bounds. */
+export function makeRoom(state: State, place: Place): void {
+  if (state.entries.summary(place).count > RETIRED_PER_FILE_MAX && mayThinNow(state, place)) thinVersions(state, place);
+  if (hasOldRules(state)) limitVersions(state);
+}
+
+/** @returns whether a version was forgotten. */
+export function thinVersions(state: State, place: Place): boolean {
+  const { earlier, removed } = versionsAt(state, place);
+  let isThinned = false;
   for (const versions of [earlier, removed]) {
     if (versions.length <= RETIRED_PER_FILE_MAX) continue;
-    const free = versions.filter((file) => !isNeededBySnapshot(file));
-    if (free.length > RETIRED_PER_FILE_MAX) forgetFile(state, leastMissed(state, free));
+    const free = versions.filter((file) => !isNeededBySnapshot(state, file));
+    if (free.length <= RETIRED_PER_FILE_MAX) continue;
+    state.entries.delete(leastMissed(state, free));
+    isThinned = true;
   }
-  if (state.retired.size - state.pinnedSpanCount <= RETIRED_FILES_MAX) return;
-  // Of the group that has most: no group can make the others forget.
-  const byGroup = new Map<Group, File[]>();
-  state.retired.each((file) => {
-    if (isNeededBySnapshot(file)) return;
-    const files = byGroup.get(file.group);
-    if (files) files.push(file);
-    else byGroup.set(file.group, [file]);
-  });
-  const crowded = [...byGroup.values()].reduce((most, files) => (files.length > most.length ? files : most));
-  const oldest = inOrderOfForgetting(state, crowded);
-  for (const file of oldest.slice(0, Math.ceil(oldest.length / EVICTED_SHARE))) forgetVersion(state, file);
-}
-
-/** Oldest first. Since rules 3, the version that a deleted file would be restored from comes after all others. */
-export function inOrderOfForgetting(state: State, retired: readonly File[]): File[] {
-  const byAge = (a: File, b: File) => a.retired - b.retired;
-  if (state.version < TREE_SINCE) return [...retired].sort(byAge);
-  const last = new Set<File | undefined>();
-  for (const [i, file] of retired.entries()) {
-    const { group, name } = file;
-    if (retired[i + 1]?.name === name && retired[i + 1]?.group === group) continue;
-    const { earlier, removed } = versionsOf(state, group, name);
-    const origin = earlier.length === 0 ? 0 : (entryOf(file)?.origin ?? 0);
-    const deleted = [...removed, ...earlier.filter(({ version }) => version < origin)];
-    last.add(deleted.filter(({ completeCount }) => completeCount > 0).at(-1));
-  }
-  const byUse = (a: File, b: File) => Math.sign(a.completeCount) - Math.sign(b.completeCount) || byAge(a, b);
-  const others = retired.filter((file) => !last.has(file)).sort(byUse);
-  return others.concat(retired.filter((file) => last.has(file)).sort(byAge));
+  return isThinned;
 }
 
 /** One that no group lists. */
 export function forgetVersion(state: State, file: File): void {
-  if (!state.retired.has(file) || isNeededBySnapshot(file)) return;
+  if (file.isDeleted || isNeededBySnapshot(state, file)) return;
   // Without a last one, the others would count as versions of the next file of that name.
-  const before = file.removed ? versionsOf(state, file.group, file.name).removed.at(-2) : undefined;
-  if (before) setRemoved(state, before, true);
-  forgetFile(state, file);
-  forgetLost(state, file);
+  const before = file.removed ? versionsAt(state, file).removed.at(-2) : undefined;
+  if (before) state.entries.update(before, { removed: true });
+  state.entries.delete(file);
+  // The versions of a listed file are no concern of `forgetLost`, which would read them all.
+  if (hasOldRules(state) || state.entries.live(file)?.kind !== 'file') forgetLost(state, file);
 }
 
 /** One that nobody has, else the one that was the newest for the shortest time; the latest of them stay in any case. */
@@ -267,20 +297,6 @@ function leastMissed(state: State, versions: readonly File[]): File {
   const lifeOf = ({ completeCount, retiredAt, publishedAt }: File) =>
     completeCount === 0 ? Number.NEGATIVE_INFINITY : retiredAt - publishedAt;
   return old.reduce((least, file) => (lifeOf(file) < lifeOf(least) ? file : least));
-}
-
-/** The group has ended. */
-export function forgetRetired(state: State, group: Group): void {
-  for (const file of retiredIn(state, group)) forgetFile(state, file);
-}
-
-export function retiredIn(state: State, group: Group): File[] {
-  const files: File[] = [];
-  for (const file of state.retired.values({ group, name: '', retired: 0 })) {
-    if (file.group !== group) break;
-    files.push(file);
-  }
-  return files;
 }
 
 function looksAfter({ group, publisher }: Pick<File, 'group' | 'publisher'>, user: User): boolean {

@@ -1,15 +1,18 @@
-// Opens a data directory only for reading, even while its tracker runs. `events` and `verify` use it. It writes nothing and takes no
-// lock.
+// Opens a data directory only for reading, even while its tracker runs. `events` and `verify` use it. It writes nothing there, and takes
+// no lock.
+
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
 import { openReadOnly } from './database.ts';
+import { markedCommit } from './durable-mark.ts';
 import { EventLog } from './event-log.ts';
 import { History } from './history.ts';
 import { ManifestTable } from './manifest-table.ts';
 import { type Identity, type RecordOf, RecordTable } from './record-table.ts';
 import { SnapshotTable } from './snapshot-table.ts';
-import { DATABASE_FILE } from './store.ts';
+import { STATE_FILE, StateFile } from './state-file.ts';
+import { DATABASE_FILE, MARK_FILE } from './store.ts';
 
 export interface Archive {
   /** In a backup. */
@@ -19,6 +22,10 @@ export interface Archive {
   readonly history: History;
   readonly snapshots: SnapshotTable;
   readonly manifests: ManifestTable;
+  /** Null for a backup, and for the data of an earlier release. */
+  readonly statePath: string | null;
+  /** As `StateFile.scratch`. The file is closed with the archive. */
+  readonly scratch: typeof StateFile.scratch;
   /** Known to be committed at this moment. */
   commit(): number;
   /** The row after `index` is missing, although the log is longer. */
@@ -30,9 +37,15 @@ export interface Archive {
 
 /** @param dataDir or a backup's file. @throws MtError PATH_NOT_FOUND when there is no tracker's data; DamageError when it cannot be trusted. */
 export function openArchive(dataDir: string): Archive {
-  const path = statSync(dataDir, { throwIfNoEntry: false })?.isFile() ? dataDir : join(dataDir, DATABASE_FILE);
+  const isFile = statSync(dataDir, { throwIfNoEntry: false })?.isFile() ?? false;
+  const path = isFile ? dataDir : join(dataDir, DATABASE_FILE);
   if (!existsSync(path)) throw new MtError('PATH_NOT_FOUND', `The directory ${dataDir} has no data of a tracker`);
   const db = openReadOnly(path);
+  if (db.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'attachments'").get() === undefined) {
+    db.exec('CREATE TEMP TABLE attachments (log_index INTEGER PRIMARY KEY, data BLOB)'); // the earlier releases have none
+  }
+  const scratches: StateFile[] = [];
+  const marked = (): number => (isFile ? 0 : markedCommit(join(dataDir, MARK_FILE)));
   const records = new RecordTable(db);
   const manifests = new ManifestTable(db);
   const snapshots = new SnapshotTable(db, { voters: [], learners: [], info: {} });
@@ -44,12 +57,17 @@ export function openArchive(dataDir: string): Archive {
     snapshots,
     log,
     history: new History(db, log, snapshots),
-    commit: () => Math.max(records.read('hard_state')?.commit ?? 0, snapshots.newest().meta.index),
+    statePath: !isFile && existsSync(join(dataDir, STATE_FILE)) ? join(dataDir, STATE_FILE) : null,
+    scratch: (fill) => scratches[scratches.push(StateFile.scratch(fill)) - 1]!,
+    commit: () => Math.max(marked(), records.read('hard_state')?.commit ?? 0, snapshots.newest().meta.index),
     isBehindGap: (index) => {
       log.reload();
       return log.lastIndex() > index && log.rows(index + 1, index + 2).next().done === true;
     },
     consistently: (read) => db.transaction(read)(),
-    close: () => db.close(),
+    close: () => {
+      for (const file of scratches) file.close();
+      db.close();
+    },
   };
 }

@@ -1,14 +1,22 @@
-// Copies the data of a tracker, even while it runs, in one read transaction that holds up nobody. The copy does not know the later
+// Copies the data of a tracker into one file, even while it runs, and holds up nobody: its log, with its state as a snapshot in it. The copy does not know the later
 // promises of its tracker, so it has no identity, vote or incarnation. A tracker that starts from it is a new member or founds a new
 // cluster.
-import { chmodSync, closeSync, existsSync, openSync, renameSync, rmSync } from 'node:fs';
+
+import { chmodSync, closeSync, existsSync, openSync, readSync, renameSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import Database from 'better-sqlite3';
 import { MtError } from '../../codec/errors.ts';
 import { syncDirectorySync, syncFileSync } from '../../codec/system/durable.ts';
+import { hasOldRules } from '../state/limits.ts';
 import { DamageError, openReadOnly } from './database.ts';
+import { markedCommit } from './durable-mark.ts';
+import { EventLog } from './event-log.ts';
+import { ManifestTable } from './manifest-table.ts';
 import { RecordTable } from './record-table.ts';
-import { DATABASE_FILE } from './store.ts';
+import { IMAGE_CHUNK_BYTES, ImageWriter } from './snapshot-forms.ts';
+import { SnapshotTable } from './snapshot-table.ts';
+import { copyStateFile, removeStateFile, STATE_FILE, StateFile } from './state-file.ts';
+import { DATABASE_FILE, MARK_FILE } from './store.ts';
 
 /** The suffix of the copy while it is being written. No other process writes to it. */
 const UNFINISHED = '.unfinished';
@@ -21,16 +29,23 @@ const UNFINISHED = '.unfinished';
 export function makeBackup(dataDir: string, path: string, nowMs: number, check: (copy: string) => void): void {
   if (existsSync(path)) throw new MtError('DESTINATION_EXISTS', `${path} already exists`);
   const unfinished = path + UNFINISHED;
-  rmSync(unfinished, { force: true });
+  const stateCopy = `${unfinished}-state`;
+  const removeCopies = (): void => [unfinished, stateCopy].forEach(removeStateFile);
+  removeCopies();
   try {
+    // In this order, the copy of the log has the entries that the state and the mark name.
+    const hasState = existsSync(join(dataDir, STATE_FILE));
+    if (hasState) copyStateFile(join(dataDir, STATE_FILE), stateCopy);
+    const commit = markedCommit(join(dataDir, MARK_FILE));
     copy(join(dataDir, DATABASE_FILE), unfinished);
-    strip(unfinished, nowMs);
+    strip(unfinished, nowMs, commit);
+    if (hasState) embed(stateCopy, unfinished);
     check(unfinished);
     syncFileSync(unfinished);
     renameSync(unfinished, path);
     syncDirectorySync(dirname(path));
   } finally {
-    rmSync(unfinished, { force: true });
+    removeCopies();
   }
 }
 
@@ -45,7 +60,7 @@ function copy(from: string, to: string): void {
   chmodSync(to, 0o600);
 }
 
-function strip(path: string, nowMs: number): void {
+function strip(path: string, nowMs: number, commit: number): void {
   const db = new Database(path);
   try {
     const records = new RecordTable(db);
@@ -57,10 +72,38 @@ function strip(path: string, nowMs: number): void {
     if (db.pragma('quick_check', { simple: true }) !== 'ok') throw new DamageError('the copy is not a sound database');
     db.transaction(() => {
       records.write('origin', { number: identity.number, cluster_id: identity.cluster_id!, at: nowMs });
-      records.write('hard_state', { ...hardState, vote: null });
+      records.write('hard_state', { ...hardState, vote: null, commit: Math.max(hardState.commit, commit) });
       for (const name of ['identity', 'removed'] as const) records.drop(name);
     })();
   } finally {
+    db.close();
+  }
+}
+
+/** Stores a state file in a log's database as its newest snapshot. Under rules 1 to 3 the log needs none, and stays as the releases read it. */
+function embed(statePath: string, path: string): void {
+  const file = new StateFile(statePath, 'read');
+  const { position, state } = file;
+  file.close();
+  if (position === null || hasOldRules(state)) return;
+  const db = new Database(path);
+  const fd = openSync(statePath, 'r');
+  try {
+    const records = new RecordTable(db);
+    const snapshots = new SnapshotTable(db, position.meta.membership);
+    const log = new EventLog(db, records, new ManifestTable(db), snapshots);
+    const { index, term } = position.meta;
+    if (index > log.lastIndex() || Buffer.compare(log.chainAt(index), position.chain) !== 0) return;
+    const writer = new ImageWriter(snapshots, position);
+    const chunk = Buffer.alloc(IMAGE_CHUNK_BYTES);
+    db.transaction(() => {
+      for (let size = readSync(fd, chunk); size > 0; size = readSync(fd, chunk)) writer.add(chunk.subarray(0, size));
+      // The tracker may have cut its log between the two copies.
+      if (index < log.firstIndex() - 1) records.write('log_start', { purged_index: index, purged_term: term });
+      snapshots.complete(writer.finish());
+    })();
+  } finally {
+    closeSync(fd);
     db.close();
   }
 }

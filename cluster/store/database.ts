@@ -1,5 +1,6 @@
 // Opens SQLite in the one way that is safe for this log, and sorts its errors. Each time, it proves that a commit reaches the disk,
 // because WAL silently lowers `synchronous` from FULL to NORMAL on a new file. It knows nothing about the tables.
+
 import assert from 'node:assert';
 import { closeSync, openSync, readSync } from 'node:fs';
 import Database from 'better-sqlite3';
@@ -8,12 +9,13 @@ import { mayBeRemote } from '../../codec/system/disks.ts';
 import { FULL_SYNC } from '../../codec/system/durable.ts';
 import { explainOldSystem } from '../../codec/system/libraries.ts';
 import { readOwnFile } from '../../codec/system/own-files.ts';
+import { StateDamageError } from '../state/storage/database.ts';
 
 export type Db = Database.Database;
 
 /** 16 MiB of WAL between checkpoints: a checkpoint's own fsyncs would otherwise come every few hundred commands. */
 const WAL_AUTOCHECKPOINT_PAGES = 4_096;
-/** Holds the index of 100,000 manifests; twice as much changed no figure but the memory. */
+/** The log is written and read in order, so a larger cache changes no figure but the memory. */
 const CACHE_KIB = 8 * 1024;
 const SYNCHRONOUS_FULL = 2;
 
@@ -41,7 +43,7 @@ export function openDatabase(path: string): Db {
  * exclusively, which puts the index on the heap. Only there, because `backup` and `events` cannot read a running tracker then.
  * @param start what the caller does first with a connection.
  */
-function connect(path: string, options: Database.Options, start: (db: Db) => void): Db {
+export function connect(path: string, options: Database.Options, start: (db: Db) => void): Db {
   const shared = new Database(path, options);
   try {
     start(shared);
@@ -77,7 +79,7 @@ function proveDurable(db: Db): void {
   assert.equal(db.pragma('synchronous', { simple: true }), SYNCHRONOUS_FULL);
 }
 
-/** The stored data is corrupt. It must never be served or voted with (scenario 35). */
+/** The stored log is corrupt. It must never be served or voted with (scenario 35). */
 export class DamageError extends Error {
   constructor(what: string, options?: ErrorOptions) {
     super(`Damaged data: ${what}`, options);
@@ -93,7 +95,7 @@ const NOT_OUR_SCHEMA =
  * Whether we or SQLite detected corruption, including a flipped byte in a table's name or in the file's format fields.
  */
 export function isDamage(error: unknown): error is Error {
-  if (error instanceof DamageError) return true;
+  if (error instanceof DamageError || error instanceof StateDamageError) return true;
   if (!(error instanceof Database.SqliteError)) return false;
   if (/^SQLITE_(CORRUPT|NOTADB|FORMAT)/.test(error.code)) return true;
   return error.code === 'SQLITE_ERROR' && NOT_OUR_SCHEMA.test(error.message);

@@ -6,12 +6,24 @@
 // a power cut only. A mark that promises less than the one before is waited for, since the older one would be a false alarm. Two slots
 // take turns, so that one is always whole:
 //
+// It also has the commit index, so that `events`, `verify` and `backup` see every command that the tracker has answered.
+//
 //   0      4        8        16      24      32         40          56
 //   ┌──────┬────────┬────────┬───────┬───────┬──────────┬───────────┬───────┐
-//   │"MTDM"│ CRC-32 │ number │ index │ term  │hard state│ vote, 16  │ (64)  │ × 2
-//   │      │        │ u64    │ u64   │ u64   │term u64  │ or zeros  │       │
+//   │"MTDM"│ CRC-32 │ number │ index │ term  │hard state│ vote, 16  │commit │ × 2
+//   │      │        │ u64    │ u64   │ u64   │term u64  │ or zeros  │ u64   │
 //   └──────┴────────┴────────┴───────┴───────┴──────────┴───────────┴───────┘
-import { closeSync, fdatasync, fdatasyncSync, fstatSync, fsyncSync, openSync, readSync, writeSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  fdatasync,
+  fdatasyncSync,
+  fstatSync,
+  fsyncSync,
+  openSync,
+  readSync,
+  writeSync,
+} from 'node:fs';
 import { crc32 } from 'node:zlib';
 
 export interface Promised {
@@ -21,6 +33,8 @@ export interface Promised {
   /** Hard state. */
   readonly hardTerm: number;
   readonly vote: string | null;
+  /** No promise, and 0 in the marks of releases 0.1.0 to 0.3.0. */
+  readonly commit: number;
 }
 
 const MAGIC = Buffer.from('MTDM');
@@ -47,28 +61,13 @@ export class DurableMark {
 
   /** The newest mark that is whole; null for a new file. */
   read(): Promised | null {
-    const bytes = Buffer.alloc(2 * SLOT_SIZE);
-    readSync(this.#fd, bytes, 0, bytes.length, 0);
-    let newest: Promised | null = null;
-    this.#serial = 0;
-    for (const slot of [bytes.subarray(0, SLOT_SIZE), bytes.subarray(SLOT_SIZE)]) {
-      if (!slot.subarray(0, 4).equals(MAGIC) || slot.readUInt32BE(4) !== crc32(slot.subarray(8))) continue;
-      const serial = Number(slot.readBigUInt64BE(8));
-      if (serial <= this.#serial) continue;
-      this.#serial = serial;
-      const vote = slot.subarray(40, 56);
-      newest = {
-        index: Number(slot.readBigUInt64BE(16)),
-        term: Number(slot.readBigUInt64BE(24)),
-        hardTerm: Number(slot.readBigUInt64BE(32)),
-        vote: vote.every((byte) => byte === 0) ? null : vote.toString('hex'),
-      };
-    }
-    return newest;
+    const [serial, promised] = newestIn(this.#fd);
+    this.#serial = serial;
+    return promised;
   }
 
   /** @throws when the disk failed, now or since the last one: the process must end (scenario 37). */
-  write({ index, term, hardTerm, vote }: Promised): void {
+  write({ index, term, hardTerm, vote, commit }: Promised): void {
     if (this.#syncError) throw this.#syncError;
     const slot = this.#slot;
     this.#serial++;
@@ -79,6 +78,7 @@ export class DurableMark {
     slot.writeBigUInt64BE(BigInt(hardTerm), 32);
     slot.fill(0, 40);
     if (vote !== null) slot.write(vote, 40, 'hex');
+    slot.writeBigUInt64BE(BigInt(commit), 56);
     slot.writeUInt32BE(crc32(slot.subarray(8)), 4);
     writeSync(this.#fd, slot, 0, SLOT_SIZE, (this.#serial % 2) * SLOT_SIZE);
     this.#syncing ??= setTimeout(() => this.#sync(), SYNC_MS).unref();
@@ -104,4 +104,33 @@ export class DurableMark {
       this.#syncError ??= error;
     });
   }
+}
+
+/** The commit index in the mark of a tracker that may be running; 0 if there is none. */
+export function markedCommit(path: string): number {
+  if (!existsSync(path)) return 0;
+  const fd = openSync(path, 'r');
+  try {
+    return newestIn(fd)[1]?.commit ?? 0;
+  } finally {
+    closeSync(fd);
+  }
+}
+
+function newestIn(fd: number): [serial: number, promised: Promised | null] {
+  const bytes = Buffer.alloc(2 * SLOT_SIZE);
+  readSync(fd, bytes, 0, bytes.length, 0);
+  let newest: [number, Promised | null] = [0, null];
+  for (const slot of [bytes.subarray(0, SLOT_SIZE), bytes.subarray(SLOT_SIZE)]) {
+    if (!slot.subarray(0, 4).equals(MAGIC) || slot.readUInt32BE(4) !== crc32(slot.subarray(8))) continue;
+    const numberAt = (offset: number): number => Number(slot.readBigUInt64BE(offset));
+    const voted = slot.subarray(40, 56);
+    const vote = voted.every((byte) => byte === 0) ? null : voted.toString('hex');
+    if (numberAt(8) <= newest[0]) continue;
+    newest = [
+      numberAt(8),
+      { index: numberAt(16), term: numberAt(24), hardTerm: numberAt(32), vote, commit: numberAt(56) },
+    ];
+  }
+  return newest;
 }

@@ -1,6 +1,7 @@
 // The log of commands in SQLite: appends, truncates, and reads with verified checksums. Implements the consensus core's LogReader.
 // Opens no transaction: store.ts groups all writes of a batch into one. A row whose checksum is wrong is never handed out.
 import assert from 'node:assert';
+import { hash } from 'node:crypto';
 import type { Statement } from 'better-sqlite3';
 import type { Entry, LogReader, SnapshotMeta } from '../raft/types.ts';
 import { attachmentOf } from './attachments.ts';
@@ -41,6 +42,11 @@ export class EventLog implements LogReader {
   readonly #one: Statement<[number], EntryRow>;
   readonly #bounds: Statement<[], { last: number | null }>;
   readonly #configs: Statement<[number], EntryRow>;
+  readonly #sizes: Statement<[number, number], { log_index: number; size: number }>;
+  readonly #attach: Statement<[number, Uint8Array]>;
+  readonly #attached: Statement<[number], { data: unknown }>;
+  readonly #firstAttached: Statement<[], { log_index: number }>;
+  readonly #detach: Statement<[number]>;
   /** Invariant: entries #start.purged_index + 1 … #last are readable, without gaps. */
   #start: LogStart = { purged_index: 0, purged_term: 0 };
   #last = 0;
@@ -62,6 +68,14 @@ export class EventLog implements LogReader {
     this.#one = db.prepare(`SELECT ${COLUMNS} FROM entries WHERE log_index = ?`);
     this.#configs = db.prepare(`SELECT ${COLUMNS} FROM entries WHERE kind = 2 AND log_index > ? ORDER BY log_index`);
     this.#bounds = db.prepare('SELECT max(log_index) AS last FROM entries');
+    this.#sizes = db.prepare(`SELECT log_index, octet_length(data) + attachment_size AS size FROM entries
+      WHERE log_index > ? AND log_index <= ? ORDER BY log_index DESC`);
+    this.#attach = db.prepare('REPLACE INTO attachments (log_index, data) VALUES (?, ?)');
+    this.#attached = db.prepare('SELECT data FROM attachments WHERE log_index = ?');
+    this.#firstAttached = db.prepare(
+      'SELECT log_index FROM entries WHERE attachment_size > 0 ORDER BY log_index LIMIT 1',
+    );
+    this.#detach = db.prepare('DELETE FROM attachments WHERE log_index >= ?');
     this.reload();
   }
 
@@ -115,11 +129,39 @@ export class EventLog implements LogReader {
     if (entry.sizeBytes === entry.data.length) return null;
     const inMemory = attachmentOf(entry.data);
     if (inMemory) return inMemory.bytes;
-    const { manifest_hash: hash } = this.#checkedRow(entry.index);
-    assert(hash, `entry ${entry.index} has a size of an attachment, but no attachment`);
-    const manifest = this.#manifests.require(hash);
-    if (manifest.length === entry.sizeBytes - entry.data.length) return manifest;
-    throw new DamageError(`log row ${entry.index} has another size than its manifest`);
+    const manifest = this.attachmentOf(this.#checkedRow(entry.index));
+    if (manifest?.length === entry.sizeBytes - entry.data.length) return manifest;
+    throw new DamageError(`the manifest of log row ${entry.index} is missing or of another size`);
+  }
+
+  /** Null if the row has none, or is history that was stored without it. @throws DamageError */
+  attachmentOf({ log_index: index, manifest_hash: expected }: EntryRow): Uint8Array | null {
+    if (expected === null) return null;
+    const data = this.#attached.get(index)?.data;
+    if (data === undefined) return this.#manifests.get(expected);
+    if (isBlob(data) && hash('sha256', data, 'buffer').equals(expected)) return data;
+    throw new DamageError(`the manifest of log row ${index}`);
+  }
+
+  /** Whether the first row that has a manifest has it in the table of the earlier releases. Later rows then may too. */
+  needsOldManifests(): boolean {
+    const index = this.#firstAttached.get()?.log_index;
+    return index !== undefined && this.#attached.get(index) === undefined;
+  }
+
+  /** The bytes of the entries after `from` through `to`, with their manifests. */
+  bytesBetween(from: number, to: number): number {
+    return this.#sizes.all(from, to).reduce((sum, { size }) => sum + size, 0);
+  }
+
+  /** The lowest index from `from` on, after which the entries through `to` have at most this many bytes. */
+  startWithin(from: number, to: number, bytesMax: number): number {
+    let bytes = 0;
+    for (const { log_index: index, size } of this.#sizes.iterate(from, to)) {
+      bytes += size;
+      if (bytes > bytesMax) return index;
+    }
+    return from;
   }
 
   /** Chain hash of the entry at `index`, which must be in the log or at its start. */
@@ -150,14 +192,18 @@ export class EventLog implements LogReader {
     }
   }
 
-  /** In the caller's transaction. Entries must follow the last one. */
-  append(entries: readonly Entry[]): void {
+  /**
+   * In the caller's transaction. Entries must follow the last one.
+   * @param asReleased stores manifests so that releases 0.1.0 to 0.3.0 find them.
+   */
+  append(entries: readonly Entry[], asReleased = false): void {
     for (const entry of entries) {
       assert.equal(entry.index, this.#last + 1, 'a log has no gaps');
       const attachment = entry.sizeBytes > entry.data.length ? attachmentOf(entry.data) : null;
       if (entry.sizeBytes > entry.data.length)
         assert(attachment, `the manifest of entry ${entry.index} is not at hand`);
-      if (attachment) this.#manifests.put(attachment);
+      if (attachment && asReleased) this.#manifests.put(attachment);
+      else if (attachment) this.#attach.run(entry.index, attachment.bytes);
       const content: RowContent = {
         index: entry.index,
         term: entry.term,
@@ -187,6 +233,7 @@ export class EventLog implements LogReader {
     assert(index > this.#start.purged_index, 'what a snapshot holds is committed');
     if (index > this.#last) return;
     this.#delete.run(index);
+    this.#detach.run(index);
     const last = index - 1;
     this.#lastTerm = this.term(last)!;
     this.#lastChain = last === this.#start.purged_index ? this.chainAt(last) : this.#checkedRow(last).chain;
@@ -203,6 +250,7 @@ export class EventLog implements LogReader {
     this.#records.write('log_start', this.#start);
     if (matches) return;
     this.#delete.run(index); // of another term, or beyond the log, so later rows are invalid
+    this.#detach.run(index);
     this.#last = index;
     this.#lastTerm = term;
     this.#lastChain = chain;

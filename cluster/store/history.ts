@@ -1,12 +1,14 @@
 // The log's past: rows at and before log_start.purged_index, which the consensus core does not see any more. They are kept for the
 // audit unless the user shortens them, and fetched from other trackers where a snapshot took their place. Rows from elsewhere
 // count once the hash chain through them ends in the one that is here.
+
 import type { Statement } from 'better-sqlite3';
 import type { HistoryRow } from '../../codec/tracker-link.ts';
 import { CHAIN_START, checksumRow, type RowContent, sumRow } from './checksum.ts';
-import { DamageError, type Db } from './database.ts';
+import type { Db } from './database.ts';
 import { contentOf, type EntryRow, type EventLog } from './event-log.ts';
 import type { Snapshot, SnapshotTable } from './snapshot-table.ts';
+import { holdsState } from './snapshot-table.ts';
 
 /** Missing rows: from … to, both included. */
 export interface Gap {
@@ -28,6 +30,7 @@ export class History {
   readonly #insert: Statement;
   readonly #deleteBefore: Statement<[number]>;
   readonly #deleteSome: Statement<[number, number]>;
+  readonly #deleteAttachments: Statement<[]>;
 
   constructor(db: Db, log: EventLog, snapshots: SnapshotTable) {
     this.#db = db;
@@ -42,6 +45,9 @@ export class History {
     this.#deleteBefore = db.prepare('DELETE FROM entries WHERE log_index < ?');
     this.#deleteSome = db.prepare(`DELETE FROM entries WHERE log_index IN
       (SELECT log_index FROM entries WHERE log_index <= ? ORDER BY log_index LIMIT ?)`);
+    this.#deleteAttachments = db.prepare(
+      'DELETE FROM attachments WHERE log_index < (SELECT min(log_index) FROM entries)',
+    );
   }
 
   /** First of the rows that reach without a gap to the end of the log; one after the end when there are none. */
@@ -59,16 +65,10 @@ export class History {
     return { from: (this.#lastBefore.get(to + 1)?.last ?? 0) + 1, to };
   }
 
-  /**
-   * The snapshot that replaying starts from: the oldest that rows follow without a gap; null: the empty state before the first row.
-   * @throws DamageError when nothing fits.
-   */
-  anchor(): Snapshot | null {
+  /** The stored snapshot that replaying starts from: the oldest that rows follow without a gap. */
+  anchor(): Snapshot | undefined {
     const first = this.first();
-    if (first === 1) return null;
-    const anchor = this.#snapshots.all().find(({ meta }) => meta.index >= first - 1);
-    if (anchor) return anchor;
-    throw new DamageError(`the log begins at ${first}, and there is no snapshot to start from`);
+    return this.#snapshots.all().find((snapshot) => holdsState(snapshot) && snapshot.meta.index >= first - 1);
   }
 
   /** For another tracker: rows from `from` on, as far as they fit one answer; none when `from` is not there. */
@@ -105,7 +105,9 @@ export class History {
 
   /** Deletes up to `rowsMax` of the oldest rows at or before `upTo`, but none of the live log. @returns how many. */
   shorten(upTo: number, rowsMax: number): number {
-    return this.#deleteSome.run(Math.min(upTo, this.#log.firstIndex() - 2), rowsMax).changes;
+    const { changes } = this.#deleteSome.run(Math.min(upTo, this.#log.firstIndex() - 2), rowsMax);
+    if (changes > 0) this.#deleteAttachments.run();
+    return changes;
   }
 
   #isEnd(index: number, chain: Uint8Array): boolean {

@@ -1,5 +1,4 @@
-// The manifests of one commit as a single attachment of its log entry. The manifest table stores the pack, for followers that catch up,
-// and each manifest in it under its own hash.
+// The manifests of one commit as a single attachment of its log entry, in the order of its `put` steps.
 //
 //   0      4        8
 //   ┌──────┬────────┬───────────────────────────────┐
@@ -23,16 +22,18 @@ export function packManifests(manifests: readonly Uint8Array[]): Attachment {
 }
 
 /** The manifests in a pack, which alias it; none if the attachment is a plain manifest. */
-export function* unpackManifests(attachment: Uint8Array): Generator<Attachment> {
+export function unpackManifests(attachment: Uint8Array): Uint8Array[] {
   const bytes = Buffer.from(attachment.buffer, attachment.byteOffset, attachment.byteLength);
-  if (!bytes.subarray(0, HEADER.length).equals(HEADER)) return;
+  if (!bytes.subarray(0, HEADER.length).equals(HEADER)) return [];
+  const manifests: Uint8Array[] = [];
   for (let at = HEADER.length; at + LENGTH_SIZE <= bytes.length; ) {
     const start = at + LENGTH_SIZE;
     at = start + bytes.readUInt32BE(at);
-    yield attachmentFrom(bytes.subarray(start, at));
+    manifests.push(bytes.subarray(start, at));
   }
+  return manifests;
 }
 
-function attachmentFrom(bytes: Uint8Array): Attachment {
+export function attachmentFrom(bytes: Uint8Array): Attachment {
   return { hash: hash('sha256', bytes, 'buffer'), bytes };
 }

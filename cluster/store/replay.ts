@@ -1,17 +1,22 @@
 // Applies the log of a database to a state again, with every checksum and the chain verified: at a tracker's start, for listing events,
 // for verifying.
-import { MtError } from '../../codec/errors.ts';
+
 import { advance, apply } from '../state/apply.ts';
+import { toHex } from '../state/bytes.ts';
 import { decodeCommand } from '../state/commands.ts';
-import { SnapshotReader } from '../state/restore.ts';
-import { emptyState, type State } from '../state/state.ts';
+import type { State } from '../state/state.ts';
+import type { ManifestSource } from '../state/tables/manifests.ts';
 import type { Applied, Command, Sha256 } from '../state/types.ts';
 import type { Archive } from './archive.ts';
 import { CHAIN_START, chainRow, KIND_NAME } from './checksum.ts';
 import { DamageError } from './database.ts';
 import { contentOf, type EntryRow, type EventLog } from './event-log.ts';
-import type { Snapshot, SnapshotTable } from './snapshot-table.ts';
-import type { Store } from './store.ts';
+import { unpackManifests } from './manifest-pack.ts';
+import { extractImage, importSnapshot, isImage, requireSaved } from './snapshot-forms.ts';
+import type { Snapshot } from './snapshot-table.ts';
+import { holdsState } from './snapshot-table.ts';
+import type { Position } from './state-file.ts';
+import { copyStateFile, type StateFile } from './state-file.ts';
 
 export interface Replayed {
   readonly row: EntryRow;
@@ -30,23 +35,59 @@ export interface Replay {
   verifyRest(): number;
 }
 
+type Tables = Pick<Archive, 'log' | 'snapshots' | 'manifests'>;
+
+/** `optional`: history may lack the manifests of its entries, and the state then does too. */
+type Manifests = 'required' | 'optional';
+
 /**
- * From the first entry, or, where the history does not reach back that far, from the oldest snapshot that it follows.
+ * From the first entry. Where the history does not reach back that far, from the oldest stored snapshot that it follows, or else from the
+ * state file. The state is temporary, and ends with the archive.
  * @throws DamageError @throws UnknownCommandError
  */
 export function replay(archive: Archive, sha256: Sha256): Replay {
-  const start = archive.history.anchor();
-  const state = start ? restoreSnapshot(archive.snapshots, start, sha256) : emptyState();
-  const anchor = state.index;
-  let chain: Uint8Array = start?.chain ?? CHAIN_START;
+  const isWhole = archive.history.first() === 1;
+  const start = isWhole ? null : archive.history.anchor();
+  if (start === undefined) return replayLatest(archive, sha256);
+  return replayOnto(
+    archive,
+    restoreSnapshot(archive, start, sha256, archive.scratch),
+    start?.chain ?? CHAIN_START,
+    'optional',
+  );
+}
+
+/** From the state that a tracker would start with. @throws DamageError @throws UnknownCommandError */
+export function replayLatest(archive: Archive, sha256: Sha256): Replay {
+  const { statePath, snapshots, history } = archive;
+  const copy = statePath === null ? null : archive.scratch((path) => copyStateFile(statePath, path));
+  archive.log.reload();
+  if (copy && fitsLog(archive, copy.position)) return replayOnto(archive, copy, copy.position!.chain, 'required');
+  const start = snapshots.all().findLast(holdsState) ?? null;
+  if (history.first() > (start?.meta.index ?? 0) + 1) {
+    throw new DamageError(`the log begins at ${history.first()}, and there is no state to start from`);
+  }
+  const manifests = (start?.meta.index ?? 0) < snapshots.newest().meta.index ? 'optional' : 'required';
+  return replayOnto(
+    archive,
+    restoreSnapshot(archive, start, sha256, archive.scratch),
+    start?.chain ?? CHAIN_START,
+    manifests,
+  );
+}
+
+function replayOnto(archive: Archive, file: StateFile, startChain: Uint8Array, manifests: Manifests): Replay {
+  const { state } = file;
+  let chain = startChain;
   return {
-    anchor,
+    anchor: state.index,
     state,
     *more() {
       // Another process writes: a snapshot may have come in place of the next rows, which are fetched again soon.
       if (archive.isBehindGap(state.index)) return;
-      for (const replayed of applyRows(archive.log, state, chain, archive.commit())) {
+      for (const replayed of applyRows(archive, state, chain, archive.commit(), manifests)) {
         chain = replayed.row.chain;
+        if (file.isSaveDue) requireSaved(file, null);
         yield replayed;
       }
     },
@@ -60,33 +101,55 @@ export function replay(archive: Archive, sha256: Sha256): Replay {
   };
 }
 
+/** Whether a state was made from this log, and the log goes on from it. */
+export function fitsLog({ log, snapshots }: Tables, position: Position | null): boolean {
+  if (position === null) return false;
+  const { index } = position.meta;
+  return (
+    index >= snapshots.newest().meta.index &&
+    index <= log.lastIndex() &&
+    Buffer.compare(log.chainAt(index), position.chain) === 0
+  );
+}
+
 /**
  * Applies the rows after `state.index` through `upTo`.
  * @param chain hash of the entry at state.index. @throws DamageError
  */
-export function* applyRows(log: EventLog, state: State, chain: Uint8Array, upTo: number): Generator<Replayed> {
+export function* applyRows(
+  tables: Tables,
+  state: State,
+  chain: Uint8Array,
+  upTo: number,
+  manifests: Manifests,
+): Generator<Replayed> {
   let previous = chain;
-  for (const row of log.rows(state.index + 1, upTo + 1)) {
+  for (const row of tables.log.rows(state.index + 1, upTo + 1)) {
     previous = verifyNext(row, state.index + 1, previous);
-    yield applyRow(state, row);
+    if (KIND_NAME[row.kind] !== 'command') {
+      advance(state, row.log_index);
+      yield { row, command: null, applied: null };
+      continue;
+    }
+    const command = decodeCommand(row.data);
+    const attachment = tables.log.attachmentOf(row);
+    if (attachment === null && row.manifest_hash !== null && manifests === 'required') {
+      throw new DamageError(`the manifest of log row ${row.log_index} is missing`);
+    }
+    // The earlier releases deleted a pack after their next snapshot, and kept the manifests that were still in use.
+    const source = attachment
+      ? manifestsOf(command, attachment)
+      : (hash: string) => tables.manifests.get(Buffer.from(hash, 'hex'));
+    yield { row, command, applied: apply(state, row.log_index, command, source) };
   }
 }
 
-/**
- * The state as far as it is known to be committed: the newest snapshot and the entries behind it. Every row that the consensus core
- * can see is verified before anybody votes by it.
- * @throws DamageError
- */
-export function loadState({ snapshots, log, hardState }: Store, sha256: Sha256): State {
-  const snapshot = snapshots.newest();
-  const first = log.firstIndex();
-  const chain = verifyRows(log, log.chainAt(first - 1), first, snapshot.meta.index);
-  if (Buffer.compare(chain, snapshot.chain) !== 0) throw new DamageError('the log does not lead to the snapshot');
-  const state = restoreSnapshot(snapshots, snapshot, sha256);
-  const upTo = Math.min(hardState.commit, log.lastIndex());
-  for (const _applied of applyRows(log, state, chain, upTo));
-  verifyRows(log, log.chainAt(state.index), state.index + 1, log.lastIndex());
-  return state;
+/** The manifests in a command's attachment. */
+export function manifestsOf({ type, payload }: Command, attachment: Uint8Array): ManifestSource {
+  if (type !== 'commit') return () => attachment;
+  const hashes = payload.steps.flatMap((step) => (step.op === 'put' ? toHex(step.manifest_hash) : []));
+  const byHash = new Map(unpackManifests(attachment).map((manifest, at) => [hashes[at], manifest]));
+  return (hash) => byHash.get(hash) ?? null;
 }
 
 /** Checksums and chain of rows that are not applied: `from` … `to`. @returns the chain at `to`. @throws DamageError */
@@ -108,26 +171,24 @@ function verifyNext(row: EntryRow, index: number, previous: Uint8Array): Uint8Ar
   return row.chain;
 }
 
-/** The state of a snapshot; the empty one for the founding one. @throws DamageError */
-export function restoreSnapshot(snapshots: SnapshotTable, snapshot: Snapshot, sha256: Sha256): State {
-  if (snapshot.chunkCount === 0) return emptyState();
+/**
+ * The state of a stored snapshot; with null, the empty one.
+ * @param open makes the file, which `fill` writes unless it is to be empty. @throws DamageError
+ */
+export function restoreSnapshot(
+  tables: Tables,
+  snapshot: Snapshot | null,
+  sha256: Sha256,
+  open: (fill?: (path: string) => void) => StateFile,
+): StateFile {
+  if (snapshot && isImage(tables.snapshots, snapshot))
+    return open((path) => extractImage(tables.snapshots, snapshot, path));
+  const file = open();
   try {
-    const reader = new SnapshotReader(sha256);
-    for (const chunk of snapshots.chunks(snapshot)) {
-      reader.push(chunk);
-    }
-    return reader.finish();
-  } catch (cause) {
-    if (cause instanceof MtError) throw new DamageError(`the snapshot (${cause.message})`, { cause });
-    throw cause;
+    if (snapshot) for (const _ of importSnapshot(tables, snapshot, file, sha256));
+    return file;
+  } catch (error) {
+    file.close();
+    throw error;
   }
-}
-
-function applyRow(state: State, row: EntryRow): Replayed {
-  if (KIND_NAME[row.kind] !== 'command') {
-    advance(state, row.log_index);
-    return { row, command: null, applied: null };
-  }
-  const command = decodeCommand(row.data);
-  return { row, command, applied: apply(state, row.log_index, command) };
 }

@@ -1,4 +1,4 @@
--- One tracker's memory. Every row that is read back carries a checksum or a hash: SQLite alone does not notice a flipped byte.
+-- One tracker's log. Its applied state is in another file (cluster/state/tables). Every row that is read back carries a checksum or a hash: SQLite alone does not notice a flipped byte.
 -- Written by cluster/store only. Times are inside the commands (Unix ms, stamped by the leader), never columns of their own.
 
 -- The log of commands. Rows at or below log_start.purged_index are history for audit; the consensus core does not see them.
@@ -14,15 +14,19 @@ CREATE TABLE IF NOT EXISTS entries (
 ) STRICT;
 CREATE INDEX IF NOT EXISTS config_entries ON entries (log_index) WHERE kind = 2;
 
--- Attachments of entries, stored once per content.
+-- The manifest, or the pack of manifests, that came with an entry. It stays as long as the entry does.
+CREATE TABLE IF NOT EXISTS attachments (
+  log_index INTEGER PRIMARY KEY,       -- its entry, whose manifest_hash is the SHA-256 of data
+  data      BLOB NOT NULL              -- codec/manifest.ts or manifest-pack.ts
+) STRICT;
+
+-- The same under log rules 1 to 3, as the releases of those rules store it: by content, and each manifest of a pack too.
 CREATE TABLE IF NOT EXISTS manifests (
   hash BLOB PRIMARY KEY,               -- SHA-256 of data
   data BLOB NOT NULL                   -- codec/manifest.ts
 ) STRICT;
--- Those of directories (version 2, its last byte at 8): listings ask for every file whether it is one.
-CREATE INDEX IF NOT EXISTS tree_manifests ON manifests (hash) WHERE substr(data, 8, 1) = x'02';
 
--- The applied state through log_index, in chunks; the newest complete one counts.
+-- The applied state through log_index, in chunks (snapshot-forms.ts); the newest complete one counts.
 CREATE TABLE IF NOT EXISTS snapshots (
   log_index   INTEGER PRIMARY KEY,     -- the last entry that it holds
   term        INTEGER NOT NULL,        -- of the entry at log_index

@@ -9,14 +9,6 @@ import type { Membership, SnapshotMeta } from '../raft/types.ts';
 import { CHAIN_START } from './checksum.ts';
 import { DamageError, type Db, isBlob } from './database.ts';
 
-/** The newest is served; the one before it is kept until the next, for whoever is in the middle of reading it. */
-const NEWEST_KEPT = 2;
-/**
- * The oldest is where a replay starts once the history is truncated. The second replaces it when the history grows too
- * long.
- */
-const OLDEST_KEPT = 2;
-
 export interface Snapshot {
   readonly meta: SnapshotMeta;
   /** Chain hash of the entry at meta.index. */
@@ -25,6 +17,13 @@ export interface Snapshot {
   readonly size: number;
   /** SHA-256 of all chunks, one after the other. */
   readonly hash: Uint8Array;
+  /** Its first chunk, if `complete` is to store that. */
+  readonly head?: Uint8Array;
+}
+
+/** False for a marker, and for the founding snapshot. */
+export function holdsState({ chunkCount }: Snapshot): boolean {
+  return chunkCount > 1;
 }
 
 interface SnapshotRow {
@@ -44,7 +43,8 @@ export class SnapshotTable {
   readonly #dropChunks: Statement<[number]>;
   readonly #chunk: Statement<[number, number], { data: Buffer }>;
   readonly #delete: Statement<[number]>;
-  readonly #deleteOrphans: Statement<[number]>;
+  readonly #deleteOrphans: Statement<[number, number]>;
+  readonly #nextChunked: Statement<[number], number | null>;
   readonly #last: Statement<[], SnapshotRow>;
   readonly #firstRow: Statement<[], { first: number | null }>;
   readonly #every: Statement<[], SnapshotRow>;
@@ -62,8 +62,12 @@ export class SnapshotTable {
     this.#delete = db.prepare('DELETE FROM snapshots WHERE log_index = ?');
     this.#firstRow = db.prepare('SELECT min(log_index) AS first FROM entries');
     this.#every = db.prepare('SELECT * FROM snapshots ORDER BY log_index');
-    this.#deleteOrphans = db.prepare(`DELETE FROM snapshot_chunks WHERE log_index < ? AND log_index NOT IN
-      (SELECT log_index FROM snapshots)`);
+    this.#deleteOrphans =
+      db.prepare(`DELETE FROM snapshot_chunks WHERE (log_index, position) IN (SELECT log_index, position
+      FROM snapshot_chunks WHERE log_index = ? LIMIT ?)`);
+    this.#nextChunked = db
+      .prepare<[number], number | null>('SELECT min(log_index) FROM snapshot_chunks WHERE log_index > ?')
+      .pluck();
     this.#last = db.prepare('SELECT * FROM snapshots ORDER BY log_index DESC LIMIT 1');
     this.#newest = this.reload(founding);
   }
@@ -97,14 +101,29 @@ export class SnapshotTable {
     const membership = encodeCbor(meta.membership);
     const row = { log_index: meta.index, term: meta.term, membership, chain, chunk_count: chunkCount, size, hash };
     this.#insert.run(meta.index, meta.term, membership, chain, chunkCount, size, hash, checksumOf(row));
+    if (snapshot.head) this.putChunk(meta.index, 0, snapshot.head);
     this.#newest = snapshot;
-    const indexes = this.all().map((other) => other.meta.index);
-    const oldest = this.#keepOldest || this.#firstRow.get()?.first !== 1 ? OLDEST_KEPT : 0;
-    for (const index of indexes.slice(oldest, -NEWEST_KEPT)) this.#delete.run(index);
-    this.#deleteOrphans.run(meta.index);
+    const areAnchors = this.#keepOldest || this.#firstRow.get()?.first !== 1;
+    for (const other of this.all()) {
+      const isKept = other.meta.index < meta.index ? areAnchors && holdsState(other) : other.meta.index === meta.index;
+      if (!isKept) this.#delete.run(other.meta.index);
+    }
   }
 
-  /** Keeps the oldest snapshots, because the history will be truncated to one of them. */
+  /** Deletes some chunks of snapshots that are gone, or were never completed. @returns false if there were none. */
+  deleteOrphans(chunkCount: number): boolean {
+    const complete = new Set(this.all().map(({ meta }) => meta.index));
+    for (
+      let index = this.#nextChunked.get(0);
+      index && index < this.#newest.meta.index;
+      index = this.#nextChunked.get(index)
+    ) {
+      if (!complete.has(index)) return this.#deleteOrphans.run(index, chunkCount).changes > 0;
+    }
+    return false;
+  }
+
+  /** Keeps the snapshots that hold a state, because the history will be truncated to one of them. */
   set keepOldest(keepOldest: boolean) {
     this.#keepOldest = keepOldest;
   }
@@ -114,14 +133,11 @@ export class SnapshotTable {
     return this.#every.all().map(readRow);
   }
 
-  /** In a transaction of its own: makes the newest snapshot at or before `index` the oldest. @returns its index; 0 without one. */
-  anchorFor(index: number): number {
-    const indexes = this.all().map(({ meta }) => meta.index);
-    const anchor = indexes.findLast((other) => other <= index) ?? 0;
-    for (const older of indexes.filter((other) => other < anchor)) {
-      this.#delete.run(older);
-      this.#dropChunks.run(older);
-    }
+  /** In a transaction of its own: makes the newest snapshot at or before `index` that holds a state the oldest, and returns it. */
+  anchorFor(index: number): Snapshot | undefined {
+    const all = this.all();
+    const anchor = all.findLast((other) => holdsState(other) && other.meta.index <= index);
+    for (const { meta } of all) if (meta.index < (anchor?.meta.index ?? 0)) this.#delete.run(meta.index);
     return anchor;
   }
 

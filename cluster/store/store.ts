@@ -1,39 +1,47 @@
-// Everything that one tracker keeps, in one SQLite file: identity, hard state, log, snapshots, manifests. Each batch is one durable
+// All that one tracker has promised, in one SQLite file: identity, hard state, log and snapshots. Each batch is one durable
 // transaction. Any write error except a full disk ends the process, because after a failed fsync nobody knows what is on the disk
 // (scenario 37).
+
 import assert from 'node:assert';
 import { join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
+import { decodeMembership } from '../raft/membership.ts';
 import type { Entry, HardState, Index, Membership, NodeInfo, Write } from '../raft/types.ts';
 import { detach } from './attachments.ts';
 import { DamageError, type Db, isDiskFull, openDatabase } from './database.ts';
+import type { Promised } from './durable-mark.ts';
 import { DurableMark } from './durable-mark.ts';
 import { EventLog } from './event-log.ts';
 import { History } from './history.ts';
 import { ManifestTable } from './manifest-table.ts';
 import { type Identity, type Member, type RecordOf, RecordTable } from './record-table.ts';
 import { type Snapshot, SnapshotTable } from './snapshot-table.ts';
+import type { Position } from './state-file.ts';
 
 export const DATABASE_FILE = 'tracker.sqlite';
 export const MARK_FILE = 'promised';
-/** The commit index is only a hint for a restart, so it is not written with every batch. */
+/** The mark has the commit index. This copy serves a database that is moved without it, so it is not written with every batch. */
 const COMMIT_NOTED_EVERY = 500;
 
 export interface Batch {
   readonly writes: readonly Write[];
-  /** The commit index. It is stored occasionally, so that a restart can apply entries without asking. */
-  readonly commit: Index;
+  /** The log still follows rules 1 to 3, so a release of those must be able to open this database. */
+  readonly asReleased?: boolean;
   /** The received snapshot at that index, which one of the writes installs. */
   readonly received: (index: Index) => Snapshot | null;
 }
 
 export class Store {
+  readonly dataDir: string;
   readonly #db: Db;
   readonly #records: RecordTable;
   readonly #mark: DurableMark;
   readonly manifests: ManifestTable;
   #identity: Identity;
   #hardState: HardState & { commit: Index };
+  #commitIndex: Index;
+  /** See `limitPages`. */
+  bytesMax = Number.POSITIVE_INFINITY;
   readonly snapshots: SnapshotTable;
   readonly log: EventLog;
   readonly history: History;
@@ -46,6 +54,7 @@ export class Store {
    * @throws MtError INVALID_ARGUMENT when it belongs to another number; DamageError when it cannot be trusted.
    */
   constructor(dataDir: string, number: number, newIncarnation: string) {
+    this.dataDir = dataDir;
     this.#db = openDatabase(join(dataDir, DATABASE_FILE));
     this.#records = new RecordTable(this.#db);
     this.manifests = new ManifestTable(this.#db);
@@ -68,7 +77,9 @@ export class Store {
     this.history = new History(this.#db, this.log, this.snapshots);
     if (!known && !this.origin && this.log.lastIndex() > 0) throw new DamageError('the identity is gone');
     this.#mark = new DurableMark(join(dataDir, MARK_FILE));
-    this.#checkMark();
+    const promised = this.#mark.read();
+    if (promised) this.#checkMark(promised);
+    this.#commitIndex = Math.min(Math.max(this.#hardState.commit, promised?.commit ?? 0), this.log.lastIndex());
   }
 
   get identity(): Identity {
@@ -80,8 +91,22 @@ export class Store {
     return this.#records.read('origin');
   }
 
-  get hardState(): HardState & { commit: Index } {
+  get hardState(): HardState {
     return this.#hardState;
+  }
+
+  /** Known to be committed and durable here. */
+  get commitIndex(): Index {
+    return this.#commitIndex;
+  }
+
+  /** @param index of the newest snapshot, or of a later entry. */
+  positionAt(index: Index): Position {
+    const config = this.log.configEntries().findLast((entry) => entry.index <= index);
+    const { meta } = this.snapshots.newest();
+    const membership = config && config.index > meta.index ? decodeMembership(config.data) : meta.membership;
+    assert(membership && index >= meta.index, `the membership at ${index} is known`);
+    return { meta: { index, term: this.log.term(index)!, membership }, chain: this.log.chainAt(index) };
   }
 
   /** This tracker belongs to a cluster from now on: a founder (with the first configuration), or taken in later (null). */
@@ -105,9 +130,9 @@ export class Store {
     this.#promiseLess(batch.writes);
     this.#db.exec('BEGIN IMMEDIATE');
     try {
-      for (const write of batch.writes) this.#write(write, batch.received);
-      const noted = this.#hardState.commit;
-      if (batch.commit >= noted + COMMIT_NOTED_EVERY) this.#writeHardState(this.#hardState, batch.commit);
+      for (const write of batch.writes) this.#write(write, batch);
+      if (this.#commitIndex >= this.#hardState.commit + COMMIT_NOTED_EVERY)
+        this.#writeHardState(this.#hardState, this.#commitIndex);
       const startedAtMs = performance.now();
       this.#db.exec('COMMIT');
       this.onCommit?.(performance.now() - startedAtMs);
@@ -123,34 +148,34 @@ export class Store {
     }
   }
 
-  /** Stores the commit index, so that a restart or a reader of this file knows it even if nothing more is written. */
+  /** Before the entries through `commit` are applied, so that a reader of this directory knows every command that was answered. */
   noteCommit(commit: Index): void {
-    if (commit <= this.#hardState.commit) return;
+    if (commit <= this.#commitIndex) return;
+    this.#commitIndex = commit;
+    this.#promise(this.log.lastIndex());
+  }
+
+  /** Before a planned stop: the database alone then has the commit index too. */
+  storeCommit(): void {
     try {
-      this.#writeHardState(this.#hardState, commit);
+      if (this.#commitIndex > this.#hardState.commit) this.#writeHardState(this.#hardState, this.#commitIndex);
     } catch (error) {
-      if (!isDiskFull(error)) throw error; // only a hint: the next one will do
+      if (!isDiskFull(error)) throw error; // the mark has it
     }
   }
 
-  /**
-   * Own snapshot taken: keep `entriesKept` entries before it for followers that are a little behind.
-   * @param unused manifests that no file of this state has; those that kept entries name stay as well.
-   * @returns how many manifests were deleted.
-   */
-  completeSnapshot(snapshot: Snapshot, entriesKept: number, unused: readonly Uint8Array[]): number {
+  /** The state file is durable at this snapshot. @param kept the most that stays readable before it, for followers that are a little behind. */
+  completeSnapshot(snapshot: Snapshot, kept: { readonly entries: number; readonly bytes: number }): void {
+    const { index } = snapshot.meta;
     try {
-      return this.transaction(() => {
-        this.snapshots.complete(snapshot);
-        // Rows a little before the log's start may still be in the core's memory, and on their way to a slow follower.
-        const named = this.manifests.namedAfter(snapshot.meta.index - 2 * entriesKept);
-        // An entry that is not applied yet may publish a manifest that is unused now.
-        for (const hash of this.manifests.packedAfter(snapshot.meta.index)) named.add(hash);
-        const dropped = unused.filter((hash) => !named.has(Buffer.from(hash).toString('hex')));
-        this.manifests.delete(dropped);
-        const start = snapshot.meta.index - entriesKept;
+      this.transaction(() => {
+        const start = this.log.startWithin(
+          Math.max(index - kept.entries, this.log.firstIndex() - 1),
+          index,
+          kept.bytes,
+        );
         if (start >= this.log.firstIndex()) this.log.startAfter(start, this.log.term(start)!, this.log.chainAt(start));
-        return dropped.length;
+        this.snapshots.complete(snapshot);
       });
     } catch (error) {
       this.#reload();
@@ -183,8 +208,9 @@ export class Store {
     this.#records.write('removed', { cluster_id });
   }
 
-  /** A quota in SQLite pages: beyond it the disk counts as full. */
+  /** A quota in SQLite pages, for the log and for a received state file each: beyond it the disk counts as full. */
   limitPages(pages: number): void {
+    this.bytesMax = pages * (this.#db.pragma('page_size', { simple: true }) as number);
     this.#db.pragma(`max_page_count = ${pages}`);
   }
 
@@ -193,7 +219,7 @@ export class Store {
     this.#db.close();
   }
 
-  #write(write: Write, received: Batch['received']): void {
+  #write(write: Write, { received, asReleased }: Batch): void {
     if (write.hardState) this.#writeHardState(write.hardState, this.#hardState.commit);
     // Before the snapshot: what it cuts off is not committed history either.
     if (write.truncateFrom !== null) this.log.truncateFrom(write.truncateFrom);
@@ -203,7 +229,7 @@ export class Store {
       this.snapshots.complete(snapshot);
       this.log.startAfter(write.snapshot.index, write.snapshot.term, snapshot.chain);
     }
-    this.log.append(write.append);
+    this.log.append(write.append, asReleased);
   }
 
   /**
@@ -224,14 +250,11 @@ export class Store {
   /** Marks that the log is durable through `index`, and so is the hard state. */
   #promise(index: Index): void {
     const { term: hardTerm, vote } = this.#hardState;
-    this.#mark.write({ index, term: this.log.term(index) ?? 0, hardTerm, vote });
+    this.#mark.write({ index, term: this.log.term(index) ?? 0, hardTerm, vote, commit: this.#commitIndex });
   }
 
   /** @throws DamageError when something that was promised is not there any more. */
-  #checkMark(): void {
-    const promised = this.#mark.read();
-    if (!promised) return;
-    const { index, term, hardTerm, vote } = promised;
+  #checkMark({ index, term, hardTerm, vote }: Promised): void {
     if (this.log.lastIndex() < index) {
       throw new DamageError(`the log ends at ${this.log.lastIndex()}, but ${index} was promised`);
     }

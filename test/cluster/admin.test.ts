@@ -8,7 +8,7 @@ import { openArchive } from '../../cluster/store/archive.ts';
 import { DATABASE_FILE } from '../../cluster/store/store.ts';
 import { encodeManifest } from '../../codec/manifest.ts';
 import { type Ended, run, TestCluster, until } from './harness.ts';
-import { LocalCluster } from './in-process.ts';
+import { LocalCluster, manifestsIn } from './in-process.ts';
 
 const test = suite('the event log, as its subcommands show it');
 
@@ -160,12 +160,8 @@ test('manifests that no file has any more go with the next snapshots', async () 
     for (let i = 0; i < 45; i++) await ann.command('create_group', { group_id: `g-${i}` });
     await ann.command('share_file', { group_id: 'team', file_name: 'again', manifest: manifest(2) });
     for (let i = 0; i < 90; i++) await ann.command('create_group', { group_id: `h-${i}` });
-    const has = (at: number) => {
-      const archive = openArchive(cluster.dataDir(1));
-      const found = archive.manifests.has(createHash('sha256').update(manifest(at)).digest());
-      archive.close();
-      return found;
-    };
+    const has = (at: number) =>
+      manifestsIn(cluster.dataDir(1)).includes(createHash('sha256').update(manifest(at)).digest('hex'));
     await until('the first manifest is gone', () => !has(1));
     assert.ok(has(2), 'shared again');
     assert.ok(has(3), 'still there');

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { STATE_FILE } from '../../cluster/store/state-file.ts';
 import { DATABASE_FILE, Store } from '../../cluster/store/store.ts';
 import { encodeCbor } from '../../codec/cbor.ts';
 import { encodeManifest } from '../../codec/manifest.ts';
@@ -68,33 +69,32 @@ test('a database that is no database any more', async ({ cluster, ann }) => {
   await isWholeAgain(cluster, ann);
 });
 
-test('damage that shows while it runs is not served: the process goes on, the data is set aside', async ({
+test('damage that the scrub finds while it runs: the process goes on, the data is set aside', async ({
   cluster,
   ann,
 }) => {
   const third = cluster.tracker(3);
-  const { pid } = third.process!;
   const rows = Buffer.alloc(52, 1);
   const manifest = encodeManifest({ size: 60_000, pieceSize: 65_536, pieceCount: 1, sha1: Buffer.alloc(20, 1), rows });
   const file = { group_id: 'g0', file_name: 'a file' };
   await ann.command('share_file', { ...file, manifest });
-  const client = await cluster.client(3, ann.identity);
-  client.session = ann.session;
-  const served = async () => Buffer.from((await client.read('get_manifest', file)).manifest);
+  const served = async () => {
+    const client = await cluster.client(3, ann.identity);
+    client.session = ann.session;
+    return Buffer.from((await client.read('get_manifest', file)).manifest);
+  };
   assert.ok((await served()).equals(manifest));
 
-  const db = new Database(join(third.dataDir, DATABASE_FILE), { timeout: 5_000 });
+  await third.kill('SIGTERM');
+  const db = new Database(join(third.dataDir, STATE_FILE));
   const { data } = db.prepare('SELECT data FROM manifests').get() as { data: Buffer };
   data[30]! ^= 1;
   db.prepare('UPDATE manifests SET data = ?').run(data);
   db.close();
-  const answer = await served().catch(() => null);
-  assert.is(answer, null, 'refused, or cut off');
+  const { pid } = cluster.spawn(3).process!;
   await isWholeAgain(cluster, ann);
   assert.is(third.process!.pid, pid, 'it was never restarted');
-  const again = await cluster.client(3, ann.identity);
-  again.session = ann.session;
-  assert.ok(Buffer.from((await again.read('get_manifest', file)).manifest).equals(manifest));
+  assert.ok((await served()).equals(manifest));
 });
 
 test('a refilling tracker says in tracker_status what it is about', async ({ cluster, ann }) => {
@@ -129,7 +129,7 @@ test('a command that this program does not know halts the tracker, and says why'
   const index = store.log.lastIndex() + 1;
   const append = [{ index, term, kind: 'command' as const, data, sizeBytes: data.length }];
   const write = { id: 1, hardState: null, snapshot: null, truncateFrom: null, append };
-  store.commit({ writes: [write], commit: index, received: () => null });
+  store.commit({ writes: [write], received: () => null });
   store.noteCommit(index);
   store.close();
   cluster.spawn(3);

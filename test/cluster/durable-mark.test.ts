@@ -25,7 +25,7 @@ function entry(index: number, term: number): Entry {
 
 function commit(store: Store, more: Partial<Write>): void {
   const write = { id: 1, hardState: null, snapshot: null, truncateFrom: null, append: [], ...more };
-  assert.ok(store.commit({ writes: [write], commit: 0, received: () => null }));
+  assert.ok(store.commit({ writes: [write], received: () => null }));
 }
 
 /** A tracker writes `first`, then `then`; then its database is that of before, while the mark is of now. */
@@ -129,7 +129,7 @@ test('the same when a snapshot from the leader takes the place of a longer log t
   const meta = { index: 2, term: 2, membership: { voters: [], learners: [], info: {} } };
   const snapshot = { meta, chain: Buffer.alloc(32), chunkCount: 0, size: 0, hash: hashOfChunks([]) };
   const write = { id: 1, hardState: null, snapshot: meta, truncateFrom: null, append: [] };
-  const install = (store: Store) => store.commit({ writes: [write], commit: 0, received: () => snapshot });
+  const install = (store: Store) => store.commit({ writes: [write], received: () => snapshot });
   assert.is(endAfterPowerCut(dir, install), 2);
 });
 

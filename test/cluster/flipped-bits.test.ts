@@ -1,14 +1,17 @@
 // Every bit of a tracker's files may be flipped: what is read is then either noticed, or was not touched.
+
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { sha256 } from '../../cluster/node/digest.ts';
-import { manifestHashes } from '../../cluster/state/lookups.ts';
+import { scrubAll } from '../../cluster/state/scrub.ts';
 import { stateHash } from '../../cluster/state/state.ts';
 import { isDamage } from '../../cluster/store/database.ts';
-import { applyRows, loadState } from '../../cluster/store/replay.ts';
+import { openState } from '../../cluster/store/load-state.ts';
+import { applyRows } from '../../cluster/store/replay.ts';
+import { STATE_FILE, type StateFile } from '../../cluster/store/state-file.ts';
 import { DATABASE_FILE, MARK_FILE, Store } from '../../cluster/store/store.ts';
 import { encodeManifest } from '../../codec/manifest.ts';
 import { SEED } from '../harness/seed.ts';
@@ -64,7 +67,7 @@ test.after(({ dir }) => rmSync(dir, { recursive: true, force: true }));
 /** As after kill -9: what the files are at this instant. */
 function keep(from: string, to: string): string {
   mkdirSync(to);
-  for (const file of [DATABASE_FILE, WAL_FILE, MARK_FILE]) {
+  for (const file of [DATABASE_FILE, WAL_FILE, MARK_FILE, STATE_FILE, `${STATE_FILE}-wal`]) {
     if (existsSync(join(from, file))) copyFileSync(join(from, file), join(to, file));
   }
   return to;
@@ -73,11 +76,14 @@ function keep(from: string, to: string): string {
 /** Reads all that a tracker reads, at its start and later. @throws what it notices. */
 function readAll(dir: string): Read {
   const store = new Store(dir, 1, 'f'.repeat(32));
+  let file: StateFile | undefined;
   try {
-    const state = loadState(store, sha256);
+    file = openState(store, sha256);
+    const { state } = file;
     // A flip may take away the newest snapshot, or how far the log was known to be decided: nobody was promised those.
-    for (const _ of applyRows(store.log, state, store.log.chainAt(state.index), store.log.lastIndex()));
-    for (const hash of manifestHashes(state)) store.manifests.require(hash);
+    for (const _ of applyRows(store, state, store.log.chainAt(state.index), store.log.lastIndex(), 'required'));
+    scrubAll(state);
+    for (const row of store.log.rows(1, 1_000_000)) store.log.attachmentOf(row);
     const seen = {
       incarnation: store.identity.incarnation,
       clusterId: store.identity.cluster_id,
@@ -88,6 +94,7 @@ function readAll(dir: string): Read {
     };
     return { seen, rows: [...store.log.rows(1, 1_000_000)].length, hasGap: store.history.gap() !== null };
   } finally {
+    file?.close();
     store.close();
   }
 }
@@ -129,6 +136,13 @@ test('in the write-ahead log of a tracker that was killed', ({ crashed, dir }) =
   const { noticed, harmless } = flipMany(crashed, WAL_FILE, new Prng(SEED + 1), dir);
   console.log(`  write-ahead log: ${noticed} noticed, ${harmless} where nothing is`);
   assert.ok(noticed > FLIPS / 3);
+});
+
+test('in the state file, and in its write-ahead log', ({ clean, crashed, dir }) => {
+  const { noticed, harmless } = flipMany(clean, STATE_FILE, new Prng(SEED + 4), dir);
+  console.log(`  state: ${noticed} noticed, ${harmless} where nothing is`);
+  assert.ok(noticed > FLIPS / 20);
+  flipMany(crashed, `${STATE_FILE}-wal`, new Prng(SEED + 5), dir);
 });
 
 test('in the mark of what was promised: the database itself is whole', ({ crashed, dir }) => {

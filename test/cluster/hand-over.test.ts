@@ -1,5 +1,6 @@
 // A leader that stops hands over, and stays until its heir leads. One real engine on a real store; the test speaks for the others,
 // so that messages come in an order that processes bring about once in a hundred stops.
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,7 +11,7 @@ import { sha256 } from '../../cluster/node/digest.ts';
 import { Links } from '../../cluster/node/links.ts';
 import { RaftEngine } from '../../cluster/node/raft-engine.ts';
 import type { Message } from '../../cluster/raft/messages.ts';
-import { loadState } from '../../cluster/store/replay.ts';
+import { openState } from '../../cluster/store/load-state.ts';
 import { Store } from '../../cluster/store/store.ts';
 import { until } from '../harness/until.ts';
 
@@ -54,7 +55,7 @@ function open(dir: string) {
   );
   const engine = new RaftEngine({
     store,
-    state: loadState(store, sha256),
+    stateFile: openState(store, sha256),
     links,
     log,
     onRoleChange: () => {},

@@ -1,11 +1,15 @@
 // Trackers as objects in the test's own process: for what real processes cannot be told, such as early snapshots.
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pino } from 'pino';
+import { sha256 } from '../../cluster/node/digest.ts';
 import type { SnapshotSettings } from '../../cluster/node/settings.ts';
 import { clusterKeyOf } from '../../cluster/node/tls.ts';
 import { Tracker, type TrackerConfig } from '../../cluster/node/tracker.ts';
+import { openArchive } from '../../cluster/store/archive.ts';
+import { replayLatest } from '../../cluster/store/replay.ts';
 import { makeClusterKeyPem, makeDaemonIdentity, parseClusterKeyPem, type TlsIdentity } from '../../codec/identity.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { TestClient } from './harness.ts';
@@ -86,5 +90,17 @@ export class LocalCluster {
     for (const client of this.#clients) client.close();
     for (const number of [...this.trackers.keys()]) await this.stopOne(number);
     rmSync(this.dir, { recursive: true, force: true });
+  }
+}
+
+/** The SHA-256, in hex, of the manifests that a tracker's state has at its commit index. */
+export function manifestsIn(dataDir: string): string[] {
+  const archive = openArchive(dataDir);
+  try {
+    const { state, more } = replayLatest(archive, sha256);
+    for (const _ of more());
+    return state.manifests.table.select(null, 'true').map(({ data }) => Buffer.from(sha256(data)).toString('hex'));
+  } finally {
+    archive.close();
   }
 }

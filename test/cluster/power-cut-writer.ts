@@ -36,9 +36,9 @@ function say(): void {
 }
 
 function commit(more: Partial<Write>, received: Snapshot | null = null): void {
+  store.noteCommit(decided);
   const write = { id: 1, hardState: null, snapshot: null, truncateFrom: null, append: [], ...more };
-  if (!store.commit({ writes: [write], commit: decided, received: () => received }))
-    throw new Error('the disk is full');
+  if (!store.commit({ writes: [write], received: () => received })) throw new Error('the disk is full');
 }
 
 function entriesAfter(index: number): Entry[] {
@@ -82,7 +82,7 @@ const acts: (() => void)[] = [
     // As trackers do: fewer entries are kept behind a snapshot than lie between two.
     if (decided <= store.snapshots.newest().meta.index + ENTRIES_KEPT) return;
     const snapshot = snapshotAt(decided, store.log.chainAt(decided), store.log.term(decided)!);
-    store.completeSnapshot(snapshot, ENTRIES_KEPT, []);
+    store.completeSnapshot(snapshot, { entries: ENTRIES_KEPT, bytes: 1e9 });
   },
   /** In place of a log that went another way: it ends there now, which may be earlier than before. */
   function takeSnapshot() {

@@ -1,14 +1,14 @@
 import { createHash } from 'node:crypto';
+import { closeSync, openSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import Database from 'better-sqlite3';
 import { pino } from 'pino';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { openArchive } from '../../cluster/store/archive.ts';
-import { DATABASE_FILE } from '../../cluster/store/store.ts';
+import { STATE_FILE } from '../../cluster/store/state-file.ts';
 import { encodeManifest } from '../../codec/manifest.ts';
 import { until } from './harness.ts';
-import { LocalCluster } from './in-process.ts';
+import { LocalCluster, manifestsIn } from './in-process.ts';
 
 const test = suite('snapshots');
 
@@ -60,12 +60,8 @@ test('a follower that was away too long gets a snapshot, with the manifests that
       return leader !== null && trackers[2]!.reachable && trackers[2]!.lag === 0;
     });
     assert.ok(count(/^sends a snapshot/) > 0);
-    const third = openArchive(cluster.dataDir(3));
-    for (let i = 0; i < 40; i++) {
-      const hash = createHash('sha256').update(manifest(i)).digest();
-      assert.ok(third.manifests.get(hash)?.equals(manifest(i)), `manifest ${i}`);
-    }
-    third.close();
+    const hashes = Array.from({ length: 40 }, (_, i) => createHash('sha256').update(manifest(i)).digest('hex'));
+    assert.equal(manifestsIn(cluster.dataDir(3)), hashes);
     // It serves what it was given, and takes part again.
     await cluster.stopOne(2);
     const client = await (await cluster.client(3)).register();
@@ -77,10 +73,11 @@ test('a follower that was away too long gets a snapshot, with the manifests that
   }
 });
 
-test('a leader whose snapshot has rotted says so, instead of sending it for ever', async () => {
+test('a follower refuses a corrupt checkpoint, and its leader then finds its own damage', async () => {
   const fatal: unknown[] = [];
   const settings = { everyEntries: 60, entriesKept: 10 };
-  const cluster = await LocalCluster.start(3, settings, { onFatal: (error) => fatal.push(error) });
+  const { log, count } = listening();
+  const cluster = await LocalCluster.start(3, settings, { log, onFatal: (error) => fatal.push(error) });
   try {
     const ann = await (await cluster.client(1)).signUp('ann');
     await cluster.stopOne(3);
@@ -93,17 +90,19 @@ test('a leader whose snapshot has rotted says so, instead of sending it for ever
       await cluster.stopOne(number);
       await cluster.startOne(number);
     }
+    await until('the scrubs of the start are over', () => count(/stored state is verified/) === 5);
     for (const number of [1, 2]) {
-      const db = new Database(join(cluster.dataDir(number), DATABASE_FILE));
-      const newest = db.prepare('SELECT data, log_index FROM snapshot_chunks ORDER BY log_index DESC');
-      const { data, log_index } = newest.get() as { data: Buffer; log_index: number };
-      data[data.length >> 1]! ^= 1;
-      db.prepare('UPDATE snapshot_chunks SET data = ? WHERE log_index = ?').run(data, log_index);
-      db.close();
+      const path = join(cluster.dataDir(number), STATE_FILE);
+      const fd = openSync(path, 'r+');
+      const bytes = readFileSync(fd);
+      for (let at = bytes.indexOf('"g-7"'); at >= 0; at = bytes.indexOf('"g-7"', at + 1)) writeSync(fd, 'h', at + 1);
+      closeSync(fd);
     }
     await cluster.startOne(3);
     await until('the damage is noticed', () => fatal.length > 0);
-    assert.match((fatal[0] as Error).message, 'snapshot');
+    assert.match((fatal[0] as Error).message, 'of the table records');
+    assert.is(count(/snapshot was not taken/), 1);
+    assert.is(firstIndex(cluster.dataDir(3)), 1, 'the follower has installed nothing');
   } finally {
     await cluster.stop();
   }

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Database from 'better-sqlite3';
@@ -7,13 +7,12 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { sha256 } from '../../cluster/node/digest.ts';
 import type { Entry, Write } from '../../cluster/raft/types.ts';
-import { takeSnapshot } from '../../cluster/state/snapshot.ts';
 import { attach, attachmentOf } from '../../cluster/store/attachments.ts';
 import { DamageError, isDamage } from '../../cluster/store/database.ts';
-import { loadState } from '../../cluster/store/replay.ts';
-import { hashOfChunks } from '../../cluster/store/snapshot-table.ts';
+import { openState } from '../../cluster/store/load-state.ts';
+import { markerAt } from '../../cluster/store/snapshot-forms.ts';
+import { STATE_FILE } from '../../cluster/store/state-file.ts';
 import { DATABASE_FILE, Store } from '../../cluster/store/store.ts';
-import { encodeManifest, manifestHash } from '../../codec/manifest.ts';
 import type { HistoryRow } from '../../codec/tracker-link.ts';
 
 const INCARNATION = '0123456789abcdef0123456789abcdef';
@@ -31,7 +30,7 @@ function write(id: number, append: Entry[], rest: Partial<Write> = {}): Write {
   return { id, hardState: null, snapshot: null, truncateFrom: null, append, ...rest };
 }
 function commit(store: Store, ...writes: Write[]): boolean {
-  return store.commit({ writes, commit: 0, received: () => null });
+  return store.commit({ writes, received: () => null });
 }
 function range(from: number, to: number): Entry[] {
   return Array.from({ length: to - from + 1 }, (_, i) => entry(from + i));
@@ -126,30 +125,6 @@ test('a damaged hard state is noticed at start', ({ dir }) => {
   assert.throws(() => new Store(dir, 1, INCARNATION), /the record "hard_state"/);
 });
 
-test('which manifests are of directories is known without reading them', ({ dir }) => {
-  const store = new Store(dir, 1, INCARNATION);
-  const rows = Buffer.alloc(52);
-  const content = { size: 100, pieceSize: 65_536, pieceCount: 1, sha1: Buffer.alloc(20), rows };
-  const put = (bytes: Uint8Array, hash = manifestHash(bytes)) => {
-    store.manifests.put({ hash, bytes });
-    return Buffer.from(hash).toString('hex');
-  };
-  const tree = put(encodeManifest({ ...content, treeSize: 77 }));
-  assert.is(store.manifests.treeSize(tree), 77);
-  assert.is(store.manifests.treeSize(put(encodeManifest(content))), null);
-  assert.is(store.manifests.treeSize('00'.repeat(32)), null);
-  assert.is(store.manifests.treeSize(put(encodeManifest({ ...content, treeSize: 78 }))), 78, 'one that came later');
-  store.manifests.delete([Buffer.from(tree, 'hex')]);
-  assert.is(store.manifests.treeSize(tree), null);
-  const rotten = put(encodeManifest({ ...content, treeSize: 79 }), Buffer.alloc(32, 9));
-  assert.throws(
-    () => store.manifests.treeSize(rotten),
-    (error: unknown) => error instanceof DamageError,
-    'what is shown was verified',
-  );
-  store.close();
-});
-
 test('a manifest travels with its entry and is stored once', ({ dir }) => {
   const store = new Store(dir, 1, INCARNATION);
   const bytes = Buffer.alloc(1000, 7);
@@ -168,9 +143,9 @@ test('a manifest travels with its entry and is stored once', ({ dir }) => {
   assert.is(first!.sizeBytes, first!.data.length + 1000);
   assert.equal(Buffer.from(again.log.attachment(first!)!), bytes);
   again.close();
-  damage(dir, `UPDATE manifests SET data = x'00'`);
+  damage(dir, `UPDATE attachments SET data = x'00'`);
   const damaged = new Store(dir, 1, INCARNATION);
-  assert.throws(() => damaged.manifests.get(digest), /a manifest/);
+  assert.throws(() => damaged.log.attachment(first!), /the manifest/);
   damaged.close();
 });
 
@@ -196,19 +171,20 @@ test('the log goes on after an installed snapshot, and history stays', ({ dir })
   const store = new Store(dir, 1, INCARNATION);
   commit(store, write(1, range(1, 3)));
   const state = Buffer.from('state through 10');
-  store.transaction(() => store.snapshots.putChunk(10, 0, state));
+  for (const at of [0, 1])
+    store.transaction(() => store.snapshots.putChunk(10, at, state.subarray(8 * at, 8 * at + 8)));
   const meta = { index: 10, term: 2, membership: { voters: [INCARNATION], learners: [], info: {} } };
   const received = {
     meta,
     chain: Buffer.alloc(32, 5),
-    chunkCount: 1,
+    chunkCount: 2,
     size: state.length,
     hash: hash('sha256', state, 'buffer'),
   };
   const other = { ...received, meta: { ...meta, index: 12 } };
   const offered = (index: number) => [received, other].find((snapshot) => snapshot.meta.index === index) ?? null;
   const writes = [write(2, [entry(11, 2)], { snapshot: meta, truncateFrom: null })];
-  store.commit({ writes, commit: 0, received: offered });
+  store.commit({ writes, received: offered });
   for (const view of [store, new Store(dir, 1, INCARNATION)]) {
     assert.is(view.log.firstIndex(), 11);
     assert.is(view.log.lastIndex(), 11);
@@ -222,22 +198,40 @@ test('the log goes on after an installed snapshot, and history stays', ({ dir })
   store.close();
 });
 
-test('the state is loaded from the log, and from a snapshot', ({ dir }) => {
+test('the state is loaded from its file and the log, and rebuilt when the file is gone or of another log', ({
+  dir,
+}) => {
+  const noops = (term: number) => range(1, 1_200).map((noop): Entry => ({ ...noop, term, kind: 'noop' }));
+  const opened = (store: Store, saveAs: 'snapshot' | null = null) => {
+    let isRebuilt = false;
+    const file = openState(store, sha256, () => {
+      isRebuilt = true;
+    });
+    if (saveAs) {
+      file.save(store.positionAt(file.state.index));
+      store.completeSnapshot(markerAt(file.position!), { entries: 10, bytes: 1e9 });
+    }
+    file.close();
+    return [file.state.index, isRebuilt];
+  };
   const store = new Store(dir, 1, INCARNATION);
-  const noops = range(1, 1_200).map((noop): Entry => ({ ...noop, kind: 'noop' }));
-  store.commit({ writes: [write(1, noops)], commit: 1_200, received: () => null });
-  const state = loadState(store, sha256);
-  assert.is(state.index, 1_200);
-  const chunks: Uint8Array[] = [];
-  const taken = takeSnapshot(state, sha256);
-  for (let chunk = taken.next(); chunk; chunk = taken.next()) chunks.push(chunk);
-  for (const [position, chunk] of chunks.entries()) store.snapshots.putChunk(1_200, position, chunk);
-  const meta = { ...store.snapshots.newest().meta, index: 1_200, term: 1 };
-  const size = chunks.reduce((sum, { length }) => sum + length, 0);
-  const chain = store.log.chainAt(1_200);
-  store.completeSnapshot({ meta, chain, chunkCount: chunks.length, size, hash: hashOfChunks(chunks) }, 10, []);
-  assert.is(loadState(store, sha256).index, 1_200);
+  commit(store, write(1, noops(1)));
+  store.noteCommit(1_000);
+  assert.equal(opened(store, 'snapshot'), [1_000, true]);
+  store.noteCommit(1_200);
+  assert.equal(opened(store), [1_200, false]);
+  const ofFirstLog = readFileSync(join(dir, STATE_FILE));
+  rmSync(join(dir, STATE_FILE));
+  assert.equal(opened(store), [1_200, true]);
   store.close();
+
+  for (const name of readdirSync(dir)) rmSync(join(dir, name));
+  const other = new Store(dir, 1, INCARNATION);
+  commit(other, write(1, noops(2)));
+  other.noteCommit(1_100);
+  writeFileSync(join(dir, STATE_FILE), ofFirstLog);
+  assert.equal(opened(other), [1_100, true]);
+  other.close();
 });
 
 test('missing history is filled from elsewhere, and counts only when the chain through it is right', ({ dir }) => {
@@ -247,11 +241,12 @@ test('missing history is filled from elsewhere, and counts only when the chain t
   const store = new Store(dir, 1, INCARNATION);
   commit(store, write(1, range(1, 3)));
   const state = Buffer.from('state through 10');
-  store.transaction(() => store.snapshots.putChunk(10, 0, state));
+  for (const at of [0, 1])
+    store.transaction(() => store.snapshots.putChunk(10, at, state.subarray(8 * at, 8 * at + 8)));
   const meta = { index: 10, term: 1, membership: { voters: [INCARNATION], learners: [], info: {} } };
   const sum = hash('sha256', state, 'buffer');
-  const received = { meta, chain: whole.log.chainAt(10), chunkCount: 1, size: state.length, hash: sum };
-  store.commit({ writes: [write(2, range(11, 12), { snapshot: meta })], commit: 0, received: () => received });
+  const received = { meta, chain: whole.log.chainAt(10), chunkCount: 2, size: state.length, hash: sum };
+  store.commit({ writes: [write(2, range(11, 12), { snapshot: meta })], received: () => received });
   assert.equal(store.history.gap(), { from: 4, to: 10 });
   assert.is(store.history.first(), 11);
   assert.is(store.history.anchor()?.meta.index, 10);
@@ -266,7 +261,6 @@ test('missing history is filled from elsewhere, and counts only when the chain t
 
   assert.ok(store.history.fill({ from: 1, to: 10 }, whole.history.read({ from: 1, to: 10 })));
   assert.is(store.history.gap(), null);
-  assert.is(store.history.anchor(), null);
   assert.equal(
     [...store.log.rows(1, 13)].map(({ chain }) => chain),
     [...whole.log.rows(1, 13)].map(({ chain }) => chain),
@@ -299,7 +293,7 @@ test('a flipped bit in the text of the schema is damage, whatever SQLite makes o
   new Store(dir, 1, INCARNATION).close();
   const path = join(dir, DATABASE_FILE);
   const whole = readFileSync(path);
-  for (const word of ['substr(data', 'hash) WHERE', 'log_index)']) {
+  for (const word of ['kind = 2', 'position)', 'log_index)']) {
     const bytes = Buffer.from(whole);
     bytes[bytes.indexOf(word)]! ^= 0x10;
     writeFileSync(path, bytes);
@@ -318,7 +312,7 @@ test('own snapshots move the start of the log and keep some entries', ({ dir }) 
     size: 1,
     hash: hash('sha256', Buffer.from('s'), 'buffer'),
   };
-  store.completeSnapshot(snapshot, 5, []);
+  store.completeSnapshot(snapshot, { entries: 5, bytes: 1e9 });
   const again = new Store(dir, 1, INCARNATION);
   assert.is(again.log.firstIndex(), 11);
   assert.is(again.log.term(10), 1);

@@ -1,8 +1,9 @@
 // The rows of docs/limits.md: every limit that a user can meet, with the number taken from the constant that enforces it.
+
 import * as tracker from '../../cluster/node/settings.ts';
 import * as state from '../../cluster/state/limits.ts';
 import { LOCKS_PER_GROUP_MAX } from '../../cluster/state/locks.ts';
-import { PINNED_SPANS_MAX, SNAPSHOTS_PER_GROUP_MAX } from '../../cluster/state/tree-snapshots.ts';
+import { SNAPSHOTS_PER_GROUP_MAX } from '../../cluster/state/tree-snapshots.ts';
 import { GUARD_FILES_MIN, GUARD_SHARE_DIVISOR, GUARD_WINDOW_MS, SELECTED_PATHS_MAX } from '../../codec/folder-api.ts';
 import * as codec from '../../codec/limits.ts';
 import { LOCK_HOURS_DEFAULT, LOCK_HOURS_MAX } from '../../codec/lock-api.ts';
@@ -80,10 +81,14 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
     ],
     ['all ignore rules of a group', `${count(state.IGNORE_RULES_LENGTH_MAX)} characters`, ''],
     ['paths in `--only`, and in `--skip`', count(SELECTED_PATHS_MAX), ''],
-    ['entries in one directory move', count(state.MOVED_ENTRIES_MAX), 'a larger directory is moved in parts'],
     [
-      'removals that the change feed of a group remembers',
-      count(state.TOMBSTONES_PER_GROUP_MAX),
+      'files in one directory move that a computer without a folder shares, or whose paths may get too long',
+      count(state.MOVED_SINGLY_MAX),
+      'beyond it, the directory is moved in parts. Other moves have no limit',
+    ],
+    [
+      'removals that the change feed of a group remembers beyond its history',
+      count(state.TOMBSTONES_KEPT),
       'a folder that missed older ones reloads the tree',
     ],
     [
@@ -107,21 +112,20 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
     ],
     ["a folder's archive", `${100 * ARCHIVE_SHARE_DEFAULT}% of its disk`, '`mt sync --archive-limit`'],
     ['snapshots of one group', count(SNAPSHOTS_PER_GROUP_MAX), ''],
-    ['replaced entries that all snapshots pin', count(PINNED_SPANS_MAX), 'then no new snapshot is taken'],
     [
       'earlier versions of one file',
       count(state.RETIRED_PER_FILE_MAX),
       `the latest ${state.LATEST_KEPT} stay; older ones are thinned out`,
     ],
     [
-      'earlier versions and deleted files of the cluster',
-      count(state.RETIRED_FILES_MAX),
-      'the group with the most loses its oldest; the last version of a deleted file goes last',
+      "a group's history at the trackers: earlier versions, deleted files and events",
+      `${codec.RETIRED_MS / state.DAY_MS} days`,
+      'a version stays longer while a computer has it or a snapshot contains it. `mt trackerd events` reads the whole log',
     ],
     [
-      'events in `mt history`',
-      `${count(state.HISTORY_PER_GROUP_MAX)} for a group`,
-      `${count(state.HISTORY_EVENTS_MAX)} in the cluster; \`mt trackerd events\` reads the whole log`,
+      'the same in bytes, for each group',
+      size(state.HISTORY_PER_GROUP_DEFAULT),
+      `\`--history-per-group\`. A version counts as in the metadata quota, and each change and event ${state.HISTORY_ROW_BYTES} bytes. Beyond it, the group's oldest history ends early, but deleted files stay while they take less than half`,
     ],
   ],
   Accounts: [

@@ -108,8 +108,8 @@ testInScene('a full disk', mountRefusal(), async (scene) => {
   });
 });
 
-testInScene('at the metadata limit, intermediate versions are forgotten before a deleted file', null, async (scene) => {
-  await setLimit(scene.world, '--metadata-per-user', '64K');
+testInScene('at the history quota, intermediate versions are forgotten before a deleted file', null, async (scene) => {
+  await setLimit(scene.world, '--history-per-group', '64K');
   const [a, b] = await scene.pair({ deleted: 'the only copy' });
   a.remove('deleted');
   await expectEverywhere([a, b], {});

@@ -6,7 +6,6 @@ import { join, relative } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { sha256 } from '../../cluster/node/digest.ts';
-import { takeSnapshot } from '../../cluster/state/snapshot.ts';
 import { openArchive } from '../../cluster/store/archive.ts';
 import { replay } from '../../cluster/store/replay.ts';
 import { decodeInvitation } from '../../codec/invitation.ts';
@@ -102,10 +101,9 @@ function snapshotOf(dataDir: string): Buffer {
   try {
     const { state, more } = replay(archive, sha256);
     for (const _ of more());
-    const snapshot = takeSnapshot(state, sha256);
-    const chunks: Uint8Array[] = [];
-    for (let chunk = snapshot.next(); chunk !== null; chunk = snapshot.next()) chunks.push(chunk);
-    return Buffer.concat(chunks);
+    state.save();
+    const rows = state.storage.tables.flatMap((table) => table.select(null, 'true'));
+    return Buffer.from(JSON.stringify(rows));
   } finally {
     archive.close();
   }

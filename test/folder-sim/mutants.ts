@@ -99,7 +99,9 @@ export function huntMutants(): Promise<boolean> {
     copied: [
       'package.json',
       'codec',
+      'cluster/raft',
       'cluster/state',
+      'cluster/store',
       'daemon',
       'test/folder-sim',
       'test/harness',

@@ -4,7 +4,7 @@ import { checkContents } from '../../cluster/state/tree-queries.ts';
 import { MtError } from '../../codec/errors.ts';
 import type { Change } from '../../codec/tree-rpc.ts';
 import { type RewindTrackers, rewind } from '../../daemon/rewind/rewind.ts';
-import { ok, restoreFrom, snapshotOf } from '../state/world.ts';
+import { ok } from '../state/world.ts';
 import { isInBundle } from './bundles.ts';
 import type { Node } from './file-system.ts';
 import { hashOf } from './ledger.ts';
@@ -31,7 +31,7 @@ function isOnDisk(sim: Sim, hash: string): boolean {
 /** At rest, every computer collects its archive with no room at all, a year later. No content of a snapshot may vanish. */
 export async function checkRetention(sim: Sim): Promise<void> {
   const { world, trees } = sim.trackers;
-  const { snapshots } = world.state.groups.get('g')!.tree!.timeline;
+  const { snapshots } = world.state.groups.get('g')!.tree!;
   const hashes = snapshots.flatMap(({ revision }) => trees.get(revision) ?? []).map(({ hash }) => hexOf(hash));
   const present = hashes.filter((hash) => isOnDisk(sim, hash) && !isInBundle(sim, hash));
   for (const computer of sim.computers) {
@@ -60,7 +60,7 @@ export async function checkRewind(sim: Sim): Promise<void> {
       sim.trace(`  rewind to r${revision}: ${JSON.stringify(reverts)}`);
       const { reply } = ok(world.run('owner', 'revert', { ...G, reverts }));
       // The next leader has only the stored form of the state.
-      if (prng.chance(0.5)) world.state = restoreFrom(snapshotOf(world.state));
+      if (prng.chance(0.5)) world.restart();
       trackers.onChanged();
       if (reverts !== all) throw new MtError('OUTCOME_UNKNOWN', 'the rewind was interrupted');
       return (reply as { result: { refused: [] } }).result;

@@ -1,16 +1,19 @@
 // The real tracker state behind a network that loses requests and answers, and delivers requests late.
+
 import { type LoggedStep, payloadOfCommit } from '../../cluster/state/commit-payload.ts';
 import { listContents } from '../../cluster/state/copy-queries.ts';
 import { locateHolders } from '../../cluster/state/proof-queries.ts';
 import type { State } from '../../cluster/state/state.ts';
+import { noManifests } from '../../cluster/state/tables/manifests.ts';
 import { changes, checkContents, checkPast, listDevices } from '../../cluster/state/tree-queries.ts';
 import type { Payloads } from '../../cluster/state/types.ts';
-import { allWith, forgetVersion, retiredIn } from '../../cluster/state/versions.ts';
+import { allWith, forgetVersion } from '../../cluster/state/versions.ts';
 import { MtError } from '../../codec/errors.ts';
 import type { Change, Commit, CommitResult } from '../../codec/tree-rpc.ts';
 import { isMass } from '../../daemon/folder/core/guard.ts';
 import type { Devices, FolderTrackers, Listed } from '../../daemon/folder/ports/trackers.ts';
 import { listedOf } from '../../daemon/folder/service/version-listing.ts';
+import { retiredOf } from '../state/rows.ts';
 import { ok, restoreFrom, snapshotOf, tokenOf, World } from '../state/world.ts';
 import type { Computer } from './computer.ts';
 import { hashOf } from './ledger.ts';
@@ -33,7 +36,9 @@ function listedBy(world: World, name: string): Listed[] {
 }
 
 function forgetEarlierVersions(state: State, groupId: string): void {
-  for (const file of retiredIn(state, state.groups.get(groupId)!)) forgetVersion(state, file);
+  state.change(noManifests, () => {
+    for (const file of retiredOf(state)) if (file.group.id === groupId) forgetVersion(state, file);
+  });
 }
 
 export class Trackers {
@@ -51,7 +56,7 @@ export class Trackers {
   readonly #unneeded = new Set<string>();
   #tree: Change[] | null = null;
   #epoch = 0;
-  #backup: { chunks: Uint8Array[]; index: number } | null = null;
+  #backup: { image: Uint8Array; index: number } | null = null;
 
   constructor(sim: Sim, members: readonly string[]) {
     this.#sim = sim;
@@ -106,7 +111,7 @@ export class Trackers {
   }
 
   takeBackup(): void {
-    this.#backup = { chunks: snapshotOf(this.world.state), index: this.world.index };
+    this.#backup = { image: snapshotOf(this.world.state), index: this.world.index };
   }
 
   /**
@@ -115,7 +120,7 @@ export class Trackers {
    */
   recover(isFoundedAnew: boolean): boolean {
     if (!this.#backup) return false;
-    this.world.state = restoreFrom(this.#backup.chunks);
+    this.world.state = restoreFrom(this.#backup.image);
     this.world.index = this.#backup.index;
     if (isFoundedAnew) this.#epoch++;
     this.trees.clear();
@@ -158,9 +163,11 @@ export class Trackers {
     return answer.retired_at[0] === null || answer.pinned[0]!;
   }
 
-  #changes(name: string, position: Parameters<FolderTrackers['changes']>[0]) {
-    const treeSizeOf = (hash: string) => (this.#sim.bundles.has(hash) ? 1 : null);
-    return changes(this.world.state, this.world.actor(name), { ...G, ...position }, treeSizeOf);
+  #changes(name: string, position: Parameters<FolderTrackers['changes']>[0], rowsMax?: number) {
+    const page = changes(this.world.state, this.world.actor(name), { ...G, ...position }, rowsMax);
+    // The commands of a World come without their manifests.
+    for (const change of page.changes) if (this.#sim.bundles.has(hexOf(change.hash))) change.kind = 'bundle';
+    return page;
   }
 
   /** The owner uploads a content. */
@@ -252,10 +259,7 @@ export class Trackers {
   }
 
   #page({ name }: Computer, position: Parameters<FolderTrackers['changes']>[0]) {
-    const page = this.#changes(name, position);
-    const following = page.changes[PAGE_ROWS];
-    const next = following ? `${following.revision}/${following.path}` : null;
-    return { ...page, epoch: tokenOf(`epoch ${this.#epoch}`), changes: page.changes.slice(0, PAGE_ROWS), next };
+    return { ...this.#changes(name, position, PAGE_ROWS), epoch: tokenOf(`epoch ${this.#epoch}`) };
   }
 
   #commit(computer: Computer, commit: Commit): CommitResult {

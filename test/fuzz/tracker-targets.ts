@@ -1,19 +1,22 @@
 // What one tracker reads from another, from its administrator and from its own log and snapshots.
+
 import { createHash, randomBytes } from 'node:crypto';
 import { decodeMembership, encodeMembership } from '../../cluster/raft/membership.ts';
 import { apply } from '../../cluster/state/apply.ts';
 import { decodeCommand, encodeCommand, UnknownCommandError } from '../../cluster/state/commands.ts';
 import { payloadOfCommit } from '../../cluster/state/commit-payload.ts';
-import { SnapshotReader } from '../../cluster/state/restore.ts';
-import { takeSnapshot } from '../../cluster/state/snapshot.ts';
+import { SnapshotImport } from '../../cluster/state/old-rules/snapshot-import.ts';
+import { StateDamageError } from '../../cluster/state/storage/database.ts';
+import { noManifests } from '../../cluster/state/tables/manifests.ts';
 import { packManifests, unpackManifests } from '../../cluster/store/manifest-pack.ts';
 import { decodeRows, encodeRows } from '../../codec/byte-rows.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { decodeRaftMessage, encodeRaftMessage, type RaftMessageWire } from '../../codec/raft-messages.ts';
 import { decodeOutcomes, decodeProposals, encodeOutcomes, encodeProposals } from '../../codec/tracker-link.ts';
 import { manifestOf, TestFolder } from '../state/folder.ts';
+import { releasedSnapshotOf } from '../state/released-form.ts';
 import { checkTree } from '../state/tree-invariants.ts';
-import { restoreFrom, snapshotOf, World } from '../state/world.ts';
+import { closeState, emptyState, restoreFrom, snapshotOf, World } from '../state/world.ts';
 import type { Random } from './sample.ts';
 import { isDeclared, type Target } from './target.ts';
 
@@ -134,10 +137,7 @@ const snapshotChunks = (() => {
   const world = new World().people('ann', 'bob').group('lab', 'ann', 'bob');
   world.share('ann', 'lab', 'f');
   world.beginDownload('bob', 'lab', 'f');
-  const snapshot = takeSnapshot(world.state, sha256);
-  const chunks: Uint8Array[] = [];
-  for (let chunk = snapshot.next(); chunk; chunk = snapshot.next()) chunks.push(chunk);
-  return chunks;
+  return releasedSnapshotOf(world.state);
 })();
 
 /** The true head, then rows that are not what was written. */
@@ -145,12 +145,17 @@ const snapshotTarget = (name: string, chunks: readonly Uint8Array[]): Target => 
   name,
   seed: (random: Random) => chunks[random(chunks.length)]!,
   run: (bytes, random) => {
-    const reader = new SnapshotReader(sha256);
-    if (random(4) > 0) reader.push(chunks[0]!);
-    reader.push(bytes);
-    reader.finish();
+    const state = emptyState();
+    const reader = new SnapshotImport(state, sha256);
+    try {
+      if (random(4) > 0) reader.push(chunks[0]!, noManifests);
+      reader.push(bytes, noManifests);
+      reader.finish();
+    } finally {
+      closeState(state);
+    }
   },
-  allows: (error) => isDeclared(error) || error instanceof UnknownCommandError,
+  allows: (error) => error instanceof StateDamageError || error instanceof UnknownCommandError,
 });
 
 export const TRACKER_TARGETS: readonly Target[] = [

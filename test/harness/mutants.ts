@@ -15,6 +15,8 @@ export interface Mutant extends Edit {
   readonly name: string;
   /** A second safeguard that would hide the bug. */
   readonly also?: Edit;
+  /** The seed that caught it last time. The search begins there, and goes on if the simulator has changed since. */
+  readonly start?: number;
 }
 
 export interface Simulator {
@@ -53,7 +55,7 @@ async function hunt(mutant: Mutant, { copied, script, args }: Simulator): Promis
       if (parts.length !== 2) throw new Error(`mutant "${mutant.name}": its place in ${file} has changed`);
       writeFileSync(join(copy, file), parts.join(replace));
     }
-    return await outputOf(join(copy, script), args);
+    return await outputOf(join(copy, script), mutant.start ? [...args, '--start', String(mutant.start)] : args);
   } finally {
     rmSync(copy, { recursive: true, force: true });
   }

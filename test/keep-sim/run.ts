@@ -1,8 +1,10 @@
 // One simulated day of a group: people share, replace and remove files; keepers join, fill up and die; then everybody but the keepers
 // sleeps. The trackers' state and the keepers' plan are the real ones. Everything depends on the seed.
+
 import * as assert from 'uvu/assert';
 import { RETIRED_MS } from '../../codec/limits.ts';
 import { peakOf } from '../../daemon/folder/core/room.ts';
+import { listedIn, retiredOf } from '../state/rows.ts';
 import { contentOf, ok, START_MS, World } from '../state/world.ts';
 import { Clock, seededRandom } from '../swarm-sim/clock.ts';
 import { GROUP, type Held, keyOf, SimKeeper } from './keeper.ts';
@@ -138,7 +140,7 @@ export class KeepSim {
 
   /** Whole copies, wherever: those of people too. */
   #copiesOf({ fileName, hash }: Held): number {
-    const file = [this.world.state.groups.get(GROUP)!.files.get(fileName), ...this.world.state.retired.items()].find(
+    const file = [...listedIn(this.world.state, GROUP), ...retiredOf(this.world.state)].find(
       (one) => one?.name === fileName && one.content.manifestHash === Buffer.from(hash).toString('hex'),
     );
     return file?.sharers.values().filter(({ complete }) => complete).length ?? 0;
@@ -169,7 +171,7 @@ export class KeepSim {
   #requireCopies(): void {
     const living = this.keepers.filter(({ isAlive }) => isAlive);
     const roomy = living.filter(({ options }) => options.roomBytes === null);
-    for (const file of this.world.state.groups.get(GROUP)!.files.items()) {
+    for (const file of listedIn(this.world.state, GROUP)) {
       const key = keyOf({ fileName: file.name, hash: Buffer.from(file.content.manifestHash, 'hex') });
       const holders = living.filter(({ held }) => held.has(key)).length;
       if (holders === 0) continue; // its publisher left too soon
@@ -178,7 +180,7 @@ export class KeepSim {
         assert.ok(held.has(key) || !isWanted, `${name} keeps ${file.name}, which ${holders} have`);
       }
     }
-    for (const { retired, retiredAt } of this.world.state.retired.items()) {
+    for (const { retired, retiredAt } of retiredOf(this.world.state)) {
       assert.ok(retired > 0 && this.world.at - retiredAt < RETIRED_MS);
     }
   }

@@ -1,22 +1,26 @@
-// The real state machine (cluster/state) as a simulated node holds it: applied entry by entry, saved to bytes, brought back.
+// The real state machine (cluster/state) as a simulated node holds it: applied entry by entry, saved to bytes, brought back. Under rules 4
+// those are the bytes of its database. Before, they are a snapshot of the earlier releases, which is converted when it is loaded.
 // There are two versions of the program: the second one knows a command more, as the next release of the real one will.
+
 import { createHash } from 'node:crypto';
 import type { Entry } from '../../cluster/raft/types.ts';
 import { advance, apply } from '../../cluster/state/apply.ts';
 import { decodeCommand, encodeCommand } from '../../cluster/state/commands.ts';
-import { HISTORY_PER_GROUP_MAX } from '../../cluster/state/limits.ts';
+import { hasOldRules } from '../../cluster/state/limits.ts';
 import { listGroups } from '../../cluster/state/queries.ts';
-import { SnapshotReader } from '../../cluster/state/restore.ts';
-import { takeSnapshot } from '../../cluster/state/snapshot.ts';
-import { emptyState, type State, stateHash } from '../../cluster/state/state.ts';
+import { type State, stateHash } from '../../cluster/state/state.ts';
 import type { Command, Reply } from '../../cluster/state/types.ts';
 import { history } from '../../cluster/state/version-queries.ts';
 import { isMtError } from '../../codec/errors.ts';
+import { converted, releasedSnapshotOf } from '../state/released-form.ts';
+import { emptyState, restoreFrom, snapshotOf } from '../state/world.ts';
 
 export const sha256 = (bytes: Uint8Array): Uint8Array => createHash('sha256').update(bytes).digest();
 
 export type Program = 1 | 2;
 
+/** Of "SQLite format 3". A chunk's length begins with 0. */
+const SQLITE_FIRST_BYTE = 0x53;
 const FUTURE_TYPE = 'set_limits_anew';
 const SET_LIMITS = 'set_limits';
 
@@ -73,26 +77,24 @@ export class App {
   /** From `save`. */
   static load(bytes: Uint8Array, program: Program): App {
     if (bytes.length === 0) return App.empty(program);
-    const reader = new SnapshotReader(sha256);
+    if (bytes[0] === SQLITE_FIRST_BYTE) return new App(restoreFrom(bytes), program);
+    const chunks: Uint8Array[] = [];
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-    for (let at = 0; at < bytes.length; ) {
-      const size = view.getUint32(at);
-      reader.push(bytes.slice(at + 4, at + 4 + size));
-      at += 4 + size;
-    }
-    return new App(reader.finish(), program);
+    for (let at = 0; at < bytes.length; at += 4 + chunks.at(-1)!.length)
+      chunks.push(bytes.subarray(at + 4, at + 4 + view.getUint32(at)));
+    return new App(converted(chunks), program);
   }
 
-  /** Every chunk of the real snapshot format, each behind its length. */
+  /** A database, or the chunks of a released snapshot, each behind its length. */
   save(): Uint8Array {
-    const parts: Uint8Array[] = [];
-    const snapshot = takeSnapshot(this.state, sha256);
-    for (let chunk = snapshot.next(); chunk; chunk = snapshot.next()) {
-      const size = Buffer.alloc(4);
-      size.writeUInt32BE(chunk.length);
-      parts.push(size, Buffer.from(chunk));
-    }
-    return Buffer.concat(parts);
+    if (!hasOldRules(this.state)) return snapshotOf(this.state);
+    return Buffer.concat(
+      releasedSnapshotOf(this.state).flatMap((chunk) => {
+        const size = Buffer.alloc(4);
+        size.writeUInt32BE(chunk.length);
+        return [size, chunk];
+      }),
+    );
   }
 
   /** @returns the reply to a command; null for other entries. @throws UnknownCommandError: the node must halt. */
@@ -119,7 +121,7 @@ export class App {
   /** How many people have left, as the group's history says. */
   recall(session: string, fingerprint: string, group_id: string): string {
     try {
-      const page = { group_id, file_name: null, after: null, limit: HISTORY_PER_GROUP_MAX };
+      const page = { group_id, file_name: null, after: null, limit: Number.MAX_SAFE_INTEGER };
       const { events } = history(this.state, { fingerprint, session }, page);
       return `${events.filter(({ type }) => type === 'left').length}`;
     } catch (error) {

@@ -21,6 +21,8 @@ const ATTEMPT_MS = 800;
 const GIVE_UP_MS = 6_000;
 /** Mean pause between two operations. */
 const THINK_MS = 150;
+/** Each client upgrades the rules once within this time, so most runs have both. */
+const OLD_RULES_MS_MAX = 150_000;
 
 /** The one file that a group has at a time. */
 const PLAN = 'plan';
@@ -37,6 +39,7 @@ export class SimClient {
   readonly tally: ClientTally = { acknowledged: 0, unknown: 0 };
   readonly #number: number;
   readonly #world: World;
+  #isUpgradeDue = false;
   readonly #random: Prng;
   readonly #nodes: readonly SimNode[];
   readonly #users: readonly string[];
@@ -63,7 +66,11 @@ export class SimClient {
   }
 
   start(): void {
-    this.#untilDone('upgrade', { version: RULES_VERSION }, () => {
+    // Until the second upgrade, snapshots have the form of the earlier releases, and loading one converts it.
+    this.#world.after(this.#random.int(0, OLD_RULES_MS_MAX), () => {
+      this.#isUpgradeDue = true;
+    });
+    this.#untilDone('upgrade', { version: 3 }, () => {
       this.#untilDone('register_client', { client_id: this.#clientId }, () => {
         const password = { n: 2, r: 1, p: 1, salt: new Uint8Array(16), hash: new Uint8Array(32) };
         this.#untilDone('create_user', { user_id: this.user, password }, () => this.#login());
@@ -119,7 +126,9 @@ export class SimClient {
   #next(): void {
     this.#world.after(this.#random.exponential(THINK_MS), () => {
       if (this.#stopped) return;
-      this.#execute(this.#choose(), () => this.#next());
+      if (!this.#isUpgradeDue) return this.#execute(this.#choose(), () => this.#next());
+      this.#isUpgradeDue = false;
+      this.#untilDone('upgrade', { version: RULES_VERSION }, () => this.#next());
     });
   }
 
@@ -168,7 +177,7 @@ export class SimClient {
     const group = state.groups.get(id);
     if (!group) return null;
     const { earlier, removed } = versionsOf(state, group, PLAN);
-    const newest = group.files.get(PLAN);
+    const newest = state.entries.file(group, PLAN);
     const others = [...removed, ...earlier];
     const chosen = others.length === 0 || (newest && this.#random.chance(0.7)) ? newest : this.#random.pick(others);
     return chosen?.content.manifestHash ?? null;

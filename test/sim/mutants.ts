@@ -4,7 +4,15 @@ import { huntAll, type Mutant } from '../harness/mutants.ts';
 
 const RAFT = 'cluster/raft';
 const SEEDS_MAX = 1_000;
-const COPIED = ['codec', 'cluster/raft', 'cluster/state', 'test/harness/mutants.ts', 'test/sim'];
+const COPIED = [
+  'codec',
+  'cluster/raft',
+  'cluster/state',
+  'cluster/store',
+  'test/harness/mutants.ts',
+  'test/sim',
+  'test/state',
+];
 
 export const MUTANTS: readonly Mutant[] = [
   {
@@ -145,10 +153,28 @@ export const MUTANTS: readonly Mutant[] = [
     replace: 'if (command.seq < 0) remember(state, admission.client, command.seq, reply);',
   },
   {
-    name: 'exactly-once replies left out of a restored snapshot',
-    file: 'cluster/state/restore.ts',
-    find: '    return state;\n',
-    replace: '    for (const client of state.clients.values()) client.replies.clear();\n    return state;\n',
+    name: 'exactly-once replies left out of a loaded checkpoint',
+    file: 'cluster/state/open.ts',
+    find: '  state.changedGroups.clear();\n',
+    replace: '  for (const client of state.clients.values()) client.replies.clear();\n  state.changedGroups.clear();\n',
+  },
+  {
+    name: 'a record that has changed is not saved again',
+    file: 'cluster/state/storage/record-store.ts',
+    find: 'this.#hash.subtract(hashedRowOf(record));\n    this.insert(record);',
+    replace: 'this.#hash.subtract(hashedRowOf(record));\n    this.#unhashed.add(record);',
+  },
+  {
+    name: 'a conversion loses the sharers of a version',
+    file: 'cluster/state/old-rules/snapshot-import.ts',
+    find: 'known(this.#sets[number]))',
+    replace: 'known(this.#sets[number]).slice(1))',
+  },
+  {
+    name: 'the number of a group depends on when its tracker converted',
+    file: 'cluster/state/tables/directories.ts',
+    find: 'derivedNumber(id, createdAt) + 1',
+    replace: 'derivedNumber(id, createdAt, groupsByNumber.size) + 1',
   },
   {
     name: 'an unknown command is skipped instead of halting the node',

@@ -8,14 +8,13 @@ import {
   stampCommand,
   UnknownCommandError,
 } from '../../cluster/state/commands.ts';
-import { emptyState } from '../../cluster/state/state.ts';
 import type { Command } from '../../cluster/state/types.ts';
 import { encodeCbor } from '../../codec/cbor.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { RULES_VERSION } from '../../codec/logged-commands.ts';
 import { fc } from '../harness/fast-check.ts';
 import { EXAMPLES } from './examples.ts';
-import { fingerprintOf, START_MS, tokenOf, World } from './world.ts';
+import { emptyState, fingerprintOf, START_MS, tokenOf, World } from './world.ts';
 
 const test = suite('cluster/state commands');
 

@@ -1,9 +1,10 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { findFile, locateFile } from '../../cluster/state/locating.ts';
-import { manifestHashes, manifestInUse, peerOf } from '../../cluster/state/lookups.ts';
+import { peerOf } from '../../cluster/state/lookups.ts';
 import { listSeeders } from '../../cluster/state/queries.ts';
 import { PEERS_TOLD_MAX } from '../../codec/limits.ts';
+import { contentsOf, shareCountOf } from './rows.ts';
 import { ALL, contentOf, fingerprintOf, ok, refused, told, World } from './world.ts';
 
 const F = { group_id: 'g', file_name: 'f' };
@@ -158,7 +159,7 @@ test('owner and publisher may take a file out for everyone', () => {
     ok(world.beginDownload('alice', 'g', 'f'));
     const applied = ok(world.run(by, 'remove_file', F));
     assert.equal(told(applied), ['file_removed g f removed']);
-    assert.is(world.state.shareCount, 0);
+    assert.is(shareCountOf(world.state), 0);
     refused(world.run('carol', 'stop_share', F), 'NO_SUCH_FILE');
   }
 });
@@ -179,11 +180,11 @@ test('a manifest is in use while any file of any group has it', () => {
   const { manifest_hash } = contentOf('f');
   ok(world.share('bob', 'g', 'f'));
   ok(world.share('eve', 'h', 'copy', 'f'));
-  assert.equal([...manifestHashes(world.state)], [manifest_hash]);
+  assert.equal(contentsOf(world.state), [Buffer.from(manifest_hash).toString('hex')]);
   ok(world.run('bob', 'remove_file', F));
-  assert.ok(manifestInUse(world.state, manifest_hash));
+  assert.ok(contentsOf(world.state).includes(Buffer.from(manifest_hash).toString('hex')));
   ok(world.run('eve', 'stop_share', { group_id: 'h', file_name: 'copy' }));
-  assert.not(manifestInUse(world.state, manifest_hash));
+  assert.not(contentsOf(world.state).includes(Buffer.from(manifest_hash).toString('hex')));
 });
 
 test('a sharer whose file is gone is no seeder, one whose file is damaged is a source in part', () => {

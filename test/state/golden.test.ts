@@ -1,15 +1,18 @@
 // Every command of every version ever written, as bytes in testdata/commands.txt: `<type> <version> <hex> <outcome>` a line. They
 // must decode and apply for ever. A released line is never edited; UPDATE=1 appends lines for types and versions that have none.
+
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { apply } from '../../cluster/state/apply.ts';
 import { COMMAND_TYPES, decodeCommand, encodeCommand } from '../../cluster/state/commands.ts';
-import { emptyState, type State } from '../../cluster/state/state.ts';
+import { hasOldRules } from '../../cluster/state/limits.ts';
+import type { State } from '../../cluster/state/state.ts';
 import { EXAMPLES } from './examples.ts';
+import { releasedHashOf } from './released-form.ts';
 import { treeLog } from './tree-example.ts';
-import { hashHex } from './world.ts';
+import { emptyState, hashHex } from './world.ts';
 
 const FILE = fileURLToPath(new URL('testdata/commands.txt', import.meta.url));
 /** One log through rules 1, 2 and 3, in the same form. */
@@ -27,7 +30,7 @@ function outcomeOf(state: State, entry: Uint8Array): string {
   const answer = reply.ok
     ? JSON.stringify(reply.result, (key, value) => (key === 'message' ? undefined : value))
     : reply.error.code;
-  return `${answer} ${hashHex(state).slice(0, 16)}`;
+  return `${answer} ${(hasOldRules(state) ? releasedHashOf(state) : hashHex(state)).slice(0, 16)}`;
 }
 function readLines(file = FILE): Line[] {
   const lines = readFileSync(file, 'utf8')
@@ -70,7 +73,7 @@ test('a log with a tree does what it did', () => {
   }
   const state = emptyState();
   for (const { name, entry, outcome } of readLines(TREE_FILE)) assert.is(outcomeOf(state, entry), outcome, name);
-  assert.ok(state.entryCount > 0 && state.tombstoneCount > 0);
+  assert.ok(state.totals.entries > 0 && state.totals.tombstones > 0);
 });
 
 test.run();

@@ -4,6 +4,7 @@ import { groupsOf } from '../../cluster/state/lookups.ts';
 import { listFiles, listGroups, listMembers, listRequests } from '../../cluster/state/queries.ts';
 import type { Payloads } from '../../cluster/state/types.ts';
 import type { ErrorCode } from '../../codec/errors.ts';
+import { shareCountOf } from './rows.ts';
 import { ALL, ok, refused, told, World } from './world.ts';
 
 const G = { group_id: 'g' };
@@ -155,7 +156,7 @@ test("a leaver's shares there stop, on all daemons; elsewhere they go on", () =>
   const names = (by: string, group_id: string) => world.files(by, group_id).files.map((file) => file.file_name);
   assert.equal(names('alice', 'g'), ['shared']);
   assert.equal(names('bob', 'h'), ['elsewhere']);
-  assert.is(world.state.shareCount, 2);
+  assert.is(shareCountOf(world.state), 2);
 });
 
 test('list_groups shows everyone their standing, in pages', () => {

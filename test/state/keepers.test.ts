@@ -175,7 +175,7 @@ test('a user hears what nobody else has, and who waits', () => {
   const short = (session: string) => (session === ken ? 3 : null);
   assert.equal(countCopies(world.state, world.actor('bob'), content, short), { copies: 1, keepers: 2, kept: 1 });
   ok(giveUp(world, 'kim', 1));
-  assert.is(overview(world.state, world.actor('bob'), {}, short).only_here, 3);
+  assert.is(overview(world.state, world.actor('bob'), {}, short, () => [content.file_name]).only_here, 3);
   assert.is(only('bob').only_here, 2);
 });
 

@@ -31,12 +31,12 @@ const locksOf = (world: World, user = 'ann') => listLocks(world.state, world.act
 
 /** By entry id: everything about it that only an editor may change. */
 function entriesOf({ state }: World): Map<number, string> {
-  const { tree, files } = state.groups.get('g')!;
+  const entries = state.entries.select(null, 'stage = 0');
   return new Map(
-    tree!.entries.items().map(({ id, path, kind }) => {
-      const file = files.get(fileNameOfPath(path));
-      return [id, `${path} ${kind} ${file?.version} ${file?.content.manifestHash} ${file?.mtime}`];
-    }),
+    entries.map(({ id, path, kind, version, content, mtime }) => [
+      id,
+      `${path} ${kind} ${version} ${content.manifestHash} ${mtime}`,
+    ]),
   );
 }
 
@@ -127,7 +127,7 @@ test('no reader changes anything, nobody changes or takes what another has locke
       for (const [id, lock] of held)
         if (lock.user !== user) assert.is(after.get(id), before.get(id), 'a locked file changed');
 
-      const id = tree!.entries.get(one.path)?.id ?? 0;
+      const id = world.state.entries.at(tree!.group, one.path)?.id ?? 0;
       if (isDone && one.type === 'lock') {
         assert.ok(!readers.has(user) && (held.get(id)?.user ?? user) === user, 'two holders');
         held.set(id, { user, endsAt: world.state.elapsed + 2 * HOUR_MS });
@@ -150,7 +150,7 @@ test('no reader changes anything, nobody changes or takes what another has locke
           .sort(),
         expected.sort(),
       );
-      assert.is(world.state.locked.size, held.size);
+      assert.is(world.state.locks.size, held.size);
     }
     checkTree(world.state);
     assert.is(hashHex(restoreFrom(snapshotOf(world.state))), hashHex(world.state));

@@ -5,24 +5,23 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { apply } from '../../cluster/state/apply.ts';
 import { decodeCommand } from '../../cluster/state/commands.ts';
-import { eventsOf } from '../../cluster/state/history.ts';
 import { sessionInfo } from '../../cluster/state/lookups.ts';
-import type { File } from '../../cluster/state/records.ts';
-import { takeSnapshot } from '../../cluster/state/snapshot.ts';
-import { emptyState, type State } from '../../cluster/state/state.ts';
+import type { State } from '../../cluster/state/state.ts';
+import type { File } from '../../cluster/state/tables/entry.ts';
 import type { Applied } from '../../cluster/state/types.ts';
 import { versionsOf } from '../../cluster/state/versions.ts';
 import { fc } from '../harness/fast-check.ts';
 import { INVITATION_HOURS, Model, OPERATOR_STEP_TYPES, STEP_TYPES, type Step } from './model.ts';
 import type { ModelFile } from './model-files.ts';
+import { contentsOf, eventsIn, listedIn, retiredOf, shareCountOf } from './rows.ts';
 import {
   contentOf,
+  emptyState,
   fingerprintOf,
   hashHex,
   passwordOf,
   restoreFrom,
   secretHashOf,
-  sha256,
   snapshotOf,
   World,
 } from './world.ts';
@@ -197,10 +196,10 @@ function viewOfState(state: State): ReturnType<typeof viewOfModel> {
       everyoneEdits: group.everyoneEdits,
       members: [...group.members.values()].map(({ user }) => user.id),
       requests: [...group.requests.values()].map(({ user }) => user.id),
-      files: [...group.files.values()].map((file) =>
+      files: [...listedIn(state, group.id)].map((file) =>
         viewOfVersions([...versionsOf(state, group, file.name).earlier, file]),
       ),
-      removed: [...new Set([...state.retired.values()].filter((file) => file.group === group).map(({ name }) => name))]
+      removed: [...new Set([...retiredOf(state)].filter((file) => file.group === group).map(({ name }) => name))]
         .map((name) => versionsOf(state, group, name).removed)
         .filter(({ length }) => length > 0)
         .map(viewOfVersions),
@@ -208,7 +207,7 @@ function viewOfState(state: State): ReturnType<typeof viewOfModel> {
         .of(group)
         .map(({ daemon }) => `${daemon.user.id} ${DAEMONS.get(daemon.fingerprint)}`)
         .sort(),
-      past: [...eventsOf(state, { group: group.id, index: 0, position: 0 })]
+      past: eventsIn(state, group.id)
         .filter(({ type }) => ['joined', 'left', 'owner_changed'].includes(type))
         .map(({ type, user }) => `${type} ${user}`),
     })),
@@ -232,8 +231,8 @@ function viewOfVersions(versions: readonly File[]) {
 /** Everything that is derived, for comparison with what restoring derives from the rows alone. */
 function derivedOf(state: State) {
   return {
-    counts: [state.memberCount, state.requestCount, state.fileCount, state.shareCount, state.replyCount],
-    manifests: [...state.manifests].sort(),
+    counts: [{ ...state.totals }, shareCountOf(state), state.replyCount],
+    manifests: contentsOf(state),
     users: [...state.users.values()].map((user) => ({
       id: user.id,
       counts: [user.ownedGroups, user.shareCount, user.sessionCount, user.onlineCount, user.seenAt],
@@ -247,7 +246,9 @@ function derivedOf(state: State) {
       })),
     })),
     complete: [...state.groups.values()]
-      .flatMap((group) => [...group.files.values()].map((file) => `${group.id} ${file.name} ${file.completeCount}`))
+      .flatMap((group) =>
+        [...listedIn(state, group.id)].map((file) => `${group.id} ${file.name} ${file.completeCount}`),
+      )
       .sort(),
     sessions: [...state.sessionsByFingerprint].map(([fingerprint, { id }]) => `${fingerprint} ${id}`).sort(),
     clients: [...state.clientsByUse.values()].map(({ id, acked, replies }) => [id, acked, ...replies.keys()]),
@@ -258,7 +259,7 @@ function checkInvariants(state: State): void {
   for (const group of state.groups.values()) {
     assert.ok(group.members.has(group.owner.id), 'the owner is a member');
     for (const { user } of group.requests.values()) assert.not(group.members.has(user.id), 'no member asks to join');
-    for (const file of group.files.values()) {
+    for (const file of listedIn(state, group.id)) {
       assert.ok(file.completeCount >= 1, 'a listed file has a complete sharer');
       for (const { daemon } of file.sharers.values()) {
         assert.ok(group.members.has(daemon.user.id), 'every sharer is a member');
@@ -272,7 +273,7 @@ const test = suite('cluster/state properties');
 
 test('agrees with the dumb model after every command', () => {
   fc.assert(
-    fc.property(steps, fc.constantFrom(2, 3), (all, rules) => {
+    fc.property(steps, fc.constantFrom(2, 3, 4), (all, rules) => {
       const world = new World();
       world.runCluster('upgrade', { version: rules });
       const model = new Model(rules);
@@ -297,7 +298,6 @@ test('a snapshot gives back the same content, derived data and behaviour; a repl
       const twin = restoreFrom(chunks);
       assert.is(hashHex(twin), hashHex(world.state));
       assert.equal(derivedOf(twin), derivedOf(world.state));
-      assert.equal(snapshotOf(twin), chunks, 'the same state gives the same bytes');
       for (const one of all.slice(cut)) {
         const applied = runStep(world, one);
         for (let i = twin.index; i < world.log.length; i++) {
@@ -311,24 +311,6 @@ test('a snapshot gives back the same content, derived data and behaviour; a repl
         apply(replayed, i + 1, decodeCommand(entry));
       });
       assert.is(hashHex(replayed), hashHex(world.state));
-      assert.equal(snapshotOf(replayed), snapshotOf(world.state));
-    }),
-    OPTIONS,
-  );
-});
-
-test('a snapshot holds the state of its beginning, whatever is applied meanwhile', () => {
-  fc.assert(
-    fc.property(steps, fc.nat(120), (all, cut) => {
-      const world = World.ofToday();
-      for (const one of all.slice(0, cut)) runStep(world, one);
-      const expected = snapshotOf(world.state);
-      const snapshot = takeSnapshot(world.state, sha256);
-      for (const one of all.slice(cut)) runStep(world, one);
-      const chunks: Uint8Array[] = [];
-      for (let chunk = snapshot.next(); chunk !== null; chunk = snapshot.next()) chunks.push(chunk);
-      assert.equal(chunks, expected);
-      assert.is(world.state.witness, null);
     }),
     OPTIONS,
   );
@@ -360,7 +342,7 @@ test('two states with different content have different hashes', () => {
       const seen = new Map<string, string>();
       for (const one of all) {
         runStep(world, one);
-        const { a, b } = world.state.hash;
+        const [a, b] = [world.state.records.hash.a, world.state.storage.tables.map(({ digest }) => digest)];
         const content = JSON.stringify([viewOfState(world.state), derivedOf(world.state)]);
         const known = seen.get(content);
         // Equal views may differ in rows that no view shows (times of use), so only one direction holds.

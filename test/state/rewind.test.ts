@@ -51,7 +51,7 @@ test("the last copy of a snapshot's content cannot be evicted until the snapshot
   const { world, alice } = setUp();
   alice.commit([alice.put('f', 'old')]);
   ok(world.run('bob', 'create_snapshot', { ...G, name: 's' }));
-  const listing = () => new SnapshotSummary(world.state.groups.get('g')!.tree!.timeline.snapshots[0]!).read(10);
+  const listing = () => new SnapshotSummary(world.state.groups.get('g')!.tree!.snapshots[0]!).read(world.state, 10);
   const before = listing();
   alice.commit([alice.put('f', 'new'), alice.put('later')]);
   assert.is(listing(), before);
@@ -113,7 +113,7 @@ test('a restored file gets the holders of a folder, although a single share has 
   alice.commit([alice.remove('z')]);
   ok(world.run('alice', 'drop_copy', { ...G, file_name: 'a', manifest_hash: hashOf('old') }));
   await run('alice', { to: { revision }, path: 'f' });
-  assert.is(world.state.groups.get('g')!.files.get('f')!.completeCount, 1);
+  assert.is(world.state.entries.file(world.state.groups.get('g')!, 'f')!.completeCount, 1);
 });
 
 test("a snapshot's last copy in a single share is neither given up nor lost by a rename", () => {
@@ -126,8 +126,8 @@ test("a snapshot's last copy in a single share is neither given up nor lost by a
   refused(world.run('bob', 'give_up_copy', { ...old, others: 0 }), 'FORBIDDEN');
   assert.throws(() => alice.commit([alice.move('f', 'h')]), /unmovable/);
   alice.commit([alice.put('h', 'new'), alice.remove('f')]);
-  const summary = new SnapshotSummary(world.state.groups.get('g')!.tree!.timeline.snapshots[0]!);
-  summary.read(100);
+  const summary = new SnapshotSummary(world.state.groups.get('g')!.tree!.snapshots[0]!);
+  summary.read(world.state, 100);
   assert.is(summary.copies, 1);
 });
 

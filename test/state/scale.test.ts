@@ -1,26 +1,27 @@
-// Size and speed at 100,000 of everything: no command may cost more in a large state, and the whole must stay small. Times are CPU
-// time of this thread, so that a busy machine does not fail the test; the floors leave room for slow ones.
+// No command or query may cost more in a large group, and the heap may not grow with it. Cost is counted in rows that SQLite reads and
+// writes, and every statement's plan is checked, so a busy machine changes nothing.
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { apply } from '../../cluster/state/apply.ts';
-import { decodeCommand, encodeCommand } from '../../cluster/state/commands.ts';
-import { payloadOfCommit } from '../../cluster/state/commit-payload.ts';
-import { listFiles, listGroups } from '../../cluster/state/queries.ts';
-import { takeSnapshot } from '../../cluster/state/snapshot.ts';
+import { createState, loadState } from '../../cluster/state/open.ts';
+import { listFiles } from '../../cluster/state/queries.ts';
+import type { Database as StateDatabase } from '../../cluster/state/storage/database.ts';
+import { directoryTotals } from '../../cluster/state/totals.ts';
 import { changes } from '../../cluster/state/tree-queries.ts';
-import type { Command } from '../../cluster/state/types.ts';
-import { BATCH_ITEMS_MAX, type CommitStep } from '../../codec/tree-rpc.ts';
-import { manifestOf, TestFolder } from './folder.ts';
-import { contentOf, hashHex, ok, restoreFrom, sha256, snapshotOf, World } from './world.ts';
+import { databaseOf } from '../../cluster/store/state-file.ts';
+import { RULES_VERSION } from '../../codec/logged-commands.ts';
+import type { CommitStep } from '../../codec/tree-rpc.ts';
+import { MTIME_MS, manifestOf, TestFolder } from './folder.ts';
+import { checkTree } from './tree-invariants.ts';
+import { ok, World } from './world.ts';
 
-const COUNT = 100_000;
-/** To measure: FILES=100000. */
-const FOLDER_FILES = Number(process.env.FILES ?? 20_000);
-/** A quiet machine of 2025 does forty times as many. */
-const COMMANDS_PER_S_MIN = 5_000;
-const HEAP_BYTES_MAX = 100 * 1024 * 1024;
+const FILES = 6_000;
+const BATCH = 500;
+/** What a command that runs a job may cost: its budget, and a few rows for each entry of it. */
+const JOB_ROWS_MAX = 8_000;
+const SMALL_ROWS_MAX = 100;
 
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;
@@ -28,152 +29,146 @@ function heapBytes(): number {
   collectGarbage();
   return process.memoryUsage().heapUsed;
 }
-/** CPU time of this thread, in ms. */
-function cpuMs(work: () => void): number {
-  const before = process.threadCpuUsage();
-  work();
-  const { user, system } = process.threadCpuUsage(before);
-  return (user + system) / 1000;
+
+class Meter implements StateDatabase {
+  rows = 0;
+  /** The plans that read a whole table or sort a result, by their SQL. */
+  readonly scans = new Map<string, string>();
+  readonly #db: Database.Database;
+
+  constructor(image?: Buffer) {
+    this.#db = new Database(image ?? ':memory:');
+  }
+
+  exec(sql: string): void {
+    this.#db.exec(sql);
+  }
+
+  prepare(sql: string) {
+    const statement = databaseOf(this.#db).prepare(sql);
+    const plan = this.#db.prepare<unknown[], { detail: string }>(`EXPLAIN QUERY PLAN ${sql}`);
+    const steps = plan.all(Array.from(sql.matchAll(/\?/g), () => null));
+    const scan = steps.find(({ detail }) => /^SCAN (?!head|d$|CONSTANT|\(sub)|TEMP B-TREE FOR ORDER/.test(detail));
+    if (scan) this.scans.set(sql, scan.detail);
+    return {
+      run: (parameters: Parameters<typeof statement.run>[0]) => {
+        this.rows++;
+        return statement.run(parameters);
+      },
+      all: (parameters: Parameters<typeof statement.all>[0]) => {
+        const rows = statement.all(parameters);
+        this.rows += Math.max(1, rows.length);
+        return rows;
+      },
+    };
+  }
+
+  image(): Buffer {
+    return this.#db.serialize();
+  }
+
+  rowsOf(work: () => unknown): number {
+    const before = this.rows;
+    work();
+    return this.rows - before;
+  }
 }
-/** Spread over the key space, the same every time. */
-const scattered = (i: number) => (Math.imul(i, 2_654_435_761) >>> 0).toString(36);
+
+const pathOf = (i: number) => `project/${i % 2 === 0 ? 'flat' : `package-${i >> 4}`}/file-${i}`;
+const put = (path: string, text: string, expect = 0): CommitStep => {
+  return { op: 'put', path, expect, manifest: manifestOf(text), mtime_ms: MTIME_MS, executable: false };
+};
+
+function large() {
+  const meter = new Meter();
+  const world = new World();
+  world.state = createState(meter);
+  world.runCluster('upgrade', { version: RULES_VERSION });
+  world.people('alice', 'bob').group('g', 'alice', 'bob');
+  const [alice, bob] = [new TestFolder(world, 'alice'), new TestFolder(world, 'bob')];
+  const publish = (from: number, to: number): void => {
+    for (let first = from; first < to; first += BATCH) {
+      const batch = Array.from({ length: BATCH }, (_, i) => first + i);
+      alice.commit(batch.map((i) => put(pathOf(i), String(i))));
+      // Bob alone has every third.
+      bob.commit([], { hold: batch.map(String) });
+      alice.commit([], { release: batch.filter((i) => i % 3 === 0).map(String) });
+      world.log.length = 0;
+    }
+  };
+  const bounded = (what: string, rowsMax: number, work: () => unknown): void => {
+    const rows = meter.rowsOf(work);
+    assert.ok(rows <= rowsMax, `${what} took ${rows} rows`);
+  };
+  /** Runs the command and then its jobs. */
+  const inSteps = (what: string, work: () => unknown): void => {
+    bounded(what, JOB_ROWS_MAX, work);
+    let steps = 0;
+    for (; world.state.jobs.size > 0; steps++)
+      bounded(`a step of ${what}`, JOB_ROWS_MAX, () => world.runCluster('expire', { sessions: [] }));
+    assert.ok(steps > 2, `${what} took only ${steps} steps`);
+    assert.equal([...meter.scans], []);
+    checkTree(world.state);
+    meter.scans.clear();
+  };
+  return { meter, world, alice, bob, publish, bounded, inSteps };
+}
 
 const test = suite('cluster/state scale');
 
-test('simple commands: their rate, while groups become 50,000', () => {
-  const users = Array.from({ length: 100 }, (_, i) => `user${i}`);
-  const world = new World().people(...users);
-  const commands: Command[] = [];
-  for (let i = 0; i < COUNT / 2; i++) {
-    const [owner, guest] = [users[i % 100]!, users[(i + 1) % 100]!];
-    const payload = { group_id: `g${scattered(i)}` };
-    commands.push(world.next(owner, 'create_group', payload));
-    commands.push(world.next(guest, 'join_group', payload));
-  }
-  const spent = cpuMs(() => {
-    for (const command of commands) ok(world.commitUnlogged(command));
+test('the heap and a restart do not grow with the files', () => {
+  const { meter, world, publish } = large();
+  const sizes = [FILES, 4 * FILES].map((count, i) => {
+    publish(i * FILES, count);
+    world.state.save();
+    const copy = new Meter(meter.image());
+    return { heap: heapBytes(), restart: copy.rowsOf(() => loadState(copy)) };
   });
-  const rate = Math.round((commands.length / spent) * 1000);
-  console.log(`      ${rate} commands/s applied`);
-  assert.ok(rate > COMMANDS_PER_S_MIN, `${rate}/s`);
-  assert.is(world.state.groups.size, COUNT / 2);
-  const page = cpuMs(() => listGroups(world.state, world.actor('user1'), { after: 'gm', limit: 1000 }));
-  assert.ok(page < 200, `a page took ${page} ms`);
+  assert.is(sizes[1]!.restart, sizes[0]!.restart);
+  const bytesPerFile = (sizes[1]!.heap - sizes[0]!.heap) / (3 * FILES);
+  assert.ok(bytesPerFile < 60, `${bytesPerFile} bytes for each file`);
 });
 
-test('100,000 files: memory, listing, snapshot, restore', () => {
-  const before = heapBytes();
-  const world = new World().people('alice', 'bob').group('g', 'alice', 'bob');
-  const { piece_size, piece_count, size } = contentOf('x');
-  for (let i = 0; i < COUNT; i++) {
-    const manifest_hash = sha256(Buffer.from(`m${i}`)) as Uint8Array<ArrayBuffer>;
-    const sha1 = manifest_hash.slice(0, 20);
-    const payload = {
-      group_id: 'g',
-      file_name: `report ${scattered(i)}.pdf`,
-      manifest_hash,
-      sha1,
-      size,
-      piece_size,
-      piece_count,
-    };
-    const seq = 100 + i;
-    // Through bytes, as a follower gets it: strings must not keep the whole entry alive.
-    const entry = encodeCommand(world.command(i % 2 === 0 ? 'alice' : 'bob', 'share_file', payload, seq, seq));
-    world.index++;
-    ok(apply(world.state, world.index, decodeCommand(entry)));
-  }
-  const heap = heapBytes() - before;
-  console.log(`      ${(heap / 2 ** 20).toFixed(0)} MiB`);
-  assert.ok(heap < HEAP_BYTES_MAX, `${heap} bytes`);
-
-  const page = cpuMs(() =>
-    listFiles(world.state, world.actor('bob'), { group_id: 'g', after: 'report m', limit: 1000 }),
+test('an edit, a rename of everything, a page and totals cost a few rows', () => {
+  const { meter, world, alice, bob, publish, bounded } = large();
+  publish(0, FILES);
+  bob.pull();
+  const asBob = [world.state, world.actor('bob')] as const;
+  const feed = () => changes(...asBob, { group_id: 'g', since: bob.since, after: null, by_id: true }).changes;
+  const [edit, move] = [bob.put(pathOf(0), 'edited'), bob.move('project', 'p')];
+  bounded('an edit', SMALL_ROWS_MAX, () => alice.commit([edit]));
+  bounded('a rename', SMALL_ROWS_MAX, () => alice.commit([move]));
+  bounded('the feed', SMALL_ROWS_MAX, () =>
+    assert.equal(
+      feed().map(({ path }) => path),
+      ['p/flat/file-0', 'p'],
+    ),
   );
-  assert.ok(page < 200, `a page took ${page} ms`);
-
-  let snapshot = takeSnapshot(world.state, sha256);
-  const begin = cpuMs(() => {
-    snapshot.close();
-    snapshot = takeSnapshot(world.state, sha256);
-  });
-  const slice = cpuMs(() => snapshot.next());
-  snapshot.close();
-  console.log(`      a snapshot begins in ${begin.toFixed(1)} ms, its first chunk takes ${slice.toFixed(1)} ms`);
-  assert.ok(begin < 1000, `${begin} ms`);
-
-  const chunks = snapshotOf(world.state);
-  const twin = restoreFrom(chunks);
-  assert.is(hashHex(twin), hashHex(world.state));
-});
-
-test('leaving with 20,000 files takes time by what it ends, and others go on', () => {
-  const world = new World().people('alice', 'bob').group('g', 'alice', 'bob');
-  for (let i = 0; i < 20_000; i++) {
-    const seq = 100 + i;
-    const payload = { group_id: 'g', file_name: `f${scattered(i)}`, ...contentOf('x') };
-    ok(world.commitUnlogged(world.command('bob', 'share_file', payload, seq, seq)));
-  }
-  ok(world.share('alice', 'g', 'mine'));
-  const leave = world.command('bob', 'leave_group', { group_id: 'g' }, 100_000, 100_000);
-  let events = 0;
-  const spent = cpuMs(() => {
-    events = ok(world.commitUnlogged(leave)).events.length;
-  });
-  assert.is(events, 20_001);
-  assert.is(world.state.fileCount, 1);
-  assert.ok(spent < 3000, `${spent} ms`);
-});
-
-test('a large folder: puts, holds, the feed, one edit, and a move of all', () => {
-  const before = heapBytes();
-  const world = World.ofToday().people('alice', 'bob').group('g', 'alice', 'bob');
-  const [alice, bob] = [new TestFolder(world, 'alice'), new TestFolder(world, 'bob')];
-  const commitMs = (folder: TestFolder, steps: CommitStep[], hold: string[] = []) => {
-    const entry = encodeCommand(world.next(folder.daemon, 'commit', payloadOfCommit(folder.params(steps, { hold }))));
-    folder.token++;
-    return cpuMs(() => {
-      const { reply } = apply(world.state, ++world.index, decodeCommand(entry));
-      assert.is((reply as { result?: { outcome: string } }).result?.outcome, 'applied');
-    });
-  };
-  const put = (path: string, text: string): CommitStep => ({
-    op: 'put',
-    path,
-    expect: 0,
-    manifest: manifestOf(text),
-    mtime_ms: world.at,
-    executable: false,
-  });
-  // One file in ten has the same content.
-  const textOf = (i: number) => (i % 10 === 0 ? '' : String(i));
-  let [putMs, holdMs] = [0, 0];
-  for (let first = 0; first < FOLDER_FILES; first += BATCH_ITEMS_MAX) {
-    const batch = Array.from({ length: BATCH_ITEMS_MAX }, (_, i) => first + i);
-    putMs += commitMs(
-      alice,
-      batch.map((i) => put(`project/packages/${scattered(i >> 3)}/${scattered(i)}.js`, textOf(i))),
-    );
-    holdMs += commitMs(bob, [], batch.map(textOf));
-  }
-  assert.is(world.state.shareCount, 2 * FOLDER_FILES);
-  const heap = heapBytes() - before;
-  const feedMs = cpuMs(() => assert.is(bob.pull().length, world.state.entryCount));
-  const editMs = commitMs(alice, [put('project/new', 'new')]);
-  const pageMs = cpuMs(() => {
-    assert.is(
-      changes(world.state, world.actor('bob'), { group_id: 'g', since: bob.since, after: null }).changes.length,
-      1,
-    );
-  });
-  const moveMs = commitMs(alice, [{ op: 'move', path: 'project', expect: bob.tree.get('project')!.revision, to: 'p' }]);
-  const each = (ms: number) => `${((ms * 1000) / FOLDER_FILES).toFixed(1)} µs`;
-  console.log(
-    `      a file: ${Math.round(heap / FOLDER_FILES)} bytes, put ${each(putMs)}, hold ${each(holdMs)}, feed ${each(feedMs)}, move ${each(moveMs)}`,
+  bounded('totals', SMALL_ROWS_MAX, () =>
+    assert.is(directoryTotals(...asBob, { group_id: 'g', path: 'p' }).files, FILES),
   );
-  assert.ok(heap < FOLDER_FILES * 1_500, `${heap} bytes`);
-  assert.ok(Math.max(putMs, holdMs, feedMs, moveMs) < (FOLDER_FILES / COMMANDS_PER_S_MIN) * 1000);
-  assert.ok(editMs + pageMs < 200, `one edit took ${editMs} ms, and its page ${pageMs} ms`);
+  bounded('a page', 4 * SMALL_ROWS_MAX, () =>
+    listFiles(...asBob, { group_id: 'g', after: 'p/flat/file-3', limit: 50 }),
+  );
+  assert.equal([...meter.scans], []);
+});
+
+test('a leave, the end of a history and the removal of a group are done in bounded steps', () => {
+  const { world, alice, publish, inSteps } = large();
+  publish(0, FILES);
+  inSteps('a leave', () => ok(world.run('bob', 'leave_group', { group_id: 'g' })));
+
+  alice.pull();
+  const old = [...alice.tree.values()].filter(({ kind }) => kind === 'file').slice(0, FILES / 2);
+  for (let first = 0; first < old.length; first += BATCH)
+    alice.commit(old.slice(first, first + BATCH).map(({ path, revision }) => put(path, `new ${path}`, revision)));
+  inSteps('a lower quota', () => {
+    ok(world.runCluster('set_limits', { groups_per_user: 1, files_per_user: 10 * FILES, history_per_group: 1 << 20 }));
+    alice.commit([put('last', 'last')]);
+  });
+
+  inSteps('a removal', () => ok(world.runCluster('remove_group', { group_id: 'g' })));
+  assert.is(world.state.storage.number('SELECT count(*) FROM entries'), 0);
 });
 
 test.run();

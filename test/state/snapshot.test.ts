@@ -1,20 +1,24 @@
+// The state as it is stored, its hash and its scrub; and the snapshots of the earlier releases as hostile input.
+
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import * as v from 'valibot';
 import { StoredReply } from '../../cluster/state/caller-records.ts';
 import { UnknownCommandError } from '../../cluster/state/commands.ts';
-import { SNAPSHOT_CHUNK_BYTES_MAX } from '../../cluster/state/limits.ts';
-import { takeSnapshot } from '../../cluster/state/snapshot.ts';
-import { emptyState } from '../../cluster/state/state.ts';
-import { decodeCbor, encodeCbor } from '../../codec/cbor.ts';
-import { isMtError } from '../../codec/errors.ts';
-import { contentOf, hashHex, ok, refused, restoreFrom, sha256, snapshotOf, World } from './world.ts';
+import { Scrub, scrubAll } from '../../cluster/state/scrub.ts';
+import type { State } from '../../cluster/state/state.ts';
+import { isDamage } from '../../cluster/store/database.ts';
+import { encodeCbor } from '../../codec/cbor.ts';
+import { SEED } from '../harness/seed.ts';
+import { Prng } from '../sim/prng.ts';
+import { converted, releasedSnapshotOf } from './released-form.ts';
+import { listedIn } from './rows.ts';
+import { closeState, contentOf, emptyState, hashHex, ok, refused, restoreFrom, snapshotOf, World } from './world.ts';
 
 const test = suite('cluster/state snapshot');
 
 /** Every table has rows, some many. */
-function busy(files = 3000): World {
-  const world = World.ofToday().people('alice', 'bob', 'carol').group('g', 'alice', 'bob');
+function busy(files = 3000, rules?: number): World {
+  const world = World.ofToday(rules).people('alice', 'bob', 'carol').group('g', 'alice', 'bob');
   ok(world.run('carol', 'join_group', { group_id: 'g' }));
   for (let i = 0; i < files; i++) {
     ok(world.share('alice', 'g', `file ${i} ${'ä'.repeat(i % 40)}`, `content ${i}`));
@@ -37,104 +41,94 @@ test('an empty state goes and comes', () => {
   assert.is(hashHex(restoreFrom(snapshotOf(state))), hashHex(state));
 });
 
-test('chunks are bounded, and the same bytes come from a restored state', () => {
-  const world = busy();
-  const chunks = snapshotOf(world.state);
-  assert.ok(chunks.length > 10);
-  for (const chunk of chunks) assert.ok(chunk.length <= SNAPSHOT_CHUNK_BYTES_MAX);
-  const twin = restoreFrom(chunks);
-  assert.is(hashHex(twin), hashHex(world.state));
-  assert.equal(twin.limits, { groupsPerUser: 50, filesPerUser: 60_000 });
-  assert.equal(snapshotOf(twin), chunks);
+test('a stored state has the same hash, and passes the scrub', () => {
+  const { state } = busy();
+  const twin = restoreFrom(snapshotOf(state));
+  assert.is(hashHex(twin), hashHex(state));
+  assert.ok(scrubAll(twin) > 2 * 3000);
 });
 
-test('commands between two chunks do not show', () => {
-  const world = busy();
-  const expected = snapshotOf(world.state);
-  const snapshot = takeSnapshot(world.state, sha256);
-  assert.is(snapshot.index, world.index);
-  const chunks: Uint8Array[] = [];
-  let i = 0;
-  for (let chunk = snapshot.next(); chunk !== null; chunk = snapshot.next()) {
-    chunks.push(chunk);
-    const name = (n: number) => `file ${n} ${'ä'.repeat(n % 40)}`;
-    ok(world.run('alice', 'remove_file', { group_id: 'g', file_name: name(2999 - i) }));
-    ok(world.run('alice', 'stop_share', { group_id: 'g', file_name: name(i * 20) }));
-    ok(world.share('alice', 'g', name(i * 20), 'new content'));
-    ok(world.share('alice', 'g', `extra ${i}`));
-    i++;
+test('a scrub stays right while commands change the rows before and behind it', () => {
+  const world = busy(300);
+  const scrub = new Scrub(world.state);
+  for (let i = 0; scrub.step(7); i++) {
+    ok(world.replace('alice', 'g', `file ${(i * 37) % 300} ${'ä'.repeat(((i * 37) % 300) % 40)}`, `new ${i}`, null));
+    if (i % 10 === 0) world.state.save();
+    if (i > 150) while (scrub.step(1_000));
   }
-  assert.equal(chunks, expected);
-  assert.is.not(hashHex(world.state), hashHex(restoreFrom(chunks)));
+  assert.ok(scrub.rowCount > 600);
 });
 
-test('one at a time; a closed one frees its place and ends', () => {
-  const { state } = busy(3);
-  const first = takeSnapshot(state, sha256);
-  assert.throws(() => takeSnapshot(state, sha256), /one snapshot at a time/);
-  first.next();
-  first.close();
-  assert.is(first.next(), null);
-  const second = takeSnapshot(state, sha256);
-  first.close();
-  assert.is.not(state.witness, null, 'a late close of the first is harmless');
-  second.close();
-});
-
-test('every flipped byte, lost, repeated or swapped chunk is noticed', () => {
-  const chunks = snapshotOf(busy(800).state);
-  const damaged = (change: (copy: Uint8Array[]) => void) => {
-    const copy = chunks.map((chunk) => new Uint8Array(chunk));
-    change(copy);
+test('no flipped byte of a stored state changes what it says: loading or the scrub notices it', () => {
+  const { state } = busy(20);
+  const contentOf = (one: State) => JSON.stringify(one.storage.tables.map((table) => table.select(null, 'true')));
+  const image = snapshotOf(state);
+  const listing = (one: State) =>
+    listedIn(one).map(({ name, content }) => [
+      name,
+      [...one.entries.withContent(one.groups.get('g')!, content.manifestHash)].length,
+    ]);
+  const expected = [contentOf(state), listing(state), hashHex(state)];
+  const used = [...image.keys()].filter((at) => image[at] !== 0);
+  const random = new Prng(SEED);
+  let noticed = 0;
+  for (let i = 0; i < 300; i++) {
+    const damaged = Buffer.from(image);
+    damaged[random.pick(used)]! ^= 1 << random.int(0, 7);
+    let twin: State;
     try {
-      restoreFrom(copy);
+      twin = restoreFrom(damaged);
+      scrubAll(twin);
     } catch (error) {
-      if (isMtError(error, 'INTEGRITY') || error instanceof UnknownCommandError) return;
-      throw error;
+      assert.ok(isDamage(error), String(error));
+      noticed++;
+      continue;
     }
-    assert.unreachable('damage went unnoticed');
-  };
-  for (let which = 0; which < chunks.length; which++) {
-    const size = chunks[which]!.length;
-    for (let at = 0; at < size; at += Math.max(1, Math.floor(size / 40))) {
-      damaged((copy) => {
-        copy[which]![at]! ^= 1 << (at % 8);
-      });
-    }
-    damaged((copy) => copy.splice(which, 1));
-    damaged((copy) => copy.splice(which, 0, copy[which]!));
-    if (which > 0) damaged((copy) => copy.splice(which - 1, 2, copy[which]!, copy[which - 1]!));
-    damaged((copy) => copy.splice(which));
+    assert.equal([contentOf(twin), listing(twin), hashHex(twin)], expected);
+    closeState(twin);
+  }
+  assert.ok(noticed > 150, `${noticed} were noticed`);
+});
+
+test('the scrub notices a missing row, and an index that lacks one', () => {
+  for (const sql of ['DELETE FROM events WHERE rowid = 3', 'DELETE FROM contents WHERE entry = 3']) {
+    const { state } = busy(5);
+    state.storage.database.exec(sql);
+    assert.throws(() => scrubAll(state), isDamage, sql);
   }
 });
 
-test('a state whose hash has drifted from its content is not taken over', () => {
-  const { state } = busy(3);
-  state.hash.a ^= 1;
+test('a state of a newer program halts instead of being taken for damage', () => {
+  const { state } = busy(1);
+  state.version = 99;
   assert.throws(
     () => restoreFrom(snapshotOf(state)),
-    (error: Error) => isMtError(error, 'INTEGRITY'),
-  );
-});
-
-test('a snapshot of a newer program halts instead of being taken for damage', () => {
-  const head = (format: number, version: number) => encodeCbor(['head', format, 5, 0, version, 1, 1, 0, 0, 0]);
-  assert.throws(
-    () => restoreFrom([new Uint8Array(head(3, 1))]),
     (error: Error) => error instanceof UnknownCommandError,
   );
+  const head = new Uint8Array(encodeCbor(['head', 99]));
   assert.throws(
-    () => restoreFrom([new Uint8Array(head(1, 99))]),
+    () => converted([head]),
     (error: Error) => error instanceof UnknownCommandError,
   );
 });
 
-test('under rules 1 a snapshot is what release 0.1.0 reads', () => {
-  const { state } = new World().people('alice');
-  const [head] = snapshotOf(state);
-  const [name, format, ...rest] = decodeCbor(head!, v.array(v.unknown()), 'head');
-  assert.equal([name, format, rest.length], ['head', 1, 8]);
-  assert.is(restoreFrom(snapshotOf(state)).elapsed, state.now);
+test('every flipped byte, lost, repeated or swapped chunk of a released snapshot is noticed', () => {
+  const chunks = releasedSnapshotOf(busy(150, 3).state);
+  const isRefused = (others: readonly Uint8Array[]) =>
+    assert.throws(
+      () => converted(others),
+      (error: Error) => isDamage(error) || error instanceof UnknownCommandError,
+    );
+  const random = new Prng(SEED);
+  for (const [at, chunk] of chunks.entries()) {
+    isRefused(chunks.toSpliced(at, 1));
+    isRefused(chunks.toSpliced(at, 0, chunk));
+    if (at > 0) isRefused(chunks.toSpliced(at - 1, 2, chunk, chunks[at - 1]!));
+    for (let i = 0; i < 4; i++) {
+      const where = random.int(0, chunk.length - 1);
+      isRefused(chunks.with(at, chunk.with(where, chunk[where]! ^ (1 << random.int(0, 7)))));
+    }
+  }
 });
 
 test('what an error says is no part of the state: two releases may word it in two ways', () => {
@@ -151,12 +145,12 @@ test('what an error says is no part of the state: two releases may word it in tw
 });
 
 test('a row that names its table in another way than by its number is damage, not a fault', () => {
-  const [head] = snapshotOf(emptyState());
+  const [head] = releasedSnapshotOf(emptyState());
   for (const name of ['constructor', '1', [1], null, -1, 99]) {
     const rows = encodeCbor(['rows', [[name, 'alice', 1, 1, 1, 1, '', '', 1]]]);
     assert.throws(
-      () => restoreFrom([head!, new Uint8Array(rows)]),
-      (error: Error) => isMtError(error, 'INTEGRITY') && error.message.includes('unknown table'),
+      () => converted([head!, new Uint8Array(rows)]),
+      (error: Error) => isDamage(error) && error.message.includes('unknown table'),
     );
   }
 });

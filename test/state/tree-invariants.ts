@@ -1,77 +1,163 @@
-// What must hold of every tree after every command, recomputed from the records the slow way.
+// What must hold of the trees after every command, recomputed from the rows the slow way.
 import assert from 'node:assert/strict';
 import { receives } from '../../cluster/state/folders.ts';
 import { entrySizeOf, metadataSizeOf } from '../../cluster/state/limits.ts';
-import type { File, Group } from '../../cluster/state/records.ts';
+import { COUNTED, type Group } from '../../cluster/state/records.ts';
 import type { State } from '../../cluster/state/state.ts';
-import { versionsOf } from '../../cluster/state/versions.ts';
-import { isInsideLink, parentOf, pathOfFileName, pathProblem } from '../../codec/group-path.ts';
+import type { Directory } from '../../cluster/state/tables/directories.ts';
+import type { Entry } from '../../cluster/state/tables/entry.ts';
+import { versionsAt } from '../../cluster/state/versions.ts';
+import { isInsideLink, parentOf, pathProblem } from '../../codec/group-path.ts';
+
+const sum = (numbers: readonly number[]) => numbers.reduce((a, b) => a + b, 0);
+const bytesOf = (entry: Entry) => (entry.kind === 'file' ? metadataSizeOf(entry.content) : entrySizeOf(entry));
+const isIn = (inner: Directory | null, outer: Directory): boolean =>
+  inner !== null && (inner.id === outer.id || isIn(inner.parent, outer));
+
+/** Every row of the group. */
+export function rowsOf(state: State, { number }: Group): Entry[] {
+  return state.entries.select(null, 'tree = ?', number);
+}
 
 export function checkTree(state: State): void {
-  if (state.version < 3) return assert.equal(state.trees.size, 0);
   const groups = [...state.groups.values()];
-  for (const group of groups) checkGroup(state, group);
-  const entries = groups.flatMap(({ tree }) => tree?.feed.items() ?? []);
-  assert.equal(state.entryCount + state.tombstoneCount, entries.length);
-  const files = [...groups.flatMap((group) => group.files.items()), ...state.retired.items()];
+  const rows = groups.flatMap((group) => checkGroup(state, group));
+  for (const what of COUNTED) assert.equal(state.totals[what], sum(groups.map(({ counts }) => counts[what])), what);
   for (const user of state.users.values()) {
-    const ofFiles = files.filter(({ publisher }) => publisher === user).map(({ content }) => metadataSizeOf(content));
-    const ofEntries = entries.filter(({ maker }) => maker === user).map(entrySizeOf);
-    assert.equal(
-      user.metadataBytes,
-      [...ofFiles, ...ofEntries].reduce((sum, bytes) => sum + bytes, 0),
-    );
+    const own = rows.filter(({ publisher }) => publisher === user);
+    assert.equal(user.metadataBytes, sum(own.map(bytesOf)));
+    assert.equal(user.retiredBytes, sum(own.filter(({ retired }) => retired > 0).map(bytesOf)));
     const shared = user.daemons.items().flatMap((daemon) => {
-      const own = files.filter(({ sharers }) => sharers.get(daemon)?.daemon === daemon);
-      assert.equal(daemon.shareCount, own.length);
-      return own;
+      const held = rows.filter(({ sharers }) => sharers.get(daemon)?.daemon === daemon);
+      assert.equal(daemon.shareCount, held.length);
+      return held;
     });
     assert.equal(user.shareCount, shared.filter(({ retired }) => retired === 0).length);
   }
-  const sets = [...new Set(files.map(({ sharers }) => sharers))];
-  const spelled = sets.map((set) =>
-    set.values().map(({ daemon, complete }) => [daemon.user.id, daemon.fingerprint, complete]),
-  );
-  assert.equal(new Set(spelled.map(String)).size, sets.length, 'equal sets of sharers are one object');
-  assert.equal(state.sharerSets.sharerCount, spelled.flat().length);
-  assert.equal(state.sharerSets.fileCount, files.filter(({ sharers }) => sharers.size > 0).length);
   for (const { group, daemon, mode } of state.folders.items()) {
     assert.ok(group.members.has(daemon.user.id), 'a folder is that of a member');
     assert.equal(daemon.user.daemons.get(daemon.fingerprint), daemon);
     if (receives(mode)) assert.ok(state.keepers.get(group, daemon), 'a receiving folder keeps its group');
   }
+  if (state.jobs.size > 0) return;
+  const count = (table: string, where = 'true') => state.storage.number(`SELECT count(*) FROM ${table} WHERE ${where}`);
+  const ended = `tree NOT IN (${groups.map(({ number }) => number)})`;
+  for (const table of ['entries', 'spans', 'events', 'directories', 'moves', 'sharer_sets', 'revisions']) {
+    assert.equal(
+      state.storage.database.prepare(`SELECT 1 FROM ${table} WHERE ${ended}`).all([]).length,
+      0,
+      `${table} of an ended group`,
+    );
+  }
+  assert.equal(count('contents'), state.totals.files + state.totals.versions);
+  assert.equal(count('manifests'), new Set(rows.map(({ manifest }) => manifest).filter((rowid) => rowid > 0)).size);
+  assert.equal(count('sharer_sets', "left_by > ''"), 0);
+  assert.equal(count('tallies', 'dir % 2 = 0 AND dir NOT IN (SELECT id FROM directories)'), 0);
 }
 
-function checkGroup(state: State, group: Group): void {
-  const { tree } = group;
-  const listed = group.files.items();
-  const versions = [...listed, ...state.retired.items().filter((file) => file.group === group)];
-  if (tree === null) return assert.equal(versions.length, 0);
-  const entries = tree.entries.items();
-  const filePaths = entries.filter(({ kind }) => kind === 'file').map(({ path }) => path);
-  assert.deepEqual(filePaths, listed.map(({ name }) => pathOfFileName(name)).sort());
-  assert.equal(tree.feed.size, entries.length + tree.tombstones.size);
+function checkGroup(state: State, group: Group): Entry[] {
+  const { tree, counts, number } = group;
+  const rows = rowsOf(state, group);
+  const entries = rows.filter(({ retired, kind }) => retired === 0 && kind !== 'removed');
+  const versions = rows.filter(({ retired }) => retired > 0);
+  const spans = state.spans.table.select(null, 'tree = ?', number);
+  const events = state.events.table.select(null, 'tree = ?', number);
+  const moves = state.directories.moves.select(null, 'tree = ?', number);
+  assert.deepEqual(Object.fromEntries(COUNTED.map((what) => [what, counts[what]])), {
+    files: entries.filter(({ kind }) => kind === 'file').length,
+    entries: tree ? entries.length : 0,
+    tombstones: rows.length - entries.length - versions.length,
+    versions: versions.length,
+    versionBytes: sum(versions.map(bytesOf)),
+    trashBytes: sum(versions.filter(({ removed }) => removed).map(bytesOf)),
+    spans: spans.filter(({ pinned }) => !pinned).length,
+    pinnedSpans: spans.filter(({ pinned }) => pinned).length,
+    events: events.length,
+    fetches: events.filter(({ type }) => type === 'fetched').length,
+    moves: moves.length,
+  });
+  assert.equal(
+    new Set(rows.map(({ dir, leaf, retired }) => [dir.id, leaf, retired].join())).size,
+    rows.length,
+    'a place has one current row',
+  );
+  const sets = state.sharerSets.table.select(null, 'tree = ?', number).map(({ id }) => id);
+  assert.deepEqual(
+    new Set(sets),
+    new Set(rows.map(({ sharers }) => sharers.id).filter((id) => id > 0)),
+    'the sets are those in use',
+  );
+  const directories = state.directories.table
+    .select(null, 'tree = ?', number)
+    .map(({ id }) => state.directories.get(id));
+  const used = new Set([
+    ...rows.map(({ dir }) => dir.id),
+    ...spans.map(({ dir }) => dir),
+    ...moves.flatMap(({ dir, old_parent }) => [dir, old_parent]),
+  ]);
+  for (const directory of [state.directories.topOf(group), ...directories])
+    checkDirectory(state, directory, rows, directories, used);
+  for (const file of rows) if (file.kind === 'file') checkVersion(state, file);
+  if (tree === null) return rows;
+  const kinds = new Map(entries.map(({ path, kind }) => [path, kind]));
+  assert.equal(kinds.size, entries.length, 'paths are unique');
   assert.equal(new Set(entries.map(({ id }) => id)).size, entries.length, 'ids are unique');
-  for (const { path, kind, target, revision } of entries) {
+  for (const { path, kind, target, pathRevision, dir } of entries) {
     assert.equal(pathProblem(path), null);
-    assert.ok(revision <= tree.revision);
-    assert.ok(!tree.tombstones.has(path));
-    const parent = parentOf(path) === '' ? 'directory' : tree.entries.get(parentOf(path))?.kind;
-    assert.ok(parent === 'directory' || parent === 'file', `${path} has a parent`);
+    assert.ok(pathRevision <= tree.revision && !dir.isDisplaced);
+    assert.match(
+      parentOf(path) === '' ? 'directory' : (kinds.get(parentOf(path)) ?? ''),
+      /directory|file/,
+      `${path} has a parent`,
+    );
     if (kind === 'link') assert.ok(isInsideLink(path, target));
   }
-  assert.equal(tree.contents.size, versions.length);
-  for (const file of versions) checkVersion(state, file);
+  for (const id of tree.locks.keys()) assert.equal(state.entries.withId(group, id)?.kind, 'file');
+  return rows;
 }
 
-function checkVersion(state: State, file: File): void {
-  const { group, name } = file;
-  assert.equal(group.tree!.contents.get(file), file);
-  assert.equal(file.completeCount, file.sharers.values().filter(({ complete }) => complete).length);
+function checkDirectory(
+  state: State,
+  directory: Directory,
+  rows: readonly Entry[],
+  all: readonly Directory[],
+  used: ReadonlySet<number>,
+): void {
+  const inside = rows.filter(({ dir, kind }) => kind !== 'removed' && isIn(dir, directory));
+  const keyOf = ({ sharers, retired, kind, publisher }: Entry) =>
+    [sharers.id, retired > 0 ? 'version' : kind, publisher?.id ?? ''].join();
+  const expected = [...Map.groupBy(inside, keyOf)].map(([key, same]) =>
+    [key, same.length, sum(same.map(({ content }) => content.size)), sum(same.map(bytesOf))].join(),
+  );
+  const tallies = state.tallies
+    .of(directory)
+    .map((one) =>
+      [one.sharers, one.kind, one.owner, one.count, one.mebibytes * 2 ** 20 + one.bytes, one.metadata].join(),
+    );
+  assert.deepEqual(tallies.sort(), expected.sort(), `the tallies of "${directory.prefix}"`);
+  if (directory.row === null) return;
+  const below = all.filter((other) => isIn(other, directory));
+  assert.ok(
+    below.some(({ id }) => used.has(id)),
+    `"${directory.prefix}" is in use`,
+  );
+  assert.equal(directory.row.depth, Math.max(...below.map(({ level }) => level - directory.level)));
+  assert.equal(
+    directory.row.climb,
+    Math.max(0, ...inside.map(({ row, dir }) => row!.climb - (dir.level - directory.level))),
+  );
+}
+
+function checkVersion(state: State, file: Entry): void {
+  const { group } = file;
+  assert.ok(
+    [...state.entries.withContent(group, file.content.manifestHash)].some(({ row }) => row!.rowid === file.row!.rowid),
+  );
   for (const { daemon } of file.sharers.values()) assert.ok(group.members.has(daemon.user.id));
-  const { earlier } = versionsOf(state, group, name);
-  if (file.retired > 0) return assert.ok(earlier.length === 0 || group.files.has(name), 'earlier versions have a file');
-  assert.ok(file.began > 0);
+  const { earlier } = versionsAt(state, file);
+  if (file.retired > 0)
+    return assert.ok(earlier.length === 0 || state.entries.live(file)?.kind === 'file', 'earlier versions have a file');
+  assert.equal(file.began > 0, state.version >= 3);
   const numbers = [...earlier, file].map(({ version }) => version);
   assert.deepEqual(
     numbers,

@@ -1,15 +1,16 @@
 // Random commits, mixed with the older commands, from rules 2 through the upgrade. Commits are checked against a naive tree in a Map; after
 // every command the invariants hold, a replica fed by `changes` equals the tree, and a restored snapshot behaves as the original does.
+
 import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { apply } from '../../cluster/state/apply.ts';
 import { decodeCommand } from '../../cluster/state/commands.ts';
-import { takeSnapshot } from '../../cluster/state/snapshot.ts';
 import type { Applied } from '../../cluster/state/types.ts';
 import { fileNameOfPath, isBelow, isInsideLink, parentOf } from '../../codec/group-path.ts';
 import type { Change, CommitStep } from '../../codec/tree-rpc.ts';
 import { hashOf, realContentOf, TestFolder } from './folder.ts';
+import { contentsOf, shareCountOf } from './rows.ts';
 import { checkTree } from './tree-invariants.ts';
 import { hashHex, restoreFrom, sha256, snapshotOf, World } from './world.ts';
 
@@ -189,14 +190,9 @@ class Run {
 
 /** Everything that a refused commit must leave alone. */
 function hashesOf({ state }: World): unknown {
-  const { tree, files } = state.groups.get('g')!;
-  const records = [
-    ...(tree ? [tree, ...tree.feed.items(), ...tree.revisionTimes] : []),
-    ...files.items(),
-    ...state.retired.items(),
-    ...state.folders.items(),
-  ];
-  return [state.shareCount, state.keepers.size, records.map((record) => record.row())];
+  const { tree } = state.groups.get('g')!;
+  const records = [...(tree ? [tree] : []), ...state.folders.items()].map((record) => record.row());
+  return [shareCountOf(state), state.keepers.size, records, state.storage.tables.map(({ digest }) => digest)];
 }
 
 const test = suite('cluster/state tree properties');
@@ -213,13 +209,16 @@ test('commits agree with the naive tree, and the feed keeps a replica equal', ()
         const fresh = new TestFolder(run.world, 'alice');
         for (const folder of [replica, fresh]) folder.pull();
         assert.equal(Object.fromEntries(replica.tree), Object.fromEntries(fresh.tree));
-        assert.is(fresh.tree.size, run.world.state.entryCount);
+        assert.is(fresh.tree.size, run.world.state.totals.entries);
       }
       for (const what of run.seen) seen.add(what);
       run.world.runCluster('remove_group', G);
       const { state } = run.world;
       checkTree(state);
-      assert.equal([state.trees.size, state.folders.size, state.manifests.size, state.shareCount], [0, 0, 0, 0]);
+      assert.equal(
+        [state.totals.entries, state.folders.size, contentsOf(state).length, shareCountOf(state)],
+        [0, 0, 0, 0],
+      );
       assert.is(hashHex(restoreFrom(snapshotOf(state))), hashHex(state));
     }),
     OPTIONS,
@@ -228,7 +227,7 @@ test('commits agree with the naive tree, and the feed keeps a replica equal', ()
   assert.equal([...seen].sort(), all);
 });
 
-test('a snapshot taken while commands go on has the earlier state, which then behaves as the original', () => {
+test('a stored state behaves as the original', () => {
   fc.assert(
     fc.property(history, ([before, after]) => {
       const run = new Run(before);
@@ -236,16 +235,11 @@ test('a snapshot taken while commands go on has the earlier state, which then be
       const cut = after.length >> 1;
       for (const one of after.slice(0, cut)) run.act(one);
       const still = snapshotOf(world.state);
-      const snapshot = takeSnapshot(world.state, sha256);
       for (const one of after.slice(cut)) run.act(one);
-      const chunks: Uint8Array[] = [];
-      for (let chunk = snapshot.next(); chunk !== null; chunk = snapshot.next()) chunks.push(chunk);
-      assert.ok(Buffer.concat(chunks).equals(Buffer.concat(still)));
-      const twin = restoreFrom(chunks);
+      const twin = restoreFrom(still);
       checkTree(twin);
       for (const entry of world.log.slice(twin.index)) apply(twin, twin.index + 1, decodeCommand(entry));
       assert.is(hashHex(twin), hashHex(world.state));
-      assert.ok(Buffer.concat(snapshotOf(twin)).equals(Buffer.concat(snapshotOf(world.state))));
     }),
     OPTIONS,
   );

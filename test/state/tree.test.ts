@@ -1,17 +1,10 @@
 // A group's tree under log rules 3: commits, the change feed and the queries of a folder.
+
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { StoredReply } from '../../cluster/state/caller-records.ts';
 import { payloadOfCommit } from '../../cluster/state/commit-payload.ts';
-import { eventsOf } from '../../cluster/state/history.ts';
-import {
-  FETCHED_PER_GROUP_MAX,
-  FOLDERS_PER_MEMBER_MAX,
-  MOVE_EVENTS_MAX,
-  REFUSALS_MAX,
-  TOMBSTONES_MAX,
-  TOMBSTONES_PER_GROUP_MIN,
-} from '../../cluster/state/limits.ts';
+import { FOLDERS_PER_MEMBER_MAX, MOVE_EVENTS_MAX, REFUSALS_MAX } from '../../cluster/state/limits.ts';
 import { locateFile } from '../../cluster/state/locating.ts';
 import { listFiles } from '../../cluster/state/queries.ts';
 import { changes, checkContents, checkPast, listDevices } from '../../cluster/state/tree-queries.ts';
@@ -19,13 +12,14 @@ import { listVersions } from '../../cluster/state/version-queries.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import type { CommitStep } from '../../codec/tree-rpc.ts';
 import { hashOf, MTIME_MS, manifestOf, realContentOf, TestFolder } from './folder.ts';
+import { eventsIn } from './rows.ts';
 import { ALL, hashHex, ok, refused, restoreFrom, START_MS, snapshotOf, tokenOf, told, World } from './world.ts';
 
 const test = suite('cluster/state tree');
 const G = { group_id: 'g' };
 
-function team() {
-  const world = World.ofToday().people('alice', 'bob', 'carol').group('g', 'alice', 'bob', 'carol');
+function team(rules?: number) {
+  const world = World.ofToday(rules).people('alice', 'bob', 'carol').group('g', 'alice', 'bob', 'carol');
   ok(world.run('alice', 'allow_edits', { ...G, everyone: true }));
   return { world, alice: new TestFolder(world, 'alice'), bob: new TestFolder(world, 'bob') };
 }
@@ -35,7 +29,7 @@ const copyOf = (path: string, text = path) => ({ ...fileAt(path), manifest_hash:
 const share = (world: World, user: string, path: string, text = path) =>
   world.run(user, 'share_file', { ...fileAt(path), ...realContentOf(text) });
 const numbered = (count: number) => Array.from({ length: count }, (_, i) => `d/${i}`);
-const historyOf = (world: World) => [...eventsOf(world.state, { group: 'g', index: 0, position: 0 })];
+const historyOf = (world: World) => eventsIn(world.state, 'g');
 
 test('a commit and the reads work on a state without a server', () => {
   const world = World.ofToday().people('alice');
@@ -81,6 +75,7 @@ test('a commit and the reads work on a state without a server', () => {
   assert.equal(listDevices(state, actor, G), {
     revision,
     devices: [{ user_id: 'alice', name: 'laptop', is_caller: true, online: true, applied: 0, last_seen: START_MS }],
+    history_since: null,
   });
 });
 
@@ -142,7 +137,8 @@ test('only a new cluster gets the higher limits', () => {
     state.policy.entriesTotal,
   ];
   assert.equal(limitsOf(used), [100_000, 2 ** 28, 0]);
-  assert.equal(limitsOf(World.ofToday()), [1_000_000, 2 ** 30, 2_000_000]);
+  assert.equal(limitsOf(World.ofToday(3)), [1_000_000, 2 ** 30, 2_000_000]);
+  assert.equal(limitsOf(World.ofToday()), [10_000_000, 16 * 2 ** 30, 20_000_000]);
 });
 
 test('the token is checked first, and a refusal leaves it alone', () => {
@@ -223,8 +219,8 @@ test('each limit names its number and the command that raises it', () => {
   );
 });
 
-test('at the metadata limit, intermediate versions go before the only version of a deleted file', () => {
-  const { world, alice } = team();
+test('under rules 3, intermediate versions go at the metadata limit before the only version of a deleted file', () => {
+  const { world, alice } = team(3);
   world.runCluster('set_limits', { groups_per_user: 9, files_per_user: 99, metadata_per_user: 4 * 564 + 100 });
   alice.commit([alice.put('deleted')]);
   alice.commit([alice.remove('deleted')]);
@@ -325,7 +321,7 @@ test('a file without holders outlasts a cancelled download, and ends with its gr
   ok(world.run('carol', 'stop_share', fileAt('f')));
   assert.equal(alice.copies('f'), ['v1:0']);
   ok(world.runCluster('remove_group', G));
-  assert.equal([world.state.fileCount, world.state.entryCount], [0, 0]);
+  assert.equal([world.state.totals.files, world.state.totals.entries], [0, 0]);
 });
 
 test('a deleted file stays restorable under a reused name, but never comes back by itself', () => {
@@ -365,7 +361,7 @@ test('a path remembers its contents after every holder has gone, and when its na
   alice.commit([alice.put('f', 'one')]);
   alice.commit([alice.put('f', 'two')]);
   alice.commit([alice.remove('f')], { release: ['one', 'two'] });
-  assert.is(world.state.retired.size, 0);
+  assert.is(world.state.totals.versions, 0);
   alice.commit([alice.put('f', 'three')]);
   assert.equal(
     ['one', 'two', 'three', null].map((text) => alice.had('f', text)),
@@ -395,9 +391,9 @@ test('moves that would lose something are unmovable', () => {
   assert.equal(alice.copies('new'), ['v1:1'], "carol's daemon cannot serve the new name");
 });
 
-test('a large move and thousands of fetches leave the history its changes', () => {
-  const { world, alice, bob } = team();
-  const paths = numbered(FETCHED_PER_GROUP_MAX + 100);
+test('under rules 3, a large move and thousands of fetches leave the history its changes', () => {
+  const { world, alice, bob } = team(3);
+  const paths = numbered(2_048 + 100);
   assert.ok(paths.length > MOVE_EVENTS_MAX);
   for (let i = 0; i < paths.length; i += 100) {
     alice.commit(paths.slice(i, i + 100).map((path) => alice.put(path)));
@@ -405,7 +401,7 @@ test('a large move and thousands of fetches leave the history its changes', () =
   }
   alice.commit([alice.move('d', 'e')]);
   const count = (type: string) => historyOf(world).filter((event) => event.type === type).length;
-  assert.equal([count('fetched'), count('published')], [FETCHED_PER_GROUP_MAX, paths.length + 1]);
+  assert.equal([count('fetched'), count('published')], [2_048, paths.length + 1]);
   assert.equal(
     historyOf(world)
       .slice(-2)
@@ -447,17 +443,17 @@ test('a directory that only older commands made goes with its last file', () => 
   assert.equal(alice.picture(), ['claimed/', 'made/']);
 });
 
-test('forgotten tombstones raise the horizon, and a replica that missed them starts again', () => {
-  const { world, alice, bob } = team();
-  const paths = numbered(TOMBSTONES_PER_GROUP_MIN);
+test('under rules 3, forgotten tombstones raise the horizon, and a replica that missed them starts again', () => {
+  const { world, alice, bob } = team(3);
+  const paths = numbered(1_000);
   alice.commit([alice.mkdir('first')]);
   alice.commit(paths.map((path) => alice.mkdir(path)));
   bob.pull();
-  world.state.tombstoneCount += TOMBSTONES_MAX; // as if of other groups
+  world.state.totals.tombstones += 1_000_000; // as if of other groups
   const { revision } = alice.commit([alice.remove('first')]);
   alice.commit(paths.map((path) => alice.remove(path)));
   const { tree } = world.state.groups.get('g')!;
-  assert.equal([tree!.horizon, tree!.tombstones.size], [revision, TOMBSTONES_PER_GROUP_MIN]);
+  assert.equal([tree!.horizon, tree!.group.counts.tombstones], [revision, 1_000]);
   assert.equal(bob.picture(), ['d/']);
 });
 

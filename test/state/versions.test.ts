@@ -2,11 +2,12 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { RETIRED_PER_FILE_MAX } from '../../cluster/state/limits.ts';
 import { findFile, locateFile } from '../../cluster/state/locating.ts';
-import { manifestInUse } from '../../cluster/state/lookups.ts';
-import { history, listRemoved, listVersions } from '../../cluster/state/version-queries.ts';
+import { listRemoved } from '../../cluster/state/trash.ts';
+import { history, listVersions } from '../../cluster/state/version-queries.ts';
 import { versionsOf } from '../../cluster/state/versions.ts';
 import type { MtError } from '../../codec/errors.ts';
 import { RULES_VERSION } from '../../codec/logged-commands.ts';
+import { contentsOf, retiredOf } from './rows.ts';
 import { contentOf, hashHex, ok, refused, restoreFrom, snapshotOf, told, World } from './world.ts';
 
 const F = { group_id: 'g', file_name: 'f' };
@@ -43,7 +44,7 @@ test('a replaced file has a new version; who has the old one stays its source', 
     findFile(world.state, world.actor('alice'), { ...F, version: 1 }).manifest_hash,
     contentOf('one').manifest_hash,
   );
-  assert.ok(manifestInUse(world.state, contentOf('one').manifest_hash));
+  assert.ok(contentsOf(world.state).includes(Buffer.from(contentOf('one').manifest_hash).toString('hex')));
   isKept(world);
   ok(world.beginDownload('carol', 'g', 'f', 'two'));
   ok(world.recordShare('carol', 'g', 'f', 'two'));
@@ -234,15 +235,15 @@ test('what nobody has is forgotten, and a group takes everything with it', () =>
   ok(world.run('bob', 'remove_file', F));
   const drop = { ...F, manifest_hash: contentOf('one').manifest_hash };
   ok(world.run('bob', 'drop_copy', drop));
-  assert.is(world.state.retired.size, 1);
+  assert.is(world.state.totals.versions, 1);
   ok(world.run('carol', 'drop_copy', drop));
-  assert.is(world.state.retired.size, 0);
+  assert.is(world.state.totals.versions, 0);
   refused(world.run('bob', 'restore_file', { ...F, version: null }), 'NO_SUCH_FILE');
   ok(world.share('bob', 'g', 'f', 'one'));
   ok(world.replace('bob', 'g', 'f', 'two', 'one'));
   for (const user of ['carol', 'bob', 'alice']) ok(world.run(user, 'leave_group', { group_id: 'g' }));
-  assert.is(world.state.retired.size, 0);
-  assert.is(world.state.manifests.size, 0);
+  assert.is(world.state.totals.versions, 0);
+  assert.is(contentsOf(world.state).length, 0);
   isKept(world);
 });
 
@@ -250,7 +251,7 @@ test('before the newer rules are in force a removed file is gone for good', () =
   const world = new World().people('alice').group('g', 'alice');
   ok(world.share('alice', 'g', 'f'));
   ok(world.run('alice', 'remove_file', F));
-  assert.is(world.state.retired.size, 0);
+  assert.is(world.state.totals.versions, 0);
 });
 
 test('a version is removed only while it is the newest', () => {
@@ -309,15 +310,15 @@ test('nobody is given more files than a user may have at the trackers', () => {
 /** What the trackers keep of all files, listed or not, as their limit counts it. */
 const takenBy = (world: World, user: string) => world.state.users.get(user)!.metadataBytes;
 const LIMIT = 64 * 1024;
-const limited = () => {
-  const world = team();
+const limited = (rules?: number) => {
+  const world = team(rules);
   ok(world.runCluster('set_limits', { groups_per_user: 10, files_per_user: 100, metadata_per_user: LIMIT }));
   return world;
 };
 const heavy = (content: string, piece_count = 100) => ({ ...contentOf(content), piece_count });
 
-test('whatever a user announces, replaces and removes, the trackers keep no more of it than allowed', () => {
-  const world = limited();
+test('under rules 3, whatever a user announces, replaces and removes, the trackers keep no more of it than allowed', () => {
+  const world = limited(3);
   ok(world.share('carol', 'g', 'old'));
   ok(world.run('carol', 'remove_file', { group_id: 'g', file_name: 'old' }));
   for (let n = 0; n < 50; n++) {
@@ -326,7 +327,7 @@ test('whatever a user announces, replaces and removes, the trackers keep no more
     ok(world.run('bob', 'remove_file', file));
     ok(world.run('bob', 'replace_file', { group_id: 'g', file_name: 'again', ...heavy(`b ${n}`), replaces: null }));
     assert.ok(takenBy(world, 'bob') <= LIMIT, `${n}: ${takenBy(world, 'bob')}`);
-    assert.ok(world.state.manifests.size < 20, 'manifests go with what they belong to');
+    assert.ok(contentsOf(world.state).length < 20, 'manifests go with what they belong to');
   }
   const { removed } = versionsOf(world.state, world.state.groups.get('g')!, 'old');
   assert.is(removed[0]!.publisher.id, 'carol', "others' removed files stay");
@@ -334,15 +335,15 @@ test('whatever a user announces, replaces and removes, the trackers keep no more
   isKept(world);
 });
 
-test('beside a full list, what was removed last can still be brought back', () => {
-  const world = limited();
+test('under rules 3, beside a full list, what was removed last can still be brought back', () => {
+  const world = limited(3);
   for (const file_name of ['1', '2', '3', '4', '5']) {
     ok(world.share('bob', 'g', file_name));
     ok(world.run('bob', 'remove_file', { group_id: 'g', file_name }));
   }
   ok(world.run('bob', 'share_file', { group_id: 'g', file_name: 'big', ...heavy('big', 1225) }));
   assert.equal(
-    world.state.retired.items().map(({ name }) => name),
+    retiredOf(world.state).map(({ name }) => name),
     ['5'],
   );
 });

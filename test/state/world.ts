@@ -1,14 +1,15 @@
 // A state machine with people in it, for the tests: users, daemons and sessions by short names, commands through their encoded
 // form, a clock that the test moves. Every command goes through encode and decode, as in the log.
 import { createHash } from 'node:crypto';
+import Database from 'better-sqlite3';
 import * as assert from 'uvu/assert';
 import { apply } from '../../cluster/state/apply.ts';
 import { decodeCommand, encodeCommand } from '../../cluster/state/commands.ts';
+import { createState, loadState } from '../../cluster/state/open.ts';
 import { listFiles, type PageParams, type ShortfallOf } from '../../cluster/state/queries.ts';
-import { SnapshotReader } from '../../cluster/state/restore.ts';
-import { takeSnapshot } from '../../cluster/state/snapshot.ts';
-import { emptyState, type State, stateHash } from '../../cluster/state/state.ts';
+import { type State, stateHash } from '../../cluster/state/state.ts';
 import type { Actor, Applied, Command, CommandType, Payloads, StateEvent } from '../../cluster/state/types.ts';
+import { databaseOf } from '../../cluster/store/state-file.ts';
 import { toRows } from '../../codec/columns.ts';
 import type { ErrorCode } from '../../codec/errors.ts';
 import { RULES_VERSION } from '../../codec/logged-commands.ts';
@@ -45,17 +46,29 @@ export function hashHex(state: State): string {
   return Buffer.from(stateHash(state, sha256)).toString('hex');
 }
 
-export function snapshotOf(state: State): Uint8Array[] {
-  const snapshot = takeSnapshot(state, sha256);
-  const chunks: Uint8Array[] = [];
-  for (let chunk = snapshot.next(); chunk !== null; chunk = snapshot.next()) chunks.push(chunk);
-  return chunks;
+const databases = new WeakMap<State, Database.Database>();
+
+function inMemory(open: typeof createState, image?: Uint8Array): State {
+  const db = new Database(image ? Buffer.from(image) : ':memory:');
+  db.exec('PRAGMA page_size = 1024; BEGIN');
+  const state = open(databaseOf(db));
+  databases.set(state, db);
+  return state;
 }
 
-export function restoreFrom(chunks: readonly Uint8Array[]): State {
-  const reader = new SnapshotReader(sha256);
-  for (const chunk of chunks) reader.push(chunk);
-  return reader.finish();
+export const emptyState = (): State => inMemory(createState);
+
+/** The bytes of the state's database. */
+export function snapshotOf(state: State): Uint8Array {
+  state.save();
+  return databases.get(state)!.exec('COMMIT; BEGIN').serialize();
+}
+
+export const restoreFrom = (image: Uint8Array): State => inMemory(loadState, image);
+
+/** Frees the database, whose size the garbage collector does not see. */
+export function closeState(state: State): void {
+  databases.get(state)!.close();
 }
 
 type ClusterCommand = 'expire' | 'set_limits' | 'upgrade' | 'remove_user' | 'reset_password' | 'remove_group';
@@ -79,6 +92,29 @@ export class World {
     this.log.push(bytes);
     this.index++;
     return apply(this.state, this.index, decodeCommand(bytes));
+  }
+
+  /** Logs `expire` as the leader does, until no job is left. @returns what each of those commands did. */
+  finishJobs(): Applied[] {
+    const steps: Applied[] = [];
+    while (this.state.jobs.size > 0) steps.push(this.runCluster('expire', { sessions: [] }));
+    return steps;
+  }
+
+  /** Lets time pass in steps that the log's clock accepts. */
+  passHours(hours: number): void {
+    for (let hour = 0; hour < hours; hour++) {
+      this.at += 3_600_000;
+      this.runCluster('expire', { sessions: [] });
+      this.finishJobs();
+    }
+  }
+
+  /** Goes on with the state as it is stored. */
+  restart(): void {
+    const before = this.state;
+    this.state = restoreFrom(snapshotOf(before));
+    closeState(before);
   }
 
   /** For hundreds of thousands of commands: neither encoded nor kept. */
@@ -138,10 +174,10 @@ export class World {
     return this.#sessions.get(daemon)!;
   }
 
-  /** Follows the newest rules from the start. */
-  static ofToday(): World {
+  /** Follows the newest rules from the start, or those that are named. */
+  static ofToday(version = RULES_VERSION): World {
     const world = new World();
-    world.runCluster('upgrade', { version: RULES_VERSION });
+    world.runCluster('upgrade', { version });
     return world;
   }
 

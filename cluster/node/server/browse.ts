@@ -1,7 +1,9 @@
-// The reads of a file manager (codec/browse-rpc.ts). The state decides; this file adds the manifests and the data from
-// heartbeats.
+// The reads of a file manager (codec/browse-rpc.ts). The state decides; this file adds the data from heartbeats.
+
 import type { browseReads } from '../../../codec/browse-rpc.ts';
-import { browse, listDeleted } from '../../state/browse-queries.ts';
+import { browse } from '../../state/browse-queries.ts';
+import { directoryTotals } from '../../state/totals.ts';
+import { listDeleted } from '../../state/trash.ts';
 import { TREE_SINCE } from '../../state/tree-records.ts';
 import { requireRules } from './commands.ts';
 import type { HandlerTable, ServerContext } from './context.ts';
@@ -14,13 +16,12 @@ async function read<R>(context: ServerContext, timeoutMs: number, query: () => R
 }
 
 export const browseHandlers: HandlerTable<keyof typeof browseReads> = {
-  browse: (context, { fingerprint }, { session, ...params }, { timeoutMs }) => {
-    const { state, leases, manifests } = context;
-    const treeSizeOf = (hash: string) => manifests.treeSize(hash);
-    return read(context, timeoutMs, () =>
-      browse(state(), { fingerprint, session }, params, leases.shortfallOf, treeSizeOf),
-    );
-  },
+  browse: (context, { fingerprint }, { session, ...params }, { timeoutMs }) =>
+    read(context, timeoutMs, () =>
+      browse(context.state(), { fingerprint, session }, params, context.leases.shortfallOf),
+    ),
+  directory_totals: (context, { fingerprint }, { session, ...params }, { timeoutMs }) =>
+    read(context, timeoutMs, () => directoryTotals(context.state(), { fingerprint, session }, params)),
   list_deleted: (context, { fingerprint }, { session, ...params }, { timeoutMs }) =>
     read(context, timeoutMs, () =>
       listDeleted(context.state(), { fingerprint, session }, params, context.leases.shortfallOf),

@@ -215,7 +215,7 @@ const restoreFile: Handler<'restore_file'> = async (context, caller, params, cal
   const group = state.groups.get(params.group_id)!;
   const { daemon } = state.sessions.get(params.session)!;
   const meant = versionMeant(state, { group, name: params.file_name, version: params.version }, daemon.user);
-  const listed = group.files.get(params.file_name) ?? meant;
+  const listed = state.entries.file(group, params.file_name) ?? meant;
   if (listed) requireEditor(listed, daemon, 'bring a version back');
   const wanted = versions.find(({ version }) => version === meant?.version);
   if (wanted?.copies === 0) {
@@ -245,7 +245,7 @@ const giveUpCopy: Handler<'give_up_copy'> = async (context, caller, params, call
           share.daemon.fingerprint !== caller.fingerprint && leftOf(file, share, context.leases.shortfallOf) !== null,
       ),
   );
-  const others = Math.max(params.others, needsCopy(files) ? 1 : 0);
+  const others = Math.max(params.others, needsCopy(state, files) ? 1 : 0);
   return asSaid.give_up_copy(context, caller, { ...params, others: others === 0 ? 0 : others + short.length }, call);
 };
 

@@ -6,7 +6,6 @@ import type { Address } from '../../../codec/ids.ts';
 import type { CallContext, EventOf, Handlers } from '../../../codec/rpc.ts';
 import type { TrackerApi, TrackerStatus } from '../../../codec/tracker-rpc.ts';
 import type { State } from '../../state/state.ts';
-import type { ManifestTable } from '../../store/manifest-table.ts';
 import type { Calls } from '../calls.ts';
 import type { OtherClock } from '../cluster-status.ts';
 import type { Engine } from '../engine.ts';
@@ -31,7 +30,6 @@ export interface ServerContext {
   readonly epoch: string;
   readonly clock: LogClock;
   readonly medianClock: MedianClock;
-  readonly manifests: ManifestTable;
   readonly leases: Leases;
   readonly reaches: Reaches;
   readonly calls: Calls;

@@ -1,15 +1,11 @@
-// The reads of codec/path-rpc.ts. The state decides; the manifests tell a bundle from a file.
+// The reads of codec/path-rpc.ts.
 import type { pathReads } from '../../../codec/path-rpc.ts';
 import { findEntry, listDirectory, listHolders } from '../../state/path-queries.ts';
 import type { HandlerTable } from './context.ts';
 import { reading } from './tree.ts';
 
 export const pathHandlers: HandlerTable<keyof typeof pathReads> = {
-  find_entry: reading(({ state, manifests }, actor, params) =>
-    findEntry(state(), actor, params, (hash) => manifests.treeSize(hash)),
-  ),
-  list_directory: reading(({ state, manifests }, actor, params) =>
-    listDirectory(state(), actor, params, (hash) => manifests.treeSize(hash)),
-  ),
+  find_entry: reading(({ state }, actor, params) => findEntry(state(), actor, params)),
+  list_directory: reading(({ state }, actor, params) => listDirectory(state(), actor, params)),
   list_holders: reading(({ state }, actor, params) => listHolders(state(), actor, params)),
 };

@@ -7,8 +7,10 @@ import { rowsThatFit } from '../../../codec/ids.ts';
 import { PARTIALS_MAX, SHORTFALLS_MAX, TICKET_LIFE_MS, TREE_PROTOCOL_MIN } from '../../../codec/limits.ts';
 import type { CallContext } from '../../../codec/rpc.ts';
 import { CLOCK_SKEW_MS, signTicket } from '../../../codec/ticket.ts';
+import type { DamagedIn } from '../../state/copy-queries.ts';
 import { countCopies, listContents, listOnlyHere, overview } from '../../state/copy-queries.ts';
-import { findFile, locateFile } from '../../state/locating.ts';
+import { requireSession } from '../../state/guards.ts';
+import { fileMeant, locateFile } from '../../state/locating.ts';
 import { listLocks } from '../../state/locks.ts';
 import { requireSessionInfo, sessionInfo } from '../../state/lookups.ts';
 import {
@@ -22,11 +24,11 @@ import {
   listSessions,
   noShortfall,
   type ShortfallOf,
-  type TreeSizeOf,
 } from '../../state/queries.ts';
 import type { State } from '../../state/state.ts';
+import { listRemoved } from '../../state/trash.ts';
 import type { Actor, Reader } from '../../state/types.ts';
-import { history, listRemoved, listVersions } from '../../state/version-queries.ts';
+import { history, listVersions } from '../../state/version-queries.ts';
 import { browseHandlers } from './browse.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
 import { inOwnTurn } from './turns.ts';
@@ -65,16 +67,15 @@ const seeders: Handler<'list_seeders'> = async (context, caller, params, { timeo
   return listSeeders(state, actorOf(caller, params), params, piecesOf, context.leases.shortfallOf, openOf);
 };
 
-/** As `reading`, for queries that ask what daemons really have, or which files are directories. */
+/** As `reading`, for queries that ask what daemons really have. */
 function counting<P, R>(
-  query: (state: State, actor: Actor, params: P, shortfallOf: ShortfallOf, treeSizeOf: TreeSizeOf) => R,
+  query: (state: State, actor: Actor, params: P, shortfallOf: ShortfallOf, damagedIn: DamagedIn) => R,
 ): Read<P & { session: string }, R> {
   return async (context, caller, params, call) => {
     await context.engine.readBarrier(call.timeoutMs);
-    const treeSizeOf = (hash: string) => context.manifests.treeSize(hash);
     const { leases } = context;
     const shortfallOf = leases.areSharesWhole ? noShortfall : leases.shortfallOf;
-    return inOwnTurn(() => query(context.state(), actorOf(caller, params), params, shortfallOf, treeSizeOf));
+    return inOwnTurn(() => query(context.state(), actorOf(caller, params), params, shortfallOf, leases.damagedIn));
   };
 }
 
@@ -128,8 +129,9 @@ const locate: Handler<'locate_file'> = async (context, caller, params, { timeout
 
 const manifest: Handler<'get_manifest'> = async (context, caller, params, { timeoutMs }) => {
   await context.engine.readBarrier(timeoutMs);
-  const file = findFile(context.state(), actorOf(caller, params), params);
-  return { manifest: Uint8Array.from(context.manifests.require(file.manifest_hash)) };
+  const state = context.state();
+  const file = fileMeant(state, requireSession(state, actorOf(caller, params)).daemon, params);
+  return { manifest: Uint8Array.from(state.manifests.of(file)) };
 };
 
 /**

@@ -1,11 +1,13 @@
 // The reads of codec/rewind-rpc.ts. The state decides; this file spreads the reading of a large snapshot over many turns of the event loop.
+
 import { createHash } from 'node:crypto';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import type { rewindReads, SnapshotRow } from '../../../codec/rewind-rpc.ts';
 import { SnapshotSummary } from '../../state/snapshot-summary.ts';
+import type { State } from '../../state/state.ts';
 import { listDifferences, requireSnapshot, resolveMoment } from '../../state/timeline-queries.ts';
-import type { TreeSnapshot } from '../../state/timeline-records.ts';
 import { syncedGroup } from '../../state/tree-queries.ts';
+import type { TreeSnapshot } from '../../state/tree-records.ts';
 import { listSnapshotEntries } from '../../state/tree-snapshots.ts';
 import type { Handler, HandlerTable } from './context.ts';
 import { reading } from './tree.ts';
@@ -20,12 +22,12 @@ const COLLECT_MS_MAX = 1_000;
 /** Running reads, which all callers share. */
 const reads = new WeakMap<TreeSnapshot, Promise<SnapshotRow>>();
 
-async function summarize(snapshot: TreeSnapshot): Promise<SnapshotRow> {
+async function summarize(state: () => State, snapshot: TreeSnapshot): Promise<SnapshotRow> {
   const summary = new SnapshotSummary(snapshot);
   const hash = createHash('sha256');
   while (!summary.isComplete) {
     await nextTurn();
-    hash.update(summary.read(SLICE_PATHS));
+    hash.update(summary.read(state(), SLICE_PATHS));
   }
   const { name, revision, stamp } = snapshot;
   const { files, size, copies, unavailable } = summary;
@@ -49,7 +51,7 @@ const findSnapshot = reading(({ state }, actor, { group_id, name }: { group_id: 
 const describeSnapshot: Handler<'describe_snapshot'> = async (context, caller, params, call) => {
   const snapshot = await findSnapshot(context, caller, params, call);
   const running = reads.get(snapshot);
-  const read = running ?? summarize(snapshot);
+  const read = running ?? summarize(context.state, snapshot);
   const forget = (): void => void (reads.get(snapshot) === read && reads.delete(snapshot));
   reads.set(snapshot, read);
   if (!running) read.then(() => sleep(COLLECT_MS_MAX, null, { ref: false })).then(forget, forget);
@@ -66,10 +68,8 @@ export const rewindHandlers: HandlerTable<keyof typeof rewindReads> = {
   ),
   list_differences: reading(({ state }, actor, params) => listDifferences(state(), actor, params)),
   list_snapshot_names: reading(({ state }, actor, { group_id }) => ({
-    names: syncedGroup(state(), actor, group_id).tree?.timeline.snapshots.map(({ name }) => name) ?? [],
+    names: syncedGroup(state(), actor, group_id).tree?.snapshots.map(({ name }) => name) ?? [],
   })),
   describe_snapshot: describeSnapshot,
-  list_snapshot_entries: reading(({ state, manifests }, actor, params) =>
-    listSnapshotEntries(state(), actor, params, (hash) => manifests.treeSize(hash)),
-  ),
+  list_snapshot_entries: reading(({ state }, actor, params) => listSnapshotEntries(state(), actor, params)),
 };

@@ -51,13 +51,13 @@ function withoutDamaged(
   const group = state().groups.get(group_id);
   if (proof || leases.areSharesWhole || group === undefined) return evict;
   return evict.map(({ hash, others }) => {
-    const files = [...filesWith(group, toHex(hash))];
+    const files = [...filesWith(state(), group, toHex(hash))];
     const shares = files.flatMap((file) =>
       file.sharers.values().filter((share) => leftOf(file, share, leases.shortfallOf) !== null),
     );
     const damaged = new Set(shares.map(({ daemon }) => daemon.fingerprint));
     damaged.delete(fingerprint);
-    const needed = Math.max(others, needsCopy(files) ? 1 : 0);
+    const needed = Math.max(others, needsCopy(state(), files) ? 1 : 0);
     return { hash, others: needed === 0 ? 0 : Math.min(needed + damaged.size, Number.MAX_SAFE_INTEGER) };
   });
 }
@@ -103,9 +103,9 @@ type TreeMethod =
 export const treeHandlers: HandlerTable<TreeMethod> = {
   commit,
   locate_holders: locate,
-  changes: reading(({ state, epoch, manifests }, actor, params) => ({
+  changes: reading(({ state, epoch }, actor, params) => ({
     epoch,
-    ...changes(state(), actor, params, (hash) => manifests.treeSize(hash)),
+    ...changes(state(), actor, params),
   })),
   check_past: reading(({ state }, actor, params) => checkPast(state(), actor, params)),
   check_contents: reading(({ state, leases }, actor, params) =>

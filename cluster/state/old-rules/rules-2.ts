@@ -1,7 +1,7 @@
 // The migration at the entry that enables rules 2: it converts the state that release 0.1.0's log produced.
-import { rememberDevice } from './accounts.ts';
-import { GROUPS_PER_USER_AT_FIRST, GROUPS_PER_USER_DEFAULT } from './limits.ts';
-import type { State } from './state.ts';
+import { rememberDevice } from '../accounts.ts';
+import { GROUPS_PER_USER_AT_FIRST, GROUPS_PER_USER_DEFAULT } from '../limits.ts';
+import type { State } from '../state.ts';
 
 /** `state.version` is 2 already. */
 export function beginRules2(state: State): void {
@@ -14,6 +14,4 @@ export function beginRules2(state: State): void {
   }
   for (const user of state.users.values())
     for (const daemon of [...user.daemons.values()]) rememberDevice(state, daemon);
-  const { a, b } = state.hashWithoutSentences();
-  Object.assign(state.hash, { a, b });
 }

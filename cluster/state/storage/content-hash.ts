@@ -1,13 +1,27 @@
 /**
  * A hash of the whole content that is kept up to date record by record: the sum of the hashes of all rows, so it depends neither on
- * their order nor on how the state came about. A replay from zero, a snapshot and an old node agree at the same index, or differ.
+ * their order nor on how the state came about. A replay from zero, a conversion and a running node agree at the same index, or differ.
  *
  * Two lanes of 32 bits, added modulo 2^32: it is there to find bugs and bad memory, not to withstand forgery (trackers trust each
  * other), and must cost a fraction of a microsecond. stateHash (state.ts) puts SHA-256 over it.
  */
 
-/** One record, flat: what a snapshot stores and what is hashed. The first number tells the table. */
+/** One record, flat: what is stored and what is hashed. The first number tells the table. */
 export type Row = readonly (string | number | boolean | null)[];
+
+/** Checksums have 48 bits, so that SQLite stores one in six bytes and the sum of two is exact. */
+const CHECKSUM_RANGE = 2 ** 48;
+
+export function checksumOf(values: readonly unknown[]): number {
+  mix(values);
+  return (laneA >>> 0) * 0x1_0000 + (laneB >>> 16);
+}
+
+/** Adds (1) or subtracts (-1) a checksum. */
+export function addChecksum(sum: number, checksum: number, by: 1 | -1 = 1): number {
+  const total = sum + by * checksum;
+  return total < 0 ? total + CHECKSUM_RANGE : total >= CHECKSUM_RANGE ? total - CHECKSUM_RANGE : total;
+}
 
 export class ContentHash {
   /** Each lane a signed 32-bit integer. */
@@ -32,7 +46,7 @@ let laneA = 0;
 let laneB = 0;
 
 /** Multiply and xor by 32-bit primes, then Murmur3's finaliser; types and lengths are mixed in, so fields cannot run into each other. */
-function mix(row: Row): void {
+function mix(row: readonly unknown[]): void {
   let a = 0x9e3779b9 | 0;
   let b = 0x85ebca6b | 0;
   for (const field of row) {
@@ -50,6 +64,13 @@ function mix(row: Row): void {
       const high = (field / 0x1_0000_0000) | 0;
       a = Math.imul(Math.imul(a ^ 2, 0x9e3779b1) ^ low, 0x85ebca77) ^ high;
       b = Math.imul(Math.imul(b ^ high, 0x5f356495) ^ low, 0xc2b2ae3d);
+    } else if (field instanceof Uint8Array) {
+      a = Math.imul(a ^ 6, 0x85ebca77);
+      b = Math.imul(b ^ field.length, 0xc2b2ae3d);
+      for (let i = 0; i < field.length; i++) {
+        a = Math.imul(a ^ field[i]!, 0x9e3779b1);
+        b = Math.imul(b ^ field[i]!, 0x5f356495);
+      }
     } else {
       const code = field === null ? 3 : field ? 4 : 5;
       a = Math.imul(a ^ code, 0x85ebca77);

@@ -1,0 +1,51 @@
+// How rules 1 to 3 end a member's shares, a group and an account: file by file, in one command. Since rules 4, ../leaving.ts does that.
+import { dropFile, endShare, setPublisher } from '../files.ts';
+import type { Daemon, Group, User } from '../records.ts';
+import type { State } from '../state.ts';
+import { byNameAndAge } from '../tables/entries.ts';
+import type { File } from '../tables/entry.ts';
+import type { Transaction } from '../transaction.ts';
+import { makeMetadataRoom } from './count-limits.ts';
+
+export function endSharesSingly(tx: Transaction, group: Group, user: User): void {
+  const shares = user.daemons.items().map((daemon) => ({ daemon, files: sharedBy(tx.state, group, daemon) }));
+  // Copies of removed files first: a file that leaves now takes over who has the same content from before.
+  for (const { daemon, files } of shares)
+    for (const file of files) if (file.retired > 0) endShare(tx, file, daemon, 'left');
+  for (const { daemon, files } of shares) for (const file of files) endShare(tx, file, daemon, 'left');
+}
+
+/** The retired versions that the daemon shares in the group, and then the listed ones. */
+function sharedBy(state: State, group: Group, daemon: Daemon): File[] {
+  if (daemon.shareCount === 0) return [];
+  state.settle();
+  const sets = new Set(state.tallies.of({ id: group.number }).map(({ sharers }) => sharers));
+  return [...sets]
+    .filter((id) => state.sharerSets.get(id).has(daemon))
+    .flatMap((id) => state.entries.select('sharers', 'sharers > 0 AND sharers = ?', id) as File[])
+    .sort((a, b) => Math.sign(b.retired) - Math.sign(a.retired) || byNameAndAge(a, b));
+}
+
+/** A folder's files stay listed without a holder, until their group ends. */
+export function dropAllFiles(tx: Transaction, group: Group): void {
+  for (const file of allFilesOf(tx.state, group)) dropFile(tx, file, 'last_share');
+}
+
+/** The listed ones, by name. */
+export function allFilesOf(state: State, { number }: Group): File[] {
+  return (state.entries.select('feed', 'retired = 0 AND tree = ? AND kind = 0', number) as File[]).sort(byNameAndAge);
+}
+
+/** Passes the user's files, links and directories to the owners of their groups. */
+export function bequeathAtOnce(state: State, user: User): void {
+  const heirs = new Set<User>();
+  for (const group of user.metadataBytes === 0 ? [] : state.groupsInOrder.items()) {
+    const current = state.entries.select('feed', 'retired = 0 AND tree = ? AND owner = ?', group.number, user.id);
+    const retired = state.entries.select('versions', 'stage = 2 AND tree = ? AND owner = ?', group.number, user.id);
+    for (const entry of [...current, ...retired]) {
+      setPublisher(state, entry, group.owner);
+      if (entry.kind === 'file') heirs.add(group.owner);
+    }
+  }
+  for (const heir of heirs) makeMetadataRoom(state, heir);
+}

@@ -1,0 +1,43 @@
+// What changes at the entry that brings rules 3: every group with files gets its tree.
+
+import {
+  ENTRIES_TOTAL_NEW,
+  FILES_PER_USER_DEFAULT,
+  FILES_PER_USER_NEW,
+  hasOldRules,
+  METADATA_PER_USER_NEW,
+} from '../limits.ts';
+import { withPast } from '../past-contents.ts';
+import { Policy } from '../policy.ts';
+import type { State } from '../state.ts';
+import { makeParents, newIdentity, treeOf } from '../tree.ts';
+import { allFilesOf } from './leaving.ts';
+
+/** What release 0.3.0 gives a new cluster: files and metadata of one user, and entries in all. */
+const NEW_LIMITS_OF_RULES_3 = [1_000_000, 1024 ** 3, 2_000_000] as const;
+
+/** `state.version` is 3 or more already. @param before the rules until now. */
+export function beginRules3(state: State, before: number): void {
+  if (before === 1 && isUnused(state)) {
+    const [filesPerUser, metadataPerUser, entriesTotal] = hasOldRules(state)
+      ? NEW_LIMITS_OF_RULES_3
+      : [FILES_PER_USER_NEW, METADATA_PER_USER_NEW, ENTRIES_TOTAL_NEW];
+    state.limits = { ...state.limits, filesPerUser };
+    state.setPolicy(new Policy(metadataPerUser, false, entriesTotal));
+  }
+  for (const group of state.groupsInOrder.items()) {
+    if (group.counts.files + group.counts.versions === 0) continue;
+    treeOf(state, group);
+    // `a` sorts before `a∕b`, so a file keeps a path that is also a parent.
+    for (const file of allFilesOf(state, group)) {
+      makeParents(state, file, { maker: null, origin: 0 });
+      const past = state.entries.versions(file).reduce((all, { content }) => withPast(all, content.manifestHash), '');
+      state.entries.update(file, { began: state.index, origin: 1, past, ...newIdentity(state, group) });
+    }
+  }
+}
+
+/** A new cluster begins under rules 1 and upgrades within seconds, perhaps after its first accounts were made. */
+function isUnused({ totals, limits, ownPolicy }: State): boolean {
+  return totals.files === 0 && limits.filesPerUser === FILES_PER_USER_DEFAULT && ownPolicy === null;
+}

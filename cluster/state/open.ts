@@ -1,0 +1,33 @@
+// Makes a state in an empty database, or loads the one that a database holds. Loading reads only the records that stay in memory.
+import { RULES_VERSION } from '../../codec/logged-commands.ts';
+import { FAILURE_KINDS } from './caller-records.ts';
+import { UnknownCommandError } from './commands.ts';
+import { type Head, State } from './state.ts';
+import type { Database } from './storage/database.ts';
+import { Found, loadRow, RECORD_LOADERS } from './stored-records.ts';
+import { CONTENT_INDEX } from './tables/content-index.ts';
+
+export function createState(database: Database): State {
+  const state = new State(database);
+  state.storage.create();
+  database.exec(CONTENT_INDEX);
+  state.save();
+  return state;
+}
+
+/** Writes nothing. @throws StateDamageError @throws UnknownCommandError when a newer program wrote it. */
+export function loadState(database: Database): State {
+  const state = new State(database);
+  const { lastDirectory, ...head } = state.storage.readHead<Head>();
+  if (head.version > RULES_VERSION) throw new UnknownCommandError(`Version ${head.version} of the log's rules`);
+  Object.assign(state, head);
+  state.directories.lastNumber = lastDirectory;
+  const found = new Found(state);
+  const ranks = new Map(RECORD_LOADERS.map(({ table }, rank) => [table, rank]));
+  const rankOf = (table: number): number => ranks.get(table) ?? RECORD_LOADERS.length;
+  state.records.load(rankOf, (row) => loadRow(found, RECORD_LOADERS[rankOf(row[0] as number)], row));
+  state.changedGroups.clear();
+  state.clientsByUse.sort((a, b) => a.usedIndex - b.usedIndex);
+  for (const kind of FAILURE_KINDS) state.failuresByTime[kind].sort((a, b) => a.lastIndex - b.lastIndex);
+  return state;
+}

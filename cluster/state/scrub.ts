@@ -1,0 +1,41 @@
+// Verifies every stored row, a few at a time, while commands go on between two steps. Reading a row checks its checksum anyway; the scrub
+// finds the damage in rows that nobody reads, rows that are missing, and indexes that no longer lead to a row.
+import type { State } from './state.ts';
+import type { EntryRow } from './tables/entry.ts';
+
+/** A manifest may have 400 KiB, so a step ends at the first few large ones. */
+const MANIFESTS_AT_ONCE = 32;
+const LARGE_BYTES = 8 * 1024;
+
+/** One pass over all tables. A state has one at a time. */
+export class Scrub {
+  rowCount = 0;
+  readonly #state: State;
+  #tableNumber = 0;
+
+  constructor(state: State) {
+    this.#state = state;
+  }
+
+  /** Verifies about this many rows. @returns false once the pass is complete. @throws StateDamageError */
+  step(rowCount: number): boolean {
+    const { storage, entries, manifests } = this.#state;
+    for (const end = this.rowCount + rowCount; this.rowCount < end; ) {
+      const table = storage.tables[this.#tableNumber];
+      if (table === undefined) return false;
+      const rows = table.scrub(table.name === manifests.table.name ? MANIFESTS_AT_ONCE : rowCount);
+      if (table.name === entries.table.name) entries.verifyIndexed(rows as unknown as EntryRow[]);
+      this.rowCount += rows.length;
+      if (rows.length === 0) this.#tableNumber++;
+      if (rows.some((row) => 'data' in row && (row.data as Uint8Array).length > LARGE_BYTES)) break;
+    }
+    return true;
+  }
+}
+
+/** A whole pass. @returns the number of rows. @throws StateDamageError */
+export function scrubAll(state: State): number {
+  const scrub = new Scrub(state);
+  while (scrub.step(2_000));
+  return scrub.rowCount;
+}

@@ -1,0 +1,43 @@
+// What the state needs of SQLite. The caller owns the connection, its file and its transactions: the state only reads and writes rows, and
+// every query whose order matters has an ORDER BY, so no result depends on SQLite's plan or page layout.
+
+export type Parameter = string | number | Uint8Array | null;
+
+export interface Statement {
+  run(parameters: readonly Parameter[]): { readonly lastInsertRowid: number | bigint };
+  /** Each row is the array of its columns. */
+  all(parameters: readonly Parameter[]): unknown[][];
+}
+
+export interface Database {
+  exec(sql: string): void;
+  prepare(sql: string): Statement;
+}
+
+/** The stored state is corrupt. It must never be served or voted with (scenario 35). */
+export class StateDamageError extends Error {
+  constructor(what: string, options?: ErrorOptions) {
+    super(`Damaged data: ${what}`, options);
+    this.name = 'StateDamageError';
+  }
+}
+
+/** Ends a query whose last parameter is a row count. SQLite would compile a plain `LIMIT ?` again for every value. */
+export const LIMIT = 'LIMIT ? + 0';
+
+const SORTS_DIFFERENTLY = /[\ue000-\uffff]|\u{10ffff}/gu;
+const ESCAPE = '\u{10ffff}';
+const ESCAPED = /\u{10ffff}([\s\S])/gu;
+
+/**
+ * A name as it is stored. SQLite orders text by code point, but listings and the hash of a named snapshot are ordered by UTF-16 code unit,
+ * where U+E000 to U+FFFF follow the supplementary planes. A prefix of U+10FFFF gives these characters that place.
+ */
+export function storedName(name: string): string {
+  return name.replace(SORTS_DIFFERENTLY, (character) => ESCAPE + (character === ESCAPE ? '!' : character));
+}
+
+export function nameOfStored(stored: string): string {
+  if (!stored.includes(ESCAPE)) return stored;
+  return stored.replace(ESCAPED, (_, character: string) => (character === '!' ? ESCAPE : character));
+}

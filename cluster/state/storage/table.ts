@@ -1,0 +1,239 @@
+// A table whose rows are objects with a checksum each. SQLite does not notice a flipped byte, so every row is verified when it is read, and
+// the table keeps two sums of them: one for the scrub, and its part of the digest that trackers compare.
+import { addChecksum, checksumOf } from './content-hash.ts';
+import { LIMIT, nameOfStored, type Parameter, StateDamageError, type Statement, storedName } from './database.ts';
+import type { Storage } from './storage.ts';
+
+interface Values {
+  /** A safe integer that is not negative. */
+  count: number;
+  flag: boolean;
+  text: string;
+  /** Text that is sorted (`storedName`). */
+  name: string;
+  /** Lower-case hex, stored as bytes. */
+  hex: string;
+  bytes: Uint8Array;
+}
+type Kind = keyof Values;
+type Columns = Readonly<Record<string, Kind>>;
+
+export interface Schema {
+  readonly name: string;
+  /** Equal on every tracker, and part of the digest. */
+  readonly columns: Columns;
+  /** May differ between trackers, so no command's outcome may depend on them. */
+  readonly local: Columns;
+  /** The indexed expressions by the index's name, optionally followed by ` WHERE condition`. */
+  readonly indexes: Readonly<Record<string, string>>;
+}
+
+export type RowOf<S extends Schema> = {
+  -readonly [C in keyof (S['columns'] & S['local'])]: Values[(S['columns'] & S['local'])[C]];
+};
+/** Where a row is stored, and what it adds to the table's sums. `rowid` is local. */
+export interface Receipt {
+  rowid: number;
+  checksum: number;
+  digest: number;
+}
+export type Stored<S extends Schema> = RowOf<S> & Receipt;
+type Fields = Record<string, unknown>;
+
+const SQL_TYPES: Readonly<Record<Kind, string>> = {
+  count: 'INTEGER',
+  flag: 'INTEGER',
+  text: 'TEXT',
+  name: 'TEXT',
+  hex: 'BLOB',
+  bytes: 'BLOB',
+};
+
+export class Table<S extends Schema = Schema> {
+  readonly name: string;
+  /** The sum of the rows' checksums, and the same over the replicated columns only. */
+  checksum = 0;
+  digest = 0;
+  /** A scrub in progress has read the rows up to `rowid`. Changes of those rows keep its sum current. */
+  #scrubbed = { rowid: 0, checksum: 0 };
+  readonly #storage: Storage;
+  readonly #schema: S;
+  readonly #names: readonly string[];
+  readonly #kinds: readonly Kind[];
+  readonly #replicatedCount: number;
+  /** Distinguishes equal rows of different tables. */
+  readonly #seed: number;
+  readonly #selected: string;
+  readonly #statements = new Map<string | number, Statement>();
+
+  constructor(storage: Storage, schema: S) {
+    const columns = { ...schema.columns, ...schema.local };
+    this.name = schema.name;
+    this.#storage = storage;
+    this.#schema = schema;
+    this.#names = Object.keys(columns);
+    this.#kinds = Object.values(columns);
+    this.#replicatedCount = Object.keys(schema.columns).length;
+    this.#seed = checksumOf([schema.name]);
+    const selected = this.#names.map((name) => (columns[name] === 'hex' ? `lower(hex(${name}))` : name));
+    this.#selected = [...selected, 'checksum', 'rowid'].join(', ');
+  }
+
+  /** The SQL that creates it. */
+  get definition(): string {
+    const columns = this.#names.map((name, i) => `${name} ${SQL_TYPES[this.#kinds[i]!]}`);
+    const indexes = Object.entries(this.#schema.indexes).map(([index, text]) => {
+      const [keys, condition] = text.split(' WHERE ');
+      return `CREATE INDEX ${this.name}_${index} ON ${this.name} (${keys})${condition ? ` WHERE ${condition}` : ''};`;
+    });
+    const table = `CREATE TABLE ${this.name} (rowid INTEGER PRIMARY KEY, ${columns.join(', ')}, checksum INTEGER);`;
+    return [table, ...indexes].join('\n');
+  }
+
+  /** @returns `row` itself, with its receipt. */
+  insert(row: RowOf<S>): Stored<S> {
+    const stored = row as Stored<S>;
+    const values = this.#seal(stored);
+    const insert =
+      this.#statements.get('insert') ??
+      this.#prepare(
+        'insert',
+        `INSERT INTO ${this.name} VALUES (NULL, ${this.#kinds.map(placeholderOf).join(', ')}, ?)`,
+      );
+    values.push(stored.checksum);
+    stored.rowid = Number(insert.run(values).lastInsertRowid);
+    this.#count(stored, 1);
+    return stored;
+  }
+
+  /** Writes only the columns that differ, because SQLite rewrites the index of every column that an UPDATE names. */
+  update(before: Stored<S>, row: RowOf<S>): Stored<S> {
+    const stored = row as Stored<S>;
+    const all = this.#seal(stored);
+    stored.rowid = before.rowid;
+    const values: Parameter[] = [];
+    let mask = 0;
+    for (const [i, name] of this.#names.entries()) {
+      if ((before as Fields)[name] === (row as Fields)[name]) continue;
+      mask += 2 ** i;
+      values.push(all[i]!);
+    }
+    if (mask === 0) return stored;
+    values.push(stored.checksum, stored.rowid);
+    (this.#statements.get(mask) ?? this.#prepareUpdate(mask)).run(values);
+    this.#count(before, -1);
+    this.#count(stored, 1);
+    return stored;
+  }
+
+  delete(receipt: Receipt): void {
+    const statement = this.#statements.get('delete');
+    (statement ?? this.#prepare('delete', `DELETE FROM ${this.name} WHERE rowid = ?`)).run([receipt.rowid]);
+    this.#count(receipt, -1);
+  }
+
+  /**
+   * @param index the one that SQLite must use; null for the rowid.
+   * @param condition a constant: what follows WHERE. @throws StateDamageError
+   */
+  select(index: (keyof S['indexes'] & string) | null, condition: string, ...parameters: Parameter[]): Stored<S>[] {
+    const statement =
+      this.#statements.get(condition) ??
+      this.#prepare(condition, `SELECT ${this.#selected} FROM ${this.#from(index)} WHERE ${condition}`);
+    return statement.all(parameters).map((values) => this.#verified(values));
+  }
+
+  /** As `select`, for the first row. The condition needs no LIMIT if only one row can match. */
+  first(index: (keyof S['indexes'] & string) | null, condition: string, ...parameters: Parameter[]) {
+    return this.select(index, condition, ...parameters).at(0);
+  }
+
+  /**
+   * Verifies the next rows, and that every index finds them.
+   * @returns the rows; none when the pass is complete. @throws StateDamageError
+   */
+  scrub(rowCount: number): Stored<S>[] {
+    const scrubbed = this.#scrubbed;
+    const rows = this.select(null, `rowid > ? ORDER BY rowid ${LIMIT}`, scrubbed.rowid, rowCount);
+    if (rows.length === 0) {
+      if (scrubbed.checksum !== this.checksum) throw new StateDamageError(`rows of the table ${this.name} are missing`);
+      this.#scrubbed = { rowid: 0, checksum: 0 };
+      return rows;
+    }
+    const range = [scrubbed.rowid, rows.at(-1)!.rowid];
+    for (const [index, text] of Object.entries(this.#schema.indexes)) {
+      if (this.#storage.query(this.#unindexed(index, text), ...range).length > 0) {
+        throw new StateDamageError(`the index ${this.name}_${index} lacks a row`);
+      }
+    }
+    for (const { checksum } of rows) scrubbed.checksum = addChecksum(scrubbed.checksum, checksum);
+    scrubbed.rowid = range[1]!;
+    return rows;
+  }
+
+  /** The query for the rows in a range of rowids that an index does not lead to. */
+  #unindexed(index: string, text: string): string {
+    const [keys, condition = 'true'] = text.split(' WHERE ');
+    const equal = keys!.split(', ').map((key) => `${key} IS a.${key}`);
+    const found = `SELECT 1 FROM ${this.#from(index)} WHERE ${[condition, ...equal].join(' AND ')} AND rowid = a.rowid`;
+    return `SELECT 1 FROM ${this.name} AS a NOT INDEXED WHERE rowid > ? AND rowid <= ? AND ${condition} AND NOT EXISTS (${found})`;
+  }
+
+  #from(index: string | null): string {
+    return index === null ? `${this.name} NOT INDEXED` : `${this.name} INDEXED BY ${this.name}_${index}`;
+  }
+
+  /** Sets the row's sums. @returns its values as they are stored. */
+  #seal(row: Stored<S>): Parameter[] {
+    const values = this.#names.map((name, i): Parameter => {
+      const value = (row as Fields)[name];
+      const kind = this.#kinds[i];
+      return kind === 'flag' ? Number(value) : kind === 'name' ? storedName(value as string) : (value as Parameter);
+    });
+    this.#sum(row, values);
+    return values;
+  }
+
+  #sum(receipt: Receipt, values: readonly unknown[]): void {
+    const [split, end] = [this.#replicatedCount, this.#names.length];
+    receipt.digest = split === 0 ? 0 : addChecksum(this.#seed, checksumOf(values.slice(0, split)));
+    receipt.checksum = addChecksum(receipt.digest, checksumOf(values.slice(split, end)));
+  }
+
+  #verified(values: readonly unknown[]): Stored<S> {
+    const names = this.#names;
+    const row = { rowid: values[names.length + 1], checksum: 0, digest: 0 } as Receipt & Fields;
+    this.#sum(row, values);
+    if (row.checksum !== values[names.length]) throw new StateDamageError(`row ${row.rowid} of the table ${this.name}`);
+    for (let i = 0; i < names.length; i++) {
+      const kind = this.#kinds[i];
+      const value = values[i];
+      row[names[i]!] = kind === 'flag' ? value === 1 : kind === 'name' ? nameOfStored(value as string) : value;
+    }
+    return row as Stored<S>;
+  }
+
+  #count({ rowid, checksum, digest }: Receipt, by: 1 | -1): void {
+    this.checksum = addChecksum(this.checksum, checksum, by);
+    this.digest = addChecksum(this.digest, digest, by);
+    if (rowid <= this.#scrubbed.rowid) this.#scrubbed.checksum = addChecksum(this.#scrubbed.checksum, checksum, by);
+    this.#storage.writeCount++;
+  }
+
+  #prepareUpdate(mask: number): Statement {
+    const changed = this.#names.flatMap((name, i) =>
+      Math.floor(mask / 2 ** i) % 2 === 1 ? `${name} = ${placeholderOf(this.#kinds[i]!)}` : [],
+    );
+    return this.#prepare(mask, `UPDATE ${this.name} SET ${changed.join(', ')}, checksum = ? WHERE rowid = ?`);
+  }
+
+  #prepare(key: string | number, sql: string): Statement {
+    const statement = this.#storage.database.prepare(sql);
+    this.#statements.set(key, statement);
+    return statement;
+  }
+}
+
+function placeholderOf(kind: Kind): string {
+  return kind === 'hex' ? 'unhex(?)' : '?';
+}

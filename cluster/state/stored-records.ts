@@ -1,0 +1,250 @@
+// Reads each record's `row()` back. A new kind of record needs one loader here, after the loaders of the records that it names.
+
+import * as v from 'valibot';
+import { folderModeSchema, folderStateSchema } from '../../codec/tree-rpc.ts';
+import { Client, FAILURE_KINDS, Failures, StoredReply } from './caller-records.ts';
+import { addDay, Day } from './expiry.ts';
+import { addFolder } from './folders.ts';
+import { addIgnoreRule } from './ignore-rules.ts';
+import { addJob, JOB_KINDS, Job } from './jobs.ts';
+import { addKeeper, Keeper } from './keepers.ts';
+import { addLock } from './locks.ts';
+import { Policy } from './policy.ts';
+import { COUNTED, type Daemon, Device, Group, Invitation, Member, Request, Session, TABLE, User } from './records.ts';
+import type { State } from './state.ts';
+import { StateDamageError } from './storage/database.ts';
+import type { StateRecord } from './storage/record-store.ts';
+import { oldGroupNumber } from './tables/directories.ts';
+import { addTree } from './tree.ts';
+import { Folder, IgnoreRule, Lock, Tree, TreeSnapshot } from './tree-records.ts';
+import { addSnapshot } from './tree-snapshots.ts';
+
+type Kind = 'text' | 'count' | 'flag';
+interface Values {
+  readonly text: string;
+  readonly count: number;
+  readonly flag: boolean;
+}
+/** A row as it is stored: the table's number, then its fields. */
+type RowOf<S extends readonly Kind[]> = readonly [number, ...{ readonly [I in keyof S]: Values[S[I]] }];
+export interface Loader<T = StateRecord> {
+  readonly table: number;
+  readonly kinds: readonly Kind[];
+  /** Fields behind these may be missing, in rows that an earlier release wrote. */
+  readonly required: number;
+  readonly load: (found: Found, row: never) => T;
+}
+
+/** What rows name, found by its id. */
+export class Found {
+  readonly state: State;
+
+  constructor(state: State) {
+    this.state = state;
+  }
+
+  user(id: string): User {
+    return known(this.state.users.get(id));
+  }
+
+  daemon(userId: string, fingerprint: string): Daemon {
+    return this.state.daemonOf(this.user(userId), fingerprint);
+  }
+
+  group(id: string): Group {
+    return known(this.state.groups.get(id));
+  }
+
+  tree(groupId: string): Tree {
+    return known(this.group(groupId).tree ?? undefined);
+  }
+}
+
+/** Binds the kinds of a row's fields to what is made of it. */
+export function loader<const S extends readonly Kind[], T>(
+  table: number,
+  kinds: S,
+  load: (found: Found, row: RowOf<S>) => T,
+  required: number = kinds.length,
+): Loader<T> {
+  return { table, kinds, required, load };
+}
+
+/** Checked by hand: a schema would take as long as all the rest. @throws StateDamageError */
+export function loadRow<T>(found: Found, target: Loader<T> | undefined, row: readonly unknown[]): T {
+  if (target === undefined) throw damaged('a row of an unknown table');
+  const { kinds, required } = target;
+  const fits = (value: unknown, kind: Kind | undefined): boolean => {
+    if (kind === 'count') return Number.isSafeInteger(value) && (value as number) >= 0;
+    return kind !== undefined && typeof value === (kind === 'text' ? 'string' : 'boolean');
+  };
+  if (row.length <= required || !row.every((value, i) => i === 0 || fits(value, kinds[i - 1]))) {
+    throw damaged(`a row of table ${target.table} has a wrong field`);
+  }
+  return target.load(found, row as never);
+}
+
+/** Adds a record to the state, and returns it. */
+function added<T>(record: T, add: (record: T) => void): T {
+  add(record);
+  return record;
+}
+
+export const RECORD_LOADERS: readonly Loader[] = [
+  loader(
+    TABLE.user,
+    ['text', 'count', 'count', 'count', 'count', 'text', 'text', 'count', 'count', 'count', 'count', 'count'],
+    ({ state }, [, id, createdAt, n, r, p, salt, hash, version, ...more]) => {
+      const [seenAt = 0, shareCount = 0, metadataBytes = 0, retiredBytes = 0] = more;
+      const user = new User(id, createdAt, { n, r, p, salt, hash, version });
+      state.addUser(Object.assign(user, { seenAt, shareCount, metadataBytes, retiredBytes }));
+      return user;
+    },
+    8,
+  ),
+  loader(TABLE.daemon, ['text', 'text', 'count'], (found, [, user, fingerprint, shareCount]) => {
+    const daemon = found.daemon(user, fingerprint);
+    found.state.records.update(daemon);
+    return Object.assign(daemon, { shareCount });
+  }),
+  loader(
+    TABLE.group,
+    ['text', 'count', 'text', 'count', 'flag', 'count'],
+    (
+      found,
+      [, id, createdAt, owner, epoch, everyoneEdits = false, number = oldGroupNumber(found.state, id, createdAt)],
+    ) => {
+      const group = new Group({ id, number, createdAt, epoch }, found.user(owner));
+      found.state.addGroup(Object.assign(group, { everyoneEdits }));
+      return group;
+    },
+    4,
+  ),
+  loader(
+    TABLE.counts,
+    ['text', 'count', 'count', ...COUNTED.map(() => 'count' as const)],
+    (found, [, id, forgottenAt, trimmedTo, ...counts]) => {
+      const group = found.group(id);
+      for (const [i, count] of counts.entries()) found.state.count(group, COUNTED[i]!, count);
+      return Object.assign(group.counts, { forgottenAt, trimmedTo });
+    },
+    4,
+  ),
+  loader(
+    TABLE.member,
+    ['text', 'text', 'count', 'flag'],
+    (found, [, group, user, joined, isReader]) =>
+      added(new Member(found.group(group), found.user(user), joined, isReader), (one) => found.state.addMember(one)),
+    3,
+  ),
+  loader(TABLE.request, ['text', 'text', 'count'], (found, [, group, user, at]) =>
+    added(new Request(found.group(group), found.user(user), at), (one) => found.state.addRequest(one)),
+  ),
+  loader(
+    TABLE.session,
+    ['text', 'text', 'text', 'count', 'text', 'count', 'flag', 'count'],
+    (found, [, id, user, fingerprint, since, host, port, online, epoch]) => {
+      const daemon = found.daemon(user, fingerprint);
+      if (daemon.session !== null) throw damaged('a daemon has two sessions');
+      const session = Object.assign(new Session(id, daemon, since, host, port, epoch), { online });
+      return added(session, (one) => found.state.addSession(one));
+    },
+  ),
+  loader(
+    TABLE.client,
+    ['text', 'text', 'count', 'count', 'count'],
+    ({ state }, [, id, fingerprint, acked, usedIndex, usedAt]) =>
+      added(Object.assign(new Client(id, fingerprint, usedIndex, usedAt), { acked }), (one) => state.addClient(one)),
+  ),
+  loader(TABLE.reply, ['text', 'count', 'text'], ({ state }, [, client, seq, json]) =>
+    added(new StoredReply(known(state.clients.get(client)), seq, json), (one) => state.addReply(one)),
+  ),
+  loader(
+    TABLE.failures,
+    ['text', 'text', 'count', 'count', 'count'],
+    ({ state }, [, name, key, count, lastAt, lastIndex]) => {
+      const failures = new Failures(known(FAILURE_KINDS.find((kind) => kind === name)), key, lastAt, lastIndex);
+      return added(Object.assign(failures, { count }), (one) => state.addFailures(one));
+    },
+  ),
+  loader(TABLE.device, ['text', 'text', 'count'], (found, [, user, fingerprint, usedIndex]) =>
+    added(new Device(found.daemon(user, fingerprint), usedIndex), (one) => found.state.addDevice(one)),
+  ),
+  loader(
+    TABLE.invitation,
+    ['text', 'text', 'text', 'text', 'count', 'count', 'flag'],
+    (found, [, id, maker, group, secretHash, usesLeft, endsAt, isForReader = false]) => {
+      const into = group === '' ? null : found.group(group);
+      const invitation = new Invitation(id, found.user(maker), into, secretHash, usesLeft, endsAt);
+      return added(Object.assign(invitation, { isForReader }), (one) => found.state.addInvitation(one));
+    },
+    6,
+  ),
+  loader(TABLE.keeper, ['text', 'text', 'text'], (found, [, group, user, fingerprint]) =>
+    added(new Keeper(found.group(group), found.daemon(user, fingerprint)), (one) => addKeeper(found.state, one)),
+  ),
+  loader(
+    TABLE.policy,
+    ['count', 'flag', 'count', 'count'],
+    ({ state }, [, ...fields]) => added(new Policy(...fields), (one) => state.setPolicy(one)),
+    2,
+  ),
+  loader(
+    TABLE.tree,
+    ['text', 'count', 'count', 'count', 'flag', 'count', 'count'],
+    (found, [, group, revision, horizon, lastId, team, start, startAt]) =>
+      addTree(
+        found.state,
+        Object.assign(new Tree(found.group(group)), { revision, horizon, lastId, team, start, startAt }),
+      ),
+  ),
+  loader(TABLE.treeSnapshot, ['text', 'text', 'count', 'text', 'count'], (found, [, group, name, revision, by, at]) =>
+    added(new TreeSnapshot(found.tree(group), name, revision, { by, at }), (one) => addSnapshot(found.state, one)),
+  ),
+  loader(TABLE.ignoreRule, ['text', 'count', 'text'], (found, [, group, position, pattern]) =>
+    added(new IgnoreRule(found.tree(group), position, pattern), (one) => addIgnoreRule(found.state, one)),
+  ),
+  loader(
+    TABLE.lock,
+    ['text', 'count', 'text', 'count', 'count', 'flag'],
+    (found, [, group, entry, user, since, endsAt, automatic]) => {
+      const lock = new Lock(found.tree(group), entry, { user: found.user(user), since, endsAt, automatic });
+      return added(lock, (one) => addLock(found.state, one));
+    },
+  ),
+  loader(
+    TABLE.folder,
+    ['text', 'text', 'text', 'text', 'text', 'text', 'count', 'count', 'count', 'count', 'text', 'count', 'count'],
+    (found, [, group, user, fingerprint, id, mode, name, token, revision, applied, seenAt, ...report]) => {
+      const [reported = '', versions = 0, evictedAt = 0] = report;
+      const state = reported === '' ? null : reported;
+      if (!v.is(folderModeSchema, mode) || !v.is(v.nullable(folderStateSchema), state)) {
+        throw damaged('a folder has an unknown mode or state');
+      }
+      const folder = new Folder(found.group(group), found.daemon(user, fingerprint), id);
+      Object.assign(folder, { mode, name, token, revision, applied, seenAt, state, versions, evictedAt });
+      return added(folder, (one) => addFolder(found.state, one));
+    },
+    10,
+  ),
+  loader(
+    TABLE.job,
+    ['text', 'count', 'text', 'text', 'count', 'text', 'count'],
+    ({ state }, [, name, tree, subject, by, until, cursor, turn]) => {
+      const job = new Job({ kind: known(JOB_KINDS.find((kind) => kind === name)), tree, subject });
+      return added(Object.assign(job, { by, until, cursor, turn }), (one) => addJob(state, one));
+    },
+  ),
+  loader(TABLE.day, ['count', 'count'], ({ state }, [, index, elapsed]) =>
+    added(new Day(index, elapsed), (one) => addDay(state, one)),
+  ),
+];
+
+export function known<T>(record: T | undefined): T {
+  if (record === undefined) throw damaged('a row names something that is not there');
+  return record;
+}
+
+export function damaged(what: string): StateDamageError {
+  return new StateDamageError(`the stored state (${what})`);
+}

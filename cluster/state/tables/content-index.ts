@@ -1,0 +1,89 @@
+// Finds the versions that have a content. Hashes are random, so an ordinary index would dirty one page for each new file, and the disk writes
+// for a file would grow with the number of files. This index has two levels: new keys go to a small one, which is merged into the large one
+// in key order, so each page of that takes many keys at once. It is local, and derived from the table `entries`.
+import { LIMIT } from '../storage/database.ts';
+import type { Storage } from '../storage/storage.ts';
+
+/** About 350 pages. */
+const RECENT_MAX = 65_536;
+/** Sorts the earlier versions of a content behind its current ones. */
+const RETIRED_RANK = 2 ** 46;
+
+export const CONTENT_INDEX = `CREATE TABLE contents (level INTEGER, prefix INTEGER, rank INTEGER, entry INTEGER,
+  PRIMARY KEY (level, prefix, rank, entry)) WITHOUT ROWID;`;
+/** Selects rows of `entries` by prefix and a range of ranks. */
+export const IN_CONTENT_INDEX =
+  'rowid IN (SELECT entry FROM contents WHERE level IN (0, 1) AND prefix = ? AND rank > ? AND rank <= ?)';
+
+interface Indexed {
+  readonly rowid: number;
+  readonly tree: number;
+  readonly hash: string;
+  readonly id: number;
+  readonly retired: number;
+}
+
+/** 47 bits that depend on the group, so that equal files of other groups cost nothing. */
+export function prefixOf(tree: number, hash: string): number {
+  return (Number.parseInt(hash.slice(0, 12), 16) + tree) % 2 ** 47;
+}
+
+/** The order of the versions that have one content. It is equal on all trackers, and ties are few. */
+export function rankOf({ id, retired }: Pick<Indexed, 'id' | 'retired'>): number {
+  return retired === 0 ? id : RETIRED_RANK + retired;
+}
+
+export class ContentIndex {
+  readonly #storage: Storage;
+  /** The keys in level 0; counted when it is first needed. */
+  #recentCount: number | undefined;
+  /** The merge goes round the prefixes, and continues here. */
+  #mergeFrom = 0;
+
+  constructor(storage: Storage) {
+    this.#storage = storage;
+  }
+
+  insert(row: Indexed): void {
+    this.#storage.run('INSERT INTO contents VALUES (0, ?, ?, ?)', ...keyOf(row));
+    if (this.#recentCount !== undefined) this.#recentCount++;
+  }
+
+  delete(row: Indexed): void {
+    this.#storage.run(`DELETE FROM contents WHERE ${KEY}`, ...keyOf(row));
+  }
+
+  has(row: Indexed): boolean {
+    return this.#storage.query(`SELECT 1 FROM contents WHERE ${KEY}`, ...keyOf(row)).length > 0;
+  }
+
+  /** The next distinct ranks of a prefix, in order. */
+  ranks(prefix: number, after: number, limit: number): number[] {
+    return this.#storage.query(RANKS, prefix, after, prefix, after, limit).map(([rank]) => rank as number);
+  }
+
+  /** Moves what level 0 has too much to level 1. */
+  merge(): void {
+    // Deletions are not counted, so the count is an upper bound.
+    if (this.#recentCount !== undefined && this.#recentCount <= RECENT_MAX) return;
+    const storage = this.#storage;
+    this.#recentCount = storage.number('SELECT count(*) FROM contents WHERE level = 0');
+    const excess = this.#recentCount - RECENT_MAX;
+    if (excess <= 0) return;
+    const [end] = storage.query(NTH_PREFIX, this.#mergeFrom, excess)[0] ?? [];
+    const range = [this.#mergeFrom, (end as number | undefined) ?? Number.MAX_SAFE_INTEGER];
+    storage.run(`INSERT INTO contents SELECT 1, prefix, rank, entry FROM contents WHERE ${RANGE}`, ...range);
+    storage.run(`DELETE FROM contents WHERE ${RANGE}`, ...range);
+    this.#mergeFrom = end === undefined ? 0 : (end as number) + 1;
+  }
+}
+
+function keyOf(row: Indexed): [number, number, number] {
+  return [prefixOf(row.tree, row.hash), rankOf(row), row.rowid];
+}
+
+const KEY = 'level IN (0, 1) AND prefix = ? AND rank = ? AND entry = ?';
+const RANGE = 'level = 0 AND prefix BETWEEN ? AND ?';
+const NTH_PREFIX = 'SELECT prefix FROM contents WHERE level = 0 AND prefix >= ? ORDER BY prefix LIMIT 1 OFFSET ? + 0';
+const RANKS = `SELECT rank FROM contents WHERE level = 0 AND prefix = ? AND rank > ?
+  UNION SELECT rank FROM contents WHERE level = 1 AND prefix = ? AND rank > ? ORDER BY rank ${LIMIT}`;

@@ -1,0 +1,108 @@
+/**
+ * The three forms of a stored snapshot, told apart by their chunks:
+ *
+ *   marker     HEAD                       the state file holds this index or a later one
+ *   image      HEAD, the bytes of a state file       in a backup, and where a shortened history begins
+ *   released   the rows of releases 0.1.0 to 0.3.0   (state/old-rules/snapshot-import.ts)
+ *
+ * HEAD names a format that those releases do not know, so they refuse the data instead of calling it damaged.
+ */
+import { createHash } from 'node:crypto';
+import { closeSync, fsyncSync, openSync, writeFileSync } from 'node:fs';
+import { encodeCbor } from '../../codec/cbor.ts';
+import { MtError } from '../../codec/errors.ts';
+import { SnapshotImport } from '../state/old-rules/snapshot-import.ts';
+import { StateDamageError } from '../state/storage/database.ts';
+import { STATE_FORMAT } from '../state/storage/storage.ts';
+import type { Sha256 } from '../state/types.ts';
+import { DamageError } from './database.ts';
+import type { ManifestTable } from './manifest-table.ts';
+import { hashOfChunks, type Snapshot, type SnapshotTable } from './snapshot-table.ts';
+import type { Position, StateFile } from './state-file.ts';
+
+export const IMAGE_CHUNK_BYTES = 256 * 1024;
+const HEAD = Buffer.from(encodeCbor(['head', STATE_FORMAT]));
+
+export function markerAt({ meta, chain }: Position): Snapshot {
+  return { meta, chain, chunkCount: 1, size: HEAD.length, hash: hashOfChunks([HEAD]), head: HEAD };
+}
+
+export function isImage(snapshots: SnapshotTable, { meta, chunkCount }: Snapshot): boolean {
+  return chunkCount > 1 && snapshots.chunk(meta.index, 0).equals(HEAD);
+}
+
+/** Stores an image chunk by chunk. The caller makes the transactions, and completes the snapshot. */
+export class ImageWriter {
+  readonly #snapshots: SnapshotTable;
+  readonly #position: Position;
+  readonly #hash = createHash('sha256').update(HEAD);
+  #chunkCount = 1;
+  /** Bytes of the file so far. */
+  size = 0;
+
+  constructor(snapshots: SnapshotTable, position: Position) {
+    this.#snapshots = snapshots;
+    this.#position = position;
+  }
+
+  add(bytes: Uint8Array): void {
+    this.#snapshots.putChunk(this.#position.meta.index, this.#chunkCount++, bytes);
+    this.#hash.update(bytes);
+    this.size += bytes.length;
+  }
+
+  finish(): Snapshot {
+    return {
+      ...markerAt(this.#position),
+      chunkCount: this.#chunkCount,
+      size: HEAD.length + this.size,
+      hash: this.#hash.digest(),
+    };
+  }
+}
+
+/** Writes an image's file. @throws DamageError */
+export function extractImage(snapshots: SnapshotTable, snapshot: Snapshot, path: string): void {
+  const fd = openSync(path, 'wx', 0o600);
+  try {
+    let position = 0;
+    for (const chunk of snapshots.chunks(snapshot)) if (position++ > 0) writeFileSync(fd, chunk);
+    fsyncSync(fd);
+  } finally {
+    closeSync(fd);
+  }
+}
+
+/** Converts a released snapshot into an empty state. It pauses after each chunk. @throws DamageError */
+export function* importSnapshot(
+  { snapshots, manifests }: { readonly snapshots: SnapshotTable; readonly manifests: ManifestTable },
+  snapshot: Snapshot,
+  file: StateFile,
+  sha256: Sha256,
+): Generator<void> {
+  const reader = new SnapshotImport(file.state, sha256);
+  try {
+    for (const chunk of snapshots.chunks(snapshot)) {
+      reader.push(chunk, (hash) => manifests.get(Buffer.from(hash, 'hex')));
+      if (file.isSaveDue) requireSaved(file, null);
+      yield;
+    }
+    reader.finish();
+  } catch (cause) {
+    throw cause instanceof StateDamageError
+      ? new DamageError(`the snapshot at ${snapshot.meta.index}`, { cause })
+      : cause;
+  }
+  if (file.state.index !== snapshot.meta.index)
+    throw new DamageError(`the snapshot at ${snapshot.meta.index} has another index`);
+}
+
+/** @throws MtError DISK_FULL */
+export function requireSaved(file: StateFile, position: Position | null): void {
+  if (file.save(position)) return;
+  throw new MtError(
+    'DISK_FULL',
+    `The disk is full, so ${file.path} cannot be written`,
+    'Free some space and try again. Nothing is lost.',
+  );
+}

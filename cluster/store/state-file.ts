@@ -1,0 +1,259 @@
+// The applied state in a SQLite file of its own. Commands change it inside one long transaction, which stays in memory until `save`. The log
+// is durable already, so the file is saved only now and then, and a restart replays the entries since.
+import { closeSync, mkdtempSync, openSync, readSync, renameSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { crc32 } from 'node:zlib';
+import * as v from 'valibot';
+import { decodeCbor, encodeCbor } from '../../codec/cbor.ts';
+import { sha256Schema } from '../../codec/ids.ts';
+import { snapshotMetaSchema } from '../../codec/raft-messages.ts';
+import { FULL_SYNC, syncDirectorySync } from '../../codec/system/durable.ts';
+import type { SnapshotMeta } from '../raft/types.ts';
+import { createState, loadState } from '../state/open.ts';
+import type { State } from '../state/state.ts';
+import { type Database, StateDamageError } from '../state/storage/database.ts';
+import { connect, type Db, isBlob, isDamage, isDiskFull, openReadOnly } from './database.ts';
+
+export const STATE_FILE = 'state.sqlite';
+/** The rows after which the state is saved. It bounds the time of a commit, and that of a restart: about 4,000 new files. */
+const UNSAVED_ROWS_MAX = 16_000;
+const CACHE_KIB = 32 * 1024;
+/** The WAL is copied into the file once it has 8 MiB, and cut back to 32 MiB after a reader has made it grow. */
+const WAL_AUTOCHECKPOINT_PAGES = 2_048;
+const WAL_BYTES_KEPT = 32 * 1024 * 1024;
+
+/** The log entry whose state a file holds. */
+export interface Position {
+  readonly meta: SnapshotMeta;
+  /** Chain hash of the entry at meta.index. */
+  readonly chain: Uint8Array;
+}
+const positionSchema = v.strictObject({ meta: snapshotMetaSchema, chain: sha256Schema });
+
+/** The file's bytes at one position. They stay as they are until it is released, and meanwhile the WAL grows. */
+export interface Image extends Position {
+  readonly size: number;
+  read(offset: number, length: number): Buffer;
+  release(): void;
+}
+
+/** `scratch`: a temporary file, which need not survive a crash. `read`: a view of another process's file, as it is when it is opened. */
+type Mode = 'durable' | 'scratch' | 'read';
+
+export class StateFile {
+  readonly path: string;
+  /** Replaced by a save that fails. */
+  state: State;
+  /** Null for a state that is still being built. */
+  position: Position | null;
+  readonly #db: Db;
+  /** Closing any descriptor of a file ends the process's locks on it, so this one stays open as long as the database. */
+  #fd: number | null = null;
+  #frozen: { readonly position: Position; readonly size: number; users: number } | null = null;
+  #onClose = (): void => {};
+
+  /** Opens the file, or creates an empty state in it. @throws StateDamageError @throws UnknownCommandError */
+  constructor(path: string, mode: Mode = 'durable', isNew = false) {
+    this.path = path;
+    if (isNew) closeSync(openSync(path, 'wx', 0o600));
+    this.#db = asStateDamage(() => (mode === 'read' ? openReadOnly(path) : openFor(mode, path)));
+    try {
+      this.#db.exec('BEGIN');
+      if (isNew) this.#db.exec('CREATE TABLE position (value BLOB, checksum INTEGER)');
+      this.state = (isNew ? createState : loadState)(databaseOf(this.#db));
+      this.position = asStateDamage(() => this.#readPosition());
+      if (isNew) this.#db.exec('COMMIT; BEGIN');
+    } catch (error) {
+      this.#db.close();
+      throw error;
+    }
+  }
+
+  /** A temporary state. @param fill writes the file; without it the state is empty. */
+  static scratch(fill?: (path: string) => void): StateFile {
+    const directory = mkdtempSync(join(tmpdir(), 'mt-state-'));
+    const remove = (): void => rmSync(directory, { recursive: true, force: true });
+    try {
+      const path = join(directory, STATE_FILE);
+      fill?.(path);
+      const file = new StateFile(path, 'scratch', fill === undefined);
+      try {
+        remove(); // so that no end of the process leaves it behind
+      } catch {
+        file.#onClose = remove; // Windows keeps an open file
+      }
+      return file;
+    } catch (error) {
+      remove();
+      throw error;
+    }
+  }
+
+  get isSaveDue(): boolean {
+    return this.state.unsavedCount >= UNSAVED_ROWS_MAX;
+  }
+
+  get isFrozen(): boolean {
+    return this.#frozen !== null;
+  }
+
+  get size(): number {
+    return statSync(this.path).size;
+  }
+
+  /**
+   * Makes the state durable.
+   * @returns false when the disk is full: `state` is then the one that was saved last.
+   */
+  save(position: Position | null): boolean {
+    try {
+      this.state.save();
+      if (position !== null) {
+        const value = encodeCbor(position);
+        this.#db.prepare('REPLACE INTO position (rowid, value, checksum) VALUES (1, ?, ?)').run(value, crc32(value));
+      }
+      asStateDamage(() => this.#db.exec('COMMIT; BEGIN'));
+      this.position = position;
+      return true;
+    } catch (error) {
+      if (!isDiskFull(error)) throw error;
+      this.#db.exec(this.#db.inTransaction ? 'ROLLBACK; BEGIN' : 'BEGIN');
+      this.state = loadState(databaseOf(this.#db));
+      return false;
+    }
+  }
+
+  /**
+   * The saved state as the bytes of one file. Unless it is frozen already, nothing may have been applied since the save.
+   * @returns null while a reader or a full disk keeps the WAL from being copied.
+   */
+  freeze(): Image | null {
+    if (this.#frozen === null) {
+      if (!this.#checkpoint()) return null;
+      this.#db.pragma('wal_autocheckpoint = 0');
+      this.#frozen = { position: this.position!, size: this.size, users: 0 };
+    }
+    this.#fd ??= openSync(this.path, 'r');
+    const frozen = this.#frozen;
+    frozen.users++;
+    return {
+      ...frozen.position,
+      size: frozen.size,
+      read: (offset, length) => {
+        if (this.#fd === null) throw new Error('the state was replaced');
+        const bytes = Buffer.allocUnsafe(Math.min(length, frozen.size - offset));
+        return bytes.subarray(0, readSync(this.#fd, bytes, 0, bytes.length, offset));
+      },
+      release: () => {
+        if (--frozen.users > 0 || !this.#db.open) return;
+        this.#frozen = null;
+        this.#db.pragma(`wal_autocheckpoint = ${WAL_AUTOCHECKPOINT_PAGES}`);
+      },
+    };
+  }
+
+  /** Makes the next reads go to the disk. */
+  dropCache(): void {
+    this.#db.pragma('shrink_memory');
+  }
+
+  /** What was not saved is lost. */
+  close(): void {
+    this.#db.close();
+    if (this.#fd !== null) closeSync(this.#fd);
+    this.#fd = null;
+    this.#onClose();
+  }
+
+  #checkpoint(): boolean {
+    this.#db.exec('COMMIT');
+    try {
+      const [result] = this.#db.pragma('wal_checkpoint(PASSIVE)') as { log: number; checkpointed: number }[];
+      return result!.log === result!.checkpointed;
+    } catch (error) {
+      if (isDiskFull(error)) return false;
+      throw error;
+    } finally {
+      this.#db.exec('BEGIN');
+    }
+  }
+
+  #readPosition(): Position | null {
+    const row = this.#db
+      .prepare<[], { value: unknown; checksum: number }>('SELECT value, checksum FROM position')
+      .get();
+    if (row === undefined) return null;
+    if (!isBlob(row.value) || crc32(row.value) !== row.checksum)
+      throw new StateDamageError('the position of the state');
+    const position = decodeCbor(row.value, positionSchema, 'position');
+    if (position.meta.index !== this.state.index) throw new StateDamageError('the state is not at its position');
+    return position;
+  }
+}
+
+/** What the state needs of a connection. */
+export function databaseOf(db: Db): Database {
+  return {
+    exec: (sql) => void db.exec(sql),
+    prepare(sql) {
+      const statement = asStateDamage(() => db.prepare(sql));
+      if (statement.reader) statement.raw();
+      return {
+        run: (parameters) => asStateDamage(() => statement.run(parameters)),
+        all: (parameters) => asStateDamage(() => statement.all(parameters) as unknown[][]),
+      };
+    },
+  };
+}
+
+/** Copies the last saved state of a file that a tracker may have open. */
+export function copyStateFile(from: string, to: string): void {
+  closeSync(openSync(to, 'wx', 0o600)); // SQLite takes an empty file for a new one, and keeps its mode
+  const source = asStateDamage(() => openReadOnly(from));
+  try {
+    asStateDamage(() => source.prepare('VACUUM INTO ?').run(to));
+  } finally {
+    source.close();
+  }
+}
+
+/** The file goes first: without its WAL it might be half copied. */
+export function removeStateFile(path: string): void {
+  for (const suffix of ['', '-wal', '-shm']) rmSync(path + suffix, { force: true });
+}
+
+/** Both files must be closed. */
+export function replaceStateFile(from: string, to: string): void {
+  removeStateFile(to);
+  syncDirectorySync(dirname(to));
+  renameSync(from, to);
+  syncDirectorySync(dirname(to));
+}
+
+function openFor(mode: 'durable' | 'scratch', path: string): Db {
+  const isDurable = mode === 'durable';
+  const db = connect(path, { fileMustExist: true }, (opened) => {
+    if (!isDurable) opened.pragma('locking_mode = EXCLUSIVE');
+    opened.pragma(`journal_mode = ${isDurable ? 'WAL' : 'MEMORY'}`);
+  });
+  db.pragma(`synchronous = ${isDurable ? 'FULL' : 'OFF'}`);
+  db.pragma(FULL_SYNC);
+  db.pragma(`cache_size = -${CACHE_KIB}`);
+  db.pragma(`wal_autocheckpoint = ${WAL_AUTOCHECKPOINT_PAGES}`);
+  db.pragma(`journal_size_limit = ${WAL_BYTES_KEPT}`);
+  // Applying a command then writes nothing, so only a save can meet a full disk.
+  db.pragma('cache_spill = OFF');
+  db.pragma('temp_store = MEMORY');
+  return db;
+}
+
+/** A tracker can rebuild a damaged state from its log, so it must know which of its two databases SQLite complains about. */
+function asStateDamage<T>(work: () => T): T {
+  try {
+    return work();
+  } catch (cause) {
+    if (!isDamage(cause) || cause instanceof StateDamageError) throw cause;
+    throw new StateDamageError(`the state file (${cause.message})`, { cause });
+  }
+}
