@@ -10,7 +10,7 @@ import { parseArgs } from 'node:util';
 import { encodeManifest } from '../../codec/manifest.ts';
 import { manifestOf } from '../harness/files.ts';
 import { Member } from '../harness/hostile-member.ts';
-import { run, startMount, withDrive } from '../harness/mounts.ts';
+import { childrenOf, run, startMount, withDrive } from '../harness/mounts.ts';
 import { BINS } from '../harness/program.ts';
 import { World } from '../harness/world.ts';
 import { median } from './side-by-side.ts';
@@ -186,11 +186,14 @@ async function list(): Promise<void> {
     const result = await carl.rpc.call('commit', { ...carl.speaker, ...commit });
     if (result.outcome !== 'applied') throw new Error(JSON.stringify(result));
   }
-  const times = { dav: [], mount: [] };
+  const times = { dav: [], mount: [], cpu: [] };
   for (let round = 0; round < ROUNDS; round++) {
-    await withDrive(startMount(world, bob, [group_id, bob.path('drive')]), async ({ url, directory }) => {
+    await withDrive(startMount(world, bob, [group_id, bob.path('drive')]), async ({ url, directory, mt }) => {
+      const pids = [world.trackers.get(1)!.pid, bob.program.pid, mt.child.pid!, childrenOf(mt.child.pid!)[0]!];
+      const before = pids.map(cpuSeconds);
       let count = 0;
       times.mount.push(await secondsOf(async () => (count = (await readdir(`${directory}/m`)).length)));
+      times.cpu.push(pids.map((pid, index) => cpuSeconds(pid) - before[index]!));
       if (count !== LISTED) throw new Error(`${count} entries were listed`);
       const propfind = () => fetch(`${url}m/`, { method: 'PROPFIND', headers: { depth: '1' } });
       times.dav.push(await secondsOf(async () => (await propfind()).text()));
@@ -198,7 +201,12 @@ async function list(): Promise<void> {
   }
   carl.close();
   const what = `${LISTED} entries in a group of ${values.files}`;
-  print(what, `${median(times.dav).toFixed(2)} s by PROPFIND, ${median(times.mount).toFixed(2)} s through the mount`);
+  const cpu = [0, 1, 2, 3].map((index) => median(times.cpu.map((one) => one[index])).toFixed(2)).join(' + ');
+  print(`${what}, by PROPFIND`, `${median(times.dav).toFixed(2)} s`);
+  print(
+    `${what}, through the mount`,
+    `${median(times.mount).toFixed(2)} s; ${cpu} CPU s (tracker, daemon, mt, rclone)`,
+  );
 }
 
 async function secondsOf(work: () => Promise<unknown>): Promise<number> {

@@ -5,7 +5,7 @@ import { join, relative } from 'node:path';
 import * as assert from 'uvu/assert';
 import { findTool } from '../../codec/system/tools.ts';
 import { runSideBySide, settle } from '../harness/folders.ts';
-import { isMounted, run, startMount, whyNoRclone, withDrive } from '../harness/mounts.ts';
+import { childrenOf, isMounted, run, startMount, whyNoRclone, withDrive } from '../harness/mounts.ts';
 import { until } from '../harness/until.ts';
 
 const MIB = 2 ** 20;
@@ -35,9 +35,6 @@ async function filesIn(directory: string): Promise<Record<string, string | null>
   }
   return files;
 }
-
-const childrenOf = (pid: number) =>
-  readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim().split(' ').map(Number);
 
 runSideBySide('mt mount', [
   {

@@ -25,6 +25,10 @@ export function isMounted(directory: string): boolean {
   return readFileSync('/proc/self/mountinfo', 'utf8').includes(` ${directory.replaceAll(' ', '\\040')} `);
 }
 
+export function childrenOf(pid: number): number[] {
+  return readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim().split(' ').map(Number);
+}
+
 /** A running `mt`, whose stdout is the test's to read. */
 export class RunningMt {
   readonly child: ChildProcessWithoutNullStreams;
