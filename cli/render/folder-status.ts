@@ -30,3 +30,11 @@ export function troubleText({ file, message }: FolderRow['troubles'][number]): s
 export function detailsCommand({ mode, group_id }: FolderRow): string {
   return mode === 'send' ? 'mt watch' : `mt sync ${group_id}`;
 }
+
+/** Why another computer is behind, by the status that it has reported. */
+export const DEVICE_REASONS: Readonly<Record<string, string>> = {
+  paused: 'paused',
+  held: 'held by the guard',
+  missing: 'folder missing',
+  attention: 'needs attention',
+};

@@ -5,7 +5,7 @@ import type { FolderRow, Selection } from '../../codec/folder-api.ts';
 import { holdAdvice } from '../../codec/hold-text.ts';
 import type { Result } from '../../codec/rpc.ts';
 import { escapeForTerminal } from './escape.ts';
-import { detailsCommand, STATUS_NAMES, statusSummary, troubleText } from './folder-status.ts';
+import { DEVICE_REASONS, detailsCommand, STATUS_NAMES, statusSummary, troubleText } from './folder-status.ts';
 import { lockTable } from './locks.ts';
 import { facts, table } from './table.ts';
 import { formatTime } from './units.ts';
@@ -45,6 +45,10 @@ export function folderDetails(folder: FolderDetails): string {
     ['selected', selectionText(folder)],
     ...when(folder.mode === 'two-way', ['guard', folder.guard ? 'on' : 'off']),
     ...when(folder.missing > 0, ['missing', `${folder.missing} of the group's files`]),
+    ...when(Boolean(folder.undo_since), [
+      'undo',
+      `back to ${formatTime(folder.undo_since ?? 0)}: the archive was full`,
+    ]),
     ...when(folder.status === 'paused', ['', `To continue: mt sync ${group_id} --resume`]),
     ...troubles.map((trouble): Fact => ['problem', troubleText(trouble)]),
     ...when(folder.held !== null, ['', holdAdvice(group_id)]),
@@ -53,10 +57,10 @@ export function folderDetails(folder: FolderDetails): string {
   const tables = [
     table(
       ['member', 'computer', { left: 'status', whole: true }, { left: 'last seen', whole: true, spare: 1 }],
-      devices.map(({ user_id, name, online, up_to_date, last_seen }) => [
+      devices.map(({ user_id, name, online, up_to_date, status, last_seen }) => [
         user_id,
         name,
-        up_to_date ? 'up to date' : 'behind',
+        up_to_date ? 'up to date' : behindText(status),
         online ? 'online' : formatTime(last_seen),
       ]),
     ),
@@ -75,6 +79,11 @@ export function folderDetails(folder: FolderDetails): string {
     ),
   ];
   return [summary, ...tables.filter((text) => text !== '')].join('\n\n');
+}
+
+function behindText(status: FolderDetails['devices'][number]['status']): string {
+  const reason = status && DEVICE_REASONS[status];
+  return reason ? `behind: ${reason}` : 'behind';
 }
 
 export function folderFacts(folders: readonly FolderRow[]): Fact[] {

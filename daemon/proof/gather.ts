@@ -17,6 +17,8 @@ export interface Copy {
 
 /** For one group. */
 export interface ProofPorts {
+  /** Unix ms. Unlike a monotonic clock, it counts the time that a computer sleeps. */
+  nowMs(): number;
   /** @returns null if the trackers are of an older release. @throws MtError */
   locate(hashes: readonly string[]): Promise<Result<TrackerApi, 'locate_holders'> | null>;
   /** Never fails: a daemon that cannot be reached confirms nothing. @returns `older` for a daemon of an older release. */
@@ -38,7 +40,12 @@ export interface Proof {
   readonly commit: NonNullable<Commit['proof']>;
   /** By hash: the field `by` of its eviction, or why there is no proof. */
   readonly verdicts: ReadonlyMap<string, number[] | NoProof>;
+  /** False once the oldest confirmation is too old to act on. Check it again after the commit. */
+  isFresh(): boolean;
 }
+
+/** The log guards against other daemons; this only bounds how long ago their disks were checked. */
+const PROOF_MS_MAX = 60_000;
 
 /** @param needs at most BATCH_ITEMS_MAX, each content once. @throws MtError if the trackers cannot be asked. */
 export async function gatherProof(ports: ProofPorts, needs: readonly Need[]): Promise<Proof> {
@@ -47,6 +54,7 @@ export async function gatherProof(ports: ProofPorts, needs: readonly Need[]): Pr
     return {
       commit: { asked_at: 0, confirmers: [] },
       verdicts: new Map(needs.map(({ hash }) => [hash, 'older_trackers'])),
+      isFresh: () => true,
     };
   }
   const tallies = needs.map((need) => ({
@@ -56,6 +64,7 @@ export async function gatherProof(ports: ProofPorts, needs: readonly Need[]): Pr
     olderCount: 0,
   }));
   const confirmers: string[] = [];
+  let oldestMs: number | undefined;
   for (const holder of located.holders) {
     const open = holder.items
       .flatMap((item) => tallies[item] ?? [])
@@ -63,6 +72,7 @@ export async function gatherProof(ports: ProofPorts, needs: readonly Need[]): Pr
         tally.paths.flatMap((path, at) => (tally.counts[at]! < tally.others ? { tally, path, at } : [])),
       );
     if (open.length === 0) continue;
+    const askedAtMs = ports.nowMs();
     const answer = await ports.ask(
       holder,
       open.map(({ tally, path }) => ({ hash: tally.hash, path })),
@@ -73,6 +83,7 @@ export async function gatherProof(ports: ProofPorts, needs: readonly Need[]): Pr
       tally.counts[at]!++;
       tally.by.add(confirmers.length);
     }
+    oldestMs ??= askedAtMs;
     confirmers.push(holder.peer.fingerprint);
   }
   const verdictOf = (
@@ -86,5 +97,6 @@ export async function gatherProof(ports: ProofPorts, needs: readonly Need[]): Pr
   return {
     commit: { asked_at: located.index, confirmers },
     verdicts: new Map(tallies.map((tally, index) => [tally.hash, verdictOf(tally, index)])),
+    isFresh: () => oldestMs === undefined || Math.abs(ports.nowMs() - oldestMs) <= PROOF_MS_MAX,
   };
 }

@@ -15,6 +15,7 @@ export function proofPortsOf(
   signal: AbortSignal,
 ): ProofPorts {
   return {
+    nowMs: Date.now,
     async locate(hashes) {
       if ((client.link?.version ?? PROOF_PROTOCOL) < PROOF_PROTOCOL) return null;
       try {

@@ -65,6 +65,8 @@ runSideBySide('folder locks', [
       await untilWritable(b, path, false);
       for (const command of ['lock', 'unlock', 'remove_file']) await b.member.fails('LOCKED', command, b.group, path);
       assert.is((await b.status()).locks?.[0]?.user_id, 'ann');
+      await a.ok('wait');
+      assert.is(modeOf(a, path), mode, "the holder's own copy stays writable");
       a.write({ [path]: 'two' });
       await b.untilHas(path, 'two');
       await untilWritable(b, path, false);

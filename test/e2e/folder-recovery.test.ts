@@ -6,6 +6,7 @@ import {
   contentOf,
   expectEverywhere,
   Folder,
+  manyFiles,
   runSideBySide,
   type Scene,
   settle,
@@ -33,10 +34,6 @@ function copy(from: string, to: string): void {
 /** The second member's daemon may be stopped. */
 async function ownPair(scene: Scene): Promise<[Folder, Folder]> {
   return scene.pair(BEFORE, { members: [scene.ann, await scene.member('own')] });
-}
-
-function manyFiles(directory: string): Record<string, string> {
-  return Object.fromEntries(Array.from({ length: 200 }, (_, index) => [`${directory}/${index}`, `text ${index}`]));
 }
 
 runSideBySide('folder recovery', [
@@ -161,7 +158,7 @@ runSideBySide('folder recovery', [
   {
     name: 'a directory of 200 files that is renamed while daemons are frozen and killed has only its new name',
     async run(scene) {
-      const [a, b] = await scene.pair(manyFiles('one'), {
+      const [a, b] = await scene.pair(manyFiles('one', 200), {
         members: [await scene.member('a'), await scene.member('b')],
       });
       a.member.program.freeze();
@@ -171,7 +168,7 @@ runSideBySide('folder recovery', [
       await Promise.all([a, b].map(({ member }) => member.program.kill()));
       a.rename('two', 'three');
       await Promise.all([a, b].map(({ member }) => member.start()));
-      await expectEverywhere([a, b], manyFiles('three'));
+      await expectEverywhere([a, b], manyFiles('three', 200));
     },
   },
   {

@@ -30,7 +30,7 @@ const MUTANTS: readonly Mutant[] = [
   {
     name: 'a deletion wins over an edit',
     file: `${FOLDER}/core/reconcile.ts`,
-    find: 'row.base !== null && !isRemoteChanged && row.base.remote.began === remote.began;',
+    find: 'row.base !== null && !isRemoteChanged && isBaseOf(row.base, remote);',
     replace: 'row.base !== null || (isRemoteChanged && false);',
   },
   {
@@ -92,6 +92,86 @@ const MUTANTS: readonly Mutant[] = [
     find: 'if (!local) this.#giveBack(file);',
     replace: 'if (!local) archived.delete(file);',
   },
+  {
+    name: 'a listed holder counts as proof',
+    file: `${FOLDER}/engine/holdings.ts`,
+    find: 'return copies.map(\n      ({ hash, path }) => !evicting',
+    replace: 'return copies.map(\n      ({ hash, path }) => true || !evicting',
+  },
+  {
+    name: 'a file is evicted under its writer',
+    file: `${FOLDER}/engine/archive/evictor.ts`,
+    find: "if (obstacle) this.#keep(row, 'IN_USE', obstacle);",
+    replace: '',
+    also: { file: `${FOLDER}/core/retention.ts`, find: " || file.handle === 'write'", replace: '' },
+  },
+  {
+    name: 'a version that the trackers have forgotten is deleted',
+    file: `${FOLDER}/core/retention.ts`,
+    find: 'if (isOld && !file.isKeptVersion)',
+    replace: 'if (retiredAtMs === 0 || (isOld && !file.isKeptVersion))',
+  },
+  {
+    name: 'a hard link of a visible file is archived',
+    file: `${FOLDER}/engine/archive/archive.ts`,
+    find: "return stat?.kind === 'file' && stat.linkCount > 1;",
+    replace: 'return stat === undefined;',
+  },
+  {
+    name: 'an unreadable or changing file counts as gone',
+    file: `${FOLDER}/core/copies.ts`,
+    find: " || local?.kind === 'problem'",
+    replace: '',
+    also: { file: `${FOLDER}/core/copies.ts`, find: " || local?.kind === 'unsettled'", replace: '' },
+  },
+  {
+    name: 'a rename to a refused name is a deletion',
+    file: `${FOLDER}/engine/batch.ts`,
+    find: 'this.#strays.has(row.base!.local)',
+    replace: 'false',
+  },
+  {
+    name: 'a member who returns escapes the guard',
+    file: `${FOLDER}/engine/guard.ts`,
+    find: 'if (queued.size === 0) return true;',
+    replace: 'return true;',
+    also: { file: `${FOLDER}/core/guard.ts`, find: "if (step.op === 'ask') return 'unsettled';", replace: '' },
+  },
+  {
+    name: 'the others do not see a pause',
+    file: `${FOLDER}/engine/own-state.ts`,
+    find: "if (record.isPaused) return 'paused';",
+    replace: "if (record.isPaused && !trees) return 'paused';",
+    also: {
+      file: `${FOLDER}/engine/status.ts`,
+      find: "if (own === 'paused' || own === 'held') return own;",
+      replace: "if (record.isPaused) return 'paused';\nif (own === 'held') return own;",
+    },
+  },
+  {
+    name: 'a tracker that went back in time is not noticed',
+    file: `${FOLDER}/engine/feed.ts`,
+    find: 'page.forked === true || page.revision < since || hasLostCommits === true',
+    replace: 'false',
+  },
+  {
+    name: 'an ignored file loses its base',
+    file: `${FOLDER}/engine/batch.ts`,
+    find: 'row.base && (row.local || row.remote) ? unconfirmed(row.base) : null',
+    replace: 'null',
+  },
+  {
+    name: 'the files of a bundle have no base',
+    file: `${FOLDER}/engine/scan/bundles.ts`,
+    find: 'if (row.base || policy.ignoredBy',
+    replace: 'if (row || policy.ignoredBy',
+  },
+  {
+    name: 'a lost version is waited for',
+    file: `${FOLDER}/engine/apply/lost-versions.ts`,
+    find: 'if (lost[index]) losses.push',
+    replace: 'if (lost[index] && false) losses.push',
+  },
 ];
 
 export function huntMutants(): Promise<boolean> {
@@ -109,6 +189,6 @@ export function huntMutants(): Promise<boolean> {
       'test/state',
     ],
     script: 'test/folder-sim/main.ts',
-    args: ['--seeds', '3000', '--stop-at-first'],
+    args: ['--seeds', '5000', '--stop-at-first'],
   });
 }

@@ -13,6 +13,7 @@ export function peersOf(sim: Sim, computer: Computer, process: Process): Pick<En
   const noSeeders = new MtError('NO_SEEDERS', 'nobody sends it');
   return {
     proof: {
+      nowMs: () => sim.nowMs,
       locate: (hashes) => sim.trackers.locate(computer, process, hashes),
       async ask({ peer }, copies) {
         await process.gate();

@@ -124,6 +124,30 @@ export class Folder {
     await until(`${this.path(path)} is ${JSON.stringify(text)}`, () => this.read(path) === text, { everyMs: 20 });
   }
 
+  /** The texts of the archived files. */
+  archived(): string[] {
+    const archive = join(ARCHIVE, this.group);
+    const names = readdirSync(this.path(archive)).filter((name) => !name.startsWith('.'));
+    return names.flatMap((name) => this.read(join(archive, name)) ?? []).sort();
+  }
+
+  /** Waits until the status names this path. @returns the reason. */
+  untilTrouble(path: string, message: RegExp): Promise<string> {
+    const find = async () =>
+      (await this.status()).troubles.find((one) => one.file === path && message.test(one.message))?.message;
+    return until(`${this.path(path)} is named: ${message}`, find, { everyMs: 200 });
+  }
+
+  /** Waits until this folder's member sees another folder in that state. */
+  async untilSees({ member }: Folder, status: string): Promise<void> {
+    const isSeen = async () =>
+      (await this.status()).devices.some(
+        (device) =>
+          device.user_id === member.name && device.status === status && device.up_to_date === (status === 'up_to_date'),
+      );
+    await until(`${this.member.name} sees ${member.name} as ${status}`, isSeen, { everyMs: 200 });
+  }
+
   /** The paths of the group's files. */
   async listed(...flags: string[]): Promise<string[]> {
     const { files } = await this.ok<{ files: { group_path: string }[] }>('list_files', ...flags);
@@ -151,6 +175,11 @@ export function undated(content: Content): Content {
   return Object.fromEntries(
     Object.entries(content).map(([path, text]) => [path.replace(/\d{4}-\d\d-\d\d/, 'DATE'), text]),
   );
+}
+
+/** `count` files of different texts in one directory. */
+export function manyFiles(directory: string, count: number, text = 'text'): Content {
+  return Object.fromEntries(Array.from({ length: count }, (_, index) => [`${directory}/${index}`, `${text} ${index}`]));
 }
 
 /** Starts one daemon from other programs than the rest of its world. */

@@ -97,6 +97,7 @@ test('a folder that is missing is shown so, and is no copy for the eviction of a
   ok(attempt(world, bob, { hold: [hashOf('a')] }, 'missing'));
   assert.equal(states(), [undefined, 'missing']);
   assert.equal(alice.commit([], { evict: [['a', 1]] }).kept, [0]);
+  assert.not(evicts(world, alice, 'a', [bob]), 'nor for one whose proof is older than that report');
   assert.not(isMissing());
   alice.commit([], { release: ['a'] });
   assert.ok(isMissing());

@@ -3,7 +3,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { SnapshotSummary } from '../../cluster/state/snapshot-summary.ts';
 import { listDifferences, resolveMoment } from '../../cluster/state/timeline-queries.ts';
-import { REVERTS_MAX } from '../../codec/rewind-rpc.ts';
+import { REVERTS_MAX, type Revert } from '../../codec/rewind-rpc.ts';
+import { COMMIT_BYTES_MAX } from '../../codec/tree-rpc.ts';
 import { type RewindRequest, type RewindTrackers, rewind } from '../../daemon/rewind/rewind.ts';
 import { hashOf, realContentOf, TestFolder } from './folder.ts';
 import { hashHex, ok, refused, restoreFrom, snapshotOf, World } from './world.ts';
@@ -14,16 +15,19 @@ const DAY_MS = 24 * 60 * MINUTE_MS;
 
 function setUp() {
   const world = World.ofToday().people('alice', 'bob').group('g', 'alice', 'bob');
+  const batches: Revert[][] = [];
   const run = (user: string, request: Pick<RewindRequest, 'to'> & Partial<RewindRequest>) => {
     const trackers: RewindTrackers = {
       resolve: async (moment) => resolveMoment(world.state, world.actor(user), { ...G, moment }),
       differences: async (scope) => listDifferences(world.state, world.actor(user), { ...G, ...scope }),
-      revert: async (reverts) =>
-        (ok(world.run(user, 'revert', { ...G, reverts })).reply as { result: { refused: [] } }).result,
+      async revert(reverts) {
+        batches.push(reverts);
+        return (ok(world.run(user, 'revert', { ...G, reverts })).reply as { result: { refused: [] } }).result;
+      },
     };
     return rewind(trackers, { path: null, by: null, until: null, dry_run: false, ...request });
   };
-  return { world, run, alice: new TestFolder(world, 'alice'), bob: new TestFolder(world, 'bob') };
+  return { world, run, batches, alice: new TestFolder(world, 'alice'), bob: new TestFolder(world, 'bob') };
 }
 
 test("a file that is saved every few minutes keeps last week's version and a snapshot's", async () => {
@@ -80,6 +84,50 @@ test('a file that changed after the preview is left alone', async () => {
   const { restored, skipped } = await run('alice', { to: { revision }, until: preview.undo });
   assert.equal([preview.restored, restored, skipped, alice.at('b')!.hash], [2, 1, ['b'], hashOf('third')]);
 });
+
+test('a revert is refused if its path has another revision than it expects, also as the target of a move', () => {
+  const { world, alice } = setUp();
+  const { revision } = alice.commit([alice.put('a'), alice.put('b', 'one')]);
+  alice.commit([alice.move('a', 'moved')]);
+  const stale = alice.commit([alice.put('b', 'two')]).revision;
+  alice.commit([alice.put('b', 'three')]);
+  const from = { path: 'moved', expect: alice.at('moved')!.revision };
+  const reverts = [
+    { path: 'a', expect: stale, revision, from },
+    { path: 'b', expect: stale, revision, from: null },
+  ];
+  const { reply } = ok(world.run('alice', 'revert', { ...G, reverts }));
+  assert.equal((reply as { result: unknown }).result, { refused: [0, 1].map((index) => ({ index, reason: 'stale' })) });
+  assert.equal(alice.picture(), ['b v3', 'moved v1']);
+});
+
+test("a member does not bring back another one's deleted file", () => {
+  const { world, alice } = setUp();
+  const { revision } = alice.commit([alice.put('hers')]);
+  alice.commit([alice.remove('hers')]);
+  const { reply } = ok(
+    world.run('bob', 'revert', { ...G, reverts: [{ path: 'hers', expect: 0, revision, from: null }] }),
+  );
+  assert.equal(
+    [(reply as { result: unknown }).result, alice.picture()],
+    [{ refused: [{ index: 0, reason: 'forbidden' }] }, []],
+  );
+});
+
+for (const [what, count, directory] of [
+  ['many files', REVERTS_MAX + 1, 'd'],
+  ['long paths', 300, Array(9).fill('d'.repeat(200)).join('/')],
+] as const) {
+  test(`a rewind of ${what} is sent in batches that a log entry holds`, async () => {
+    const { run, alice, batches } = setUp();
+    const paths = Array.from({ length: count }, (_, index) => `${directory}/${index}`);
+    const { revision } = alice.commit([alice.put(`${directory}/stays`)]);
+    for (let at = 0; at < count; at += 100) alice.commit(paths.slice(at, at + 100).map((path) => alice.put(path)));
+    assert.is((await run('alice', { to: { revision } })).removed, count);
+    for (const batch of batches)
+      assert.ok(batch.length <= REVERTS_MAX && JSON.stringify(batch).length <= COMMIT_BYTES_MAX);
+  });
+}
 
 test('the longest reply to a revert fits a snapshot of the state', () => {
   const { world, alice } = setUp();

@@ -4,7 +4,7 @@ import type { ControlApi } from '../../../codec/control-api.ts';
 import { heldChanges } from '../../../codec/hold-text.ts';
 import type { Result } from '../../../codec/rpc-types.ts';
 import { firstSyncWarnings } from '../../render/first-sync.ts';
-import { statusSummary } from '../../render/folder-status.ts';
+import { DEVICE_REASONS, statusSummary } from '../../render/folder-status.ts';
 import { plural } from '../../render/numbers.ts';
 import { Chooser } from './chooser.tsx';
 import { ConflictDialog } from './conflict.tsx';
@@ -109,13 +109,19 @@ export function StatusLine({ folder, isStale, onChanged }: StatusProps) {
       {showsDevices && (
         <Dialog title={`Computers that sync ${group_id}`} onClose={() => setShowsDevices(false)}>
           <ul class="cards">
-            {devices.map(({ user_id, name, online, up_to_date, last_seen }, index) => (
+            {devices.map(({ user_id, name, online, up_to_date, status: reported, last_seen }, index) => (
               <li key={index}>
                 <Icon name="computer" />
                 <span class="name">
                   {user_id}
                   <span class="quiet">
-                    {[name, online ? 'online' : `last seen ${formatWhen(last_seen)}`].filter(Boolean).join(' · ')}
+                    {[
+                      name,
+                      online ? 'online' : `last seen ${formatWhen(last_seen)}`,
+                      reported && DEVICE_REASONS[reported],
+                    ]
+                      .filter(Boolean)
+                      .join(' · ')}
                   </span>
                 </span>
                 <span class={up_to_date ? 'state is-synced' : 'state'}>{up_to_date ? 'Up to date' : 'Behind'}</span>

@@ -268,7 +268,8 @@ export class RealDisk implements Disk {
   }
 
   copy(from: string, to: string): void {
-    copyDurably(...this.#both(from, to));
+    // Opening it refuses a link, which copyfile would follow.
+    this.#withFile(from, O_RDONLY, () => copyDurably(...this.#both(from, to)));
   }
 
   hardLink(from: string, to: string): boolean {

@@ -62,7 +62,8 @@ export function statusOf({ space, guard }: Parts, { probe, isWorking, keeper }: 
     if (own === 'paused' || own === 'held') return own;
     if (isOffline) return 'offline';
     // A keeper that is working may be making room.
-    if (own === 'unpublished' || (own === 'attention' && (trees.isBlocked() || !isProgressing))) return 'attention';
+    const isStuck = trees.isBlocked() || keeper.shortfall.losses.length > 0 || !isProgressing;
+    if (own === 'unpublished' || (own === 'attention' && isStuck)) return 'attention';
     return isProgressing || own !== 'up_to_date' ? 'syncing' : 'up_to_date';
   })();
   const isMoving =

@@ -24,8 +24,6 @@ import type { Workspace } from '../workspace.ts';
 import { newName } from './archive.ts';
 import type { Destroyer } from './destroyer.ts';
 
-/** Older proof is gathered again. The log guards against other daemons; this only bounds how long ago the disks were checked. */
-const PROOF_MS_MAX = 30_000;
 /** A keeper does not plan with a refused eviction for this long. */
 const REFUSAL_MS = 60_000;
 
@@ -40,7 +38,7 @@ interface Job {
   readonly rows: readonly Row[];
   readonly files: readonly ArchiveEviction[];
   readonly needs: ReadonlyMap<string, Need>;
-  outcome: { readonly proof: Proof; readonly atMs: number } | { readonly error: unknown } | null;
+  outcome: { readonly proof: Proof } | { readonly error: unknown } | null;
 }
 
 export interface EvictorParts extends Pick<ExecutorParts, 'space' | 'archive' | 'preconditions' | 'scanner'> {
@@ -110,13 +108,13 @@ export class Evictor {
     this.#job = null;
     const outcome = job?.outcome;
     if (outcome && 'error' in outcome) throw outcome.error;
-    if (job && outcome && this.#isFresh(outcome.atMs)) await this.#apply(job, outcome.proof, outcome.atMs);
+    if (job && outcome?.proof.isFresh()) await this.#apply(job, outcome.proof);
     else if (job) for (const eviction of job.files) this.#queue.set(eviction.file.name, eviction);
     this.#start();
   }
 
   #start(): void {
-    const { trees, quota, clock, wake, ports, inUse } = this.#space;
+    const { trees, quota, wake, ports, inUse } = this.#space;
     if (!trees.has('leaving') && this.#queue.size === 0) return;
     inUse.reset();
     const rows = trees.inState('leaving', BATCH_ITEMS_MAX).filter((row) => !row.local || this.#mayLeave(row));
@@ -144,7 +142,7 @@ export class Evictor {
       wake();
     };
     gatherProof(ports.proof, [...needs.values()]).then(
-      (proof) => end({ proof, atMs: clock.monotonicMs() }),
+      (proof) => end({ proof }),
       (error: unknown) => end({ error }),
     );
   }
@@ -155,7 +153,7 @@ export class Evictor {
     return paths.length > 0 ? paths : [null];
   }
 
-  async #apply(job: Job, { commit, verdicts }: Proof, provenAtMs: number): Promise<void> {
+  async #apply(job: Job, { commit, verdicts, isFresh }: Proof): Promise<void> {
     const { trees, db, inUse } = this.#space;
     const { preconditions } = this.#parts;
     inUse.reset();
@@ -199,7 +197,7 @@ export class Evictor {
       const moved = rows.flatMap((row) => this.#moveOut(row, names.get(row)!, released, job.needs));
       delete db.progress.evicting;
       await this.#space.checkpoint();
-      this.#destroy([...moved, ...files], released, this.#isFresh(provenAtMs));
+      this.#destroy([...moved, ...files], released, isFresh());
     });
   }
 
@@ -293,10 +291,6 @@ export class Evictor {
   #onRefused({ local }: Archived): void {
     this.#refusedAtMs.set(local.content, this.#space.clock.monotonicMs());
     this.outcomeCount++;
-  }
-
-  #isFresh(atMs: number): boolean {
-    return this.#space.clock.monotonicMs() - atMs <= PROOF_MS_MAX;
   }
 }
 

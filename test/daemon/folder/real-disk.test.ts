@@ -1,0 +1,114 @@
+// The folder's real disk: what the simulator's disk takes for granted.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { Disk } from '../../../daemon/folder/ports/disk.ts';
+import { testOrSkip } from '../../harness/skip.ts';
+
+const test = suite('real disk');
+
+/** The inodes that were flushed. */
+const flushed = new Set<number>();
+let failure: Error | null = null;
+const { fsync, fsyncSync } = fs;
+Object.assign(fs, {
+  fsync(fd: number, done: fs.NoParamCallback) {
+    flushed.add(fs.fstatSync(fd).ino);
+    fsync(fd, (error) => done(failure ?? error));
+  },
+  fsyncSync(fd: number) {
+    flushed.add(fs.fstatSync(fd).ino);
+    fsyncSync(fd);
+  },
+});
+syncBuiltinESMExports();
+const { RealDisk } = await import('../../../daemon/folder/disk/real-disk.ts');
+const { Watcher } = await import('../../../daemon/folder/disk/watcher.ts');
+
+function onDisk(body: (disk: Disk, at: (path: string) => string) => Promise<void>): () => Promise<void> {
+  return async () => {
+    const parent = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), 'mt-disk-')));
+    const at = (path: string) => join(parent, 'root', path);
+    fs.mkdirSync(at('d'), { recursive: true });
+    fs.writeFileSync(at('d/f'), 'text');
+    const identity = { path: at(''), inode: fs.statSync(at(''), { bigint: true }).ino };
+    const disk = new RealDisk(() => identity, new Watcher(() => {}), null as never);
+    flushed.clear();
+    failure = null;
+    try {
+      await disk.open();
+      await body(disk, at);
+    } finally {
+      disk.release();
+      fs.rmSync(parent, { recursive: true });
+    }
+  };
+}
+
+const isFlushed = (path: string) => flushed.has(fs.statSync(path).ino);
+
+test(
+  'files, directories, the marker and a copy in the archive are flushed',
+  onDisk(async (disk, at) => {
+    await disk.flush(['d/f'], ['', 'd']);
+    await disk.overwrite('marker', Buffer.from('1'));
+    disk.copy('d/f', 'copy');
+    assert.equal(
+      ['d/f', 'd', '', 'marker', 'copy'].filter((path) => !isFlushed(at(path))),
+      [],
+    );
+  }),
+);
+
+test(
+  'a flush that fails is an error',
+  onDisk(async (disk) => {
+    failure = Object.assign(new Error('EIO'), { code: 'EIO' });
+    assert.is(await disk.flush(['d/f'], []).catch((error) => error), failure);
+  }),
+);
+
+test(
+  'nothing is read or changed through a link',
+  onDisk(async (disk, at) => {
+    fs.mkdirSync(at('../outside'));
+    fs.writeFileSync(at('../outside/f'), 'private');
+    fs.symlinkSync('../outside', at('directory'));
+    fs.symlinkSync('../outside/f', at('file'));
+    for (const path of ['directory/f', 'file']) {
+      assert.throws(() => disk.read(path));
+      assert.throws(() => disk.readHead(path, 4));
+      assert.throws(() => disk.copy(path, 'copy'));
+      assert.throws(() => disk.write(path, Buffer.from('new')));
+      assert.throws(() => disk.setMode(path, 0o400));
+    }
+    assert.throws(() => disk.unlink('directory/f'));
+    assert.throws(() => disk.rename('d/f', 'directory/f'));
+    assert.equal([fs.readFileSync(at('../outside/f'), 'utf8'), fs.existsSync(at('copy'))], ['private', false]);
+  }),
+);
+
+testOrSkip(
+  test,
+  "another program's handle is found under the file's new name",
+  process.platform === 'linux' ? null : 'only Linux shows open files',
+  onDisk(async (disk, at) => {
+    fs.writeFileSync(at('read'), 'text');
+    const handles = [fs.openSync(at('read'), 'r'), fs.openSync(at('d/f'), 'a')];
+    const program = spawn('sleep', ['60'], { stdio: [...handles, 'ignore'] });
+    for (const handle of handles) fs.closeSync(handle);
+    await once(program, 'spawn');
+    disk.rename('d/f', 'moved');
+    const found = ['read', 'moved'].map(disk.openHandles()!);
+    program.kill();
+    await once(program, 'close');
+    assert.equal([found, disk.openHandles()!('moved')], [['read', 'write'], null]);
+  }),
+);
+
+test.run();
