@@ -66,7 +66,7 @@ It tells who published, replaced, renamed, restored or removed a file, and who j
     if (first.length === 0) await this.#explainNothing(group_id, path);
     else if (linesOf(first).length === 0) this.note('There are only fetches. Show them with --fetches.');
     if (flags.fetches && first.some(({ type }) => type === 'fetched')) {
-      this.note('The trackers keep only the latest fetches, so their counts may be too low.');
+      this.note('The trackers record only some fetches of a large batch, so their counts may be too low.');
     }
     if (!flags.follow) return this.answer({ events: first.map(withPath) }, () => linesOf(first).join('\n'));
     for (;;) {
