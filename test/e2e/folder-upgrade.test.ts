@@ -1,45 +1,21 @@
 // Folders of release 0.2.0 are upgraded in place, and its programs work beside today's.
-import { copyFileSync, globSync, lstatSync, mkdirSync, readdirSync, renameSync, rmdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { copyFileSync, mkdirSync, readdirSync, renameSync, rmdirSync } from 'node:fs';
 import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { FolderRow } from '../../codec/folder-api.ts';
-import { FOLDER_DATA_ADDRESSES, folderDataOf } from '../fixtures/folder-data.ts';
-import { ARCHIVE, expectEverywhere, Folder, settle, startFrom } from '../harness/folders.ts';
-import { BINS, type Bins } from '../harness/program.ts';
+import { expectEverywhere, Folder, settle, startFrom } from '../harness/folders.ts';
+import { BINS } from '../harness/program.ts';
 import { unpackRelease } from '../harness/release.ts';
-import { restoreWorld } from '../harness/saved-world.ts';
+import { filesOf, restoreFolders, savedWorldOf } from '../harness/released-folders.ts';
 import { until } from '../harness/until.ts';
-import { type Daemon, inWorld, type World } from '../harness/world.ts';
+import { inWorld } from '../harness/world.ts';
 
 const test = suite('folder upgrade');
 const RELEASE = '0.2.0';
-const SAVED = { trackerCount: 1, addresses: FOLDER_DATA_ADDRESSES };
+const SAVED = savedWorldOf(RELEASE);
 /** Release 0.2.0 left out of a folder what its user shared from elsewhere. It is now copied from there. */
 const FROM_OUTBOX = { 'scans/scan.txt': 'scanned' };
-
-/** The world of test/fixtures/make-folder-data.ts, with nothing running. */
-function restore(world: World): Record<'team' | 'outbox' | 'bobs' | 'kept', Folder> {
-  const [ann, bob, kim] = ['ann', 'bob', 'kim'].map((name) => world.daemon(name)) as [Daemon, Daemon, Daemon];
-  restoreWorld(folderDataOf(RELEASE), world.dir);
-  const folder = (member: Daemon, name: string) => new Folder(member, 'lab', member.path(name));
-  return {
-    team: folder(ann, 'Team'),
-    outbox: folder(ann, 'Outbox'),
-    bobs: folder(bob, 'Team'),
-    kept: folder(kim, 'Kept'),
-  };
-}
-
-/** Every file with its inode and mtime, archived ones included. */
-function filesOf({ root }: Folder): string[] {
-  return globSync(['**', '.*', `${ARCHIVE}/**`], { cwd: root })
-    .map((path) => ({ path, stats: lstatSync(join(root, path)) }))
-    .filter(({ stats }) => stats.isFile())
-    .map(({ path, stats }) => `${path} ${stats.ino} ${stats.mtimeMs}`)
-    .sort();
-}
 
 /** What the group's members see of it, through the given `mt`. */
 async function groupState(world: World, bins: Bins, member: Daemon): Promise<unknown[]> {
@@ -62,7 +38,7 @@ test(
   'the first run fetches, deletes, publishes and moves nothing, and archived versions can be restored',
   inWorld(async (world) => {
     const old = unpackRelease(RELEASE, world.dir);
-    const { team, outbox, bobs, kept } = restore(world);
+    const { team, outbox, bobs, kept } = restoreFolders(world, RELEASE);
     const folders = [team, outbox, bobs, kept];
     const members = [team, bobs, kept].map(({ member }) => member);
     world.bins = old;
@@ -118,7 +94,7 @@ test(
 test(
   'an import that a crash kept from finishing is repeated, and leaves no single share',
   inWorld(async (world) => {
-    const { bobs } = restore(world);
+    const { bobs } = restoreFolders(world, RELEASE);
     const { member } = bobs;
     const [store, saved] = [member.path('data/peerd.sqlite'), member.path('saved.sqlite')];
     const inStore = <T>(work: (db: Database.Database) => T): T => {
@@ -154,7 +130,7 @@ test(
 test(
   'with old trackers a new daemon pauses its folders and says why, then publishes what changed meanwhile',
   inWorld(async (world) => {
-    const { team, bobs } = restore(world);
+    const { team, bobs } = restoreFolders(world, RELEASE);
     world.bins = unpackRelease(RELEASE, world.dir);
     await world.startTrackers();
     world.bins = BINS;

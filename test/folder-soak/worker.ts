@@ -1,6 +1,16 @@
 // One member's random work in the folder soak. No action destroys text unseen: edits append, and a deletion moves the entry to a trash
 // directory outside the folder, where the final check finds what was deleted on purpose.
-import { appendFileSync, chmodSync, type Dirent, mkdirSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  chmodSync,
+  closeSync,
+  type Dirent,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  renameSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { contentOf, type Folder } from '../harness/folders.ts';
@@ -21,9 +31,12 @@ const ACTIONS = [
   'rename',
   'delete',
   'chmod',
+  'open',
 ] as const;
 /** Few, so that members often create the same name. */
 const COMMON_NAMES = ['a', 'b', 'c.txt', 'd.txt'];
+/** For each action and open file: a file stays open for several seconds. */
+const CLOSE_CHANCE = 0.02;
 /** What a daemon's concurrent change of the same path can cause. */
 const RACES = new Set(['ENOENT', 'ENOTDIR', 'EISDIR', 'EEXIST', 'ENOTEMPTY', 'EINVAL']);
 
@@ -47,7 +60,10 @@ export class Worker {
   readonly #model: string;
   readonly #trash: string;
   readonly #random: Prng;
+  /** Files that a program has open, oldest first. Each gets its mark when it is closed, wherever it is by then. */
+  readonly #open: { fd: number; mark: string; path: string }[] = [];
   #trashed = 0;
+  #hasOwn = true;
 
   constructor(folder: Folder, trash: string, random: Prng) {
     this.#name = folder.member.name;
@@ -61,8 +77,10 @@ export class Worker {
 
   act(): void {
     this.actions++;
-    if (this.#random.chance(0.3)) {
+    if (this.#open.length > 0 && this.#random.chance(CLOSE_CHANCE * this.#open.length)) this.#closeOldest();
+    if (this.#hasOwn && this.#random.chance(0.3)) {
       const action = this.#draw(this.#model);
+      if (action.kind === 'open') return;
       for (const root of [this.#model, this.#own]) this.#apply(root, action);
     } else {
       // Another member may have emptied it.
@@ -71,8 +89,25 @@ export class Worker {
     }
   }
 
+  closeFiles(): void {
+    while (this.#open.length > 0) this.#closeOldest();
+  }
+
+  /** The folder is about to be lost, and with it whatever was not published. */
+  giveUpOwnDirectory(): void {
+    this.#hasOwn = false;
+  }
+
+  #closeOldest(): void {
+    const { fd, mark, path } = this.#open.shift()!;
+    appendFileSync(fd, mark);
+    closeSync(fd);
+    this.written.set(mark, `${path}, through an open handle`);
+  }
+
   /** A member who works alone sees no conflict copy, no deleted file return, and no old name return. */
   checkOwnDirectory(): string[] {
+    if (!this.#hasOwn) return [];
     const [found, expected] = [contentOf(this.#own), contentOf(this.#model)];
     return [...new Set([...Object.keys(found), ...Object.keys(expected)])]
       .filter((path) => !isDeepStrictEqual(found[path], expected[path]))
@@ -115,6 +150,7 @@ export class Worker {
       if (kind === 'mkdir') mkdirSync(path);
       if (kind === 'rename') renameSync(path, join(root, to));
       if (kind === 'chmod') chmodSync(path, 0o755);
+      if (kind === 'open') this.#open.push({ fd: openSync(path, 'a'), mark, path });
       if (kind === 'edit') appendFileSync(path, mark);
       if (kind === 'create' || kind === 'replace') writeFileSync(path, mark, { flag: 'wx' });
       if (kind === 'edit' || kind === 'create' || kind === 'replace') this.written.set(mark, path);

@@ -68,6 +68,33 @@ export function restoreWorld(archive: string, root: string): void {
   for (const database of globSync('*/data/peerd.sqlite', { cwd: root })) {
     relocate(join(root, database), { from: saved.root, to: root }, byInode);
   }
+  for (const database of globSync('*/data/folders/*.sqlite', { cwd: root }))
+    restamp(join(root, database), root, byInode);
+}
+
+/** A folder's database has its stamps in JSON tuples: kind, content, inode, size, mtime, ctime. A directory's `ctime` is its birth time. */
+function restamp(path: string, root: string, byInode: ReadonlyMap<string, SavedEntry>): void {
+  const statOf = (inode: unknown) => {
+    const entry = byInode.get(String(inode));
+    return entry && lstatSync(join(root, entry.path), { bigint: true });
+  };
+  const restamped = (_key: string, value: unknown) => {
+    const stats = Array.isArray(value) && typeof value[2] === 'string' && statOf(value[2]);
+    if (!stats) return value;
+    const [kind, content, inode, size, mtime, , ...rest] = value;
+    const times =
+      kind === 'directory' ? [mtime, String(stats.birthtimeNs)] : [String(stats.mtimeNs), String(stats.ctimeNs)];
+    const isEdited = kind === 'file' && mtime !== byInode.get(inode)!.mtimeNs;
+    return isEdited ? value.with(2, String(stats.ino)) : [kind, content, String(stats.ino), size, ...times, ...rest];
+  };
+  const db = new Database(path);
+  db.function('restamp', (text: unknown) =>
+    (text as string | null)?.startsWith('[') ? JSON.stringify(JSON.parse(text as string, restamped)) : text,
+  );
+  db.function('new_inode', (inode: unknown) => statOf(inode)?.ino ?? inode);
+  db.exec('UPDATE entries SET base = restamp(base), local = restamp(local), inode = new_inode(inode)');
+  db.exec('UPDATE archive SET local = restamp(local)');
+  db.close();
 }
 
 function relocate(path: string, roots: { from: string; to: string }, byInode: ReadonlyMap<string, SavedEntry>): void {
