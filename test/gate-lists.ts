@@ -60,4 +60,4 @@ export const ALONE = files(
 /** Begun first, so that none of them is left alone at the end. */
 export const LONGEST = files('e2e/leader-loss', 'e2e/flow', 'e2e/demo', 'e2e/exit-table');
 /** Costs nothing but time, for it waits out a default that cannot be made shorter: runs beside all others from the start. */
-export const WAITS = files('e2e/no-source');
+export const WAITS = files('e2e/no-source', 'e2e/keeper-loss');

@@ -15,6 +15,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ControlApi } from '../../codec/control-api.ts';
 import type { Result } from '../../codec/rpc.ts';
+import { makeFile } from './files.ts';
 import type { Bins } from './program.ts';
 import { testOrSkip } from './skip.ts';
 import { until } from './until.ts';
@@ -67,6 +68,17 @@ export class Folder {
       mkdirSync(text === null ? this.path(path) : dirname(this.path(path)), { recursive: true });
       if (text !== null) writeFileSync(this.path(path), text);
     }
+  }
+
+  /** Makes a file whose content depends only on the group and the seed. */
+  file(path: string, size: number, seed = path): { path: string; sha1: string } {
+    mkdirSync(dirname(this.path(path)), { recursive: true });
+    return { path: this.path(path), sha1: makeFile(this.path(path), size, `${this.group} ${seed}`) };
+  }
+
+  /** @param path absolute. */
+  upload(path: string, ...flags: string[]): Promise<unknown> {
+    return this.member.ok('upload_file', path, this.group, ...flags);
   }
 
   /** @returns null if no file is there. */
@@ -221,6 +233,19 @@ export class Scene {
     await owner.ok('create_group', this.group, ...(team ? ['--team'] : []));
     await this.admit(owner, member);
     return [new Folder(owner, this.group), new Folder(member, this.group)];
+  }
+
+  /**
+   * An ordinary group, whose first member owns it. Each gets a directory that does not sync.
+   * @param own the members whose daemons the case stops or limits. The others are shared, if they are Ann or Bob.
+   */
+  async lab<const N extends string>(names: readonly N[], own: readonly N[] = []): Promise<Record<N, Folder>> {
+    const shared: Partial<Record<string, Daemon>> = { ann: this.ann, bob: this.bob };
+    const daemons = await Promise.all(names.map((name) => (!own.includes(name) && shared[name]) || this.member(name)));
+    await this.world.group(this.group, daemons[0]!, ...daemons.slice(1));
+    const folders = daemons.map((daemon) => new Folder(daemon, this.group));
+    for (const folder of folders) folder.write({});
+    return Object.fromEntries(names.map((name, index) => [name, folders[index]])) as Record<N, Folder>;
   }
 
   async admit(owner: Daemon, member: Daemon): Promise<void> {

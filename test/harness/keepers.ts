@@ -3,16 +3,23 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import type { ControlApi } from '../../codec/control-api.ts';
 import type { Result } from '../../codec/rpc.ts';
+import { Folder } from './folders.ts';
 import { until } from './until.ts';
 import type { Daemon } from './world.ts';
 
 type Kept = Result<ControlApi, 'show_kept'>['kept'][number];
 
-/** Waits until the daemon's only kept group has these values in `show_kept`. */
-export async function untilKept(daemon: Daemon, expected: Partial<Kept>): Promise<Kept> {
+/** A daemon stands for its group `lab`. */
+export async function keptBy(keeper: Daemon | Folder): Promise<Kept> {
+  const [daemon, group] = keeper instanceof Folder ? [keeper.member, keeper.group] : [keeper, 'lab'];
+  return (await daemon.ok<{ kept: Kept[] }>('show_kept')).kept.find(({ group_id }) => group_id === group)!;
+}
+
+/** Waits until `show_kept` has these values. */
+export async function untilKept(keeper: Daemon | Folder, expected: Partial<Kept>): Promise<Kept> {
   let last: Kept | undefined;
   const matches = async (): Promise<Kept | null> => {
-    last = (await daemon.ok<{ kept: Kept[] }>('show_kept')).kept[0]!;
+    last = await keptBy(keeper);
     return Object.entries(expected).every(([key, value]) => last![key as keyof Kept] === value) ? last : null;
   };
   return await until(JSON.stringify(expected), matches).catch((error: unknown) => {
@@ -28,8 +35,8 @@ export function textsIn(root: string): Record<string, string> {
   return Object.fromEntries(visible.map((path) => [path, readFileSync(join(root, path), 'utf8')]));
 }
 
-/** The number of copies of each file of the group `lab`, by name. */
-export async function copiesIn(daemon: Daemon): Promise<Record<string, number>> {
-  const { files } = await daemon.ok<{ files: { file_name: string; copies: number }[] }>('list_files', 'lab');
+/** The number of copies of each file of the group, by name. */
+export async function copiesIn(folder: Folder): Promise<Record<string, number>> {
+  const { files } = await folder.ok<{ files: { file_name: string; copies: number }[] }>('list_files');
   return Object.fromEntries(files.map(({ file_name, copies }) => [file_name, copies]));
 }
