@@ -76,9 +76,9 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
     todo: 'Ask to join with `mt join_group <group_id>`. `mt list_groups` shows whether you were accepted.',
   },
   NOT_OWNER: {
-    means: 'Only the owner of the group can do this.',
-    why: 'The owner decides about requests and members.',
-    todo: '`mt list_groups` shows who owns the group. An owner can hand it over with `mt transfer_ownership`.',
+    means: 'Only the owner of the group, or an admin, can do this.',
+    why: 'The owner and admins decide about requests, members and settings. Only the owner changes or removes an admin, transfers the group, and purges.',
+    todo: '`mt list_members <group_id>` shows the roles. They can make you an admin with `mt change_role`.',
   },
   FORBIDDEN: {
     means: 'You are not allowed to do this.',

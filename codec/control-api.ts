@@ -19,7 +19,7 @@ import { seederSchema } from './reach.ts';
 import { readApi } from './read-api.ts';
 import { rewindApi } from './rewind-api.ts';
 import type { Api } from './rpc.ts';
-import { dialVerdictSchema, invitationRowSchema, trackerStatusSchema } from './tracker-rpc.ts';
+import { dialVerdictSchema, invitationRowSchema, removalsHoldSchema, trackerStatusSchema } from './tracker-rpc.ts';
 
 export const controlHelloSchema = v.strictObject({
   program: v.picklist(['mt', 'mt-peerd']),
@@ -113,7 +113,7 @@ export const controlApi = {
   ),
   list_invitations: read(
     { group_id: v.nullable(idSchema) },
-    v.strictObject({ invitations: v.array(invitationRowSchema) }),
+    v.strictObject({ invitations: v.array(invitationRowSchema), removals_hold: removalsHoldSchema }),
   ),
   whoami: read({}, v.strictObject({ user_id: v.nullable(idSchema) })),
   status: read(
@@ -190,6 +190,8 @@ export const controlApi = {
           owner: idSchema,
           members: countSchema,
           standing: v.picklist(['owner', 'member', 'requested', 'none']),
+          /** An admin's standing is `member`. */
+          admin: v.optional(v.boolean()),
         }),
       ),
     }),
@@ -209,7 +211,7 @@ export const controlApi = {
       everyone_edits: v.optional(v.boolean()),
     }),
   ),
-  /** Without a group: of all groups that the user owns, each row with its group. */
+  /** Without a group: of all groups of which the user is the owner or an admin, each row with its group. */
   list_requests: read(
     { group_id: v.optional(idSchema) },
     v.strictObject({

@@ -8,9 +8,9 @@ export const LOCK_HOURS_DEFAULT = 8;
 export const LOCK_HOURS_MAX = 720;
 export const HOUR_MS = 3_600_000;
 
-/** The roles that an owner can assign. */
+/** The roles of `change_role` and `invite`. `make_admin` assigns the third. */
 export const roleSchema = v.picklist(['member', 'reader']);
-export const memberRoleSchema = v.picklist(['owner', 'member', 'reader']);
+export const memberRoleSchema = v.picklist(['owner', 'admin', 'member', 'reader']);
 
 export const ofPath = { group_id: idSchema, path: groupPathSchema };
 export const lockLifeSchema = v.pipe(countSchema, v.minValue(1), v.maxValue(LOCK_HOURS_MAX * HOUR_MS));

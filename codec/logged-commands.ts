@@ -58,6 +58,8 @@ export const userCommands = {
   /** Whether every member may replace, restore and remove the group's files, or only their publisher and the owner. */
   allow_edits: command({ ...ofGroup, everyone: v.boolean() }, { since: 2 }),
   change_role: command({ ...ofMember, role: roleSchema }, { since: 3 }),
+  /** Not a value of `change_role`: an older tracker would pass an unknown role on to the leader, and then halt at its entry. */
+  make_admin: command(ofMember, { since: 4 }),
   remove_file: command(ofFile),
   /** Makes a member the file's publisher, who may replace, restore and remove it. */
   change_publisher: command({ ...ofFile, user_id: idSchema }, { since: 2 }),
@@ -113,7 +115,7 @@ const daemonCommands = {
    * is refused.
    */
   give_up_copy: command({ ...ofContent, others: countSchema }, { since: 2 }),
-  /** By the owner. Removes, then appends; a pattern that the group has already moves to the end. */
+  /** By the owner or an admin. Removes, then appends; a pattern that the group has already moves to the end. */
   change_ignore_rules: command(ignoreChangeEntries, { since: 3 }),
   /** Takes or renews a file's lock. */
   lock: command({ ...ofPath, life_ms: lockLifeSchema, automatic: v.boolean() }, { result: lockRowSchema, since: 3 }),

@@ -83,6 +83,7 @@ export const dialVerdictSchema = v.picklist(['reachable', 'unreachable', 'somebo
 export type DialVerdict = v.InferOutput<typeof dialVerdictSchema>;
 
 const standing = v.picklist(['owner', 'member', 'requested', 'none']);
+const admin = v.optional(v.boolean());
 const piecesOfFile = { ...ofFile, pieces: v.pipe(countSchema, v.maxValue(PIECE_COUNT_MAX)) };
 
 /** The secret itself: the tracker hashes it and keeps nothing else. */
@@ -103,6 +104,9 @@ export const invitationRowSchema = v.strictObject({
   uses_left: countSchema,
   expires_at: countSchema,
 });
+
+/** Rules 4: an invitation does not admit a user who was removed, or given a role, after it was made. */
+export const removalsHoldSchema = v.optional(v.boolean());
 
 export const trackerApi = {
   /** Makes an exactly-once client session. Logged; not idempotent, but an unused one only waits for its expiry. */
@@ -189,12 +193,18 @@ export const trackerApi = {
   list_groups: listing(
     {},
     {
-      groups: v.array(v.strictObject({ group_id: idSchema, owner: idSchema, members: countSchema, standing })),
+      groups: v.array(v.strictObject({ group_id: idSchema, owner: idSchema, members: countSchema, standing, admin })),
     },
   ),
   list_members: listing(ofGroup, {
     members: v.array(
-      v.strictObject({ user_id: idSchema, owner: v.boolean(), online: v.boolean(), reader: v.optional(v.boolean()) }),
+      v.strictObject({
+        user_id: idSchema,
+        owner: v.boolean(),
+        online: v.boolean(),
+        reader: v.optional(v.boolean()),
+        admin,
+      }),
     ),
     /** When the group was created, in Unix ms. It distinguishes the group from an earlier one of the same name. */
     created_at: v.optional(countSchema),
@@ -203,15 +213,18 @@ export const trackerApi = {
   }),
   list_locks: listing(ofGroup, { locks: v.array(lockRowSchema) }),
   list_requests: listing(ofGroup, { requests: v.array(v.strictObject({ user_id: idSchema, at: countSchema })) }),
-  /** Over all groups that the user owns. */
+  /** Over all groups of which the user is the owner or an admin. */
   list_own_requests: listing(
     {},
     {
       requests: v.array(v.strictObject({ group_id: idSchema, user_id: idSchema, at: countSchema })),
     },
   ),
-  /** The user's own invitations that are still valid, for one group or for all. */
-  list_invitations: listing({ group_id: v.nullable(idSchema) }, { invitations: v.array(invitationRowSchema) }),
+  /** The invitations that are still valid: the user's own, or all into one group. */
+  list_invitations: listing(
+    { group_id: v.nullable(idSchema) },
+    { invitations: v.array(invitationRowSchema), removals_hold: removalsHoldSchema },
+  ),
   list_files: fileListing,
   ...versionReads,
   ...copyReads,

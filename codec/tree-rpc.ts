@@ -208,6 +208,8 @@ export const groupSettingsSchema = v.strictObject({
   everyone_edits: v.boolean(),
   /** The caller is a reader. */
   reader: v.optional(v.boolean()),
+  /** The caller is an admin. */
+  admin: v.optional(v.boolean()),
   rules: ignoreRulesSchema,
 });
 export type GroupSettings = v.InferOutput<typeof groupSettingsSchema>;

@@ -5,7 +5,8 @@
 const ADDED: Readonly<Record<string, readonly string[]>> = {
   create_user: ['similar'],
   list_files: ['copies', 'version', 'publisher', 'changed_at', 'outdated'],
-  list_members: ['created_at', 'everyone_edits', 'reader', 'role'],
+  list_groups: ['admin'],
+  list_members: ['created_at', 'everyone_edits', 'reader', 'admin', 'role'],
   locate_file: ['version'],
   watch_session: ['changed_files', 'changed_groups'],
   upload_file: ['version'],

@@ -4,7 +4,7 @@ import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
 
 export default class AcceptRequest extends BaseCommand {
-  static override description = 'Accepts a request to join a group. Only the owner of the group can do this.';
+  static override description = 'Accepts a request to join a group. The owner and admins can do this.';
   static override examples = ['mt accept_request lab bob'];
   static override args = { group_id: groupArg, user_id: userArg };
   static override errors = [...CHANGE_ERRORS, 'INVALID_NAME', 'NO_SUCH_GROUP', 'NO_SUCH_REQUEST', 'NOT_OWNER'] as const;

@@ -9,7 +9,7 @@ const [EVERYONE, PUBLISHERS] = ['everyone', 'publishers'] as const;
 export default class AllowEdits extends BaseCommand {
   static override description = `Says who may edit, rename, remove and restore the files of a group.
 
-"publishers": who shared a file, and the owner of the group. "everyone": every member, as in a folder that a team has in common. Only the owner can change it. Without the last word, it shows what holds now.`;
+"publishers": who shared a file, the owner and admins. "everyone": every member, as in a folder that a team has in common. The owner and admins can change it. Without the last word, it shows what holds now.`;
   static override examples = [
     'mt allow_edits lab everyone',
     { description: 'See who may:', command: 'mt allow_edits lab' },

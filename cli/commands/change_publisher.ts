@@ -6,7 +6,7 @@ import { escapeForTerminal } from '../render/escape.ts';
 
 export default class ChangePublisher extends BaseCommand {
   static override description =
-    'Hands a file over to another member. They can then publish new versions of it, restore and remove it. The owner of the group and the present publisher can do this.';
+    'Hands a file over to another member. They can then publish new versions of it, restore and remove it. The owner, admins and the present publisher can do this.';
   static override examples = ['mt change_publisher lab node.tar bob'];
   static override args = { group_id: groupArg, file_name: pathArg, user_id: userArg };
   static override errors = [

@@ -3,19 +3,26 @@ import { requireId } from '../../codec/ids.ts';
 import { groupArg, userArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
+import { openInvitationsWarning } from '../open-invitations.ts';
+import { unanswered } from '../unanswered.ts';
 
 export default class ChangeRole extends BaseCommand {
-  static override description = `Makes a member a reader, or a reader a member. Only the owner can do this.
+  static override description =
+    `Makes somebody an admin, a member or a reader of a group. The owner and admins can do this.
 
-A reader lists, fetches and seeds the group's files, and changes nothing. What a reader edits in a folder stays on that computer.`;
-  static override examples = ['mt change_role lab bob reader'];
+An admin does what the owner does, except changing or removing the owner and other admins, transferring the group, and purging.
+
+A reader lists, fetches and seeds the group's files, and changes nothing. What a reader edits in a folder stays on that computer.
+
+An invitation made before now no longer admits that account, so leaving and joining again does not undo the change.`;
+  static override examples = ['mt change_role lab bob reader', 'mt change_role lab cat admin'];
   static override args = {
     group_id: groupArg,
     user_id: userArg,
     role: Args.string({
       required: true,
       ignoreStdin: true,
-      options: ['reader', 'member'],
+      options: ['reader', 'member', 'admin'],
       description: 'The new role',
     }),
   };
@@ -34,8 +41,14 @@ A reader lists, fetches and seeds the group's files, and changes nothing. What a
     const { args } = await this.parseLine(ChangeRole);
     const group_id = requireId('group', args.group_id);
     const user_id = requireId('user', args.user_id);
-    const role = args.role === 'reader' ? 'reader' : 'member';
-    await this.ask('change_role', { group_id, user_id, role });
-    this.done({ group_id, user_id, role }, `${user_id} is now a ${role} of ${group_id}.`);
+    const role = args.role as 'reader' | 'member' | 'admin';
+    if (role === 'admin') await this.ask('make_admin', { group_id, user_id });
+    else await this.ask('change_role', { group_id, user_id, role });
+    const listing = await this.ask('list_invitations', { group_id }).catch(unanswered);
+    const sentence = `${user_id} is now ${role === 'admin' ? 'an' : 'a'} ${role} of ${group_id}.`;
+    this.done({ group_id, user_id, role, open_invitations: listing?.invitations ?? null }, sentence);
+    // No code gives more than a member's rights.
+    const warning = role === 'reader' ? openInvitationsWarning(group_id, user_id, listing) : null;
+    if (warning !== null && !this.globals.json) this.warning(warning);
   }
 }

@@ -10,7 +10,10 @@ export default class Invitations extends BaseCommand {
     'Lists your invitations that still work. mt invite shows each code only once, and nobody keeps it.';
   static override examples = ['mt invitations', 'mt invitations lab'];
   static override args = {
-    group_id: Args.string({ ignoreStdin: true, description: 'Into this group only, which you own' }),
+    group_id: Args.string({
+      ignoreStdin: true,
+      description: 'All invitations into this group, of which you are the owner or an admin',
+    }),
   };
   static override errors = [...READ_ERRORS, 'INVALID_NAME', 'NO_SUCH_GROUP', 'NOT_OWNER'] as const;
   static override subject = 'GROUPS' as const;
@@ -25,7 +28,10 @@ export default class Invitations extends BaseCommand {
       row.group_id ?? '-',
       String(row.uses_left),
       formatTime(row.expires_at),
+      row.user_id,
     ]);
-    this.answer({ invitations }, () => table(['invitation', 'group', { right: 'uses left' }, 'until'], rows));
+    this.answer({ invitations }, () =>
+      table(['invitation', 'group', { right: 'uses left' }, 'until', { left: 'by', spare: 1 }], rows),
+    );
   }
 }

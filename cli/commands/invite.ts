@@ -13,7 +13,7 @@ const DAY_MS = 24 * 60 * 60_000;
 export default class Invite extends BaseCommand {
   static override description = `Prints an invitation code for another person.
 
-They type mt join <code> on their computer and need nothing else. If you name a group, they become a member of it at once; only its owner can do this. Send the code as carefully as a password, because anybody who has it can join. mt invitations lists the codes that still work.`;
+They type mt join <code> on their computer and need nothing else. If you name a group, they become a member of it at once; its owner and admins can do this. Send the code as carefully as a password, because anybody who has it can join. mt invitations lists the codes that still work.`;
   static override examples = [
     'mt invite lab',
     { description: 'For a course of 30, for half a day:', command: 'mt invite lab --uses 30 --days 0.5' },

@@ -5,7 +5,7 @@ import { CHANGE_ERRORS } from '../error-sets.ts';
 
 export default class JoinGroup extends BaseCommand {
   static override description =
-    'Asks to join a group. Its owner accepts or rejects your request; after a rejection you may ask again. mt list_groups shows the answer.';
+    'Asks to join a group. Its owner or an admin accepts or rejects your request; after a rejection you may ask again. mt list_groups shows the answer.';
   static override examples = ['mt join_group lab'];
   static override args = { group_id: explicitGroupArg };
   static override errors = [

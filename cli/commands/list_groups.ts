@@ -22,11 +22,11 @@ export default class ListGroups extends BaseCommand {
           : `No group has "${args.part}" in its name.`,
       );
     }
-    const rows = groups.map(({ group_id, owner, members, standing }) => [
+    const rows = groups.map(({ group_id, owner, members, standing, admin }) => [
       group_id,
       owner,
       String(members),
-      standing === 'none' ? '-' : standing,
+      admin ? 'admin' : standing === 'none' ? '-' : standing,
     ]);
     this.answer({ groups }, () =>
       table(['group', { left: 'owner', spare: 1 }, { right: 'members' }, { left: 'you are', whole: true }], rows),

@@ -7,7 +7,7 @@ import { formatTime } from '../render/units.ts';
 
 export default class ListRequests extends BaseCommand {
   static override description =
-    'Lists the users who ask to join your groups, or one of them. Only the owner of a group can see them, and answers with mt accept_request or mt reject_request.';
+    'Lists the users who ask to join your groups, or one of them. The owner and admins of a group see them, and answer with mt accept_request or mt reject_request.';
   static override examples = ['mt list_requests', 'mt list_requests lab'];
   static override args = {
     group_id: Args.string({ ignoreStdin: true, description: 'The group; without it, all groups that you own' }),

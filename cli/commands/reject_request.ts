@@ -5,7 +5,7 @@ import { CHANGE_ERRORS } from '../error-sets.ts';
 
 export default class RejectRequest extends BaseCommand {
   static override description =
-    'Rejects a request to join a group. Only the owner of the group can do this, and the user may ask again.';
+    'Rejects a request to join a group. The owner and admins can do this, and the user may ask again.';
   static override examples = ['mt reject_request lab bob'];
   static override args = { group_id: groupArg, user_id: userArg };
   static override errors = [...CHANGE_ERRORS, 'INVALID_NAME', 'NO_SUCH_GROUP', 'NO_SUCH_REQUEST', 'NOT_OWNER'] as const;

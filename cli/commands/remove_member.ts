@@ -2,10 +2,14 @@ import { requireId } from '../../codec/ids.ts';
 import { explicitGroupArg, userArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
+import { openInvitationsWarning } from '../open-invitations.ts';
+import { unanswered } from '../unanswered.ts';
 
 export default class RemoveMember extends BaseCommand {
   static override description =
-    "Removes a member from a group. Only the owner of the group can do this. The member's shares and transfers in this group end at once.";
+    `Removes a member from a group. The owner and admins can do this; only the owner removes an admin.
+
+The member's shares and transfers in this group end at once. An invitation made before now no longer admits that account. The codes that still work for others are listed.`;
   static override examples = ['mt remove_member lab bob'];
   static override args = { group_id: explicitGroupArg, user_id: userArg };
   static override errors = [...CHANGE_ERRORS, 'INVALID_NAME', 'NO_SUCH_GROUP', 'NO_SUCH_MEMBER', 'NOT_OWNER'] as const;
@@ -16,6 +20,10 @@ export default class RemoveMember extends BaseCommand {
     const group_id = requireId('group', args.group_id);
     const user_id = requireId('user', args.user_id);
     await this.ask('remove_member', { group_id, user_id });
-    this.done({ group_id, user_id }, `Removed ${user_id} from ${group_id}.`);
+    const listing = await this.ask('list_invitations', { group_id }).catch(unanswered);
+    const open_invitations = listing?.invitations ?? null;
+    this.done({ group_id, user_id, open_invitations }, `Removed ${user_id} from ${group_id}.`);
+    const warning = openInvitationsWarning(group_id, user_id, listing);
+    if (warning !== null && !this.globals.json) this.warning(warning);
   }
 }

@@ -7,7 +7,7 @@ import { requireSnapshotName } from '../moment.ts';
 
 export default class RemoveSnapshot extends BaseCommand {
   static override description =
-    'Removes a snapshot, so that its earlier versions expire like any others. Its maker and the owner of the group can do this.';
+    'Removes a snapshot, so that its earlier versions expire like any others. Its maker, the owner and admins can do this.';
   static override examples = ['mt remove_snapshot lab submitted'];
   static override args = {
     group_id: explicitGroupArg,

@@ -22,7 +22,7 @@ export default class RestoreFile extends BaseCommand {
   static override description =
     `Brings back an earlier version of a file, or a removed file. For a directory, it brings back all files that were removed from it, and for a slash alone all of the group. In a synced folder you can also give the path on disk.
 
-The publisher of the file and the owner of the group can do this, as long as somebody still has the content. It becomes the newest version, which members fetch as usual. Only in synced and kept directories does a file on a disk change.`;
+The publisher of the file, the owner and admins can do this, as long as somebody still has the content. It becomes the newest version, which members fetch as usual. Only in synced and kept directories does a file on a disk change.`;
   static override examples = [
     { description: 'Bring back what was removed:', command: 'mt restore_file lab report.pdf' },
     { description: 'Bring back a deleted directory:', command: 'mt restore_file lab notes/' },

@@ -1,6 +1,6 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import { isMtError, MtError } from '../../codec/errors.ts';
+import { MtError } from '../../codec/errors.ts';
 import { type FolderRow, SELECTED_PATHS_MAX, type Selection } from '../../codec/folder-api.ts';
 import { requireId } from '../../codec/ids.ts';
 import { meansNoLimit, parseSize } from '../../codec/typed-size.ts';
@@ -17,6 +17,7 @@ import { firstSyncWarnings } from '../render/first-sync.ts';
 import { folderDetails, folderList, selectionText } from '../render/folders.ts';
 import { guardReport } from '../render/guard.ts';
 import { formatSize } from '../render/numbers.ts';
+import { unanswered } from '../unanswered.ts';
 
 interface SelectionFlags {
   readonly only?: string[] | undefined;
@@ -193,7 +194,8 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     const { user_id } = await this.ask('whoami', {});
     const owner = group.members.find((member) => member.owner)?.user_id;
     const command = `mt allow_edits ${group_id} everyone`;
-    if (owner !== user_id) {
+    const isAdmin = group.members.some((member) => member.user_id === user_id && member.role === 'admin');
+    if (owner !== user_id && !isAdmin) {
       this.note(
         `In ${group_id}, you may edit only the files that you published. To change that, ask ${owner} to run: ${command}`,
       );
@@ -213,10 +215,4 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
 
 function syncedRow({ mode: _, notes, ...row }: FolderRow): object {
   return notes.length === 0 ? row : { ...row, notes };
-}
-
-/** The change was made. Advice that cannot be looked up does not make the command fail. */
-function unanswered(error: unknown): null {
-  if (isMtError(error) && error.code !== 'INTERRUPTED') return null;
-  throw error;
 }

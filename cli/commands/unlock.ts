@@ -8,7 +8,9 @@ export default class Unlock extends LockCommand {
   static override examples = ['mt unlock lab budget.ods'];
   static override args = lockArgs;
   static override flags = {
-    force: Flags.boolean({ description: "End it without waiting for edits. The owner can end anybody's lock" }),
+    force: Flags.boolean({
+      description: "End it without waiting for edits. The owner and admins can end anybody's lock",
+    }),
   };
   static override errors = [...LOCK_ERRORS, 'NOT_OWNER'] as const;
   static override subject = 'FOLDERS' as const;

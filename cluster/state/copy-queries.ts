@@ -5,7 +5,7 @@ import { pathOfFileName } from '../../codec/group-path.ts';
 import { ONLY_HERE_NAMED } from '../../codec/limits.ts';
 import { fromHex, toHex } from './bytes.ts';
 import { FilePage, isVisible } from './file-pages.ts';
-import { requireSession } from './guards.ts';
+import { manages, requireSession } from './guards.ts';
 import { compareText } from './ordered.ts';
 import {
   leftOf,
@@ -127,7 +127,7 @@ export function overview(
       else if (named.length < ONLY_HERE_NAMED) named.push(file);
     }
   }
-  for (const group of daemon.user.groups) if (group.owner === daemon.user) requests += group.requests.size;
+  for (const group of daemon.user.groups) if (manages(group, daemon.user)) requests += group.requests.size;
   return { only_here, files: named.map(placeOf), requests };
 }
 

@@ -2,15 +2,23 @@
 
 import { MtError } from '../../codec/errors.ts';
 import { dissolve } from './dissolving.ts';
-import { requireGroup, requireMember, requireMemberNamed, requireOwner, requireTreeRules } from './guards.ts';
-import { endInvitationsInto } from './invitations.ts';
+import {
+  requireGroup,
+  requireManaged,
+  requireManager,
+  requireMember,
+  requireMemberNamed,
+  requireOwner,
+  requireTreeRules,
+} from './guards.ts';
+import { endInvitationsInto, excludeFromInvitations } from './invitations.ts';
 import { endKeeping } from './keeping.ts';
 import { endShares } from './leaving.ts';
 import { hasOldRules } from './limits.ts';
 import { endLocksOf } from './locks.ts';
 import { dropAllFiles, endSharesSingly } from './old-rules/leaving.ts';
 import { Group, Member, Request, type User } from './records.ts';
-import { setReader } from './roles.ts';
+import { setRole } from './roles.ts';
 import { oldGroupNumber } from './tables/directories.ts';
 import type { Rules, Transaction } from './transaction.ts';
 import { changeTree, raiseRevision, treeOf } from './tree.ts';
@@ -93,8 +101,10 @@ export const groupRules = {
     return {};
   },
 
-  remove_member(tx, payload) {
-    const { group, member } = ownersTarget(tx, payload);
+  remove_member(tx, { group_id, user_id }) {
+    const { user } = tx.session().daemon;
+    const group = requireGroup(tx.state, group_id);
+    const member = requireManaged(group, user, user_id);
     if (member.user === group.owner) {
       throw new MtError(
         'INVALID_ARGUMENT',
@@ -103,6 +113,7 @@ export const groupRules = {
       );
     }
     endMembership(tx, member, true);
+    excludeFromInvitations(tx.state, group, member.user);
     return {};
   },
 
@@ -110,7 +121,7 @@ export const groupRules = {
   allow_edits(tx, { group_id, everyone }) {
     const { user } = tx.session().daemon;
     const group = requireGroup(tx.state, group_id);
-    requireOwner(group, user);
+    requireManager(group, user);
     if (group.everyoneEdits === everyone) return {};
     tx.state.setEveryoneEdits(group, everyone);
     raiseRevision(tx.state, group);
@@ -118,9 +129,11 @@ export const groupRules = {
     return {};
   },
 
-  transfer_ownership(tx, payload) {
-    const { group, member } = ownersTarget(tx, payload);
-    const previous = group.owner;
+  transfer_ownership(tx, { group_id, user_id }) {
+    const { user: previous } = tx.session().daemon;
+    const group = requireGroup(tx.state, group_id);
+    requireOwner(group, previous);
+    const member = requireMemberNamed(group, user_id);
     if (member.user === previous) {
       throw new MtError(
         'INVALID_ARGUMENT',
@@ -136,7 +149,7 @@ export const groupRules = {
       );
     }
     endInvitationsInto(tx, group, previous);
-    setReader(tx, member, false);
+    setRole(tx, member, 'member');
     tx.state.setOwner(group, member.user);
     raiseRevision(tx.state, group);
     tx.emit({ type: 'owner_changed', group_id: group.id, user_id: member.user.id, previous: previous.id });
@@ -149,11 +162,11 @@ interface OfMember {
   readonly user_id: string;
 }
 
-/** The pending request that the owner decides on. */
+/** The pending request that the owner or an admin decides on. */
 function requireRequest(tx: Transaction, { group_id, user_id }: OfMember): Request {
   const { user } = tx.session().daemon;
   const group = requireGroup(tx.state, group_id);
-  requireOwner(group, user);
+  requireManager(group, user);
   const request = group.requests.get(user_id);
   if (request !== undefined) return request;
   throw new MtError(
@@ -165,18 +178,10 @@ function requireRequest(tx: Transaction, { group_id, user_id }: OfMember): Reque
   );
 }
 
-/** The member that the owner acts on. */
-function ownersTarget(tx: Transaction, { group_id, user_id }: OfMember): { group: Group; member: Member } {
-  const { user } = tx.session().daemon;
-  const group = requireGroup(tx.state, group_id);
-  requireOwner(group, user);
-  return { group, member: requireMemberNamed(group, user_id) };
-}
-
 export function endMembership(tx: Transaction, member: Member, removed: boolean): void {
   const { state } = tx;
   const { group, user } = member;
-  if (group.owner === user) endInvitationsInto(tx, group, user);
+  endInvitationsInto(tx, group, user);
   endLocksOf(tx, group, user);
   state.removeMember(member);
   endKeeping(state, group, user);
@@ -191,7 +196,7 @@ export function endMembership(tx: Transaction, member: Member, removed: boolean)
     tx.emit({ type: 'group_ended', group_id: group.id });
   } else if (group.owner === user) {
     const heir = longestStanding(group);
-    setReader(tx, group.members.get(heir.id)!, false);
+    setRole(tx, group.members.get(heir.id)!, 'member');
     state.setOwner(group, heir);
     raiseRevision(state, group);
     tx.emit({ type: 'owner_changed', group_id: group.id, user_id: heir.id, previous: user.id });

@@ -53,6 +53,38 @@ export function requireMemberNamed(group: Group, userId: string): Member {
   );
 }
 
+/** Whether the user is the group's owner or one of its admins. */
+export function manages(group: Group, user: Pick<User, 'id'>): boolean {
+  return group.owner.id === user.id || group.members.get(user.id)?.role === 'admin';
+}
+
+/** @throws MtError NOT_OWNER unless the user is the owner or an admin. */
+export function requireManager(group: Group, user: User): void {
+  if (manages(group, user)) return;
+  // Replies are stored, so a group without admins keeps the sentence of the earlier rules.
+  if (!group.members.items().some(({ role }) => role === 'admin')) return requireOwner(group, user);
+  throw new MtError(
+    'NOT_OWNER',
+    `Only the owner and the admins of ${group.id} can do this`,
+    `Ask its owner, ${group.owner.id}, or an admin: mt list_members ${group.id}`,
+  );
+}
+
+/**
+ * The member whom the owner or an admin changes or removes.
+ * @throws MtError NOT_OWNER also if an admin names the owner or another admin; NO_SUCH_MEMBER.
+ */
+export function requireManaged(group: Group, manager: User, userId: string): Member {
+  requireManager(group, manager);
+  const member = requireMemberNamed(group, userId);
+  if (manager === group.owner || manager === member.user || !manages(group, member.user)) return member;
+  throw new MtError(
+    'NOT_OWNER',
+    `An admin cannot do this to ${userId}, who is ${member.user === group.owner ? 'the owner' : 'another admin'} of ${group.id}`,
+    `Ask its owner, ${group.owner.id}.`,
+  );
+}
+
 export function requireOwner(group: Group, user: User): void {
   if (group.owner === user) return;
   throw new MtError('NOT_OWNER', `Only the owner of ${group.id} can do this`, `Ask its owner, ${group.owner.id}.`);

@@ -1,7 +1,7 @@
 // A group's ignore rules: an ordered list of patterns that the owner edits. Daemons apply them; the trackers only store them.
 import { MtError } from '../../codec/errors.ts';
 import { IGNORE_RULES_MAX } from '../../codec/tree-rpc.ts';
-import { requireGroup, requireOwner, requireTreeRules } from './guards.ts';
+import { requireGroup, requireManager, requireTreeRules } from './guards.ts';
 import { IGNORE_RULES_LENGTH_MAX } from './limits.ts';
 import type { State } from './state.ts';
 import type { Rules } from './transaction.ts';
@@ -15,7 +15,7 @@ export const ignoreRules = {
     requireTreeRules(state, 'Changing ignore rules');
     const { user } = tx.session().daemon;
     const group = requireGroup(state, group_id);
-    requireOwner(group, user);
+    requireManager(group, user);
     const before = group.tree?.rules.map(({ pattern }) => pattern) ?? [];
     const patterns = new Set(before);
     for (const pattern of remove) patterns.delete(pattern);

@@ -2,16 +2,16 @@
 // tracker that received a secret has hashed it. Uses and time are counted here, so that no failover counts them twice.
 //
 //   usable ──last use, its time is over──▶ over ──room is needed──▶ gone
-//      └──revoked; its maker no longer owns the group──────────────▲
+//      └──revoked; its maker no longer manages the group───────────▲
 //
 // One that is over still tells who came in by it before: joining twice ends as joining once.
 import { MtError } from '../../codec/errors.ts';
 import { addUser, logIn, requireRoomForUser } from './accounts.ts';
 import { requireNoWait } from './attempts.ts';
 import { toHex } from './bytes.ts';
-import { requireGroup, requireOwner, requireTreeRules } from './guards.ts';
-import { INVITATIONS_PER_USER_MAX } from './limits.ts';
-import { type Group, Invitation, Member, type User } from './records.ts';
+import { manages, requireGroup, requireManager, requireTreeRules } from './guards.ts';
+import { INVITATIONS_PER_USER_MAX, PEOPLE_SINCE } from './limits.ts';
+import { Exclusion, type Group, Invitation, Member, type User } from './records.ts';
 import type { State } from './state.ts';
 import type { Rules, Transaction } from './transaction.ts';
 
@@ -21,7 +21,7 @@ export const invitationRules = {
     if (reader) requireTreeRules(state, 'A role');
     const { user } = tx.session().daemon;
     const group = group_id === null ? null : requireGroup(state, group_id);
-    if (group !== null) requireOwner(group, user);
+    if (group !== null) requireManager(group, user);
     if (state.invitations.has(invitation_id)) throw new MtError('PROTOCOL', 'This invitation id is in use');
     const forgotten = invitationToForget(tx, user);
     if (forgotten !== null) state.removeInvitation(forgotten);
@@ -34,8 +34,8 @@ export const invitationRules = {
 
   revoke_invitation(tx, { invitation_id }) {
     const { user } = tx.session().daemon;
-    const invitation = user.invitations.get(invitation_id);
-    if (invitation === undefined) {
+    const invitation = tx.state.invitations.get(invitation_id);
+    if (invitation === undefined || !(invitation.group ? manages(invitation.group, user) : invitation.maker === user)) {
       throw new MtError(
         'INVALID_INVITATION',
         `You have made no invitation ${invitation_id}, or it has ended`,
@@ -49,7 +49,7 @@ export const invitationRules = {
   accept_invitation(tx, { invitation_id, secret_hash }) {
     const { user } = tx.session().daemon;
     const invitation = requireInvitation(tx.state, invitation_id, toHex(secret_hash));
-    if (!isIn(invitation, user)) requireUsable(tx.state, invitation);
+    if (!isIn(invitation, user)) requireAdmits(tx.state, invitation, user.id);
     enter(tx, invitation, user);
     return { group_id: invitation.group?.id ?? null };
   },
@@ -59,7 +59,7 @@ export const invitationRules = {
     const { state } = tx;
     const invitation = requireInvitation(state, invitation_id, toHex(secret_hash));
     const known = state.users.get(login.user_id);
-    if (known === undefined || !isIn(invitation, known)) requireUsable(state, invitation);
+    if (known === undefined || !isIn(invitation, known)) requireAdmits(state, invitation, login.user_id);
     if (known === undefined && password !== null) {
       requireNoWait(state, { userId: login.user_id, fingerprint: tx.actor.fingerprint!, remote: login.remote });
       requireRoomForUser(state);
@@ -107,7 +107,32 @@ export function requireUsable(state: State, invitation: Invitation): void {
   );
 }
 
-/** The user no longer owns the group: what they promised in its name ends. */
+/** @throws MtError INVALID_INVITATION also for a user whom it excludes. */
+function requireAdmits(state: State, invitation: Invitation, userId: string): void {
+  requireUsable(state, invitation);
+  if (!invitation.exclusions.has(userId)) return;
+  throw new MtError(
+    'INVALID_INVITATION',
+    `This invitation no longer admits ${userId}: it was made before ${userId} was removed from ${invitation.group!.id} or given another role`,
+    `Ask for a new one, or ask to join: mt join_group ${invitation.group!.id}`,
+  );
+}
+
+export function invitationsInto(group: Group): Invitation[] {
+  const managers = group.members.items().filter(({ user, role }) => user === group.owner || role === 'admin');
+  return managers.flatMap(({ user }) => [...user.invitations.values()].filter((one) => one.group === group));
+}
+
+/** Makes a removal or a role last: the user cannot undo it by joining with a code that exists now. */
+export function excludeFromInvitations(state: State, group: Group, { id }: User): void {
+  if (state.version < PEOPLE_SINCE) return;
+  for (const invitation of invitationsInto(group)) {
+    if (!isOver(invitation, state.elapsed) && !invitation.exclusions.has(id))
+      state.addExclusion(new Exclusion(invitation, id));
+  }
+}
+
+/** The user no longer manages the group: what they promised in its name ends. */
 export function endInvitationsInto(tx: Transaction, group: Group, maker: User): void {
   for (const invitation of [...maker.invitations.values()]) {
     if (invitation.group === group) endInvitation(tx, invitation);
@@ -127,7 +152,7 @@ function enter(tx: Transaction, invitation: Invitation, user: User): void {
   const request = group.requests.get(user.id);
   if (request !== undefined) tx.state.removeRequest(request);
   tx.state.useInvitation(invitation);
-  tx.state.addMember(new Member(group, user, tx.index, invitation.isForReader));
+  tx.state.addMember(new Member(group, user, tx.index, invitation.isForReader ? 'reader' : 'member'));
   tx.emit({ type: 'member_joined', group_id: group.id, user_id: user.id });
 }
 

@@ -10,6 +10,9 @@ const GIB = 1024 ** 3;
 /** The rules that brought history by age, directory moves in one row, and work in bounded steps. */
 export const BOUNDED_SINCE = 4;
 
+/** The rules that brought admins, removals that hold against earlier invitations, retired computers and purges. */
+export const PEOPLE_SINCE = 4;
+
 /** Whether the state follows the rules of releases 0.1.0 to 0.3.0. What only those do is in old-rules/. */
 export function hasOldRules({ version }: { readonly version: number }): boolean {
   return version < BOUNDED_SINCE;

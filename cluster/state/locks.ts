@@ -6,7 +6,7 @@ import { fileNameOfPath } from '../../codec/group-path.ts';
 import type { LockRow } from '../../codec/lock-api.ts';
 import { lockOf, requireUnlocked } from './access.ts';
 import { memberOf } from './files.ts';
-import { requireFile, requireOwner, requireTreeRules } from './guards.ts';
+import { requireFile, requireManager, requireTreeRules } from './guards.ts';
 import { compareText } from './ordered.ts';
 import { membersGroup, type OfGroup, type PageParams } from './queries.ts';
 import type { Group, User } from './records.ts';
@@ -57,7 +57,7 @@ export const lockRules = {
     const { daemon, group } = memberOf(tx, group_id);
     const entry = requireFileEntry(tx.state, group, path);
     const lock = lockOf(entry);
-    if (force && lock?.user !== daemon.user) requireOwner(group, daemon.user);
+    if (force && lock?.user !== daemon.user) requireManager(group, daemon.user);
     else requireUnlocked(entry, daemon.user);
     if (lock === undefined || (automatic && !lock.automatic)) return { user_id: null };
     endLocks(tx, [lock]);

@@ -8,8 +8,9 @@ import type { PeerInfo } from '../../codec/reach.ts';
 import { addressOf } from './accounts.ts';
 import { fromHex } from './bytes.ts';
 import { FilePage } from './file-pages.ts';
-import { requireFile, requireGroup, requireMember, requireOwner, requireSession } from './guards.ts';
-import { isOver } from './invitations.ts';
+import { manages, requireFile, requireGroup, requireManager, requireMember, requireSession } from './guards.ts';
+import { invitationsInto, isOver } from './invitations.ts';
+import { PEOPLE_SINCE } from './limits.ts';
 import type { Group, User } from './records.ts';
 import type { State } from './state.ts';
 import type { Directory } from './tables/directories.ts';
@@ -45,6 +46,7 @@ export interface GroupRow extends OfGroup {
   readonly owner: string;
   readonly members: number;
   readonly standing: GroupStanding;
+  readonly admin?: boolean;
 }
 
 export function listGroups(state: State, actor: Actor, { after, limit }: PageParams) {
@@ -57,6 +59,7 @@ export function listGroups(state: State, actor: Actor, { after, limit }: PagePar
         owner: group.owner.id,
         members: group.members.size,
         standing: standingOf(group, user),
+        ...(group.members.get(user.id)?.role === 'admin' && { admin: true }),
       }),
     ),
     next: nextOf(groups, limit, (group) => group.id),
@@ -67,10 +70,11 @@ export function listMembers(state: State, actor: Actor, { group_id, after, limit
   const group = membersGroup(state, actor, group_id);
   const members = group.members.page(after, limit);
   return {
-    members: members.map(({ user, isReader }) => ({
+    members: members.map(({ user, role }) => ({
       user_id: user.id,
       owner: user === group.owner,
-      ...(isReader && { reader: true }),
+      ...(role === 'reader' && { reader: true }),
+      ...(role === 'admin' && { admin: true }),
       online: user.onlineCount > 0,
     })),
     created_at: group.createdAt,
@@ -82,7 +86,7 @@ export function listMembers(state: State, actor: Actor, { group_id, after, limit
 export function listRequests(state: State, actor: Actor, { group_id, after, limit }: PageParams & OfGroup) {
   const { user } = requireSession(state, actor).daemon;
   const group = requireGroup(state, group_id);
-  requireOwner(group, user);
+  requireManager(group, user);
   const requests = group.requests.page(after, limit);
   return {
     requests: requests.map((request) => ({ user_id: request.user.id, at: request.at })),
@@ -90,10 +94,10 @@ export function listRequests(state: State, actor: Actor, { group_id, after, limi
   };
 }
 
-/** Over all groups that the user owns: by group, then by user. */
+/** Over all groups that the user manages: by group, then by user. */
 export function listOwnRequests(state: State, actor: Actor, { after, limit }: PageParams) {
   const { user } = requireSession(state, actor).daemon;
-  const own = [...user.groups].filter(({ owner }) => owner === user).sort((a, b) => (a.id < b.id ? -1 : 1));
+  const own = [...user.groups].filter((group) => manages(group, user)).sort((a, b) => (a.id < b.id ? -1 : 1));
   const [afterGroup = '', afterUser = ''] = after?.split('/') ?? [];
   const requests = [];
   for (const group of own) {
@@ -110,7 +114,7 @@ export interface InvitationsParams extends PageParams {
 }
 
 /**
- * The invitations that can still be used.
+ * The invitations that can still be used: the user's own, or all into one group.
  * @param elapsedMs the cluster's current time, since `state.elapsed` advances only when the log is written.
  */
 export function listInvitations(
@@ -120,22 +124,21 @@ export function listInvitations(
   elapsedMs: number,
 ) {
   const { user } = requireSession(state, actor).daemon;
-  if (group_id !== null) requireOwner(requireGroup(state, group_id), user);
-  const usable = [...user.invitations.values()].filter(
-    (invitation) =>
-      !isOver(invitation, elapsedMs) &&
-      (group_id === null || invitation.group?.id === group_id) &&
-      (after === null || invitation.id > after),
+  const into = group_id === null ? null : requireGroup(state, group_id);
+  if (into !== null) requireManager(into, user);
+  const usable = (into === null ? [...user.invitations.values()] : invitationsInto(into)).filter(
+    (invitation) => !isOver(invitation, elapsedMs) && (after === null || invitation.id > after),
   );
   const rows = usable.sort((a, b) => (a.id < b.id ? -1 : 1)).slice(0, limit);
   return {
-    invitations: rows.map(({ id, group, usesLeft, endsAt }) => ({
+    invitations: rows.map(({ id, group, maker, usesLeft, endsAt }) => ({
       invitation_id: id,
       group_id: group?.id ?? null,
-      user_id: user.id,
+      user_id: maker.id,
       uses_left: usesLeft,
       expires_at: state.now + (endsAt - state.elapsed),
     })),
+    ...(state.version >= PEOPLE_SINCE && { removals_hold: true }),
     next: nextOf(rows, limit, ({ id }) => id),
   };
 }

@@ -36,6 +36,7 @@ export const TABLE = {
   lock: 33,
   job: 34,
   day: 35,
+  exclusion: 50,
 } as const;
 
 /** scrypt's result as it is kept: salt and hash in hex. */
@@ -180,23 +181,31 @@ export class GroupCounts extends Counts implements StateRecord {
   }
 }
 
+/** `reader` since rules 3, `admin` since rules 4. The owner's role is `member`. */
+export type Role = 'admin' | 'member' | 'reader';
+
 export class Member implements StateRecord {
   readonly group: Group;
   readonly user: User;
   /** Log index of joining: the smallest is the longest-standing member. */
   readonly joined: number;
-  /** Since rules 3: access.ts refuses this member's changes. */
-  isReader: boolean;
+  role: Role;
 
-  constructor(group: Group, user: User, joined: number, isReader = false) {
-    this.isReader = isReader;
+  constructor(group: Group, user: User, joined: number, role: Role = 'member') {
+    this.role = role;
     this.group = group;
     this.user = user;
     this.joined = joined;
   }
 
+  /** access.ts refuses this member's changes. */
+  get isReader(): boolean {
+    return this.role === 'reader';
+  }
+
   row(): Row {
     const row = [TABLE.member, this.group.id, this.user.id, this.joined];
+    if (this.role === 'admin') return [...row, false, true];
     return this.isReader ? [...row, true] : row;
   }
 }
@@ -247,6 +256,8 @@ export class Invitation implements StateRecord {
   /** `State.elapsed` at its end. */
   readonly endsAt: number;
   isForReader = false;
+  /** Derived: by user id. */
+  readonly exclusions = new Map<string, Exclusion>();
 
   constructor(id: string, maker: User, group: Group | null, secretHash: string, usesLeft: number, endsAt: number) {
     this.id = id;
@@ -261,6 +272,21 @@ export class Invitation implements StateRecord {
     const { id, maker, group, secretHash, usesLeft, endsAt } = this;
     const row = [TABLE.invitation, id, maker.id, group?.id ?? '', secretHash, usesLeft, endsAt];
     return this.isForReader ? [...row, true] : row;
+  }
+}
+
+/** Since rules 4: the user was removed from the group, or given a role, after the invitation was made. It no longer admits that user. */
+export class Exclusion implements StateRecord {
+  readonly invitation: Invitation;
+  readonly userId: string;
+
+  constructor(invitation: Invitation, userId: string) {
+    this.invitation = invitation;
+    this.userId = userId;
+  }
+
+  row(): Row {
+    return [TABLE.exclusion, this.invitation.id, this.userId];
   }
 }
 

@@ -1,36 +1,51 @@
-// The command `change_role`. access.ts enforces the roles. Invariant: an owner is no reader, and a reader holds no lock.
+// The commands that set a member's role. access.ts enforces the reader's, and guards.ts the admin's.
+// Invariants: the owner's role is `member`; a reader holds no lock; every invitation into a group was made by its owner or one of its admins.
 import { MtError } from '../../codec/errors.ts';
-import { requireGroup, requireMemberNamed, requireOwner, requireTreeRules } from './guards.ts';
+import { needsNewerTrackers, requireGroup, requireManaged, requireTreeRules } from './guards.ts';
+import { endInvitationsInto, excludeFromInvitations } from './invitations.ts';
+import { PEOPLE_SINCE } from './limits.ts';
 import { endLocksOf } from './locks.ts';
-import type { Member } from './records.ts';
+import type { Member, Role } from './records.ts';
 import type { Rules, Transaction } from './transaction.ts';
 import { raiseRevision } from './tree.ts';
+import type { Payloads } from './types.ts';
 
 export const roleRules = {
-  change_role(tx, { group_id, user_id, role }) {
+  change_role(tx, payload) {
     requireTreeRules(tx.state, 'A role');
-    const { user } = tx.session().daemon;
-    const group = requireGroup(tx.state, group_id);
-    requireOwner(group, user);
-    const member = requireMemberNamed(group, user_id);
-    if (member.user === user) {
-      throw new MtError(
-        'INVALID_ARGUMENT',
-        `You own ${group.id}, so you cannot change your own role`,
-        `Hand the group over first: mt transfer_ownership ${group.id} <user_id>`,
-      );
-    }
-    setReader(tx, member, role === 'reader');
+    assignRole(tx, payload, payload.role);
+    return {};
+  },
+
+  make_admin(tx, payload) {
+    if (tx.state.version < PEOPLE_SINCE) throw needsNewerTrackers('An admin');
+    assignRole(tx, payload, 'admin');
     return {};
   },
 } satisfies Partial<Rules>;
 
-export function setReader(tx: Transaction, member: Member, isReader: boolean): void {
-  if (member.isReader === isReader) return;
+function assignRole(tx: Transaction, { group_id, user_id }: Payloads['make_admin'], role: Role): void {
+  const { user } = tx.session().daemon;
+  const group = requireGroup(tx.state, group_id);
+  const member = requireManaged(group, user, user_id);
+  if (member.user === group.owner) {
+    throw new MtError(
+      'INVALID_ARGUMENT',
+      `You own ${group.id}, so you cannot change your own role`,
+      `Hand the group over first: mt transfer_ownership ${group.id} <user_id>`,
+    );
+  }
+  if (role !== 'admin') endInvitationsInto(tx, group, member.user);
+  excludeFromInvitations(tx.state, group, member.user);
+  setRole(tx, member, role);
+}
+
+export function setRole(tx: Transaction, member: Member, role: Role): void {
+  if (member.role === role) return;
   const { group, user } = member;
   tx.state.records.update(member);
-  member.isReader = isReader;
-  endLocksOf(tx, group, user);
+  member.role = role;
+  if (member.isReader) endLocksOf(tx, group, user);
   raiseRevision(tx.state, group);
-  tx.emit({ type: 'role_changed', group_id: group.id, user_id: user.id, role: isReader ? 'reader' : 'member' });
+  tx.emit({ type: 'role_changed', group_id: group.id, user_id: user.id, role });
 }

@@ -20,6 +20,7 @@ import {
   Counts,
   Daemon,
   type Device,
+  type Exclusion,
   type Group,
   type Invitation,
   type Member,
@@ -224,7 +225,13 @@ export class State extends Callers {
     invitation.usesLeft--;
   }
 
+  addExclusion(exclusion: Exclusion): void {
+    exclusion.invitation.exclusions.set(exclusion.userId, exclusion);
+    this.records.insert(exclusion);
+  }
+
   removeInvitation(invitation: Invitation): void {
+    for (const exclusion of invitation.exclusions.values()) this.records.delete(exclusion);
     this.records.delete(invitation);
     this.invitations.delete(invitation.id);
     invitation.maker.invitations.delete(invitation.id);

@@ -10,7 +10,19 @@ import { addJob, JOB_KINDS, Job } from './jobs.ts';
 import { addKeeper, Keeper } from './keepers.ts';
 import { addLock } from './locks.ts';
 import { Policy } from './policy.ts';
-import { COUNTED, type Daemon, Device, Group, Invitation, Member, Request, Session, TABLE, User } from './records.ts';
+import {
+  COUNTED,
+  type Daemon,
+  Device,
+  Exclusion,
+  Group,
+  Invitation,
+  Member,
+  Request,
+  Session,
+  TABLE,
+  User,
+} from './records.ts';
 import type { State } from './state.ts';
 import { StateDamageError } from './storage/database.ts';
 import type { StateRecord } from './storage/record-store.ts';
@@ -132,9 +144,11 @@ export const RECORD_LOADERS: readonly Loader[] = [
   ),
   loader(
     TABLE.member,
-    ['text', 'text', 'count', 'flag'],
-    (found, [, group, user, joined, isReader]) =>
-      added(new Member(found.group(group), found.user(user), joined, isReader), (one) => found.state.addMember(one)),
+    ['text', 'text', 'count', 'flag', 'flag'],
+    (found, [, group, user, joined, isReader, isAdmin]) => {
+      const role = isAdmin ? 'admin' : isReader ? 'reader' : 'member';
+      return added(new Member(found.group(group), found.user(user), joined, role), (one) => found.state.addMember(one));
+    },
     3,
   ),
   loader(TABLE.request, ['text', 'text', 'count'], (found, [, group, user, at]) =>
@@ -179,6 +193,9 @@ export const RECORD_LOADERS: readonly Loader[] = [
       return added(Object.assign(invitation, { isForReader }), (one) => found.state.addInvitation(one));
     },
     6,
+  ),
+  loader(TABLE.exclusion, ['text', 'text'], ({ state }, [, invitation, user]) =>
+    added(new Exclusion(known(state.invitations.get(invitation)), user), (one) => state.addExclusion(one)),
   ),
   loader(TABLE.keeper, ['text', 'text', 'text'], (found, [, group, user, fingerprint]) =>
     added(new Keeper(found.group(group), found.daemon(user, fingerprint)), (one) => addKeeper(found.state, one)),

@@ -31,9 +31,10 @@ export function changes(
 ) {
   const group = syncedGroup(state, actor, group_id);
   const { tree } = group;
-  const { joined, isReader } = requireMember(group, requireSession(state, actor).daemon.user);
+  const { joined, role } = requireMember(group, requireSession(state, actor).daemon.user);
   if (request.by_id && hasOldRules(state)) throw needsNewerTrackers('Following entries by id');
-  const settings = request.after === null ? { ...settingsOf(group), ...(isReader && { reader: true }) } : null;
+  const rights = { ...(role === 'reader' && { reader: true }), ...(role === 'admin' && { admin: true }) };
+  const settings = request.after === null ? { ...settingsOf(group), ...rights } : null;
   return {
     ...{ revision: tree?.revision ?? 0, horizon: tree?.horizon ?? 0, joined, settings },
     ...feedPage(state, group, request, rowsMax),

@@ -5,7 +5,7 @@ import type { SnapshotEntry } from '../../codec/rewind-rpc.ts';
 import { fromHex } from './bytes.ts';
 import { pinnedBytesOf } from './expiry.ts';
 import { memberOf } from './files.ts';
-import { requireTreeRules } from './guards.ts';
+import { manages, requireTreeRules } from './guards.ts';
 import { startJob } from './jobs.ts';
 import { hasOldRules } from './limits.ts';
 import { PINNED_SPANS_MAX } from './old-rules/count-limits.ts';
@@ -64,7 +64,7 @@ export const snapshotRules = {
     const { tree, stamp } = snapshot;
     // An account that reuses the name of a removed one inherits nothing.
     const isMaker = stamp.by === daemon.user.id && stamp.at >= daemon.user.createdAt;
-    if (!isMaker && daemon.user !== group.owner) {
+    if (!isMaker && !manages(group, daemon.user)) {
       const message = `Only ${stamp.by}, who took the snapshot ${name}, and the owner of ${group.id} can remove it`;
       throw new MtError('FORBIDDEN', message, `Ask ${stamp.by} or ${group.owner.id}.`);
     }

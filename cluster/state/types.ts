@@ -22,6 +22,7 @@ import type { Address } from '../../codec/ids.ts';
 import type { Result } from '../../codec/rpc-types.ts';
 import type { TrackerApi } from '../../codec/tracker-rpc.ts';
 import type { CommandType, Payloads } from './payloads.ts';
+import type { Role } from './records.ts';
 
 export type { CommandType, PasswordHash, Payloads } from './payloads.ts';
 
@@ -134,7 +135,7 @@ export type StateEvent =
   /** Whether everyone may now change its files, or only their publishers and the owner. */
   | ({ readonly type: 'edits_allowed'; readonly everyone: boolean } & OfGroup)
   | ({ readonly type: 'group_ended' } & OfGroup)
-  | ({ readonly type: 'role_changed'; readonly role: 'member' | 'reader' } & OfGroup & OfUser)
+  | ({ readonly type: 'role_changed'; readonly role: Role } & OfGroup & OfUser)
   /** `user_id` is the holder. A lock that ends with its file has no event. */
   | ({ readonly type: 'file_locked' | 'file_unlocked'; readonly path: string } & OfGroup & OfUser)
   /** The file has a new publisher. */

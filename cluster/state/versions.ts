@@ -4,6 +4,7 @@
 import { MtError } from '../../codec/errors.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
 import { leastWorth } from '../../codec/thinning.ts';
+import { manages } from './guards.ts';
 import { hasOldRules, LATEST_KEPT, RETIRED_PER_FILE_MAX } from './limits.ts';
 import { limitVersions } from './old-rules/count-limits.ts';
 import type { Attributes, Content, Daemon, Group, User } from './records.ts';
@@ -300,7 +301,7 @@ function leastMissed(state: State, versions: readonly File[]): File {
 }
 
 function looksAfter({ group, publisher }: Pick<File, 'group' | 'publisher'>, user: User): boolean {
-  return group.owner === user || publisher === user;
+  return publisher === user || manages(group, user);
 }
 
 export function mayEdit(file: Pick<File, 'group' | 'publisher'>, user: User): boolean {

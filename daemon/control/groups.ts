@@ -21,8 +21,11 @@ export function groupHandlers({ client }: ControlContext): Pick<Handlers<Control
       const members = [];
       let everyone_edits = false;
       for await (const page of client.pages('list_members', { group_id }, wait)) {
-        for (const { reader, ...member } of page.members) {
-          members.push({ ...member, role: member.owner ? 'owner' : reader ? 'reader' : 'member' } as const);
+        for (const { reader, admin, ...member } of page.members) {
+          members.push({
+            ...member,
+            role: member.owner ? 'owner' : admin ? 'admin' : reader ? 'reader' : 'member',
+          } as const);
         }
         everyone_edits = page.everyone_edits ?? false;
       }

@@ -70,9 +70,15 @@ export function invitationHandlers(context: ControlContext): Pick<Handlers<Contr
       });
       return { user_id: user.user_id, group_id };
     },
-    list_invitations: async ({ group_id, ...rest }, { signal }) => ({
-      invitations: await client.listAll('list_invitations', { group_id }, waitOf(rest, signal)),
-    }),
+    list_invitations: async ({ group_id, ...rest }, { signal }) => {
+      const invitations = [];
+      let removals_hold = false;
+      for await (const page of client.pages('list_invitations', { group_id }, waitOf(rest, signal))) {
+        invitations.push(...page.invitations);
+        removals_hold = page.removals_hold ?? false;
+      }
+      return { invitations, removals_hold };
+    },
   };
 }
 

@@ -183,7 +183,6 @@ const CASES: Case[] = [
   { words: ['list_requests', 'lab'], params: lab, json: { requests }, shows: /bob +2023-11-1/ },
   { words: ['accept_request', 'lab', 'bob'], params: labBob, json: labBob, shows: /bob is now a member of lab/ },
   { words: ['reject_request', 'lab', 'bob'], params: labBob, json: labBob, shows: /Rejected the request of bob/ },
-  { words: ['remove_member', 'lab', 'bob'], params: labBob, json: labBob, shows: /Removed bob from lab/ },
   { words: ['transfer_ownership', 'lab', 'bob'], params: labBob, json: labBob, shows: /bob is now the owner/ },
   {
     words: ['list_files', 'lab'],
@@ -462,6 +461,7 @@ test('every command that asks the daemon has a case here', () => {
     'cat',
     'mount',
     'change_role',
+    'remove_member',
     'lock',
     'unlock',
     'list_locks',

@@ -84,6 +84,7 @@ const PAYLOADS: Payloads = {
     release: [contentOf('before').manifest_hash],
     evict: [{ hash: manifest_hash, others: 2 }],
   },
+  make_admin: { ...G, user_id: 'bob' },
 };
 
 const CLUSTER: readonly CommandType[] = [

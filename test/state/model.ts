@@ -14,6 +14,8 @@ interface ModelGroup {
   everyoneEdits: boolean;
   /** In joining order. */
   members: string[];
+  /** Of the members who are admins or readers. */
+  roles: Map<string, 'admin' | 'reader'>;
   requests: string[];
   files: ModelFiles;
   /** Who came and went, and who owned it then. */
@@ -27,6 +29,8 @@ interface ModelInvitation {
   group: string | null;
   uses: number;
   until: number;
+  /** Who was removed, or given a role, since it was made. */
+  excluded: string[];
 }
 interface ModelSession {
   user: string;
@@ -60,6 +64,8 @@ export const STEP_TYPES = [
   'remove_member',
   'transfer_ownership',
   'allow_edits',
+  'make_admin',
+  'change_role',
   'share_file',
   'begin_download',
   'record_share',
@@ -80,6 +86,13 @@ export const STEP_TYPES = [
 ] as const;
 export const OPERATOR_STEP_TYPES = ['remove_user', 'reset_password', 'remove_group'] as const;
 type StepType = (typeof STEP_TYPES | typeof OPERATOR_STEP_TYPES)[number];
+
+const IN_GROUP = /_(in|group|request|member|ownership|edits|admin|role|file|version)$/;
+const SINCE: Partial<Record<StepType, number>> = { change_role: 3, make_admin: 4 };
+const manages = (group: ModelGroup, user: string) => group.owner === user || group.roles.get(user) === 'admin';
+/** What a reader may do in the group, besides sharing the content that it lists. */
+const FOR_READERS =
+  /^(create_group|join_group|leave_group|begin_download|record_share|stop_share|give_up_copy|(un)?keep_group)$/;
 
 export class Model {
   readonly #rules: number;
@@ -109,6 +122,8 @@ export class Model {
       if (session) session.online = false;
       return 'ok';
     }
+    if (session && this.#isRefusedToReader(step, session.user)) return 'FORBIDDEN';
+    if (this.#rules < (SINCE[type] ?? 0)) return 'PROTOCOL_VERSION';
     if (!session) return 'NOT_LOGGED_IN';
     if (type === 'logout') {
       this.sessions = this.sessions.filter((one) => one !== session);
@@ -122,20 +137,42 @@ export class Model {
     return this.#inGroups(step, session.user);
   }
 
+  /** A reader's last copy leaves a listed file without copies, which only locks.test.ts knows. */
+  knows({ type, daemon, group }: Step): boolean {
+    const user = this.sessions.find((one) => one.daemon === daemon)?.user ?? '';
+    return type !== 'stop_share' || this.groups.find(({ id }) => id === group)?.roles.get(user) !== 'reader';
+  }
+
+  #isRefusedToReader({ type, group: id, file, content }: Step, me: string): boolean {
+    const group = this.groups.find((one) => one.id === id);
+    if (group?.roles.get(me) !== 'reader' || FOR_READERS.test(type) || !IN_GROUP.test(type)) return false;
+    const listed = group.files.listed.find(({ name }) => name === file)?.versions.at(-1)?.content;
+    return !(/^(share|replace)_file$/.test(type) && listed === content);
+  }
+
   #invite({ type, group, invitation: id, secret, uses }: Step, me: string): Outcome {
     const known = this.invitations.find((one) => one.id === id);
     if (type === 'accept_invitation') return this.#enter(known, secret, me);
     if (type === 'revoke_invitation') {
-      if (known?.maker !== me) return 'INVALID_INVITATION';
+      const into = this.groups.find((one) => one.id === known?.group);
+      if (into ? !manages(into, me) : known?.maker !== me) return 'INVALID_INVITATION';
       this.invitations = this.invitations.filter((one) => one !== known);
       return 'ok';
     }
-    const owner = this.groups.find((one) => one.id === group)?.owner;
-    if (type === 'invite_in' && owner === undefined) return 'NO_SUCH_GROUP';
-    if (type === 'invite_in' && owner !== me) return 'NOT_OWNER';
+    const named = this.groups.find((one) => one.id === group);
+    if (type === 'invite_in' && named === undefined) return 'NO_SUCH_GROUP';
+    if (type === 'invite_in' && !manages(named!, me)) return 'NOT_OWNER';
     if (known) return 'PROTOCOL';
     const into = type === 'invite_in' ? group : null;
-    this.invitations.push({ id, secret, maker: me, group: into, uses, until: this.hour + INVITATION_HOURS });
+    this.invitations.push({
+      id,
+      secret,
+      maker: me,
+      group: into,
+      uses,
+      until: this.hour + INVITATION_HOURS,
+      excluded: [],
+    });
     return 'ok';
   }
 
@@ -146,6 +183,7 @@ export class Model {
     const isIn = group ? group.members.includes(user) : this.users.includes(user);
     if (isIn) return 'ok';
     if (invitation.uses === 0 || this.hour >= invitation.until) return 'INVALID_INVITATION';
+    if (invitation.excluded.includes(user)) return 'INVALID_INVITATION';
     invitation.uses--;
     if (group) {
       group.requests = group.requests.filter((one) => one !== user);
@@ -203,7 +241,7 @@ export class Model {
       const isOnline = (of: { user: string; daemon: string }) =>
         this.sessions.some(({ user, daemon, online }) => online && user === of.user && daemon === of.daemon);
       const files = new ModelFiles(isOnline, this.#rules);
-      const empty = { members: [me], requests: [], files, past: [] };
+      const empty = { members: [me], roles: new Map(), requests: [], files, past: [] };
       this.groups.push({ id: step.group, owner: me, everyoneEdits: false, ...empty });
       return 'ok';
     }
@@ -222,19 +260,22 @@ export class Model {
       case 'accept_request':
       case 'reject_request':
       case 'remove_member':
+      case 'make_admin':
+      case 'change_role':
+        return manages(group, me) ? this.#decide(step, group, me) : 'NOT_OWNER';
       case 'transfer_ownership':
-        return group.owner === me ? this.#decide(step, group) : 'NOT_OWNER';
+        return group.owner === me ? this.#decide(step, group, me) : 'NOT_OWNER';
       case 'allow_edits':
-        if (group.owner !== me) return 'NOT_OWNER';
+        if (!manages(group, me)) return 'NOT_OWNER';
         group.everyoneEdits = step.uses === 1;
         return 'ok';
       default:
         if (!group.members.includes(me)) return 'NOT_MEMBER';
-        return group.files.run(step, me, group.owner === me || group.everyoneEdits);
+        return group.files.run(step, me, manages(group, me) || group.everyoneEdits);
     }
   }
 
-  #decide({ type, user }: Step, group: ModelGroup): Outcome {
+  #decide({ type, user, uses }: Step, group: ModelGroup, me: string): Outcome {
     if (type === 'accept_request' || type === 'reject_request') {
       if (!group.requests.includes(user)) return 'NO_SUCH_REQUEST';
       group.requests = group.requests.filter((one) => one !== user);
@@ -245,26 +286,42 @@ export class Model {
       return 'ok';
     }
     if (!group.members.includes(user)) return 'NO_SUCH_MEMBER';
+    if (me !== group.owner && me !== user && manages(group, user)) return 'NOT_OWNER';
     if (user === group.owner) return 'INVALID_ARGUMENT';
-    if (type === 'remove_member') this.#depart(group, user);
-    else {
-      this.invitations = this.invitations.filter((one) => one.group !== group.id);
+    if (type === 'transfer_ownership') {
+      this.#endInvitations(group, me);
       this.#own(group, user);
+      return 'ok';
+    }
+    for (const one of this.#rules < 4 ? [] : this.invitations) if (one.group === group.id) one.excluded.push(user);
+    if (type === 'remove_member') this.#depart(group, user);
+    else if (type === 'make_admin') group.roles.set(user, 'admin');
+    else {
+      this.#endInvitations(group, user);
+      if (uses === 1) group.roles.set(user, 'reader');
+      else group.roles.delete(user);
     }
     return 'ok';
   }
 
+  #endInvitations(group: ModelGroup, maker: string): void {
+    this.invitations = this.invitations.filter((one) => one.group !== group.id || one.maker !== maker);
+  }
+
   #depart(group: ModelGroup, user: string): void {
-    if (group.owner === user) this.invitations = this.invitations.filter((one) => one.group !== group.id);
+    this.#endInvitations(group, user);
     group.members = group.members.filter((one) => one !== user);
+    group.roles.delete(user);
     group.files.depart(user);
     group.past.push(`left ${user}`);
     if (group.members.length === 0) this.groups = this.groups.filter((one) => one !== group);
-    else if (group.owner === user) this.#own(group, group.members[0]!);
+    else if (group.owner === user)
+      this.#own(group, group.members.find((one) => group.roles.get(one) !== 'reader') ?? group.members[0]!);
   }
 
   #own(group: ModelGroup, user: string): void {
     group.owner = user;
+    group.roles.delete(user);
     group.past.push(`owner_changed ${user}`);
   }
 }

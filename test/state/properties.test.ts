@@ -41,6 +41,7 @@ const step: fc.Arbitrary<Step> = fc.record({
     { arbitrary: fc.constantFrom('allow_edits'), weight: 2 },
     { arbitrary: fc.constantFrom('keep_group', 'unkeep_group', 'give_up_copy', 'give_up_copy'), weight: 4 },
     { arbitrary: fc.constantFrom('invite_in', 'invite_in', 'join', 'accept_invitation'), weight: 8 },
+    { arbitrary: fc.constantFrom('make_admin', 'make_admin', 'change_role', 'remove_member'), weight: 6 },
     // Otherwise everybody is out before long.
     { arbitrary: fc.constantFrom('login', 'login', 'create_user'), weight: 5 },
     // Seldom: they end much of what the others work on.
@@ -103,7 +104,10 @@ function runStep(world: World, step: Step): Applied {
     case 'reject_request':
     case 'remove_member':
     case 'transfer_ownership':
+    case 'make_admin':
       return world.run(daemon, type, { group_id, user_id: user });
+    case 'change_role':
+      return world.run(daemon, type, { group_id, user_id: user, role: uses === 1 ? 'reader' : 'member' });
     case 'allow_edits':
       return world.run(daemon, type, { group_id, everyone: uses === 1 });
     case 'share_file':
@@ -170,7 +174,7 @@ function viewOfModel(model: Model) {
       id: group.id,
       owner: group.owner,
       everyoneEdits: group.everyoneEdits,
-      members: [...group.members].sort(),
+      members: [...group.members].sort().map((user) => `${user} ${group.roles.get(user) ?? 'member'}`),
       requests: [...group.requests].sort(),
       ...{ files: sorted(group.files.listed, nameOf).map(viewOfFile) },
       removed: sorted(group.files.removed, nameOf).map(viewOfFile),
@@ -194,7 +198,7 @@ function viewOfState(state: State): ReturnType<typeof viewOfModel> {
       id: group.id,
       owner: group.owner.id,
       everyoneEdits: group.everyoneEdits,
-      members: [...group.members.values()].map(({ user }) => user.id),
+      members: [...group.members.values()].map(({ user, role }) => `${user.id} ${role}`),
       requests: [...group.requests.values()].map(({ user }) => user.id),
       files: [...listedIn(state, group.id)].map((file) =>
         viewOfVersions([...versionsOf(state, group, file.name).earlier, file]),
@@ -237,7 +241,9 @@ function derivedOf(state: State) {
       id: user.id,
       counts: [user.ownedGroups, user.shareCount, user.sessionCount, user.onlineCount, user.seenAt],
       bytes: [user.metadataBytes, user.retiredBytes],
-      invitations: [...user.invitations.keys()].sort(),
+      invitations: [...user.invitations.values()]
+        .map(({ id, exclusions }) => [id, ...[...exclusions.keys()].sort()].join())
+        .sort(),
       groups: [...user.groups].map(({ id }) => id).sort(),
       daemons: [...user.daemons.values()].map(({ fingerprint, session, shareCount }) => ({
         fingerprint,
@@ -278,6 +284,7 @@ test('agrees with the dumb model after every command', () => {
       world.runCluster('upgrade', { version: rules });
       const model = new Model(rules);
       for (const one of all) {
+        if (!model.knows(one)) continue;
         const { reply, events } = runStep(world, one);
         assert.is(reply.ok ? 'ok' : reply.error.code, model.run(one));
         if (!reply.ok) assert.is(events.length, 0, 'an error is no news');

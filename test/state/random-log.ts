@@ -217,6 +217,7 @@ export class RandomLog {
         'role',
         () => world.run(owner, 'change_role', { group_id, user_id, role: random.chance(0.3) ? 'reader' : 'member' }),
       ],
+      [0.3, 4, 'admin', () => world.run(owner, 'make_admin', { group_id, user_id })],
       [
         1.5,
         3,

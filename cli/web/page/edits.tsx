@@ -2,31 +2,31 @@
 import { useAnswer } from './live.tsx';
 import { attempt } from './notices.tsx';
 import { ask } from './server.ts';
-import { groups, userId } from './store.ts';
+import { manages, userId } from './store.ts';
 
 const REFRESH_MS = 5_000;
 
 /** @returns whether the user may replace, restore and remove this publisher's files. */
 export function useMayChange(groupId: string): (publisher: string | null | undefined) => boolean {
   const { answer } = useAnswer('list_members', { group_id: groupId }, REFRESH_MS);
-  const isOwner = groups.value?.some(({ group_id, standing }) => group_id === groupId && standing === 'owner');
+  const isManager = manages(groupId);
   if (answer?.members.some(({ user_id, role }) => user_id === userId.value && role === 'reader')) return () => false;
-  return (publisher) => isOwner === true || answer?.everyone_edits === true || publisher === userId.value;
+  return (publisher) => isManager || answer?.everyone_edits === true || publisher === userId.value;
 }
 
 interface EditsProps {
   readonly groupId: string;
-  readonly isOwner: boolean;
+  readonly isManager: boolean;
   readonly everyone: boolean;
   readonly onChanged: () => Promise<void>;
 }
 
-export function Edits({ groupId, isOwner, everyone, onChanged }: EditsProps) {
-  if (!isOwner) return everyone ? <p class="quiet">Every member may edit, rename and remove files.</p> : null;
+export function Edits({ groupId, isManager, everyone, onChanged }: EditsProps) {
+  if (!isManager) return everyone ? <p class="quiet">Every member may edit, rename and remove files.</p> : null;
   const change = (next: boolean) =>
     attempt(
       () => ask('allow_edits', { group_id: groupId, everyone: next }),
-      next ? 'Every member may change files now.' : 'Only you and who shared a file may change it now.',
+      next ? 'Every member may change files now.' : 'Only the owner, admins and who shared a file may change it now.',
     ).then(onChanged);
   return (
     <label class="check">

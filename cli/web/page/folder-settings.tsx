@@ -17,11 +17,11 @@ const REFRESH_MS = 10_000;
 interface SettingsProps {
   readonly groupId: string;
   readonly folder: SyncedFolder | null;
-  readonly isOwner: boolean;
+  readonly isManager: boolean;
   readonly onChanged: () => Promise<void>;
 }
 
-export function FolderSettings({ groupId, folder, isOwner, onChanged }: SettingsProps) {
+export function FolderSettings({ groupId, folder, isManager, onChanged }: SettingsProps) {
   const select = async (path: string, isOn: boolean) => {
     const selection = withChoice(folder!, path, isOn);
     await attempt(() => ask('sync', { group_id: groupId, path: null, selection, paused: null }));
@@ -38,7 +38,7 @@ export function FolderSettings({ groupId, folder, isOwner, onChanged }: Settings
           <Directories groupId={groupId} directory="" selection={folder} onSelect={select} />
         </section>
       )}
-      <IgnoreRules groupId={groupId} isOwner={isOwner} root={folder?.path ?? null} />
+      <IgnoreRules groupId={groupId} isManager={isManager} root={folder?.path ?? null} />
       {folder && (
         <section>
           <h2>Stop syncing</h2>
@@ -146,7 +146,7 @@ function ruleOf(typed: string, root: string | null): string {
 }
 
 /** @param root the synced folder, if there is one. */
-function IgnoreRules({ groupId, isOwner, root }: { groupId: string; isOwner: boolean; root: string | null }) {
+function IgnoreRules({ groupId, isManager, root }: { groupId: string; isManager: boolean; root: string | null }) {
   const isSynced = root !== null;
   const unchanged = { group_id: groupId, add: [], remove: [], local: false };
   const { answer, problem, refresh } = useAnswer('ignore', unchanged, REFRESH_MS);
@@ -180,7 +180,7 @@ function IgnoreRules({ groupId, isOwner, root }: { groupId: string; isOwner: boo
               {rule}
               <span class="quiet">{source === 'local' ? 'On this computer' : 'For everybody'}</span>
             </span>
-            {(isOwner || source === 'local') && (
+            {(isManager || source === 'local') && (
               <button
                 type="button"
                 class="quiet-button"
@@ -193,7 +193,7 @@ function IgnoreRules({ groupId, isOwner, root }: { groupId: string; isOwner: boo
           </li>
         ))}
       </ul>
-      {(isOwner || isSynced) && (
+      {(isManager || isSynced) && (
         <form onSubmit={submit}>
           <input
             required
@@ -203,7 +203,7 @@ function IgnoreRules({ groupId, isOwner, root }: { groupId: string; isOwner: boo
             value={pattern}
             onInput={({ currentTarget }) => setPattern(currentTarget.value)}
           />
-          {isOwner && isSynced && (
+          {isManager && isSynced && (
             <label class="check">
               <input type="checkbox" checked={isForAll} onChange={() => setIsForAll(!isForAll)} />
               For everybody

@@ -11,7 +11,7 @@ import { reloadListings } from './listing.ts';
 import { useAnswer } from './live.tsx';
 import { PeopleView } from './people.tsx';
 import { ShareDialog, sendAll, useDrop } from './share.tsx';
-import { groups, hrefTo, place, requestCounts } from './store.ts';
+import { groups, hrefTo, manages, place, requestCounts } from './store.ts';
 import { StatusLine, SyncOffer } from './team-folder.tsx';
 import { TrashView } from './trash.tsx';
 
@@ -28,7 +28,7 @@ export function GroupView({ groupId }: { groupId: string }) {
   const target = { groupId, directory: folder && directory };
   const drop = useDrop(target, reloadListings);
   const group = groups.value?.find(({ group_id }) => group_id === groupId);
-  const isOwner = group?.standing === 'owner';
+  const isManager = manages(groupId);
   const share = () => (folder ? picker.current!.click() : setIsSharing(true));
   const addPicked = async (input: HTMLInputElement) => {
     const picked = readPicked(input.files!);
@@ -69,10 +69,12 @@ export function GroupView({ groupId }: { groupId: string }) {
       {tab === 'files' && (
         <FileManager groupId={groupId} directory={directory} isSynced={folder !== null} onShare={share} />
       )}
-      {tab === 'people' && <PeopleView groupId={groupId} isOwner={isOwner} />}
+      {tab === 'people' && <PeopleView groupId={groupId} isManager={isManager} />}
       {tab === 'history' && <HistoryView groupId={groupId} />}
       {tab === 'trash' && <TrashView groupId={groupId} />}
-      {tab === 'settings' && <FolderSettings groupId={groupId} folder={folder} isOwner={isOwner} onChanged={refresh} />}
+      {tab === 'settings' && (
+        <FolderSettings groupId={groupId} folder={folder} isManager={isManager} onChanged={refresh} />
+      )}
       {isSharing && <ShareDialog groupId={groupId} onClose={() => setIsSharing(false)} onShared={reloadListings} />}
       {drop.isOver && (
         <div class="drop-here">Drop files or a folder to add them to {(folder && directory) || groupId}</div>

@@ -3,7 +3,7 @@ import type { LockRow } from '../../../codec/lock-api.ts';
 import { ConfirmButton } from './dialog.tsx';
 import { attempt } from './notices.tsx';
 import { ask } from './server.ts';
-import { groups, userId } from './store.ts';
+import { manages, userId } from './store.ts';
 
 /** The default of `mt lock`. */
 const LIFE_MS = 8 * 3_600_000;
@@ -38,7 +38,7 @@ export function LockButton({ groupId: group_id, path, lock, onChanged }: LockPro
         Unlock
       </button>
     );
-  if (groups.value?.find((group) => group.group_id === group_id)?.standing !== 'owner') return null;
+  if (!manages(group_id)) return null;
   return (
     <ConfirmButton
       action="Unlock"

@@ -1,11 +1,11 @@
 // The members of a group, people who ask to join it, and invitations that still work.
-import { useState } from 'preact/hooks';
 import { plural } from '../../render/numbers.ts';
-import { ConfirmButton, Dialog } from './dialog.tsx';
+import { ConfirmButton } from './dialog.tsx';
 import { Edits } from './edits.tsx';
 import { Icon } from './icons.tsx';
 import { InviteButton } from './invite.tsx';
 import { Loading, useAnswer } from './live.tsx';
+import { ManageButton } from './manage-member.tsx';
 import { attempt } from './notices.tsx';
 import { ask } from './server.ts';
 import { Some } from './some.tsx';
@@ -13,9 +13,8 @@ import { go, refreshGroups, userId } from './store.ts';
 import { formatWhen } from './when.ts';
 
 const PEOPLE_MS = 3_000;
-type Member = Awaited<ReturnType<typeof ask<'list_members'>>>['members'][number];
 
-export function PeopleView({ groupId, isOwner }: { groupId: string; isOwner: boolean }) {
+export function PeopleView({ groupId, isManager }: { groupId: string; isManager: boolean }) {
   const ref = { group_id: groupId };
   const { answer, problem, refresh } = useAnswer('list_members', ref, PEOPLE_MS);
   const leave = async () => {
@@ -24,12 +23,13 @@ export function PeopleView({ groupId, isOwner }: { groupId: string; isOwner: boo
     go();
   };
   if (answer === null) return <Loading problem={problem} />;
+  const isOwner = answer.members.some(({ user_id, owner }) => owner && user_id === userId.value);
   return (
     <div class="people">
-      {isOwner && <Requests groupId={groupId} onDecided={refresh} />}
+      {isManager && <Requests groupId={groupId} onDecided={refresh} />}
       <div class="head">
         <h2>Members</h2>
-        {isOwner && <InviteButton groupId={groupId} />}
+        {isManager && <InviteButton groupId={groupId} />}
       </div>
       <Some rows={answer.members}>
         {(member) => (
@@ -40,18 +40,20 @@ export function PeopleView({ groupId, isOwner }: { groupId: string; isOwner: boo
               {member.user_id === userId.value && <span class="quiet"> (you)</span>}
             </span>
             <span class="quiet">
-              {[member.owner && 'owner', member.role === 'reader' && 'reader', member.online ? 'online' : 'offline']
+              {[member.owner ? 'owner' : member.role !== 'member' && member.role, member.online ? 'online' : 'offline']
                 .filter(Boolean)
                 .join(', ')}
             </span>
-            {isOwner && member.user_id !== userId.value && (
-              <ManageButton groupId={groupId} member={member} onDone={refresh} />
-            )}
+            {isManager &&
+              member.user_id !== userId.value &&
+              (isOwner || (!member.owner && member.role !== 'admin')) && (
+                <ManageButton groupId={groupId} member={member} isOwner={isOwner} onDone={refresh} />
+              )}
           </li>
         )}
       </Some>
-      <Edits groupId={groupId} isOwner={isOwner} everyone={answer.everyone_edits === true} onChanged={refresh} />
-      {isOwner && <Invitations groupId={groupId} />}
+      <Edits groupId={groupId} isManager={isManager} everyone={answer.everyone_edits === true} onChanged={refresh} />
+      {isManager && <Invitations groupId={groupId} />}
       <ConfirmButton
         action="Leave group"
         question={`Leave ${groupId}? What you share there is no longer available to the others.`}
@@ -94,58 +96,6 @@ function Requests({ groupId, onDecided }: { groupId: string; onDecided: () => Pr
           </li>
         )}
       </Some>
-    </>
-  );
-}
-
-/** An owner's actions on a member are hard to undo, so they take a second click. */
-function ManageButton({ groupId, member, onDone }: { groupId: string; member: Member; onDone: () => Promise<void> }) {
-  const [isOpen, setIsOpen] = useState(false);
-  const { user_id } = member;
-  const changeRole = (role: 'member' | 'reader') =>
-    attempt(() => ask('change_role', { group_id: groupId, user_id, role }), `${user_id} is a ${role} now.`).then(
-      onDone,
-    );
-  const act = async (method: 'remove_member' | 'transfer_ownership', done: string) => {
-    if (!(await attempt(() => ask(method, { group_id: groupId, user_id }), done))) return;
-    setIsOpen(false);
-    await Promise.all([onDone(), refreshGroups()]);
-  };
-  return (
-    <>
-      <button type="button" class="quiet-button" aria-label={`Manage ${user_id}`} onClick={() => setIsOpen(true)}>
-        Manage
-      </button>
-      {isOpen && (
-        <Dialog title={user_id} onClose={() => setIsOpen(false)}>
-          <label class="check">
-            <input
-              type="checkbox"
-              checked={member.role !== 'reader'}
-              onChange={({ currentTarget }) => changeRole(currentTarget.checked ? 'member' : 'reader')}
-            />
-            {user_id} may add and change files
-          </label>
-          <p>The owner of {groupId} decides who is in it. There is one: you would be a member as the others.</p>
-          <footer>
-            <button
-              type="button"
-              class="quiet-button"
-              onClick={() => act('transfer_ownership', `${user_id} owns ${groupId} now.`)}
-            >
-              Make {user_id} the owner
-            </button>
-          </footer>
-          <p>
-            Files that only {user_id} shares leave the group with {user_id}.
-          </p>
-          <footer>
-            <button type="button" class="danger-button" onClick={() => act('remove_member', `Removed ${user_id}.`)}>
-              Remove {user_id}
-            </button>
-          </footer>
-        </Dialog>
-      )}
     </>
   );
 }

@@ -18,7 +18,7 @@ export const groups = signal<readonly Group[] | null>(null);
 export const groupsProblem = signal<AnswerError | null>(null);
 /** The groups that have a folder on this computer. The daemon knows them without a tracker. */
 export const localGroups = signal<readonly string[]>([]);
-/** People who ask to join, by the group that the user owns. */
+/** People who ask to join, by the group that the user manages. */
 export const requestCounts = signal<ReadonlyMap<string, number>>(new Map());
 export const downloads = signal<readonly DownloadRow[]>([]);
 /** Why the daemon or the page's server does not answer; null: it does. */
@@ -36,6 +36,12 @@ addEventListener('hashchange', () => {
   if (location.hash.startsWith('#key=')) location.reload();
   place.value = readPlace();
 });
+
+/** Whether the user is the group's owner or an admin. */
+export function manages(groupId: string): boolean {
+  const group = groups.value?.find(({ group_id }) => group_id === groupId);
+  return group?.standing === 'owner' || group?.admin === true;
+}
 
 export function go(...parts: readonly string[]): void {
   location.hash = `#/${parts.map(encodeURIComponent).join('/')}`;

@@ -33,6 +33,7 @@ export function policyOf(
 ): Policy {
   const { userId, mode, selection } = settings.record;
   const isReader = group.reader === true;
+  const isManager = group.owner === userId || group.admin === true;
   const lockedBy = ({ id }: Remote): string | null => (holderOf(id) === userId ? null : (holderOf(id) ?? null));
   const isFree = (remote: Remote): boolean => !isReader && lockedBy(remote) === null;
   const rules = rulesOf(settings, group);
@@ -44,9 +45,8 @@ export function policyOf(
       row.marks.deselected === 'stays' || isSelected(row.path, selection) ? (quota()?.want(row) ?? 'fetch') : 'evict',
     isReader,
     lockedBy,
-    mayEdit: (remote) =>
-      isFree(remote) && (group.everyone_edits || remote.publisher === userId || group.owner === userId),
-    // The owner removes other members' files with remove_file only, so that tidying a folder does not delete them for everybody.
+    mayEdit: (remote) => isFree(remote) && (group.everyone_edits || remote.publisher === userId || isManager),
+    // The owner and admins remove other members' files with remove_file only, so that tidying a folder does not delete them for everybody.
     mayRemove: (remote) => isFree(remote) && (group.everyone_edits || remote.publisher === userId),
     nameProblem: (path) =>
       isRefusedName(lastName(path)) ? 'Windows does not allow its name. Rename it on another computer' : null,
