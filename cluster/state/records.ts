@@ -36,7 +36,7 @@ export const TABLE = {
   lock: 33,
   job: 34,
   day: 35,
-  exclusion: 50,
+  exclusion: 60,
 } as const;
 
 /** scrypt's result as it is kept: salt and hash in hex. */
