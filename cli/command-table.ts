@@ -46,6 +46,7 @@ const TASKS: Readonly<Record<Subject, { readonly title: string; readonly familie
       'join',
       ['create_user change_password', 'Your account'],
       ['login logout whoami', 'Your login on this computer'],
+      'computers',
       ['sessions revoke_session', 'Your logins on other computers'],
     ],
   },

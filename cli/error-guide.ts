@@ -120,6 +120,11 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
     why: 'It was cancelled, or it belongs to another daemon of yours.',
     todo: '`mt show_downloads` lists your downloads.',
   },
+  NO_SUCH_COMPUTER: {
+    means: 'No computer has this id or name.',
+    why: "It was forgotten already, or it is another member's and no group was named.",
+    todo: '`mt computers` lists your own, and `mt computers <group_id>` those of a group.',
+  },
   NO_SUCH_SNAPSHOT: {
     means: 'The group has no snapshot of this name.',
     why: 'The name is mistyped, or the snapshot was removed.',

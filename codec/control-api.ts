@@ -4,6 +4,7 @@
 
 import * as v from 'valibot';
 import { careApi } from './care-api.ts';
+import { computerApi } from './computer-api.ts';
 import { change, pathSchema, rate, read, wait } from './control-method.ts';
 import { ofKind, versionMethods } from './control-versions.ts';
 import { errorWireSchema } from './errors.ts';
@@ -239,7 +240,7 @@ export const controlApi = {
       ),
     }),
   ),
-  revoke_session: change({ session: tokenSchema }),
+  ...computerApi,
 
   /** Streams the hashing progress, and answers once the trackers have recorded the file. */
   upload_file: {

@@ -7,7 +7,15 @@
 // What a command does to the state is a function of the same name in cluster/state/. CONTRIBUTING.md, "Add a command", has the steps.
 
 import * as v from 'valibot';
-import { addressSchema, countSchema, fileNameSchema, idSchema, sha256Schema, tokenSchema } from './ids.ts';
+import {
+  addressSchema,
+  countSchema,
+  fileNameSchema,
+  fingerprintSchema,
+  idSchema,
+  sha256Schema,
+  tokenSchema,
+} from './ids.ts';
 import { invitationIdSchema } from './invitation.ts';
 import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from './limits.ts';
 import { lockLifeSchema, lockRowSchema, ofPath, roleSchema, unlockedSchema } from './lock-api.ts';
@@ -82,7 +90,14 @@ const daemonCommands = {
    */
   resume: command({ address: addressSchema }, { result: v.strictObject({ user_id: idSchema, epoch: countSchema }) }),
   logout: command({}),
+  /** Since rules 4 it also retires the computer. */
   revoke_session: command({ target: tokenSchema }),
+  /** With `group_id` null: one of the user's own, from every group. It is also logged out. */
+  retire_computer: command(
+    { group_id: v.nullable(idSchema), user_id: idSchema, fingerprint: fingerprintSchema },
+    { since: 4 },
+  ),
+  name_computer: command({ name: v.pipe(v.string(), v.maxLength(64)) }, { since: 4 }),
   /** The daemon generates the secret, so that no tracker sees it before it is used. */
   invite: command(
     {

@@ -4,6 +4,7 @@
 
 import * as v from 'valibot';
 import { batchReads } from './batch.ts';
+import { computerReads } from './computer-rpc.ts';
 import { copyReads, fileListing, listing, versionReads } from './file-reads.ts';
 import {
   addressSchema,
@@ -189,6 +190,7 @@ export const trackerApi = {
   ...proofReads,
   ...rewindReads,
   ...pathReads,
+  ...computerReads,
 
   list_groups: listing(
     {},

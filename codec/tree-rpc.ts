@@ -246,7 +246,7 @@ export const treeReads = {
       forked: v.optional(v.literal(true)),
       /** Removals up to this revision are forgotten: a reader whose `since` is older starts again from 0. */
       horizon: countSchema,
-      /** The log index at which the caller's user joined. When it changes, the trackers have forgotten that user's folders and copies. */
+      /** The log index at which the caller's user joined, or this computer was retired. When it changes, the trackers have forgotten its folders and copies. */
       joined: countSchema,
       /** Only on the first page. */
       settings: v.nullable(groupSettingsSchema),

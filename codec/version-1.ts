@@ -7,6 +7,7 @@ const ADDED: Readonly<Record<string, readonly string[]>> = {
   list_files: ['copies', 'version', 'publisher', 'changed_at', 'outdated'],
   list_groups: ['admin'],
   list_members: ['created_at', 'everyone_edits', 'reader', 'admin', 'role'],
+  revoke_session: ['only_copies'],
   locate_file: ['version'],
   watch_session: ['changed_files', 'changed_groups'],
   upload_file: ['version'],

@@ -1,12 +1,18 @@
 import * as Flags from '@oclif/core/flags';
+import type { ComputerRow } from '../../codec/computer-api.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
 import { readPasswordChange, tryPassword } from '../passwords.ts';
+import { escapeForTerminal } from '../render/escape.ts';
+import { formatTime, plural } from '../render/units.ts';
+import { unanswered } from '../unanswered.ts';
 
 export default class ChangePassword extends BaseCommand {
   static override description = `Changes your password.
 
-You are asked for the present password once and for the new one twice. The terminal does not show what you type.`;
+You are asked for the present password once and for the new one twice. The terminal does not show what you type.
+
+Your other computers stay logged in, and are named. mt computers --forget logs one out.`;
   static override examples = [
     'mt change_password',
     {
@@ -33,6 +39,20 @@ You are asked for the present password once and for the new one twice. The termi
     await tryPassword(oldPassword, (old_password) =>
       this.ask('change_password', { old_password, new_password: newPassword.text }),
     );
-    this.done({}, 'Password changed.');
+    const listing = await this.ask('list_computers', { group_id: null }).catch(unanswered);
+    const others = listing?.computers.filter(({ logged_in, this_computer }) => logged_in && !this_computer) ?? null;
+    this.done({ still_logged_in: others }, ['Password changed.', ...describeOthers(others)].join('\n'));
   }
+}
+
+/** @param others null if the daemon or the trackers could not list them. */
+function describeOthers(others: readonly ComputerRow[] | null): string[] {
+  if (others === null) return ['Any other computer of yours stays logged in. See them with: mt sessions'];
+  if (others.length === 0) return [];
+  const lines = others.map((one) => {
+    const seen = one.online ? 'online' : `last seen ${formatTime(one.last_seen)}`;
+    return `  ${one.computer_id}  ${escapeForTerminal(one.name) || '-'} (${seen})`;
+  });
+  const count = plural(others.length, 'other computer stays', 'other computers stay');
+  return [`${count} logged in:`, ...lines, 'To log one out: mt computers --forget <computer_id>'];
 }

@@ -4,9 +4,11 @@ import { MtError } from '../../codec/errors.ts';
 import { tokenSchema } from '../../codec/ids.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
+import { onlyCopiesLines } from '../only-copies.ts';
 
 export default class RevokeSession extends BaseCommand {
-  static override description = 'Logs you out of another computer, such as a lost laptop. Its transfers end at once.';
+  static override description =
+    'Logs you out of another computer, such as a lost laptop. Its transfers end at once, and it is retired as with mt computers --forget.';
   static override examples = ['mt revoke_session 0f1e2d3c4b5a69788796a5b4c3d2e1f0'];
   static override args = {
     session: Args.string({
@@ -27,7 +29,12 @@ export default class RevokeSession extends BaseCommand {
         'List your sessions with: mt sessions',
       );
     }
-    await this.ask('revoke_session', { session: args.session });
-    this.done({ session: args.session }, 'Logged out of that computer.');
+    const result = await this.ask('revoke_session', { session: args.session });
+    const lines = result.only_copies
+      ? ['Logged out of that computer, and retired it.', ...onlyCopiesLines(result.only_copies)]
+      : [
+          'Logged out of that computer. Retiring it, so that nobody waits for it, needs a daemon and trackers of 0.4.0.',
+        ];
+    this.done({ session: args.session, ...result }, lines.join('\n'));
   }
 }

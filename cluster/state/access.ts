@@ -3,7 +3,7 @@
 
 import { MtError } from '../../codec/errors.ts';
 import { toHex } from './bytes.ts';
-import { findSession } from './guards.ts';
+import { findSession, requireNotBarred } from './guards.ts';
 import type { Group, User } from './records.ts';
 import type { State } from './state.ts';
 import type { Entry, File } from './tables/entry.ts';
@@ -36,13 +36,16 @@ const PASSIVE: Passive = {
 
 /**
  * A commit names many paths, so commit-plan.ts checks their locks. Callers who are no members are left to the command's own rule.
- * @throws MtError FORBIDDEN to a reader, LOCKED if another member has locked the file that the command names.
+ * @throws MtError FORBIDDEN to a reader or a retired computer, LOCKED if another member has locked the file that the command names.
  */
 export function requireAccess(tx: Transaction, { type, payload }: Command): void {
   const group = 'group_id' in payload && payload.group_id !== null && tx.state.groups.get(payload.group_id);
-  const user = group && findSession(tx.state, tx.actor)?.daemon.user;
-  const member = group && user && group.members.get(user.id);
-  if (!member || PASSIVE[type]?.(payload as never, group, tx.state)) return;
+  const daemon = group && findSession(tx.state, tx.actor)?.daemon;
+  const member = group && daemon && group.members.get(daemon.user.id);
+  if (!member) return;
+  requireNotBarred(group, daemon);
+  if (PASSIVE[type]?.(payload as never, group, tx.state)) return;
+  const { user } = daemon;
   tx.session();
   if (member.isReader) {
     throw new MtError(

@@ -71,25 +71,12 @@ export const accountRules = {
     return {};
   },
 
-  /** Other sessions go on: they are bound to their daemons' keys, and revoke_session ends those that should not. */
+  /** Other sessions go on: they are bound to their daemons' keys, and revoke_session (computers.ts) ends those that should not. */
   change_password(tx, payload) {
     const { user } = tx.session().daemon;
     if (user.password.version !== payload.password_version) throw badCredentials();
     tx.state.setPassword(user, storedPassword(payload.password, tx.index));
     tx.emit({ type: 'password_changed', user_id: user.id });
-    return {};
-  },
-
-  revoke_session(tx, { target }) {
-    const { user } = tx.session().daemon;
-    const session = tx.state.sessions.get(target);
-    if (session === undefined || session.daemon.user !== user) {
-      throw new MtError('INVALID_ARGUMENT', 'You have no such session', 'List your sessions with: mt sessions');
-    }
-    endSession(tx, session, 'revoked');
-    // Lost or stolen, perhaps: a stranger again.
-    const { device } = session.daemon;
-    if (device !== null) tx.state.removeDevice(device);
     return {};
   },
 } satisfies Partial<Rules>;

@@ -11,6 +11,7 @@ import { admit, forgetIdleClients, registerClient, remember } from './clients.ts
 import { passTime } from './clock.ts';
 import { clusterRules } from './cluster.ts';
 import { commitRules } from './commit.ts';
+import { computerRules } from './computers.ts';
 import { enforceHistoryQuotas } from './expiry.ts';
 import { fileRules } from './files.ts';
 import { groupRules } from './groups.ts';
@@ -33,6 +34,7 @@ import type { Applied, Command, CommandType, Reply, ResultOf } from './types.ts'
 const RULES: Rules = {
   ...accountRules,
   ...groupRules,
+  ...computerRules,
   ...fileRules,
   ...commitRules,
   ...revertRules,

@@ -5,10 +5,11 @@ import { pathOfFileName } from '../../codec/group-path.ts';
 import { ONLY_HERE_NAMED } from '../../codec/limits.ts';
 import { fromHex, toHex } from './bytes.ts';
 import { FilePage, isVisible } from './file-pages.ts';
-import { manages, requireSession } from './guards.ts';
+import { requireSession } from './guards.ts';
 import { compareText } from './ordered.ts';
 import {
   leftOf,
+  managedFrom,
   membersGroup,
   noShortfall,
   type OfFile,
@@ -127,7 +128,7 @@ export function overview(
       else if (named.length < ONLY_HERE_NAMED) named.push(file);
     }
   }
-  for (const group of daemon.user.groups) if (manages(group, daemon.user)) requests += group.requests.size;
+  for (const group of managedFrom(daemon)) requests += group.requests.size;
   return { only_here, files: named.map(placeOf), requests };
 }
 
@@ -199,7 +200,12 @@ interface Alone {
 }
 
 /** The tallies say which sets of sharers have only this complete copy. Shortfalls are few, and make exceptions. */
-function* aloneByGroup(state: State, daemon: Daemon, shortfallOf: ShortfallOf, damagedIn: DamagedIn): Generator<Alone> {
+export function* aloneByGroup(
+  state: State,
+  daemon: Daemon,
+  shortfallOf: ShortfallOf,
+  damagedIn: DamagedIn,
+): Generator<Alone> {
   const groups = daemon.shareCount === 0 ? [] : [...daemon.user.groups].filter(({ counts }) => counts.files > 0);
   for (const group of groups.sort((a, b) => compareText(a.id, b.id))) {
     const isOnlyCopy = (sharers: SharerSet): boolean =>

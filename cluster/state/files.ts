@@ -400,7 +400,7 @@ function startShare(tx: Transaction, file: File, daemon: Daemon, complete: boole
 export function memberOf(tx: Transaction, groupId: string): { daemon: Daemon; group: Group } {
   const { daemon } = tx.session();
   const group = requireGroup(tx.state, groupId);
-  requireMember(group, daemon.user);
+  requireMember(group, daemon);
   return { daemon, group };
 }
 

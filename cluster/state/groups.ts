@@ -81,7 +81,7 @@ export const groupRules = {
       tx.emit({ type: 'request_withdrawn', group_id: group.id, user_id: user.id });
       return {};
     }
-    endMembership(tx, requireMember(group, user), false);
+    endMembership(tx, requireMember(group, tx.session().daemon), false);
     return {};
   },
 

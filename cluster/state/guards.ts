@@ -2,7 +2,7 @@
 // changes anything.
 
 import { MtError } from '../../codec/errors.ts';
-import type { Group, Member, Session, User } from './records.ts';
+import { type Daemon, type Group, keyOfDaemon, type Member, type Session, type User } from './records.ts';
 import type { State } from './state.ts';
 import type { File } from './tables/entry.ts';
 import { TREE_SINCE } from './tree-records.ts';
@@ -28,9 +28,28 @@ export function requireGroup(state: State, groupId: string): Group {
   throw new MtError('NO_SUCH_GROUP', `There is no group named ${groupId}`, 'List all groups with: mt list_groups');
 }
 
-export function requireMember(group: Group, user: User): Member {
+/** Whether the computer was retired from the group during its present login. */
+export function isBarred(group: Group, daemon: Daemon): boolean {
+  return daemon.session !== null && group.retirements?.get(keyOfDaemon(daemon))?.session === daemon.session.id;
+}
+
+/** @throws MtError FORBIDDEN. On NOT_MEMBER a daemon would forget its shares, which the next login is to restore. */
+export function requireNotBarred(group: Group, daemon: Daemon): void {
+  if (!isBarred(group, daemon)) return;
+  throw new MtError(
+    'FORBIDDEN',
+    `This computer was retired from ${group.id}`,
+    `To use the group here again, log in again: mt login ${daemon.user.id}`,
+  );
+}
+
+export function requireMember(group: Group, daemon: Daemon): Member {
+  const { user } = daemon;
   const member = group.members.get(user.id);
-  if (member !== undefined) return member;
+  if (member !== undefined) {
+    requireNotBarred(group, daemon);
+    return member;
+  }
   throw group.requests.has(user.id)
     ? new MtError(
         'NOT_MEMBER',

@@ -9,7 +9,7 @@ import { MtError } from '../../codec/errors.ts';
 import { addUser, logIn, requireRoomForUser } from './accounts.ts';
 import { requireNoWait } from './attempts.ts';
 import { toHex } from './bytes.ts';
-import { manages, requireGroup, requireManager, requireTreeRules } from './guards.ts';
+import { manages, requireGroup, requireManager, requireNotBarred, requireTreeRules } from './guards.ts';
 import { INVITATIONS_PER_USER_MAX, PEOPLE_SINCE } from './limits.ts';
 import { Exclusion, type Group, Invitation, Member, type User } from './records.ts';
 import type { State } from './state.ts';
@@ -42,6 +42,7 @@ export const invitationRules = {
         'See which you have made: mt invitations',
       );
     }
+    if (invitation.group) requireNotBarred(invitation.group, tx.session().daemon);
     endInvitation(tx, invitation);
     return {};
   },

@@ -4,7 +4,7 @@ import { loseFile, setPublisher } from './files.ts';
 import { type Job, type JobKey, startJob } from './jobs.ts';
 import { hasOldRules } from './limits.ts';
 import { bequeathAtOnce } from './old-rules/leaving.ts';
-import type { Group, User } from './records.ts';
+import type { Daemon, Group, User } from './records.ts';
 import type { State } from './state.ts';
 import { LIMIT, storedName } from './storage/database.ts';
 import { byNameAndAge } from './tables/entries.ts';
@@ -15,10 +15,16 @@ import { forgetLost } from './versions.ts';
 /** What losing a file takes of a command's budget: it leaves a version, a span, a tombstone and an event. */
 const ROWS_PER_ORPHAN = 2;
 
-/** Takes the user's daemons out of the group's sets of sharers. */
+/** Takes the user's daemons out of the group's sets of sharers, and starts the job for the versions that only they had. */
 export function endShares({ state }: Transaction, group: Group, user: User): void {
-  const daemons = user.daemons.items().filter(({ shareCount }) => shareCount > 0);
-  if (daemons.length === 0) return;
+  if (removeSharers(state, group, user.daemons.items(), user))
+    startJob(state, { kind: 'orphans', tree: group.number, subject: user.id }, { by: state.stamp.by || user.id });
+}
+
+/** It rewrites no version. @param leaver as for `SharerSets.remove`. @returns whether the daemons shared anything in the group. */
+export function removeSharers(state: State, group: Group, all: readonly Daemon[], leaver: User | null): boolean {
+  const daemons = all.filter(({ shareCount }) => shareCount > 0);
+  if (daemons.length === 0) return false;
   state.tidy();
   const held = new Set<number>();
   for (const { sharers, kind, count } of state.tallies.of({ id: group.number })) {
@@ -28,10 +34,9 @@ export function endShares({ state }: Transaction, group: Group, user: User): voi
       held.add(sharers);
     }
   }
-  for (const id of held) state.sharerSets.removeUser(state.sharerSets.get(id), user);
+  for (const id of held) state.sharerSets.remove(state.sharerSets.get(id), daemons, leaver);
   for (const daemon of daemons) state.dropIdle(daemon);
-  if (held.size > 0)
-    startJob(state, { kind: 'orphans', tree: group.number, subject: user.id }, { by: state.stamp.by || user.id });
+  return held.size > 0;
 }
 
 /** The job for the versions whose last copy left with a member: each current one falls back to an earlier version, or is removed. */

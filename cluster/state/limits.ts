@@ -57,6 +57,9 @@ export const KEPT_FACTOR = 10;
 /** Daemons of one user that keep the same group. */
 export const KEEPERS_PER_MEMBER_MAX = 64;
 
+/** Retired computers that a group remembers, besides those still logged in. An older one that returns does a safe first sync. */
+export const RETIREMENTS_PER_GROUP_MAX = 1_000;
+
 /** Earlier versions of one file that are remembered; older ones are thinned out. */
 export const RETIRED_PER_FILE_MAX = 200;
 /** This many of the latest versions are always kept. Older ones may be evicted. */

@@ -68,7 +68,7 @@ export function fileMeant(
   { group_id, file_name, version, manifest_hash }: OfContent,
 ): File {
   const group = requireGroup(state, group_id);
-  requireMember(group, daemon.user);
+  requireMember(group, daemon);
   if (manifest_hash !== undefined) {
     const all = allWith(state, group, file_name, toHex(manifest_hash)).filter((file) => mayHave(state, file, daemon));
     if (all.length > 0) return all.reduce((most, file) => (file.completeCount >= most.completeCount ? file : most));

@@ -5,7 +5,7 @@ import type { Address } from '../../codec/ids.ts';
 import type { PeerInfo } from '../../codec/reach.ts';
 import { addressOf } from './accounts.ts';
 import { fromHex } from './bytes.ts';
-import { findSession, requireSession } from './guards.ts';
+import { findSession, isBarred, requireSession } from './guards.ts';
 import { peerInfo, type ShortfallOf } from './queries.ts';
 import type { State } from './state.ts';
 import type { File } from './tables/entry.ts';
@@ -63,13 +63,20 @@ export function isMember(state: State, groupId: string, userId: string): boolean
   return state.groups.get(groupId)?.members.has(userId) ?? false;
 }
 
+/** Whether the session's user is a member, and its computer was not retired from the group. */
+export function mayUse(state: State, groupId: string, actor: Actor): boolean {
+  const [group, daemon] = [state.groups.get(groupId), findSession(state, actor)?.daemon];
+  return group !== undefined && daemon !== undefined && group.members.has(daemon.user.id) && !isBarred(group, daemon);
+}
+
 /** Whether whoever holds a ticket of this group on that daemon is still logged in there, and a member. */
 export function standingOfHolder(
   state: State,
   { user_id, fingerprint, group_id }: Omit<ShareKey, 'file_name'>,
 ): 'valid' | 'logged_out' | 'left' {
-  if (state.sessionsByFingerprint.get(fingerprint)?.daemon.user.id !== user_id) return 'logged_out';
-  return isMember(state, group_id, user_id) ? 'valid' : 'left';
+  const session = state.sessionsByFingerprint.get(fingerprint);
+  if (session?.daemon.user.id !== user_id) return 'logged_out';
+  return mayUse(state, group_id, { fingerprint, session: session.id }) ? 'valid' : 'left';
 }
 
 /** Names one sharer of one file. */

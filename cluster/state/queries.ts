@@ -8,10 +8,19 @@ import type { PeerInfo } from '../../codec/reach.ts';
 import { addressOf } from './accounts.ts';
 import { fromHex } from './bytes.ts';
 import { FilePage } from './file-pages.ts';
-import { manages, requireFile, requireGroup, requireManager, requireMember, requireSession } from './guards.ts';
+import {
+  isBarred,
+  manages,
+  requireFile,
+  requireGroup,
+  requireManager,
+  requireMember,
+  requireNotBarred,
+  requireSession,
+} from './guards.ts';
 import { invitationsInto, isOver } from './invitations.ts';
 import { PEOPLE_SINCE } from './limits.ts';
-import type { Group, User } from './records.ts';
+import { type Daemon, type Group, keyOfDaemon, type User } from './records.ts';
 import type { State } from './state.ts';
 import type { Directory } from './tables/directories.ts';
 import type { Entry, File } from './tables/entry.ts';
@@ -84,9 +93,7 @@ export function listMembers(state: State, actor: Actor, { group_id, after, limit
 }
 
 export function listRequests(state: State, actor: Actor, { group_id, after, limit }: PageParams & OfGroup) {
-  const { user } = requireSession(state, actor).daemon;
-  const group = requireGroup(state, group_id);
-  requireManager(group, user);
+  const group = managersGroup(state, actor, group_id);
   const requests = group.requests.page(after, limit);
   return {
     requests: requests.map((request) => ({ user_id: request.user.id, at: request.at })),
@@ -96,8 +103,8 @@ export function listRequests(state: State, actor: Actor, { group_id, after, limi
 
 /** Over all groups that the user manages: by group, then by user. */
 export function listOwnRequests(state: State, actor: Actor, { after, limit }: PageParams) {
-  const { user } = requireSession(state, actor).daemon;
-  const own = [...user.groups].filter((group) => manages(group, user)).sort((a, b) => (a.id < b.id ? -1 : 1));
+  const { daemon } = requireSession(state, actor);
+  const own = managedFrom(daemon).sort((a, b) => (a.id < b.id ? -1 : 1));
   const [afterGroup = '', afterUser = ''] = after?.split('/') ?? [];
   const requests = [];
   for (const group of own) {
@@ -124,8 +131,7 @@ export function listInvitations(
   elapsedMs: number,
 ) {
   const { user } = requireSession(state, actor).daemon;
-  const into = group_id === null ? null : requireGroup(state, group_id);
-  if (into !== null) requireManager(into, user);
+  const into = group_id === null ? null : managersGroup(state, actor, group_id);
   const usable = (into === null ? [...user.invitations.values()] : invitationsInto(into)).filter(
     (invitation) => !isOver(invitation, elapsedMs) && (after === null || invitation.id > after),
   );
@@ -211,7 +217,7 @@ export function listSeeders(
   const rows: { share: Sharer; left: number | null }[] = [];
   for (const share of file.sharers.values(after === null ? undefined : sharerKey(after))) {
     if (rows.length === limit) break;
-    if (!share.daemon.session?.online || keyOfSharer(share) === after) continue;
+    if (!share.daemon.session?.online || keyOfDaemon(share.daemon) === after) continue;
     const left = leftOf(file, share, shortfallOf);
     if (left !== 0) rows.push({ share, left });
   }
@@ -222,7 +228,7 @@ export function listSeeders(
       complete: complete && left === null,
       ...openOf(daemon.session!.id),
     })),
-    next: nextOf(rows, limit, ({ share }) => keyOfSharer(share)),
+    next: nextOf(rows, limit, ({ share }) => keyOfDaemon(share.daemon)),
   };
 }
 
@@ -257,10 +263,23 @@ export function treeSizeRow(treeSize: number | null): { tree_size?: number } {
 }
 
 export function membersGroup(state: State, actor: Actor, groupId: string): Group {
-  const { user } = requireSession(state, actor).daemon;
+  const { daemon } = requireSession(state, actor);
   const group = requireGroup(state, groupId);
-  requireMember(group, user);
+  requireMember(group, daemon);
   return group;
+}
+
+function managersGroup(state: State, actor: Actor, groupId: string): Group {
+  const { daemon } = requireSession(state, actor);
+  const group = requireGroup(state, groupId);
+  requireManager(group, daemon.user);
+  requireNotBarred(group, daemon);
+  return group;
+}
+
+/** The groups that the user manages, and may use on this computer. */
+export function managedFrom(daemon: Daemon): Group[] {
+  return [...daemon.user.groups].filter((group) => manages(group, daemon.user) && !isBarred(group, daemon));
 }
 
 function standingOf(group: Group, user: User): GroupStanding {
@@ -288,11 +307,6 @@ export function copiesOf(file: File, shortfallOf: ShortfallOf): number {
 export function nextOf<T>(rows: readonly T[], limit: number, keyOf: (row: T) => string): string | null {
   const last = rows[rows.length - 1];
   return last === undefined || rows.length < limit ? null : keyOf(last);
-}
-
-/** A user id has no slash. */
-function keyOfSharer({ daemon }: Sharer): string {
-  return `${daemon.user.id}/${daemon.fingerprint}`;
 }
 
 function sharerKey(text: string): { user: { id: string }; fingerprint: string } {

@@ -37,6 +37,7 @@ export const TABLE = {
   job: 34,
   day: 35,
   exclusion: 60,
+  retirement: 61,
 } as const;
 
 /** scrypt's result as it is kept: salt and hash in hex. */
@@ -59,6 +60,11 @@ const byDaemon: Compare<Daemon, string> = (daemon, fingerprint) => compareText(d
 export interface DaemonKey {
   readonly user: { readonly id: string };
   readonly fingerprint: string;
+}
+
+/** A user id has no slash. */
+export function keyOfDaemon({ user, fingerprint }: DaemonKey): string {
+  return `${user.id}/${fingerprint}`;
 }
 
 /** Most groups have none: all of those share one empty list, which nobody writes to, until they get one of their own (state.ts). */
@@ -114,6 +120,8 @@ export class Group implements StateRecord {
   readonly members = new Ordered<Member, string>(byMember);
   requests = NO_REQUESTS;
   tree: Tree | null = null;
+  /** By `keyOfDaemon`; null while there is none. */
+  retirements: Map<string, Retirement> | null = null;
   readonly counts: GroupCounts = new GroupCounts(this);
 
   constructor({ id, number, createdAt, epoch }: Pick<Group, 'id' | 'number' | 'createdAt' | 'epoch'>, owner: User) {
@@ -300,6 +308,9 @@ export class Daemon implements StateRecord, DaemonKey {
   folders: readonly Folder[] = NO_FOLDERS;
   /** The versions, listed or retired, that it shares. */
   shareCount = 0;
+  /** Since rules 4: the computer's name, and the Unix ms at which it last went offline. */
+  name = '';
+  seenAt = 0;
 
   constructor(user: User, fingerprint: string) {
     this.user = user;
@@ -308,11 +319,34 @@ export class Daemon implements StateRecord, DaemonKey {
 
   /** The records that name it bring it back. */
   get isBlank(): boolean {
-    return this.shareCount === 0;
+    return this.shareCount + this.seenAt === 0 && this.name === '';
   }
 
   row(): Row {
-    return [TABLE.daemon, this.user.id, this.fingerprint, this.shareCount];
+    const row = [TABLE.daemon, this.user.id, this.fingerprint, this.shareCount];
+    return this.name === '' && this.seenAt === 0 ? row : [...row, this.name, this.seenAt];
+  }
+}
+
+/** Since rules 4: a computer was retired from a group (computers.ts). It outlasts the membership, so that a return lifts no bar. */
+export class Retirement implements StateRecord {
+  readonly group: Group;
+  /** `keyOfDaemon` */
+  readonly key: string;
+  /** Of the command. */
+  readonly index: number;
+  /** The session that the computer had then, which may no longer use the group; '' for none. */
+  readonly session: string;
+
+  constructor(group: Group, key: string, index: number, session: string) {
+    this.group = group;
+    this.key = key;
+    this.index = index;
+    this.session = session;
+  }
+
+  row(): Row {
+    return [TABLE.retirement, this.group.id, this.key, this.index, this.session];
   }
 }
 

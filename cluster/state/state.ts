@@ -10,7 +10,7 @@ import { Callers } from './callers.ts';
 import type { Day } from './expiry.ts';
 import { Jobs } from './jobs.ts';
 import { Keepers } from './keepers.ts';
-import { FILES_PER_USER_DEFAULT, GROUPS_PER_USER_AT_FIRST, JOB_ROWS_PER_COMMAND } from './limits.ts';
+import { FILES_PER_USER_DEFAULT, GROUPS_PER_USER_AT_FIRST, JOB_ROWS_PER_COMMAND, PEOPLE_SINCE } from './limits.ts';
 import { Ordered } from './ordered.ts';
 import { DEFAULT_POLICY, type Policy } from './policy.ts';
 import type { Counted } from './records.ts';
@@ -248,6 +248,7 @@ export class State extends Callers {
   /** Members and requests must have gone before. Its rows in the tables are left to the caller. */
   removeGroup(group: Group): void {
     invariant(group.members.size + group.requests.size === 0, 'a group ends empty');
+    for (const retirement of group.retirements?.values() ?? []) this.records.delete(retirement);
     this.records.delete(group);
     group.owner.ownedGroups--;
     this.groups.delete(group.id);
@@ -349,7 +350,8 @@ export class State extends Callers {
     this.dropIdle(daemon);
   }
 
-  #wentOffline({ user, folders }: Daemon): void {
+  #wentOffline(daemon: Daemon): void {
+    const { user, folders } = daemon;
     user.onlineCount--;
     if (this.version < 2) return;
     this.records.update(user);
@@ -358,6 +360,9 @@ export class State extends Callers {
       this.records.update(folder);
       folder.seenAt = this.now;
     }
+    if (this.version < PEOPLE_SINCE) return;
+    this.records.update(daemon);
+    daemon.seenAt = this.now;
   }
 
   addDevice(device: Device): void {
@@ -379,7 +384,7 @@ export class State extends Callers {
       device === null &&
       shareCount + folders.length === 0 &&
       this.keepers.groupsOf(daemon).size === 0;
-    if (!isIdle) return;
+    if (!isIdle || user.daemons.get(fingerprint) !== daemon) return;
     this.records.delete(daemon);
     user.daemons.delete(fingerprint);
   }

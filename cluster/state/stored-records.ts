@@ -3,6 +3,7 @@
 import * as v from 'valibot';
 import { folderModeSchema, folderStateSchema } from '../../codec/tree-rpc.ts';
 import { Client, FAILURE_KINDS, Failures, StoredReply } from './caller-records.ts';
+import { addRetirement } from './computers.ts';
 import { addDay, Day } from './expiry.ts';
 import { addFolder } from './folders.ts';
 import { addIgnoreRule } from './ignore-rules.ts';
@@ -19,6 +20,7 @@ import {
   Invitation,
   Member,
   Request,
+  Retirement,
   Session,
   TABLE,
   User,
@@ -114,11 +116,16 @@ export const RECORD_LOADERS: readonly Loader[] = [
     },
     8,
   ),
-  loader(TABLE.daemon, ['text', 'text', 'count'], (found, [, user, fingerprint, shareCount]) => {
-    const daemon = found.daemon(user, fingerprint);
-    found.state.records.update(daemon);
-    return Object.assign(daemon, { shareCount });
-  }),
+  loader(
+    TABLE.daemon,
+    ['text', 'text', 'count', 'text', 'count'],
+    (found, [, user, fingerprint, shareCount, name = '', seenAt = 0]) => {
+      const daemon = found.daemon(user, fingerprint);
+      found.state.records.update(daemon);
+      return Object.assign(daemon, { shareCount, name, seenAt });
+    },
+    3,
+  ),
   loader(
     TABLE.group,
     ['text', 'count', 'text', 'count', 'flag', 'count'],
@@ -196,6 +203,9 @@ export const RECORD_LOADERS: readonly Loader[] = [
   ),
   loader(TABLE.exclusion, ['text', 'text'], ({ state }, [, invitation, user]) =>
     added(new Exclusion(known(state.invitations.get(invitation)), user), (one) => state.addExclusion(one)),
+  ),
+  loader(TABLE.retirement, ['text', 'text', 'count', 'text'], (found, [, group, key, index, session]) =>
+    added(new Retirement(found.group(group), key, index, session), (one) => addRetirement(found.state, one)),
   ),
   loader(TABLE.keeper, ['text', 'text', 'text'], (found, [, group, user, fingerprint]) =>
     added(new Keeper(found.group(group), found.daemon(user, fingerprint)), (one) => addKeeper(found.state, one)),

@@ -15,7 +15,7 @@ import { hasPast, NO_CONTENT } from './past-contents.ts';
 import type { Scope } from './path-history.ts';
 import { directoriesOf, narrow, since, wholeTree } from './path-history.ts';
 import { leftOf, membersGroup, noShortfall, type OfGroup } from './queries.ts';
-import type { Group } from './records.ts';
+import { type Group, keyOfDaemon } from './records.ts';
 import type { State } from './state.ts';
 import { leafOf } from './tables/entries.ts';
 import { filesWith } from './tree.ts';
@@ -31,7 +31,9 @@ export function changes(
 ) {
   const group = syncedGroup(state, actor, group_id);
   const { tree } = group;
-  const { joined, role } = requireMember(group, requireSession(state, actor).daemon.user);
+  const { daemon } = requireSession(state, actor);
+  const { role, joined: memberSince } = requireMember(group, daemon);
+  const joined = Math.max(memberSince, group.retirements?.get(keyOfDaemon(daemon))?.index ?? 0);
   if (request.by_id && hasOldRules(state)) throw needsNewerTrackers('Following entries by id');
   const rights = { ...(role === 'reader' && { reader: true }), ...(role === 'admin' && { admin: true }) };
   const settings = request.after === null ? { ...settingsOf(group), ...rights } : null;

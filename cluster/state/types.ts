@@ -131,6 +131,8 @@ export type StateEvent =
   | ({ readonly type: 'member_joined' } & OfGroup & OfUser)
   /** All shares of the user in the group have ended: cut its transfers. The group has a new epoch. */
   | ({ readonly type: 'member_left'; readonly removed: boolean; readonly epoch: number } & OfGroup & OfUser)
+  /** Its copies in the group no longer count. `barred`: it is still logged in; cut its transfers there. The group then has a new epoch. */
+  | ({ readonly type: 'computer_retired'; readonly barred: boolean } & OfGroup & OfDaemon)
   | ({ readonly type: 'owner_changed'; readonly previous: string } & OfGroup & OfUser)
   /** Whether everyone may now change its files, or only their publishers and the owner. */
   | ({ readonly type: 'edits_allowed'; readonly everyone: boolean } & OfGroup)

@@ -5,15 +5,7 @@ import type { Handlers } from '../../codec/rpc.ts';
 import { type ControlContext, waitOf } from './context.ts';
 import { requestsFor } from './status.ts';
 
-type Methods =
-  | 'create_user'
-  | 'find_user'
-  | 'login'
-  | 'logout'
-  | 'change_password'
-  | 'whoami'
-  | 'list_sessions'
-  | 'revoke_session';
+type Methods = 'create_user' | 'find_user' | 'login' | 'logout' | 'change_password' | 'whoami' | 'list_sessions';
 
 /**
  * The lookup only adds a warning. `mt` waits 3 s beyond its --timeout, and must learn by then that the account was
@@ -56,6 +48,5 @@ export function accountHandlers(context: ControlContext): Pick<Handlers<ControlA
         })),
       };
     },
-    revoke_session: ({ session: target, ...rest }) => client.command('revoke_session', { target }, waitOf(rest)),
   };
 }

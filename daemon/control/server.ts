@@ -12,6 +12,7 @@ import { isDiskFull, stateError } from '../system/disk-error.ts';
 import { accountHandlers } from './accounts.ts';
 import { outliveLogout } from './after-logout.ts';
 import { commandHandlers } from './commands.ts';
+import { computerHandlers } from './computers.ts';
 import type { ControlContext } from './context.ts';
 import { fetchInPlaceHandlers } from './fetch-in-place.ts';
 import { fileHandlers } from './files.ts';
@@ -59,6 +60,7 @@ export class ControlServer {
     this.#handlers = reportingDiskFull({
       ...accountHandlers(context),
       ...commandHandlers(context),
+      ...computerHandlers(context),
       ...groupHandlers(context),
       ...invitationHandlers(context),
       ...fileHandlers(context),

@@ -19,6 +19,7 @@ import { isDiskFull } from '../system/disk-error.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import type { Outbox } from '../trackers/outbox.ts';
 import type { DataPlaneEvents, Downloads } from '../transfer/ports.ts';
+import { announceName } from './computer-name.ts';
 import { type HeartbeatParts, Heartbeats } from './heartbeats.ts';
 
 const RESUME_RETRY_MS = 500;
@@ -234,6 +235,7 @@ export class Session {
       }
       this.#presenceEpoch = epoch;
       this.#inBackground(announceShares(this.#parts, session, signal), 'shares could not be announced');
+      this.#inBackground(announceName(this.#parts, session, signal), "the computer's name could not be announced");
       // The first heartbeat is early, since it reports the daemon's addresses.
       this.beatSoon();
       this.#parts.portCheck.refresh();

@@ -16,6 +16,17 @@ const withGroupPath = (row: { file_name: string }) => ({ ...row, group_path: row
 
 const groups = [{ group_id: 'lab', owner: 'alice', members: 2, standing: 'member' as const }];
 const members = [{ user_id: 'alice', owner: true, online: false }];
+const desk = {
+  computer_id: 'ba9876543210',
+  user_id: 'alice',
+  name: 'desk',
+  online: true,
+  last_seen: 1_700_000_000_000,
+  status: 'up_to_date',
+  logged_in: true,
+  this_computer: true,
+} as const;
+const computers = [desk, { ...desk, computer_id: '0123456789ab', name: 'laptop', online: false, this_computer: false }];
 const invitations = [
   { invitation_id: '0123456789ab', group_id: 'lab', user_id: 'alice', uses_left: 3, expires_at: 1_700_000_000_000 },
 ];
@@ -152,8 +163,16 @@ const CASES: Case[] = [
     words: ['change_password', '--password-stdin'],
     input: 'old\nnew\n',
     params: { old_password: 'old', new_password: 'new' },
-    json: {},
-    shows: /changed/,
+    besides: 'list_computers',
+    json: { still_logged_in: computers.slice(1) },
+    shows: /changed\.\n1 other computer stays logged in:\n {2}0123456789ab {2}laptop/,
+  },
+  {
+    words: ['computers', 'lab'],
+    method: 'list_computers',
+    params: lab,
+    json: { computers },
+    shows: /0123456789ab +alice +laptop +offline +up to date/,
   },
   { words: ['sessions'], method: 'list_sessions', params: {}, json: { sessions }, shows: /this computer/ },
   {
@@ -381,6 +400,7 @@ test.before(async () => {
     whoami: () => ({ user_id: 'alice' }),
     status: () => status,
     list_sessions: () => ({ sessions }),
+    list_computers: () => ({ computers }),
     list_groups: () => ({ groups }),
     list_members: () => ({ members }),
     list_requests: () => ({ requests }),
@@ -436,6 +456,7 @@ for (const { words, method = words[0]!, params, inJson: other, json, shows, inpu
     assert.is(machine.exit, 0);
     assert.equal(JSON.parse(machine.stdout), json);
     assert.is(machine.stdout.trimEnd().includes('\n'), false, 'one document on one line');
+    if (method === 'change_password') server.calls.pop();
     assert.equal(server.onlyCall, { method, params: JSON.parse(JSON.stringify({ ...params, ...other })) });
     assert.is(server.calls[0]!.params.timeout_ms, 2_500);
   });

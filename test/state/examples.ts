@@ -85,6 +85,8 @@ const PAYLOADS: Payloads = {
     evict: [{ hash: manifest_hash, others: 2 }],
   },
   make_admin: { ...G, user_id: 'bob' },
+  name_computer: { name: 'laptop' },
+  retire_computer: { ...G, user_id: 'bob', fingerprint: FINGERPRINT },
 };
 
 const CLUSTER: readonly CommandType[] = [

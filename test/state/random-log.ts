@@ -1,6 +1,7 @@
 // Random commands of every kind that concerns files, for any rules. Names and contents are few, so that they collide, and most commands are
 // made from the present state, so that most are accepted.
 import { payloadOfCommit } from '../../cluster/state/commit-payload.ts';
+import { mayUse } from '../../cluster/state/lookups.ts';
 import type { Entry } from '../../cluster/state/tables/entry.ts';
 import type { Applied } from '../../cluster/state/types.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
@@ -217,6 +218,18 @@ export class RandomLog {
         'role',
         () => world.run(owner, 'change_role', { group_id, user_id, role: random.chance(0.3) ? 'reader' : 'member' }),
       ],
+      [
+        0.4,
+        4,
+        'retire',
+        () =>
+          world.run(random.pick([owner, daemon]), 'retire_computer', {
+            group_id,
+            user_id: userOf(daemon),
+            fingerprint: fingerprintOf(daemon),
+          }),
+      ],
+      [0.4, 4, 'name', () => world.run(daemon, 'name_computer', { name: random.pick(TEXTS) })],
       [0.3, 4, 'admin', () => world.run(owner, 'make_admin', { group_id, user_id })],
       [
         1.5,
@@ -261,6 +274,8 @@ export class RandomLog {
     if (!world.state.users.has(user_id)) world.createUser(user_id);
     if (!world.state.sessions.has(world.session(daemon))) world.login(user_id, daemon);
     const group = world.state.groups.get(group_id);
+    if (group?.members.has(user_id) && !mayUse(world.state, group_id, world.actor(daemon)))
+      world.login(user_id, daemon);
     if (group === undefined) return world.run(daemon, 'create_group', { group_id });
     world.run(daemon, 'join_group', { group_id });
     return world.run(group.owner.id, 'accept_request', { group_id, user_id });

@@ -4,6 +4,7 @@ import type { ShareRow } from '../../../codec/control-api.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
 import { pathOf } from '../../render/paths.ts';
 import { Chooser } from './chooser.tsx';
+import { Computers } from './computers.tsx';
 import { ConfirmButton, Dialog } from './dialog.tsx';
 import { Icon } from './icons.tsx';
 import { Loading, useAnswer } from './live.tsx';
@@ -59,6 +60,7 @@ export function ComputerView() {
       <Limits />
       <LocalFolders />
       <Shares />
+      <Computers groupId={null} />
     </section>
   );
 }

@@ -42,7 +42,13 @@ export function ChangePassword() {
   const [after, setAfter] = useState('');
   const { isBusy, submit } = useSubmit(async () => {
     const passwords = { old_password: before, new_password: after };
-    if (!(await attempt(() => ask('change_password', passwords), 'Your password is changed.'))) return;
+    if (
+      !(await attempt(
+        () => ask('change_password', passwords),
+        'Your password is changed. Your other computers stay logged in.',
+      ))
+    )
+      return;
     setIsOpen(false);
     setBefore('');
     setAfter('');

@@ -1,5 +1,6 @@
 // The members of a group, people who ask to join it, and invitations that still work.
 import { plural } from '../../render/numbers.ts';
+import { Computers } from './computers.tsx';
 import { ConfirmButton } from './dialog.tsx';
 import { Edits } from './edits.tsx';
 import { Icon } from './icons.tsx';
@@ -24,6 +25,9 @@ export function PeopleView({ groupId, isManager }: { groupId: string; isManager:
   };
   if (answer === null) return <Loading problem={problem} />;
   const isOwner = answer.members.some(({ user_id, owner }) => owner && user_id === userId.value);
+  const managers = answer.members.flatMap(({ user_id, owner, role }) => (owner || role === 'admin' ? user_id : []));
+  const mayManage = (user: string): boolean =>
+    isManager && user !== userId.value && (isOwner || !managers.includes(user));
   return (
     <div class="people">
       {isManager && <Requests groupId={groupId} onDecided={refresh} />}
@@ -44,16 +48,15 @@ export function PeopleView({ groupId, isManager }: { groupId: string; isManager:
                 .filter(Boolean)
                 .join(', ')}
             </span>
-            {isManager &&
-              member.user_id !== userId.value &&
-              (isOwner || (!member.owner && member.role !== 'admin')) && (
-                <ManageButton groupId={groupId} member={member} isOwner={isOwner} onDone={refresh} />
-              )}
+            {mayManage(member.user_id) && (
+              <ManageButton groupId={groupId} member={member} isOwner={isOwner} onDone={refresh} />
+            )}
           </li>
         )}
       </Some>
       <Edits groupId={groupId} isManager={isManager} everyone={answer.everyone_edits === true} onChanged={refresh} />
       {isManager && <Invitations groupId={groupId} />}
+      <Computers groupId={groupId} mayRetire={mayManage} />
       <ConfirmButton
         action="Leave group"
         question={`Leave ${groupId}? What you share there is no longer available to the others.`}

@@ -128,6 +128,7 @@ export function StatusLine({ folder, isStale, onChanged }: StatusProps) {
               </li>
             ))}
           </ul>
+          <p class="quiet">Forget a computer that is gone for good under People.</p>
         </Dialog>
       )}
     </div>

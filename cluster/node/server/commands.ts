@@ -15,7 +15,7 @@ import {
   requireSession,
 } from '../../state/guards.ts';
 import { needsCopy } from '../../state/holding.ts';
-import { isMember, sessionInfo } from '../../state/lookups.ts';
+import { mayUse, sessionInfo } from '../../state/lookups.ts';
 import { leftOf } from '../../state/queries.ts';
 import { TREE_SINCE } from '../../state/tree-records.ts';
 import type { CommandType, Payloads, Reply, ResultOf } from '../../state/types.ts';
@@ -195,14 +195,10 @@ export async function requireMember(
   groupId: string,
   timeoutMs: number,
 ): Promise<void> {
-  const isIn = () => {
-    const info = sessionInfo(state(), { fingerprint, session });
-    return info !== null && isMember(state(), groupId, info.user_id);
-  };
-  if (isIn()) return;
+  if (mayUse(state(), groupId, { fingerprint, session })) return;
   await engine.readBarrier(timeoutMs);
-  const { user } = requireSession(state(), { fingerprint, session }).daemon;
-  requireMemberOf(requireGroup(state(), groupId), user);
+  const { daemon } = requireSession(state(), { fingerprint, session });
+  requireMemberOf(requireGroup(state(), groupId), daemon);
 }
 
 /** Shortfalls are not in the state (leases.ts), so availability is checked here. */

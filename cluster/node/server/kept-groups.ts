@@ -22,6 +22,7 @@ const CHANGES: ReadonlySet<StateEvent['type']> = new Set([
   'file_removed',
   'share_stopped',
   'member_left',
+  'computer_retired',
   'keeping_ended',
 ]);
 

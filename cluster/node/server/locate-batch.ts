@@ -20,9 +20,10 @@ export const locateBatch: Handler<'locate_batch'> = async (context, caller, para
   const { session, group_id, items } = params;
   const actor = { fingerprint: caller.fingerprint, session };
   return inOwnTurn(() => {
-    const { user } = requireSession(context.state(), actor).daemon;
+    const { daemon } = requireSession(context.state(), actor);
+    const { user } = daemon;
     const group = requireGroup(context.state(), group_id);
-    requireMember(group, user);
+    requireMember(group, daemon);
     const piece_shifts = new Uint8Array(items.length);
     const granted: Uint8Array[] = [];
     const sources = new SourceTable(items.length);

@@ -1,7 +1,7 @@
 // Methods of daemons about each other: whether the holders of tickets are still allowed to fetch, and reports of banned peers.
 import { requireSession } from '../../state/guards.ts';
 import { findFile } from '../../state/locating.ts';
-import { isMember, isSharer, standingOfHolder } from '../../state/lookups.ts';
+import { isSharer, mayUse, standingOfHolder } from '../../state/lookups.ts';
 import type { Handler, HandlerTable } from './context.ts';
 
 const checkHolders: Handler<'check_holders'> = async (
@@ -12,9 +12,9 @@ const checkHolders: Handler<'check_holders'> = async (
 ) => {
   await context.engine.readBarrier(timeoutMs);
   const state = context.state();
-  const { id: asker } = requireSession(state, { fingerprint, session }).daemon.user;
+  requireSession(state, { fingerprint, session });
   const standings = holders.map((holder) =>
-    isMember(state, holder.group_id, asker) ? standingOfHolder(state, holder) : 'left',
+    mayUse(state, holder.group_id, { fingerprint, session }) ? standingOfHolder(state, holder) : 'left',
   );
   return { standings };
 };

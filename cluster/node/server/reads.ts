@@ -7,6 +7,7 @@ import { rowsThatFit } from '../../../codec/ids.ts';
 import { PARTIALS_MAX, SHORTFALLS_MAX, TICKET_LIFE_MS, TREE_PROTOCOL_MIN } from '../../../codec/limits.ts';
 import type { CallContext } from '../../../codec/rpc.ts';
 import { CLOCK_SKEW_MS, signTicket } from '../../../codec/ticket.ts';
+import { listComputers, listOnlyCopies } from '../../state/computer-queries.ts';
 import type { DamagedIn } from '../../state/copy-queries.ts';
 import { countCopies, listContents, listOnlyHere, overview } from '../../state/copy-queries.ts';
 import { requireSession } from '../../state/guards.ts';
@@ -164,6 +165,8 @@ type ReadMethod =
   | 'list_own_requests'
   | 'list_invitations'
   | 'list_locks'
+  | 'list_computers'
+  | 'list_only_copies'
   | 'locate_file'
   | 'get_manifest'
   | 'heartbeat'
@@ -187,6 +190,11 @@ export const readHandlers: HandlerTable<ReadMethod | keyof typeof browseHandlers
   history: reading(history),
   list_seeders: seeders,
   list_sessions: reading(listSessions),
+  list_computers: (context, ...call) =>
+    reading((state, actor, params: Parameters<typeof listComputers>[2]) =>
+      listComputers(state, actor, params, context.medianClock.nowMs()),
+    )(context, ...call),
+  list_only_copies: counting(listOnlyCopies),
   locate_file: locate,
   get_manifest: manifest,
   heartbeat,

@@ -5,6 +5,7 @@ import { PEERS_TOLD_MAX } from '../../../codec/limits.ts';
 import type { PeerInfo } from '../../../codec/reach.ts';
 import type { CallContext, EventOf } from '../../../codec/rpc.ts';
 import type { TrackerApi } from '../../../codec/tracker-rpc.ts';
+import { requireNotBarred, requireSession } from '../../state/guards.ts';
 import { locateFile, type OfContent } from '../../state/locating.ts';
 import { isMember, peerOf, requireSessionInfo } from '../../state/lookups.ts';
 import type { Actor } from '../../state/types.ts';
@@ -118,6 +119,7 @@ class FileStream implements FileWatcher {
     if (!isMember(state, this.group_id, own.user_id)) {
       throw new MtError('NOT_MEMBER', `You are no longer a member of "${this.group_id}"`);
     }
+    requireNotBarred(state.groups.get(this.group_id)!, requireSession(state, this.#actor).daemon);
     // Too many changes would not fit a frame, so the list is sent from scratch. The same applies to an earlier version,
     // which has few peers.
     if (this.#changed.size > PEERS_TOLD_MAX || (!this.#isNewest && this.#changed.size > 0)) {

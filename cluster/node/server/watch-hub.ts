@@ -9,7 +9,7 @@ export interface FileWatcher {
   readonly file_name: string;
   /** A daemon came online, went offline or changed. */
   daemonChanged(fingerprint: string, userId: string): void;
-  /** This user is no member of the group any more. */
+  /** This user is no member of the group any more, or one of the user's computers was retired. */
   memberLeft(userId: string): void;
   fileRemoved(): void;
   /** Another version is the newest. */
@@ -145,6 +145,7 @@ export class WatchHub {
           this.#touch(watcher);
         }
         return;
+      case 'computer_retired':
       case 'member_left':
         for (const watcher of this.#fileWatchers()) {
           if (watcher.group_id !== event.group_id) continue;
@@ -205,6 +206,7 @@ const SESSION_EVENTS: ReadonlySet<StateEvent['type']> = new Set([
   'group_created',
   'member_joined',
   'member_left',
+  'computer_retired',
   'session_ended',
   'file_removed',
   'file_replaced',

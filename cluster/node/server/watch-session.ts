@@ -7,7 +7,7 @@ import type { PeerCall } from '../../../codec/reach.ts';
 import type { CallContext, EventOf } from '../../../codec/rpc.ts';
 import type { TrackerApi } from '../../../codec/tracker-rpc.ts';
 import { requireSession } from '../../state/guards.ts';
-import { groupsOf, isMember, sessionInfo } from '../../state/lookups.ts';
+import { groupsOf, mayUse, sessionInfo } from '../../state/lookups.ts';
 import type { Reader, StateEvent } from '../../state/types.ts';
 import { EVENT_ROWS_MAX } from '../settings.ts';
 import type { Handler, ServerContext } from './context.ts';
@@ -49,6 +49,9 @@ class SessionStream implements SessionWatcher {
         return;
       case 'member_left':
         this.#memberLeft(event.group_id, event.user_id);
+        return;
+      case 'computer_retired':
+        if (event.barred) this.#computerBarred(event);
         return;
       case 'file_removed':
         if (this.#isIn(event.group_id)) this.#fileRemoved(event);
@@ -108,7 +111,7 @@ class SessionStream implements SessionWatcher {
     if (!update) return;
     if (this.#fresh) {
       update.reset = true;
-      update.epochs = [...groupsOf(state, this.#userId)];
+      update.epochs = [...groupsOf(state, this.#userId)].filter(({ group_id }) => this.#isIn(group_id));
       update.trackers = this.#context.members();
     }
     this.#fresh = false;
@@ -146,6 +149,14 @@ class SessionStream implements SessionWatcher {
     this.#draft().revoked.push({ user_id: userId, fingerprint: null, group_id: groupId });
   }
 
+  /** The computer itself gets a reset without the group, and so empties its cache of it. */
+  #computerBarred({ group_id, user_id, fingerprint }: Extract<StateEvent, { type: 'computer_retired' }>): void {
+    if (user_id === this.#userId && fingerprint === this.#actor.fingerprint) return this.reset();
+    if (!this.#isIn(group_id)) return;
+    this.#addEpoch(group_id);
+    this.#draft().revoked.push({ user_id, fingerprint, group_id });
+  }
+
   /** A login that renewed the session keeps its key, so nothing is revoked. */
   #sessionEnded(userId: string, fingerprint: string, renewed: boolean): void {
     if (renewed || (userId !== this.#userId && !this.#sharesGroupWith(userId))) return;
@@ -158,7 +169,7 @@ class SessionStream implements SessionWatcher {
   }
 
   #isIn(groupId: string): boolean {
-    return isMember(this.#context.state(), groupId, this.#userId);
+    return mayUse(this.#context.state(), groupId, this.#actor);
   }
 
   #sharesGroupWith(userId: string): boolean {

@@ -20,6 +20,7 @@ const CHANGES_SOURCES: ReadonlySet<StateEvent['type']> = new Set([
   'share_completed',
   'share_stopped',
   'member_left',
+  'computer_retired',
   'keeping_began',
   'keeping_ended',
 ]);

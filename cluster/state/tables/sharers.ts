@@ -120,14 +120,17 @@ export class SharerSets {
     }
   }
 
-  /** Takes the user's daemons out of a set. No version that has it may be in memory. */
-  removeUser(set: SharerSet, user: User): void {
+  /**
+   * Takes daemons out of a set. No version that has it may be in memory.
+   * @param leaver the user who takes their copies along; null if its versions stay as they are without any copy.
+   */
+  remove(set: SharerSet, daemons: readonly Daemon[], leaver: User | null): void {
     const row = this.#require(set.id);
     const rest = new SharerSet(
       set.id,
-      set.values().filter(({ daemon }) => daemon.user !== user),
+      set.values().filter(({ daemon }) => !daemons.includes(daemon)),
     );
-    const left_by = set.completeCount > 0 && rest.completeCount === 0 ? user.id : row.left_by;
+    const left_by = leaver && set.completeCount > 0 && rest.completeCount === 0 ? leaver.id : row.left_by;
     this.table.update(row, { ...row, members: textOf(rest.values()), left_by });
     this.#cached.delete(set.id);
     this.#last = null;

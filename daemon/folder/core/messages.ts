@@ -24,7 +24,7 @@ export const MESSAGES = {
   replaced: 'Somebody else published a newer version. To replace it with yours: mt upload_file --replace --force',
   removed:
     'It was removed from the group, or its sharing was stopped. It is shared again when it changes, or with mt upload_file',
-  lost: 'No computer has its current version any more. Wait for its next version, put a copy here, or remove it with mt remove_file',
+  lost: 'No computer has its current version any more. Save a new version here, bring an earlier one back with mt restore_file, or remove it with mt remove_file',
   missingThere:
     'Every computer that has its current version reports that its copy is missing. Bring one back, or remove the file with mt remove_file',
   inUse: 'A program has it open for writing. It stays on this computer until that program closes it',

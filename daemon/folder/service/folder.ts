@@ -1,13 +1,13 @@
 // One running folder: connects its engine to the real disk, the trackers and the clock.
 
 import { randomInt } from 'node:crypto';
-import { hostname } from 'node:os';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { toMtError } from '../../../codec/errors.ts';
 import { PROOF_PROTOCOL } from '../../../codec/proof.ts';
 import type { FileHasher } from '../../disk/hash.ts';
 import { proofPortsOf } from '../../proof/ports.ts';
+import { computerName } from '../../session/computer-name.ts';
 import type { Ticker } from '../../system/ticks.ts';
 import { every } from '../../system/ticks.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
@@ -67,7 +67,7 @@ export class Folder {
       clock: realClock(client),
       trackers: trackersOf(client, groupId, this.signal),
       proof: proofPortsOf(client, parts.transfers, groupId, this.signal),
-      computerName: hostname().slice(0, 64),
+      computerName: computerName(),
       newToken: () => randomInt(1, 2 ** 20),
       move: { diskAt: (directory) => new RealDisk(() => directory, watcher, hasher), onMoved },
     });

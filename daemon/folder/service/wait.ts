@@ -57,6 +57,7 @@ class Wait {
   readonly #signal: AbortSignal;
   /** What a timeout names. */
   #behind = 'this computer is not up to date';
+  #awaitsOffline = false;
 
   constructor(engine: Engine, request: WaitRequest, signal: AbortSignal) {
     this.#engine = engine;
@@ -116,6 +117,7 @@ class Wait {
         throw new MtError('NEEDS_ATTENTION', `Another computer cannot go on (${namesOf(blocked)})`, advice);
       }
       if (answer instanceof MtError && !isTemporary(answer)) throw answer;
+      this.#awaitsOffline = behind.some(({ online }) => !online);
       if (devices)
         this.#behind =
           behind.length > 0 ? `behind: ${namesOf(behind)}` : `no computer of ${userId} syncs or keeps the group`;
@@ -148,11 +150,10 @@ class Wait {
     if (this.#request.signal.aborted || engine.signal.aborted) throw new MtError('CANCELLED', 'The wait was cancelled');
     if (!this.#signal.aborted) return;
     const { groupId } = engine.record;
-    throw new MtError(
-      'TIMEOUT',
-      `The time is up, and ${groupId} is not in sync (${describe()})`,
-      `See the details with: mt sync ${groupId}`,
-    );
+    const advice = this.#awaitsOffline
+      ? `If a computer is gone for good, find it with mt computers ${groupId}, and retire it with --forget.`
+      : `See the details with: mt sync ${groupId}`;
+    throw new MtError('TIMEOUT', `The time is up, and ${groupId} is not in sync (${describe()})`, advice);
   }
 }
 

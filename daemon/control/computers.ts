@@ -1,0 +1,75 @@
+// Control methods about computers: listing them, and retiring one.
+import { createHash } from 'node:crypto';
+import { COMPUTER_ID_LENGTH, type ComputerRow, type computerApi } from '../../codec/computer-api.ts';
+import type { OnlyCopy, TrackedComputer } from '../../codec/computer-rpc.ts';
+import type { ControlApi } from '../../codec/control-api.ts';
+import { isMtError, MtError } from '../../codec/errors.ts';
+import type { Handlers } from '../../codec/rpc.ts';
+import type { TrackerClient } from '../trackers/client.ts';
+import { waitOf } from './context.ts';
+
+type Wait = ReturnType<typeof waitOf>;
+
+interface Parts {
+  readonly client: TrackerClient;
+  readonly session: { readonly userId: string | null };
+}
+
+export function computerHandlers({ client, session }: Parts): Pick<Handlers<ControlApi>, keyof typeof computerApi> {
+  /** The parameters that name a computer at the trackers. The user's own is retired from every group. */
+  const find = async ({ group_id, computer_id }: { group_id: string | null; computer_id: string }, wait: Wait) => {
+    const lists = await Promise.all([...new Set([group_id, null])].map((id) => listComputers(client, id, wait)));
+    const found = lists.flat().find((computer) => idOf(computer) === computer_id);
+    if (!found)
+      throw new MtError('NO_SUCH_COMPUTER', `There is no computer ${computer_id}`, 'List them with: mt computers');
+    const { user_id, fingerprint } = found;
+    return { group_id: user_id === session.userId ? null : group_id, user_id, fingerprint };
+  };
+  return {
+    list_computers: async ({ group_id, ...rest }, { signal }) => {
+      const rows = (await listComputers(client, group_id, waitOf(rest, signal))).map((computer): ComputerRow => {
+        const { user_id, name, online, last_seen, state, logged_in, fingerprint } = computer;
+        const status = state === 'unpublished' ? 'attention' : state;
+        const this_computer = user_id === session.userId && fingerprint === client.identity.fingerprint;
+        return { computer_id: idOf(computer), user_id, name, online, last_seen, status, logged_in, this_computer };
+      });
+      return { computers: rows.sort((a, b) => a.user_id.localeCompare(b.user_id) || b.last_seen - a.last_seen) };
+    },
+    list_only_copies: async (params, { signal }) => {
+      const wait = waitOf(params, signal);
+      return { only_copies: await client.listAll('list_only_copies', await find(params, wait), wait) };
+    },
+    forget_computer: async (params) => {
+      const wait = waitOf(params);
+      const computer = await find(params, wait);
+      const only_copies = await client.listAll('list_only_copies', computer, wait);
+      await client.command('retire_computer', computer, wait);
+      return { logged_out: computer.group_id === null, only_copies };
+    },
+    revoke_session: async ({ session: target, ...rest }) => {
+      const wait = waitOf(rest);
+      const { fingerprint } =
+        (await client.listAll('list_sessions', {}, wait)).find((row) => row.session === target) ?? {};
+      const computer = fingerprint && { group_id: null, user_id: session.userId!, fingerprint };
+      const only_copies: OnlyCopy[] | undefined = computer
+        ? await client.listAll('list_only_copies', computer, wait).catch(unlessOlderTrackers)
+        : undefined;
+      await client.command('revoke_session', { target }, wait);
+      return only_copies ? { only_copies } : {};
+    },
+  };
+}
+
+function listComputers(client: TrackerClient, group_id: string | null, wait: Wait): Promise<TrackedComputer[]> {
+  return client.listAll('list_computers', { group_id }, wait);
+}
+
+/** One daemon key can be logged in as several users in turn, and is then several computers. */
+function idOf({ user_id, fingerprint }: TrackedComputer): string {
+  return createHash('sha256').update(`${user_id}/${fingerprint}`).digest('hex').slice(0, COMPUTER_ID_LENGTH);
+}
+
+function unlessOlderTrackers(error: unknown): undefined {
+  if (isMtError(error, 'PROTOCOL', 'PROTOCOL_VERSION')) return undefined;
+  throw error;
+}
