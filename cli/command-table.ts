@@ -55,6 +55,7 @@ const TASKS: Readonly<Record<Subject, { readonly title: string; readonly familie
     families: [
       ['sync unsync', 'Syncs a folder with a group in both directions, or stops'],
       'web',
+      'link',
       'wait',
       'ignore',
       ['lock unlock list_locks', 'One member at a time edits a file'],

@@ -125,6 +125,11 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
     why: "It was forgotten already, or it is another member's and no group was named.",
     todo: '`mt computers` lists your own, and `mt computers <group_id>` those of a group.',
   },
+  NO_SUCH_LINK: {
+    means: 'The group has no link with this id.',
+    why: 'The id is mistyped, or the link has expired or was revoked.',
+    todo: '`mt link <group_id>` lists them.',
+  },
   NO_SUCH_SNAPSHOT: {
     means: 'The group has no snapshot of this name.',
     why: 'The name is mistyped, or the snapshot was removed.',

@@ -4,6 +4,7 @@
 import * as v from 'valibot';
 import { addressSchema, countSchema, idSchema, passwordSchema } from './ids.ts';
 import { PAGE_ITEMS_MAX } from './limits.ts';
+import { gatewayUrlSchema } from './link-api.ts';
 import type { Api } from './rpc.ts';
 import { trackerStatusSchema } from './tracker-rpc.ts';
 
@@ -57,6 +58,8 @@ export const adminApi = {
        */
       entries_total: v.optional(userLimit),
       history_per_group: v.optional(v.pipe(countSchema, v.minValue(METADATA_PER_USER_MIN))),
+      /** Where links lead; '' for nowhere. */
+      gateway_url: v.optional(v.union([gatewayUrlSchema, v.literal('')])),
     }),
     result: v.strictObject({
       groups_per_user: countSchema,
@@ -67,6 +70,8 @@ export const adminApi = {
       entries_total: v.optional(countSchema),
       /** Bytes. Since rules 4. */
       history_per_group: v.optional(countSchema),
+      /** Absent: none. */
+      gateway_url: v.optional(gatewayUrlSchema),
     }),
   },
   /** `groups` owned, `files` shared, and the bytes of their metadata. `last_seen` is in Unix ms; null: never. */

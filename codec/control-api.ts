@@ -13,6 +13,7 @@ import { countSchema, idSchema, passwordSchema, tokenSchema } from './ids.ts';
 import { invitationIdSchema } from './invitation.ts';
 import { keepApi } from './keep-api.ts';
 import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from './limits.ts';
+import { linkIdSchema, linkListEntries, linkPasswordSchema, newLinkEntries } from './link-api.ts';
 import { memberRoleSchema, roleSchema } from './lock-api.ts';
 import { methodsOf, ofFile, ofGroup, userCommands } from './logged-commands.ts';
 import { previewApi } from './preview-api.ts';
@@ -339,6 +340,12 @@ export const controlApi = {
   ...previewApi,
   ...rewindApi,
   ...readApi,
+  /** The daemon draws the secret, which appears in this answer only. */
+  create_link: change(
+    { ...newLinkEntries, password: linkPasswordSchema },
+    v.strictObject({ link_id: linkIdSchema, url: v.string(), download_url: v.string(), expires_at: countSchema }),
+  ),
+  list_links: read(ofGroup, v.strictObject(linkListEntries)),
   tracker_status: read({}, trackerStatusSchema),
 
   /** Stops the daemon. There is no answer: the connection closes when the process exits. */

@@ -63,6 +63,9 @@ export const historyTypeSchema = v.picklist([
   'left',
   'owner_changed',
   'publisher_changed',
+  'linked',
+  'unlinked',
+  'received',
 ]);
 export type HistoryType = v.InferOutput<typeof historyTypeSchema>;
 

@@ -32,6 +32,22 @@ export const INVITATION_USES_MAX = 10_000;
 /** A year. The author of an older invitation has probably forgotten it. */
 export const INVITATION_LIFE_MS_MAX = 366 * 24 * 60 * 60_000;
 
+/** A year, as for an invitation. */
+export const LINK_LIFE_MS_MAX = 366 * 24 * 60 * 60_000;
+export const LINK_DAYS_DEFAULT = 7;
+/** Trackers keep links in memory, and check those of a group whenever a member's rights change. */
+export const LINKS_PER_GROUP_MAX = 10_000;
+export const LINKS_PER_USER_MAX = 1_000;
+/** What an upload link takes unless its maker chooses otherwise, and the most files that one may choose. */
+export const LINK_UPLOAD_FILES_DEFAULT = 1_000;
+export const LINK_UPLOAD_BYTES_DEFAULT = 10 * 1024 ** 3;
+export const LINK_UPLOAD_FILES_MAX = 100_000;
+/** A user's browser and WebDAV sessions together. The oldest one that is not in use makes room. */
+export const BROWSERS_PER_USER_MAX = 32;
+export const BROWSER_LIFE_MS = 30 * 24 * 60 * 60_000;
+/** A WebDAV client sends its password with every request, so it logs in again by itself. */
+export const WEBDAV_LIFE_MS = 7 * 24 * 60 * 60_000;
+
 /** Type names in a frame are short ASCII words. */
 export const FRAME_TYPE_BYTES_MAX = 24;
 /** Pieces of a file, so that a manifest stays small; the piece size grows for very large files. */

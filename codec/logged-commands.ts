@@ -7,6 +7,7 @@
 // What a command does to the state is a function of the same name in cluster/state/. CONTRIBUTING.md, "Add a command", has the steps.
 
 import * as v from 'valibot';
+import { groupPathSchema } from './group-path.ts';
 import {
   addressSchema,
   countSchema,
@@ -18,6 +19,7 @@ import {
 } from './ids.ts';
 import { invitationIdSchema } from './invitation.ts';
 import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from './limits.ts';
+import { linkIdSchema, linkMakersSchema } from './link-api.ts';
 import { lockLifeSchema, lockRowSchema, ofPath, roleSchema, unlockedSchema } from './lock-api.ts';
 import { revertEntries, revertResultSchema } from './rewind-rpc.ts';
 import type { Schema } from './rpc-types.ts';
@@ -71,6 +73,8 @@ export const userCommands = {
   remove_file: command(ofFile),
   /** Makes a member the file's publisher, who may replace, restore and remove it. */
   change_publisher: command({ ...ofFile, user_id: idSchema }, { since: 2 }),
+  revoke_link: command({ ...ofGroup, link_id: linkIdSchema }, { since: 4 }),
+  allow_links: command({ ...ofGroup, allow: linkMakersSchema }, { since: 4 }),
   revoke_invitation: command({ invitation_id: invitationIdSchema }, { since: 2 }),
   /** With `version` null, it restores the last version of a removed file, and the previous version of any other. */
   restore_file: command(
@@ -82,6 +86,8 @@ export const userCommands = {
 /** The commands that a daemon issues itself, or whose parameters it computes. */
 const daemonCommands = {
   create_snapshot: command({ ...ofGroup, name: idSchema }, { since: 3 }),
+  /** For a browser, which has no folder. With `to` null it makes a directory; otherwise it moves an entry. */
+  edit_tree: command({ ...ofGroup, path: groupPathSchema, to: v.nullable(groupPathSchema) }, { since: 4 }),
   /** One batch of a rewind. */
   revert: command(revertEntries, { since: 3, result: revertResultSchema }),
   /**

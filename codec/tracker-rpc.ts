@@ -6,6 +6,7 @@ import * as v from 'valibot';
 import { batchReads } from './batch.ts';
 import { computerReads } from './computer-rpc.ts';
 import { copyReads, fileListing, listing, versionReads } from './file-reads.ts';
+import { gatewayMethods } from './gateway-rpc.ts';
 import {
   addressSchema,
   countSchema,
@@ -109,6 +110,15 @@ export const invitationRowSchema = v.strictObject({
 /** Rules 4: an invitation does not admit a user who was removed, or given a role, after it was made. */
 export const removalsHoldSchema = v.optional(v.boolean());
 
+const locatedSchema = v.strictObject({
+  file: fileInfoSchema,
+  peers: v.array(peerSchema),
+  ticket: v.instance(Uint8Array),
+  ticket_expires_at: countSchema,
+  /** Log index that this answer reflects. */
+  index: countSchema,
+});
+
 export const trackerApi = {
   /** Makes an exactly-once client session. Logged; not idempotent, but an unused one only waits for its expiry. */
   register_client: { params: nothing, result: v.strictObject({ client_id: tokenSchema }) },
@@ -191,6 +201,7 @@ export const trackerApi = {
   ...rewindReads,
   ...pathReads,
   ...computerReads,
+  ...gatewayMethods(requestIdSchema, locatedSchema),
 
   list_groups: listing(
     {},
@@ -251,14 +262,7 @@ export const trackerApi = {
   /** Everything that a download needs except the manifest: up to PEERS_TOLD_MAX sources, and a ticket for them. */
   locate_file: {
     params: v.strictObject({ session: tokenSchema, ...ofVersion }),
-    result: v.strictObject({
-      file: fileInfoSchema,
-      peers: v.array(peerSchema),
-      ticket: v.instance(Uint8Array),
-      ticket_expires_at: countSchema,
-      /** Log index that this answer reflects. */
-      index: countSchema,
-    }),
+    result: locatedSchema,
   },
   ...batchReads,
   get_manifest: {

@@ -1,12 +1,12 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { MtError } from '../../codec/errors.ts';
-import { printable, requireId } from '../../codec/ids.ts';
+import { requireId } from '../../codec/ids.ts';
 import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from '../../codec/limits.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
-import { paint } from '../render/paint.ts';
-import { formatTime, plural } from '../render/units.ts';
+import { qrCodeOf } from '../render/qr-code.ts';
+import { formatTime, parseNumber, plural } from '../render/units.ts';
 
 const DAY_MS = 24 * 60 * 60_000;
 
@@ -54,13 +54,7 @@ They type mt join <code> on their computer and need nothing else. If you name a 
     });
     const { code, uses, expires_at } = invitation;
     this.answerWhole(invitation, code);
-    if (flags.qr && !flags.json) {
-      const { renderUnicodeCompact } = await import('uqr');
-      // Dark on light, whatever the terminal's colours, since not every camera reads an inverted QR code.
-      const { bgBlack, whiteBright } = paint(process.stdout);
-      const lines = renderUnicodeCompact(code, { border: 2 }).split('\n');
-      process.stdout.write(`${lines.map((line) => bgBlack(whiteBright(line))).join('\n')}\n`);
-    }
+    if (flags.qr && !flags.json) process.stdout.write(await qrCodeOf(code));
     this.note(
       `It brings in ${plural(uses, 'person', 'people')}, until ${formatTime(expires_at)}. They type: mt join <code>`,
     );
@@ -73,11 +67,4 @@ They type mt join <code> on their computer and need nothing else. If you name a 
       );
     }
   }
-}
-
-/** @throws MtError INVALID_ARGUMENT unless `read` returns at least 1. */
-function parseNumber(flag: string, text: string, max: number, read: (value: number) => number): number {
-  const value = /^\d*\.?\d+$/.test(text) ? Number(text) : 0;
-  if (value <= max && read(value) >= 1) return read(value);
-  throw new MtError('INVALID_ARGUMENT', `--${flag} takes a number up to ${max}, not "${printable(text)}"`);
 }

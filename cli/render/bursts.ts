@@ -85,19 +85,22 @@ function runsOf(singles: readonly Burst[]): Burst[][] {
 /** `removed 254 files in Papers/`, to follow the user's name. Paths are not escaped. */
 export function describeBurst({ type, count, path, from, version }: Burst): string {
   const verb = VERBS[type] ?? type;
-  if (path === null) return verb;
+  if (path === null) return type === 'linked' || type === 'unlinked' ? `${verb} the whole group` : verb;
   if (count === 1 && from !== null) return `${verb} ${from} to ${path}`;
   if (count === 1) return `${verb} ${path}${version === null || version === 1 ? '' : ` (version ${version})`}`;
   const directory = (name: string): string => (name === '' ? 'the top directory' : `${name}/`);
   if (from !== null && from !== path) return `moved ${count} files from ${directory(from)} to ${directory(path)}`;
-  return `${verb} ${count} files${path === '' ? '' : ` in ${path}/`}`;
+  return `${type === 'linked' || type === 'unlinked' ? verb.replace('a link', 'links') : verb} ${count} files${path === '' ? '' : ` in ${path}/`}`;
 }
 
 const VERBS: Partial<Record<Burst['type'], string>> = {
   owner_changed: 'owns the group now',
+  linked: 'made a link to',
+  unlinked: 'revoked a link to',
+  received: 'received through a link',
   publisher_changed: 'now looks after',
 };
-const CHANGES: ReadonlySet<HistoryType> = new Set(['published', 'replaced', 'restored', 'removed']);
+const CHANGES: ReadonlySet<HistoryType> = new Set(['published', 'replaced', 'restored', 'removed', 'received']);
 
 function singlesOf(rows: readonly HistoryRow[]): Burst[] {
   const singles: Burst[] = [];

@@ -107,3 +107,10 @@ export function routerSays({ address, problem }: { address: string | null; probl
     return `passes ${address} on to this computer${problem === null ? '' : ` until its time is over: ${problem}`}`;
   return problem === null ? 'is being asked to pass the port on' : `passes nothing on: ${problem}`;
 }
+
+/** @throws MtError INVALID_ARGUMENT unless `read` returns at least 1. */
+export function parseNumber(flag: string, text: string, max: number, read: (value: number) => number): number {
+  const value = /^\d*\.?\d+$/.test(text) ? Number(text) : 0;
+  if (value <= max && read(value) >= 1) return read(value);
+  throw new MtError('INVALID_ARGUMENT', `--${flag} takes a number up to ${max}, not "${printable(text)}"`);
+}

@@ -3,6 +3,7 @@
 import { METADATA_PER_USER_MIN } from '../../codec/admin-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
+import { parseGatewayUrl } from '../../codec/link-secret.ts';
 import { parseSize } from '../../codec/typed-size.ts';
 import { parseOptions, usage } from '../arguments.ts';
 import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, withCluster } from './connect.ts';
@@ -15,16 +16,19 @@ const OWN = {
   'entries-total': { type: 'string' },
   'history-per-group': { type: 'string' },
   registration: { type: 'string' },
+  'gateway-url': { type: 'string' },
 } as const;
 
 export const limits: Subcommand = {
-  usage: `[--groups-per-user N] [--files-per-user N] [--metadata-per-user SIZE] [--entries-total N] [--history-per-group SIZE] [--registration open|invited]   ${CLUSTER_USAGE}`,
-  summary: 'show or set what one user and one group may have, and whether accounts need an invitation',
+  usage: `[--groups-per-user N] [--files-per-user N] [--metadata-per-user SIZE] [--entries-total N] [--history-per-group SIZE] [--registration open|invited] [--gateway-url URL|none]   ${CLUSTER_USAGE}`,
+  summary:
+    'show or set what one user and one group may have, whether accounts need an invitation, and where links lead',
   async run(argv, env) {
     const { values, positionals } = parseOptions(argv, { ...CLUSTER_OPTIONS, ...OWN });
     if (positionals.length > 0) throw usage('limits takes options only');
     const entries_total = parseCount('entries-total', values['entries-total']);
     const history_per_group = parseBytes('history-per-group', values['history-per-group']);
+    const url = values['gateway-url'];
     const change = {
       groups_per_user: parseCount('groups-per-user', values['groups-per-user']),
       files_per_user: parseCount('files-per-user', values['files-per-user']),
@@ -32,6 +36,7 @@ export const limits: Subcommand = {
       registration: parseRegistration(values.registration),
       ...(entries_total !== null && { entries_total }),
       ...(history_per_group !== null && { history_per_group }),
+      ...(url !== undefined && { gateway_url: url === 'none' ? '' : parseGatewayUrl('--gateway-url', url) }),
     };
     const now = await withCluster(values, env, (cluster) => cluster.call('limits', change, { timeoutMs: ADMIN_MS }));
     const sentences = [
@@ -43,6 +48,7 @@ export const limits: Subcommand = {
         ? []
         : [`The history of one group: 30 days, within ${Math.floor(now.history_per_group / 1024)} KiB`]),
       now.registration === 'open' ? 'Everybody may make an account' : 'New accounts need an invitation',
+      ...(now.gateway_url === undefined ? [] : [`Links lead to the gateway at ${now.gateway_url}`]),
     ];
     process.stdout.write(values.json ? `${JSON.stringify(now)}\n` : `${sentences.join('\n')}\n`);
   },

@@ -2,6 +2,7 @@
 // tracker serves them.
 
 import type { AdminApi, UserLimits, UserLimitsChange } from '../../codec/admin-api.ts';
+import { GATEWAY_SINCE } from '../../codec/gateway-rpc.ts';
 import type { CallContext, Handlers } from '../../codec/rpc.ts';
 import { BOUNDED_SINCE, hasOldRules } from '../state/limits.ts';
 import { everyGroup, everyUser } from '../state/operator-queries.ts';
@@ -35,7 +36,11 @@ export function operatorHandlers(context: () => ServerContext): Pick<Handlers<Ad
       const stored = await context().passwords.hash(password, OPERATOR);
       return change('reset_password', { user_id, password: stored }, call);
     },
-    limits: async (wanted, call) => {
+    limits: async ({ gateway_url, ...wanted }, call) => {
+      if (gateway_url !== undefined) {
+        await requireRules(context(), GATEWAY_SINCE, 'A gateway', call.timeoutMs);
+        await proposeForCluster(context(), 'set_gateway_url', { url: gateway_url || null }, call.timeoutMs);
+      }
       const now = await read(call, limitsNow);
       if (Object.values(wanted).every((value) => value === null || value === undefined)) return now;
       return setLimits(context(), wanted, now, call.timeoutMs);
@@ -44,7 +49,7 @@ export function operatorHandlers(context: () => ServerContext): Pick<Handlers<Ad
 }
 
 function limitsNow({ state }: ServerContext): UserLimits {
-  const { limits, policy } = state();
+  const { limits, policy, gateway } = state();
   return {
     groups_per_user: limits.groupsPerUser,
     files_per_user: limits.filesPerUser,
@@ -52,6 +57,7 @@ function limitsNow({ state }: ServerContext): UserLimits {
     registration: policy.byInvitation ? 'invited' : 'open',
     ...(policy.entriesTotal > 0 && { entries_total: policy.entriesTotal }),
     ...(!hasOldRules(state()) && { history_per_group: policy.historyPerGroup }),
+    ...(gateway.url !== null && { gateway_url: gateway.url }),
   };
 }
 

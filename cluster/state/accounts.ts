@@ -5,6 +5,8 @@ import { MtError } from '../../codec/errors.ts';
 import type { Address } from '../../codec/ids.ts';
 import { countFailure, forgive, requireNoWait } from './attempts.ts';
 import { toHex } from './bytes.ts';
+import { expireLinksAndBrowsers } from './gateway/links.ts';
+import { browsersOf, logInBrowser } from './gateway/sessions.ts';
 import { DEVICES_PER_USER_MAX, SESSIONS_PER_USER_MAX, USERS_MAX } from './limits.ts';
 import { expireLocks } from './locks.ts';
 import { type Daemon, Device, Session, type StoredPassword, User } from './records.ts';
@@ -36,8 +38,8 @@ export const accountRules = {
   login: (tx, payload) => logIn(tx, payload),
 
   /** Always an error: it was one. */
-  login_failed(tx, { user_id, remote, invitation_id: invitationId }) {
-    const attempt = { userId: user_id, fingerprint: tx.actor.fingerprint!, remote, invitationId };
+  login_failed(tx, { user_id, remote, invitation_id: invitationId, visitor }) {
+    const attempt = { userId: user_id, fingerprint: tx.actor.fingerprint!, remote, invitationId, visitor };
     requireNoWait(tx.state, attempt);
     countFailure(tx.state, attempt);
     tx.emit({ type: 'login_failed', user_id, remote });
@@ -61,6 +63,7 @@ export const accountRules = {
   /** A session that came back meanwhile has a newer epoch and is left alone. */
   expire(tx, { sessions }) {
     expireLocks(tx);
+    expireLinksAndBrowsers(tx);
     for (const { session: id, epoch } of sessions) {
       const session = tx.state.sessions.get(id);
       if (session === undefined || !session.online || session.epoch !== epoch) continue;
@@ -71,11 +74,12 @@ export const accountRules = {
     return {};
   },
 
-  /** Other sessions go on: they are bound to their daemons' keys, and revoke_session (computers.ts) ends those that should not. */
+  /** Computers' sessions go on: they are bound to their daemons' keys, and revoke_session ends those that should not. Browsers' end. */
   change_password(tx, payload) {
     const { user } = tx.session().daemon;
     if (user.password.version !== payload.password_version) throw badCredentials();
     tx.state.setPassword(user, storedPassword(payload.password, tx.index));
+    for (const browser of browsersOf(user)) endSession(tx, browser, 'revoked');
     tx.emit({ type: 'password_changed', user_id: user.id });
     return {};
   },
@@ -84,12 +88,18 @@ export const accountRules = {
 /** @param invitationId whose secret was shown. */
 export function logIn(tx: Transaction, payload: Payloads['login'], invitationId?: string): ResultOf<'login'> {
   const { state } = tx;
-  const { user_id: userId, remote } = payload;
-  const attempt = { userId, fingerprint: tx.actor.fingerprint!, remote, invitationId };
+  const { user_id: userId, remote, browser } = payload;
+  const attempt = { userId, fingerprint: tx.actor.fingerprint!, remote, invitationId, visitor: browser?.visitor };
   requireNoWait(state, attempt);
   const user = state.users.get(payload.user_id);
   if (user === undefined || user.password.version !== payload.password_version) throw badCredentials();
   if (state.sessions.has(payload.session)) throw new MtError('PROTOCOL', 'This session id is in use');
+  if (browser) {
+    const { id, epoch } = logInBrowser(tx, user, payload, browser);
+    tx.by = user.id;
+    forgive(state, attempt);
+    return { session: id, epoch };
+  }
   const { fingerprint } = attempt;
   const previous = state.sessionsByFingerprint.get(fingerprint);
   const renewed = previous?.daemon.user === user;
@@ -98,6 +108,9 @@ export function logIn(tx: Transaction, payload: Payloads['login'], invitationId?
   tx.by = user.id;
   if (previous) endSession(tx, previous, renewed ? 'renewed' : 'replaced');
   if (evicted) endSession(tx, evicted, 'revoked');
+  // Another of the user's sessions has named this key as the holder of an upload.
+  const spool = user.daemons.get(fingerprint)?.session;
+  if (spool) endSession(tx, spool, 'renewed');
   forgive(state, attempt);
   const { host, port } = payload.address;
   const session = new Session(payload.session, state.daemonOf(user, fingerprint), tx.now, host, port, tx.index);
@@ -144,7 +157,8 @@ function sessionToEvict(user: User): Session | null {
   if (user.sessionCount < SESSIONS_PER_USER_MAX) return null;
   let oldest: Session | null = null;
   for (const { session } of user.daemons.values()) {
-    if (session && !session.online && (oldest === null || session.epoch < oldest.epoch)) oldest = session;
+    if (session && !session.gateway && !session.online && (oldest === null || session.epoch < oldest.epoch))
+      oldest = session;
   }
   if (oldest !== null) return oldest;
   throw new MtError(

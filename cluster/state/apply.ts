@@ -14,6 +14,9 @@ import { commitRules } from './commit.ts';
 import { computerRules } from './computers.ts';
 import { enforceHistoryQuotas } from './expiry.ts';
 import { fileRules } from './files.ts';
+import { editRules } from './gateway/edits.ts';
+import { endForfeitedLinks, linkRules } from './gateway/links.ts';
+import { spoolRules } from './gateway/spools.ts';
 import { groupRules } from './groups.ts';
 import { findSession } from './guards.ts';
 import { rememberEvents } from './history.ts';
@@ -44,6 +47,9 @@ const RULES: Rules = {
   ...keeperRules,
   ...lockRules,
   ...roleRules,
+  ...linkRules,
+  ...editRules,
+  ...spoolRules,
   ...operatorRules,
   ...clusterRules,
   register_client: registerClient,
@@ -76,6 +82,7 @@ function applyCommand(state: State, command: Command): Applied {
   if (admission?.client === null) return result(tx, admission.reply, admission.repeated);
   const reply = run(tx, command);
   if (reply.ok) {
+    endForfeitedLinks(tx);
     runJobs(tx, command.type === 'expire');
     rememberEvents(tx, command);
     enforceHistoryQuotas(state);

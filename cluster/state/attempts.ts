@@ -5,21 +5,28 @@
 // never waits for them ("device cookies", OWASP). All strangers to an account share one, and each address has one for guesses at many
 // accounts. Who shows an invitation that this user made is no stranger either: that is how a user gets into a new computer while somebody
 // guesses. All of these share one count, whatever the invitation. What strangers can fill (names that no user has, addresses) never makes room at an account's cost.
+//
+// Logins and links' passwords that come through a gateway have counts of their own, so that the internet never makes a computer wait. They
+// count by the visitor's address. Anybody can claim to be a gateway and invent addresses, so all visitors of one account or link share a
+// further count, with many free failures and a short wait.
 import { MtError } from '../../codec/errors.ts';
 import { Failures } from './caller-records.ts';
 import {
   FAILURE_ENTRIES_MAX,
   FAILURES_FORGOTTEN_MS,
+  FREE_FAILURES_OF_VISITORS,
   FREE_FAILURES_PER_ADDRESS,
   FREE_FAILURES_PER_USER,
   LOGIN_WAIT_FIRST_MS,
   LOGIN_WAIT_MAX_MS,
+  VISITORS_WAIT_MAX_MS,
 } from './limits.ts';
 import type { User } from './records.ts';
 import type { State } from './state.ts';
 
 /** A login attempt. */
 export interface Attempt {
+  /** For a link's password: `/` and the link's id. */
   readonly userId: string;
   /** Of the daemon's TLS key. */
   readonly fingerprint: string;
@@ -27,10 +34,14 @@ export interface Attempt {
   readonly remote: string;
   /** Its secret was shown. */
   readonly invitationId?: string | undefined;
+  /** The address that a gateway reports. */
+  readonly visitor?: string | undefined;
 }
 type Kind = Failures['kind'];
 /** Stands for all devices that the user has invited. */
 const INVITED = 'invited';
+/** Ends the key of the count that all visitors share. */
+const VISITORS = '/visitors';
 type Count = readonly [kind: Kind, key: string];
 
 /** Whether that daemon was logged in as that user before. */
@@ -69,8 +80,10 @@ export function countFailure(state: State, attempt: Attempt): void {
 
 /** An account's own failures, and strangers' at it: when its password is new, or it goes. */
 export function forgiveUser(state: State, user: User): void {
-  const ofStrangers = state.failures.user.get(user.id);
-  if (ofStrangers !== undefined) state.removeFailures(ofStrangers);
+  for (const key of [user.id, user.id + VISITORS]) {
+    const ofStrangers = state.failures.user.get(key);
+    if (ofStrangers !== undefined) state.removeFailures(ofStrangers);
+  }
   for (const device of [INVITED, ...[...user.daemons.values()].map(({ fingerprint }) => fingerprint)]) {
     const own = state.failures.device.get(`${user.id}/${device}`);
     if (own !== undefined) state.removeFailures(own);
@@ -86,15 +99,22 @@ export function forgive(state: State, attempt: Attempt): void {
 
 /** Where failures of this attempt are counted: that of the account first. */
 function countsOf(state: State, attempt: Attempt): readonly [Count, ...Count[]] {
-  const { userId, fingerprint, remote } = attempt;
+  const { userId, fingerprint, remote, visitor } = attempt;
   // Rules 1 know no devices.
   if (state.version < 2)
     return [
       ['user', userId],
       ['address', remote],
     ];
-  if (isKnownDevice(state, attempt)) return [['device', `${userId}/${fingerprint}`]];
+  if (visitor === undefined && isKnownDevice(state, attempt)) return [['device', `${userId}/${fingerprint}`]];
   if (isInvitedByUser(state, attempt)) return [['device', `${userId}/${INVITED}`]];
+  if (visitor !== undefined) {
+    return [
+      ['nobody', `${userId}/${remote}/${visitor}`],
+      ['address', `${remote}/${visitor}`],
+      [state.users.has(userId) || userId.startsWith('/') ? 'user' : 'nobody', userId + VISITORS],
+    ];
+  }
   return [
     [state.users.has(userId) ? 'user' : 'nobody', userId],
     ['address', remote],
@@ -124,9 +144,11 @@ function isFull(state: State, kind: Kind): boolean {
 function waitOf(state: State, [kind, key]: Count, elapsedMs: number): number {
   const failures = state.failures[kind].get(key);
   if (failures === undefined || isForgotten(failures, elapsedMs)) return 0;
-  const costly = failures.count - (kind === 'address' ? FREE_FAILURES_PER_ADDRESS : FREE_FAILURES_PER_USER);
+  const isShared = key.endsWith(VISITORS) && kind !== 'device';
+  const free = kind === 'address' ? FREE_FAILURES_PER_ADDRESS : FREE_FAILURES_PER_USER;
+  const costly = failures.count - (isShared ? FREE_FAILURES_OF_VISITORS : free);
   if (costly <= 0) return 0;
-  const waitMs = Math.min(LOGIN_WAIT_FIRST_MS * 2 ** (costly - 1), LOGIN_WAIT_MAX_MS);
+  const waitMs = Math.min(LOGIN_WAIT_FIRST_MS * 2 ** (costly - 1), isShared ? VISITORS_WAIT_MAX_MS : LOGIN_WAIT_MAX_MS);
   return Math.max(0, failures.lastAt + waitMs - elapsedMs);
 }
 

@@ -37,6 +37,7 @@ export const COMMAND_TYPES = Object.keys(payloads) as readonly CommandType[];
 const OF_CLUSTER: ReadonlySet<CommandType> = new Set([
   'expire',
   'set_limits',
+  'set_gateway_url',
   'remove_user',
   'reset_password',
   'remove_group',

@@ -121,6 +121,21 @@ export function applyStep(
 }
 
 function put(tx: Transaction, group: Group, daemon: Daemon, step: Extract<LoggedStep, { op: 'put' }>): File {
+  const file = putVersion(tx, group, daemon, step);
+  shareWhole(tx, file, daemon);
+  const twin = inheritHolders(tx, file);
+  // If the daemon holds one twin, it holds all: walking them for each of many identical files would be quadratic.
+  if (twin !== undefined && !twin.sharers.get(daemon)?.complete) hold(tx, group, daemon, file.content.manifestHash);
+  return file;
+}
+
+/** Publishes the content, and lists no holder. */
+export function putVersion(
+  tx: Transaction,
+  group: Group,
+  daemon: Daemon,
+  step: Extract<LoggedStep, { op: 'put' }>,
+): File {
   const name = fileNameOfPath(step.path);
   const content = contentIn(step);
   const attributes = { mtime: step.mtime_ms, executable: step.executable };
@@ -134,10 +149,6 @@ function put(tx: Transaction, group: Group, daemon: Daemon, step: Extract<Logged
     tellVersion(tx, 'file_replaced', file, daemon);
     makeRoom(tx.state, file);
   }
-  shareWhole(tx, file, daemon);
-  const twin = inheritHolders(tx, file);
-  // If the daemon holds one twin, it holds all: walking them for each of many identical files would be quadratic.
-  if (twin !== undefined && !twin.sharers.get(daemon)?.complete) hold(tx, group, daemon, content.manifestHash);
   return file;
 }
 

@@ -69,7 +69,7 @@ function rowOf(state: State, daemon: Daemon, group: Group | null, nowMs: number)
   return {
     user_id: user.id,
     fingerprint,
-    name: daemon.name || (newest?.name ?? ''),
+    name: session?.gateway?.name || daemon.name || (newest?.name ?? ''),
     logged_in: session !== null,
     online,
     last_seen: online ? nowMs : Math.max(daemon.seenAt, newest?.seenAt ?? 0, session?.since ?? 0) || user.seenAt,

@@ -12,9 +12,9 @@ export function receives(mode: FolderMode): boolean {
   return mode === 'two-way' || mode === 'receive';
 }
 
-/** Such a daemon serves a content under any name in the group. */
-export function hasFolder({ folders }: Daemon, group: Group): boolean {
-  return folders.some((folder) => folder.group === group);
+/** Such a daemon serves a content under any name in the group. So does a gateway's spool. */
+export function hasFolder({ folders, session }: Daemon, group: Group): boolean {
+  return session?.gateway?.kind === 'spool' || folders.some((folder) => folder.group === group);
 }
 
 /** Whether every active folder that the daemon has of the group reports that its directory is gone. */

@@ -8,10 +8,11 @@ import type { File } from './tables/entry.ts';
 import { TREE_SINCE } from './tree-records.ts';
 import type { Actor } from './types.ts';
 
-/** The session that is named, if it is this daemon's. */
+/** The session that is named, if it is this daemon's. A gateway's spool has none of its user's rights. */
 export function findSession(state: State, actor: Actor): Session | undefined {
+  if (actor.delegate) return actor.delegate;
   const session = actor.session === null ? undefined : state.sessions.get(actor.session);
-  return session?.daemon.fingerprint === actor.fingerprint ? session : undefined;
+  return session?.daemon.fingerprint === actor.fingerprint && session.gateway?.kind !== 'spool' ? session : undefined;
 }
 
 export function requireSession(state: State, actor: Actor): Session {

@@ -25,6 +25,8 @@ const TYPE_OF: Partial<Record<StateEvent['type'], HistoryType>> = {
   member_left: 'left',
   owner_changed: 'owner_changed',
   publisher_changed: 'publisher_changed',
+  link_made: 'linked',
+  link_ended: 'unlinked',
 };
 
 /** Remembers what a command did, from the events that it told. */
@@ -33,7 +35,8 @@ export function rememberEvents({ state, events, by, causes }: Transaction, comma
   // What ends with an account ends as if its user had left.
   const doer = command.type === 'remove_user' ? command.payload.user_id : by;
   for (const [position, event] of events.entries()) {
-    const type = TYPE_OF[event.type];
+    const type = command.type === 'link_upload' && event.type === 'file_added' ? 'received' : TYPE_OF[event.type];
+    if (event.type === 'link_ended' && event.reason !== 'revoked') continue;
     if (type === undefined || (event.type.startsWith('share_') && command.type !== 'record_share')) continue;
     const fetched = command.type === 'record_share' ? contentOf(state, command.payload) : undefined;
     // A copy that stays beside a newer version is told anew: nothing was fetched. Whoever fetches one begins in part.

@@ -9,6 +9,7 @@ import { MtError } from '../../codec/errors.ts';
 import { addUser, logIn, requireRoomForUser } from './accounts.ts';
 import { requireNoWait } from './attempts.ts';
 import { toHex } from './bytes.ts';
+import { requireUnusedKey } from './gateway/sessions.ts';
 import { manages, requireGroup, requireManager, requireNotBarred, requireTreeRules } from './guards.ts';
 import { INVITATIONS_PER_USER_MAX, PEOPLE_SINCE } from './limits.ts';
 import { Exclusion, type Group, Invitation, Member, type User } from './records.ts';
@@ -62,7 +63,9 @@ export const invitationRules = {
     const known = state.users.get(login.user_id);
     if (known === undefined || !isIn(invitation, known)) requireAdmits(state, invitation, login.user_id);
     if (known === undefined && password !== null) {
-      requireNoWait(state, { userId: login.user_id, fingerprint: tx.actor.fingerprint!, remote: login.remote });
+      const { user_id: userId, remote, browser } = login;
+      requireNoWait(state, { userId, fingerprint: tx.actor.fingerprint!, remote, visitor: browser?.visitor });
+      if (browser) requireUnusedKey(state, known, browser.fingerprint);
       requireRoomForUser(state);
       addUser(tx, login.user_id, password);
       if (invitation.group === null) state.useInvitation(invitation);

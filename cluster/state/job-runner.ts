@@ -1,6 +1,8 @@
 // Runs jobs (jobs.ts) within the budget of one command.
+
 import { erase } from './dissolving.ts';
 import { expireGroup, isDayOver, passDay, shrinkToQuota, sweep } from './expiry.ts';
+import { isExpiryDue } from './gateway/links.ts';
 import { addJob, type Job, type JobKey, removeJob } from './jobs.ts';
 import { bequeath, settleOrphans } from './leaving.ts';
 import { hasOldRules } from './limits.ts';
@@ -35,7 +37,12 @@ const STEPS: Readonly<Record<JobKey['kind'], Step>> = {
 
 /** Whether the leader should log `expire`. @param elapsedMs as `State.elapsed` */
 export function isWorkDue(state: State, elapsedMs: number): boolean {
-  return state.jobs.size > 0 || hasExpiredLock(state, elapsedMs) || isDayOver(state, elapsedMs);
+  return (
+    state.jobs.size > 0 ||
+    hasExpiredLock(state, elapsedMs) ||
+    isDayOver(state, elapsedMs) ||
+    isExpiryDue(state, elapsedMs)
+  );
 }
 
 /** After a command's rule: runs the jobs that it has started, and after `expire` the others too. */

@@ -111,6 +111,12 @@ export const FREE_FAILURES_PER_ADDRESS = 20;
 export const LOGIN_WAIT_FIRST_MS = SECOND_MS;
 /** Long enough to stop guessing, short enough that nobody can lock another user out for good. */
 export const LOGIN_WAIT_MAX_MS = 5 * MINUTE_MS;
+/**
+ * For all visitors of gateways together, at one account or link. One address fails once in LOGIN_WAIT_MAX_MS, so it makes the others wait
+ * for a tenth of the time at most.
+ */
+export const FREE_FAILURES_OF_VISITORS = 50;
+export const VISITORS_WAIT_MAX_MS = 30 * SECOND_MS;
 /** Failures are forgotten after this much quiet. */
 export const FAILURES_FORGOTTEN_MS = HOUR_MS;
 /** Addresses, and names that no user has, whose failures are remembered; the longest quiet one makes room. */

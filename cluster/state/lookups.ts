@@ -5,6 +5,7 @@ import type { Address } from '../../codec/ids.ts';
 import type { PeerInfo } from '../../codec/reach.ts';
 import { addressOf } from './accounts.ts';
 import { fromHex } from './bytes.ts';
+import type { Link } from './gateway/records.ts';
 import { findSession, isBarred, requireSession } from './guards.ts';
 import { peerInfo, type ShortfallOf } from './queries.ts';
 import type { State } from './state.ts';
@@ -69,14 +70,17 @@ export function mayUse(state: State, groupId: string, actor: Actor): boolean {
   return group !== undefined && daemon !== undefined && group.members.has(daemon.user.id) && !isBarred(group, daemon);
 }
 
-/** Whether whoever holds a ticket of this group on that daemon is still logged in there, and a member. */
+/** Whether whoever holds a ticket of this group on that daemon is still logged in there, and a member. A link counts as its maker's login. */
 export function standingOfHolder(
   state: State,
   { user_id, fingerprint, group_id }: Omit<ShareKey, 'file_name'>,
 ): 'valid' | 'logged_out' | 'left' {
-  const session = state.sessionsByFingerprint.get(fingerprint);
-  if (session?.daemon.user.id !== user_id) return 'logged_out';
-  return mayUse(state, group_id, { fingerprint, session: session.id }) ? 'valid' : 'left';
+  const daemon = state.users.get(user_id)?.daemons.get(fingerprint);
+  if (!daemon?.session) {
+    const isMeant = ({ terms }: Link) => terms.fingerprint === fingerprint && terms.maker.id === user_id;
+    return state.gateway.linksIn(group_id).some(isMeant) ? 'valid' : 'logged_out';
+  }
+  return isMember(state, group_id, user_id) && !isBarred(state.groups.get(group_id)!, daemon) ? 'valid' : 'left';
 }
 
 /** Names one sharer of one file. */

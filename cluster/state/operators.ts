@@ -36,7 +36,8 @@ export const operatorRules = {
   /** Ends all of the user's sessions, which locks out anybody who had the old password. */
   reset_password(tx, { user_id, password }) {
     const user = requireUser(tx.state, user_id);
-    endSessions(tx, user);
+    // A spool has no rights, and may hold the only copy of an upload.
+    endSessions(tx, user, 'spool');
     forgiveUser(tx.state, user);
     tx.state.setPassword(user, storedPassword(password, tx.index));
     tx.emit({ type: 'password_changed', user_id });
@@ -53,8 +54,10 @@ export const operatorRules = {
   },
 } satisfies Partial<Rules>;
 
-function endSessions(tx: Transaction, user: User): void {
-  for (const { session } of [...user.daemons.values()]) if (session !== null) endSession(tx, session, 'revoked');
+function endSessions(tx: Transaction, user: User, except?: 'spool'): void {
+  for (const { session } of [...user.daemons.values()]) {
+    if (session !== null && (!except || session.gateway?.kind !== except)) endSession(tx, session, 'revoked');
+  }
 }
 
 function requireUser(state: State, userId: string): User {

@@ -27,20 +27,34 @@ interface OfPath extends OfGroup {
 
 export function findEntry(state: State, actor: Actor, params: OfPath) {
   const { group, revision } = groupAt(state, actor, params);
-  for (let path = params.path; group.tree && path !== ''; path = parentOf(path)) {
+  return { revision, entry: entryIn(state, group, params.path, revision) };
+}
+
+/** The entry at the path, or else the file, bundle or link among its ancestors. */
+export function entryIn(state: State, group: Group, wanted: string, revision: number): PathRow | null {
+  for (let path = wanted; group.tree && path !== ''; path = parentOf(path)) {
     const entry = rowAt(
       state,
       group,
       recordsAt(state, wholeTree(state, group), path, { since: revision, until: revision }),
       revision,
     );
-    if (entry) return { revision, entry: path === params.path || entry.kind !== 'directory' ? entry : null };
+    if (entry) return path === wanted || entry.kind !== 'directory' ? entry : null;
   }
-  return { revision, entry: null };
+  return null;
 }
 
 export function listDirectory(state: State, actor: Actor, params: OfPath & { readonly from: string | null }) {
   const { group, revision } = groupAt(state, actor, params);
+  return directoryIn(state, group, { ...params, revision });
+}
+
+export function directoryIn(
+  state: State,
+  group: Group,
+  params: { path: string; revision: number; from: string | null },
+) {
+  const { revision } = params;
   const entries: PathRow[] = [];
   let bytes = 0;
   const window = { since: revision, until: revision };

@@ -2,10 +2,12 @@
 // codec/logged-commands.ts. A schema that has been released only gains optional fields: logs live on.
 // No payload holds a password, a key or a ticket; manifests travel beside the entry, here is only what they say.
 import * as v from 'valibot';
+import { browserSchema, spoolPayloads, uploadEntries, visitorSchema } from '../../codec/gateway-rpc.ts';
 import {
   addressSchema,
   bytesSchema,
   countSchema,
+  fileNameSchema,
   fingerprintSchema,
   idSchema,
   sha1Schema,
@@ -14,6 +16,7 @@ import {
 } from '../../codec/ids.ts';
 import { invitationIdSchema } from '../../codec/invitation.ts';
 import { HOST_LENGTH_MAX, PIECE_COUNT_MAX, PIECE_SIZE_MAX, PIECE_SIZE_MIN } from '../../codec/limits.ts';
+import { gatewayUrlSchema, linkIdSchema, newLinkEntries } from '../../codec/link-api.ts';
 import { loggedCommands, ofFile, payloadsOf } from '../../codec/logged-commands.ts';
 import { BATCH_ITEMS_MAX, commitEntries, stepSchema } from '../../codec/tree-rpc.ts';
 import { EXPIRED_PER_COMMAND_MAX } from './limits.ts';
@@ -63,6 +66,8 @@ export const payloads = {
     /** Where peers reach this daemon. */
     address: addressSchema,
     remote: remoteSchema,
+    /** Since rules 4: through a gateway. */
+    browser: v.optional(browserSchema),
   }),
   /** A wrong password, or an unknown user: both look the same and count the same. */
   login_failed: v.strictObject({
@@ -70,6 +75,8 @@ export const payloads = {
     remote: remoteSchema,
     /** Since rules 2: its secret was shown. */
     invitation_id: v.optional(invitationIdSchema),
+    /** Since rules 4: through a gateway. */
+    visitor: v.optional(visitorSchema),
   }),
   /** `login`, and into a group; the secret was hashed by the receiving tracker. A password: of a new account, else null. */
   join: v.strictObject({
@@ -81,6 +88,8 @@ export const payloads = {
     session: tokenSchema,
     address: addressSchema,
     remote: remoteSchema,
+    /** Since rules 4: through a gateway. */
+    browser: v.optional(browserSchema),
   }),
   accept_invitation: v.strictObject({ invitation_id: invitationIdSchema, secret_hash: sha256Schema }),
   /** From the leader: these daemons were reported by no tracker for a lease's length. */
@@ -99,6 +108,26 @@ export const payloads = {
   replace_file: v.strictObject({ ...ofManifest, replaces: v.nullable(sha256Schema) }),
   /** Since rules 3: commit-payload.ts. */
   commit: v.strictObject({ ...ofCommit, steps: v.pipe(v.array(loggedStepSchema), v.maxLength(BATCH_ITEMS_MAX)) }),
+
+  // Since rules 4: codec/gateway-rpc.ts.
+  create_link: v.strictObject({
+    ...newLinkEntries,
+    secret_hash: sha256Schema,
+    fingerprint: fingerprintSchema,
+    password: v.nullable(passwordHashSchema),
+  }),
+  unlock_failed: v.strictObject({ link_id: linkIdSchema, remote: remoteSchema, visitor: visitorSchema }),
+  upload: v.strictObject({ ...uploadEntries, ...ofContent }),
+  /** The receiving tracker has checked the proof of the link's password. */
+  link_upload: v.strictObject({
+    secret_hash: sha256Schema,
+    name: fileNameSchema,
+    address: addressSchema,
+    ...ofContent,
+  }),
+  ...spoolPayloads,
+  /** From an operator. */
+  set_gateway_url: v.strictObject({ url: v.nullable(gatewayUrlSchema) }),
 
   /** From an operator, who holds the cluster key: how much one user may have. */
   set_limits: v.strictObject({

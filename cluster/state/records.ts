@@ -8,6 +8,7 @@
  *    └──< Member >── Group ──< Entry
  */
 
+import type { GatewaySession } from './gateway/records.ts';
 import { type Compare, compareText, Ordered } from './ordered.ts';
 import type { Row } from './storage/content-hash.ts';
 import type { StateRecord } from './storage/record-store.ts';
@@ -36,6 +37,9 @@ export const TABLE = {
   lock: 33,
   job: 34,
   day: 35,
+  link: 50,
+  linkPolicy: 51,
+  gatewayUrl: 52,
   exclusion: 60,
   retirement: 61,
 } as const;
@@ -89,6 +93,7 @@ export class User implements StateRecord {
   readonly daemons = new Ordered<Daemon, string>(byDaemon);
   ownedGroups = 0;
   readonly invitations = new Map<string, Invitation>();
+  /** Of computers only. */
   sessionCount = 0;
   onlineCount = 0;
 
@@ -376,6 +381,8 @@ export class Session implements StateRecord {
   online: boolean;
   /** Log index of the last login or resume: an expiry that names an older one changes nothing. */
   epoch: number;
+  /** Since rules 4; null for a computer's. Set before it is added to the state. */
+  gateway: GatewaySession | null = null;
 
   constructor(id: string, daemon: Daemon, since: number, host: string, port: number, epoch: number) {
     this.id = id;
@@ -388,7 +395,8 @@ export class Session implements StateRecord {
   }
 
   row(): Row {
-    const { id, daemon, since, host, port, online, epoch } = this;
-    return [TABLE.session, id, daemon.user.id, daemon.fingerprint, since, host, port, online, epoch];
+    const { id, daemon, since, host, port, online, epoch, gateway } = this;
+    const row = [TABLE.session, id, daemon.user.id, daemon.fingerprint, since, host, port, online, epoch];
+    return gateway ? [...row, gateway.kind, gateway.name, gateway.endsAt] : row;
   }
 }

@@ -8,6 +8,7 @@ import { encodeCbor } from '../../codec/cbor.ts';
 import { invariant } from './bytes.ts';
 import { Callers } from './callers.ts';
 import type { Day } from './expiry.ts';
+import { GatewayRecords } from './gateway/records.ts';
 import { Jobs } from './jobs.ts';
 import { Keepers } from './keepers.ts';
 import { FILES_PER_USER_DEFAULT, GROUPS_PER_USER_AT_FIRST, JOB_ROWS_PER_COMMAND, PEOPLE_SINCE } from './limits.ts';
@@ -63,6 +64,7 @@ export class State extends Callers {
   readonly spans: Spans;
   readonly events: Events;
   readonly revisions: Revisions;
+  readonly gateway: GatewayRecords;
 
   limits: UserLimits = { groupsPerUser: GROUPS_PER_USER_AT_FIRST, filesPerUser: FILES_PER_USER_DEFAULT };
   /** Null: as DEFAULT_POLICY says. */
@@ -81,7 +83,7 @@ export class State extends Callers {
   readonly days: Day[] = [];
   readonly folders = new Ordered<Folder, FolderKey>(byFolder);
   readonly sessions = new Map<string, Session>();
-  /** A daemon has one session at most. */
+  /** A daemon has one session at most. A gateway's spools are not here. */
   readonly sessionsByFingerprint = new Map<string, Session>();
   readonly invitations = new Map<string, Invitation>();
   /** Local: the index of the snapshot of an earlier release that this state descends from; 0 if there is none. */
@@ -108,6 +110,7 @@ export class State extends Callers {
     this.spans = new Spans(this);
     this.events = new Events(this);
     this.revisions = new Revisions(this);
+    this.gateway = new GatewayRecords(this.records);
   }
 
   /** Runs one command, or one step of a conversion. After an exception the state must be loaded anew. */
@@ -318,15 +321,16 @@ export class State extends Callers {
     invariant(daemon.session === null, 'a daemon has one session');
     daemon.session = session;
     this.sessions.set(session.id, session);
-    this.sessionsByFingerprint.set(daemon.fingerprint, session);
-    daemon.user.sessionCount++;
-    if (session.online) daemon.user.onlineCount++;
+    if (session.gateway?.kind !== 'spool') this.sessionsByFingerprint.set(daemon.fingerprint, session);
+    if (session.gateway) this.gateway.addSession(session);
+    else daemon.user.sessionCount++;
+    if (session.online && isPersonal(session)) daemon.user.onlineCount++;
     this.records.insert(session);
   }
 
   setOnline(session: Session, host: string, port: number, epoch: number): void {
     this.records.update(session);
-    if (!session.online) session.daemon.user.onlineCount++;
+    if (!session.online && isPersonal(session)) session.daemon.user.onlineCount++;
     session.online = true;
     session.host = host;
     session.port = port;
@@ -335,7 +339,7 @@ export class State extends Callers {
 
   setOffline(session: Session): void {
     this.records.update(session);
-    if (session.online) this.#wentOffline(session.daemon);
+    if (session.online && isPersonal(session)) this.#wentOffline(session.daemon);
     session.online = false;
   }
 
@@ -344,9 +348,10 @@ export class State extends Callers {
     const { daemon } = session;
     daemon.session = null;
     this.sessions.delete(session.id);
-    this.sessionsByFingerprint.delete(daemon.fingerprint);
-    daemon.user.sessionCount--;
-    if (session.online) this.#wentOffline(daemon);
+    if (session.gateway?.kind !== 'spool') this.sessionsByFingerprint.delete(daemon.fingerprint);
+    if (session.gateway) this.gateway.removeSession(session);
+    else daemon.user.sessionCount--;
+    if (session.online && isPersonal(session)) this.#wentOffline(daemon);
     this.dropIdle(daemon);
   }
 
@@ -388,6 +393,11 @@ export class State extends Callers {
     this.records.delete(daemon);
     user.daemons.delete(fingerprint);
   }
+}
+
+/** A spool is online without its user. */
+function isPersonal({ gateway }: Session): boolean {
+  return gateway?.kind !== 'spool';
 }
 
 /** 32 bytes that two nodes share exactly when their states at this index have the same content. Ask between two commands. */

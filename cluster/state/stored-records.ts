@@ -1,11 +1,13 @@
 // Reads each record's `row()` back. A new kind of record needs one loader here, after the loaders of the records that it names.
 
 import * as v from 'valibot';
+import { linkMakersSchema, linkModeSchema } from '../../codec/link-api.ts';
 import { folderModeSchema, folderStateSchema } from '../../codec/tree-rpc.ts';
 import { Client, FAILURE_KINDS, Failures, StoredReply } from './caller-records.ts';
 import { addRetirement } from './computers.ts';
 import { addDay, Day } from './expiry.ts';
 import { addFolder } from './folders.ts';
+import { GATEWAY_SESSION_KINDS, GatewayUrl, Link, LinkPolicy } from './gateway/records.ts';
 import { addIgnoreRule } from './ignore-rules.ts';
 import { addJob, JOB_KINDS, Job } from './jobs.ts';
 import { addKeeper, Keeper } from './keepers.ts';
@@ -163,13 +165,16 @@ export const RECORD_LOADERS: readonly Loader[] = [
   ),
   loader(
     TABLE.session,
-    ['text', 'text', 'text', 'count', 'text', 'count', 'flag', 'count'],
-    (found, [, id, user, fingerprint, since, host, port, online, epoch]) => {
+    ['text', 'text', 'text', 'count', 'text', 'count', 'flag', 'count', 'text', 'text', 'count'],
+    (found, [, id, user, fingerprint, since, host, port, online, epoch, kind = '', name, endsAt]) => {
       const daemon = found.daemon(user, fingerprint);
       if (daemon.session !== null) throw damaged('a daemon has two sessions');
       const session = Object.assign(new Session(id, daemon, since, host, port, epoch), { online });
+      if (kind !== '')
+        session.gateway = { kind: known(GATEWAY_SESSION_KINDS.find((one) => one === kind)), name, endsAt };
       return added(session, (one) => found.state.addSession(one));
     },
+    8,
   ),
   loader(
     TABLE.client,
@@ -261,6 +266,32 @@ export const RECORD_LOADERS: readonly Loader[] = [
       const job = new Job({ kind: known(JOB_KINDS.find((kind) => kind === name)), tree, subject });
       return added(Object.assign(job, { by, until, cursor, turn }), (one) => addJob(state, one));
     },
+  ),
+  loader(
+    TABLE.link,
+    [
+      ...(['text', 'text', 'text', 'text', 'text', 'text', 'flag', 'text', 'count'] as const),
+      ...(['count', 'count', 'count', 'count', 'count', 'count'] as const),
+      ...(['count', 'count', 'count', 'text', 'text'] as const),
+    ],
+    (found, [, id, group, maker, secretHash, fingerprint, path, isDirectory, mode, revision, ...more]) => {
+      const [endsAt, expiresAt, filesMax, bytesMax, files, bytes, n = 0, r, p, salt, hash] = more;
+      const link = new Link({
+        ...{ id, group: found.group(group), maker: found.user(maker), secretHash, fingerprint, path, isDirectory },
+        ...{ revision, endsAt, expiresAt, filesMax, bytesMax },
+        mode: known(linkModeSchema.options.find((one) => one === mode)),
+        password: n === 0 ? null : { n, r, p, salt, hash, version: 0 },
+      });
+      return added(Object.assign(link, { files, bytes }), (one) => found.state.gateway.addLink(one));
+    },
+    15,
+  ),
+  loader(TABLE.linkPolicy, ['text', 'text'], ({ state }, [, group, makers]) => {
+    const policy = new LinkPolicy(group, known(linkMakersSchema.options.find((one) => one === makers)));
+    return added(policy, (one) => state.gateway.setPolicy(one));
+  }),
+  loader(TABLE.gatewayUrl, ['text'], ({ state }, [, url]) =>
+    added(new GatewayUrl(url), (one) => state.gateway.setUrl(one)),
   ),
   loader(TABLE.day, ['count', 'count'], ({ state }, [, index, elapsed]) =>
     added(new Day(index, elapsed), (one) => addDay(state, one)),

@@ -19,10 +19,11 @@
  */
 import type { ErrorWire } from '../../codec/errors.ts';
 import type { Address } from '../../codec/ids.ts';
+import type { LinkMakers } from '../../codec/link-api.ts';
 import type { Result } from '../../codec/rpc-types.ts';
 import type { TrackerApi } from '../../codec/tracker-rpc.ts';
 import type { CommandType, Payloads } from './payloads.ts';
-import type { Role } from './records.ts';
+import type { Role, Session } from './records.ts';
 
 export type { CommandType, PasswordHash, Payloads } from './payloads.ts';
 
@@ -38,6 +39,8 @@ export interface Actor {
   readonly fingerprint: string | null;
   /** The session that the request names; `apply` checks that it is this daemon's. */
   readonly session: string | null;
+  /** For reads only, and never from the wire: `delegateOf` in gateway/sessions.ts. */
+  readonly delegate?: Session;
 }
 
 /** The actor of a read. */
@@ -93,6 +96,8 @@ export interface Applied {
  * (its shares stay available and its transfers need no cut).
  */
 export type SessionEnd = 'logout' | 'revoked' | 'replaced' | 'renewed';
+
+export type LinkEnd = 'revoked' | 'expired' | 'forfeited' | 'purged';
 
 interface OfUser {
   readonly user_id: string;
@@ -191,6 +196,18 @@ export type StateEvent =
       readonly invitation_id: string;
       readonly group_id: string | null;
     } & OfUser)
+  /** `file_name` is '' for a link to the whole group. */
+  | ({ readonly type: 'link_made'; readonly link_id: string } & OfFile & OfUser)
+  /** Cut the transfers of the maker under this key. */
+  | ({
+      readonly type: 'link_ended';
+      readonly link_id: string;
+      readonly maker: string;
+      readonly fingerprint: string;
+      readonly reason: LinkEnd;
+    } & OfFile)
+  | ({ readonly type: 'links_allowed'; readonly allow: LinkMakers } & OfGroup)
+  | { readonly type: 'gateway_changed'; readonly url: string | null }
   /** By an operator. What was the user's has ended with events of its own, before this one. */
   | ({ readonly type: 'user_removed' } & OfUser)
   | {

@@ -22,6 +22,7 @@ import { guardHandlers } from './guard.ts';
 import { ignoreHandlers } from './ignore.ts';
 import { invitationHandlers } from './invitations.ts';
 import { keepHandlers } from './keeps.ts';
+import { linkHandlers } from './links.ts';
 import { listenPrivately } from './listen.ts';
 import { lockHandlers } from './locks.ts';
 import { previewHandlers } from './previews.ts';
@@ -69,6 +70,7 @@ export class ControlServer {
       ...folderHandlers(context),
       ...fetchInPlaceHandlers(context),
       ...lockHandlers(context),
+      ...linkHandlers(context),
       ...guardHandlers(context),
       ...ignoreHandlers(context),
       ...previewHandlers(context),

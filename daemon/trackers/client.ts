@@ -127,7 +127,7 @@ export class TrackerClient {
     params: CommandParams<M>,
     settings: CommandSettings = {},
   ): Promise<Result<TrackerApi, M>> {
-    const session = WITHOUT_SESSION.has(method) ? {} : { session: this.#requireSession(settings) };
+    const session = this.#sessionFor(method, settings);
     const attempts = this.#begin(method, settings);
     const own = settings.request ? null : await this.#takeId(attempts);
     try {
@@ -156,7 +156,7 @@ export class TrackerClient {
     params: Omit<Params<TrackerApi, M>, 'session'>,
     settings: CallSettings = {},
   ): Promise<Result<TrackerApi, M>> {
-    const session = WITHOUT_SESSION.has(method) ? {} : { session: this.#requireSession(settings) };
+    const session = this.#sessionFor(method, settings);
     const full = { ...session, ...params } as unknown as Params<TrackerApi, M>;
     return this.#read(method, full, this.#begin(method, settings));
   }
@@ -167,7 +167,7 @@ export class TrackerClient {
     params: ReadParams<M>,
     settings: { readonly timeoutMs: number; readonly signal: AbortSignal },
   ): Promise<{ answer: Result<TrackerApi, M>; local: Address } | null> {
-    const full = { session: this.#requireSession({}), ...params } as unknown as Params<TrackerApi, M>;
+    const full = { ...this.#sessionFor(method, {}), ...params } as unknown as Params<TrackerApi, M>;
     const link = await this.#connector.extraLink(settings.signal);
     try {
       return link && { answer: await link.rpc.call(method, full, settings), local: link.local };
@@ -220,7 +220,7 @@ export class TrackerClient {
     onEvent: (event: EventOf<TrackerApi, M>) => void,
     signal: AbortSignal,
   ): Promise<void> {
-    const full = { session: this.#requireSession({}), ...params } as unknown as Params<TrackerApi, M>;
+    const full = { ...this.#sessionFor(method, {}), ...params } as unknown as Params<TrackerApi, M>;
     const either = AbortSignal.any([signal, this.#closing.signal]);
     while (!either.aborted) {
       try {
@@ -263,6 +263,10 @@ export class TrackerClient {
     for (const { address } of this.#options.settings.get('members') ?? []) known.set(formatAddress(address), address);
     for (const address of [...this.#options.addresses, ...this.hints]) known.set(formatAddress(address), address);
     return [...known.values()];
+  }
+
+  #sessionFor(method: string, settings: CallSettings): { session?: string } {
+    return WITHOUT_SESSION.has(method) ? {} : { session: this.#requireSession(settings) };
   }
 
   #requireSession(settings: CallSettings): string {

@@ -486,6 +486,8 @@ test('every command that asks the daemon has a case here', () => {
     'lock',
     'unlock',
     'list_locks',
+    'link',
+    'gateway',
     'wait',
     'ignore',
     'status',

@@ -69,6 +69,17 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
       '`--entries-total`; no limit in an upgraded cluster',
     ],
   ],
+  'Links and the gateway': [
+    ['life of a link', time(codec.LINK_LIFE_MS_MAX), `${codec.LINK_DAYS_DEFAULT} days by default`],
+    ['links of one user', count(codec.LINKS_PER_USER_MAX), `${count(codec.LINKS_PER_GROUP_MAX)} in one group`],
+    [
+      'what an upload link takes',
+      `${count(codec.LINK_UPLOAD_FILES_DEFAULT)} files, ${size(codec.LINK_UPLOAD_BYTES_DEFAULT)}`,
+      `\`--max-files\` (up to ${count(codec.LINK_UPLOAD_FILES_MAX)}), \`--max-size\``,
+    ],
+    ['browser and WebDAV sessions of one user', count(codec.BROWSERS_PER_USER_MAX), 'the oldest idle one makes room'],
+    ["life of a browser's session", time(codec.BROWSER_LIFE_MS), `${time(codec.WEBDAV_LIFE_MS)} for WebDAV`],
+  ],
   Folders: [
     ['synced, kept and watched directories of one daemon', count(FOLDERS_MAX), ''],
     ['folders of one member in one group', count(state.FOLDERS_PER_MEMBER_MAX), 'over all computers'],

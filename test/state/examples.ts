@@ -87,11 +87,32 @@ const PAYLOADS: Payloads = {
   make_admin: { ...G, user_id: 'bob' },
   name_computer: { name: 'laptop' },
   retire_computer: { ...G, user_id: 'bob', fingerprint: FINGERPRINT },
+  set_gateway_url: { url: 'https://files.example.org' },
+  allow_links: { ...G, allow: 'admins' },
+  create_link: {
+    ...{ ...G, path: 'a', mode: 'upload', life_ms: 86_400_000, files_max: 10, bytes_max: 1_000_000 },
+    ...{ secret_hash: manifest_hash, fingerprint: fingerprintOf('link'), password: passwordOf('link') },
+  },
+  unlock_failed: { link_id: INVITATION, remote: '192.0.2.7', visitor: '198.51.100.1' },
+  link_upload: { secret_hash: manifest_hash, name: 'Größe.txt', address: ADDRESS, ...content },
+  revoke_link: { ...G, link_id: INVITATION },
+  edit_tree: { ...G, path: 'a', to: 'b' },
+  upload: {
+    ...{ ...G, path: 'a/b', expect: 0, mtime_ms: START_MS, ...content },
+    holder: { fingerprint: fingerprintOf('gateway'), address: ADDRESS },
+  },
+  resume_spools: { address: ADDRESS },
+  release_spooled: {
+    ...{ ...G, user_id: 'alice', release: [], hold: [], evict: [{ hash: manifest_hash, others: 1, by: [0] }] },
+    proof: { asked_at: 7, confirmers: [FINGERPRINT] },
+  },
+  end_spool: { user_id: 'alice' },
 };
 
 const CLUSTER: readonly CommandType[] = [
   'expire',
   'set_limits',
+  'set_gateway_url',
   'upgrade',
   'reset_password',
   'remove_group',

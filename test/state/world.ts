@@ -71,7 +71,14 @@ export function closeState(state: State): void {
   databases.get(state)!.close();
 }
 
-type ClusterCommand = 'expire' | 'set_limits' | 'upgrade' | 'remove_user' | 'reset_password' | 'remove_group';
+type ClusterCommand =
+  | 'expire'
+  | 'set_limits'
+  | 'set_gateway_url'
+  | 'upgrade'
+  | 'remove_user'
+  | 'reset_password'
+  | 'remove_group';
 
 /** What a secret is to the log. */
 export const secretHashOf = (secret: string) => bytesOf(`secret ${secret}`, 32);

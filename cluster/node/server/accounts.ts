@@ -1,9 +1,10 @@
 // Methods with a password. It is hashed or checked here, off the event loop. The log gets only the hash, or whether the password was
 // right.
 import { MtError } from '../../../codec/errors.ts';
+import { type BrowserLogin, GATEWAY_SINCE } from '../../../codec/gateway-rpc.ts';
 import { credentials, isKnownDevice, loginWaitMs, requireSessionInfo, tooManyAttempts } from '../../state/lookups.ts';
 import type { State } from '../../state/state.ts';
-import { proposeAs, type Speaker } from './commands.ts';
+import { proposeAs, requireRules, type Speaker } from './commands.ts';
 import type { Caller, Handler, ServerContext } from './context.ts';
 import { randomToken } from './tokens.ts';
 
@@ -30,19 +31,32 @@ export function similarUser({ users }: State, userId: string): string | null {
   return null;
 }
 
-const login: Handler<'login'> = async (context, caller, params, { timeoutMs }) => {
+const login: Handler<'login' | 'browser_login'> = async (context, caller, params, { timeoutMs }) => {
   const { request, user_id, password, address } = params;
+  const { browser, visitor } = await throughGateway(context, params, timeoutMs);
   const speaker = { request, session: null, fingerprint: caller.fingerprint };
-  const passwordVersion = await verify(context, caller, speaker, user_id, password, timeoutMs);
+  const passwordVersion = await verify(context, caller, speaker, user_id, password, timeoutMs, visitor);
   const payload = {
     user_id,
     password_version: passwordVersion,
     session: randomToken(),
     address,
     remote: caller.remote,
+    ...browser,
   };
   return proposeAs(context.engine, speaker, 'login', payload, { timeoutMs });
 };
+
+/** The fields that a login through a gateway adds to the log's entries for its success and its failure. */
+export async function throughGateway(
+  context: ServerContext,
+  params: { user_id: string; browser?: BrowserLogin },
+  timeoutMs: number,
+) {
+  const { browser } = params;
+  if (browser) await requireRules(context, GATEWAY_SINCE, 'A login through a gateway', timeoutMs);
+  return { browser: browser && { browser }, visitor: browser ? { visitor: browser.visitor } : {} };
+}
 
 const changePassword: Handler<'change_password'> = async (context, caller, params, { timeoutMs }) => {
   const { request, session, old_password, new_password } = params;
@@ -57,7 +71,7 @@ const changePassword: Handler<'change_password'> = async (context, caller, param
 
 /**
  * The version of the password that was verified.
- * @param shown an invitation whose secret the caller has.
+ * @param shown an invitation whose secret the caller has, and the address that a gateway reports.
  * @throws MtError BAD_CREDENTIALS, the same and after the same time for an unknown user; TOO_MANY_ATTEMPTS.
  */
 export async function verify(
@@ -67,20 +81,26 @@ export async function verify(
   userId: string,
   password: string,
   timeoutMs: number,
-  shown: { invitation_id?: string } = {},
+  shown: { invitation_id?: string; visitor?: string } = {},
 ): Promise<number> {
   await engine.readBarrier(timeoutMs); // the account may have been made a moment ago, on another tracker
-  const attempt = { userId, fingerprint, remote, invitationId: shown.invitation_id };
+  const attempt = { userId, fingerprint, remote, invitationId: shown.invitation_id, visitor: shown.visitor };
   // Refused before any work, and before the log: a flood of guesses must cost us little.
   const waitMs = loginWaitMs(state(), attempt, clock.elapsedMs);
   if (waitMs > 0) throw tooManyAttempts(waitMs);
   const stored = credentials(state(), userId);
   // A known device has its own lane, even if unknown ones share its address.
-  const asker = isKnownDevice(state(), attempt) ? fingerprint : remote;
+  const asker = isKnownDevice(state(), attempt) ? fingerprint : shown.visitor ? `${remote} visitors` : remote;
   if (await passwords.verify(password, stored, asker)) return stored!.version;
   // Logged, so that the count survives a failover; the state machine answers with the right error.
   await proposeAs(engine, speaker, 'login_failed', { user_id: userId, remote, ...shown }, { timeoutMs });
   throw new MtError('INTERNAL', 'A failed login was accepted');
 }
 
-export const accountHandlers = { create_user: createUser, find_user: findUser, login, change_password: changePassword };
+export const accountHandlers = {
+  create_user: createUser,
+  find_user: findUser,
+  login,
+  browser_login: login,
+  change_password: changePassword,
+};

@@ -3,13 +3,14 @@
 import { isIP } from 'node:net';
 import { MtError } from '../../../codec/errors.ts';
 import { type Address, plainHost } from '../../../codec/ids.ts';
+import type { PeerCall } from '../../../codec/reach.ts';
 import { locateFile } from '../../state/locating.ts';
 import { sessionInfo } from '../../state/lookups.ts';
-import type { Handler } from './context.ts';
+import type { Handler, ServerContext } from './context.ts';
 
 export const callPeer: Handler<'call_peer'> = async (context, caller, params, { timeoutMs }) => {
-  const { session, group_id, file_name, version, manifest_hash, fingerprint, call, ticket } = params;
-  const { budgets, calls, engine, reaches } = context;
+  const { session, group_id, file_name, version, manifest_hash } = params;
+  const { budgets, engine, reaches } = context;
   await engine.readBarrier(timeoutMs);
   const state = context.state();
   const actor = { fingerprint: caller.fingerprint, session };
@@ -17,16 +18,32 @@ export const callPeer: Handler<'call_peer'> = async (context, caller, params, { 
   const { peers } = locateFile(state, actor, { group_id, file_name, version, manifest_hash });
   const { user_id, address } = sessionInfo(state, actor)!;
   budgets.calls.take(user_id, performance.now());
+  const addresses = [address, ...(reaches.of(session)?.addresses ?? [])];
+  return placeCall(context, { user_id, fingerprint: caller.fingerprint, seen: caller.seen, addresses }, peers, params);
+};
+
+interface Calling {
+  readonly user_id: string;
+  /** Of the key that the ticket is for. */
+  readonly fingerprint: string;
+  readonly seen: Address;
+  readonly addresses: readonly Address[];
+}
+
+/** @param peers those that the caller may call. @throws MtError NO_SEEDERS */
+export async function placeCall(
+  { calls, relays, key, medianClock }: ServerContext,
+  { user_id, fingerprint: own, seen, addresses }: Calling,
+  peers: readonly { readonly fingerprint: string }[],
+  { fingerprint, call, ticket, group_id, file_name }: Omit<PeerCall, 'addresses' | 'seen' | 'meeting'>,
+) {
   if (!peers.some((peer) => peer.fingerprint === fingerprint)) throw notThere();
-  const addresses = [address, ...(reaches.of(session)?.addresses ?? [])].filter(isPlain);
-  const { seen } = caller;
-  const pass = { call, user_id, between: [caller.fingerprint, fingerprint] as [string, string] };
-  const meeting = context.relays.meet(pass, context.key.signing, context.medianClock.nowMs());
-  const from = { call, group_id, file_name, fingerprint: caller.fingerprint, ticket, addresses, seen, meeting };
-  const sharerSeen = await calls.call(fingerprint, from);
+  const meeting = relays.meet({ call, user_id, between: [own, fingerprint] }, key.signing, medianClock.nowMs());
+  const from = { call, group_id, file_name, fingerprint: own, ticket, seen, meeting };
+  const sharerSeen = await calls.call(fingerprint, { ...from, addresses: addresses.filter(isPlain) });
   if (!sharerSeen) throw notThere();
   return { seen: sharerSeen, meeting };
-};
+}
 
 /** Whether the host is an IP address, which needs no DNS lookup. */
 function isPlain({ host }: Address): boolean {

@@ -11,6 +11,8 @@ import { accountHandlers } from './accounts.ts';
 import { callPeer } from './call-peer.ts';
 import { commandHandlers } from './commands.ts';
 import type { Caller, HandlerTable, ServerContext } from './context.ts';
+import { linkHandlers } from './gateway/links.ts';
+import { spoolHandlers } from './gateway/spools.ts';
 import { invitationHandlers } from './invitations.ts';
 import { locateBatch } from './locate-batch.ts';
 import { pathHandlers } from './paths.ts';
@@ -32,6 +34,8 @@ const HANDLERS = {
   ...treeHandlers,
   ...rewindHandlers,
   ...pathHandlers,
+  ...linkHandlers,
+  ...spoolHandlers,
   call_peer: callPeer,
   locate_batch: locateBatch,
   watch_file: watchFile,

@@ -7,20 +7,21 @@ import { toHex } from '../../state/bytes.ts';
 import { isIn, isOver, requireInvitation, requireUsable } from '../../state/invitations.ts';
 import type { Invitation } from '../../state/records.ts';
 import type { State } from '../../state/state.ts';
-import { similarUser, verify } from './accounts.ts';
+import { similarUser, throughGateway, verify } from './accounts.ts';
 import { proposeAs, requireRules } from './commands.ts';
 import type { Handler } from './context.ts';
 import { randomToken } from './tokens.ts';
 
-const join: Handler<'join'> = async (context, caller, params, { timeoutMs }) => {
+const join: Handler<'join' | 'browser_join'> = async (context, caller, params, { timeoutMs }) => {
   const { request, invitation_id, user_id, address } = params;
   await requireRules(context, 2, 'join', timeoutMs);
+  const { browser, visitor } = await throughGateway(context, params, timeoutMs);
   const speaker = { request, session: null, fingerprint: caller.fingerprint };
   await context.engine.readBarrier(timeoutMs);
   const invitation = find(context.state(), params);
   const user = context.state().users.get(user_id);
   if (user === undefined || !isIn(invitation, user)) requireUsable(context.state(), invitation);
-  const login = { user_id, session: randomToken(), address, remote: caller.remote };
+  const login = { user_id, session: randomToken(), address, remote: caller.remote, ...browser };
   const ofInvitation = { invitation_id, secret_hash: hashOf(params) };
   if (isAnswered(context.state(), params)) {
     // A retry after a lost answer. The state machine repeats the answer, so the password need not be checked.
@@ -35,7 +36,7 @@ const join: Handler<'join'> = async (context, caller, params, { timeoutMs }) => 
     const payload = { ...ofInvitation, ...login, password, password_version: 0 };
     return proposeAs(context.engine, speaker, 'join', payload, { timeoutMs });
   }
-  const shown = { invitation_id };
+  const shown = { invitation_id, ...visitor };
   const verifying = verify(context, caller, speaker, user_id, params.password, timeoutMs, shown);
   const password_version = await verifying.catch(explain(user_id));
   const payload = { ...ofInvitation, ...login, password: null, password_version };
@@ -88,4 +89,4 @@ function find(state: State, shown: Shown): Invitation {
   return requireInvitation(state, shown.invitation_id, toHex(hashOf(shown)));
 }
 
-export const invitationHandlers = { join, accept_invitation: accept, open_invitation: open };
+export const invitationHandlers = { join, browser_join: join, accept_invitation: accept, open_invitation: open };

@@ -6,7 +6,7 @@ import { groupContent } from '../../../codec/file-reads.ts';
 import { rowsThatFit } from '../../../codec/ids.ts';
 import { PARTIALS_MAX, SHORTFALLS_MAX, TICKET_LIFE_MS, TREE_PROTOCOL_MIN } from '../../../codec/limits.ts';
 import type { CallContext } from '../../../codec/rpc.ts';
-import { CLOCK_SKEW_MS, signTicket } from '../../../codec/ticket.ts';
+import { CLOCK_SKEW_MS, signTicket, type Ticket } from '../../../codec/ticket.ts';
 import { listComputers, listOnlyCopies } from '../../state/computer-queries.ts';
 import type { DamagedIn } from '../../state/copy-queries.ts';
 import { countCopies, listContents, listOnlyHere, overview } from '../../state/copy-queries.ts';
@@ -108,25 +108,21 @@ const locate: Handler<'locate_file'> = async (context, caller, params, { timeout
     params,
     context.leases.shortfallOf,
   );
-  const nowMs = context.medianClock.nowMs();
-  const ticket = {
-    user_id,
-    fingerprint: caller.fingerprint,
-    group_id: params.group_id,
-    epoch,
-    file_name: params.file_name,
-    manifest_hash: file.manifest_hash,
-    not_before: nowMs - CLOCK_SKEW_MS,
-    expires_at: nowMs + TICKET_LIFE_MS,
-  };
+  const { group_id, file_name } = params;
+  const { manifest_hash } = file;
   return {
     file,
     peers: withReach(context, caller, peers),
-    ticket: Uint8Array.from(signTicket(ticket, context.key.signing)),
-    ticket_expires_at: ticket.expires_at,
+    ...ticketFor(context, { user_id, fingerprint: caller.fingerprint, group_id, epoch, file_name, manifest_hash }),
     index: state.index,
   };
 };
+
+export function ticketFor({ medianClock, key }: ServerContext, grant: Omit<Ticket, 'not_before' | 'expires_at'>) {
+  const nowMs = medianClock.nowMs();
+  const ticket = { ...grant, not_before: nowMs - CLOCK_SKEW_MS, expires_at: nowMs + TICKET_LIFE_MS };
+  return { ticket: Uint8Array.from(signTicket(ticket, key.signing)), ticket_expires_at: ticket.expires_at };
+}
 
 const manifest: Handler<'get_manifest'> = async (context, caller, params, { timeoutMs }) => {
   await context.engine.readBarrier(timeoutMs);

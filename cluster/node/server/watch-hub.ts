@@ -208,6 +208,7 @@ const SESSION_EVENTS: ReadonlySet<StateEvent['type']> = new Set([
   'member_left',
   'computer_retired',
   'session_ended',
+  'link_ended',
   'file_removed',
   'file_replaced',
   'file_restored',

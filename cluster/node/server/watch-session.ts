@@ -63,6 +63,10 @@ class SessionStream implements SessionWatcher {
       case 'session_ended':
         this.#sessionEnded(event.user_id, event.fingerprint, event.reason === 'renewed');
         return;
+      case 'link_ended':
+        if (!this.#isIn(event.group_id)) return;
+        this.#draft().revoked.push({ user_id: event.maker, fingerprint: event.fingerprint, group_id: null });
+        return;
       default:
         return;
     }

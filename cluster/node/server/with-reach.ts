@@ -9,9 +9,9 @@ export const REACH_VERSION_MIN = 2;
 /** The same peers, the first REACH_TOLD_MAX of them with their `reach`. */
 export function withReach({ reaches, state }: ServerContext, { version }: Caller, peers: PeerInfo[]): PeerInfo[] {
   if (version() < REACH_VERSION_MIN) return peers;
-  const { sessionsByFingerprint } = state();
+  const { users } = state();
   return peers.map((peer, at) => {
-    const session = at < REACH_TOLD_MAX ? sessionsByFingerprint.get(peer.fingerprint) : undefined;
+    const session = at < REACH_TOLD_MAX ? users.get(peer.user_id)?.daemons.get(peer.fingerprint)?.session : undefined;
     const reach = session && reaches.of(session.id);
     return reach ? { ...peer, reach } : peer;
   });
