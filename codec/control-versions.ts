@@ -6,6 +6,7 @@ import { read } from './control-method.ts';
 import { historyTypeSchema } from './file-reads.ts';
 import { countSchema, fileNameSchema, idSchema, sha1Schema } from './ids.ts';
 import { ofFile, ofGroup } from './logged-commands.ts';
+import { historySinceSchema } from './tree-rpc.ts';
 
 /** For directories only, so that a plain file's row keeps its original shape. */
 export const ofKind = {
@@ -87,7 +88,7 @@ export const versionMethods = {
       ),
     }),
   ),
-  /** `after`: the `cursor` of an earlier answer; null: from the beginning. */
+  /** `after`: the `cursor` of an earlier answer, or as in file-reads.ts. */
   history: read(
     {
       ...ofGroup,
@@ -108,6 +109,9 @@ export const versionMethods = {
         }),
       ),
       cursor: v.nullable(v.string()),
+      /** The answer is full, and further events follow `cursor`. */
+      more: v.optional(v.literal(true)),
+      history_since: historySinceSchema,
     }),
   ),
 };

@@ -53,6 +53,11 @@ export const fileListing = listing(
   { files: v.array(v.strictObject(listedFile)), columns: v.optional(columnsSchema(listedFile)) },
 );
 
+/** As many as release 0.3.0 kept: its daemons read them all into one answer. */
+export const HISTORY_LATEST_EVENTS = 32_768;
+/** The key before all events. */
+export const HISTORY_START = '0.0';
+
 export const historyTypeSchema = v.picklist([
   'published',
   'replaced',
@@ -149,7 +154,10 @@ export const versionReads = {
       ),
     }),
   },
-  /** A group's history, oldest first. `after` is the key of the last known event, even if `next` was null. */
+  /**
+   * A group's history, oldest first. `after` is the key of the last known event, even if `next` was null, or HISTORY_START. Without
+   * `after` and `file_name`, it begins at the latest HISTORY_LATEST_EVENTS.
+   */
   history: listing(
     { ...ofGroup, file_name: v.nullable(fileNameSchema) },
     {

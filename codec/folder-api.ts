@@ -6,7 +6,7 @@ import { groupPathSchema } from './group-path.ts';
 import { countSchema, idSchema } from './ids.ts';
 import { lockLifeSchema, lockRowSchema, ofPath, unlockedSchema } from './lock-api.ts';
 import { ofGroup } from './logged-commands.ts';
-import { ignoreRulesSchema } from './tree-rpc.ts';
+import { historySinceSchema, ignoreRulesSchema } from './tree-rpc.ts';
 
 export const SELECTED_PATHS_MAX = 1_000;
 
@@ -118,6 +118,8 @@ export const folderApi = {
       archived: v.array(v.strictObject({ path: v.string(), file: v.string(), until: countSchema })),
       /** Unix ms. A limit has removed versions that were replaced until then from this computer's archive; null if none. */
       undo_since: v.optional(v.nullable(countSchema)),
+      /** Null also while no tracker answers. */
+      history_since: historySinceSchema,
       /** Absent if there are none, or no tracker answers. */
       locks: v.optional(v.array(lockRowSchema)),
       /** Empty while no tracker answers. */

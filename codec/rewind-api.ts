@@ -1,10 +1,12 @@
 // The control API for rewinds and named snapshots.
 import * as v from 'valibot';
 import { change, pathSchema, read } from './control-method.ts';
+import { pathTextSchema } from './entry-order.ts';
 import { groupPathSchema } from './group-path.ts';
 import { countSchema, idSchema } from './ids.ts';
 import { ofGroup } from './logged-commands.ts';
 import { momentSchema, snapshotRowSchema } from './rewind-rpc.ts';
+import { historySinceSchema } from './tree-rpc.ts';
 
 const pathsSchema = v.array(v.string());
 
@@ -12,6 +14,7 @@ const rewoundSchema = v.strictObject({
   /** The revision that the moment means, and the tree's revision before the rewind. */
   revision: countSchema,
   undo: countSchema,
+  history_since: historySinceSchema,
   /** Files and links, and then directories. A file that gets its old name back is restored, not removed. */
   restored: countSchema,
   removed: countSchema,
@@ -43,6 +46,16 @@ export const rewindApi = {
       dry_run: v.boolean(),
     },
     rewoundSchema,
+  ),
+  /** Protocol 5: restores what was deleted below `path` ('' for all). It fails with the first refusal only if nothing came back. */
+  restore_directory: change(
+    { ...ofGroup, path: pathTextSchema },
+    v.strictObject({
+      files: pathsSchema,
+      links: pathsSchema,
+      directories: pathsSchema,
+      refused: v.nullable(v.strictObject({ count: countSchema, first_reason: v.string() })),
+    }),
   ),
   /** `bytes` null: the default. */
   limit_archive: change({ ...ofGroup, bytes: v.nullable(countSchema) }),

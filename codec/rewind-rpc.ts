@@ -51,8 +51,6 @@ const differenceSchema = v.strictObject({
    * `overridden`: somebody else changed it later. `others`: only other users changed it.
    */
   verdict: v.picklist(['revert', 'thinned', 'unavailable', 'overridden', 'others']),
-  /** With `by_entry`: `before` is a directory that has this path now, and can move back. */
-  moved_to: v.optional(v.strictObject(expected)),
 });
 export type Difference = v.InferOutput<typeof differenceSchema>;
 

@@ -18,7 +18,9 @@ export const DAILY = files(
 export const LONG = files(
   'cluster/admin',
   'cluster/backup-recover',
+  'cluster/checkpoint',
   'cluster/cluster',
+  'cluster/conversion',
   'cluster/damage',
   'cluster/disk-faults',
   'cluster/disk-full',
@@ -28,6 +30,7 @@ export const LONG = files(
   'cluster/planned-stop',
   'cluster/power-cut',
   'cluster/program',
+  'cluster/released-replay',
   'cluster/server',
   'cluster/snapshot',
   'cluster/state-check',

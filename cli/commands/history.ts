@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as Flags from '@oclif/core/flags';
 import type { ControlApi } from '../../codec/control-api.ts';
+import { HISTORY_START } from '../../codec/file-reads.ts';
 import { parentOf, pathOfFileName } from '../../codec/group-path.ts';
 import { requireId } from '../../codec/ids.ts';
 import { TEAMS_SINCE } from '../../codec/limits.ts';
@@ -13,7 +14,7 @@ import { READ_ERRORS } from '../error-sets.ts';
 import { entryExists, isAtOrBelow, withPath } from '../group-paths.ts';
 import { type Burst, burstsOf, describeBurst } from '../render/bursts.ts';
 import { escapeForTerminal } from '../render/escape.ts';
-import { formatTime } from '../render/units.ts';
+import { formatTime, historyStartText } from '../render/units.ts';
 
 type Page = Result<ControlApi, 'history'>;
 
@@ -22,7 +23,7 @@ const FOLLOW_MS = 1_000;
 export default class History extends BaseCommand {
   static override description = `Shows the history of a group, oldest first. Only members can see it.
 
-It tells who published, replaced, renamed, restored or removed a file, and who joined or left. A burst of changes is one line, which ends with the revision before it; --json lists every event, fetches included. The trackers keep only a group's recent events, and fewer fetches than changes.`;
+It tells who published, replaced, renamed, restored or removed a file, and who joined or left. A burst of changes is one line, which ends with the revision before it; --json lists every event, fetches included. The trackers keep a group's events for 30 days.`;
   static override examples = [
     'mt history lab',
     { description: 'Of one file:', command: 'mt history lab report.pdf' },
@@ -46,31 +47,38 @@ It tells who published, replaced, renamed, restored or removed a file, and who j
     const typed = args.file_name === undefined ? null : await this.readPath(group_id, args.file_name, options);
     const path = typed?.path ?? '';
     const wantsRevisions = !this.globals.json && (await this.client()).protocolVersion >= TEAMS_SINCE;
-    const read = (file_name: string | null, after: string | null) =>
-      this.ask('history', { group_id, file_name, after, ...(wantsRevisions && { revisions: true }) });
-    // The trackers select one file's events. Those of a directory are selected here.
+    const read = async (file_name: string | null, after: string | null): Promise<Page> => {
+      const pages: Page['events'][] = [];
+      for (let cursor = after; ; ) {
+        const params = { group_id, file_name, after: cursor, ...(wantsRevisions && { revisions: true }) };
+        const page = await this.ask('history', params);
+        // The trackers select one file's events. Those of a directory are selected here.
+        const isAll = path === '' || file_name !== null;
+        pages.push(isAll ? page.events : page.events.filter((event) => isAtOrBelow(withPath(event).path ?? '', path)));
+        if (!page.more) return { ...page, events: pages.flat() };
+        cursor = page.cursor;
+      }
+    };
     let file_name = typed === null || typed.isDirectory ? null : typed.fileName;
-    let page = await read(file_name, null);
+    let page = await read(file_name, HISTORY_START);
     if (file_name !== null && page.events.length === 0) {
       file_name = null;
-      page = await read(null, null);
+      page = await read(null, HISTORY_START);
     }
-    const eventsOf = ({ events }: Page): Page['events'] =>
-      path === '' || file_name !== null
-        ? events
-        : events.filter((event) => isAtOrBelow(withPath(event).path ?? '', path));
     const linesOf = (events: Page['events']): string[] =>
       burstsOf(events.filter(({ type }) => flags.fetches || type !== 'fetched')).map(lineOf);
 
-    const first = eventsOf(page);
+    const { events: first, history_since = null } = page;
+    if (history_since !== null) this.note(historyStartText(group_id, history_since));
     if (first.length === 0) await this.#explainNothing(group_id, path);
     else if (linesOf(first).length === 0) this.note('There are only fetches. Show them with --fetches.');
     if (flags.fetches && first.some(({ type }) => type === 'fetched')) {
       this.note('The trackers record only some fetches of a large batch, so their counts may be too low.');
     }
-    if (!flags.follow) return this.answer({ events: first.map(withPath) }, () => linesOf(first).join('\n'));
+    if (!flags.follow)
+      return this.answer({ events: first.map(withPath), history_since }, () => linesOf(first).join('\n'));
     for (;;) {
-      const events = eventsOf(page);
+      const { events } = page;
       const lines = this.globals.json ? events.map((event) => JSON.stringify(withPath(event))) : linesOf(events);
       if (lines.length > 0) process.stdout.write(`${lines.join('\n')}\n`);
       await sleep(FOLLOW_MS);

@@ -8,7 +8,7 @@ import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
 import { readMoment } from '../moment.ts';
 import { escapeForTerminal } from '../render/escape.ts';
-import { formatTime, plural } from '../render/units.ts';
+import { formatTime, historyStartText, plural } from '../render/units.ts';
 
 /** Paths of each kind in the text. --json has all that are left alone. */
 const NAMED_MAX = 20;
@@ -125,7 +125,7 @@ function targetOf({ group_id, path, to }: Scope, { revision }: Rewound): string 
 
 function describe(scope: Scope, result: Rewound, isPreview: boolean): string {
   const target = targetOf(scope, result);
-  const { restored, removed, undo } = result;
+  const { restored, removed, undo, history_since = null } = result;
   const section = (title: string, lines: readonly string[], count = lines.length): string[] => {
     const more = count > NAMED_MAX ? [`  and ${count - NAMED_MAX} more`] : [];
     return count === 0
@@ -145,6 +145,7 @@ function describe(scope: Scope, result: Rewound, isPreview: boolean): string {
     ...section('Unavailable, since no computer has the earlier content:', result.unavailable),
     ...section('Left alone, since they were changed later:', result.skipped),
     ...section('The exact version was thinned out, so these get an older one:', result.thinned),
+    ...(history_since === null ? [] : [historyStartText(scope.group_id, history_since)]),
     ...(isPreview || isEmpty(result) ? [] : [`To undo it: mt rewind ${scope.group_id} --to r${undo}`]),
   ].join('\n');
 }

@@ -44,6 +44,7 @@ export function folderDetails(folder: FolderDetails): string {
     ['status', statusSummary(folder)],
     ['selected', selectionText(folder)],
     ...when(folder.mode === 'two-way', ['guard', folder.guard ? 'on' : 'off']),
+    ...when(Boolean(folder.history_since), ['history', `since ${formatTime(folder.history_since ?? 0)}`]),
     ...when(folder.missing > 0, ['missing', `${folder.missing} of the group's files`]),
     ...when(Boolean(folder.undo_since), [
       'undo',

@@ -114,3 +114,8 @@ export function parseNumber(flag: string, text: string, max: number, read: (valu
   if (value <= max && read(value) >= 1) return read(value);
   throw new MtError('INVALID_ARGUMENT', `--${flag} takes a number up to ${max}, not "${printable(text)}"`);
 }
+
+/** @param sinceMs a `history_since` */
+export function historyStartText(groupId: string, sinceMs: number): string {
+  return `The history of ${groupId} begins at ${formatTime(sinceMs)}.`;
+}

@@ -1,7 +1,7 @@
 // Reads of a tree's earlier states, in the shapes of codec/rewind-rpc.ts. Each checks who asks and changes nothing.
 
 import { MtError } from '../../codec/errors.ts';
-import { isBelow, parentOf, pathProblem } from '../../codec/group-path.ts';
+import { parentOf, pathProblem } from '../../codec/group-path.ts';
 import type { Difference, Moment } from '../../codec/rewind-rpc.ts';
 import { utcTextOf } from './clock.ts';
 import { historyStartOf } from './expiry.ts';
@@ -150,7 +150,7 @@ export function listDifferences(state: State, actor: Actor, params: DifferencePa
     const difference = differenceOf(state, { group, daemon }, records, params);
     if (difference === null) continue;
     differences.push(difference);
-    bytes += ROW_BYTES_MAX + 3 * (path.length + (difference.moved_to?.path.length ?? 0));
+    bytes += ROW_BYTES_MAX + 3 * path.length;
   }
   return { differences, next: null };
 }
@@ -208,27 +208,7 @@ function differenceOf(state: State, caller: Caller, records: PathRecords, params
   }
   const brief = (one: PathState | null) => one && { kind: one.kind as 'file' | 'directory' | 'link', id: one.id };
   const revisions = { expect: now?.entry?.pathRevision ?? 0, revision: goal?.revision ?? revision };
-  const moved =
-    params.by_entry && by === null && now === null && verdict === 'revert'
-      ? movedDirectory(state, group, before!, params)
-      : null;
-  return { path, ...revisions, now: brief(now), before: brief(before), verdict, ...(moved && { moved_to: moved }) };
-}
-
-/** Where a directory is that has itself moved away from this path, if the rewind may move it back. */
-function movedDirectory(
-  state: State,
-  group: Group,
-  before: PathState,
-  { path: root, revision, until }: DifferenceParams,
-) {
-  const entry = before.kind === 'directory' ? state.entries.withId(group, before.id) : undefined;
-  const span = entry && state.spans.ofEntry(group, entry.id, revision);
-  if (!entry || !span || entry.revision <= revision || entry.revision > until) return null;
-  const isInScope = root === null || before.path === root || isBelow(entry.path, root);
-  return isInScope && (span.dir !== entry.dir.id || span.name !== entry.leaf)
-    ? { path: entry.path, expect: entry.pathRevision }
-    : null;
+  return { path, ...revisions, now: brief(now), before: brief(before), verdict };
 }
 
 /** A mistyped path or user must not pass for "nothing has changed". */

@@ -1,6 +1,6 @@
 // Reads by a session as those in queries.ts: of the versions of a file and of a group's past.
 
-import type { HistoryType } from '../../codec/file-reads.ts';
+import { HISTORY_LATEST_EVENTS, type HistoryType } from '../../codec/file-reads.ts';
 import { fromHex } from './bytes.ts';
 import { historyStartOf } from './expiry.ts';
 import { FilePage } from './file-pages.ts';
@@ -58,8 +58,10 @@ export function history(
   const group = membersGroup(state, actor, group_id);
   const numberIn = (text: string): number => Math.min(Number.parseInt(text, 10) || 0, Number.MAX_SAFE_INTEGER);
   const [log_index = 0, position = 0] = (after ?? '').split('.').map(numberIn);
+  const isLatest = after === null && file_name === null;
+  const start = isLatest ? state.events.keyBeforeLatest(group, HISTORY_LATEST_EVENTS) : { log_index, position };
   const page = new FilePage<HistoryEvent>(actor, limit);
-  for (const event of state.events.after(group, { log_index, position }, file_name)) {
+  for (const event of state.events.after(group, start, file_name)) {
     if (page.isFull) break;
     page.add(event, event.file);
   }

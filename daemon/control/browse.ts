@@ -5,8 +5,10 @@ import { MtError } from '../../codec/errors.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import type { Handlers } from '../../codec/rpc.ts';
 import { listEntries } from '../browse/listing.ts';
-import { groupDeletions, listDeleted, restoreDeleted } from '../browse/trash.ts';
+import { groupDeletions, restoreRow } from '../browse/trash.ts';
 import type { Engine } from '../folder/engine/engine.ts';
+import { listDeleted } from '../rewind/restore.ts';
+import { trackersOfGroup } from '../rewind/trackers.ts';
 import { forEachConcurrently } from '../system/concurrently.ts';
 import { type ControlContext, waitOf } from './context.ts';
 
@@ -49,11 +51,11 @@ export function browseHandlers(context: ControlContext): Pick<Handlers<ControlAp
       return { kept };
     },
     list_trash: async ({ group_id, limit, ...rest }, { signal }) => {
-      const rows = groupDeletions(await listDeleted(client, { group_id, path: '' }, waitOf(rest, signal)));
+      const rows = groupDeletions(await listDeleted(trackersOfGroup(client, group_id, waitOf(rest, signal)), ''));
       return { rows: rows.slice(0, limit), total: rows.length };
     },
     restore_deleted: async ({ group_id, path, since, at, ...rest }) => ({
-      restored: await restoreDeleted(client, group_id, { path, since, at }, waitOf(rest)),
+      restored: await restoreRow(trackersOfGroup(client, group_id, waitOf(rest)), { path, since, at }),
     }),
   };
 }

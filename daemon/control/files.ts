@@ -3,14 +3,16 @@
 import { type Columns, pack, type Row } from '../../codec/columns.ts';
 import type { ControlApi } from '../../codec/control-api.ts';
 import { type FilesPage, filesIn } from '../../codec/control-versions.ts';
-import { listedFile } from '../../codec/file-reads.ts';
-import type { Handlers } from '../../codec/rpc.ts';
+import { HISTORY_LATEST_EVENTS, listedFile } from '../../codec/file-reads.ts';
+import type { Handlers, Result } from '../../codec/rpc.ts';
 import { uploadFile } from '../folder/service/upload.ts';
 import { isOutdated as isOutdatedRow, placeOf } from '../folder/shares/files.ts';
 import { collectAfter } from '../system/garbage.ts';
 import { hexOf } from '../system/hex.ts';
 import { columnsIn } from '../trackers/listing.ts';
 import { type ControlContext, fileOf, waitOf } from './context.ts';
+
+const HISTORY_EVENTS_AT_ONCE = 2 * HISTORY_LATEST_EVENTS;
 
 type Methods = 'list_files' | 'list_versions' | 'history' | 'list_seeders' | 'upload_file' | 'stop_share';
 
@@ -55,12 +57,16 @@ export function fileHandlers({
       return { versions: versions.map((version) => ({ ...version, sha1: hexOf(version.sha1) })) };
     },
     history: async ({ group_id, file_name, after, revisions, ...rest }, { signal }) => {
-      const rows = await client.listAll('history', { group_id, file_name }, waitOf(rest, signal), after);
-      // A key begins with the index of the log entry.
-      const events = rows.map(({ key, ...event }) =>
-        revisions ? { ...event, revision: Number.parseInt(key, 10) } : event,
-      );
-      return { events, cursor: rows.at(-1)?.key ?? after };
+      const answer: Result<ControlApi, 'history'> = { events: [], cursor: after };
+      for await (const page of client.pages('history', { group_id, file_name }, waitOf(rest, signal), after)) {
+        if (answer.events.length >= HISTORY_EVENTS_AT_ONCE) return { ...answer, more: true };
+        // A key begins with the index of the log entry.
+        for (const { key, ...event } of page.events)
+          answer.events.push(revisions ? { ...event, revision: Number.parseInt(key, 10) } : event);
+        answer.cursor = page.events.at(-1)?.key ?? answer.cursor;
+        answer.history_since = page.history_since ?? null;
+      }
+      return answer;
     },
     list_seeders: async ({ group_id, file_name, ...rest }, { signal }) => ({
       seeders: await client.listAll('list_seeders', { group_id, file_name }, waitOf(rest, signal)),

@@ -54,6 +54,7 @@ export function folderHandlers({ client, folders, modes }: ControlContext): Pick
         ignored_paths: folder.view.ignoredPaths(),
         archived: folder.view.orphans(),
         undo_since: folder.view.undoSinceMs,
+        history_since: group?.history_since ?? null,
       };
       return { ...rowOf(status), ...folder.record.selection, ...details, devices };
     },

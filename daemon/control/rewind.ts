@@ -7,7 +7,9 @@ import type { rewindApi } from '../../codec/rewind-api.ts';
 import type { SnapshotEntry, SnapshotRow } from '../../codec/rewind-rpc.ts';
 import type { Handlers } from '../../codec/rpc.ts';
 import { checkSnapshot, type SnapshotPorts, writeSnapshot } from '../rewind/download-snapshot.ts';
-import { type RewindTrackers, rewind } from '../rewind/rewind.ts';
+import { type Deleted, restoreDirectory } from '../rewind/restore.ts';
+import { rewind } from '../rewind/rewind.ts';
+import { trackersOfGroup } from '../rewind/trackers.ts';
 import { fileError, isErrno } from '../system/disk-error.ts';
 import { hexOf } from '../system/hex.ts';
 import type { CallSettings } from '../trackers/client.ts';
@@ -38,14 +40,18 @@ export function rewindHandlers({
     return entries;
   };
   return {
-    rewind: ({ group_id, ...request }, { signal }) => {
-      const wait = waitOf(request, signal);
-      const trackers: RewindTrackers = {
-        resolve: (moment) => client.read('resolve_moment', { group_id, moment }, wait),
-        differences: (scope) => client.read('list_differences', { group_id, ...scope }, wait),
-        revert: (reverts) => client.command('revert', { group_id, reverts }, wait),
-      };
-      return rewind(trackers, request);
+    rewind: ({ group_id, ...request }, { signal }) =>
+      rewind(trackersOfGroup(client, group_id, waitOf(request, signal)), request),
+    restore_directory: async ({ group_id, path, ...rest }, { signal }) => {
+      const { restored, refusals } = await restoreDirectory(
+        trackersOfGroup(client, group_id, waitOf(rest, signal)),
+        path,
+      );
+      const [first] = refusals;
+      if (first && restored.length === 0) throw first;
+      const pathsOf = (kind: Deleted['kind']) => restored.flatMap((one) => (one.kind === kind ? one.path : []));
+      const refused = first ? { count: refusals.length, first_reason: first.message } : null;
+      return { files: pathsOf('file'), links: pathsOf('link'), directories: pathsOf('directory'), refused };
     },
     limit_archive: async ({ group_id, bytes }) => {
       await folders.active();

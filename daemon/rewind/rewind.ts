@@ -2,14 +2,19 @@
 // It keeps no state either: a second run finds the differences that are left.
 import { MtError } from '../../codec/errors.ts';
 import type { Rewound } from '../../codec/rewind-api.ts';
-import type { Difference, Moment, Revert } from '../../codec/rewind-rpc.ts';
-import { REVERTS_MAX } from '../../codec/rewind-rpc.ts';
-import { COMMIT_BYTES_MAX } from '../../codec/tree-rpc.ts';
-import { type PlannedRevert, planRewind, revertOf } from '../folder/core/rewind-plan.ts';
+import type { Difference, Moment } from '../../codec/rewind-rpc.ts';
+import {
+  directoryMovesOf,
+  type PlannedRevert,
+  planRewind,
+  type RewindPlan,
+  revertOf,
+} from '../folder/core/rewind-plan.ts';
+import { type Reverter, sendReverts } from './reverts.ts';
 
 const EXAMPLES_MAX = 1_000;
-/** A revert without its paths. */
-const REVERT_BYTES_MAX = 96;
+/** Each round moves one level of nested directories back, and lists the differences again. What is left moves file by file. */
+const MOVE_ROUNDS_MAX = 4;
 
 export interface RewindRequest {
   readonly path: string | null;
@@ -19,18 +24,50 @@ export interface RewindRequest {
   readonly dry_run: boolean;
 }
 
-type Scope = Pick<RewindRequest, 'path' | 'by'> & { revision: number; until: number; after: string | null };
+type Scope = Pick<RewindRequest, 'path' | 'by'> & { revision: number; until: number; by_entry?: true };
 
 /** For one group. All calls throw MtError. */
-export interface RewindTrackers {
-  resolve(moment: Moment): Promise<{ revision: number; current: number }>;
-  differences(scope: Scope): Promise<{ differences: readonly Difference[]; next: string | null }>;
-  revert(reverts: Revert[]): Promise<{ refused: readonly { index: number; reason: string }[] }>;
+export interface RewindTrackers extends Reverter {
+  resolve(
+    moment: Moment,
+  ): Promise<Pick<Rewound, 'revision' | 'history_since'> & { current: number; by_entry?: true | undefined }>;
+  differences(
+    scope: Scope & { after: string | null },
+  ): Promise<{ differences: readonly Difference[]; next: string | null }>;
 }
 
 export async function rewind(trackers: RewindTrackers, request: RewindRequest): Promise<Rewound> {
-  const { revision, current } = await trackers.resolve(request.to);
-  const scope = { path: request.path, by: request.by, revision, until: request.until ?? current };
+  const { revision, current, by_entry, history_since = null } = await trackers.resolve(request.to);
+  const { path, by, until } = request;
+  const scope = { path, by, revision, until: until ?? current, ...(by_entry && { by_entry }) };
+  const about = { revision, undo: current, history_since };
+  const preview = await planOf(trackers, scope);
+  if (request.dry_run) return { ...about, ...summaryOf(preview.reverts), ...leftBy(preview) };
+
+  let plan = preview;
+  for (let round = 0; by_entry && by === null && round < MOVE_ROUNDS_MAX; round++) {
+    const moves = directoryMovesOf(plan);
+    let movedCount = moves.length;
+    for await (const _ of sendReverts(trackers, moves, (move) => revertOf(move, true))) movedCount--;
+    if (movedCount === 0) break;
+    plan = await planOf(trackers, scope);
+  }
+
+  const { unavailable, skipped } = leftBy(plan);
+  const undone = new Set(plan.differences.map(keyOf));
+  for (const { difference } of plan.reverts) undone.delete(keyOf(difference));
+  for await (const { item, reason } of sendReverts(trackers, plan.reverts, (one) => revertOf(one, by_entry === true))) {
+    const { path, now, before } = item.difference;
+    if (reason !== 'stale' && reason !== 'unavailable') throw refusedBy(reason, path, current);
+    undone.add(keyOf(item.difference));
+    const isUsedDirectory = before === null && now!.kind === 'directory';
+    if (!isUsedDirectory) (reason === 'stale' ? skipped : unavailable).push(path);
+  }
+  const done = preview.reverts.filter(({ difference }) => !undone.has(keyOf(difference)));
+  return { ...about, ...summaryOf(done), unavailable, skipped };
+}
+
+async function planOf(trackers: RewindTrackers, scope: Scope): Promise<RewindPlan & { differences: Difference[] }> {
   const differences: Difference[] = [];
   let after: string | null = null;
   do {
@@ -38,21 +75,16 @@ export async function rewind(trackers: RewindTrackers, request: RewindRequest): 
     differences.push(...page.differences);
     after = page.next;
   } while (after !== null);
+  return { ...planRewind(differences), differences };
+}
 
-  const plan = planRewind(differences);
-  const [unavailable, skipped] = [[...plan.unavailable], [...plan.skipped]];
-  const done = new Set(plan.reverts);
-  for (const batch of request.dry_run ? [] : batchesOf(plan.reverts)) {
-    const { refused } = await trackers.revert(batch.map(revertOf));
-    for (const { index, reason } of refused) {
-      const { path, now, before } = batch[index]!.difference;
-      if (reason !== 'stale' && reason !== 'unavailable') throw refusedBy(reason, path, current);
-      done.delete(batch[index]!);
-      const isUsedDirectory = before === null && now!.kind === 'directory';
-      if (!isUsedDirectory) (reason === 'stale' ? skipped : unavailable).push(path);
-    }
-  }
-  return { revision, undo: current, ...summaryOf([...done]), unavailable, skipped };
+function leftBy({ unavailable, skipped }: RewindPlan) {
+  return { unavailable: [...unavailable], skipped: [...skipped] };
+}
+
+/** The same before and after directories have moved back: the path that is restored, or the id of what is removed. */
+function keyOf({ path, now, before }: Difference): string | number {
+  return before === null ? now!.id : path;
 }
 
 function summaryOf(reverts: readonly PlannedRevert[]) {
@@ -63,21 +95,6 @@ function summaryOf(reverts: readonly PlannedRevert[]) {
   });
   const thinned = reverts.flatMap(({ difference }) => (difference.verdict === 'thinned' ? difference.path : []));
   return { restored, removed: files.length - restored, directories: reverts.length - files.length, examples, thinned };
-}
-
-function* batchesOf(reverts: readonly PlannedRevert[]): Generator<PlannedRevert[]> {
-  let batch: PlannedRevert[] = [];
-  let bytes = 0;
-  for (const revert of reverts) {
-    const size = REVERT_BYTES_MAX + 3 * (revert.difference.path.length + (revert.from?.path.length ?? 0));
-    if (batch.length === REVERTS_MAX || bytes + size > COMMIT_BYTES_MAX) {
-      yield batch;
-      [batch, bytes] = [[], 0];
-    }
-    batch.push(revert);
-    bytes += size;
-  }
-  if (batch.length > 0) yield batch;
 }
 
 function refusedBy(reason: string, path: string, undo: number): MtError {

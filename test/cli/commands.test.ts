@@ -241,9 +241,9 @@ const CASES: Case[] = [
   },
   {
     words: ['history', 'lab', 'a b.txt'],
-    params: { ...labFile, after: null, revisions: true },
+    params: { ...labFile, after: '0.0', revisions: true },
     inJson: { revisions: undefined },
-    json: { events: events.map((event) => ({ ...event, path: 'a b.txt' })) },
+    json: { events: events.map((event) => ({ ...event, path: 'a b.txt' })), history_since: null },
     shows: /alice published a b\.txt\n.* bob replaced a b\.txt \(version 2\)/,
   },
   { words: ['list_seeders', 'lab', 'a b.txt'], params: labFile, json: { seeders }, shows: /alice +32 +complete/ },

@@ -15,13 +15,16 @@ import { until } from '../harness/until.ts';
 
 export { until };
 
-const PROGRAM = process.env.MT_TRACKERD ?? join(import.meta.dirname, '../../cluster/bin/mt-trackerd.cjs');
+export const PROGRAM = process.env.MT_TRACKERD ?? join(import.meta.dirname, '../../cluster/bin/mt-trackerd.cjs');
 const HOST = '127.0.0.1';
 
 export class TestTracker {
   readonly number: number;
   readonly port: number;
   readonly dataDir: string;
+  /** What the next start runs: another release, or a wrapper before Node. */
+  program = PROGRAM;
+  wrapper: readonly string[] = [];
   process: ChildProcess | null = null;
   stdout = '';
   stderr = '';
@@ -73,7 +76,7 @@ export class TestCluster {
     const tracker = this.tracker(number);
     tracker.stdout = '';
     tracker.stderr = '';
-    const child = this.run(this.infoFile, String(number), '--data-dir', tracker.dataDir, ...args);
+    const child = this.#launch(tracker, [this.infoFile, String(number), '--data-dir', tracker.dataDir, ...args]);
     child.stdout!.on('data', (chunk) => {
       tracker.stdout += chunk;
     });
@@ -86,7 +89,17 @@ export class TestCluster {
   }
 
   run(...args: string[]): ChildProcess {
-    return spawn(process.execPath, [...(process.env.MT_NODE_ARGS?.split(' ') ?? []), PROGRAM, ...args], {
+    return this.#launch({ program: PROGRAM, wrapper: [] }, args);
+  }
+
+  #launch({ program, wrapper }: Pick<TestTracker, 'program' | 'wrapper'>, args: string[]): ChildProcess {
+    const [command, ...words] = [
+      ...wrapper,
+      process.execPath,
+      ...(process.env.MT_NODE_ARGS?.split(' ') ?? []),
+      program,
+    ];
+    return spawn(command, [...words, ...args], {
       stdio: ['pipe', 'pipe', 'pipe'],
       env: { ...process.env, XDG_STATE_HOME: this.dir },
     });

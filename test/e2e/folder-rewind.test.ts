@@ -1,7 +1,7 @@
 // Rewinds, snapshots and the archive's limit with real programs.
 
 import { createHash } from 'node:crypto';
-import { chmodSync, readdirSync, readlinkSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, readdirSync, readlinkSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import type { SnapshotRow } from '../../codec/rewind-rpc.ts';
@@ -51,6 +51,33 @@ runSideBySide('rewind and snapshots', [
       await expectEverywhere([a, b], { ...before, 'more/new': 'new' });
       await rewind(b, '--to', undo);
       await expectEverywhere([a, b], after);
+    },
+  },
+  {
+    name: 'a restore and a rewind follow a renamed directory, and a deleted one returns whole',
+    async run(scene) {
+      const [a, b] = await scene.pair({ 'p/a.txt': 'a', 'p/b.txt': 'b', 'd/a.py': 'code' });
+      mkdirSync(a.path('d/empty'));
+      symlinkSync('a.py', a.path('d/link'));
+      await settle(a, b);
+      const start = await revisionOf(a);
+      a.remove('p/a.txt');
+      a.write({ 'saved.py': 'code', 'p/b.txt': 'edited' });
+      await settle(a, b);
+      a.rename('p', 'q');
+      a.remove('d');
+      await settle(a, b);
+
+      const { stdout, stderr } = await b.member.mt('restore_file', b.group, 'd/');
+      assert.match(stdout + stderr, 'Restored 1 file, 1 link and 1 empty directory of d/');
+      await b.ok('restore_file', 'q/a.txt');
+      await b.untilHas('q/a.txt', 'a');
+      assert.is((await rewind(a, 'q', '--to', start)).restored, 1);
+      await settle(a, b);
+      for (const folder of [a, b]) {
+        assert.equal(readdirSync(folder.path('d')).sort(), ['a.py', 'empty', 'link']);
+        assert.equal([folder.read('q/a.txt'), folder.read('q/b.txt'), folder.read('p/a.txt')], ['a', 'b', null]);
+      }
     },
   },
   {

@@ -120,6 +120,13 @@ testInScene('at the history quota, intermediate versions are forgotten before a 
     await a.ok('wait', '--everyone');
   }
   assert.ok((await a.versionsOf('large')).length < saves, 'the limit was reached');
+  const { history_since } = await a.status();
+  assert.ok(history_since! > 0);
+  for (const words of [['sync'], ['history'], ['rewind', '--to', '0s', '--dry-run']]) {
+    const [command, ...flags] = words as [string, ...string[]];
+    const { stdout, stderr } = await a.member.mt(command, a.group, ...flags);
+    assert.match(stdout + stderr, /history.* (since|begins at) \d{4}-/, command);
+  }
   await a.ok('restore_file', 'deleted');
   await a.untilHas('deleted', 'the only copy');
 });

@@ -30,3 +30,18 @@ export async function tamper(pid: number, rule: string, path?: string): Promise<
     await closed;
   };
 }
+
+/** The words before a command that kill it as it begins the `count`th of a system call. With -D, the command keeps the process id. */
+export function killedAt(call: string, count: number): string[] {
+  return [
+    'strace',
+    '-D',
+    '-qq',
+    '-e',
+    'status=none',
+    '-e',
+    `trace=${call}`,
+    '-e',
+    `inject=${call}:signal=KILL:when=${count}`,
+  ];
+}

@@ -4,6 +4,7 @@
 import { filler } from './app.ts';
 import type { SimCluster } from './cluster.ts';
 import { COMPOUNDS, type Inject, isolate, RESTARTS } from './compounds.ts';
+import { Violation } from './invariants.ts';
 import { Prng } from './prng.ts';
 
 export interface Fault {
@@ -101,6 +102,15 @@ const FAULTS = {
     leader.clockRate = 0.4;
     isolate(cluster, leader);
     const durationMs = random.int(300, 1_500);
+    // Clients read too seldom to meet the moment at which there are two leaders.
+    const read = (): void => {
+      const committedCount = cluster.invariants.committed.length;
+      if (!leader.isUp) return;
+      leader.read(({ ok }) => {
+        if (ok && leader.appliedIndex < committedCount) throw new Violation(`${leader.id} served a stale read`);
+      });
+    };
+    for (let ms = 100; ms < durationMs; ms += 100) cluster.world.after(ms, read);
     cluster.world.after(durationMs, () => {
       leader.clockRate = 1;
     });

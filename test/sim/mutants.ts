@@ -17,18 +17,21 @@ const COPIED = [
 export const MUTANTS: readonly Mutant[] = [
   {
     name: 'commit by counting entries of old terms (figure 8)',
+    start: 12,
     file: `${RAFT}/replication.ts`,
     find: 'if (held <= s.commit || s.log.term(held) !== s.term) return;',
     replace: 'if (held <= s.commit) return;',
   },
   {
     name: 'vote for two candidates in one term',
+    start: 6,
     file: `${RAFT}/election.ts`,
     find: 'const free = s.vote === m.from || (s.vote === null && s.leader === null);',
     replace: 'const free = true;',
   },
   {
     name: 'vote granted before it is durable',
+    start: 7,
     file: `${RAFT}/election.ts`,
     find: 's.out.sendAfterDurable.push(voteReply(s, m, granted));',
     replace: 's.out.sendNow.push(voteReply(s, m, granted));',
@@ -47,6 +50,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'logs compared by length before term',
+    start: 6,
     file: `${RAFT}/election.ts`,
     find: 'if (m.lastTerm !== s.log.lastTerm) return m.lastTerm > s.log.lastTerm;',
     replace: '',
@@ -67,6 +71,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a short append truncates what follows',
+    start: 4,
     file: `${RAFT}/follower.ts`,
     find: 'const first = firstNew(s, m.entries);',
     replace: `const first = firstNew(s, m.entries);
@@ -83,6 +88,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'follower commits beyond what the message proves',
+    start: 6,
     file: `${RAFT}/follower.ts`,
     find: 's.commitTo(Math.min(m.commit, matched));',
     replace: 's.commitTo(Math.min(m.commit, s.log.last));',
@@ -95,24 +101,28 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'read before the new leader has committed its no-op',
+    start: 26,
     file: `${RAFT}/reads.ts`,
     find: 's.waitingReads.length > 0 && s.committedInTerm &&',
     replace: 's.waitingReads.length > 0 &&',
   },
   {
     name: 'read without asking a majority',
+    start: 5,
     file: `${RAFT}/reads.ts`,
     find: 'while (s.rounds.length > 0 && s.rounds[0]!.round <= confirmed) {',
     replace: 'while (s.rounds.length > 0 && confirmed >= 0) {',
   },
   {
     name: 'a second membership change while one is in flight',
+    start: 5,
     file: `${RAFT}/proposals.ts`,
     find: "if (s.memberships.currentIndex > s.commit) return 'change_in_flight';",
     replace: '',
   },
   {
     name: 'membership not rolled back when its entry is cut',
+    start: 5,
     file: `${RAFT}/follower.ts`,
     find: `    s.log.truncateFrom(from);
     s.memberships.truncateFrom(from);`,
@@ -120,12 +130,14 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a report about an overwritten write is believed',
+    start: 5,
     file: `${RAFT}/log.ts`,
     find: 'if (mark.epoch !== this.#epoch) return;',
     replace: '',
   },
   {
     name: 'an older snapshot replaces newer state',
+    start: 6,
     file: `${RAFT}/follower.ts`,
     find: `  if (index <= s.commit) {
     acknowledge(s, m.from, s.commit);
@@ -136,12 +148,14 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a snapshot is installed while an apply is under way',
+    start: 20,
     file: `${RAFT}/follower.ts`,
     find: 'if (s.applied < s.handedOut) {\n    s.heldSnapshot = m;',
     replace: 'if (s.applied < 0) {\n    s.heldSnapshot = m;',
   },
   {
     name: 'membership forgotten when a snapshot is installed',
+    start: 4,
     file: `${RAFT}/follower.ts`,
     find: '  s.memberships.reset(index, membership);\n',
     replace: '',

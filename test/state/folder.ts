@@ -89,7 +89,14 @@ export class TestFolder {
   }
 
   put(path: string, text = path, executable = false): CommitStep {
-    return { op: 'put', ...this.#expecting(path), manifest: manifestOf(text), mtime_ms: MTIME_MS, executable };
+    this.pull();
+    return this.putAsPulled(path, text, executable);
+  }
+
+  /** Without reading the feed first, for many steps at once. */
+  putAsPulled(path: string, text = path, executable = false): CommitStep {
+    const expect = this.tree.get(path)?.revision ?? 0;
+    return { op: 'put', path, expect, manifest: manifestOf(text), mtime_ms: MTIME_MS, executable };
   }
 
   touch(path: string, mtime_ms: number, executable = false): CommitStep {

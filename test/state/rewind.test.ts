@@ -2,11 +2,10 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { SnapshotSummary } from '../../cluster/state/snapshot-summary.ts';
-import { listDifferences, resolveMoment } from '../../cluster/state/timeline-queries.ts';
 import { REVERTS_MAX, type Revert } from '../../codec/rewind-rpc.ts';
 import { COMMIT_BYTES_MAX } from '../../codec/tree-rpc.ts';
-import { type RewindRequest, type RewindTrackers, rewind } from '../../daemon/rewind/rewind.ts';
 import { hashOf, realContentOf, TestFolder } from './folder.ts';
+import { rewindIn } from './group-trackers.ts';
 import { hashHex, ok, refused, restoreFrom, snapshotOf, World } from './world.ts';
 
 const G = { group_id: 'g' };
@@ -16,17 +15,7 @@ const DAY_MS = 24 * 60 * MINUTE_MS;
 function setUp() {
   const world = World.ofToday().people('alice', 'bob').group('g', 'alice', 'bob');
   const batches: Revert[][] = [];
-  const run = (user: string, request: Pick<RewindRequest, 'to'> & Partial<RewindRequest>) => {
-    const trackers: RewindTrackers = {
-      resolve: async (moment) => resolveMoment(world.state, world.actor(user), { ...G, moment }),
-      differences: async (scope) => listDifferences(world.state, world.actor(user), { ...G, ...scope }),
-      async revert(reverts) {
-        batches.push(reverts);
-        return (ok(world.run(user, 'revert', { ...G, reverts })).reply as { result: { refused: [] } }).result;
-      },
-    };
-    return rewind(trackers, { path: null, by: null, until: null, dry_run: false, ...request });
-  };
+  const run = (user: string, request: Parameters<typeof rewindIn>[2]) => rewindIn(world, user, request, batches);
   return { world, run, batches, alice: new TestFolder(world, 'alice'), bob: new TestFolder(world, 'bob') };
 }
 

@@ -115,6 +115,9 @@ export class World {
       this.runCluster('expire', { sessions: [] });
       this.finishJobs();
     }
+    // Idle clients have ended, and register again.
+    for (const daemon of this.#seqs.keys())
+      if (!this.state.clients.has(tokenOf(`client ${daemon}`))) this.#seqs.delete(daemon);
   }
 
   /** Goes on with the state as it is stored. */

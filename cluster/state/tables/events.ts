@@ -60,6 +60,13 @@ export class Events {
     });
   }
 
+  /** The key behind which the group has this many events. */
+  keyBeforeLatest({ number, counts }: Group, count: number): EventKey {
+    if (counts.events <= count) return BEFORE_ALL_EVENTS;
+    const [log_index, position] = this.#state.storage.query(LATEST, number, count)[0] as [number, number];
+    return { log_index, position };
+  }
+
   add(group: Group, event: Omit<RowOf<typeof EVENTS>, 'tree'>): void {
     this.table.insert({ tree: group.number, ...event });
     this.#count(group, event, 1);
@@ -77,3 +84,5 @@ export class Events {
 }
 
 const BEHIND = `(log_index, position) > (?, ?) ORDER BY log_index, position ${LIMIT}`;
+const LATEST =
+  'SELECT log_index, position FROM events WHERE tree = ? ORDER BY log_index DESC, position DESC LIMIT 1 OFFSET ?';

@@ -77,6 +77,30 @@ export function planRewind(differences: readonly Difference[]): RewindPlan {
   };
 }
 
-export function revertOf({ difference: { path, expect, revision }, from }: PlannedRevert): Revert {
-  return { path, expect, revision, from: from && { path: from.path, expect: from.expect } };
+/**
+ * The directories that the plan would empty under one name and build again under another. Moving them back instead keeps their ids, so
+ * their deleted files and history follow. None of those returned is in another, under either name.
+ */
+export function directoryMovesOf({ reverts }: RewindPlan): PlannedRevert[] {
+  const differences = reverts.map(({ difference }) => difference);
+  const emptied = new Map(
+    differences.flatMap((one) => (one.before === null && one.now!.kind === 'directory' ? [[one.now!.id, one]] : [])),
+  );
+  const moves = differences.flatMap((difference) => {
+    const { now, before } = difference;
+    const from = now === null && before!.kind === 'directory' && emptied.get(before!.id);
+    return from ? { difference, from } : [];
+  });
+  const paths = new Set(moves.flatMap(({ difference, from }) => [difference.path, from.path]));
+  const isNested = (path: string): boolean => path !== '' && (paths.has(parentOf(path)) || isNested(parentOf(path)));
+  return moves.filter(({ difference, from }) => !isNested(difference.path) && !isNested(from.path));
+}
+
+/** @param byEntry the trackers find the earlier state by its entry's id, since the path may have had another name then. */
+export function revertOf(
+  { difference: { path, expect, revision, before }, from }: PlannedRevert,
+  byEntry: boolean,
+): Revert {
+  const entry = byEntry && before?.id !== 0 && { entry: before?.id ?? 0 };
+  return { path, expect, revision, from: from && { path: from.path, expect: from.expect }, ...entry };
 }

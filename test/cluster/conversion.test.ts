@@ -1,0 +1,162 @@
+// Data that the released trackers wrote, with a snapshot and entries behind it: converted through crashes, and exchanged with those trackers.
+import { cpSync, readdirSync, rmSync } from 'node:fs';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { SNAPSHOTS_DEFAULT } from '../../cluster/node/settings.ts';
+import { RULES_VERSION } from '../../codec/logged-commands.ts';
+import { unpackRelease } from '../harness/release.ts';
+import { testOrSkip } from '../harness/skip.ts';
+import { killedAt, whyNoTampering } from '../harness/syscalls.ts';
+import { codeOf, PROGRAM, run, type TestClient, TestCluster, until } from './harness.ts';
+import { batchesOf, manifestOf, Publisher } from './publisher.ts';
+
+const G = { group_id: 'g' };
+const SHARED = ['before the snapshot', 'behind the snapshot'];
+/** Enough for the conversion to save once on its way. */
+const FOLDER_FILES = 5_000;
+const WAIT_MS = 120_000;
+const test = suite('conversion of released data');
+
+async function withRelease(
+  version: string,
+  count: number,
+  body: (cluster: TestCluster, ann: TestClient) => Promise<void>,
+) {
+  const cluster = await TestCluster.make(count);
+  try {
+    const { trackerd } = unpackRelease(version, cluster.dir);
+    for (const tracker of cluster.trackers) {
+      tracker.program = trackerd;
+      cluster.spawn(tracker.number);
+    }
+    await cluster.allReady();
+    const ann = (await (await cluster.client(1)).signUp('ann')).staysOnline();
+    const share = (file_name: string) =>
+      ann.command('share_file', { ...G, file_name, manifest: manifestOf(file_name) });
+    await ann.command('create_group', G);
+    await share(SHARED[0]!);
+    if (version === '0.3.0') {
+      await until('rules 3', () => ann.read('list_locks', G).catch(() => null));
+      await new Publisher(ann, 'g').publish(0, FOLDER_FILES);
+    }
+    // A refused command is an entry too.
+    for (const batch of batchesOf(0, SNAPSHOTS_DEFAULT.everyEntries, 500))
+      await Promise.all(batch.map(() => codeOf(ann.command('create_group', G))));
+    await until('snapshots', () => cluster.trackers.every(({ stderr }) => stderr.includes('snapshot taken')), {
+      timeoutMs: WAIT_MS,
+    });
+    await share(SHARED[1]!);
+    await body(cluster, ann);
+  } finally {
+    await cluster.stop();
+  }
+}
+
+/** What a member reads from one tracker. */
+async function contentsOf(cluster: TestCluster, number: number, ann: TestClient, hasTree: boolean) {
+  const client = await cluster.client(number, ann.identity);
+  client.session = ann.session;
+  const manifests = [];
+  for (const file_name of SHARED)
+    manifests.push(Buffer.from((await client.read('get_manifest', { ...G, file_name })).manifest));
+  const rows = [];
+  if (hasTree) for await (const row of new Publisher(client, 'g').changes()) rows.push(JSON.stringify(row));
+  client.close();
+  return { manifests, rows: rows.sort() };
+}
+
+async function followsNewRules(cluster: TestCluster, number: number): Promise<void> {
+  const isUpgraded = () => cluster.trackers.some(({ stderr }) => stderr.includes(`"version":${RULES_VERSION}`));
+  await until('the new rules', isUpgraded, { timeoutMs: WAIT_MS });
+  const verified = await run(cluster, 'verify', '--data-dir', cluster.tracker(number).dataDir);
+  assert.is(verified.code, 0, verified.stderr);
+}
+
+for (const version of ['0.1.0', '0.2.0', '0.3.0']) {
+  const hasTree = version === '0.3.0';
+  testOrSkip(
+    test,
+    `${version}: a crash at any step loses nothing, and the release then refuses the data`,
+    whyNoTampering,
+    () =>
+      withRelease(version, 1, async (cluster, ann) => {
+        const tracker = cluster.tracker(1);
+        const { dataDir, program: released } = tracker;
+        const expected = await contentsOf(cluster, 1, ann, hasTree);
+        await tracker.kill();
+        cpSync(dataDir, `${dataDir}.released`, { recursive: true });
+        tracker.program = PROGRAM;
+        /** @returns whether it became ready before it was killed. */
+        const start = async (wrapper: string[] = []): Promise<boolean> => {
+          tracker.wrapper = wrapper;
+          const { process } = cluster.spawn(1);
+          await until(
+            'it is ready, or has ended',
+            () => tracker.isReady || process!.signalCode || process!.exitCode !== null,
+            { timeoutMs: WAIT_MS },
+          );
+          return tracker.isReady;
+        };
+
+        // Each start meets what the crash before it has left.
+        let crashCount = 0;
+        for (const call of hasTree ? ['fsync', 'rename', 'unlink'] : ['rename']) {
+          rmSync(dataDir, { recursive: true });
+          cpSync(`${dataDir}.released`, dataDir, { recursive: true });
+          for (let count = 1; !(await start(killedAt(call, count))); count++, crashCount++)
+            assert.is(await tracker.exit, null, tracker.stderr);
+          await tracker.kill();
+          assert.ok(await start(), tracker.stderr);
+          assert.equal(await contentsOf(cluster, 1, ann, hasTree), expected);
+          await followsNewRules(cluster, 1);
+          await tracker.kill();
+        }
+        assert.ok(crashCount > 0);
+        assert.equal(
+          readdirSync(dataDir).filter((name) => /^damaged|^state\.sqlite\./.test(name)),
+          [],
+        );
+
+        tracker.program = released;
+        await start();
+        assert.is(await tracker.exit, 1);
+        assert.match(tracker.stderr, /is not known to this program/, tracker.stderr);
+        tracker.program = PROGRAM;
+        assert.ok(await start(), tracker.stderr);
+        assert.equal(await contentsOf(cluster, 1, ann, hasTree), expected);
+      }),
+  );
+}
+
+test('beside trackers of 0.3.0, a wiped tracker of either release gets a snapshot from the other', () =>
+  withRelease('0.3.0', 3, async (cluster, ann) => {
+    const expected = await contentsOf(cluster, 1, ann, true);
+    const released = cluster.tracker(1).program;
+    const restart = async (number: number, program: string, isWiped = false): Promise<void> => {
+      const tracker = cluster.tracker(number);
+      await tracker.kill('SIGTERM');
+      if (isWiped) rmSync(tracker.dataDir, { recursive: true });
+      tracker.program = program;
+      cluster.spawn(number);
+      await until(
+        `tracker ${number} votes`,
+        async () => {
+          if (!tracker.isReady) return false;
+          const client = await cluster.client(number);
+          const { trackers } = await client.call('tracker_status', {}).finally(() => client.close());
+          return trackers.every(({ role, lag }) => role !== 'learner' && lag === 0);
+        },
+        { timeoutMs: WAIT_MS },
+      );
+      assert.equal(await contentsOf(cluster, number, ann, true), expected);
+      if (isWiped) assert.ok(cluster.trackers.some(({ stderr }) => stderr.includes('sends a snapshot')));
+    };
+    await restart(3, PROGRAM, true);
+    await restart(2, PROGRAM);
+    await restart(1, released, true);
+    await restart(1, PROGRAM);
+    for (const { number } of cluster.trackers) await followsNewRules(cluster, number);
+    for (const { stderr } of cluster.trackers) assert.not.match(stderr, /damage|differs/);
+  }));
+
+test.run();

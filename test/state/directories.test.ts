@@ -1,0 +1,109 @@
+// Directories under rules 4: a move is judged without reading the files in it, and totals need no file either.
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { directoryTotals } from '../../cluster/state/totals.ts';
+import { changes } from '../../cluster/state/tree-queries.ts';
+import { TREE_PATH_BYTES_MAX } from '../../codec/limits.ts';
+import { TestFolder } from './folder.ts';
+import { contentOf, ok, World } from './world.ts';
+
+const G = { group_id: 'g' };
+const test = suite('cluster/state directories');
+
+function setUp() {
+  const world = World.ofToday().people('alice', 'bob', 'carol').group('g', 'alice', 'bob', 'carol');
+  return { world, alice: new TestFolder(world, 'alice'), bob: new TestFolder(world, 'bob') };
+}
+
+test('a move is one row for a reader by id, and a removal and a row for each entry for a reader by path', () => {
+  const { world, alice, bob } = setUp();
+  const { revision: since } = alice.commit([alice.put('p/a'), alice.put('p/sub/b'), alice.mkdir('to')]);
+  bob.pull();
+  const [id, parent] = [alice.at('p')!.id, alice.at('to')!.id];
+  const { revision } = alice.commit([alice.move('p', 'to/q')]);
+  const byId = changes(world.state, world.actor('bob'), { ...G, since, after: null, by_id: true }).changes;
+  assert.equal(
+    byId.map((row) => [row.path, row.from, row.id, row.parent, row.moved]),
+    [['to/q', 'p', id, parent, revision]],
+  );
+  assert.equal(
+    bob
+      .pull()
+      .map(({ path, kind }) => `${path} ${kind}`)
+      .sort(),
+    [
+      ...['p removed', 'p/a removed', 'p/sub removed', 'p/sub/b removed'],
+      ...['to/q directory', 'to/q/a file', 'to/q/sub directory', 'to/q/sub/b file'],
+    ],
+  );
+});
+
+test('a step that was made before a move and its reversal is stale', () => {
+  const { alice } = setUp();
+  alice.commit([alice.put('p/sub/a')]);
+  const edit = alice.put('p/sub/a', 'edited');
+  alice.commit([alice.move('p', 'q')]);
+  alice.commit([alice.move('q', 'p')]);
+  assert.equal(alice.refusals([edit]), ['0 stale']);
+});
+
+test("another member's file or lock at any depth refuses the move", () => {
+  const { world, alice, bob } = setUp();
+  bob.commit([bob.put('p/his'), bob.put('q/deep/er/his')]);
+  alice.commit([alice.put('p/deep/er/hers')]);
+  assert.equal(bob.refusals([bob.move('p', 'moved')]), ['0 forbidden']);
+  ok(world.run('bob', 'lock', { ...G, path: 'q/deep/er/his', life_ms: 60_000, automatic: false }));
+  assert.equal(alice.refusals([alice.move('q', 'moved')]), ['0 locked']);
+  bob.commit([bob.move('q', 'moved')]);
+  assert.is(alice.at('moved/deep/er/his')!.locked_by, 'bob');
+});
+
+test('a move is refused exactly when a path in it would be too long, or a link would leave the folder', () => {
+  const { alice } = setUp();
+  const below = `/${'x'.repeat(199)}`.repeat(10);
+  alice.commit([alice.put(`p${below}`), alice.link('a/b/c/l', '../../../f')]);
+  const room = TREE_PATH_BYTES_MAX - below.length;
+  assert.equal(alice.refusals([alice.move('p', 'q'.repeat(room + 1))]), ['0 unmovable']);
+  alice.commit([alice.move('p', 'q'.repeat(room))]);
+  assert.equal(alice.refusals([alice.move('a/b', 'b')]), ['0 unmovable']);
+  alice.commit([alice.move('a/b', 'other/b')]);
+});
+
+test('a directory does not move if only a computer without a folder has one of its files', () => {
+  const { world, alice } = setUp();
+  ok(world.share('carol', 'g', 'p\u2215sub\u2215single'));
+  assert.equal(alice.refusals([alice.move('p', 'q')]), ['0 unmovable']);
+});
+
+test('totals give the least number of copies, and who has the single ones', () => {
+  const { world, alice, bob } = setUp();
+  const totals = (path: string) => directoryTotals(world.state, world.actor('bob'), { ...G, path });
+  const amount = (...texts: string[]) => ({
+    files: texts.length,
+    size: texts.reduce((sum, text) => sum + contentOf(text).size, 0),
+  });
+  alice.commit([
+    alice.put('p/both', 'both'),
+    alice.put('p/sub/hers', 'hers'),
+    alice.put('other', 'o'),
+    alice.mkdir('e'),
+  ]);
+  bob.commit([], { hold: ['both'] });
+  alice.commit([alice.move('p', 'q')]);
+  assert.equal(totals('q'), {
+    ...amount('both', 'hers'),
+    copies: 1,
+    no_copy: amount(),
+    single_copy: amount('hers'),
+    single_holders: [{ user_id: 'alice', name: 'alice', is_caller: false, ...amount('hers') }],
+  });
+  assert.equal([totals('').single_copy, totals('e').copies], [amount('hers', 'o'), null]);
+  bob.commit([], { hold: ['hers'] });
+  assert.equal([totals('q').copies, totals('').copies], [2, 1]);
+  ok(world.run('bob', 'leave_group', G));
+  world.finishJobs();
+  assert.is(directoryTotals(world.state, world.actor('alice'), { ...G, path: 'q' }).copies, 1);
+  assert.throws(() => directoryTotals(world.state, world.actor('alice'), { ...G, path: 'other' }), /no directory/);
+});
+
+test.run();
