@@ -4,15 +4,21 @@ import { sep } from 'node:path';
 const files = (...names: string[]): ReadonlySet<string> =>
   new Set(names.map((name) => `${name.replaceAll('/', sep)}.test.ts`));
 
-/** End-to-end tests that run every day: what people do most. All others are long ones: CI runs them too. */
+/** End-to-end tests that run every day: what protects people's data, then what they do most. All others are long ones: CI runs them too. */
 export const DAILY = files(
   'e2e/flow',
+  'e2e/folder-bases',
+  'e2e/folder-guard',
+  'e2e/folder-last-copies',
+  'e2e/folder-page',
+  'e2e/folder-proof',
+  'e2e/folder-recovery',
+  'e2e/folder-rollback',
   'e2e/folder-sync',
   'e2e/membership',
   'e2e/own-cluster',
   'e2e/transfer-resume',
   'e2e/watch',
-  'e2e/web',
 );
 /** Long proofs of what changes seldom. */
 export const LONG = files(
@@ -44,6 +50,7 @@ export const LONG = files(
   'soak/plant',
   'state/clients',
   'state/scale',
+  'swarm-sim/swarm',
   'web/page',
 );
 

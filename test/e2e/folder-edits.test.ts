@@ -1,22 +1,13 @@
 // What members do to files in synced folders, alone and at once. No text is lost, and nothing that was deleted returns.
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import {
-  appendFileSync,
-  closeSync,
-  mkdirSync,
-  openSync,
-  readdirSync,
-  readFileSync,
-  writeFileSync,
-  writeSync,
-} from 'node:fs';
+import { appendFileSync, closeSync, mkdirSync, openSync, readFileSync, writeFileSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import Database from 'better-sqlite3';
 import * as assert from 'uvu/assert';
-import { ARCHIVE, expectEverywhere, type Folder, runSideBySide, settle, undated } from '../harness/folders.ts';
+import { expectEverywhere, type Folder, runSideBySide, settle, undated } from '../harness/folders.ts';
 import { whyNoDisk, whyNoImmutable, withForeignDisk, withImmutable } from '../harness/mount.ts';
 import { until } from '../harness/until.ts';
 
@@ -50,24 +41,18 @@ function textsOf(folder: Folder): (string | null)[] {
 // The longest cases come first, so that the others run beside them.
 runSideBySide('folder edits', [
   {
-    name: 'the archive keeps no version that the trackers have forgotten',
+    name: 'the archive thins the versions of a file that has more than 200',
     async run(scene) {
       const [a, b] = await scene.join();
       await b.sync();
       // upload_file has no debounce to wait for.
-      for (let save = 0; save <= 260; save++) {
+      for (let save = 0; save <= 210; save++) {
         a.write({ f: `save ${save}` });
         await a.member.ok('upload_file', a.path('f'), a.group, '--replace');
         await b.untilHas('f', `save ${save}`);
       }
-      const restorable = (await a.versionsOf('f')).length - 1;
-      assert.ok(restorable < 260, 'the trackers keep fewer versions than were saved');
-      const archived = () =>
-        readdirSync(b.path(ARCHIVE), { recursive: true, encoding: 'utf8' }).filter((path) =>
-          b.read(join(ARCHIVE, path))?.startsWith('save '),
-        ).length;
-      await until(`at most ${restorable} are archived`, () => archived() <= restorable, { everyMs: 500 });
-      assert.ok(archived() > 0);
+      await until('200 are archived', () => b.archived().length === 200, { everyMs: 500 });
+      assert.ok(b.archived().includes('save 209'));
     },
   },
   {
@@ -81,6 +66,24 @@ runSideBySide('folder edits', [
       await a.member.program.stop();
       await a.member.start();
       await expectEverywhere([a, b], { draft: 'save 24' });
+    },
+  },
+  {
+    name: 'a version that only its author has stays current while a program keeps appending to it',
+    async run(scene) {
+      const [a, b] = await scene.pair({ log: 'old' });
+      await b.ok('sync', '--pause');
+      a.write({ log: 'new' });
+      await a.ok('wait');
+      const writer = setInterval(() => appendFileSync(a.path('log'), '.'), 200);
+      try {
+        await a.untilTrouble('log', /kept changing/);
+        await b.ok('sync', '--resume');
+        await until('bob has caught up', async () => (await b.status()).troubles.length > 0, { everyMs: 200 });
+      } finally {
+        clearInterval(writer);
+      }
+      await expectEverywhere([a, b], { log: a.read('log') });
     },
   },
   {

@@ -1,5 +1,5 @@
 // When a folder cannot sync, `mt sync`, `mt status` and `mt doctor` say so alike, and it resumes as soon as the cause is gone.
-import { renameSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Finding } from '../../cli/doctor/checks.ts';
@@ -7,14 +7,20 @@ import { KEPT_FACTOR } from '../../cluster/state/limits.ts';
 import type { FolderRow } from '../../codec/folder-api.ts';
 import { makeFile } from '../harness/files.ts';
 import { expectEverywhere, type Folder, Scene, settle } from '../harness/folders.ts';
+import { keptBy } from '../harness/keepers.ts';
 import { mountRefusal, withMount } from '../harness/mount.ts';
 import { netnsRefusal, withNetns } from '../harness/netns.ts';
+import { trackerBehindWire } from '../harness/relay.ts';
 import { testOrSkip } from '../harness/skip.ts';
 import { until } from '../harness/until.ts';
 import { inWorld, type World } from '../harness/world.ts';
 
 const test = suite('folder status');
 const MIB = 2 ** 20;
+const MANY = 1_000;
+/** Of a keeper's listing of this many files. */
+const LISTING_BYTES = 100_000;
+const EDITS = 4;
 const LEVEL_OF = { up_to_date: 'good', offline: 'warning', attention: 'broken' } as const;
 
 /** In a network namespace, because `mt doctor` examines the network. */
@@ -130,5 +136,31 @@ testInScene('at the history quota, intermediate versions are forgotten before a 
   await a.ok('restore_file', 'deleted');
   await a.untilHas('deleted', 'the only copy');
 });
+
+test(
+  'an edit in a folder of many files costs the trackers that file, and not a listing of all',
+  inWorld(async (world) => {
+    const { relay } = await trackerBehindWire(world);
+    const { ann, bob } = await world.people('ann', 'bob');
+    await world.group('lab', ann, bob);
+    mkdirSync(ann.path('Team'));
+    for (let i = 0; i < MANY; i++) writeFileSync(ann.path(`Team/${i}`), String(i));
+    for (const one of [ann, bob]) await one.ok('sync', 'lab', one.path('Team'));
+    const isComplete = async () => (await keptBy(bob)).files === MANY && (await keptBy(bob)).state === 'complete';
+    await until('all are there', isComplete, { timeoutMs: 60_000 });
+    const before = relay.bytes;
+    const names = Array.from({ length: EDITS }, (_, i) => String(i));
+    // One after the other: otherwise they would be one event.
+    for (const name of names) {
+      writeFileSync(ann.path('Team', name), 'edited');
+      const isThere = () => readFileSync(bob.path('Team', name), 'utf8') === 'edited';
+      await until('the edit is there', isThere, { timeoutMs: 20_000 });
+    }
+    const bytes = relay.bytes - before;
+    // Each of the two may have listed all files once.
+    assert.ok(bytes < LISTING_BYTES * 3, `${bytes} bytes`);
+    relay.close();
+  }, 1),
+);
 
 test.run();

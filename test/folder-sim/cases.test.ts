@@ -197,6 +197,19 @@ play(
   },
 );
 
+play(
+  "a rename to a deleted file's name, which a limit refuses, leaves the old name too",
+  { a: 'one', b: 'deleted', other: 'text' },
+  async ({ sim, ann, bob }) => {
+    ann.computer.fs.remove('b');
+    await sim.rest();
+    sim.trackers.limitEntries(1);
+    ann.computer.fs.rename('a', 'b');
+    await sim.rest();
+    assert.equal(Object.values(bob.content()).sort(), ['one', 'text']);
+  },
+);
+
 play('a deselected last copy causes no log entries while it waits', {}, async ({ sim, ann, bob, daysPass }) => {
   bob.computer.kill();
   ann.write({ a: 'one', b: 'two' });

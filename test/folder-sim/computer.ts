@@ -42,6 +42,7 @@ export class Computer {
   isCommanded = false;
   /** Its user has set `--archive-limit` at some time. */
   hasArchiveLimit = false;
+  isRenumbered = false;
   backup: Node | null = null;
   /** The folder's root while its disk is not mounted. */
   unplugged: Node | null = null;

@@ -101,6 +101,7 @@ export const FAULTS = {
   renumberInodes: (sim, computer) => {
     computer.kill();
     computer.fs.renumber(sim.prng);
+    computer.isRenumbered = true;
     // A bundle is known by the stamps of its files, so it is now published file by file.
     if (sim.bundles.size > 0) sim.passive.delete(computer);
     sim.ledger.mayResurrect ||= sim.bundles.size > 0;

@@ -106,7 +106,15 @@ function requireNothingSilent(sim: Sim, computer: Computer): number {
   const rows = [...trees.below('')];
   const problems = rows.filter(({ problem }) => problem !== null);
   const existing = new Set(sim.computers.flatMap((other) => visibleEntries(other).map(([, { text }]) => hashOf(text))));
-  const odd = rows.find(({ state, problem, remote }) => {
+  const awaitsPerson = (path: string) =>
+    sim.computers.some(
+      ({ engine }) => engine!.view.rows.get(path).state === 'waiting' && engine!.status(0).status === 'attention',
+    );
+  const odd = rows.find(({ path, state, problem, remote }) => {
+    // Its only holder has renamed it, and may not publish the new name.
+    if (problem?.code === 'NO_SEEDERS' && awaitsPerson(path)) return false;
+    // A keeper knows a bundle only by the stamps of its files.
+    if (computer.isRenumbered && sim.bundles.size > 0 && computer.record.mode === 'receive') return false;
     // One user destroyed the only copy while another renamed the entry.
     if (problem?.code === 'NO_COPY')
       return sim.scenario.isAlone || (existing.has(remote!.content) && !sim.ledger.mayResurrect);

@@ -35,8 +35,8 @@ export class Ledger {
   mayResurrect = false;
   /** Texts that were written to an ignored path, by hash. */
   readonly secrets = new Set<string>();
-  /** Published texts that a user has renamed to a name that the group refuses. */
-  readonly misnamed = new Set<string>();
+  /** Published texts that a user has renamed to a name that the group refuses, with the path that was renamed. */
+  readonly misnamed = new Map<string, string>();
   /** Texts that a user has confirmed to the guard. */
   readonly confirmed = new Set<string>();
   /** `<hash> <entry id>`: a user destroyed a copy of that entry. Without an id: of any entry. */

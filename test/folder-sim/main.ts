@@ -1,6 +1,6 @@
 // The folder simulator.
 //
-//   npm run sim:folders -- --seeds 10000 [--from 1] [--seconds N]   many seeds; --theme NAME: only those of one theme
+//   npm run sim:folders -- --seeds 10000 [--start 1] [--seconds N]   many seeds; --theme NAME: only those of one theme
 //   npm run sim:folders -- --seed 42                                one seed, shrunk if it fails, with its trace
 //   npm run sim:folders -- --mutants                                whether known bugs are caught
 import { parseArgs } from 'node:util';
@@ -13,7 +13,7 @@ const flag = { type: 'boolean' } as const;
 const { values } = parseArgs({
   options: {
     seeds: text,
-    from: text,
+    start: text,
     seconds: text,
     seed: text,
     theme: text,
@@ -57,7 +57,7 @@ const isClean = values.mutants
   : values.seed
     ? await replay(Number(values.seed))
     : await many(
-        Number(values.from ?? 1),
+        Number(values.start ?? 1),
         Number(values.seeds ?? 1_000),
         Number(values.seconds ?? Number.POSITIVE_INFINITY),
       );

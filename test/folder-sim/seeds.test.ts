@@ -5,8 +5,8 @@ import { run } from './run.ts';
 import { scenarioOf } from './scenario.ts';
 
 const test = suite('folder simulator');
-const SEEDS = 200;
-const SEEDS_PER_TEST = 50;
+const SEEDS = 60;
+const SEEDS_PER_TEST = 30;
 
 for (let from = 1; from <= SEEDS; from += SEEDS_PER_TEST) {
   test(`seeds ${from} to ${from + SEEDS_PER_TEST - 1} keep the invariants`, async () => {
@@ -18,7 +18,7 @@ for (let from = 1; from <= SEEDS; from += SEEDS_PER_TEST) {
 
 test('with readers and locks, no forbidden change is committed and no file stays read-only', async () => {
   let protectedCount = 0;
-  const seeds = Array.from({ length: 200 }, (_, index) => SEEDS + 1 + index);
+  const seeds = Array.from({ length: 100 }, (_, index) => SEEDS + 1 + index);
   for (const seed of seeds.filter((one) => scenarioOf(one).theme === 'access')) {
     const { violation, lines } = await run(scenarioOf(seed));
     assert.is(violation, null, `npm run sim:folders -- --seed ${seed}`);

@@ -178,10 +178,11 @@ export class Trackers {
   /** A new installation keeps its identity here, so the record of the old one must not stand for it. */
   endFolder({ name, record }: Computer): void {
     const { created_at } = this.#changes(name, { since: 0, after: null }).settings!;
+    const release = [...this.received].map((hash) => Buffer.from(hash, 'hex'));
     const send = (previous: number) => {
       const folder = { id: record.id, mode: 'off', name, previous, next: 1, applied: 0 } as const;
       const { reply } = ok(
-        this.#run(name, 'commit', { ...G, created_at, folder, steps: [], hold: [], release: [], evict: [] }),
+        this.#run(name, 'commit', { ...G, created_at, folder, steps: [], hold: [], release, evict: [] }),
       );
       return (reply as { result: CommitResult }).result;
     };

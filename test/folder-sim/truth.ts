@@ -74,8 +74,10 @@ function lackOf(sim: Sim, computer: Computer): string | undefined {
 function requireOldNames(sim: Sim): void {
   const group = groupPicture(sim).join();
   for (const computer of sim.computers) {
+    // A new file under the old name is an edit.
+    const isVacant = (path?: string) => path !== undefined && !computer.fs.find(path);
     const isLost = ([path, { text }]: ReturnType<typeof visibleEntries>[number]) =>
-      path.includes(BAD_NAME) && sim.ledger.misnamed.has(text) && !group.includes(hashOf(text).slice(0, 8));
+      path.includes(BAD_NAME) && isVacant(sim.ledger.misnamed.get(text)) && !group.includes(hashOf(text).slice(0, 8));
     const lost = visibleEntries(computer).find(isLost);
     if (lost) throw new Violation(`invariant 2: only the deletion of what is now ${lost[0]} was published`);
   }

@@ -189,7 +189,7 @@ export const USER_ACTIONS = {
     const published = texts.filter((text) =>
       sim.trackers.tree().some(({ hash }) => hash && Buffer.from(hash).toString('hex') === hashOf(text)),
     );
-    for (const text of isAtRest && sim.scenario.isAlone ? published : []) sim.ledger.misnamed.add(text);
+    for (const text of isAtRest && sim.scenario.isAlone ? published : []) sim.ledger.misnamed.set(text, path);
     user.rename(path, to);
     return to;
   }),

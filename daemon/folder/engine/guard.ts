@@ -18,6 +18,7 @@ import type { RowState } from '../core/states.ts';
 import { UNPUBLISHED } from '../core/states.ts';
 import type { Step } from '../core/steps.ts';
 import { rebase } from './apply/rebase.ts';
+import { Strays } from './scan/strays.ts';
 import { RecentChanges } from './store/recent-changes.ts';
 import type { Workspace } from './workspace.ts';
 
@@ -111,7 +112,10 @@ export class Guard {
   /** Ends a hold whose changes are gone, because the user has undone them or put the files back. */
   releaseIfEmpty(): void {
     const isLeft = (state: RowState): boolean => state !== 'waiting' && this.#space.trees.has(state);
-    if (this.isHolding && !UNPUBLISHED.some(isLeft)) this.#release();
+    if (!this.isHolding || UNPUBLISHED.some(isLeft)) return;
+    this.#release();
+    // Removals that wait for a problem would start the same hold again. Their commit is still judged.
+    this.#verdict = 'publish';
   }
 
   /** Turning it off publishes what is held. This and the following two are called within a transaction. */
@@ -170,9 +174,10 @@ export class Guard {
     // Counting stops where the exact number no longer matters, so a small change in a large folder stays cheap.
     const files = (trees.fileCount(countMax * GUARD_SHARE_DIVISOR + 1) + recent.shrinkage) * weight;
     if (!isMass(countMax * weight, files)) return 'publish';
+    const strays = new Strays(this.#space);
     const tally = { published: recent.files * weight, pending: 0, unsettled: 0, files };
     await this.#forEach(trees.changedHere(), (row) => {
-      const kind = classify(row, trees, policy);
+      const kind = !row.local && strays.has(row.base!.local) ? null : classify(row, trees, policy);
       if (kind) tally[kind] += weight;
       if (kind && this.#recent.has(row.path)) tally.published -= weight;
     });

@@ -57,7 +57,8 @@ export class Bundles {
       const row = trees.get(join(path, inner));
       if (row.base || policy.ignoredBy(row.path, kind === 'directory') !== null) continue;
       const member = { ...NO_LOCAL, kind, content, size, executable, ctime: kind === 'file' ? IMPORTED : '' };
-      trees.update(row.path, { base: baseOf(member), state: 'dirty' });
+      const marks = began === BUNDLED ? { ...row.marks, unverified: undefined } : row.marks;
+      trees.update(row.path, { base: baseOf(member), marks, state: 'dirty' });
     }
     trees.update(path, { base: baseOf(local?.kind === 'directory' ? local : { ...NO_LOCAL, kind: 'directory' }) });
   }

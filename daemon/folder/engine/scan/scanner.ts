@@ -157,8 +157,8 @@ export class Scanner {
     if (isIdentical(row.local, local) && (local === null || spelled === row.marks.spelling)) return;
     if (local?.kind !== 'directory') this.#leaveDirectory(row, local);
     // A crashed run may have moved an earlier version here, and inode numbers may have changed since.
-    const mayBeMoved =
-      row.remote?.kind === 'file' && (local?.kind === 'file' || local?.kind === 'unsettled') && !row.local;
+    const wasFile = row.remote?.kind === 'file' || row.marks.incoming !== undefined;
+    const mayBeMoved = wasFile && (local?.kind === 'file' || local?.kind === 'unsettled') && !row.local;
     const isUnverified = (mayBeMoved || this.#mayBeOld(row)) && !row.base && policy.mode !== 'send';
     const marks: Marks = local
       ? {

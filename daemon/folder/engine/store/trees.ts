@@ -100,10 +100,14 @@ export class Trees implements TreeView {
     return this.#prepare('SELECT 1 FROM entries WHERE blocked IS NOT NULL LIMIT 1').get() !== undefined;
   }
 
-  /** Whether one of the group's files was changed here, and a problem keeps that from being published. */
+  /** Whether one of the group's entries was changed here, and a problem keeps that from being published. */
   hasBlockedChange(): boolean {
-    const where = `${CHANGED_HERE} AND (blocked IS NOT NULL OR (+state = 'waiting' AND local IS NULL))`;
-    return this.#prepare(`SELECT 1 FROM entries WHERE ${where} LIMIT 1`).get() !== undefined;
+    const has = (where: string): boolean =>
+      this.#prepare(`SELECT 1 FROM entries WHERE ${where} LIMIT 1`).get() !== undefined;
+    return (
+      has(`${CHANGED_HERE} AND blocked IS NOT NULL`) ||
+      has(`state = 'waiting' AND state <> 'synced' AND base IS NOT NULL AND local IS NULL`)
+    );
   }
 
   /** The first rows in a state other than `synced`; with `DESC`, children come before their parents. */
