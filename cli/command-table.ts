@@ -72,6 +72,7 @@ const TASKS: Readonly<Record<Subject, { readonly title: string; readonly familie
       'restore_file',
       'rewind',
       ['snapshot list_snapshots download_snapshot remove_snapshot', 'Named states of a group, which never expire'],
+      'purge',
     ],
   },
   GROUPS: {

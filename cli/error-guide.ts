@@ -136,7 +136,7 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
     todo: '`mt list_snapshots <group_id>` lists them.',
   },
   SNAPSHOT_EXISTS: {
-    means: 'The group already has a snapshot of this name.',
+    means: 'The group already has a snapshot of this name, or a snapshot contains what you want to purge.',
     why: 'A snapshot never changes.',
     todo: 'Choose another name, or remove the snapshot with `mt remove_snapshot`.',
   },
@@ -231,9 +231,9 @@ export const ERROR_GUIDE: Readonly<Record<ErrorCode, ErrorEntry>> = {
     todo: 'Wait, or withdraw your request with `mt leave_group`.',
   },
   FILE_EXISTS: {
-    means: 'The group already has a different file of this name.',
+    means: 'The group already has a different file of this name, or still has what you want to purge.',
     why: 'You can share a file under a taken name only if it has the same content.',
-    todo: 'Rename your file. If it is to take the place of the other one, use `mt upload_file --replace`.',
+    todo: 'Rename your file. If it is to take the place of the other one, use `mt upload_file --replace`. Before a purge, use `mt remove_file`.',
   },
   VERSION_CONFLICT: {
     means: 'Somebody replaced the file after you last had it.',

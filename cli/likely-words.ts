@@ -10,6 +10,7 @@ const MEANT: Readonly<Record<string, readonly string[]>> = {
   create_group: ['new_group', 'add_group', 'make_group', 'mkgroup', 'group'],
   list_versions: ['versions', 'revisions'],
   restore_file: ['restore', 'undelete', 'undo', 'revert'],
+  purge: ['shred', 'wipe', 'erase', 'destroy', 'empty_trash'],
   history: ['log', 'events', 'activity'],
   web: ['gui', 'ui', 'browser', 'open'],
   join_group: ['ask', 'enter', 'subscribe'],

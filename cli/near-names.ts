@@ -38,7 +38,8 @@ export async function withNearName(
   const at = Object.keys(command.args).indexOf(ARGUMENT_OF[error.code] ?? '');
   const given = positionals(argv, command);
   const typed = given[at];
-  if (typed === undefined) return error;
+  // The command may have corrected the line itself.
+  if (typed === undefined || error.suggestion?.includes(`: mt ${name} `)) return error;
   const { words } = await candidatesFor([name, ...given.slice(0, at)], '', lists());
   const near = didYouMean(typed, words);
   // A closing slash means all files of a directory.

@@ -17,6 +17,7 @@ import { linkIdSchema, linkListEntries, linkPasswordSchema, newLinkEntries } fro
 import { memberRoleSchema, roleSchema } from './lock-api.ts';
 import { methodsOf, ofFile, ofGroup, userCommands } from './logged-commands.ts';
 import { previewApi } from './preview-api.ts';
+import { purgeApi } from './purge-api.ts';
 import { seederSchema } from './reach.ts';
 import { readApi } from './read-api.ts';
 import { rewindApi } from './rewind-api.ts';
@@ -346,6 +347,7 @@ export const controlApi = {
     v.strictObject({ link_id: linkIdSchema, url: v.string(), download_url: v.string(), expires_at: countSchema }),
   ),
   list_links: read(ofGroup, v.strictObject(linkListEntries)),
+  ...purgeApi,
   tracker_status: read({}, trackerStatusSchema),
 
   /** Stops the daemon. There is no answer: the connection closes when the process exits. */

@@ -71,6 +71,7 @@ export const historyTypeSchema = v.picklist([
   'linked',
   'unlinked',
   'received',
+  'purged',
 ]);
 export type HistoryType = v.InferOutput<typeof historyTypeSchema>;
 

@@ -21,6 +21,7 @@ import { invitationIdSchema } from './invitation.ts';
 import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from './limits.ts';
 import { linkIdSchema, linkMakersSchema } from './link-api.ts';
 import { lockLifeSchema, lockRowSchema, ofPath, roleSchema, unlockedSchema } from './lock-api.ts';
+import { purgeEntries, purgeResultSchema } from './purge-rpc.ts';
 import { revertEntries, revertResultSchema } from './rewind-rpc.ts';
 import type { Schema } from './rpc-types.ts';
 import { ignoreChangeEntries } from './tree-rpc.ts';
@@ -88,6 +89,9 @@ const daemonCommands = {
   create_snapshot: command({ ...ofGroup, name: idSchema }, { since: 3 }),
   /** For a browser, which has no folder. With `to` null it makes a directory; otherwise it moves an entry. */
   edit_tree: command({ ...ofGroup, path: groupPathSchema, to: v.nullable(groupPathSchema) }, { since: 4 }),
+  /** Removes some of a directory's entries, and with the last one the directory. Repeat it until it is `done`. */
+  remove_directory: command(ofPath, { since: 4, result: v.strictObject({ files: countSchema, done: v.boolean() }) }),
+  purge: command(purgeEntries, { since: 4, result: purgeResultSchema }),
   /** One batch of a rewind. */
   revert: command(revertEntries, { since: 3, result: revertResultSchema }),
   /**

@@ -60,6 +60,8 @@ export const eventMethods = {
       changed_groups: v.optional(
         v.array(v.strictObject({ group_id: idSchema, file_names: v.nullable(fileNamesSchema) })),
       ),
+      /** Groups in which something was purged: just now, or with `reset` ever. */
+      purged_groups: v.optional(v.array(idSchema)),
       /** Groups the user is no longer a member of: its shares there have ended. */
       left_groups: v.array(idSchema),
       /** This very session was ended (logout elsewhere, revoked). */

@@ -25,6 +25,7 @@ import { lockRowSchema } from './lock-api.ts';
 import { loggedCommands, methodsOf, nothing, ofFile, ofGroup } from './logged-commands.ts';
 import { pathReads } from './path-rpc.ts';
 import { proofReads } from './proof.ts';
+import { purgeReads } from './purge-rpc.ts';
 import { callSchema, meetingSchema, peerSchema, reachSchema, seederSchema } from './reach.ts';
 import { rewindReads } from './rewind-rpc.ts';
 import type { Api } from './rpc.ts';
@@ -202,6 +203,7 @@ export const trackerApi = {
   ...pathReads,
   ...computerReads,
   ...gatewayMethods(requestIdSchema, locatedSchema),
+  ...purgeReads,
 
   list_groups: listing(
     {},

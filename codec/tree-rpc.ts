@@ -244,6 +244,8 @@ export const treeReads = {
       revision_at: v.optional(countSchema),
       /** The log does not have `cursor`: the trackers went back in time. The reader treats that like another epoch. */
       forked: v.optional(v.literal(true)),
+      /** The revision of the group's latest purge, if there was one. */
+      purged: v.optional(countSchema),
       /** Removals up to this revision are forgotten: a reader whose `since` is older starts again from 0. */
       horizon: countSchema,
       /** The log index at which the caller's user joined, or this computer was retired. When it changes, the trackers have forgotten its folders and copies. */

@@ -9,7 +9,7 @@ const ADDED: Readonly<Record<string, readonly string[]>> = {
   list_members: ['created_at', 'everyone_edits', 'reader', 'admin', 'role'],
   revoke_session: ['only_copies'],
   locate_file: ['version'],
-  watch_session: ['changed_files', 'changed_groups'],
+  watch_session: ['changed_files', 'changed_groups', 'purged_groups'],
   upload_file: ['version'],
   download_file: ['version', 'bytes_fetched', 'newer_version'],
   show_downloads: ['newer_version'],

@@ -121,7 +121,7 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
     closers.push(() => dataPlane.close());
     closers.push(() => folders.close());
     const access = { fetching, paths: makePathPort(client) };
-    const reads = new OwnReads({ access, directory: join(args.dataDir, 'cache'), settings, log });
+    const reads = new OwnReads({ access, client, directory: join(args.dataDir, 'cache'), settings, log });
     closers.push(() => reads.reader.close());
     const place = trackReachability({ args, listenPort, client, log, onChange: () => session.beatSoon() }, closers);
     const session: Session = new Session({

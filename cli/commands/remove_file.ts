@@ -1,14 +1,19 @@
+import { isMtError, MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { fileArgument } from '../../codec/system/shell-word.ts';
 import { explicitGroupArg, pathArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
+import { unlessTooOld } from '../folders.ts';
 import { escapeForTerminal } from '../render/escape.ts';
+import { plural } from '../render/units.ts';
 
 export default class RemoveFile extends BaseCommand {
   static override description =
-    'Removes a file from a group for everyone. The owner of the group and the publisher of the file can do this. It leaves the folders of those who keep or sync the group, and other copies stay on their disks. mt restore_file brings it back while somebody has one.';
-  static override examples = ['mt remove_file lab node.tar'];
+    `Removes a file or a directory from a group for everyone. The owner, admins and the publisher can do this.
+
+It leaves the folders of those who keep or sync the group. Ignored files and other copies stay on their disks. Name a directory with a closing slash. mt restore_file brings it back while somebody has a copy, and mt purge makes that impossible.`;
+  static override examples = ['mt remove_file lab node.tar', 'mt remove_file lab node_modules/'];
   static override args = { group_id: explicitGroupArg, file_name: pathArg };
   static override errors = [
     ...CHANGE_ERRORS,
@@ -17,17 +22,38 @@ export default class RemoveFile extends BaseCommand {
     'NO_SUCH_FILE',
     'NOT_MEMBER',
     'FORBIDDEN',
+    'LOCKED',
   ] as const;
   static override subject = 'FOLDERS' as const;
 
   override async run(): Promise<void> {
     const { args } = await this.parseLine(RemoveFile);
     const group_id = requireId('group', args.group_id);
-    const { path, fileName: file_name } = await this.readPath(group_id, args.file_name);
-    await this.ask('remove_file', { group_id, file_name });
-    this.done(
-      { group_id, file_name },
-      `Removed ${escapeForTerminal(path)} from ${group_id} for everyone. To bring it back: mt restore_file ${group_id} ${fileArgument(path)}`,
-    );
+    const { path, fileName: file_name, isDirectory } = await this.readPath(group_id, args.file_name);
+    const report = (more: object, what: string, typed: string): void =>
+      this.done(
+        { group_id, file_name, ...more },
+        `Removed ${escapeForTerminal(what)} from ${group_id} for everyone. To bring it back: mt restore_file ${group_id} ${fileArgument(typed)}`,
+      );
+    try {
+      // Also with a slash: a directory that was shared as one item is a file to the group.
+      await this.ask('remove_file', { group_id, file_name });
+      report({}, path, path);
+    } catch (error) {
+      if (!isMtError(error, 'NO_SUCH_FILE') || !(await this.#isDirectory(group_id, path))) throw error;
+      if (!isDirectory) {
+        const advice = `To remove it with all its files, add a slash: mt remove_file ${group_id} ${fileArgument(`${path}/`)}`;
+        throw new MtError('NO_SUCH_FILE', `"${path}" is a directory in ${group_id}`, advice);
+      }
+      const request = { group_id, path, timeout_ms: this.timeoutMs };
+      const { files } = await this.ask('remove_directory', request, { unbounded: true });
+      report({ path, files }, `${path}/ (${plural(files, 'file')})`, `${path}/`);
+    }
+  }
+
+  async #isDirectory(group_id: string, path: string): Promise<boolean> {
+    const query = { scope: 'entry', text: path, order: 'name', descending: false, after: null } as const;
+    const listed = await unlessTooOld(this.ask('list_entries', { group_id, ...query }));
+    return listed?.entries[0]?.kind === 'directory';
   }
 }

@@ -26,6 +26,8 @@ import { runJobs } from './job-runner.ts';
 import { keeperRules } from './keeping.ts';
 import { lockRules } from './locks.ts';
 import { operatorRules } from './operators.ts';
+import { purgeRules } from './purge.ts';
+import { removalRules } from './remove-directory.ts';
 import { revertRules } from './revert.ts';
 import { roleRules } from './roles.ts';
 import type { State } from './state.ts';
@@ -46,6 +48,8 @@ const RULES: Rules = {
   ...invitationRules,
   ...keeperRules,
   ...lockRules,
+  ...purgeRules,
+  ...removalRules,
   ...roleRules,
   ...linkRules,
   ...editRules,

@@ -1,11 +1,11 @@
 // The reads of codec/computer-rpc.ts. Each checks who asks and changes nothing.
 import type { OnlyCopy, TrackedComputer } from '../../codec/computer-rpc.ts';
 import type { FolderState } from '../../codec/tree-rpc.ts';
-import { noSuchComputer, requireComputer, requirePeopleRules } from './computers.ts';
+import { noSuchComputer, requireComputer } from './computers.ts';
 import { aloneByGroup } from './copy-queries.ts';
 import { FilePage } from './file-pages.ts';
 import { receives } from './folders.ts';
-import { isBarred, manages, requireManaged, requireSession } from './guards.ts';
+import { isBarred, manages, requireManaged, requirePeopleRules, requireSession } from './guards.ts';
 import { compareText } from './ordered.ts';
 import { membersGroup, nextOf, noShortfall, type PageParams } from './queries.ts';
 import { type Daemon, type Group, keyOfDaemon } from './records.ts';
@@ -94,7 +94,7 @@ export function listOnlyCopies(
   { group_id, user_id, fingerprint, after, limit }: Scope & { readonly user_id: string; readonly fingerprint: string },
   shortfallOf = noShortfall,
 ) {
-  requirePeopleRules(state);
+  requirePeopleRules(state, 'Retiring a computer');
   const { daemon: caller } = requireSession(state, actor);
   const group = group_id === null ? null : membersGroup(state, actor, group_id);
   if (group === null && user_id !== caller.user.id) throw noSuchComputer(null);

@@ -3,7 +3,7 @@
 import { MtError } from '../../codec/errors.ts';
 import { endSession } from './accounts.ts';
 import { removeFolder } from './folders.ts';
-import { needsNewerTrackers, requireGroup, requireManaged } from './guards.ts';
+import { requireGroup, requireManaged, requirePeopleRules } from './guards.ts';
 import { removeKeeper } from './keepers.ts';
 import { removeSharers } from './leaving.ts';
 import { PEOPLE_SINCE, RETIREMENTS_PER_GROUP_MAX } from './limits.ts';
@@ -14,7 +14,7 @@ import type { Rules, Transaction } from './transaction.ts';
 
 export const computerRules = {
   name_computer(tx, { name }) {
-    requirePeopleRules(tx.state);
+    requirePeopleRules(tx.state, 'Naming a computer');
     const { daemon } = tx.session();
     tx.state.records.update(daemon);
     daemon.name = name;
@@ -22,7 +22,7 @@ export const computerRules = {
   },
 
   retire_computer(tx, { group_id, user_id, fingerprint }) {
-    requirePeopleRules(tx.state);
+    requirePeopleRules(tx.state, 'Retiring a computer');
     const { user } = tx.session().daemon;
     if (group_id === null || user_id === user.id) {
       if (user_id !== user.id) throw noSuchComputer(null);
@@ -44,10 +44,6 @@ export const computerRules = {
     return {};
   },
 } satisfies Partial<Rules>;
-
-export function requirePeopleRules({ version }: State): void {
-  if (version < PEOPLE_SINCE) throw needsNewerTrackers('Retiring a computer');
-}
 
 /** @param groupId the group in which it was looked for. */
 export function requireComputer(user: User, fingerprint: string, groupId: string | null): Daemon {

@@ -24,7 +24,7 @@ export function dissolve(state: State, group: Group): void {
 
 /** Deletes rows of a group that has ended, table by table. @returns whether none is left. */
 export function erase(state: State, tree: number): boolean {
-  const { entries, spans, events, directories, sharerSets, tallies, revisions } = state;
+  const { entries, spans, events, directories, sharerSets, tallies, revisions, purges } = state;
   /** @returns false if the budget is used up. */
   const drain = <T>(select: (limit: number) => T[], remove: (row: T) => void): boolean => {
     for (let rows = select(1_000); rows.length > 0; rows = select(1_000)) {
@@ -57,6 +57,7 @@ export function erase(state: State, tree: number): boolean {
     ) &&
     drain((n) => spans.table.select('age', first('pinned, ended, dir, name'), tree, within(n)), from(spans.table)) &&
     drain((n) => events.table.select('age', first('log_index, position'), tree, within(n)), from(events.table)) &&
+    drain((n) => purges.table.select('key', first('hash, path'), tree, within(n)), from(purges.table)) &&
     drain((n) => directories.moves.select('age', first('revision, dir'), tree, within(n)), from(directories.moves)) &&
     drain(
       (n) => sharerSets.table.select('tree', first('left_by, id'), tree, within(n)),

@@ -2,6 +2,7 @@
 // changes anything.
 
 import { MtError } from '../../codec/errors.ts';
+import { PEOPLE_SINCE } from './limits.ts';
 import { type Daemon, type Group, keyOfDaemon, type Member, type Session, type User } from './records.ts';
 import type { State } from './state.ts';
 import type { File } from './tables/entry.ts';
@@ -122,6 +123,10 @@ export function requireFile(state: State, group: Group, name: string): File {
 
 export function requireTreeRules(state: State, what: string): void {
   if (state.version < TREE_SINCE) throw needsNewerTrackers(what);
+}
+
+export function requirePeopleRules(state: State, what: string): void {
+  if (state.version < PEOPLE_SINCE) throw needsNewerTrackers(what);
 }
 
 export function needsNewerTrackers(what: string): MtError {

@@ -21,6 +21,7 @@ const TYPE_OF: Partial<Record<StateEvent['type'], HistoryType>> = {
   directory_removed: 'removed',
   directory_added: 'published',
   file_fetched: 'fetched',
+  path_purged: 'purged',
   member_joined: 'joined',
   member_left: 'left',
   owner_changed: 'owner_changed',

@@ -7,23 +7,28 @@ const WIDTH = 12;
 /** Stands for a directory or a link. */
 export const NO_CONTENT = '-'.repeat(WIDTH);
 
+/** The prefix by which a past names a content. */
+export function pastMarkOf(hash: string): string {
+  return hash.slice(0, WIDTH);
+}
+
 /** @param hash a manifest hash in hex, or NO_CONTENT. */
 export function hasPast(past: string, hash: string): boolean {
-  return split(past).includes(hash.slice(0, WIDTH));
+  return marksOf(past).includes(pastMarkOf(hash));
 }
 
 export function withPast(past: string, hash: string): string {
-  return mergePast(past, hash.slice(0, WIDTH));
+  return mergePast(past, pastMarkOf(hash));
 }
 
 /** The newest PAST_CONTENTS_MAX of both, each once. */
 export function mergePast(older: string, newer: string): string {
   if (older === '' || newer === '') return older + newer;
-  const added = split(newer);
-  const kept = split(older).filter((prefix) => !added.includes(prefix));
+  const added = marksOf(newer);
+  const kept = marksOf(older).filter((prefix) => !added.includes(prefix));
   return [...kept, ...added].slice(-PAST_CONTENTS_MAX).join('');
 }
 
-function split(past: string): string[] {
+export function marksOf(past: string): string[] {
   return Array.from({ length: past.length / WIDTH }, (_, i) => past.slice(i * WIDTH, (i + 1) * WIDTH));
 }

@@ -1,9 +1,8 @@
 // The commands that set a member's role. access.ts enforces the reader's, and guards.ts the admin's.
 // Invariants: the owner's role is `member`; a reader holds no lock; every invitation into a group was made by its owner or one of its admins.
 import { MtError } from '../../codec/errors.ts';
-import { needsNewerTrackers, requireGroup, requireManaged, requireTreeRules } from './guards.ts';
+import { requireGroup, requireManaged, requirePeopleRules, requireTreeRules } from './guards.ts';
 import { endInvitationsInto, excludeFromInvitations } from './invitations.ts';
-import { PEOPLE_SINCE } from './limits.ts';
 import { endLocksOf } from './locks.ts';
 import type { Member, Role } from './records.ts';
 import type { Rules, Transaction } from './transaction.ts';
@@ -18,7 +17,7 @@ export const roleRules = {
   },
 
   make_admin(tx, payload) {
-    if (tx.state.version < PEOPLE_SINCE) throw needsNewerTrackers('An admin');
+    requirePeopleRules(tx.state, 'An admin');
     assignRole(tx, payload, 'admin');
     return {};
   },

@@ -1,4 +1,4 @@
-// Reads a whole named snapshot in slices: its listing, whose SHA-256 is the snapshot's hash (docs/folders.md), its size and its copies.
+// Reads a whole named snapshot in slices: its listing, whose SHA-256 is the snapshot's hash (docs/formats.md), its size and its copies.
 
 import type { PathState } from './path-history.ts';
 import { pathsOf, stateAt, wholeTree } from './path-history.ts';

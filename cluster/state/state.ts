@@ -41,6 +41,7 @@ import { NO_STAMP } from './tables/entry.ts';
 import { Events } from './tables/events.ts';
 import type { ManifestSource } from './tables/manifests.ts';
 import { Manifests, noManifests } from './tables/manifests.ts';
+import { Purges } from './tables/purges.ts';
 import { Revisions } from './tables/revisions.ts';
 import { SharerSets } from './tables/sharers.ts';
 import { Spans } from './tables/spans.ts';
@@ -65,6 +66,7 @@ export class State extends Callers {
   readonly events: Events;
   readonly revisions: Revisions;
   readonly gateway: GatewayRecords;
+  readonly purges: Purges;
 
   limits: UserLimits = { groupsPerUser: GROUPS_PER_USER_AT_FIRST, filesPerUser: FILES_PER_USER_DEFAULT };
   /** Null: as DEFAULT_POLICY says. */
@@ -111,6 +113,7 @@ export class State extends Callers {
     this.events = new Events(this);
     this.revisions = new Revisions(this);
     this.gateway = new GatewayRecords(this.records);
+    this.purges = new Purges(this);
   }
 
   /** Runs one command, or one step of a conversion. After an exception the state must be loaded anew. */

@@ -223,12 +223,22 @@ export const RECORD_LOADERS: readonly Loader[] = [
   ),
   loader(
     TABLE.tree,
-    ['text', 'count', 'count', 'count', 'flag', 'count', 'count'],
-    (found, [, group, revision, horizon, lastId, team, start, startAt]) =>
+    ['text', 'count', 'count', 'count', 'flag', 'count', 'count', 'count', 'count'],
+    (found, [, group, revision, horizon, lastId, team, start, startAt, purged = 0, purgeCount = 0]) =>
       addTree(
         found.state,
-        Object.assign(new Tree(found.group(group)), { revision, horizon, lastId, team, start, startAt }),
+        Object.assign(new Tree(found.group(group)), {
+          revision,
+          horizon,
+          lastId,
+          team,
+          start,
+          startAt,
+          purged,
+          purgeCount,
+        }),
       ),
+    7,
   ),
   loader(TABLE.treeSnapshot, ['text', 'text', 'count', 'text', 'count'], (found, [, group, name, revision, by, at]) =>
     added(new TreeSnapshot(found.tree(group), name, revision, { by, at }), (one) => addSnapshot(found.state, one)),

@@ -122,7 +122,7 @@ export function listDeleted(
 }
 
 /** The tombstones at and below a path, and the versions with which files were removed. */
-function* deletedAt(state: State, group: Group, path: string, from: string): Generator<Named> {
+export function* deletedAt(state: State, group: Group, path: string, from: string): Generator<Named> {
   const rowsIn = ({ id }: Directory, name: string): Iterable<Entry>[] =>
     [TOMBSTONES_IN, REMOVED_IN].map((condition) =>
       paged<Entry>((last, limit) =>

@@ -41,6 +41,7 @@ export function changes(
     ...{ revision: tree?.revision ?? 0, horizon: tree?.horizon ?? 0, joined, settings },
     ...feedPage(state, group, request, rowsMax),
     ...(state.version >= PROOF_SINCE && { revision_at: revisionTimeOf(state, group) }),
+    ...(tree?.purged && { purged: tree.purged }),
     ...(cursor && isForked(state, group, cursor) && { forked: true as const }),
   };
 }
@@ -60,6 +61,7 @@ export function checkPast(state: State, actor: Actor, params: OfGroup & { readon
   const scopes = new Map<string, Scope>();
   const past = params.items.map(({ path, hash }) => {
     const hex = hash === null ? NO_CONTENT : toHex(hash);
+    if (state.purges.hasAt(group, hex, path)) return true;
     const parent = parentOf(path);
     if (!scopes.has(parent)) scopes.set(parent, narrow(state, wholeTree(state, group), parent, since(0)));
     return directoriesOf(scopes.get(parent)!.stays).some((dir) => {

@@ -29,6 +29,9 @@ export class Tree implements StateRecord {
   /** The oldest revision whose tree is completely known, and its time in Unix ms. Snapshots may be older. */
   start = 0;
   startAt = 0;
+  /** Since rules 4: the revision of the latest purge, and the group's rows in the table `purges`. */
+  purged = 0;
+  purgeCount = 0;
 
   /** Derived. Locks are by entry id, and snapshots oldest first. */
   readonly rules: IgnoreRule[] = [];
@@ -40,8 +43,9 @@ export class Tree implements StateRecord {
   }
 
   row(): Row {
-    const { start, startAt } = this;
-    return [TABLE.tree, this.group.id, this.revision, this.horizon, this.lastId, this.team, start, startAt];
+    const { start, startAt, purged, purgeCount } = this;
+    const row = [TABLE.tree, this.group.id, this.revision, this.horizon, this.lastId, this.team, start, startAt];
+    return purged === 0 ? row : [...row, purged, purgeCount];
   }
 }
 

@@ -43,7 +43,7 @@ export function addTree(state: State, tree: Tree): Tree {
 export function changeTree(
   state: State,
   tree: Tree,
-  change: Partial<Pick<Tree, 'revision' | 'horizon' | 'lastId' | 'team' | 'start' | 'startAt'>>,
+  change: Partial<Pick<Tree, 'revision' | 'horizon' | 'lastId' | 'team' | 'start' | 'startAt' | 'purged'>>,
 ): void {
   state.records.update(tree);
   Object.assign(tree, change);

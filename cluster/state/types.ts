@@ -145,6 +145,9 @@ export type StateEvent =
   | ({ readonly type: 'role_changed'; readonly role: Role } & OfGroup & OfUser)
   /** `user_id` is the holder. A lock that ends with its file has no event. */
   | ({ readonly type: 'file_locked' | 'file_unlocked'; readonly path: string } & OfGroup & OfUser)
+  /** A purge begins, and one of its steps was made. The group has a new epoch after each step. */
+  | ({ readonly type: 'path_purged' } & OfFile & OfUser)
+  | ({ readonly type: 'contents_purged' } & OfGroup)
   /** The file has a new publisher. */
   | ({ readonly type: 'publisher_changed'; readonly previous: string } & OfFile & OfUser)
   /** A new name in the group; the publisher's `share_started` follows. */

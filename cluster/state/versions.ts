@@ -164,6 +164,7 @@ export function newVersion(tx: Transaction, { dir, leaf }: Place, content: Conte
   file.version = 1;
   file.by = publisher.id;
   file.publishedAt = tx.now;
+  if (dir.group.tree?.purged) tx.state.purges.withdraw(dir.group, content.manifestHash, file.path);
   return file as File;
 }
 

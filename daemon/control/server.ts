@@ -26,6 +26,7 @@ import { linkHandlers } from './links.ts';
 import { listenPrivately } from './listen.ts';
 import { lockHandlers } from './locks.ts';
 import { previewHandlers } from './previews.ts';
+import { purgeHandlers } from './purge.ts';
 import { type ReadMethod, readHandlers } from './reads.ts';
 import { rewindHandlers } from './rewind.ts';
 import { shareHandlers } from './shares.ts';
@@ -74,6 +75,7 @@ export class ControlServer {
       ...guardHandlers(context),
       ...ignoreHandlers(context),
       ...previewHandlers(context),
+      ...purgeHandlers(context),
       ...shareHandlers(context),
       ...transferHandlers(context),
       ...watchHandlers(context),

@@ -3,14 +3,17 @@
 import type { Logger } from 'pino';
 import { MtError, notLoggedIn } from '../../codec/errors.ts';
 import type { SettingsStore } from '../store/settings-store.ts';
+import type { TrackerClient } from '../trackers/client.ts';
 import { Bundles } from './bundles.ts';
 import { GroupTree, type GroupTreeOptions } from './group-tree.ts';
 import type { ReadAccess } from './ports.ts';
+import { dropPurged } from './purged-slices.ts';
 import { Reader } from './reader.ts';
 import { CACHE_BYTES_DEFAULT, SliceCache } from './slice-cache.ts';
 
 export interface OwnReadsParts {
   readonly access: ReadAccess;
+  readonly client: TrackerClient;
   readonly directory: string;
   readonly settings: SettingsStore;
   readonly log: Logger;
@@ -45,6 +48,10 @@ export class OwnReads {
 
   onLogout(): void {
     void this.reader.drop(() => true, notLoggedIn());
+  }
+
+  onPurged(groupId: string): void {
+    void dropPurged(this.reader, this.#parts.client, groupId);
   }
 
   /** @param isMember of the user's groups as the trackers have just reported them. */

@@ -66,6 +66,14 @@ export class Reader {
     await this.cache.drop(matches);
   }
 
+  /** The hashes of the group's contents that are cached or being read. */
+  hashesOf(groupId: string): string[] {
+    const read = [...[...this.#opening].map(({ ref }) => ref), ...[...this.#opened].map(({ content }) => content.ref)];
+    return [
+      ...new Set([...this.cache.contents(), ...read].flatMap((one) => (one.groupId === groupId ? one.hash : []))),
+    ];
+  }
+
   close(): void {
     this.#end(() => true, new MtError('CLOSED', 'The daemon is stopping'));
   }

@@ -87,6 +87,11 @@ export class SliceCache {
     return this.#delete([nameOf(content, index)]);
   }
 
+  /** One for each slice. */
+  contents(): CachedContent[] {
+    return [...this.#files.keys()].map(contentOf);
+  }
+
   /** Deletes every slice of the contents that match, including those that are being written. */
   async drop(matches: (content: CachedContent) => boolean): Promise<void> {
     await this.#delete([...this.#files.keys()].filter((name) => matches(contentOf(name))));

@@ -54,7 +54,7 @@ export interface SessionParts extends HeartbeatParts {
     /** Notifications were missed (null), or the user has left this group. */
     onGap(groupId: string | null): void;
   };
-  readonly reads?: Pick<OwnReads, 'onLogout' | 'onMemberships'>;
+  readonly reads?: Pick<OwnReads, 'onLogout' | 'onMemberships' | 'onPurged'>;
   readonly log: Logger;
   readonly lostVersions?: AnnouncerParts['lostVersions'];
 }
@@ -359,6 +359,7 @@ export class Session {
     if (event.reset) this.#parts.folders.onGap(null);
     if (event.reset || event.left_groups.length > 0)
       this.#parts.reads?.onMemberships((id) => (event.reset ? known.has(id) : !event.left_groups.includes(id)));
+    for (const groupId of event.purged_groups ?? []) this.#parts.reads?.onPurged(groupId);
     for (const call of event.calls ?? []) dataPlane.onCalled(call);
     if (event.session_ended) void this.#endedElsewhere(session);
   }

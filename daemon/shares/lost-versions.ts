@@ -4,6 +4,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { isMtError } from '../../codec/errors.ts';
+import { pathOfFileName } from '../../codec/group-path.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import { decodeManifest } from '../../codec/manifest.ts';
 import type { SettingsStore } from '../store/settings-store.ts';
@@ -12,6 +13,7 @@ import type { TrackerClient } from '../trackers/client.ts';
 import { isRetryable } from '../trackers/errors.ts';
 import { isForAnother } from '../trackers/group-identity.ts';
 import { rowsIn } from '../trackers/listing.ts';
+import { checkPurged } from '../trackers/purged.ts';
 import { hasVersion } from '../trackers/tracker-port.ts';
 import type { Shares } from './registry.ts';
 
@@ -145,6 +147,7 @@ export class LostVersions {
       if (!share) return false;
       try {
         if (await isForAnother(client, share, {})) return false;
+        if (await this.#isPurged(file, share.manifestHash)) return false;
         const listed = await this.#ask(file);
         // If the trackers know our content, somebody restored the earlier version on purpose.
         const isKnown = listed && (await hasVersion(client, file, decodeManifest(share.manifest)));
@@ -159,6 +162,17 @@ export class LostVersions {
       }
     }
     return false;
+  }
+
+  async #isPurged({ groupId, fileName }: FileRef, manifestHash: Uint8Array): Promise<boolean> {
+    const item = { path: pathOfFileName(fileName), hash: Uint8Array.from(manifestHash) };
+    try {
+      return (await checkPurged(this.#parts.client, groupId, [item]))[0]!.at_path;
+    } catch (error) {
+      // Older trackers have purged nothing.
+      if (isMtError(error, 'PROTOCOL', 'PROTOCOL_VERSION')) return false;
+      throw error;
+    }
   }
 
   /** Null: the group has no such file. */

@@ -488,6 +488,7 @@ test('every command that asks the daemon has a case here', () => {
     'list_locks',
     'link',
     'gateway',
+    'purge',
     'wait',
     'ignore',
     'status',

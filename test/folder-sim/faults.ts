@@ -5,6 +5,7 @@ import { uploadBundle } from './bundles.ts';
 import type { Computer } from './computer.ts';
 import type { Node } from './file-system.ts';
 import { filesOn, hashOf } from './ledger.ts';
+import { logIn, removePath, retire } from './people.ts';
 import type { Sim } from './sim.ts';
 import { BLOCK_BYTES } from './sim-disk.ts';
 import { browse, RULED_NAME, User, visibleEntries } from './users.ts';
@@ -72,6 +73,7 @@ export const FAULTS = {
       // The user's own unflushed write is gone. What is left counts as that user's edit.
       sim.ledger.onUserDestroys(text, null);
       sim.ledger.secrets.delete(hashOf(node.text));
+      sim.purges.handled.add(hashOf(node.text));
       sim.trace(`  ${path} falls back from ${text} to "${node.text}"`);
     }
   },
@@ -175,7 +177,10 @@ export const FAULTS = {
     const isMember = trackers.isMember(computer.name);
     const before = trackers.tree();
     if (isMember) trackers.remove(computer.name);
-    else trackers.admit(computer.name);
+    else {
+      logIn(sim, computer);
+      trackers.admit(computer.name);
+    }
     // A version that only this member had leaves the group with it. Whoever has such a file may publish it again.
     for (const text of ledger.live) {
       const isIn = (tree: typeof before) =>
@@ -192,6 +197,30 @@ export const FAULTS = {
     sim.trackers.admit(computer.name);
     computer.engine?.onGap();
     return true;
+  },
+  /** Where the result must be known exactly, its user logs in again at once. */
+  retire: (sim, computer) => {
+    if (sim.scenario.isAlone) return sim.passive.has(computer) && retire(sim, computer) && logIn(sim, computer);
+    sim.ledger.mayResurrect = true;
+    return retire(sim, computer);
+  },
+  logIn,
+  removeInGroup: (sim) => {
+    const { path } = sim.prng.pick(sim.trackers.tree()) ?? {};
+    return path !== undefined && !sim.scenario.isAlone && removePath(sim, path) && path;
+  },
+  /** A path that is removed already, or one that is removed for that. Snapshots are in the way half of the time. */
+  purge: (sim) => {
+    const { trackers, prng, scenario } = sim;
+    const { world } = trackers;
+    const { path, kind } = prng.pick(world.state.entries.select(null, 'retired = 0 ORDER BY dir, name')) ?? {};
+    if (path === undefined || (kind !== 'removed' && (scenario.isAlone || !removePath(sim, path)))) return false;
+    const snapshots = prng.chance(0.5) ? [...world.state.groups.get('g')!.tree!.snapshots] : [];
+    for (const { name } of snapshots) world.run('owner', 'remove_snapshot', { group_id: 'g', name });
+    if (!sim.purges.purge(path)) return `${path} is refused`;
+    // The group's past is no longer as it was recorded.
+    for (const revision of trackers.trees.keys()) if (revision < trackers.revision) trackers.trees.delete(revision);
+    return path;
   },
   restrictEdits: resurrecting((sim) => !sim.scenario.isAlone && sim.trackers.allowEdits(sim.prng.chance(0.3))),
   makeReader: resurrecting(
@@ -218,6 +247,7 @@ export function heal(sim: Sim): void {
   trackers.endLocks();
   for (const computer of sim.computers) {
     const { fs, name, record } = computer;
+    logIn(sim, computer);
     if (!trackers.isMember(name)) trackers.admit(name);
     trackers.setRole(name, 'member');
     if (computer.unplugged) computer.setRoot(computer.unplugged);

@@ -57,6 +57,7 @@ export function checkAtRest(sim: Sim, expected: readonly string[] | null): boole
   for (const computer of sim.computers) {
     const problems = requireNothingSilent(sim, computer);
     isClean &&= problems === 0;
+    sim.purges.requireGone(computer);
     const readOnly = visibleEntries(computer).find(([, { isReadOnly }]) => isReadOnly);
     if (readOnly) throw new Violation(`${computer.name}'s ${readOnly[0]} stays read-only without a lock`);
     if (problems > 0 || computer.record.mode === 'send') continue;

@@ -100,7 +100,7 @@ export class Ledger {
     );
   }
 
-  /** Invariant 9: one of the reasons in docs/folders.md must hold. */
+  /** Invariant 9: one of the reasons in docs/undo.md must hold. */
   onDaemonDestroyed(computer: Computer, node: Node): void {
     const problem = this.#whyNot(computer, node);
     if (problem) this.#sim.fail(`invariant 9: ${computer.name} destroyed ${node.text}, ${problem}`);
@@ -112,6 +112,7 @@ export class Ledger {
     const has = (other: Computer) => filesOn(other).filter(([, { text }]) => text === node.text);
     if (computer.fs.handle === node) return 'which a program has open';
     if (has(computer).some(([path]) => path.startsWith('.mt-kept/'))) return null;
+    if (this.#sim.purges.mayBeDestroyed(hash)) return null;
     // The uploader of a bundle keeps it.
     if (isInBundle(this.#sim, hash)) return null;
     const provenAtMs = this.#provenAtMs.get(`${computer.name} ${hash}`);

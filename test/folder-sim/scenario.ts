@@ -50,6 +50,8 @@ export const THEMES = {
   ignoring: kinds('ignoreHere ignoreHere ignoreInGroup edit kill rest'),
   copies: kinds('makeUnreadable keepWriting kill pause unplug limitRoom remove rest'),
   refusals: kinds('misname limitEntries membership membership editAll editAll rest'),
+  retiring: kinds('retire retire logIn edit network kill rest'),
+  purging: kinds('purge purge purge removeInGroup copy edit kill pause backUp restore rest rest'),
   bundles: kinds('uploadBundle rest network remove edit'),
 };
 

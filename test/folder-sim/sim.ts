@@ -5,6 +5,7 @@ import { START_MS } from '../state/world.ts';
 import type { Bundle } from './bundles.ts';
 import { Computer } from './computer.ts';
 import { Ledger } from './ledger.ts';
+import { Purges } from './people.ts';
 import type { Scenario } from './scenario.ts';
 import { Trackers } from './trackers.ts';
 import { visibleEntries } from './users.ts';
@@ -24,6 +25,7 @@ export class Sim {
   readonly computers: Computer[];
   readonly trackers: Trackers;
   readonly ledger = new Ledger(this);
+  readonly purges = new Purges(this);
   /** By hash. */
   readonly bundles = new Map<string, Bundle>();
   /** Computers whose users have changed nothing since everything was last in sync. */

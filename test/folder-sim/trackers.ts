@@ -3,6 +3,7 @@
 import { type LoggedStep, payloadOfCommit } from '../../cluster/state/commit-payload.ts';
 import { listContents } from '../../cluster/state/copy-queries.ts';
 import { locateHolders } from '../../cluster/state/proof-queries.ts';
+import { checkPurged } from '../../cluster/state/purge.ts';
 import type { State } from '../../cluster/state/state.ts';
 import { noManifests } from '../../cluster/state/tables/manifests.ts';
 import { changes, checkContents, checkPast, listDevices } from '../../cluster/state/tree-queries.ts';
@@ -56,7 +57,7 @@ export class Trackers {
   readonly #unneeded = new Set<string>();
   #tree: Change[] | null = null;
   #epoch = 0;
-  #backup: { image: Uint8Array; index: number } | null = null;
+  #backup: { image: Uint8Array; index: number; purged: Set<string> } | null = null;
 
   constructor(sim: Sim, members: readonly string[]) {
     this.#sim = sim;
@@ -111,7 +112,11 @@ export class Trackers {
   }
 
   takeBackup(): void {
-    this.#backup = { image: snapshotOf(this.world.state), index: this.world.index };
+    this.#backup = {
+      image: snapshotOf(this.world.state),
+      index: this.world.index,
+      purged: new Set(this.#sim.purges.versions),
+    };
   }
 
   /**
@@ -122,6 +127,7 @@ export class Trackers {
     if (!this.#backup) return false;
     this.world.state = restoreFrom(this.#backup.image);
     this.world.index = this.#backup.index;
+    this.#sim.purges.versions = new Set(this.#backup.purged);
     if (isFoundedAnew) this.#epoch++;
     this.trees.clear();
     this.onChanged();
@@ -235,6 +241,7 @@ export class Trackers {
       changes: (position) => call(() => this.#page(computer, position)),
       commit: (commit) => call(() => this.#commit(computer, { ...G, ...commit }), true),
       checkPast: (items) => call(() => checkPast(world.state, actor(), { ...G, items }).past),
+      checkPurged: (items) => call(() => checkPurged(world.state, actor(), { ...G, items }).verdicts),
       checkContents: (hashes) => call(() => checkContents(world.state, actor(), { ...G, hashes })),
     };
   }
@@ -299,6 +306,7 @@ export class Trackers {
       step.op === 'put' ? { path: step.path, hash: hexOf(step.manifest_hash) } : [],
     );
     for (const { hash } of puts) this.received.add(hash);
+    for (const { path, hash } of puts) sim.purges.onPublished(computer, path, hash);
     const secret = puts.find(({ hash }) => sim.ledger.secrets.has(hash));
     if (secret) sim.fail(`invariant 10: ${name} published what was ignored, as ${secret.path}`);
     const confirmed = new Set([...sim.ledger.confirmed].map(hashOf));
@@ -319,6 +327,7 @@ export class Trackers {
   onChanged(sources = true): void {
     this.#tree = null;
     this.trees.set(this.revision, this.tree());
+    this.#sim.purges.onChanged();
     for (const { running } of this.#sim.computers) {
       if (running) running.notice = { sources: sources || (running.notice?.sources ?? false) };
     }

@@ -5,6 +5,7 @@ import { stateOfDevice, waitForFolders } from '../../daemon/folder/service/wait.
 import type { Computer } from './computer.ts';
 import { groupPicture, pictureOf, requireCopies } from './invariants.ts';
 import { hashOf } from './ledger.ts';
+import { hasAccess } from './people.ts';
 import { type Sim, Violation } from './sim.ts';
 import { BAD_NAME, visibleEntries } from './users.ts';
 
@@ -18,13 +19,14 @@ export async function checkTruth(sim: Sim): Promise<void> {
       sim.nowMs += 500;
     await sim.drain();
   }
-  const members = sim.computers.filter(({ name, record }) => trackers.isMember(name) && record.mode !== 'send');
+  const members = sim.computers.filter((computer) => hasAccess(sim, computer) && computer.record.mode !== 'send');
   for (const computer of members) {
     const { name, engine } = computer;
     const { status, troubles, ...details } = engine!.status(trackers.revision);
     const lacking = lackOf(sim, computer);
     if (status === 'up_to_date' && lacking)
       throw new Violation(`invariant 6: ${name} is up_to_date without ${lacking}`);
+    if (status === 'up_to_date') sim.purges.requireGone(computer);
     if (status === 'syncing' && troubles.length === 0)
       throw new Violation(`invariant 6: ${name} stays syncing without a reason`);
     const seen = trackers.devices(name).devices.find(({ user_id }) => user_id === name);

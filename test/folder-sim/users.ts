@@ -109,6 +109,7 @@ export class User {
   entangle(node: Node): void {
     for (const { text } of [node, ...this.computer.fs.entries(node).map(([, inner]) => inner)]) {
       this.sim.ledger.entangled.add(text);
+      this.sim.purges.handled.add(hashOf(text));
       this.sim.ledger.secrets.delete(hashOf(text));
     }
   }

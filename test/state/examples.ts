@@ -85,6 +85,8 @@ const PAYLOADS: Payloads = {
     evict: [{ hash: manifest_hash, others: 2 }],
   },
   make_admin: { ...G, user_id: 'bob' },
+  remove_directory: { ...G, path: 'a' },
+  purge: { ...G, path: 'a/Größe', from: null },
   name_computer: { name: 'laptop' },
   retire_computer: { ...G, user_id: 'bob', fingerprint: FINGERPRINT },
   set_gateway_url: { url: 'https://files.example.org' },

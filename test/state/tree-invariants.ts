@@ -42,7 +42,7 @@ export function checkTree(state: State): void {
   if (state.jobs.size > 0) return;
   const count = (table: string, where = 'true') => state.storage.number(`SELECT count(*) FROM ${table} WHERE ${where}`);
   const ended = `tree NOT IN (${groups.map(({ number }) => number)})`;
-  for (const table of ['entries', 'spans', 'events', 'directories', 'moves', 'sharer_sets', 'revisions']) {
+  for (const table of ['entries', 'spans', 'events', 'directories', 'moves', 'sharer_sets', 'revisions', 'purges']) {
     assert.equal(
       state.storage.database.prepare(`SELECT 1 FROM ${table} WHERE ${ended}`).all([]).length,
       0,
@@ -99,6 +99,7 @@ function checkGroup(state: State, group: Group): Entry[] {
     checkDirectory(state, directory, rows, directories, used);
   for (const file of rows) if (file.kind === 'file') checkVersion(state, file);
   if (tree === null) return rows;
+  assert.equal(tree.purgeCount, state.purges.table.select(null, 'tree = ?', number).length);
   const kinds = new Map(entries.map(({ path, kind }) => [path, kind]));
   assert.equal(kinds.size, entries.length, 'paths are unique');
   assert.equal(new Set(entries.map(({ id }) => id)).size, entries.length, 'ids are unique');

@@ -1,9 +1,11 @@
 // Methods that become commands of the log. This file adds who is calling; it decides nothing.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MtError } from '../../../codec/errors.ts';
+import { pathOfFileName } from '../../../codec/group-path.ts';
 import { isValidFileName } from '../../../codec/ids.ts';
 import { loggedCommands } from '../../../codec/logged-commands.ts';
 import { decodeManifest, manifestHash } from '../../../codec/manifest.ts';
+import { PROOF_PROTOCOL } from '../../../codec/proof.ts';
 import type { Params } from '../../../codec/rpc.ts';
 import type { RequestId, TrackerApi } from '../../../codec/tracker-rpc.ts';
 import { toHex } from '../../state/bytes.ts';
@@ -16,7 +18,7 @@ import {
 } from '../../state/guards.ts';
 import { needsCopy } from '../../state/holding.ts';
 import { mayUse, sessionInfo } from '../../state/lookups.ts';
-import { leftOf } from '../../state/queries.ts';
+import { leftOf, type OfFile } from '../../state/queries.ts';
 import { TREE_SINCE } from '../../state/tree-records.ts';
 import type { CommandType, Payloads, Reply, ResultOf } from '../../state/types.ts';
 import { listVersions } from '../../state/version-queries.ts';
@@ -168,6 +170,7 @@ async function proposeManifest<T extends 'share_file' | 'replace_file'>(
   await requireRulesOfName(context, file_name, timeoutMs);
   await requireMember(context, caller, session, group_id, timeoutMs);
   const hash = manifestHash(bytes);
+  if (caller.version() < PROOF_PROTOCOL) requireNotPurged(context, params, hash);
   const payload = {
     group_id,
     file_name,
@@ -182,6 +185,13 @@ async function proposeManifest<T extends 'share_file' | 'replace_file'>(
   const result = await proposeAs(context.engine, speaker, type, payload, { timeoutMs, manifest: { hash, bytes } });
   context.leases.noteWhole(session, group_id, file_name);
   return result;
+}
+
+/** A daemon of an older release knows no purge, and would publish its old copy again in a first sync or a recovery. */
+function requireNotPurged({ state }: ServerContext, { group_id, file_name }: OfFile, hash: Uint8Array): void {
+  const group = state().groups.get(group_id);
+  if (!group || !state().purges.hasAt(group, toHex(hash), pathOfFileName(file_name))) return;
+  throw new MtError('FORBIDDEN', `This content of "${file_name}" was purged from ${group_id}`, 'Delete your copy.');
 }
 
 /**

@@ -17,6 +17,7 @@ import { invitationHandlers } from './invitations.ts';
 import { locateBatch } from './locate-batch.ts';
 import { pathHandlers } from './paths.ts';
 import { peerHandlers } from './peers.ts';
+import { purgeHandlers } from './purge.ts';
 import { readHandlers } from './reads.ts';
 import { rewindHandlers } from './rewind.ts';
 import { selfCheckHandlers } from './self-check.ts';
@@ -36,6 +37,7 @@ const HANDLERS = {
   ...pathHandlers,
   ...linkHandlers,
   ...spoolHandlers,
+  ...purgeHandlers,
   call_peer: callPeer,
   locate_batch: locateBatch,
   watch_file: watchFile,

@@ -23,6 +23,7 @@ const CHANGES: ReadonlySet<StateEvent['type']> = new Set([
   'share_stopped',
   'member_left',
   'computer_retired',
+  'contents_purged',
   'keeping_ended',
 ]);
 

@@ -207,6 +207,7 @@ const SESSION_EVENTS: ReadonlySet<StateEvent['type']> = new Set([
   'member_joined',
   'member_left',
   'computer_retired',
+  'contents_purged',
   'session_ended',
   'link_ended',
   'file_removed',

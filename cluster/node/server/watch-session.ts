@@ -53,6 +53,9 @@ class SessionStream implements SessionWatcher {
       case 'computer_retired':
         if (event.barred) this.#computerBarred(event);
         return;
+      case 'contents_purged':
+        if (this.#isIn(event.group_id)) this.#purged(event.group_id);
+        return;
       case 'file_removed':
         if (this.#isIn(event.group_id)) this.#fileRemoved(event);
         return;
@@ -117,6 +120,10 @@ class SessionStream implements SessionWatcher {
       update.reset = true;
       update.epochs = [...groupsOf(state, this.#userId)].filter(({ group_id }) => this.#isIn(group_id));
       update.trackers = this.#context.members();
+      const purged = update.epochs.flatMap(({ group_id }) =>
+        state.groups.get(group_id)!.tree?.purged ? group_id : [],
+      );
+      if (purged.length > 0) update.purged_groups = purged;
     }
     this.#fresh = false;
     this.#pending = null;
@@ -151,6 +158,12 @@ class SessionStream implements SessionWatcher {
     else if (!this.#isIn(groupId)) return;
     else this.#addEpoch(groupId);
     this.#draft().revoked.push({ user_id: userId, fingerprint: null, group_id: groupId });
+  }
+
+  #purged(groupId: string): void {
+    const draft = this.#draft();
+    draft.purged_groups = [...new Set([...(draft.purged_groups ?? []), groupId])];
+    this.#addEpoch(groupId);
   }
 
   /** The computer itself gets a reset without the group, and so empties its cache of it. */
@@ -224,6 +237,7 @@ function* inParts(update: SessionEvent): Generator<SessionEvent> {
     [part.removed_files, rest.removed_files] = takeFiles(rest.removed_files);
     part.removed_files = part.removed_files.map(({ group_id, file_name }) => ({ group_id, file_name }));
     [part.left_groups, rest.left_groups] = take(rest.left_groups);
+    if (rest.purged_groups) [part.purged_groups, rest.purged_groups] = take(rest.purged_groups);
     if (rest.changed_files) {
       const [taken, left] = takeFiles(rest.changed_files);
       part.changed_files = taken.map(({ group_id, file_name, version, manifest_hash }) => {
@@ -232,8 +246,10 @@ function* inParts(update: SessionEvent): Generator<SessionEvent> {
       rest.changed_files = left;
     }
     rest.trackers = null;
-    const { epochs, revoked, removed_files, left_groups, changed_files = [] } = rest;
-    isMore = [epochs, revoked, removed_files, left_groups, changed_files].some(({ length }) => length > 0);
+    const { epochs, revoked, removed_files, left_groups, changed_files = [], purged_groups = [] } = rest;
+    isMore = [epochs, revoked, removed_files, left_groups, changed_files, purged_groups].some(
+      ({ length }) => length > 0,
+    );
     yield isMore ? part : { ...part, session_ended: update.session_ended };
   }
 }

@@ -81,6 +81,11 @@ export class Spans {
     );
   }
 
+  /** Some of the spans for which `isPinned` holds. */
+  pinsOf({ number }: Group, hash: string): Span[] {
+    return this.table.select('pins', 'pinned = 1 AND tree = ? AND hash = unhex(?) LIMIT 256', number, hash);
+  }
+
   add(group: Group, span: SpanFields): void {
     this.table.insert(span);
     this.#state.count(group, span.pinned ? 'pinnedSpans' : 'spans', 1);

@@ -28,6 +28,8 @@ export const MESSAGES = {
   missingThere:
     'Every computer that has its current version reports that its copy is missing. Bring one back, or remove the file with mt remove_file',
   inUse: 'A program has it open for writing. It stays on this computer until that program closes it',
+  unpurged:
+    'It was purged, and its copy in the archive is deleted as soon as it can be read and no program writes to it',
   otherFolderRule: 'another synced folder (if it no longer is one, delete its .mt-kept)',
   stoppedRule: 'mt stop_share',
   editedAtKeeper:

@@ -1,7 +1,8 @@
 // The reasons for which an archived file may be deleted, and the order in which an archive sheds its versions. It is pure, and
-// engine/archive/destroyer.ts is the only code that acts on a reason. docs/folders.md has the table.
+// engine/archive/destroyer.ts is the only code that acts on a reason. docs/undo.md has the table.
 
 import { RETIRED_MS } from '../../../codec/limits.ts';
+import type { PurgeVerdict } from '../../../codec/purge-rpc.ts';
 import type { Lifetime } from '../../../codec/thinning.ts';
 import { worthOf } from '../../../codec/thinning.ts';
 
@@ -12,7 +13,7 @@ export const VERSIONS_PER_FILE_MAX = 200;
 const LATEST_KEPT = 20;
 const MIB = 2 ** 20;
 
-export type DestroyReason = 'expired' | 'over the limit' | 'thinned' | 'held elsewhere' | 'duplicate';
+export type DestroyReason = 'expired' | 'over the limit' | 'thinned' | 'held elsewhere' | 'duplicate' | 'purged';
 
 /** What the group says about an archived content, and what the archive's policy wants. Absent means false. */
 export interface Standing {
@@ -30,6 +31,8 @@ export interface Standing {
   readonly hasDuplicate?: boolean;
   /** Other daemons have just confirmed their copies, and the log has accepted the eviction. */
   readonly isProven?: boolean;
+  /** The trackers have just said that the owner purged it. */
+  readonly isPurged?: boolean;
 }
 
 export interface ArchivedFacts extends Standing {
@@ -50,6 +53,7 @@ export interface ArchivedFacts extends Standing {
 export function destroyReason(file: ArchivedFacts, nowMs: number): DestroyReason | null {
   const { retiredAtMs, isOverLimit } = file;
   if (!file.isVerified || file.handle === 'write') return null;
+  if (file.isPurged) return 'purged';
   if (file.hasDuplicate && file.handle === null) return 'duplicate';
   const isOld = nowMs - Math.max(file.archivedAtMs, retiredAtMs ?? 0) > RETIRED_MS;
   if (retiredAtMs === null || file.isPinned) {
@@ -60,6 +64,14 @@ export function destroyReason(file: ArchivedFacts, nowMs: number): DestroyReason
   if (isUnreceived(file)) return null;
   if (isOverLimit) return 'over the limit';
   return file.isThinned && !file.isKeptVersion ? 'thinned' : null;
+}
+
+/** Thinning may have made the trackers forget a version before the purge. It is then known by its path and age. */
+export function isPurged(
+  { fate, archivedAtMs }: Pick<ArchivedFacts, 'fate' | 'archivedAtMs'>,
+  verdict: PurgeVerdict,
+): boolean {
+  return verdict.purged || (fate !== 'unreceived' && archivedAtMs < verdict.path_purged_at);
 }
 
 /** Such a content only expires. */

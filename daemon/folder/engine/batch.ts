@@ -1,5 +1,6 @@
 // One batch of the engine: reconciles dirty rows, and hands each step to the part that applies it.
 
+import type { PurgeItem } from '../../../codec/purge-rpc.ts';
 import { BATCH_ITEMS_MAX } from '../../../codec/tree-rpc.ts';
 import { type Base, hasContent, isDelayedEviction, isSame, lastingMarks, type Row } from '../core/entries.ts';
 import { baseAfterAsking, reconcile, unconfirmed } from '../core/reconcile.ts';
@@ -148,7 +149,8 @@ class Batch {
       hash: hasContent(local) ? hashBytesOf(local!.content) : null,
     }));
     space.disk.release();
-    const past = await space.trackers.checkPast(items);
+    const past = [...(await space.trackers.checkPast(items))];
+    if (space.policy.mode === 'send' && space.db.progress.purged !== undefined) await this.#keepOnlyPurged(items, past);
     for (const [index, { path }] of this.#asked.entries()) {
       const row = space.trees.get(path);
       const outdated = past[index] ? true : undefined;
@@ -158,6 +160,18 @@ class Batch {
       space.trees.update(path, { base: baseAfterAsking(row, past[index]!), marks, state: 'dirty' });
     }
     this.#parts.guard.invalidate();
+  }
+
+  /** For a watch, a file without a base is an old copy only if it was purged. */
+  async #keepOnlyPurged(
+    items: readonly { path: string; hash: PurgeItem['hash'] | null }[],
+    past: boolean[],
+  ): Promise<void> {
+    const doubtful = [...items.keys()].filter((index) => past[index] && !this.#asked[index]!.base);
+    const files = doubtful.filter((index) => items[index]!.hash !== null);
+    const verdicts = await this.#parts.space.trackers.checkPurged(files.map((index) => items[index] as PurgeItem));
+    for (const index of doubtful) past[index] = false;
+    for (const [at, index] of files.entries()) past[index] = verdicts[at]!.at_path;
   }
 }
 

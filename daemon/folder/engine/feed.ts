@@ -29,7 +29,7 @@ export async function readFeed(space: Workspace): Promise<void> {
     const isForgotten = epoch !== null && (isOtherLog || page.joined !== joined);
     if (isForgotten) await distrustGroup(space, isOtherLog);
     const next = page.revision_at === undefined ? undefined : { revision: page.revision, at: page.revision_at };
-    Object.assign(db.progress, { epoch: page.epoch, joined: page.joined, cursor: next });
+    Object.assign(db.progress, { epoch: page.epoch, joined: page.joined, cursor: next, purged: page.purged });
     const isFirstOfLoad = since === 0 && after === null;
     if (!isFirstOfLoad && (isForgotten || page.horizon > needed)) {
       db.progress.revision = 0;
@@ -98,6 +98,8 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
   const { db, trees, archived, clock } = space;
   Object.assign(db.progress, { revision: 0, intent: null, applied: 0, reported: '', token: 0 });
   delete db.progress.isForgotten;
+  delete db.progress.cleanAfter;
+  space.purgeBacklog.reset();
   if (isOtherLog) db.progress.hasStaleClaims = true;
   // A crashed run may have installed files that no row knows yet.
   db.progress.firstScan ??= 'new';

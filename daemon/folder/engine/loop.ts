@@ -16,6 +16,7 @@ import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
 import { type Committer, NO_STEPS } from './apply/committer.ts';
 import { resolveLost } from './apply/lost-versions.ts';
 import { collectArchive } from './archive/collector.ts';
+import { deletePurged } from './archive/purger.ts';
 import { runBatch } from './batch.ts';
 import { claimCounted, readFeed } from './feed.ts';
 import type { Parts } from './parts.ts';
@@ -46,6 +47,7 @@ export class Loop {
       bundles.isBusy ||
       evictor.isBusy ||
       this.#needsRestart ||
+      this.space.purgeBacklog.hasUnchecked ||
       UNDER_WAY.some((state) => this.space.trees.has(state));
     return !isBusy && this.#committer.isFeedCurrent && this.#wokenAt === this.space.trees.changeCount;
   }
@@ -93,6 +95,8 @@ export class Loop {
       await this.#scan();
       const mayStep = isCurrent && !this.space.record.isPaused && this.space.db.progress.firstScan !== 'restored';
       const hasStepped = mayStep && (await this.#withTrackers(() => this.#step()));
+      if (isCurrent && !mayStep && !this.space.purgeBacklog.isClean)
+        await this.#withTrackers(() => deletePurged(this.parts));
       if (isCurrent && !mayStep && this.#committer.isReportDue) await this.#withTrackers(() => this.#report());
       // The trackers tell a former member nothing more, not even the end of a lock.
       if (isMtError(this.space.trackerError, 'NOT_MEMBER', 'NO_SUCH_GROUP')) this.space.db.progress.locks = {};
@@ -210,11 +214,12 @@ export class Loop {
     }
   }
 
-  /** Watching a directory anew shares again what was removed from the group. */
+  /** Watching a directory anew shares again what was removed from the group, unless it was purged. */
   #forgetRemoved(): void {
-    const { trees } = this.space;
-    for (const { path, base, remote } of trees.below(''))
-      if (base && !remote) trees.update(path, { base: null, state: 'dirty' });
+    const { trees, db } = this.space;
+    const unverified = db.progress.purged === undefined ? undefined : true;
+    for (const { path, base, remote, marks } of trees.below(''))
+      if (base && !remote) trees.update(path, { base: null, marks: { ...marks, unverified }, state: 'dirty' });
   }
 
   #rootIdentity(): string {
@@ -336,8 +341,10 @@ export class Loop {
     fetcher.start();
     if (this.#committer.isFeedCurrent) await this.parts.evictor.step();
     if (!this.#committer.isFeedCurrent) return;
+    // After the dirty rows, whose transfers have then ended.
+    if (!trees.has('dirty') && !space.purgeBacklog.isClean) await deletePurged(this.parts);
     // The first test is cheap. The second reads every row in progress, which may be the whole folder.
-    if (!trees.has('dirty') && !trees.isBehind() && !this.space.quota?.isBehind) {
+    if (!trees.has('dirty') && !trees.isBehind() && !this.space.quota?.isBehind && space.purgeBacklog.isClean) {
       db.progress.applied = db.progress.revision;
       if (space.hasMarker) await fetcher.tidy();
     }

@@ -6,6 +6,7 @@ import { parentOf } from '../../../codec/group-path.ts';
 import { describeHold } from '../../../codec/hold-text.ts';
 import { WATCH_LIMIT_ADVICE } from '../../../codec/system/folders.ts';
 import type { Row } from '../core/entries.ts';
+import { MESSAGES } from '../core/messages.ts';
 import type { RowState } from '../core/states.ts';
 import { IN_PROGRESS, PENDING } from '../core/states.ts';
 import { explainFailure, isTemporary, sentenceOf } from '../rules/failures.ts';
@@ -87,6 +88,9 @@ export function statusOf({ space, guard }: Parts, { probe, isWorking, keeper }: 
       ...(hold ? [{ file: null, message: describeHold(hold) }] : []),
       ...(shortfall && isLacking ? [{ file: null, message: shortfall }] : []),
       ...keeper.shortfall.losses.slice(0, LISTED_MAX).map(({ path, message }) => ({ file: path, message })),
+      ...[...space.purgeBacklog.stuck.values()]
+        .slice(0, LISTED_MAX)
+        .map((file) => ({ file, message: MESSAGES.unpurged })),
       ...problems.slice(0, LISTED_MAX).map(({ path, problem }) => ({ file: path, message: problem!.message })),
     ],
     notes: space.disk.isAtWatchLimit

@@ -14,6 +14,7 @@ import { type IgnoreRules, PRIVATE_DIRECTORY } from '../rules/ignore.ts';
 import type { Quota } from '../rules/policy.ts';
 import { rulesOf } from '../rules/policy.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
+import { PurgeBacklog } from './archive/purge-backlog.ts';
 import { InUse } from './in-use.ts';
 import { Marker } from './scan/marker.ts';
 import { ArchiveStore } from './store/archive-store.ts';
@@ -36,6 +37,7 @@ export class Workspace {
   readonly contents: Contents;
   readonly trees: Trees;
   readonly archived: ArchiveStore;
+  readonly purgeBacklog: PurgeBacklog;
   readonly marker: Marker;
   readonly inUse: InUse;
   readonly archiveDirectory: string;
@@ -77,6 +79,7 @@ export class Workspace {
       ports.log.error({ err, group: groupId }, 'folder sync has a bug'),
     );
     this.archived = new ArchiveStore(this.db, this.contents);
+    this.purgeBacklog = new PurgeBacklog(this.db);
     this.archiveDirectory = `${PRIVATE_DIRECTORY}/${this.groupId}`;
     this.stagingDirectory = `${this.archiveDirectory}/.staging-${id}`;
     this.inUse = new InUse(this.disk);
@@ -148,6 +151,7 @@ export class Workspace {
   rollback(): void {
     this.db.rollback();
     this.trees.onRollback();
+    this.purgeBacklog.reset();
   }
 
   /** Lets other work run. @throws the abort reason if the folder has closed meanwhile. */

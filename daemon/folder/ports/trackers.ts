@@ -1,5 +1,6 @@
 // The interface through which the engine calls the trackers, for one group. All calls throw MtError.
 
+import type { PurgeItem, PurgeVerdict } from '../../../codec/purge-rpc.ts';
 import type { Result } from '../../../codec/rpc.ts';
 import type { Commit, CommitResult, Cursor, treeReads } from '../../../codec/tree-rpc.ts';
 import type { Content } from '../core/keeper-plan.ts';
@@ -30,6 +31,8 @@ export interface FolderTrackers {
   }): Promise<Result<typeof treeReads, 'changes'>>;
   commit(commit: Omit<Commit, 'group_id'>): Promise<CommitResult>;
   checkPast(items: { path: string; hash: Uint8Array<ArrayBuffer> | null }[]): Promise<readonly boolean[]>;
+  /** Only for a group that has had a purge. */
+  checkPurged(items: readonly PurgeItem[]): Promise<readonly PurgeVerdict[]>;
   checkContents(hashes: Uint8Array<ArrayBuffer>[]): Promise<Result<typeof treeReads, 'check_contents'>>;
 }
 

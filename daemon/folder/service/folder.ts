@@ -11,6 +11,7 @@ import { computerName } from '../../session/computer-name.ts';
 import type { Ticker } from '../../system/ticks.ts';
 import { every } from '../../system/ticks.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
+import { checkPurged } from '../../trackers/purged.ts';
 import type { FolderTransfers, ProofTransfers } from '../../transfer/folder-ports.ts';
 import { RealDisk } from '../disk/real-disk.ts';
 import { Watcher } from '../disk/watcher.ts';
@@ -128,6 +129,7 @@ function trackersOf(client: TrackerClient, group_id: string, signal: AbortSignal
     },
     commit: (commit) => client.command('commit', { group_id, ...commit }, call),
     checkPast: async (items) => (await client.read('check_past', { group_id, items }, call)).past,
+    checkPurged: (items) => checkPurged(client, group_id, items, call),
     checkContents: (hashes) => client.read('check_contents', { group_id, hashes }, call),
   };
 }

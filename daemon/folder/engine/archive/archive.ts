@@ -148,6 +148,7 @@ export class Archive {
   #add(name: string, { path, local, marks }: Pick<Row, 'path' | 'local' | 'marks'>, fate?: ArchiveFate): void {
     const space = this.#space;
     this.addedCount++;
+    space.purgeBacklog.onArchived(name);
     space.relyOn(this.diskPathOf({ name }));
     const kept = fate ?? (marks.outdated ? 'unreceived' : 'retired');
     space.archived.put({

@@ -159,7 +159,9 @@ export class Scanner {
     // A crashed run may have moved an earlier version here, and inode numbers may have changed since.
     const wasFile = row.remote?.kind === 'file' || row.marks.incoming !== undefined;
     const mayBeMoved = wasFile && (local?.kind === 'file' || local?.kind === 'unsettled') && !row.local;
-    const isUnverified = (mayBeMoved || this.#mayBeOld(row)) && !row.base && policy.mode !== 'send';
+    // A watch shares an old copy again, unless it was purged.
+    const isAsked = policy.mode !== 'send' || this.#space.db.progress.purged !== undefined;
+    const isUnverified = (mayBeMoved || this.#mayBeOld(row)) && !row.base && isAsked;
     const marks: Marks = local
       ? {
           ...row.marks,

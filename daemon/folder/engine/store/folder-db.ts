@@ -88,6 +88,10 @@ export interface Progress {
   evicting?: Record<string, string>;
   /** Unix ms at which the newest version was archived that a limit has removed. Earlier changes may not be undone from here. */
   undoSinceMs?: number;
+  /** The revision of the group's latest purge. */
+  purged?: number | undefined;
+  /** The purge after which the archive and the staging area were last found clean. Absent once a file has been archived since. */
+  cleanAfter?: number;
   /** The user's choice. Without one, the guard is on in a team group. */
   isGuarded?: boolean;
   /** Unix ms: since when the guard has stopped publishing. */

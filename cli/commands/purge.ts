@@ -1,0 +1,96 @@
+import * as Flags from '@oclif/core/flags';
+import { MtError } from '../../codec/errors.ts';
+import { requireId } from '../../codec/ids.ts';
+import type { Purged } from '../../codec/purge-api.ts';
+import { explicitGroupArg, pathArg } from '../arguments.ts';
+import { BaseCommand } from '../base-command.ts';
+import { CHANGE_ERRORS } from '../error-sets.ts';
+import { escapeForTerminal } from '../render/escape.ts';
+import { showsWhole } from '../render/screen.ts';
+import { plural } from '../render/units.ts';
+
+const NAMED_MAX = 10;
+
+export default class Purge extends BaseCommand {
+  static override description = `Makes a removed file or directory unrecoverable. Only the owner can do this.
+
+Its versions leave the listings, and every computer deletes them from its archive and cache, an offline one when it returns. First remove the path with mt remove_file, and any snapshot that contains it.
+
+Content that another path still uses stays, and is named. So do copies outside the synced folders, ignored files, and the disks of former members. The history keeps names and hashes. A secret that others have received is known to them: change it.`;
+  static override examples = [
+    'mt purge lab config/keys.env',
+    { description: 'From a script:', command: 'mt purge lab old-payroll/ --yes' },
+  ];
+  static override args = { group_id: explicitGroupArg, path: pathArg };
+  static override flags = { yes: Flags.boolean({ description: 'Do not ask first. Needed without a terminal' }) };
+  static override errors = [
+    ...CHANGE_ERRORS,
+    'INVALID_NAME',
+    'INVALID_ARGUMENT',
+    'NO_SUCH_GROUP',
+    'NO_SUCH_FILE',
+    'NOT_MEMBER',
+    'NOT_OWNER',
+    'FORBIDDEN',
+    'FILE_EXISTS',
+    'SNAPSHOT_EXISTS',
+  ] as const;
+  static override subject = 'UNDO' as const;
+
+  override async run(): Promise<void> {
+    const { args, flags } = await this.parseLine(Purge);
+    const group_id = requireId('group', args.group_id);
+    const { path } = await this.readPath(group_id, args.path, { includeRemoved: true });
+    const request = { group_id, path, timeout_ms: this.timeoutMs };
+    const target = `${escapeForTerminal(path)} from ${group_id}`;
+    if (!flags.yes) {
+      const preview = await this.ask('preview_purge', request, { unbounded: true });
+      const effect = `Purging ${target} deletes ${amountOf(preview)} on every computer, and cannot be undone`;
+      if (!this.canAsk) throw new MtError('USAGE', effect, 'Add --yes to do it.');
+      await this.confirm([`${effect}.`, ...remainsOf(preview)], 'Purge it?');
+    }
+    const purged = await this.ask('purge', request, { unbounded: true });
+    const lines = [
+      `Purged ${target}: ${amountOf(purged)}.`,
+      ...remainsOf(purged),
+      `To wait until every computer has deleted its copies: mt wait ${group_id} --everyone`,
+    ];
+    const isComplete = purged.kept.length + purged.bundles.length + purged.older.length === 0;
+    const json = { group_id, path, ...purged };
+    if (isComplete) this.done(json, lines.join('\n'));
+    else this.answer(json, () => lines.join('\n'));
+  }
+}
+
+function amountOf({ files, versions }: Purged): string {
+  return `${plural(files, 'file')}${versions > 0 ? ` with ${plural(versions, 'version')}` : ''}`;
+}
+
+function remainsOf({ kept, bundles, waiting, older }: Purged): string[] {
+  const names = (computers: Purged['older']) =>
+    computers.map(({ user_id, name }) => (name ? `${name} of ${user_id}` : user_id));
+  return [
+    ...section(
+      'This content stays, because another path uses it. Remove and purge that one too:',
+      kept.map(
+        ({ path, used_by, current }) =>
+          `${path}: ${current ? 'also at' : 'an earlier or removed version of'} ${used_by}`,
+      ),
+    ),
+    ...section(
+      'These directories were once shared as one item. Those versions may contain it, and stay until the directory is purged:',
+      bundles,
+    ),
+    ...section('These computers are offline or paused, and delete their copies when they sync again:', names(waiting)),
+    ...section(
+      'These computers run a release before 0.4.0, which does not purge its archive. Upgrade them:',
+      names(older),
+    ),
+  ];
+}
+
+function section(title: string, lines: readonly string[]): string[] {
+  const shown = showsWhole() ? lines : lines.slice(0, NAMED_MAX);
+  const more = shown.length < lines.length ? [`  and ${lines.length - shown.length} more`] : [];
+  return lines.length === 0 ? [] : [title, ...shown.map((line) => `  ${escapeForTerminal(line)}`), ...more];
+}

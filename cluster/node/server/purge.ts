@@ -1,0 +1,10 @@
+// The reads of codec/purge-rpc.ts.
+import type { purgeReads } from '../../../codec/purge-rpc.ts';
+import { checkPurged, previewPurge } from '../../state/purge.ts';
+import type { HandlerTable } from './context.ts';
+import { reading } from './tree.ts';
+
+export const purgeHandlers: HandlerTable<keyof typeof purgeReads> = {
+  preview_purge: reading(({ state }, actor, params) => previewPurge(state(), actor, params)),
+  check_purged: reading(({ state }, actor, params) => checkPurged(state(), actor, params)),
+};

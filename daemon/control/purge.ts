@@ -1,0 +1,75 @@
+// Control methods that take many log entries: removing a directory, and purging. A second run continues an interrupted one.
+import type { ControlApi } from '../../codec/control-api.ts';
+import { MtError, toMtError } from '../../codec/errors.ts';
+import type { Purged, purgeApi } from '../../codec/purge-api.ts';
+import type { Handlers, Result } from '../../codec/rpc.ts';
+import type { TrackerApi } from '../../codec/tracker-rpc.ts';
+import type { CallSettings, TrackerClient } from '../trackers/client.ts';
+import { waitOf } from './context.ts';
+
+interface Target {
+  readonly group_id: string;
+  readonly path: string;
+}
+
+export function purgeHandlers({
+  client,
+}: {
+  readonly client: TrackerClient;
+}): Pick<Handlers<ControlApi>, keyof typeof purgeApi> {
+  return {
+    remove_directory: async ({ group_id, path, ...rest }) => {
+      let files = 0;
+      for (let isFirst = true; ; isFirst = false) {
+        const step = await client.command('remove_directory', { group_id, path }, waitOf(rest)).catch(partWay(isFirst));
+        files += step.files;
+        if (step.done) return { files };
+      }
+    },
+    preview_purge: ({ group_id, path, ...rest }, { signal }) =>
+      preview(client, { group_id, path }, waitOf(rest, signal)),
+    purge: async ({ group_id, path, ...rest }) => {
+      // The preview meets every refusal before the first change.
+      const purged = { ...(await preview(client, { group_id, path }, waitOf(rest))), files: 0, versions: 0 };
+      let from: string | null = null;
+      do {
+        const step: Result<TrackerApi, 'purge'> = await client
+          .command('purge', { group_id, path, from }, waitOf(rest))
+          .catch(partWay(from === null));
+        purged.files += step.files;
+        purged.versions += step.versions;
+        from = step.next;
+      } while (from !== null);
+      return purged;
+    },
+  };
+}
+
+async function preview(client: TrackerClient, target: Target, wait: CallSettings): Promise<Purged> {
+  const steps = [await client.read('preview_purge', { ...target, from: null }, wait)];
+  for (let from = steps[0]!.next; from !== null; from = steps.at(-1)!.next) {
+    steps.push(await client.read('preview_purge', { ...target, from }, wait));
+  }
+  const { devices } = await client.read('list_devices', { group_id: target.group_id }, wait);
+  const { older = [], waiting = [] } = Object.groupBy(devices, ({ state, online }) => {
+    if (state === undefined) return 'older';
+    return online && state !== 'paused' && state !== 'missing' ? 'ready' : 'waiting';
+  });
+  const named = (some: typeof devices) => some.map(({ user_id, name }) => ({ user_id, name }));
+  return {
+    files: steps.reduce((count, { files }) => count + files, 0),
+    versions: steps.reduce((count, { versions }) => count + versions, 0),
+    kept: steps.flatMap(({ kept }) => kept),
+    bundles: steps[0]!.bundles,
+    waiting: named(waiting),
+    older: named(older),
+  };
+}
+
+function partWay(isFirst: boolean): (error: unknown) => never {
+  return (caught) => {
+    if (isFirst) throw caught;
+    const { code, message } = toMtError(caught);
+    throw new MtError(code, `It stopped part of the way. ${message}`, 'Run the command again once that is resolved.');
+  };
+}

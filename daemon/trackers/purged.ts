@@ -1,0 +1,18 @@
+// Asks the trackers which contents were purged.
+import { PURGE_CHECKS_MAX, type PurgeItem, type PurgeVerdict } from '../../codec/purge-rpc.ts';
+import type { CallSettings, TrackerClient } from './client.ts';
+
+/** @returns a verdict for each item. @throws MtError */
+export async function checkPurged(
+  client: TrackerClient,
+  group_id: string,
+  all: readonly PurgeItem[],
+  settings: CallSettings = {},
+): Promise<PurgeVerdict[]> {
+  const verdicts: PurgeVerdict[] = [];
+  for (let from = 0; from < all.length; from += PURGE_CHECKS_MAX) {
+    const items = all.slice(from, from + PURGE_CHECKS_MAX);
+    verdicts.push(...(await client.read('check_purged', { group_id, items }, settings)).verdicts);
+  }
+  return verdicts;
+}

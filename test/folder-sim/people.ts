@@ -1,0 +1,141 @@
+// What the owner does on a bad day: retiring a computer, and removing and purging a path. With their oracles.
+import { mayUse } from '../../cluster/state/lookups.ts';
+import { pastMarkOf } from '../../cluster/state/past-contents.ts';
+import { fileNameOfPath } from '../../codec/group-path.ts';
+import { fingerprintOf, ok } from '../state/world.ts';
+import type { Computer } from './computer.ts';
+import { hashOf } from './ledger.ts';
+import { type Sim, Violation } from './sim.ts';
+
+const G = { group_id: 'g' };
+
+const hexOf = (hash: Uint8Array | null) => (hash ? Buffer.from(hash).toString('hex') : '');
+const isAtOrBelow = (path: string, root: string) => `${path}/`.startsWith(`${root}/`);
+
+/** Every version that the trackers have, current or not. */
+function versionsOf({ trackers }: Sim): { path: string; hash: string; copies: number }[] {
+  const files = trackers.world.state.entries.select(null, 'kind = 0');
+  return files.map(({ path, content, completeCount }) => ({ path, hash: content.manifestHash, copies: completeCount }));
+}
+
+/** The users' texts with these hashes need no longer be shown by a folder. */
+function giveUp({ ledger }: Sim, hashes: readonly string[]): void {
+  for (const text of ledger.live) if (hashes.includes(hashOf(text))) ledger.live.delete(text);
+}
+
+export function hasAccess({ trackers: { world } }: Sim, { name }: Computer): boolean {
+  return mayUse(world.state, 'g', world.actor(name));
+}
+
+export function retire(sim: Sim, computer: Computer): boolean {
+  const { trackers } = sim;
+  const { name } = computer;
+  if (!hasAccess(sim, computer)) return false;
+  const before = JSON.stringify(trackers.tree());
+  ok(trackers.world.run('owner', 'retire_computer', { ...G, user_id: name, fingerprint: fingerprintOf(name) }));
+  trackers.world.finishJobs();
+  trackers.onChanged();
+  if (JSON.stringify(trackers.tree()) !== before) sim.fail(`retiring ${name} changed the group's tree`);
+  if (trackers.devices('owner').devices.some(({ user_id }) => user_id === name))
+    sim.fail(`the retired ${name} is waited for`);
+  // An edit may be published over a version that only this computer had.
+  giveUp(
+    sim,
+    versionsOf(sim).flatMap(({ hash, copies }) => (copies === 0 ? hash : [])),
+  );
+  computer.engine?.onGap();
+  return true;
+}
+
+export function logIn(sim: Sim, computer: Computer): boolean {
+  if (hasAccess(sim, computer)) return false;
+  ok(sim.trackers.world.login(computer.name));
+  sim.trackers.onChanged();
+  computer.engine?.onGap();
+  return true;
+}
+
+/** As `mt remove_file`. @returns false if a lock is in the way. */
+export function removePath(sim: Sim, path: string): boolean {
+  const { trackers } = sim;
+  const removed = trackers.tree().filter((entry) => isAtOrBelow(entry.path, path));
+  const { reply } =
+    removed.find((entry) => entry.path === path)!.kind === 'directory'
+      ? trackers.world.run('owner', 'remove_directory', { ...G, path })
+      : trackers.world.run('owner', 'remove_file', { ...G, file_name: fileNameOfPath(path) });
+  if (!reply.ok) return false;
+  trackers.onChanged();
+  giveUp(
+    sim,
+    removed.map(({ hash }) => hexOf(hash)),
+  );
+  // A folder publishes again what it has changed, and the directories above that.
+  sim.ledger.mayResurrect = true;
+  sim.passive.clear();
+  return true;
+}
+
+/** What was purged, as far as the trackers remember it. */
+export class Purges {
+  /** The versions that purges have deleted, as `<hash> <path>`. */
+  versions = new Set<string>();
+  /** Texts, by hash, that a user has copied, renamed or otherwise put somewhere. Publishing them is that user's action. */
+  readonly handled = new Set<string>();
+  /** Marks of the contents that some purge has named, and those of them that the group had no use for at some time since. */
+  readonly #named = new Set<string>();
+  readonly #unused = new Set<string>();
+  readonly #sim: Sim;
+
+  constructor(sim: Sim) {
+    this.#sim = sim;
+  }
+
+  /** @returns false if it is refused. */
+  purge(path: string): boolean {
+    const sim = this.#sim;
+    const { world } = sim.trackers;
+    const before = versionsOf(sim);
+    const tree = JSON.stringify(sim.trackers.tree());
+    world.at = sim.tick();
+    if (!world.run('owner', 'purge', { ...G, path, from: null }).reply.ok) return false;
+    for (const { hash } of world.state.purges.table.select(null, 'true')) this.#named.add(pastMarkOf(hash));
+    sim.trackers.onChanged();
+    const others = before.filter((version) => !isAtOrBelow(version.path, path));
+    if (JSON.stringify([versionsOf(sim), sim.trackers.tree()]) !== `[${JSON.stringify(others)},${tree}]`)
+      sim.fail(`purging ${path} left one of its versions, or changed another path`);
+    for (const version of before) if (!others.includes(version)) this.versions.add(`${version.hash} ${version.path}`);
+    return true;
+  }
+
+  /** After every change at the trackers. */
+  onChanged(): void {
+    if (this.#named.size === 0) return;
+    const used = new Set(versionsOf(this.#sim).map(({ hash }) => pastMarkOf(hash)));
+    for (const mark of this.#named) if (!used.has(mark)) this.#unused.add(mark);
+  }
+
+  mayBeDestroyed(hash: string): boolean {
+    return this.#unused.has(pastMarkOf(hash));
+  }
+
+  onPublished({ name }: Computer, path: string, hash: string): void {
+    const wasPurged = this.versions.delete(`${hash} ${path}`);
+    if (wasPurged && !this.handled.has(hash)) this.#sim.fail(`purge: ${name} published ${path} again`);
+  }
+
+  /** No archive or staging area has a purged content, unless a program has it open or another path uses it. */
+  requireGone(computer: Computer): void {
+    const used = new Set(versionsOf(this.#sim).map(({ hash }) => hash));
+    const purged = new Set(
+      [...this.versions].map((version) => version.split(' ')[0]!).filter((hash) => !used.has(hash)),
+    );
+    const { fs } = computer;
+    const left = fs
+      .entries()
+      .find(
+        ([path, node]) =>
+          path.startsWith('.mt-kept/') && node.kind === 'file' && node !== fs.handle && purged.has(hashOf(node.text)),
+      );
+    if (left) throw new Violation(`purge: ${computer.name} still has ${left[1].text} as ${left[0]}`);
+  }
+}

@@ -1,0 +1,73 @@
+// Scripted cases of purging, with the real engine in the simulated world.
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { noManifests } from '../../cluster/state/tables/manifests.ts';
+import { removePath } from './people.ts';
+import { type Script, scripted } from './script.ts';
+
+const test = suite('folder purge');
+
+/** `keys` has had the texts `one` and `two`, and `other` the text `old`. */
+function play(name: string, body: (script: Script & { purge(): Promise<void> }) => Promise<void>): void {
+  const run = scripted({ keys: 'one', other: 'old' }, async (script) => {
+    const { sim, ann } = script;
+    ann.write({ keys: 'two', other: 'new' });
+    await sim.rest();
+    const purge = () => {
+      sim.nowMs += 1_000;
+      assert.ok(removePath(sim, 'keys') && sim.purges.purge('keys'));
+      return sim.rest();
+    };
+    await body({ ...script, purge });
+  });
+  test(name, run);
+}
+
+play('a version that the trackers have forgotten is deleted by its path', async ({ sim, bob, purge }) => {
+  const { entries } = sim.trackers.world.state;
+  const [current, earlier] = entries.select(null, "name = 'keys' ORDER BY retired");
+  sim.trackers.world.state.change(noManifests, () => {
+    entries.delete(earlier!);
+    entries.update(current!, { past: '' });
+  });
+  await purge();
+  assert.equal(bob.archived(), ['old']);
+});
+
+play('a paused folder purges its archive, and its file when it resumes', async ({ bob, purge }) => {
+  await bob.configure({ isPaused: true });
+  await purge();
+  assert.equal([bob.content().keys, bob.archived()], ['two', ['old']]);
+  await bob.configure({ isPaused: false });
+  assert.equal([bob.content(), bob.archived()], [{ other: 'new' }, ['old']]);
+});
+
+play(
+  'a copy that cannot be deleted yet is named, and the folder is not up to date',
+  async ({ bob, purge, daysPass }) => {
+    const { fs } = bob.computer;
+    fs.handle = bob.archivedNodes().find(({ text }) => text === 'one')!;
+    await purge();
+    const { status, troubles } = bob.status();
+    assert.equal([status, troubles.map(({ file }) => file), bob.archived()], ['syncing', ['keys'], ['old', 'one']]);
+    fs.handle = null;
+    await daysPass(1);
+    assert.equal([bob.status().status, bob.archived()], ['up_to_date', ['old']]);
+  },
+);
+
+play('a later file of the same name keeps its versions', async ({ sim, ann, bob, purge }) => {
+  await purge();
+  for (const text of ['three', 'four']) {
+    ann.write({ keys: text });
+    await sim.rest();
+  }
+  sim.trackers.forgetVersions();
+  bob.computer.kill();
+  bob.computer.start();
+  ann.write({ keys: 'five' });
+  await sim.rest();
+  assert.equal(bob.archived(), ['four', 'old', 'three']);
+});
+
+test.run();
