@@ -104,6 +104,8 @@ export const versionMethods = {
           user_id: idSchema,
           file_name: v.nullable(fileNameSchema),
           version: v.nullable(countSchema),
+          /** Of a fetch that names no file: how many files it stands for. */
+          files: v.optional(countSchema),
           /** With `revisions` (protocol 4): the index of the log entry that caused it. */
           revision: v.optional(countSchema),
         }),

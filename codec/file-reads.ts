@@ -170,6 +170,8 @@ export const versionReads = {
           user_id: idSchema,
           file_name: v.nullable(fileNameSchema),
           version: v.nullable(countSchema),
+          /** Of a fetch that names no file: how many files it stands for. */
+          files: v.optional(countSchema),
         }),
       ),
       history_since: historySinceSchema,

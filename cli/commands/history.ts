@@ -47,11 +47,13 @@ It tells who published, replaced, renamed, restored or removed a file, and who j
     const typed = args.file_name === undefined ? null : await this.readPath(group_id, args.file_name, options);
     const path = typed?.path ?? '';
     const wantsRevisions = !this.globals.json && (await this.client()).protocolVersion >= TEAMS_SINCE;
+    let hasUnnamed = false;
     const read = async (file_name: string | null, after: string | null): Promise<Page> => {
       const pages: Page['events'][] = [];
       for (let cursor = after; ; ) {
         const params = { group_id, file_name, after: cursor, ...(wantsRevisions && { revisions: true }) };
         const page = await this.ask('history', params);
+        hasUnnamed ||= page.events.some(({ files }) => files !== undefined);
         // The trackers select one file's events. Those of a directory are selected here.
         const isAll = path === '' || file_name !== null;
         pages.push(isAll ? page.events : page.events.filter((event) => isAtOrBelow(withPath(event).path ?? '', path)));
@@ -72,9 +74,10 @@ It tells who published, replaced, renamed, restored or removed a file, and who j
     if (history_since !== null) this.note(historyStartText(group_id, history_since));
     if (first.length === 0) await this.#explainNothing(group_id, path);
     else if (linesOf(first).length === 0) this.note('There are only fetches. Show them with --fetches.');
-    if (flags.fetches && first.some(({ type }) => type === 'fetched')) {
-      this.note('The trackers record only some fetches of a large batch, so their counts may be too low.');
-    }
+    if (flags.fetches && path !== '' && hasUnnamed)
+      this.note(
+        `Some fetches of large batches were counted without their names. They show in: mt history ${group_id} --fetches`,
+      );
     if (!flags.follow)
       return this.answer({ events: first.map(withPath), history_since }, () => linesOf(first).join('\n'));
     for (;;) {

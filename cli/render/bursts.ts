@@ -13,6 +13,8 @@ export interface HistoryRow {
   readonly user_id: string;
   readonly file_name: string | null;
   readonly version: number | null;
+  /** Of a fetch that names no file. */
+  readonly files?: number | undefined;
   /** Of the log entry. Daemons of release 0.2.0 do not tell it. */
   readonly revision?: number | undefined;
 }
@@ -40,7 +42,8 @@ export function burstsOf(rows: readonly HistoryRow[]): Burst[] {
   const runs = runsOf(singles);
   const merged = new Map<Burst, Burst | null>();
   for (const run of runs) {
-    const count = new Set(run.map(({ path }) => path)).size;
+    const unnamed = run.reduce((sum, { path, count }) => sum + (path === '' ? count : 0), 0);
+    const count = new Set(run.flatMap(({ path }) => path || [])).size + unnamed;
     if (count < BURST_FILES_MIN) continue;
     const path = commonDirectory(run.map((one) => one.path!));
     const from = run[0]!.from === null ? null : commonDirectory(run.map((one) => one.from!));
@@ -110,7 +113,8 @@ function singlesOf(rows: readonly HistoryRow[]): Burst[] {
     const { at, type, user_id, version, revision } = row;
     const rewindTo = revision !== undefined && CHANGES.has(type) ? revision - 1 : null;
     const single = { at, type, user_id, count: 1, path: pathOf(row), from: null, version, rewindTo };
-    if (!isRename(row, rows[index + 1])) singles.push(single);
+    if (row.files !== undefined) singles.push({ ...single, count: row.files, path: '' });
+    else if (!isRename(row, rows[index + 1])) singles.push(single);
     else singles.push({ ...single, type: 'renamed', from: single.path, path: pathOf(rows[++index]!) });
   }
   return singles;

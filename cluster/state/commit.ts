@@ -22,7 +22,7 @@ import {
   unheldWith,
 } from './holding.ts';
 import { setKeeping } from './keeping.ts';
-import { FETCHED_PER_COMMIT_MAX } from './limits.ts';
+import { FETCHED_PER_COMMIT_MAX, hasOldRules, NAMED_FETCHES_MAX } from './limits.ts';
 import { move } from './moves.ts';
 import { makeMetadataRoom } from './old-rules/count-limits.ts';
 import { NO_CONTENT, withPast } from './past-contents.ts';
@@ -156,12 +156,19 @@ function touch({ state }: Transaction, file: File, step: { mtime_ms: number; exe
   touchEntry(state, file, { mtime: step.mtime_ms, executable: step.executable });
 }
 
+function emitFetches(tx: Transaction, group: Group, { id: user_id }: User, fetched: readonly File[]): void {
+  const isCounted = !hasOldRules(tx.state);
+  const named = Math.max(FETCHED_PER_COMMIT_MAX, isCounted ? NAMED_FETCHES_MAX - group.counts.fetches : 0);
+  for (const file of fetched.slice(0, named))
+    tx.emit({ type: 'file_fetched', ...placeOf(file), user_id, version: file.version });
+  if (isCounted && fetched.length > named)
+    tx.emit({ type: 'files_fetched', group_id: group.id, user_id, files: fetched.length - named });
+}
+
 /** @returns the indexes of the evictions that were refused. */
 function applyHoldings(tx: Transaction, group: Group, daemon: Daemon, commit: Commit, publishers: Set<User>): number[] {
   const fetched = [...new Set(commit.hold.map(toHex))].flatMap((hash) => hold(tx, group, daemon, hash));
-  for (const file of fetched.slice(0, FETCHED_PER_COMMIT_MAX)) {
-    tx.emit({ type: 'file_fetched', ...placeOf(file), user_id: daemon.user.id, version: file.version });
-  }
+  emitFetches(tx, group, daemon.user, fetched);
   const kept: number[] = [];
   const verdicts = new Map<string, boolean>();
   for (const [index, eviction] of commit.evict.entries()) {

@@ -21,6 +21,7 @@ const TYPE_OF: Partial<Record<StateEvent['type'], HistoryType>> = {
   directory_removed: 'removed',
   directory_added: 'published',
   file_fetched: 'fetched',
+  files_fetched: 'fetched',
   path_purged: 'purged',
   member_joined: 'joined',
   member_left: 'left',
@@ -47,7 +48,8 @@ export function rememberEvents({ state, events, by, causes }: Transaction, comma
     const user = about.user_id ?? causes.get(event) ?? doer;
     const group = state.groups.get(about.group_id);
     if (user === null || group === undefined) continue;
-    const version = file === '' ? 0 : (fetched?.version ?? versionOf(event));
+    const files = event.type === 'files_fetched' ? event.files : 0;
+    const version = file === '' ? files : (fetched?.version ?? versionOf(event));
     const hidden = about.hidden === true;
     state.events.add(group, { log_index: state.index, position, at: state.now, type, user, file, version, hidden });
   }

@@ -90,8 +90,13 @@ export const REFUSALS_MAX = 64;
 /** Characters of all ignore rules of a group: they fit the first page of the change feed. */
 export const IGNORE_RULES_LENGTH_MAX = 64 * 1024;
 
-/** The fetches of one commit that become events. */
+/** The fetches of one commit that always get an event each. */
 export const FETCHED_PER_COMMIT_MAX = 100;
+/**
+ * Since rules 4, further fetches do too, until the group has this many such events. Beyond that they are only counted, so that a large first
+ * sync does not use up the history's quota, which would end its undo early.
+ */
+export const NAMED_FETCHES_MAX = 8_192;
 
 /** Exactly-once clients in all: several times the daemons that a cluster serves. Who makes room: clients.ts. */
 export const CLIENTS_MAX = 65_536;

@@ -158,8 +158,10 @@ export type StateEvent =
       readonly version?: number;
     } & OfFile &
       OfUser)
-  /** A folder holds this current version now. At most FETCHED_PER_COMMIT_MAX in one commit. */
+  /** A folder holds this current version now. */
   | ({ readonly type: 'file_fetched'; readonly version: number } & OfFile & OfUser)
+  /** The commit's other fetches (NAMED_FETCHES_MAX). */
+  | ({ readonly type: 'files_fetched'; readonly files: number } & OfGroup & OfUser)
   /** The old and the new name of a large directory that moved, instead of `file_removed` and `file_added` for every file in it. */
   | ({ readonly type: 'directory_removed' | 'directory_added'; readonly entries: number } & OfFile & OfUser)
   /** The last event of an applied commit. `reported`: the folder's mode, name, state or applied revision changed. */

@@ -69,6 +69,7 @@ async function leak(scene: Scene, member: Daemon): Promise<[Folder, Folder]> {
 async function requireUpgrade(owner: Folder, old: Folder): Promise<void> {
   const { older } = await owner.ok<Purged>('purge', 'keys', '--yes');
   assert.equal([older.map(({ user_id }) => user_id), tracesOf(old).length], [[old.member.name], 1]);
+  assert.match((await old.member.mt('history', old.group)).stdout, 'ann purged keys');
   await old.member.program.stop();
   await old.member.start();
   await untilClean(old);
@@ -184,8 +185,8 @@ runSideBySide('purge', [
   {
     name: 'remove_file takes a directory only with its slash, and restore_file brings it back',
     async run(scene) {
-      const content = { ...manyFiles('dist/a', 20), 'dist/.hidden': 'text', dist2: 'stays' };
-      const [a, b] = await scene.pair({ ...content, 'dist/empty': null });
+      const content = { ...manyFiles('dist/a', 20), 'dist/.hidden': 'text', 'dist/empty': null, dist2: 'stays' };
+      const [a, b] = await scene.pair(content);
       assert.match((await b.member.fails('NO_SUCH_FILE', 'remove_file', b.group, 'dist')).suggestion!, 'dist/');
       assert.is((await b.ok('remove_file', 'dist/')).files, 21);
       await expectEverywhere([a, b], { dist2: 'stays' });

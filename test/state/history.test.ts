@@ -1,13 +1,15 @@
 // How long a group's history lasts under rules 4: 30 days, whatever happens elsewhere, unless the group exceeds its own quota.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { burstsOf, describeBurst } from '../../cli/render/bursts.ts';
 import { historyBytesOf } from '../../cluster/state/expiry.ts';
+import { NAMED_FETCHES_MAX } from '../../cluster/state/limits.ts';
 import { resolveMoment } from '../../cluster/state/timeline-queries.ts';
 import { listDevices } from '../../cluster/state/tree-queries.ts';
 import { history } from '../../cluster/state/version-queries.ts';
 import { HISTORY_LATEST_EVENTS, HISTORY_START } from '../../codec/file-reads.ts';
 import { BATCH_ITEMS_MAX } from '../../codec/tree-rpc.ts';
-import { hashOf, TestFolder } from './folder.ts';
+import { hashOf, manifestOf, TestFolder } from './folder.ts';
 import { rewindIn } from './group-trackers.ts';
 import { eventsIn, retiredOf } from './rows.ts';
 import { checkTree } from './tree-invariants.ts';
@@ -145,6 +147,24 @@ test('all events are kept, and a reader that names no start gets the latest', ()
     world.state.events.add(group, { ...event, position, file: `f${position}` });
   alice.commit([alice.put('last')]);
   assert.equal([events(HISTORY_START).events[0]!.file_name, events(null).events[0]!.file_name], ['first', 'f2']);
+});
+
+test('every fetch is counted, and a bounded number are named', () => {
+  const { world, alice } = setUp();
+  const texts = Array.from({ length: 400 }, (_, index) => `f${index}`);
+  const step = alice.put('f');
+  alice.commit(texts.map((path) => ({ ...step, path, manifest: manifestOf(path) })));
+  const group = world.state.groups.get('g')!;
+  const fetchedBy = (daemon: string) => {
+    ok(world.login('alice', daemon));
+    const after = `${world.index}.0`;
+    new TestFolder(world, daemon).commit([], { hold: texts });
+    const { events } = history(world.state, world.actor('alice'), { ...G, file_name: null, after, limit: 1_000 });
+    return [events.length, ...burstsOf(events).map(describeBurst)];
+  };
+  assert.equal(fetchedBy('second'), [400, 'fetched 400 files']);
+  group.counts.fetches = NAMED_FETCHES_MAX;
+  assert.equal(fetchedBy('third'), [101, 'fetched 400 files']);
 });
 
 test.run();

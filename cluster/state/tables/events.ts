@@ -19,7 +19,7 @@ const EVENTS = {
     user: 'text',
     /** The flat name; '' for none. */
     file: 'text',
-    /** 0 for none. */
+    /** 0 for none. Without a file: the number of files that were fetched. */
     version: 'count',
     hidden: 'flag',
   },
