@@ -97,6 +97,7 @@ const MUTANTS: readonly Mutant[] = [
     file: `${FOLDER}/core/reconcile.ts`,
     find: 'if (local && installed) return',
     replace: 'if (local && installed && false) return',
+    also: { file: `${FOLDER}/engine/scan/scanner.ts`, find: ' || row.marks.incoming !== undefined', replace: '' },
   },
   {
     name: 'a write to an archived file stays hidden',

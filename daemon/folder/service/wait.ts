@@ -11,6 +11,8 @@ import { isTemporary, sentenceOf } from '../rules/failures.ts';
 /** Conditions are checked after every round and notification, and this often without any. */
 const RECHECK_MS = 1_000;
 const NAMED_MAX = 3;
+/** A file that has kept changing may have been closed just before the wait. By this time its debounce has ended. */
+const RESTLESS_MS = 5_000;
 
 export interface WaitRequest {
   readonly userId: string | null;
@@ -67,6 +69,7 @@ class Wait {
 
   async forThisComputer(engine: Engine): Promise<number> {
     const { view } = engine;
+    const beganMs = performance.now();
     let scanCount = Number.POSITIVE_INFINITY;
     const onScanning = (count: number): void => {
       scanCount = count;
@@ -85,7 +88,7 @@ class Wait {
       if (isResting) {
         const status = engine.status(target);
         const isScanned = view.fullScanCount > scanCount;
-        requireUnblocked(status, isScanned);
+        requireUnblocked(status, isScanned, performance.now() - beganMs);
         if (isScanned && this.#isDone(status, answer) && view.isReported) return view.progress.revision;
       }
       await this.#next(engine, () => describeOwn(engine.status(target)));
@@ -157,7 +160,7 @@ class Wait {
   }
 }
 
-function requireUnblocked(status: FolderStatus, isScanned: boolean): void {
+function requireUnblocked(status: FolderStatus, isScanned: boolean, waitedMs: number): void {
   const { group_id, failure } = status;
   if (failure) throw new MtError('NEEDS_ATTENTION', failure.message, failure.suggestion);
   if (status.status === 'paused') {
@@ -177,7 +180,9 @@ function requireUnblocked(status: FolderStatus, isScanned: boolean): void {
       : [];
   if (isScanned && loss)
     throw new MtError('NEEDS_ATTENTION', `${loss.file}: ${loss.message}`, `See all of them with: mt sync ${group_id}`);
-  const blocked = status.problems.filter(({ problem }) => needsPerson(problem!));
+  const blocked = status.problems.filter(
+    ({ problem, local }) => needsPerson(problem!) && (local?.kind !== 'unsettled' || waitedMs > RESTLESS_MS),
+  );
   if (!isScanned || status.isProgressing || blocked.length === 0) return;
   const more = blocked.length > 1 ? ` (and ${blocked.length - 1} more)` : '';
   throw new MtError(
