@@ -63,7 +63,7 @@ export class EventLog implements LogReader {
       `SELECT ${COLUMNS} FROM entries WHERE log_index >= ? AND log_index < ? ORDER BY log_index`,
     );
     this.#page = db.prepare(
-      `SELECT ${COLUMNS} FROM entries WHERE log_index >= ? AND log_index < ? ORDER BY log_index LIMIT ?`,
+      `SELECT ${COLUMNS} FROM entries WHERE log_index >= ? AND log_index < ? ORDER BY log_index LIMIT ? + 0`,
     );
     this.#one = db.prepare(`SELECT ${COLUMNS} FROM entries WHERE log_index = ?`);
     this.#configs = db.prepare(`SELECT ${COLUMNS} FROM entries WHERE kind = 2 AND log_index > ? ORDER BY log_index`);

@@ -197,7 +197,8 @@ export function databaseOf(db: Db): Database {
   return {
     exec: (sql) => void db.exec(sql),
     prepare(sql) {
-      const statement = asStateDamage(() => db.prepare(sql));
+      // SQLite compiles many statements with ORDER BY again whenever a plain parameter is bound, which takes ten times the query.
+      const statement = asStateDamage(() => db.prepare(sql.replaceAll('?', '+?')));
       if (statement.reader) statement.raw();
       return {
         run: (parameters) => asStateDamage(() => statement.run(parameters)),

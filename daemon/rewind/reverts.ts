@@ -2,6 +2,8 @@
 import { REVERTS_MAX, type Revert } from '../../codec/rewind-rpc.ts';
 import { COMMIT_BYTES_MAX } from '../../codec/tree-rpc.ts';
 
+/** A revert costs a tracker twice as much as a commit's step, and a command is applied in one turn. */
+const REVERTS_AT_ONCE = REVERTS_MAX / 2;
 /** A revert without its paths. */
 const REVERT_BYTES_MAX = 112;
 
@@ -19,7 +21,7 @@ export async function* sendReverts<T>(
   for (let first = 0; first < items.length; ) {
     const batch: Revert[] = [];
     let bytes = 0;
-    for (const item of items.slice(first, first + REVERTS_MAX)) {
+    for (const item of items.slice(first, first + REVERTS_AT_ONCE)) {
       const revert = revertOf(item);
       bytes += REVERT_BYTES_MAX + 3 * (revert.path.length + (revert.from?.path.length ?? 0));
       if (bytes > COMMIT_BYTES_MAX) break;

@@ -64,7 +64,7 @@ class Run {
     await this.#browse(flat);
     if (this.#name === 'today') await this.#expire();
     await this.#stall('the removal of the group', async () => {
-      await this.#admin('groups', 'remove', 'large');
+      await this.#admin('groups', 'remove', 'large').catch(console.error); // 0.3.0 may answer too late
       await this.#untilQuiet();
     });
   }
