@@ -144,12 +144,16 @@ const MUTANTS: readonly Mutant[] = [
     replace: 'false',
   },
   {
-    name: 'a member who returns escapes the guard',
-    start: 8,
+    name: 'neither check of the guard sees overwrites',
+    start: 35,
     file: `${FOLDER}/engine/guard.ts`,
     find: 'if (queued.size === 0) return true;',
     replace: 'return true;',
-    also: { file: `${FOLDER}/core/guard.ts`, find: "if (step.op === 'ask') return 'unsettled';", replace: '' },
+    also: {
+      file: `${FOLDER}/core/guard.ts`,
+      find: "if (step.op === 'ask')",
+      replace: "if (step.op === 'put') return null; if (step.op === 'ask')",
+    },
   },
   {
     name: 'the others do not see a pause',

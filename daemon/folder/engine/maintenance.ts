@@ -11,6 +11,8 @@ const HOUR_MS = 60 * MINUTE_MS;
 /** Pauses between two attempts, by what failed. With many failed rows a pause grows, so that retrying takes a small share of the time. */
 const RETRY_MS = { disk: 1.5 * SECOND_MS, source: 15 * SECOND_MS, tracker: 5 * SECOND_MS } as const;
 const RETRY_MS_PER_ROW = 2;
+/** Rows may wait for another computer for days, and a notification usually ends that wait. */
+const SOURCE_POLL_MS_PER_ROW = 20;
 /** After a notification that sources have changed. */
 const SOURCE_RETRY_MS = 200;
 /** The root is proven this often without any event: unmounting a disk may cause none. */
@@ -132,7 +134,8 @@ export class Maintenance {
     this.#mustReport = false;
     for (const kind of ['disk', 'source', 'tracker'] as const) {
       if (this.#problemCount === 0 || nowMs < this.#retryAtMs[kind]) continue;
-      this.#retryAtMs[kind] = nowMs + RETRY_MS[kind] + this.#problemCount * RETRY_MS_PER_ROW;
+      const perRowMs = kind === 'source' ? SOURCE_POLL_MS_PER_ROW : RETRY_MS_PER_ROW;
+      this.#retryAtMs[kind] = nowMs + RETRY_MS[kind] + this.#problemCount * perRowMs;
       if (kind === 'source') this.#sourceRetriedAtMs = nowMs;
       loop.retry(kind);
     }
