@@ -18,15 +18,17 @@ export function mayBeRemote(path: string): boolean {
 }
 
 /**
- * What an unprivileged user can still write. Blocks are counted in units of `frsize`; `bsize` is the best size for I/O, which is 256 times
- * as much on virtiofs. Early releases of Node 24 do not report `frsize`.
+ * Blocks are counted in units of `frsize`; `bsize` is the best size for I/O, which is 256 times as much on virtiofs. Early releases of
+ * Node 24 do not report `frsize`.
+ */
+export function blockBytesOf({ bsize, frsize }: Pick<StatsFs, 'bsize' | 'frsize'>): number {
+  return frsize || bsize;
+}
+
+/**
+ * What an unprivileged user can still write.
  * @returns null when the file system does not know its size, as some network and FUSE mounts do not.
  */
-export function freeBytes({
-  blocks,
-  bavail,
-  bsize,
-  frsize,
-}: Pick<StatsFs, 'blocks' | 'bavail' | 'bsize' | 'frsize'>): number | null {
-  return blocks === 0 ? null : bavail * (frsize || bsize);
+export function freeBytes(stats: Pick<StatsFs, 'blocks' | 'bavail' | 'bsize' | 'frsize'>): number | null {
+  return stats.blocks === 0 ? null : stats.bavail * blockBytesOf(stats);
 }

@@ -28,6 +28,12 @@ export async function takeZeroPieces(
   return missing;
 }
 
+/** The bytes that need disk space, at most. */
+export async function storedBytesOf(manifest: Manifest): Promise<number> {
+  const holes = (await zeroPiecesOf(manifest)).length;
+  return Math.min(manifest.size, (manifest.pieceCount - holes) * manifest.pieceSize);
+}
+
 /** A short last piece has a hash of its own, which is computed only for a file that has other pieces of zeros. */
 async function zeroPiecesOf(manifest: Manifest): Promise<number[]> {
   const { size, pieceSize } = manifest;

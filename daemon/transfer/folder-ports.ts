@@ -37,6 +37,10 @@ export interface StagingRequest extends WantedContent {
   readonly groupId: string;
   /** Absolute, in the folder's staging area. The same request after an abort or a restart resumes the transfer. */
   readonly destination: string;
+  /** The destinations of unfinished transfers of the file's earlier versions, which are not running. The first that exists is continued. */
+  readonly predecessors?: readonly string[];
+  /** Told how many more bytes of disk space the transfer needs, before it writes any. It may throw, which ends the transfer. */
+  readonly claimSpace?: (bytes: number) => void;
   /** Aborting stops the transfer and keeps its verified pieces. */
   readonly signal: AbortSignal;
 }

@@ -28,7 +28,7 @@ testOrSkip(
   'the background scrub repairs a file, and keeps the differing bytes on this computer only',
   noPython ?? mountRefusal(),
   inLab(['ann', 'bob'], ({ ann, bob }) =>
-    withMount(ann.path('Team'), 'size=1m', async () => {
+    withMount(ann.path('Team'), 'size=8m', async () => {
       for (const name of ['other', 'plan']) writeFileSync(ann.path('Team', name), 'good');
       const writer = spawn('python3', ['-c', CORRUPTER, ann.path('Team/plan')]);
       const ended = once(writer, 'close');

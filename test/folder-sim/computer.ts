@@ -43,6 +43,8 @@ export class Computer {
   /** Its user has set `--archive-limit` at some time. */
   hasArchiveLimit = false;
   isRenumbered = false;
+  /** How many small files it has asked its peers for. */
+  requestedCount = 0;
   backup: Node | null = null;
   /** The folder's root while its disk is not mounted. */
   unplugged: Node | null = null;

@@ -30,9 +30,17 @@ export class FileSystem {
   handle: Node | null = null;
   /** How many files fit. */
   capacity = Number.POSITIVE_INFINITY;
+  /** The capacity that it reports. */
+  sizeBytes = 2 ** 41;
+  /** It reports free space whatever `capacity` is. */
+  hasHiddenQuota = false;
+  /** The name under which it stores an entry. */
+  stored = (name: string): string => name;
+  /** A rename between two spellings of one name succeeds and changes nothing, as POSIX demands for two names of one file. */
+  skipsRespelling = false;
   /** Told of every change, with the directory in which it happened. */
   onEvent: (directory: Node, name: string) => void = () => {};
-  readonly ignoresCase: boolean;
+  ignoresCase: boolean;
   readonly hasHardLinks: boolean;
   readonly #nowMs: () => number;
   #undo: (() => void)[] = [];
@@ -119,6 +127,7 @@ export class FileSystem {
     if (!node) throw errno('ENOENT', from);
     if (replaced && replaced !== node && (replaced.kind === 'directory' || node.kind === 'directory'))
       throw errno('EISDIR', to);
+    if (replaced === node && this.skipsRespelling) return;
     const [source, oldName] = this.#place(from);
     const [target, newName] = this.#place(to);
     if (target === node || this.entries(node).some(([, inner]) => inner === target)) throw errno('EINVAL', to);
@@ -177,7 +186,8 @@ export class FileSystem {
     for (const [index, node] of nodes.entries()) node.inode = numbers[index]!;
   }
 
-  #spelling(directory: Node, name: string): string {
+  #spelling(directory: Node, typed: string): string {
+    const name = this.stored(typed);
     if (!this.ignoresCase || directory.children.has(name)) return name;
     return [...directory.children.keys()].find((other) => other.toLowerCase() === name.toLowerCase()) ?? name;
   }
@@ -186,7 +196,7 @@ export class FileSystem {
     const cut = path.lastIndexOf('/');
     const directory = this.find(path.slice(0, Math.max(0, cut)));
     if (directory?.kind !== 'directory') throw errno(directory ? 'ENOTDIR' : 'ENOENT', path);
-    return [directory, path.slice(cut + 1)];
+    return [directory, this.stored(path.slice(cut + 1))];
   }
 
   /** One atomic entry of the journal. */

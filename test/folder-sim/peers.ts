@@ -28,6 +28,7 @@ export function peersOf(sim: Sim, computer: Computer, process: Process): Pick<En
     transfers: {
       async fetchBatch({ items, onContent, signal }) {
         const errors = new Map<number, MtError>();
+        computer.requestedCount += items.length;
         for (const [index, { fileName, hash }] of items.entries()) {
           await process.gate();
           if (signal.aborted) throw new MtError('CANCELLED', 'stopped');

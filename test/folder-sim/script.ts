@@ -1,5 +1,6 @@
 // Runs the simulated world by a script instead of a seed, for cases that need days, limits or a fault at one exact step. The oracles
 // of each step still apply.
+import { parentOf } from '../../codec/group-path.ts';
 import type { FolderRecord } from '../../daemon/folder/rules/settings.ts';
 import type { Computer } from './computer.ts';
 import type { Node } from './file-system.ts';
@@ -19,6 +20,8 @@ export class Desk {
   write(content: Record<string, string>): void {
     const { fs } = this.computer;
     for (const [path, text] of Object.entries(content)) {
+      const directory = parentOf(path);
+      if (!fs.find(directory)) fs.add(directory, fs.newNode('directory', ''));
       if (!fs.find(path)) fs.add(path, fs.newNode('file', ''));
       fs.modify(fs.find(path)!, { text, mtimeMs: this.#sim.tick() });
     }

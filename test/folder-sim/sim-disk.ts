@@ -66,7 +66,9 @@ export class SimDisk implements Disk {
   }
 
   space() {
-    return { capacityBytes: 2 ** 41, freeBytes: this.#fs.freeFiles * BLOCK_BYTES };
+    const { freeFiles, hasHiddenQuota } = this.#fs;
+    const freeBytes = hasHiddenQuota ? 2 ** 40 : freeFiles * BLOCK_BYTES;
+    return { capacityBytes: this.#fs.sizeBytes, freeBytes, blockBytes: BLOCK_BYTES };
   }
 
   filesBelow(path: string) {
@@ -104,6 +106,10 @@ export class SimDisk implements Disk {
     this.read(from);
     this.#fs.add(to, { ...this.#fs.copy(this.#require(from, 'file')), archivedAtMs: this.#fs.nowMs() });
     this.#fs.flushNames();
+  }
+
+  keepsName(_directory: string, name: string) {
+    return this.#fs.stored(name) === name;
   }
 
   makeDirectory(path: string) {

@@ -20,6 +20,7 @@ import { OpenDownload, type OpenDownloadEvents } from '../open-download.ts';
 import type { PieceMap } from '../piece-map.ts';
 import { noSeeders } from '../reasons.ts';
 import { downloadRow } from '../row.ts';
+import { storedBytesOf } from '../zero-pieces.ts';
 import { areKeptPiecesIntact, finishDirectory, finishFile } from './finish-staged.ts';
 import { PART_SUFFIX, type StagingFiles } from './staging-files.ts';
 
@@ -155,6 +156,11 @@ export class StagedDownload {
     const isHopeless = !hasPeers && !basis && manifest.size > 0 && !(await this.#files.hasContent(record.destination));
     if (isHopeless) throw noSeeders(record.fileName);
     this.#context.resources.disk.warmUp(manifest.size, { hashesWhole: false });
+    await this.#files.inherit(record.destination, this.request.predecessors ?? [], manifest);
+    if (this.request.claimSpace) {
+      const missingBytes = (await storedBytesOf(manifest)) - (await this.#files.allocatedBytes(record.destination));
+      this.request.claimSpace(Math.max(0, missingBytes) + roomToFinish(record, null));
+    }
     await this.#files.prepare(record.destination, manifest);
     const open = await OpenDownload.open(this.#context, record, manifest, this.#events(), { signal, located, basis });
     this.#open = open;

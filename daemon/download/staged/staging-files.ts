@@ -45,6 +45,31 @@ export class StagingFiles {
     return found.some((stats) => stats?.isFile() && stats.size > 0n);
   }
 
+  /** The disk space that an earlier attempt has taken. */
+  async allocatedBytes(destination: string): Promise<number> {
+    const found = await Promise.all([destination, destination + PART_SUFFIX].map((path) => statOf(path)));
+    return Math.max(...found.map((stats) => (stats?.isFile() ? Number(stats.blocks) * 512 : 0)));
+  }
+
+  /**
+   * Takes over the part file of an earlier version, unless this one has its own. Without a map every piece is hashed, and those that the
+   * versions share are kept.
+   */
+  async inherit(destination: string, predecessors: readonly string[], { size }: Manifest): Promise<void> {
+    if (predecessors.length === 0 || (await this.hasContent(destination))) return;
+    await inStaging(dirname(destination), async (place) => {
+      for (const predecessor of predecessors) {
+        const name = basename(predecessor) + PART_SUFFIX;
+        const found = await statOf(place.at(name));
+        if (!found?.isFile() || found.size === 0n || found.nlink !== 1n) continue;
+        for (const path of [predecessor, destination]) await rm(this.mapPath(path), { force: true });
+        const part = await place.openFile(name, constants.O_WRONLY);
+        await part.truncate(size).finally(() => part.close());
+        return await rename(place.at(name), place.at(basename(destination) + PART_SUFFIX));
+      }
+    });
+  }
+
   /**
    * Leaves a part file that is empty or has the content's size, and a free destination. A file that an earlier attempt finished becomes the
    * part file again, and is verified instead of fetched.

@@ -1,5 +1,6 @@
 // The three trees of a folder, one row for each path: local (the latest scan), remote (the replica of the group's tree) and base (the pair on
 // which the two last agreed).
+import { MTIME_MS_MAX } from '../../../codec/limits.ts';
 import type { RowState } from './states.ts';
 
 /** What the scanner found at a path. Fields that do not apply to the kind are 0, '' or false. */
@@ -169,9 +170,9 @@ export function stopStamp({ size, mtime }: Pick<Local, 'size' | 'mtime'>): strin
   return `${size} ${mtime}`;
 }
 
-/** Unix ms; a time before 1970 counts as 0. */
+/** Unix ms; a time before 1970 counts as 0, and one after the year 9999 as its end. */
 export function mtimeMsOf({ mtime }: Local): number {
-  return mtime.startsWith('-') ? 0 : Number(mtime.slice(0, -6));
+  return mtime.startsWith('-') ? 0 : Math.min(MTIME_MS_MAX, Number(mtime.slice(0, -6)));
 }
 
 /** The entry that the group would have if it had `local`, for a base that no commit and no pull has established. */

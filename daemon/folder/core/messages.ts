@@ -1,5 +1,7 @@
 // What the status says about a path that does not sync. Each message follows the path, as in `plan.txt: <message>`.
 
+export const NO_SPACE = 'The disk is full, apart from a reserve for other programs';
+
 export const MESSAGES = {
   forbidden: (publisher: string): string =>
     `Your copy differs from the group's version, and you may not change this file. Ask ${publisher} to change it, or the owner to allow edits (mt allow_edits). Delete your copy to get the group's version back`,
@@ -36,6 +38,12 @@ export const MESSAGES = {
     "Your copy differs from the group's version, and a keeper overwrites nothing. Move it away to get the group's version",
   keeperRule: 'a keeper publishes nothing',
   changing: 'It has kept changing for 30 s, and syncs when it stays unchanged for 2 s',
+  noSpace: (groupId: string): string =>
+    `${NO_SPACE}. Free some space, or leave a directory out: mt sync ${groupId} --skip <path>`,
+  tooLarge: 'It is larger than 8 TiB, the limit for a file. Move it away, or ignore it with mt ignore',
+  alteredName:
+    'This disk would alter its name, for example by dropping a final dot or changing its case. Rename it on another computer',
+  ignoredRename: 'This disk ignored the rename to this name. Rename it by hand, by way of a third name',
   notUtf8: 'Its name is not valid UTF-8. Rename it',
   unicodeTwin: 'Another name in its directory differs only in Unicode normalisation. Rename one of them',
   caseTwin:

@@ -6,6 +6,7 @@ import { promisify } from 'node:util';
 import * as fastq from 'fastq';
 import { parentOf } from '../../../codec/group-path.ts';
 import { encodeManifest } from '../../../codec/manifest.ts';
+import { blockBytesOf, freeBytes } from '../../../codec/system/disks.ts';
 import {
   FOR_SYNC,
   HAS_DIRECTORY_SYNC,
@@ -144,10 +145,10 @@ export class RealDisk implements Disk {
   }
 
   space(): DiskSpace {
-    const { blocks, bavail, bsize } = fs.statfsSync(this.root);
-    // Some network file systems report no size.
-    if (blocks === 0) return { capacityBytes: null, freeBytes: Number.MAX_SAFE_INTEGER };
-    return { capacityBytes: blocks * bsize, freeBytes: bavail * bsize };
+    const stats = fs.statfsSync(this.root);
+    const [free, blockBytes] = [freeBytes(stats), blockBytesOf(stats)];
+    if (free === null) return { capacityBytes: null, freeBytes: Number.MAX_SAFE_INTEGER, blockBytes: 1 };
+    return { capacityBytes: stats.blocks * blockBytes, freeBytes: free, blockBytes };
   }
 
   filesBelow(path: string): { name: string; bytes: number }[] {
@@ -222,6 +223,18 @@ export class RealDisk implements Disk {
       const stats = this.#lstat(path);
       return stats && find(stats);
     };
+  }
+
+  keepsName(directory: string, name: string): boolean {
+    const trial = this.#at(join(directory, `${TEMPORARY_PREFIX}name`));
+    fs.rmSync(trial, { recursive: true, force: true });
+    fs.mkdirSync(trial);
+    try {
+      fs.mkdirSync(`${trial}/${name}`);
+      return fs.readdirSync(trial).some((listed) => listed.normalize() === name.normalize());
+    } finally {
+      fs.rmSync(trial, { recursive: true, force: true });
+    }
   }
 
   makeDirectory(path: string): void {
@@ -440,13 +453,18 @@ function statOf(stats: fs.BigIntStats): Stat {
 function applyAttributes(fd: number, { mtimeMs, executable, mode }: Attributes): void {
   // Half a microsecond keeps the conversion from seconds from rounding down to the millisecond before.
   const seconds = mtimeMs === null ? null : (mtimeMs + (mtimeMs % 1000 === 0 ? 0 : 0.0005)) / 1000;
-  if (seconds !== null) ifSupported(() => fs.futimesSync(fd, Date.now() / 1000, seconds));
+  if (seconds !== null) ifSupported(() => fs.futimesSync(fd, Date.now() / 1000, timeArgument(seconds)));
   if (!HAS_MODES) return;
   const current = fs.fstatSync(fd).mode & 0o777;
   const bits = (mode ?? current) & 0o777;
   const isRight = ((bits & 0o100) !== 0) === executable;
   const wanted = isRight ? bits : executable ? bits | 0o100 | ((bits & 0o444) >> 2) : bits & ~0o111;
   if (wanted !== current) ifSupported(() => fs.fchmodSync(fd, wanted));
+}
+
+/** Node takes a negative number for the present time, but a string for what it says. */
+function timeArgument(seconds: number): string {
+  return String(seconds);
 }
 
 /** FAT has no modes, and only a file's owner may set its times. */
@@ -473,7 +491,9 @@ function copyDurably(source: string, target: string): void {
   const targetBefore = changedAt();
   try {
     fs.copyFileSync(source, temporary, fs.constants.COPYFILE_EXCL | fs.constants.COPYFILE_FICLONE);
-    ifSupported(() => fs.utimesSync(temporary, Date.now() / 1000, (Number(before.mtimeNs / 1000n) + 0.5) / 1e6));
+    ifSupported(() =>
+      fs.utimesSync(temporary, Date.now() / 1000, timeArgument((Number(before.mtimeNs / 1000n) + 0.5) / 1e6)),
+    );
     syncFileSync(temporary);
     const after = fs.lstatSync(source, { bigint: true });
     if (after.ctimeNs !== before.ctimeNs || after.ino !== before.ino || changedAt() !== targetBefore) {

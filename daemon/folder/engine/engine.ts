@@ -91,7 +91,8 @@ export class Engine {
 
   /** @param probe what the trackers said just now: the group's revision, or why they could not be asked. */
   status(probe: number | MtError): FolderStatus {
-    const isWorking = this.isBusy || this.isMoving || this.#keeper.isBusy || !this.#loop.isSettled;
+    const isPlanning = this.#keeper.isBusy || this.#parts.budget.isAwaitingCollection;
+    const isWorking = this.isBusy || this.isMoving || isPlanning || !this.#loop.isSettled;
     return statusOf(this.#parts, { probe, isWorking, keeper: this.#keeper });
   }
 

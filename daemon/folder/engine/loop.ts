@@ -253,6 +253,7 @@ export class Loop {
     this.parts.protection.reset();
     this.parts.fetcher.stop();
     if (hasMarker) this.parts.fetcher.prepare();
+    if (hasMarker) this.parts.names.restart();
     if (hasMarker) this.parts.archive.sweep();
     trees.wake([...UNDER_WAY.filter((state) => state !== 'dirty'), ...WAITING, ...RESTING]);
     this.parts.scanner.request('', true);
@@ -347,7 +348,7 @@ export class Loop {
     if (!trees.has('dirty') && !trees.isBehind() && !this.space.quota?.isBehind && space.purgeBacklog.isClean) {
       db.progress.applied = db.progress.revision;
       if (space.hasMarker) await fetcher.tidy();
-    }
+    } else if (space.hasMarker) await fetcher.tidySuperseded();
     const isDrained = !trees.has('dirty') && !trees.has('removing');
     if (isDrained) {
       if (this.#wokenAt === trees.changeCount) this.parts.guard.releaseIfEmpty();

@@ -103,6 +103,7 @@ export class Maintenance {
     if (loop.parts.archive.addedCount !== this.#archivedCount) {
       this.#archivedCount = loop.parts.archive.addedCount;
       this.#collectSoon(COLLECT_MS);
+      loop.parts.budget.onArchived();
       this.#isPolling = true;
       this.#pollAtMs = Math.min(this.#pollAtMs, nowMs + SECOND_MS);
     }
@@ -110,6 +111,8 @@ export class Maintenance {
       this.#evictedCount = loop.parts.archive.evictedCount;
       if (this.#space.archived.hasEvicted()) this.#collectSoon(0);
     }
+    if (loop.parts.budget.isAwaitingCollection && loop.isSettled && isOnline && !this.#space.record.isPaused)
+      this.#collectSoon(0);
     const { archiveLimitBytes } = this.#space.db.progress;
     if (archiveLimitBytes !== this.#archiveLimitBytes) this.#collectAtMs = 0;
     this.#archiveLimitBytes = archiveLimitBytes;

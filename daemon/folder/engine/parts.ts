@@ -1,10 +1,12 @@
 // Builds the parts of one folder's engine, each from those below it.
 
 import { Committer } from './apply/committer.ts';
+import { ExactNames } from './apply/exact-names.ts';
 import { Executor } from './apply/executor.ts';
 import { Fetcher } from './apply/fetcher.ts';
 import { Preconditions } from './apply/preconditions.ts';
 import { Publisher } from './apply/publisher.ts';
+import { SpaceBudget } from './apply/space-budget.ts';
 import { WriteProtection } from './apply/write-protection.ts';
 import { Archive } from './archive/archive.ts';
 import { Destroyer } from './archive/destroyer.ts';
@@ -22,6 +24,9 @@ export interface Parts {
   readonly archive: Archive;
   readonly holdings: Holdings;
   readonly preconditions: Preconditions;
+  readonly hasher: Hasher;
+  readonly names: ExactNames;
+  readonly budget: SpaceBudget;
   readonly fetcher: Fetcher;
   readonly committer: Committer;
   readonly protection: WriteProtection;
@@ -40,7 +45,8 @@ export function buildParts(space: Workspace): Parts {
   const archive = new Archive(space, hasher, scanner);
   const holdings = new Holdings(space);
   const preconditions = new Preconditions(space);
-  const fetcher = new Fetcher(space, holdings);
+  const budget = new SpaceBudget(space);
+  const fetcher = new Fetcher(space, holdings, budget);
   const committer = new Committer(space, holdings, scanner);
   const protection = new WriteProtection(space);
   const destroyer = new Destroyer(space, archive);
@@ -52,6 +58,9 @@ export function buildParts(space: Workspace): Parts {
     archive,
     holdings,
     preconditions,
+    hasher,
+    names: new ExactNames(space),
+    budget,
     fetcher,
     committer,
     protection,

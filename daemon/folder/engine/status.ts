@@ -11,6 +11,7 @@ import type { RowState } from '../core/states.ts';
 import { IN_PROGRESS, PENDING } from '../core/states.ts';
 import { explainFailure, isTemporary, sentenceOf } from '../rules/failures.ts';
 import { PRIVATE_DIRECTORY } from '../rules/ignore.ts';
+import { isNoSpace } from './apply/space-budget.ts';
 import type { Keeper } from './keeper/keeper.ts';
 import { describeShortfall } from './keeper/report.ts';
 import { ownStateOf } from './own-state.ts';
@@ -40,7 +41,7 @@ export interface StatusInput {
   readonly keeper: Pick<Keeper, 'shortfall' | 'troubles'>;
 }
 
-export function statusOf({ space, guard }: Parts, { probe, isWorking, keeper }: StatusInput): FolderStatus {
+export function statusOf({ space, guard, budget }: Parts, { probe, isWorking, keeper }: StatusInput): FolderStatus {
   const { trees, db, record } = space;
   const sum = (states: readonly RowState[], what: 'rows' | 'missing'): number =>
     states.reduce((total, state) => total + trees.count(state)[what], 0);
@@ -63,7 +64,8 @@ export function statusOf({ space, guard }: Parts, { probe, isWorking, keeper }: 
     if (own === 'paused' || own === 'held') return own;
     if (isOffline) return 'offline';
     // A keeper that is working may be making room.
-    const isStuck = trees.isBlocked() || keeper.shortfall.losses.length > 0 || !isProgressing;
+    const isStuck =
+      (trees.isBlocked() && !budget.isAwaitingCollection) || keeper.shortfall.losses.length > 0 || !isProgressing;
     if (own === 'unpublished' || (own === 'attention' && isStuck)) return 'attention';
     return isProgressing || own !== 'up_to_date' ? 'syncing' : 'up_to_date';
   })();
@@ -91,7 +93,7 @@ export function statusOf({ space, guard }: Parts, { probe, isWorking, keeper }: 
       ...[...space.purgeBacklog.stuck.values()]
         .slice(0, LISTED_MAX)
         .map((file) => ({ file, message: MESSAGES.unpurged })),
-      ...problems.slice(0, LISTED_MAX).map(({ path, problem }) => ({ file: path, message: problem!.message })),
+      ...troublesOf(problems),
     ],
     notes: space.disk.isAtWatchLimit
       ? [`The kernel refuses more watches, so changes are found later, by scanning. ${WATCH_LIMIT_ADVICE}`]
@@ -102,6 +104,19 @@ export function statusOf({ space, guard }: Parts, { probe, isWorking, keeper }: 
     archiveTroubles: keeper.troubles,
     isProgressing,
   };
+}
+
+/** The files that do not fit on the disk share one message. */
+function troublesOf(problems: readonly Row[]): FolderRow['troubles'] {
+  const lacking = problems.filter(({ problem }) => isNoSpace(problem));
+  const named = lacking.length > 1 ? problems.filter(({ problem }) => !isNoSpace(problem)) : problems;
+  const troubles = named.slice(0, LISTED_MAX).map(({ path, problem }) => ({ file: path, message: problem!.message }));
+  if (named === problems) return troubles;
+  const { path, problem } = lacking[0]!;
+  return [
+    { file: null, message: `${lacking.length} files are missing, such as ${path}. ${problem!.message}` },
+    ...troubles,
+  ];
 }
 
 export function rowOf(status: FolderStatus): FolderRow {

@@ -34,6 +34,8 @@ export interface DiskSpace {
   /** null: the file system does not tell. */
   readonly capacityBytes: number | null;
   readonly freeBytes: number;
+  /** A file takes a multiple of this. */
+  readonly blockBytes: number;
 }
 
 export interface Disk {
@@ -68,6 +70,8 @@ export interface Disk {
   /** The files that other programs have open now; null if this system does not show them. */
   openHandles(): OpenHandles | null;
 
+  /** Whether a new entry in this directory would be listed under that name, in any Unicode form. It leaves nothing there. */
+  keepsName(directory: string, name: string): boolean;
   makeDirectory(path: string): void;
   makeLink(path: string, target: string): void;
   /** Creates a new file. */

@@ -10,8 +10,10 @@ import type { Displace, LocalStep } from '../../core/steps.ts';
 import { directoryEntry, errnoOf, fileEntry, linkEntry, StaleScan, type Stat } from '../../ports/disk.ts';
 import { type Archive, freeConflictName } from '../archive/archive.ts';
 import { bundleStamp } from '../scan/bundle-stamp.ts';
+import { spellTarget } from '../scan/names.ts';
 import type { Scanner } from '../scan/scanner.ts';
 import type { Workspace } from '../workspace.ts';
+import type { ExactNames } from './exact-names.ts';
 import type { Fetcher, Staged } from './fetcher.ts';
 import type { Preconditions } from './preconditions.ts';
 import { moveLocal } from './rebase.ts';
@@ -22,6 +24,7 @@ export interface ExecutorParts {
   readonly preconditions: Preconditions;
   readonly scanner: Scanner;
   readonly fetcher: Fetcher;
+  readonly names: ExactNames;
   readonly archive: Archive;
   readonly protection: WriteProtection;
 }
@@ -39,6 +42,7 @@ export class Executor {
   apply(row: Row, step: LocalStep): boolean {
     if (step.op === 'pull') {
       const target = this.#space.trees.get(step.path);
+      if (!target.local) this.#parts.names.require(target.path);
       const staged = hasContent(target.remote) ? this.#parts.fetcher.take(target) : null;
       if (hasContent(target.remote) && !staged) return false;
       this.#writable(target, (fresh) => this.#pull(fresh, staged, step.displace));
@@ -132,7 +136,7 @@ export class Executor {
     const remote = trees.get(path).remote!;
     try {
       if (remote.kind === 'directory') disk.makeDirectory(diskPath);
-      else if (remote.kind === 'link') disk.makeLink(diskPath, remote.content);
+      else if (remote.kind === 'link') disk.makeLink(diskPath, spellTarget(trees, path, remote.content));
       else if (remote.kind === 'file' && disk.hardLink(staged!.diskPath, diskPath)) disk.unlink(staged!.diskPath);
       else if (disk.stat(diskPath)) throw this.#nameTaken(path);
       else disk.rename(staged!.diskPath, diskPath);
@@ -190,6 +194,7 @@ export class Executor {
     const { preconditions } = this.#parts;
     this.#requireReplaceable(source);
     preconditions.require(target);
+    this.#parts.names.require(target.path);
     const [from, to] = [this.#space.diskPath(source.path), this.#space.diskPath(target.path)];
     // On a disk that ignores case, the source itself answers to a name that differs only in case.
     const isOwnName =
@@ -214,7 +219,7 @@ export class Executor {
   #move(source: Row, path: string, keepsBase: boolean): void {
     const { disk, trees } = this.#space;
     const from = this.#space.diskPath(source.path);
-    disk.rename(from, this.#space.diskPath(path));
+    this.#parts.names.rename(from, this.#space.diskPath(path));
     this.#onEntryChanged(source.path);
     moveLocal(trees, source.path, path, (base) => (keepsBase ? base : null));
     this.#onEntryChanged(path);

@@ -1,21 +1,24 @@
 // Fills the staging area in the background. Its queue is the rows in the states `queued` and `queued-large`. It never touches a file of
 // the folder: the executor installs what is staged.
 
-import { MtError, toMtError } from '../../../../codec/errors.ts';
+import { isMtError, MtError, toMtError } from '../../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
 import { decodeTree } from '../../../../codec/tree.ts';
 import { readTreeIndex } from '../../../disk/tree/tree-index.ts';
+import { PART_SUFFIX } from '../../../download/staged/staging-files.ts';
 import { fileError, isDiskFull, isErrno } from '../../../system/disk-error.ts';
-import type { FetchedContent, StagedContent, WantedContent } from '../../../transfer/folder-ports.ts';
+import type { FetchedContent, StagedContent, StagingRequest, WantedContent } from '../../../transfer/folder-ports.ts';
 import { hasContent, isSame, type Problem, type Remote, type Row } from '../../core/entries.ts';
 import { join } from '../../core/paths.ts';
+import { UNDER_WAY } from '../../core/states.ts';
 import { hashBytes } from '../../disk/hash-bytes.ts';
 import type { Attributes } from '../../ports/disk.ts';
 import { fixedRuleOf } from '../../rules/ignore.ts';
 import type { Holdings } from '../holdings.ts';
 import { makeDirectoryOnce } from '../scan/marker.ts';
 import type { Workspace } from '../workspace.ts';
+import { NoSpace, type SpaceBudget } from './space-budget.ts';
 
 const BATCH_FILES_MAX = 500;
 const BATCH_BYTES_MAX = 16 * 1024 * 1024;
@@ -51,19 +54,24 @@ class UnsyncableBundle extends MtError {
 export class Fetcher {
   readonly #space: Workspace;
   readonly #holdings: Holdings;
+  readonly #budget: SpaceBudget;
   /** By path: fetches that are running, or staged and not installed. */
   readonly #fetches = new Map<string, Fetch>();
   #finished: Fetch[] = [];
-  /** The hashes of running large transfers. Their destinations are named by hash, so that they resume. */
-  readonly #large = new Set<string>();
+  /** Running large transfers, by hash. Their destinations are named by hash, so that they resume. */
+  readonly #large = new Map<string, Fetch>();
+  /** By path, the hash of the latest large transfer that was not installed. The next version continues it. */
+  readonly #unfinished = new Map<string, string>();
   #batchCount = 0;
   #fileCount = 0;
   #run = new AbortController();
   #hasLeftovers = true;
+  #mayHaveSuperseded = false;
 
-  constructor(space: Workspace, holdings: Holdings) {
+  constructor(space: Workspace, holdings: Holdings, budget: SpaceBudget) {
     this.#space = space;
     this.#holdings = holdings;
+    this.#budget = budget;
   }
 
   /** Creates the staging area, and deletes the whole files that an earlier run left there. Partial transfers stay and resume. */
@@ -80,14 +88,19 @@ export class Fetcher {
     const fetch = this.#fetches.get(row.path);
     const isCurrent = fetch !== undefined && isSame(fetch.remote, row.remote);
     if (isCurrent && fetch.outcome && !(fetch.outcome instanceof MtError)) return fetch.outcome;
-    if (!isCurrent) this.drop(row.path);
+    if (!isCurrent) this.#end(row.path);
     const state = isCurrent ? 'fetching' : isSmall(row.remote!) ? 'queued' : 'queued-large';
     this.#space.trees.setState(row.path, state);
     return null;
   }
 
-  /** Ends the fetch for a path and deletes what it has staged. */
+  /** Ends the fetch for a path. What it has staged is deleted, a large file with the other partial transfers. */
   drop(path: string): void {
+    if (this.#unfinished.delete(path)) this.#mayHaveSuperseded = true;
+    this.#end(path);
+  }
+
+  #end(path: string): void {
     const fetch = this.#fetches.get(path);
     if (!fetch) return;
     this.#fetches.delete(path);
@@ -97,6 +110,7 @@ export class Fetcher {
 
   /** The staged file has left the staging area. */
   onInstalled(path: string): void {
+    this.#unfinished.delete(path);
     this.#fetches.delete(path);
   }
 
@@ -106,6 +120,7 @@ export class Fetcher {
     const sourceless: Row[] = [];
     for (const fetch of this.#finished.splice(0)) {
       const { path, outcome } = fetch;
+      this.#budget.release(fetch);
       if (this.#fetches.get(path) !== fetch) {
         this.#discard(fetch);
       } else if (outcome instanceof MtError) {
@@ -126,6 +141,8 @@ export class Fetcher {
   /** Starts as many fetches as the limits allow. */
   start(): void {
     const { trees } = this.#space;
+    if (!trees.has('queued') && !trees.has('queued-large')) return;
+    this.#budget.measure();
     while (this.#batchCount < BATCHES_MAX && trees.has('queued')) {
       let bytes = 0;
       const fits = ({ remote }: Row): boolean => {
@@ -135,7 +152,9 @@ export class Fetcher {
       const fetches = trees
         .inState('queued', BATCH_FILES_MAX)
         .filter(fits)
-        .map((row) => this.#begin(row, null));
+        .map((row) => this.#begin(row, null))
+        .filter((fetch) => this.#admit(fetch, fetch.remote.size));
+      if (fetches.length === 0) break;
       this.#batchCount++;
       void this.#finish(fetches, this.#fetchBatch(fetches), () => this.#batchCount--);
     }
@@ -143,8 +162,14 @@ export class Fetcher {
     for (const row of trees.inState('queued-large', 4 * LARGE_FILES_MAX)) {
       const hash = row.remote!.content;
       if (this.#large.size >= LARGE_FILES_MAX || this.#large.has(hash)) continue;
+      // The transfer of the earlier version is still closing its part file.
+      if (this.#large.get(this.#unfinished.get(row.path) ?? '')?.path === row.path) continue;
       const fetch = this.#begin(row, new AbortController());
-      this.#large.add(hash);
+      // A sparse file needs less than its size, so only an attempt finds out how much.
+      if (!this.#admit(fetch, this.#budget.needOf(fetch))) continue;
+      // The download may take hours, in which an earlier refusal would still ask for attention.
+      if (this.#budget.needOf(fetch) > 0) trees.update(row.path, { problem: null });
+      this.#large.set(hash, fetch);
       void this.#finish([fetch], this.#fetchLarge(fetch), () => this.#large.delete(hash));
     }
   }
@@ -160,10 +185,37 @@ export class Fetcher {
   async tidy(): Promise<void> {
     if (!this.#hasLeftovers || this.#large.size > 0) return;
     this.#hasLeftovers = false;
-    await this.#space.ports.transfers.discardStaging(
-      `${this.#space.disk.root}/${this.#space.stagingDirectory}`,
-      new Set(),
-    );
+    this.#unfinished.clear();
+    await this.#discardExcept([]);
+  }
+
+  /** While rows are behind, deletes the partial transfers that none of them can continue. Those may take the space that others wait for. */
+  async tidySuperseded(): Promise<void> {
+    const { trees, quota } = this.#space;
+    if (!this.#mayHaveSuperseded || quota || UNDER_WAY.some((state) => trees.has(state)) || this.#large.size > 0)
+      return;
+    const waiting = trees.withProblem().flatMap(({ remote }) => (hasContent(remote) ? remote!.content : []));
+    await this.#discardExcept([...waiting, ...this.#unfinished.values()]);
+  }
+
+  async #discardExcept(hashes: readonly string[]): Promise<void> {
+    this.#mayHaveSuperseded = false;
+    const wanted = new Set(hashes.map((hash) => this.#destinationOf(hash)));
+    await this.#space.ports.transfers.discardStaging(this.#destinationOf(''), wanted);
+  }
+
+  #destinationOf(hash: string): string {
+    const { disk, stagingDirectory } = this.#space;
+    return [disk.root, stagingDirectory, hash].filter(Boolean).join('/');
+  }
+
+  /** A fetch that does not fit ends at once. */
+  #admit(fetch: Fetch, bytes: number): boolean {
+    if (this.#budget.claim(fetch, bytes)) return true;
+    fetch.outcome = new NoSpace(this.#space.groupId);
+    this.#finished.push(fetch);
+    this.#space.wake();
+    return false;
   }
 
   #begin({ path, remote }: Row, abort: AbortController | null): Fetch {
@@ -181,7 +233,15 @@ export class Fetcher {
         return isErrno(error) ? fileError(error, this.#space.disk.root) : toMtError(error);
       },
     );
-    for (const fetch of fetches) fetch.outcome ??= failure;
+    for (const fetch of fetches) {
+      fetch.outcome ??= failure;
+      if (!(fetch.outcome instanceof MtError)) this.#budget.onWritten(fetch, false);
+    }
+    for (const fetch of fetches) {
+      if (!isMtError(fetch.outcome, 'DISK_FULL') || fetch.outcome instanceof NoSpace || this.#space.quota) continue;
+      this.#budget.onWritten(fetch, true);
+      fetch.outcome = new NoSpace(this.#space.groupId);
+    }
     this.#finished.push(...fetches);
     this.#space.disk.release();
     onEnd();
@@ -233,7 +293,7 @@ export class Fetcher {
         for (const fetch of byContent.get(missing[index]!.hash)!) fetch.outcome = error;
       for (const [fetch, file] of staged) fetch.outcome = file;
     } catch (error) {
-      for (const outcome of staged.values()) this.#discard({ outcome });
+      for (const outcome of staged.values()) this.#discard({ outcome, abort: null });
       throw error;
     }
   }
@@ -243,7 +303,12 @@ export class Fetcher {
     const signal = AbortSignal.any([this.#space.signal, this.#run.signal, fetch.abort!.signal]);
     const resumable = join(stagingDirectory, fetch.remote.content);
     this.#hasLeftovers = true;
-    const request = { ...this.#wanted(fetch), groupId, destination: `${this.#space.disk.root}/${resumable}`, signal };
+    const request: StagingRequest = {
+      ...{ ...this.#wanted(fetch), groupId, destination: this.#destinationOf(fetch.remote.content), signal },
+      predecessors: this.#predecessorsOf(fetch).map((hash) => this.#destinationOf(hash)),
+      claimSpace: (bytes) => this.#claim(fetch, bytes),
+    };
+    this.#unfinished.set(fetch.path, fetch.remote.content);
     const content = this.#described(fetch, await this.#space.ports.transfers.fetchToStaging(request));
     const rule = content.tree && this.#space.policy.mode === 'two-way' ? fixedRuleIn(content.tree) : null;
     if (rule) {
@@ -255,6 +320,22 @@ export class Fetcher {
     if (!content.tree) disk.setAttributes(diskPath, attributesOf(fetch.remote, content));
     await disk.flush(content.tree ? [] : [diskPath], []);
     fetch.outcome = { ...content, diskPath, remote: fetch.remote };
+  }
+
+  /** The hashes of the path's earlier versions that may have a partial transfer. After a restart only the row knows them. */
+  #predecessorsOf({ path }: Fetch): string[] {
+    const superseded = this.#space.trees.get(path).marks.incoming ?? [];
+    const hashes = [
+      this.#unfinished.get(path) ?? [],
+      superseded.filter(hasContent).map(({ content }) => content),
+    ].flat();
+    return hashes.filter((hash) => !this.#large.has(hash));
+  }
+
+  /** @throws NoSpace */
+  #claim(fetch: Fetch, bytes: number): void {
+    this.#budget.measure();
+    if (!this.#budget.claim(fetch, bytes)) throw new NoSpace(this.#space.groupId);
   }
 
   /** A version without attributes takes those of its source, which may be a file that was uploaded from this computer. */
@@ -278,9 +359,15 @@ export class Fetcher {
     return join(this.#space.stagingDirectory, String(++this.#fileCount));
   }
 
-  #discard({ outcome }: Pick<Fetch, 'outcome'>): void {
+  /** A large file becomes a partial transfer again, which the next version can continue. */
+  #discard({ outcome, abort }: Pick<Fetch, 'outcome' | 'abort'>): void {
+    const { disk, stagingDirectory } = this.#space;
+    if (!outcome || outcome instanceof MtError) return;
+    const { diskPath, remote, tree } = outcome;
     try {
-      if (outcome && !(outcome instanceof MtError)) this.#space.disk.removeTree(outcome.diskPath);
+      if (!abort || tree || this.#large.has(remote.content)) return disk.removeTree(diskPath);
+      disk.rename(diskPath, join(stagingDirectory, remote.content + PART_SUFFIX));
+      this.#hasLeftovers = true;
     } catch {
       // `prepare` deletes it at the next start.
     }

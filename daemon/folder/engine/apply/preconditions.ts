@@ -6,7 +6,7 @@ import type { Row } from '../../core/entries.ts';
 import { lastName } from '../../core/paths.ts';
 import { hasStamp, StaleScan, type Stat } from '../../ports/disk.ts';
 import { bundleStamp } from '../scan/bundle-stamp.ts';
-import { needsListing, resolveNames } from '../scan/names.ts';
+import { isSameTarget, needsListing, resolveNames } from '../scan/names.ts';
 import type { Workspace } from '../workspace.ts';
 
 export class Preconditions {
@@ -61,7 +61,7 @@ export class Preconditions {
   #matches({ local, path }: Row, diskPath: string, stat: Stat): boolean {
     const { disk } = this.#space;
     if (local!.kind === 'file') return hasStamp(local, stat);
-    if (local!.kind === 'link') return stat.kind === 'link' && disk.readLink(diskPath) === local!.content;
+    if (local!.kind === 'link') return stat.kind === 'link' && isSameTarget(disk.readLink(diskPath), local!.content);
     if (stat.kind !== 'directory') return false;
     if (local!.kind === 'bundle') return bundleStamp(disk, diskPath) === local!.mtime;
     return stat.inode === local!.inode && disk.volumeOf(diskPath) === local!.note && this.#isListed(path, stat);

@@ -4,11 +4,10 @@ import type { Lifetime } from '../../../../codec/thinning.ts';
 import { BATCH_ITEMS_MAX } from '../../../../codec/tree-rpc.ts';
 import { mtimeMsOf } from '../../core/entries.ts';
 import type { Standing } from '../../core/retention.ts';
-import { ARCHIVE_SHARE_DEFAULT, chooseEvicted, chooseThinned, isUnreceived, reserveOf } from '../../core/retention.ts';
+import { ARCHIVE_SHARE_DEFAULT, chooseEvicted, chooseThinned, isUnreceived } from '../../core/retention.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import type { Parts } from '../parts.ts';
 import type { Archived } from '../store/archive-store.ts';
-import type { Workspace } from '../workspace.ts';
 
 interface Candidate extends Lifetime, Standing {
   readonly file: Archived;
@@ -17,7 +16,7 @@ interface Candidate extends Lifetime, Standing {
 
 /** @throws MtError */
 export async function collectArchive(parts: Parts): Promise<void> {
-  const { space, evictor, destroyer } = parts;
+  const { space, evictor, destroyer, budget, hasher, archive } = parts;
   const { record, clock, quota } = space;
   const nowMs = clock.surelyMs();
   const all = await withoutDuplicates(parts, await readCandidates(parts));
@@ -34,8 +33,10 @@ export async function collectArchive(parts: Parts): Promise<void> {
     : all;
   const judged = own.map((one) => ({ ...one, isKeptVersion: kept.has(one), isThinned: thinned.has(one) }));
   const staying = judged.filter((one) => !destroyer.wouldDestroy(one.file, one));
-  const over = new Set(quota ? [] : chooseOverLimit(space, staying, nowMs));
+  const over = new Set(quota ? [] : chooseOverLimit(parts, staying, nowMs));
   await evictor.evict(judged.map((one) => ({ file: one.file, standing: { ...one, isOverLimit: over.has(one) } })));
+  const isBeingHashed = ({ file }: Candidate): boolean => !file.isVerified && hasher.has(archive.diskPathOf(file));
+  budget.onCollected(![...over].some(isBeingHashed));
 }
 
 async function readCandidates({ space, archive }: Parts): Promise<Candidate[]> {
@@ -96,20 +97,30 @@ async function withoutDuplicates(
 }
 
 /** Current versions go first and cost no history, but only on proof, so earlier versions do not make up for them. */
-function chooseOverLimit<T extends Candidate>({ disk, db }: Workspace, files: readonly T[], nowMs: number): T[] {
-  const { capacityBytes, freeBytes } = disk.space();
+function chooseOverLimit<T extends Candidate>(
+  { space: { disk, db }, budget }: Parts,
+  files: readonly T[],
+  nowMs: number,
+): T[] {
+  const { capacityBytes } = disk.space();
   const sum = (some: readonly T[]): number => some.reduce((total, { sizeBytes }) => total + sizeBytes, 0);
   const limitBytes =
     db.progress.archiveLimitBytes ?? (capacityBytes ?? Number.POSITIVE_INFINITY) * ARCHIVE_SHARE_DEFAULT;
-  const excessBytes = Math.max(
-    sum(files) - limitBytes,
-    capacityBytes === null ? 0 : reserveOf(capacityBytes) - freeBytes,
-  );
-  if (excessBytes <= 0) return [];
   const free = files.filter(({ isPinned }) => !isPinned);
   const current = free.filter(({ retiredAtMs }) => retiredAtMs === null);
   const earlier = free.filter(
     ({ retiredAtMs, file }) => retiredAtMs !== null && !isUnreceived({ ...file, retiredAtMs }),
   );
-  return [...current, ...chooseEvicted(earlier, excessBytes - sum(current), nowMs)];
+  const spareBytes = budget.measure();
+  const onDisk = (some: readonly T[]): (T & { of: T })[] =>
+    some.map((one) => ({ ...one, sizeBytes: budget.allocated(one.sizeBytes), of: one }));
+  const [currentBytes, stored] = [sum(onDisk(current)), onDisk(earlier)];
+  const lackingBytes = budget.wantedBytes(spareBytes + currentBytes + sum(stored)) - spareBytes;
+  const excessBytes = sum(files) - limitBytes;
+  if (excessBytes <= 0 && lackingBytes <= 0) return [];
+  return [
+    ...current,
+    ...chooseEvicted(earlier, excessBytes - sum(current), nowMs),
+    ...chooseEvicted(stored, lackingBytes - currentBytes, nowMs).map(({ of }) => of),
+  ];
 }

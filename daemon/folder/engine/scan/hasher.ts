@@ -54,6 +54,11 @@ export class Hasher {
     return hashed;
   }
 
+  /** Whether a background job has a result for this file, or will have one. */
+  has(diskPath: string): boolean {
+    return this.#jobs.has(diskPath);
+  }
+
   cancel(diskPath: string): void {
     this.#jobs.get(diskPath)?.abort.abort();
     this.#jobs.delete(diskPath);

@@ -1,6 +1,11 @@
 // Maps the names in a directory to the names of the trees, which are NFC and case-sensitive whatever the disk is.
+import { parentOf } from '../../../../codec/group-path.ts';
+import type { TreeView } from '../../core/entries.ts';
 import { isAscii, join } from '../../core/paths.ts';
 import type { Disk } from '../../ports/disk.ts';
+
+/** FAT, NTFS and SMB drop dots and spaces at an end, have short names such as `LONGNA~1`, and name a stream after a colon. */
+const MAY_BE_ALIAS = /[. ]$|^ |~\d|:/;
 
 /** By the name in the trees, the name on the disk. Of two names with one NFC form, the loser keeps its own spelling as its key. */
 export function resolveNames(names: readonly string[]): Map<string, string> {
@@ -14,10 +19,28 @@ export function resolveNames(names: readonly string[]): Map<string, string> {
   return resolved;
 }
 
-/** Whether `stat` cannot tell if the directory has exactly this name: it may have other spellings, or the disk may ignore case. */
+/** Whether `stat` cannot tell if the directory has exactly this name: it may have other spellings, or the disk may ignore case or a final dot. */
 export function needsListing(disk: Disk, directory: string, name: string): boolean {
-  if (!isAscii(name)) return true;
+  if (!isAscii(name) || MAY_BE_ALIAS.test(name)) return true;
   const upper = name.toUpperCase();
   const other = upper === name ? name.toLowerCase() : upper;
   return other !== name && disk.stat(join(directory, other)) !== null;
+}
+
+/** Whether two targets of a link differ at most in Unicode normalisation. */
+export function isSameTarget(a: string, b: string): boolean {
+  return a === b || a.normalize() === b.normalize();
+}
+
+/** The target of the group's link at `path`, with each name as this disk spells it or will spell it. */
+export function spellTarget(view: TreeView, path: string, target: string): string {
+  if (isAscii(target)) return target;
+  let at = parentOf(path);
+  const spell = (name: string): string => {
+    if (name === '..') at = parentOf(at);
+    if (name === '' || name === '.' || name === '..') return name;
+    at = join(at, name.normalize());
+    return view.get(at).marks.spelling ?? name.normalize();
+  };
+  return target.split('/').map(spell).join('/');
 }

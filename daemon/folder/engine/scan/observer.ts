@@ -2,9 +2,11 @@
 
 import { isMtError } from '../../../../codec/errors.ts';
 import { isInsideLink, pathProblem } from '../../../../codec/group-path.ts';
+import { FILE_SIZE_MAX } from '../../../pieces/geometry.ts';
 import { isErrno } from '../../../system/disk-error.ts';
 import { isSame, type Local, NO_LOCAL, type Row } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
+import { lastName } from '../../core/paths.ts';
 import { directoryEntry, errnoOf, fileEntry, hasStamp, linkEntry, type Stat } from '../../ports/disk.ts';
 import { PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import type { Workspace } from '../workspace.ts';
@@ -12,6 +14,7 @@ import { bundleStamp } from './bundle-stamp.ts';
 import type { Debounce } from './debounce.ts';
 import type { Hasher } from './hasher.ts';
 import { confirmImported } from './imported.ts';
+import { isSameTarget } from './names.ts';
 
 export interface ObserverParts {
   readonly space: Workspace;
@@ -40,7 +43,7 @@ export function observe(parts: ObserverParts, row: Row, diskPath: string): Local
     const stat = parts.space.disk.stat(diskPath);
     if (stat) return describe(parts, row, diskPath, stat);
     // Node lists an undecodable name with U+FFFD in it, and nothing has that name.
-    return diskPath.includes('\ufffd') ? problemEntry('INVALID_NAME', MESSAGES.notUtf8) : null;
+    return lastName(diskPath).includes('\ufffd') ? problemEntry('INVALID_NAME', MESSAGES.notUtf8) : null;
   } catch (error) {
     if (errnoOf(error) !== 'ENOENT') return unreadable(error);
     parts.rescan(row.path);
@@ -62,7 +65,9 @@ function describe(parts: ObserverParts, row: Row, diskPath: string, stat: Stat):
   if (stat.kind === 'file') return describeFile(parts, row, diskPath, stat);
   if (stat.kind === 'directory') return describeDirectory(parts, row, diskPath, stat);
   if (stat.kind === 'other') return { ...NO_LOCAL, kind: 'special', note: MESSAGES.specialRule };
-  const target = disk.readLink(diskPath);
+  const spelled = disk.readLink(diskPath);
+  const known = [row.remote, row.base?.local].find((one) => one?.kind === 'link' && isSameTarget(one.content, spelled));
+  const target = known?.content ?? spelled;
   const isInside = isInsideLink(path, target);
   return isInside ? linkEntry(stat, target) : { ...NO_LOCAL, kind: 'special', note: MESSAGES.outsideLinkRule };
 }
@@ -81,6 +86,7 @@ function describeFile(
   diskPath: string,
   stat: Stat,
 ): Local {
+  if (stat.size > FILE_SIZE_MAX) return problemEntry('TOO_LARGE', MESSAGES.tooLarge);
   if (hasStamp(row.base?.local, stat)) return row.base!.local;
   // A file below a renamed directory keeps its stamp, so it need not be read.
   const known = row.local

@@ -1,0 +1,80 @@
+// Makes sure that the disk lists an entry under exactly the group's name. Some disks drop a trailing dot or fold case, and some report success
+// for a change of case and do nothing. The next scan would publish either as a user's rename.
+
+import { MtError } from '../../../../codec/errors.ts';
+import { parentOf, pathProblem } from '../../../../codec/group-path.ts';
+import { ancestorsOf } from '../../core/ancestors.ts';
+import { MESSAGES } from '../../core/messages.ts';
+import { join, lastName } from '../../core/paths.ts';
+import type { Disk } from '../../ports/disk.ts';
+import { TEMPORARY_PREFIX } from '../../rules/ignore.ts';
+import { resolveNames } from '../scan/names.ts';
+import type { Workspace } from '../workspace.ts';
+
+const SHAPES_MAX = 10_000;
+/** In the staging area: the path of the entry that has the intermediate name. */
+const RENAME_RECORD = 'renaming';
+const INTERMEDIATE_NAME = `${TEMPORARY_PREFIX}rename`;
+
+export class ExactNames {
+  readonly #space: Workspace;
+  /** By volume and the shape of a name: whether the disk keeps it. */
+  readonly #isKept = new Map<string, boolean>();
+
+  constructor(space: Workspace) {
+    this.#space = space;
+  }
+
+  /** Tests the last name before the entry gets it, so that not even a crash leaves an entry under an altered name. @throws MtError */
+  require(path: string): void {
+    const { disk, trees, stagingDirectory } = this.#space;
+    const name = lastName(path);
+    const mount = ancestorsOf(path, trees).findLast(({ local }) => local?.kind === 'directory' && local.note !== '');
+    const shape = `${mount?.path ?? ''}/${name.replaceAll(/[a-z0-9]+/g, 'a').replaceAll(/[A-Z]/g, 'A')}`;
+    if (this.#isKept.size === SHAPES_MAX) this.#isKept.clear();
+    const isKept =
+      this.#isKept.get(shape) ?? disk.keepsName(mount ? this.#space.diskPath(parentOf(path)) : stagingDirectory, name);
+    this.#isKept.set(shape, isKept);
+    if (!isKept) throw new MtError('INVALID_NAME', MESSAGES.alteredName);
+  }
+
+  /** Takes disk paths. If the disk ignores the rename, it is repeated through an intermediate name. @throws MtError, NodeJS.ErrnoException */
+  rename(from: string, to: string): void {
+    const { disk, stagingDirectory } = this.#space;
+    disk.rename(from, to);
+    if (hasMoved(disk, from, to)) return;
+    const [record, intermediate] = [join(stagingDirectory, RENAME_RECORD), join(parentOf(from), INTERMEDIATE_NAME)];
+    if (disk.stat(intermediate)) throw new MtError('FILE_EXISTS', MESSAGES.ignoredRename);
+    disk.removeTree(record);
+    disk.write(record, Buffer.from(from));
+    try {
+      disk.rename(from, intermediate);
+      disk.rename(intermediate, to);
+    } finally {
+      this.#recover();
+    }
+    if (!hasMoved(disk, from, to)) throw new MtError('FILE_EXISTS', MESSAGES.ignoredRename);
+  }
+
+  /** The disk may be another one now. Call it before the first scan. */
+  restart(): void {
+    this.#isKept.clear();
+    this.#recover();
+  }
+
+  /** Gives an entry that was left under the intermediate name its old name back. */
+  #recover(): void {
+    const { disk, stagingDirectory } = this.#space;
+    const record = join(stagingDirectory, RENAME_RECORD);
+    if (!disk.stat(record)) return;
+    const from = Buffer.from(disk.read(record)).toString();
+    const intermediate = join(parentOf(from), INTERMEDIATE_NAME);
+    if (pathProblem(from) === null && disk.stat(intermediate) && !disk.stat(from)) disk.rename(intermediate, from);
+    disk.unlink(record);
+  }
+}
+
+/** The directory is listed only if the old name still answers, as it does after a change of case on a disk that ignores case. */
+function hasMoved(disk: Disk, from: string, to: string): boolean {
+  return !disk.stat(from) || resolveNames(disk.list(parentOf(to))).has(lastName(to).normalize());
+}

@@ -1,0 +1,131 @@
+// Budgets the disk space for a folder's downloads, so that they stop above the reserve and nothing is fetched that cannot be stored.
+// A keeper's planner has a budget of its own.
+
+import { MtError } from '../../../../codec/errors.ts';
+import type { Problem } from '../../core/entries.ts';
+import { MESSAGES, NO_SPACE } from '../../core/messages.ts';
+import { reserveOf } from '../../core/retention.ts';
+import type { Workspace } from '../workspace.ts';
+
+export class NoSpace extends MtError {
+  constructor(groupId: string) {
+    super('DISK_FULL', MESSAGES.noSpace(groupId));
+  }
+}
+
+export function isNoSpace(problem: Problem | null): boolean {
+  return problem?.code === 'DISK_FULL' && problem.message.startsWith(NO_SPACE);
+}
+
+interface Need {
+  readonly hash: string;
+  readonly bytes: number;
+}
+
+/** A running download. */
+interface Claimant {
+  readonly path: string;
+  readonly remote: { readonly content: string };
+}
+
+export class SpaceBudget {
+  readonly #space: Workspace;
+  readonly #claims = new Map<Claimant, number>();
+  #claimedBytes = 0;
+  /** By path, what the refused downloads need. */
+  readonly #needs = new Map<string, Need>();
+  #hasNewNeed = false;
+  /** A write has failed although the disk reported space, as under a user's quota. Only one download at a time is tried then. */
+  #isOverstated = false;
+  #disk = { spareBytes: 0, blockBytes: 1 };
+
+  constructor(space: Workspace) {
+    this.#space = space;
+  }
+
+  /** Whether the archive is still to be asked for space, after which a refused download may fit. */
+  get isAwaitingCollection(): boolean {
+    return this.#hasNewNeed;
+  }
+
+  /** Reads the disk's free space. Call it before a series of claims. @returns the bytes above the reserve, which may be negative. */
+  measure(): number {
+    const { capacityBytes, freeBytes, blockBytes } = this.#space.disk.space();
+    const spareBytes = capacityBytes === null ? Number.POSITIVE_INFINITY : freeBytes - reserveOf(capacityBytes);
+    this.#disk = { spareBytes, blockBytes };
+    return spareBytes;
+  }
+
+  /** The space that a file of this size takes. */
+  allocated(sizeBytes: number): number {
+    return Math.ceil(sizeBytes / this.#disk.blockBytes) * this.#disk.blockBytes;
+  }
+
+  /** Replaces the download's earlier claim. Bytes that it has written since count twice, which errs on the safe side. @returns whether it fits. */
+  claim(claimant: Claimant, sizeBytes: number): boolean {
+    const { spareBytes } = this.#disk;
+    this.release(claimant);
+    const bytes = this.allocated(sizeBytes);
+    const fits = this.#claimedBytes + bytes <= spareBytes && !(this.#isOverstated && this.#claims.size > 0);
+    if (!fits && bytes > 0 && !this.#space.quota) {
+      this.#refuse(claimant, bytes);
+      return false;
+    }
+    this.#claims.set(claimant, bytes);
+    this.#claimedBytes += bytes;
+    return true;
+  }
+
+  release(claimant: Claimant): void {
+    this.#claimedBytes -= this.#claims.get(claimant) ?? 0;
+    this.#claims.delete(claimant);
+  }
+
+  /** What an earlier attempt turned out to need; 0 if that is not known. */
+  needOf({ path, remote }: Claimant): number {
+    const need = this.#needs.get(path);
+    return need?.hash === remote.content ? need.bytes : 0;
+  }
+
+  /** A download has ended: its content is staged, or the disk has refused a write. */
+  onWritten({ path }: Claimant, isFull: boolean): void {
+    this.#isOverstated = isFull;
+    if (!isFull) this.#needs.delete(path);
+  }
+
+  /** The archive has grown, so it may have space to give. */
+  onArchived(): void {
+    this.#hasNewNeed ||= this.#needs.size > 0;
+  }
+
+  /**
+   * The space for the refused downloads that can be made to fit, smallest first. No version is deleted for a file that would not fit anyway.
+   * @param availableBytes above the reserve, once the archive has given what it can.
+   */
+  wantedBytes(availableBytes: number): number {
+    return this.#fitting(availableBytes).reduce((sum, [, { bytes }]) => sum + bytes, 0);
+  }
+
+  /** Queues the downloads that fit now. @param isFinal false: the archive could not decide about all of its files yet. */
+  onCollected(isFinal: boolean): void {
+    for (const [path] of this.#fitting(this.measure())) this.#space.trees.setState(path, 'dirty');
+    this.#hasNewNeed = !isFinal && this.#needs.size > 0;
+  }
+
+  #fitting(availableBytes: number): [string, Need][] {
+    const { trees } = this.#space;
+    for (const path of this.#needs.keys()) if (!isNoSpace(trees.get(path).problem)) this.#needs.delete(path);
+    let left = availableBytes;
+    return [...this.#needs]
+      .sort(([, a], [, b]) => a.bytes - b.bytes)
+      .filter(([, { bytes }]) => {
+        left -= bytes;
+        return left >= 0;
+      });
+  }
+
+  #refuse(claimant: Claimant, bytes: number): void {
+    this.#hasNewNeed ||= this.needOf(claimant) === 0;
+    this.#needs.set(claimant.path, { hash: claimant.remote.content, bytes });
+  }
+}

@@ -1,0 +1,131 @@
+// Scripted cases of the real engine on disks that alter names, ignore renames or are full.
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { type Desk, type Script, scripted } from './script.ts';
+import { BLOCK_BYTES } from './sim-disk.ts';
+
+const test = suite('disks');
+const RESERVE_FILES = 1024;
+
+function play(name: string, content: Record<string, string>, body: (script: Script) => Promise<void>): void {
+  test(name, scripted(content, body));
+}
+
+const troubled = (desk: Desk) => desk.status().troubles.map(({ file }) => file);
+const numbered = (name: string, count: number) =>
+  Object.fromEntries(Array.from({ length: count }, (_, index) => [`${name}${index}`, `${name} ${index}`]));
+
+/** Leaves room for this many more files above the reserve. */
+function limit({ computer: { fs } }: Desk, files: number): void {
+  fs.capacity = RESERVE_FILES;
+  fs.capacity += RESERVE_FILES - fs.freeFiles + files;
+  fs.sizeBytes = fs.capacity * BLOCK_BYTES;
+}
+
+const ALTERED = [
+  { stored: (name: string) => name.replace(/[. ]+$/, ''), names: ['Acme Inc.', 'note ', 'plan.'] },
+  { stored: (name: string) => name.toLowerCase(), names: ['Acme', 'NOTE', 'Plan'] },
+];
+for (const { stored, names } of ALTERED) {
+  play(`a name that the disk alters is a problem there only: ${names}`, { plan: 'one', old: 'two' }, async (script) => {
+    const { sim, ann, bob } = script;
+    const [directory, renamed, twin] = names;
+    bob.computer.fs.stored = stored;
+    ann.write({ [`${directory}/offer`]: 'offer', [twin]: 'twin', other: 'other' });
+    ann.computer.fs.rename('old', renamed);
+    const content = ann.content();
+    await sim.rest();
+    assert.equal(bob.content(), { plan: 'one', other: 'other' });
+    assert.equal(troubled(bob), names.toSorted());
+    bob.computer.fs.remove('plan');
+    await sim.rest();
+    assert.equal({ ...ann.content(), plan: 'one' }, content);
+  });
+}
+
+for (const diesIn of [0, 1, 2, 3, 4, 5, 6, 7]) {
+  const name = `a change of case that the disk ignores goes by way of another name (killed at step ${diesIn})`;
+  play(name, { 'docs/plan': 'plan', readme: 'text' }, async ({ sim, ann, bob }) => {
+    Object.assign(bob.computer.fs, { ignoresCase: true, skipsRespelling: true });
+    bob.write({ 'docs/own.tmp': 'ignored' });
+    await sim.rest();
+    bob.computer.diesIn = diesIn;
+    ann.computer.fs.rename('docs', 'Docs');
+    ann.computer.fs.rename('readme', 'README');
+    const content = ann.content();
+    await sim.rest();
+    bob.computer.start();
+    await sim.rest();
+    assert.equal(ann.content(), content);
+    assert.equal(bob.content(), { ...content, 'Docs/own.tmp': 'ignored' });
+  });
+}
+
+play('downloads stop above the reserve with one message, and go on when there is space', {}, async (script) => {
+  const { sim, ann, bob } = script;
+  limit(bob, 5);
+  ann.write(numbered('f', 12));
+  await sim.rest();
+  assert.is(bob.computer.fs.freeFiles, RESERVE_FILES);
+  const { status, troubles } = bob.status();
+  assert.equal([status, troubles.length], ['attention', 1]);
+  assert.match(troubles[0].message, /^7 files are missing.*mt sync g --skip/);
+  limit(bob, 7);
+  await sim.rest();
+  assert.equal(bob.content(), ann.content());
+});
+
+play('the archive gives as much space as the downloads need', numbered('old', 4), async ({ sim, ann, bob }) => {
+  limit(bob, 0);
+  bob.computer.hasArchiveLimit = true;
+  for (const path of Object.keys(ann.content())) ann.computer.fs.remove(path);
+  await sim.rest();
+  assert.is(bob.archived().length, 4);
+  ann.write({ new: 'n'.repeat(5 * BLOCK_BYTES) });
+  await sim.rest();
+  assert.is(bob.archived().length, 4, 'nothing is deleted for a file that cannot fit');
+  ann.write({ new: 'small' });
+  await sim.rest();
+  assert.equal(bob.content(), ann.content());
+});
+
+play('a disk that overstates its space is tried with one file at a time', {}, async ({ sim, ann, bob, daysPass }) => {
+  limit(bob, -RESERVE_FILES + 2);
+  Object.assign(bob.computer.fs, { hasHiddenQuota: true });
+  ann.write(numbered('f', 12));
+  await sim.rest();
+  assert.match(bob.status().troubles[0].message, /^10 files are missing/);
+  const { requestedCount } = bob.computer;
+  sim.nowMs += 2_000;
+  await sim.drain();
+  assert.is(bob.computer.requestedCount, requestedCount + 1);
+  limit(bob, 0);
+  await daysPass(0);
+  assert.equal(bob.content(), ann.content());
+});
+
+play('a link finds its target however each disk spells it', { 'e\u0301/f': 'text' }, async ({ sim, ann, bob }) => {
+  const link = ({ computer: { fs } }: Desk, path: string, target: string) => fs.add(path, fs.newNode('link', target));
+  link(ann, 'one', 'e\u0301/f');
+  link(bob, 'two', '\u00e9/f');
+  await sim.rest();
+  const { revision } = sim.trackers;
+  for (const { computer } of [ann, bob]) computer.kill();
+  for (const { computer } of [ann, bob]) computer.start();
+  await sim.rest();
+  assert.equal([ann.content().one, ann.content().two], ['e\u0301/f', 'e\u0301/f']);
+  assert.equal([bob.content().one, bob.content().two], ['\u00e9/f', '\u00e9/f']);
+  assert.is(sim.trackers.revision, revision);
+  ann.computer.fs.remove('one');
+  await sim.rest();
+  assert.is(bob.content().one, undefined);
+});
+
+play('a deletion syncs below a real U+FFFD', { 'a\ufffd/f': 'one', 'a\ufffd/g\ufffd': 'two' }, async (script) => {
+  const { sim, ann, bob } = script;
+  for (const name of ['f', 'g\ufffd']) ann.computer.fs.remove(`a\ufffd/${name}`);
+  await sim.rest();
+  assert.equal(Object.keys(bob.content()), ['a\ufffd']);
+});
+
+test.run();
