@@ -51,16 +51,20 @@ Your own computer is also logged out. The owner and admins can retire another me
     const { computer_id, user_id, name } = computer;
     const isOwn = own.some((one) => one.computer_id === computer_id);
     const shown = `${escapeForTerminal(nameOf(computer))}${isOwn ? '' : ` of ${user_id}`}`;
+    let previewed: readonly string[] = [];
     if (this.canAsk && !flags.yes) {
       const { only_copies } = await this.ask('list_only_copies', { group_id, computer_id }, { unbounded: true });
       const inUse = computer.online ? [`${shown} is ${computer.this_computer ? 'this computer' : 'online now'}.`] : [];
-      await this.confirm([...inUse, ...onlyCopiesLines(only_copies)], 'Retire it?');
+      previewed = onlyCopiesLines(only_copies);
+      await this.confirm([...inUse, ...previewed], 'Retire it?');
     }
     const result = await this.ask('forget_computer', { group_id, computer_id }, { unbounded: true });
     const sentence = result.logged_out
       ? `Retired ${shown}, and logged it out. The files on its disk stay there.`
       : `Retired ${shown} from ${group_id}. It cannot read the group until ${user_id} logs in on it again. The files on its disk stay there.`;
-    this.done({ computer_id, user_id, name, ...result }, [sentence, ...onlyCopiesLines(result.only_copies)].join('\n'));
+    const named = onlyCopiesLines(result.only_copies);
+    const lines = [sentence, ...(named.join() === previewed.join() ? [] : named)];
+    this.done({ computer_id, user_id, name, ...result }, lines.join('\n'));
   }
 }
 

@@ -40,23 +40,28 @@ Content that another path still uses stays, and is named. So do copies outside t
   override async run(): Promise<void> {
     const { args, flags } = await this.parseLine(Purge);
     const group_id = requireId('group', args.group_id);
-    const { path } = await this.readPath(group_id, args.path, { includeRemoved: true });
+    const { path, isDirectory } = await this.readPath(group_id, args.path, { includeRemoved: true });
     const request = { group_id, path, timeout_ms: this.timeoutMs };
     const target = `${escapeForTerminal(path)} from ${group_id}`;
+    // A rule for directories matches only a path below a directory that no longer exists.
+    const { rule: ignored_by } = await this.ask('explain_ignore', { group_id, path: isDirectory ? `${path}/-` : path });
+    let shown: readonly string[] = [];
     if (!flags.yes) {
       const preview = await this.ask('preview_purge', request, { unbounded: true });
-      const effect = `Purging ${target} deletes ${amountOf(preview)} on every computer, and cannot be undone`;
+      const effect = `Purging ${target} deletes ${amountOf(preview)} from every computer's archive, and cannot be undone`;
       if (!this.canAsk) throw new MtError('USAGE', effect, 'Add --yes to do it.');
-      await this.confirm([`${effect}.`, ...remainsOf(preview)], 'Purge it?');
+      shown = remainsOf(preview, ignored_by);
+      await this.confirm([`${effect}.`, ...shown], 'Purge it?');
     }
     const purged = await this.ask('purge', request, { unbounded: true });
+    const remains = remainsOf(purged, ignored_by);
     const lines = [
       `Purged ${target}: ${amountOf(purged)}.`,
-      ...remainsOf(purged),
+      ...(remains.join() === shown.join() ? [] : remains),
       `To wait until every computer has deleted its copies: mt wait ${group_id} --everyone`,
     ];
-    const isComplete = purged.kept.length + purged.bundles.length + purged.older.length === 0;
-    const json = { group_id, path, ...purged };
+    const isComplete = purged.kept.length + purged.bundles.length + purged.older.length === 0 && ignored_by === null;
+    const json = { group_id, path, ...purged, ignored_by };
     if (isComplete) this.done(json, lines.join('\n'));
     else this.answer(json, () => lines.join('\n'));
   }
@@ -66,10 +71,14 @@ function amountOf({ files, versions }: Purged): string {
   return `${plural(files, 'file')}${versions > 0 ? ` with ${plural(versions, 'version')}` : ''}`;
 }
 
-function remainsOf({ kept, bundles, waiting, older }: Purged): string[] {
+function remainsOf({ kept, bundles, waiting, older }: Purged, rule: string | null): string[] {
   const names = (computers: Purged['older']) =>
     computers.map(({ user_id, name }) => (name ? `${name} of ${user_id}` : user_id));
   return [
+    ...section(
+      "This rule ignores it, so its files stay in the members' folders. Have them deleted there:",
+      rule === null ? [] : [rule],
+    ),
     ...section(
       'This content stays, because another path uses it. Remove and purge that one too:',
       kept.map(

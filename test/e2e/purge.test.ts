@@ -165,6 +165,20 @@ runSideBySide('purge', [
     },
   },
   {
+    name: 'an ignored file stays in the folders, and the answer names the rule',
+    async run(scene) {
+      const [a, b] = await scene.pair({ 'private/keys': secretOf(scene) });
+      await a.ok('ignore', 'private/');
+      await settle(a, b);
+      await a.ok('remove_file', 'private/');
+      assert.match(`${(await a.ok('purge', 'private/', '--yes')).ignored_by}`, 'private/');
+      await expectEverywhere([a, b], { 'private/keys': secretOf(scene) });
+      await a.ok('ignore', 'private/', '--remove');
+      await expectEverywhere([a, b], {});
+      assert.equal([a, b].flatMap(tracesOf), []);
+    },
+  },
+  {
     name: "a keeper loses it, and a watch neither shares its owner's file again nor deletes it",
     async run(scene) {
       const { ann, bob, cat } = await scene.lab(['ann', 'bob', 'cat']);
