@@ -60,6 +60,7 @@ const TASKS: Readonly<Record<Subject, { readonly title: string; readonly familie
       'ignore',
       ['lock unlock list_locks', 'One member at a time edits a file'],
       ['ls list_files', "Lists a group's files"],
+      ['pin free', 'Keeps files on this computer, or frees their space'],
       ['mount cat', 'Reads files without syncing them'],
       'remove_file',
     ],

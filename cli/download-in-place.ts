@@ -6,6 +6,9 @@ import { fileNameOfPath } from '../codec/group-path.ts';
 import { type Ask, unlessTooOld } from './folders.ts';
 import { formatSize, plural } from './render/numbers.ts';
 
+/** As for a single download. */
+const NO_SOURCE_MS_MAX = 30_000;
+
 export interface InPlaceRequest {
   readonly group_id: string;
   readonly path: string;
@@ -33,7 +36,11 @@ export async function downloadInPlace(
     const message = `You already have "${path}" from ${group_id}: it is at "${destination}"`;
     throw new MtError('ALREADY_DOWNLOADED', message, 'For a second copy, name a destination and add --force.');
   }
-  const { files, size } = await ask('fetch_in_place', { group_id, path, detach }, { unbounded: true });
+  const { files, size } = await ask(
+    'pin',
+    { group_id, paths: [path], detach, timeout_ms: NO_SOURCE_MS_MAX },
+    { unbounded: true },
+  );
   if (files === 0 && entry.kind === 'file') return null; // it is only on this disk
   const details = entry.file ? { version: entry.file.version, sha1: entry.file.sha1 } : { files };
   const json = {

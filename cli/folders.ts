@@ -1,10 +1,15 @@
 // The folders of a daemon, for commands that must also work with a daemon of an earlier release.
 import { sep } from 'node:path';
+import type { CopyCounts } from '../codec/browse-rpc.ts';
 import type { ControlApi, ShareRow } from '../codec/control-api.ts';
 import { isMtError } from '../codec/errors.ts';
 import type { FolderRoot, FolderRow } from '../codec/folder-api.ts';
 import type { EventOf, Params, Result } from '../codec/rpc.ts';
 import type { ControlMethod } from './control-client.ts';
+import { unanswered } from './unanswered.ts';
+
+/** A status does not wait out an election. */
+const COUNT_MS_MAX = 2_000;
 
 export type Ask = <M extends ControlMethod>(
   method: M,
@@ -42,6 +47,12 @@ export function withoutSyncedFiles(shares: readonly ShareRow[], folders: readonl
   const isSynced = ({ group_id, path }: ShareRow): boolean =>
     synced.some((folder) => folder.group_id === group_id && path.startsWith(folder.path + sep));
   return shares.filter((share) => share.state === 'damaged' || !isSynced(share));
+}
+
+/** @returns null if no tracker answers in time, or one of the programs is too old to count. */
+export async function copiesOf(ask: Ask, { group_id, status }: FolderRow): Promise<CopyCounts | null> {
+  if (status === 'offline') return null;
+  return await ask('count_copies', { group_id, timeout_ms: COUNT_MS_MAX }).catch(unanswered);
 }
 
 /** @returns null if the daemon or the trackers are of a release that lacks the request. */

@@ -22,6 +22,17 @@ const amountEntries = { files: countSchema, size: countSchema };
 export const directoryTotalsSchema = v.strictObject({ ...amountEntries, copies: v.nullable(countSchema) });
 export type DirectoryTotals = v.InferOutput<typeof directoryTotalsSchema>;
 
+export const copyCountsSchema = v.strictObject({
+  ...directoryTotalsSchema.entries,
+  no_copy: v.strictObject(amountEntries),
+  single_copy: v.strictObject(amountEntries),
+  /** The computers that have the single copies, those with most first. `name` is '' for one without a folder. */
+  single_holders: v.array(
+    v.strictObject({ user_id: idSchema, name: v.string(), is_caller: v.boolean(), ...amountEntries }),
+  ),
+});
+export type CopyCounts = v.InferOutput<typeof copyCountsSchema>;
+
 export const listedEntryEntries = {
   path: pathTextSchema,
   kind: v.picklist(['file', 'bundle', 'directory', 'link']),
@@ -31,12 +42,12 @@ export const listedEntryEntries = {
   /** Who published the current version. */
   editor: v.nullable(idSchema),
   file: v.nullable(fileFactsSchema),
+  /** Of a directory. Trackers before protocol 5 omit it. */
+  totals: v.optional(directoryTotalsSchema),
 };
 const listedEntrySchema = v.strictObject({
   ...listedEntryEntries,
   revision: countSchema,
-  /** Of a directory. Trackers before protocol 5 omit it. */
-  totals: v.optional(directoryTotalsSchema),
 });
 export type ListedEntry = v.InferOutput<typeof listedEntrySchema>;
 
@@ -94,14 +105,6 @@ export const browseReads = {
   /** Protocol 5: the totals of a directory ('' for the top), and its files that no computer has, or only one. It reads no file. */
   directory_totals: {
     params: v.strictObject({ session: tokenSchema, group_id: idSchema, path: pathTextSchema }),
-    result: v.strictObject({
-      ...directoryTotalsSchema.entries,
-      no_copy: v.strictObject(amountEntries),
-      single_copy: v.strictObject(amountEntries),
-      /** The computers that have the single copies, those with most first. `name` is '' for one without a folder. */
-      single_holders: v.array(
-        v.strictObject({ user_id: idSchema, name: v.string(), is_caller: v.boolean(), ...amountEntries }),
-      ),
-    }),
+    result: copyCountsSchema,
   },
 } as const satisfies Api;

@@ -22,6 +22,7 @@ import { seederSchema } from './reach.ts';
 import { readApi } from './read-api.ts';
 import { rewindApi } from './rewind-api.ts';
 import type { Api } from './rpc.ts';
+import { spaceApi } from './space-api.ts';
 import { dialVerdictSchema, invitationRowSchema, removalsHoldSchema, trackerStatusSchema } from './tracker-rpc.ts';
 
 export const controlHelloSchema = v.strictObject({
@@ -341,6 +342,7 @@ export const controlApi = {
   ...previewApi,
   ...rewindApi,
   ...readApi,
+  ...spaceApi,
   /** The daemon draws the secret, which appears in this answer only. */
   create_link: change(
     { ...newLinkEntries, password: linkPasswordSchema },

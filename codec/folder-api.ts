@@ -9,6 +9,8 @@ import { ofGroup } from './logged-commands.ts';
 import { historySinceSchema, ignoreRulesSchema } from './tree-rpc.ts';
 
 export const SELECTED_PATHS_MAX = 1_000;
+/** An empty `only` means everything. So `only` selects nothing by naming this path, which never syncs. */
+export const NO_PATH = '.mt-kept';
 
 /**
  * The guard holds changes back once the deletions and overwrites within its window reach both this many files and a
@@ -36,7 +38,11 @@ const pathsSchema = v.pipe(v.array(groupPathSchema), v.maxLength(SELECTED_PATHS_
  * A path is selected if it is in `only` (or `only` is empty) and not in `skip`. The most specific entry decides.
  * `pinned` paths count like those of `only`, but deselect nothing else: they are exceptions inside skipped directories.
  */
-const selectionSchema = v.strictObject({ only: pathsSchema, skip: pathsSchema, pinned: v.optional(pathsSchema) });
+export const selectionSchema = v.strictObject({
+  only: pathsSchema,
+  skip: pathsSchema,
+  pinned: v.optional(pathsSchema),
+});
 export type Selection = v.InferOutput<typeof selectionSchema>;
 
 const folderEntries = {
@@ -80,8 +86,6 @@ export const folderApi = {
     },
     v.strictObject({ ...ofGroup, path: v.string(), new_sync: v.boolean() }),
   ),
-  /** Adds a path to the folder's selection. Unless `detach`, it waits until the folder has it. The totals are of the group's files there. */
-  fetch_in_place: change({ ...ofPath, detach: v.boolean() }, v.strictObject({ files: countSchema, size: countSchema })),
   /** `released`: the hold that the action answered. `held`: it continues, because files are still changing. */
   guard: change(
     { ...ofGroup, action: v.picklist(['on', 'off', 'confirm', 'undo']) },

@@ -18,7 +18,7 @@ const LEVEL_COLUMNS = 9;
 export default class Doctor extends BaseCommand {
   static override description = `Checks this computer, and says how to fix what is broken.
 
-It looks at the daemon, your login, the trackers, the clocks, the port that other members use, disk space, open files, keys, shares and folders. A warning means that nothing here is broken. If something is broken, the exit number is that of the first broken thing.`;
+It looks at the daemon, your login, the trackers, the clocks, the port that other members use, disk space, open files, keys, shares, folders, and files that only one computer has. A warning means that nothing here is broken. If something is broken, the exit number is that of the first broken thing.`;
   static override examples = ['mt doctor', 'mt doctor --json'];
   static override errors = [
     ...DAEMON_ERRORS,

@@ -1,22 +1,74 @@
 import * as Args from '@oclif/core/args';
+import { MtError } from '../../codec/errors.ts';
+import type { ListCursor } from '../../codec/file-tree.ts';
+import { requireId } from '../../codec/ids.ts';
+import type { SizeRow } from '../../codec/space-api.ts';
+import { optionalPathArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
+import { formatSize } from '../render/numbers.ts';
+import { lastNameOf } from '../render/paths.ts';
+import { table } from '../render/table.ts';
 import ListFiles from './list_files.ts';
 import ListGroups from './list_groups.ts';
 
+const COLUMNS = [
+  'name',
+  { right: 'size' },
+  { right: 'files', spare: 1 },
+  { left: 'here', whole: true },
+  { right: 'copies' },
+];
+
 export default class Ls extends BaseCommand {
-  static override description =
-    'Lists all groups or the files of one group. Short for mt list_groups and mt list_files.';
-  static override examples = ['mt ls', 'mt ls lab'];
-  static override args = { group_id: Args.string({ ignoreStdin: true, description: 'The group' }) };
+  static override description = `Lists all groups, the files of one group, or one directory with sizes and copies.
+
+Without a path it is short for mt list_groups and mt list_files. With a path, a directory's size and files are totals, and its copies are the least of any file below it. Copies are the computers that have a file, online or not.`;
+  static override examples = [
+    'mt ls',
+    'mt ls lab',
+    { description: 'What takes the space, and what is on this computer:', command: 'mt ls lab /' },
+  ];
+  static override args = {
+    group_id: Args.string({ ignoreStdin: true, description: 'The group' }),
+    path: optionalPathArg('A directory or a file; / is the top'),
+  };
   static override flags = ListFiles.flags;
-  static override errors = ListFiles.errors;
+  static override errors = [...ListFiles.errors, 'INVALID_ARGUMENT', 'NO_SUCH_FILE', 'NO_SEEDERS'] as const;
   static override subject = 'FOLDERS' as const;
 
   override async run(): Promise<void> {
-    const { args } = await this.parseLine(Ls);
+    const { args, flags } = await this.parseLine(Ls);
+    if (args.path !== undefined) {
+      if (flags.removed) throw new MtError('USAGE', '--removed takes no path', 'For example: mt ls lab --removed');
+      return await this.#listDirectory(requireId('group', args.group_id!), args.path);
+    }
     const command = args.group_id === undefined ? ListGroups : ListFiles;
     const meant = new command(this.argv, this.config);
     meant.signal = this.signal;
     await meant.execute();
   }
+
+  async #listDirectory(group_id: string, typed: string): Promise<void> {
+    const { path } = await this.readPath(group_id, typed, { allowTop: true });
+    const entries: SizeRow[] = [];
+    let cursor: ListCursor | null = null;
+    do {
+      const params: { cursor: ListCursor | null } = { cursor };
+      const page = await this.ask('list_sizes', { group_id, path, ...params });
+      for (const entry of page.entries) entries.push(entry);
+      cursor = page.next;
+    } while (cursor !== null);
+    if (entries.length === 0) this.note('It is empty.');
+    this.answer({ entries }, () => table(COLUMNS, entries.map(cellsOf)));
+  }
+}
+
+function cellsOf({ path, kind, size, files, here, files_here, copies }: SizeRow): string[] {
+  return [
+    lastNameOf(path) + { file: '', directory: '/', link: ' (link)' }[kind],
+    kind === 'link' ? '' : formatSize(size),
+    kind === 'directory' ? String(files ?? '-') : '',
+    here ? 'yes' : files_here ? `${files_here} of ${files}` : 'no',
+    String(copies ?? '-'),
+  ];
 }

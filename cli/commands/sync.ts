@@ -3,20 +3,22 @@ import * as Flags from '@oclif/core/flags';
 import { MtError } from '../../codec/errors.ts';
 import { type FolderRow, SELECTED_PATHS_MAX, type Selection } from '../../codec/folder-api.ts';
 import { requireId } from '../../codec/ids.ts';
+import type { FirstFetch } from '../../codec/space-api.ts';
 import { meansNoLimit, parseSize } from '../../codec/typed-size.ts';
 import { requireNotEverything } from '../arguments.ts';
 import { offerAtLogin } from '../at-login.ts';
 import { BaseCommand } from '../base-command.ts';
 import { DIRECTORY_ERRORS } from '../error-sets.ts';
-import { unlessTooOld } from '../folders.ts';
+import { copiesOf, unlessTooOld } from '../folders.ts';
 import { readGroupPath } from '../group-paths.ts';
 import { askLine } from '../passwords.ts';
 import { archiveLimitWarnings } from '../render/archive-limit.ts';
 import { escapeForTerminal } from '../render/escape.ts';
-import { firstSyncWarnings } from '../render/first-sync.ts';
+import { firstFetchText, firstSyncWarnings, offerText } from '../render/first-sync.ts';
 import { folderDetails, folderList, selectionText } from '../render/folders.ts';
 import { guardReport } from '../render/guard.ts';
 import { formatSize } from '../render/numbers.ts';
+import { quoted } from '../render/quoted.ts';
 import { unanswered } from '../unanswered.ts';
 
 interface SelectionFlags {
@@ -32,11 +34,11 @@ Files, directories, relative links, modification times and the executable bit sy
 
 In a group made with --team, every member may edit every file. Otherwise only a file's publisher and the owner may, until the owner runs mt allow_edits.
 
---only, --skip and --all replace this computer's selection. Deselected files leave this disk, but not the group. Unpublished changes and last copies stay.
+--only, --skip and --all replace this computer's selection; mt pin and mt free change a part of it. Deselected files leave this disk, but not the group. Unpublished changes and last copies stay.
 
 The guard stops publishing when this computer deletes or overwrites at least 100 files and a third of the folder within ten minutes. --confirm publishes the held changes. --undo fetches the group's versions, and moves the changed and new files to the archive for 30 days. The guard is on by default in a team group.
 
-Before the first sync of a directory that has files, it says how many will go to how many people, and asks.
+Before the first sync of a directory that has files, it says how many will go to how many people, and asks. If the group does not fit on the disk, it says so and offers a selection.
 
 Syncing continues across restarts until mt unsync. If you move the folder, run the command again with the new path. For one direction only, use mt watch (send) or mt keep (receive).`;
   static override examples = [
@@ -103,8 +105,9 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     }
 
     const path = args.directory === undefined ? null : await requireNotEverything(this.absolutePath(args.directory));
-    const selection = selects ? await this.#selectionOf(flags, group_id, path) : null;
-    if (path !== null && !flags.yes) await this.#confirmFirstSync(group_id, path);
+    const typed = selects ? await this.#selectionOf(flags, group_id, path) : null;
+    const first = path === null ? null : await this.#prepareFirstSync({ group_id, path, selection: typed }, flags.yes);
+    const selection = first?.selection ?? typed;
     const synced = await this.ask('sync', { group_id, path, selection, paused }, { unbounded: true });
     const guarded = action && (await this.ask('guard', { group_id, action }, { unbounded: true }));
     const where = escapeForTerminal(synced.path);
@@ -112,6 +115,7 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     const lines = [
       ...(path === null ? [] : [`${where} ${verb} synced with ${group_id}. See its status: mt sync ${group_id}`]),
       ...(selection === null ? [] : [`Selected in ${where}: ${escapeForTerminal(selectionText(selection))}.`]),
+      ...(first?.sizes ? [first.sizes] : []),
       ...(paused === true ? [`${where} is paused. To continue: mt sync ${group_id} --resume`] : []),
       ...(paused === false ? [`${where} is no longer paused.`] : []),
       ...(action && guarded ? [guardReport(action, guarded)] : []),
@@ -128,11 +132,45 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     });
   }
 
-  async #confirmFirstSync(group_id: string, path: string): Promise<void> {
-    if (this.globals.quiet && !this.canAsk) return;
+  /**
+   * Says whether the group fits and what will be published, and asks.
+   * @returns the offered selection if the user took it, and the sizes if they have not been shown. null: it is no first sync.
+   */
+  async #prepareFirstSync(
+    request: { group_id: string; path: string; selection: Selection | null },
+    isConfirmed: boolean,
+  ): Promise<{ selection: Selection | null; sizes: string | null } | null> {
+    const { group_id, path } = request;
+    const mayAsk = this.canAsk && !isConfirmed;
+    if (this.globals.quiet && !mayAsk) return null;
     const preview = await unlessTooOld(this.ask('preview_sync', { group_id, path }, { unbounded: true }));
-    const warnings = firstSyncWarnings(group_id, path, preview?.first ?? null);
+    if (!preview?.first) return null;
+    const fetch = await unlessTooOld(this.ask('preview_fetch', request, { unbounded: true }));
+    const selection = fetch && !fetch.fits ? await this.#offerSelection(group_id, path, fetch, mayAsk) : null;
+    const sizes = fetch?.fits && fetch.files > 0 ? firstFetchText(group_id, fetch) : null;
+    if (sizes && mayAsk) this.note(sizes);
+    const warnings = isConfirmed ? [] : firstSyncWarnings(group_id, path, preview.first);
     await this.confirm(warnings.map(escapeForTerminal), 'Sync it?');
+    return { selection, sizes: mayAsk ? null : sizes };
+  }
+
+  async #offerSelection(group_id: string, path: string, fetch: FirstFetch, mayAsk: boolean): Promise<Selection | null> {
+    const { offer } = fetch;
+    const problem = firstFetchText(group_id, fetch);
+    const advice = `See the sizes with mt ls ${group_id} /, and choose with --only or --skip. mt mount reads a group without syncing it.`;
+    const flags = (['only', 'skip'] as const).flatMap((flag) =>
+      (offer?.selection[flag] ?? []).map((one) => `--${flag}${one.startsWith('-') ? '=' : ' '}${quoted(one)}`),
+    );
+    const fitting = offer && escapeForTerminal(offerText(offer));
+    if (!mayAsk) {
+      const command = `mt sync ${group_id} ${quoted(path)} ${flags.join(' ')}`;
+      this.warning(`${problem} ${fitting ? `${fitting} To sync that: ${command}` : advice}`);
+      return null;
+    }
+    if (fitting)
+      await this.confirm([problem, fitting, `For another choice, answer n. ${advice}`], 'Sync that selection?');
+    else await this.confirm([problem, advice], 'Sync as much as fits?');
+    return offer?.selection ?? null;
   }
 
   async #limitArchive(group: string, typed: string, isConfirmed: boolean): Promise<void> {
@@ -156,12 +194,15 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
   async #list(): Promise<void> {
     const folders = (await this.ask('list_folders', {})).folders.filter(({ mode }) => mode === 'two-way');
     if (folders.length === 0) this.note('No folder is synced. Start with: mt sync <group_id> <directory>');
-    this.answer({ synced: folders.map(syncedRow) }, () => folderList(folders));
+    const copies = this.globals.json ? [] : await Promise.all(folders.map((one) => copiesOf(this.ask.bind(this), one)));
+    this.answer({ synced: folders.map(syncedRow) }, () => folderList(folders, copies));
   }
 
   async #show(group_id: string): Promise<void> {
     const folder = await this.ask('show_folder', { group_id });
-    this.answer(folder, () => folderDetails(folder));
+    const copies = await copiesOf(this.ask.bind(this), folder);
+    const { single_copy = null, single_holders = [] } = copies ?? {};
+    this.answer({ ...folder, single_copy, single_holders }, () => folderDetails(folder, copies));
   }
 
   async #selectionOf({ only = [], skip = [] }: SelectionFlags, group: string, path: string | null): Promise<Selection> {

@@ -1,15 +1,24 @@
 // The folder check of `mt doctor`: one finding for each folder, from the status that `mt sync` shows.
 import type { FolderRow } from '../../codec/folder-api.ts';
 import { holdAdvice } from '../../codec/hold-text.ts';
-import { type Ask, foldersIfKnown } from '../folders.ts';
+import { type Ask, copiesOf, foldersIfKnown } from '../folders.ts';
+import { copyAdvice, copyWarnings } from '../render/copies.ts';
 import { detailsCommand, statusSummary, troubleText } from '../render/folder-status.ts';
 import { bad, type Finding, good, warn } from './checks.ts';
 
 export async function checkFolders(ask: Ask): Promise<Finding[]> {
-  return ((await foldersIfKnown(ask)) ?? []).map((folder) => ({
-    ...checkFolder(folder),
-    folder_status: folder.status,
-  }));
+  const folders = (await foldersIfKnown(ask)) ?? [];
+  const groups = new Map(folders.map((folder) => [folder.group_id, folder]));
+  const copies = await Promise.all([...groups.values()].map((folder) => checkCopies(ask, folder)));
+  return [...folders.map((folder) => ({ ...checkFolder(folder), folder_status: folder.status })), ...copies.flat()];
+}
+
+/** A finding only if some files have fewer than two copies. */
+async function checkCopies(ask: Ask, folder: FolderRow): Promise<Finding[]> {
+  const { group_id } = folder;
+  const warnings = copyWarnings(await copiesOf(ask, folder));
+  if (warnings.length === 0) return [];
+  return [warn('copies', 'NEEDS_ATTENTION', `${group_id}: ${warnings.join(' ')}`, copyAdvice(group_id))];
 }
 
 function checkFolder(folder: FolderRow): Finding {

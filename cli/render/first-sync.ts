@@ -1,5 +1,6 @@
 // What the first sync of a directory will do, in words, for the question that `mt sync` and the page ask.
 import type { FirstSync } from '../../codec/preview-api.ts';
+import type { FirstFetch } from '../../codec/space-api.ts';
 import { formatSize, plural } from './numbers.ts';
 
 /** One sentence for each consequence. Empty if there is nothing to ask about. */
@@ -12,4 +13,19 @@ export function firstSyncWarnings(groupId: string, directory: string, first: Fir
       ? `${groupId}, where you are the only person so far. Whoever joins later gets them`
       : `${plural(others, 'other person', 'other people')} in ${groupId}, and to whoever joins later`;
   return [`Syncing ${directory} publishes ${contents} to ${people}.`];
+}
+
+export function firstFetchText(groupId: string, { files, size, room, fits }: FirstFetch): string {
+  const contents = `${plural(files, 'file')} (${formatSize(size)})`;
+  if (room === null) return `${groupId} has ${contents} to sync.`;
+  const disk = `the disk has room for ${formatSize(room)}`;
+  if (!fits) return `${groupId} does not fit: it has ${contents} to sync, and ${disk}.`;
+  return size > room
+    ? `${groupId} has ${contents} to sync, and the folder has enough of them already.`
+    : `${groupId} has ${contents} to sync, and ${disk}.`;
+}
+
+export function offerText({ selection: { only, skip }, files, size }: NonNullable<FirstFetch['offer']>): string {
+  const part = only.length > 0 ? `With only ${only.join(', ')}` : `Without ${skip.join(', ')}`;
+  return `${part}, it fits: ${plural(files, 'file')} (${formatSize(size)}).`;
 }

@@ -1,9 +1,11 @@
 // The text output of `mt sync`, and the folder lines of `mt status`.
 
+import type { CopyCounts } from '../../codec/browse-rpc.ts';
 import type { ControlApi } from '../../codec/control-api.ts';
-import type { FolderRow, Selection } from '../../codec/folder-api.ts';
+import { type FolderRow, NO_PATH, type Selection } from '../../codec/folder-api.ts';
 import { holdAdvice } from '../../codec/hold-text.ts';
 import type { Result } from '../../codec/rpc.ts';
+import { copyAdvice, copyWarnings } from './copies.ts';
 import { escapeForTerminal } from './escape.ts';
 import { DEVICE_REASONS, detailsCommand, STATUS_NAMES, statusSummary, troubleText } from './folder-status.ts';
 import { lockTable } from './locks.ts';
@@ -17,7 +19,7 @@ type Fact = [name: string, value: string];
 const TROUBLES_LISTED_MAX = 10;
 const MODE_NAMES: Readonly<Record<FolderRow['mode'], string>> = { 'two-way': 'sync', send: 'watch', receive: 'keep' };
 
-export function folderList(folders: readonly FolderRow[]): string {
+export function folderList(folders: readonly FolderRow[], copies: readonly (CopyCounts | null)[]): string {
   const columns = [
     'group',
     { left: 'state', whole: true, spare: 3 },
@@ -30,13 +32,15 @@ export function folderList(folders: readonly FolderRow[]): string {
   const rows = folders.map(({ group_id, state, missing, path, status, pending, conflicts }) =>
     [group_id, state, missing, path, STATUS_NAMES[status], pending, conflicts].map(String),
   );
-  const remarks = folders.flatMap((folder) =>
-    remarksOn(folder, TROUBLES_LISTED_MAX).map((remark) => `${folder.group_id}: ${escapeForTerminal(remark)}`),
+  const remarks = folders.flatMap((folder, at) =>
+    [...remarksOn(folder, TROUBLES_LISTED_MAX), ...copyWarnings(copies[at])].map(
+      (remark) => `${folder.group_id}: ${escapeForTerminal(remark)}`,
+    ),
   );
   return [table(columns, rows), ...remarks].join('\n');
 }
 
-export function folderDetails(folder: FolderDetails): string {
+export function folderDetails(folder: FolderDetails, copies: CopyCounts | null): string {
   const { group_id, troubles, notes, conflict_files, ignored_paths, archived, devices } = folder;
   const summary = facts([
     ['folder', folder.path],
@@ -54,6 +58,8 @@ export function folderDetails(folder: FolderDetails): string {
     ...troubles.map((trouble): Fact => ['problem', troubleText(trouble)]),
     ...when(folder.held !== null, ['', holdAdvice(group_id)]),
     ...notes.map((note): Fact => ['note', note]),
+    ...copyWarnings(copies).map((warning): Fact => ['copies', warning]),
+    ...when(copyWarnings(copies).length > 0, ['', copyAdvice(group_id)]),
   ]);
   const tables = [
     table(
@@ -95,7 +101,9 @@ export function folderFacts(folders: readonly FolderRow[]): Fact[] {
 }
 
 export function selectionText({ only, skip, pinned = [] }: Selection): string {
-  const selected = only.length === 0 ? 'everything' : `only ${only.join(', ')}`;
+  const named = only.filter((path) => path !== NO_PATH);
+  if (only.length > 0 && named.length + pinned.length === 0) return 'nothing';
+  const selected = only.length === 0 ? 'everything' : `only ${named.join(', ')}`;
   const also = pinned.length === 0 ? '' : `; also ${pinned.join(', ')}`;
   return skip.length === 0 ? selected : `${selected} except ${skip.join(', ')}${also}`;
 }

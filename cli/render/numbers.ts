@@ -1,17 +1,7 @@
-// Numbers as people read them, for the terminal and for the page: sizes, rates, durations, percentages. Steps are powers of two.
-const STEP = 1024;
-const UNITS = ['B', 'KB', 'MB', 'GB', 'TB', 'PB'] as const;
+// Numbers as people read them, for the terminal and for the page: sizes, rates, durations, percentages.
+import { formatSize } from '../../codec/size-text.ts';
 
-export function formatSize(bytes: number): string {
-  let value = bytes;
-  let unit = 0;
-  // 1023.95 would be shown as 1024.0: such a value belongs to the next unit.
-  while (value >= STEP - 0.05 && unit < UNITS.length - 1) {
-    value /= STEP;
-    unit++;
-  }
-  return unit === 0 ? `${Math.round(value)} B` : `${value.toFixed(1)} ${UNITS[unit]}`;
-}
+export { formatSize };
 
 export function formatRate(bytesPerSecond: number): string {
   return `${formatSize(bytesPerSecond)}/s`;

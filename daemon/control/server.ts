@@ -14,7 +14,6 @@ import { outliveLogout } from './after-logout.ts';
 import { commandHandlers } from './commands.ts';
 import { computerHandlers } from './computers.ts';
 import type { ControlContext } from './context.ts';
-import { fetchInPlaceHandlers } from './fetch-in-place.ts';
 import { fileHandlers } from './files.ts';
 import { folderHandlers } from './folders.ts';
 import { groupHandlers } from './groups.ts';
@@ -30,6 +29,7 @@ import { purgeHandlers } from './purge.ts';
 import { type ReadMethod, readHandlers } from './reads.ts';
 import { rewindHandlers } from './rewind.ts';
 import { shareHandlers } from './shares.ts';
+import { spaceHandlers } from './space.ts';
 import { statusHandlers } from './status.ts';
 import { transferHandlers } from './transfers.ts';
 import { treeHandlers } from './tree.ts';
@@ -69,7 +69,7 @@ export class ControlServer {
       ...treeHandlers(context),
       ...rewindHandlers(context),
       ...folderHandlers(context),
-      ...fetchInPlaceHandlers(context),
+      ...spaceHandlers(context),
       ...lockHandlers(context),
       ...linkHandlers(context),
       ...guardHandlers(context),

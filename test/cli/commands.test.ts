@@ -480,6 +480,8 @@ test('every command that asks the daemon has a case here', () => {
     'remove_snapshot',
     'download_snapshot',
     'cat',
+    'pin',
+    'free',
     'mount',
     'change_role',
     'remove_member',

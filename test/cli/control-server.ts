@@ -17,6 +17,9 @@ export interface RecordedCall {
 
 const NO_PARAMS = {};
 
+const NO_FILES = { files: 0, size: 0 };
+const NO_COPIES_AT_RISK = { ...NO_FILES, copies: null, no_copy: NO_FILES, single_copy: NO_FILES, single_holders: [] };
+
 export class ControlServer {
   readonly socketPath: string;
   readonly folder: string;
@@ -31,7 +34,12 @@ export class ControlServer {
   private constructor(handlers: Partial<Handlers<ControlApi>>, version: string) {
     this.folder = mkdtempSync(join(tmpdir(), 'mt-cli-'));
     this.socketPath = join(this.folder, 'peerd.sock');
-    this.#handlers = { list_folders: () => ({ folders: [] }), list_folder_roots: () => ({ folders: [] }), ...handlers };
+    this.#handlers = {
+      list_folders: () => ({ folders: [] }),
+      list_folder_roots: () => ({ folders: [] }),
+      count_copies: () => NO_COPIES_AT_RISK,
+      ...handlers,
+    };
     this.#version = version;
     this.#server = createServer((socket) => this.#serve(socket));
   }

@@ -161,7 +161,11 @@ test('a file name may be a long or hidden path', async () => {
 test('the list has the two-way folders, and status has all', async () => {
   const { mode: _, ...row } = troubled;
   assert.equal(JSON.parse((await run(['sync', '--json'])).stdout), { synced: [row] });
-  assert.equal(JSON.parse((await run(['sync', 'lab', '--json'])).stdout), details);
+  assert.equal(JSON.parse((await run(['sync', 'lab', '--json'])).stdout), {
+    ...details,
+    single_copy: { files: 0, size: 0 },
+    single_holders: [],
+  });
   assert.is(JSON.parse((await run(['status', '--json'])).stdout).folders.length, 2);
   const { stdout } = await run(['status']);
   assert.match(

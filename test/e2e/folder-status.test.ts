@@ -92,6 +92,10 @@ testInScene('a refused edit, a missing folder, a stopped tracker and a limit', n
   });
   await expectEverywhere([a, b], { plan: 'offline', ...many });
   assert.equal(await reports(scene, a, 'up_to_date'), []);
+
+  await b.ok('free', 'plan');
+  const doctor = await world.mt(a.member.socket, ['doctor'], a.member.dir, {}, '', world.netns);
+  assert.match(doctor.stdout, /^warning +copies +lab: 1 file \(7 B\) has only one copy: on this computer/m);
 });
 
 testInScene('a full disk', mountRefusal(), async (scene) => {

@@ -15,7 +15,7 @@ import { CLONED, explainFailure, FolderCloned } from '../rules/failures.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
 import { Edits } from './commands/edits.ts';
 import { Importer } from './commands/import.ts';
-import { markCorrupt, share, stopSharing } from './commands/marks.ts';
+import { letLeave, markCorrupt, share, stopSharing } from './commands/marks.ts';
 import { MoveRunner } from './commands/relocate-runner.ts';
 import { Keeper } from './keeper/keeper.ts';
 import { Loop } from './loop.ts';
@@ -87,6 +87,11 @@ export class Engine {
   /** Whether its files are on their way to another directory. */
   get isMoving(): boolean {
     return this.#move.isPending;
+  }
+
+  /** Whether a keeper's plan is under way or owed. */
+  get isPlanning(): boolean {
+    return this.#keeper.isBusy;
   }
 
   /** @param probe what the trackers said just now: the group's revision, or why they could not be asked. */
@@ -224,6 +229,14 @@ export class Engine {
   /** Ends the sharing of a path until its file changes. The caller tells the trackers. */
   stopSharing(path: string): Promise<void> {
     return this.#turns.change(() => stopSharing(this.#space, path));
+  }
+
+  /** For `mt free`, after these paths were deselected. */
+  letLeave(paths: readonly string[]): Promise<void> {
+    return this.#turns.change(() => {
+      for (const path of paths) letLeave(this.#space, path);
+      this.#maintenance.hurryCollection();
+    });
   }
 
   /** Scans a directory, and shares it again if its sharing was stopped. @returns whether the group does not have it. */

@@ -88,6 +88,12 @@ export class Maintenance {
     this.#scanAtMs = 0;
   }
 
+  /** A person waits for space. Evicted files that are still in the archive get a new proof, however long the last collection took. */
+  hurryCollection(): void {
+    this.#collectCostMs = 0;
+    if (this.#space.archived.hasEvicted()) this.#collectSoon(0);
+  }
+
   /** One round of the engine, with the work that is due. @returns whether more work is left. */
   async round(isOnline: boolean): Promise<boolean> {
     const loop = this.#loop;

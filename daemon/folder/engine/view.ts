@@ -18,10 +18,11 @@ import { keptTotals } from './keeper/report.ts';
 import type { Parts } from './parts.ts';
 import type { FolderStatus } from './status.ts';
 import { ignoredPaths } from './status.ts';
+import type { ArchiveFate } from './store/archive-store.ts';
 import { Contents } from './store/contents.ts';
 import type { Progress } from './store/folder-db.ts';
 import { FolderDb } from './store/folder-db.ts';
-import { findRows, stateBelow } from './store/row-search.ts';
+import { filesBelow, findRows, stateBelow } from './store/row-search.ts';
 import { Trees } from './store/trees.ts';
 import type { Workspace } from './workspace.ts';
 
@@ -142,6 +143,25 @@ export class FolderView {
   /** The most urgent state of a directory's descendants; null if none has a problem, is a conflict copy or is pending. */
   stateBelow(directory: string): 'problem' | 'conflict' | 'pending' | null {
     return stateBelow(this.#space, directory);
+  }
+
+  /** How many of the group's files below a directory the disk has in their current version. */
+  filesBelow(directory: string): number {
+    return filesBelow(this.#space, directory);
+  }
+
+  /** Why the archive has the file that was at this path; null if it has not. @param content null: any that was evicted. */
+  archivedFate(path: string, content: string | null): ArchiveFate | null {
+    const files = this.#space.archived.from(path);
+    return files.find(({ local, fate }) => (content ? local.content === content : fate === 'evicted'))?.fate ?? null;
+  }
+
+  /** The evicted files that the archive may still delete: some are being hashed or proven, they wait for a collection, or there are none. */
+  evictions(isMeant: (path: string) => boolean): 'working' | 'waiting' | 'none' {
+    const { evictor } = this.#parts;
+    const files = this.#space.archived.evicted().filter(({ path }) => isMeant(path));
+    if (files.every(({ local }) => evictor.isRefused(local.content))) return 'none';
+    return evictor.isBusy || files.some(({ isVerified }) => !isVerified) ? 'working' : 'waiting';
   }
 
   ignoredPaths(): { path: string; rule: string }[] {

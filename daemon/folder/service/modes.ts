@@ -2,8 +2,9 @@
 // together are `sync`.
 
 import { realpath } from 'node:fs/promises';
+import { isDeepStrictEqual } from 'node:util';
 import { MtError } from '../../../codec/errors.ts';
-import type { Selection } from '../../../codec/folder-api.ts';
+import { SELECTED_PATHS_MAX, type Selection } from '../../../codec/folder-api.ts';
 import { describeHold, holdAdvice } from '../../../codec/hold-text.ts';
 import { shellWord } from '../../../codec/system/shell-word.ts';
 import type { GroupSettings } from '../../../codec/tree-rpc.ts';
@@ -81,6 +82,23 @@ export class Modes {
         folder: await this.#place(groupId, group, directory, { mode: 'two-way', isDeep: true, ...change }, known),
         isNew,
       };
+    });
+  }
+
+  /** Changes a part of the selection. @throws MtError */
+  select(groupId: string, change: (before: Selection) => Selection): Promise<void> {
+    return this.#folders.inTurn(async () => {
+      const folder = this.requireReceiver(groupId);
+      const selection = change(folder.record.selection);
+      if (Object.values(selection).some((paths) => paths!.length > SELECTED_PATHS_MAX))
+        throw new MtError(
+          'TOO_LARGE',
+          `A selection has at most ${SELECTED_PATHS_MAX} paths`,
+          'Name their directories.',
+        );
+      if (isDeepStrictEqual(selection, folder.record.selection)) return;
+      this.#requireOwnEvictions({ ...folder.record, selection });
+      await this.#folders.update(folder, { selection });
     });
   }
 

@@ -5,7 +5,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { pathProblem } from '../../../codec/group-path.ts';
 import { conflictName, originalOf } from '../../../daemon/folder/core/conflict-name.ts';
-import { isSelected, withSelected } from '../../../daemon/folder/core/selection.ts';
+import { isSelected, withDeselected, withSelected } from '../../../daemon/folder/core/selection.ts';
 import { IgnoreRules, type RuleSources } from '../../../daemon/folder/rules/ignore.ts';
 import { fc } from '../../harness/fast-check.ts';
 
@@ -74,21 +74,24 @@ test('a keeper takes what members shared on purpose, but no hidden path in a sub
   for (const path of ['.ssh/authorized_keys', 'a/.envrc']) assert.is.not(ruleFor(path, keeper), null, path);
 });
 
-test('adding a path to a selection selects all below it, and changes no other file', () => {
+test('pinning or freeing a path decides for all below it, and changes no other file', () => {
   const directories = ['a', 'b', 'a/a', 'a/b', 'a/a/a', 'a/a/b'];
   const files = ['f', ...directories.map((path) => `${path}/f`)];
   const lists = fc.subarray(directories);
-  const check = (only: string[], skip: string[], added: string[]) => {
+  const changes = fc.array(fc.tuple(fc.constantFrom('', ...directories, ...files), fc.boolean()));
+  const check = (only: string[], skip: string[], steps: [string, boolean][]) => {
     let selection = { only, skip };
-    for (const path of added) {
+    for (const [path, isPinned] of steps) {
       const before = selection;
-      selection = withSelected(before, path);
+      selection = (isPinned ? withSelected : withDeselected)(before, path);
       for (const file of files) {
-        assert.is(isSelected(file, selection), `${file}/`.startsWith(`${path}/`) || isSelected(file, before), file);
+        const isMeant = path === '' || `${file}/`.startsWith(`${path}/`);
+        assert.is(isSelected(file, selection), isMeant ? isPinned : isSelected(file, before), file);
       }
+      if (path !== '') assert.is(isSelected(path, selection), isPinned, path);
     }
   };
-  fc.assert(fc.property(lists, lists, fc.shuffledSubarray([...directories, ...files]), check), { numRuns: 1_000 });
+  fc.assert(fc.property(lists, lists, changes, check), { numRuns: 1_000 });
 });
 
 test('the most specific entry of a selection decides', () => {

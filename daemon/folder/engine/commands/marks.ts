@@ -1,8 +1,8 @@
-// The commands that only change the marks of a row: stop_share, upload_file of a directory, and the verdict of the scrub.
+// The commands that only change the marks of a row: stop_share, upload_file of a directory, free, and the verdict of the scrub.
 
 import { hash as digest } from 'node:crypto';
 import type { Row } from '../../core/entries.ts';
-import { isIdentical, stopStamp } from '../../core/entries.ts';
+import { isDelayedEviction, isIdentical, stopStamp } from '../../core/entries.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
 import type { Parts } from '../parts.ts';
 import type { Workspace } from '../workspace.ts';
@@ -23,6 +23,21 @@ export function share({ space: { trees }, scanner }: Parts, path: string): boole
   trees.update(path, { marks: { ...row.marks, stopped: undefined }, state: 'dirty' });
   trees.wake(['ignored']);
   return true;
+}
+
+/**
+ * Files that stayed in a deselected place because the user changed them may leave now, and those that could not leave try again. Their
+ * changes are still published first. A deletion keeps its mark, without which it would pass for an eviction.
+ */
+export function letLeave({ trees }: Workspace, path: string): void {
+  for (const rows of [path === '' ? [] : [trees.get(path)], trees.below(path)]) {
+    for (const { path: member, local, marks, problem } of rows) {
+      if (!local || (local.kind === 'unsettled' && local.inode === '')) continue;
+      const deselected = local.kind === 'unsettled' ? 'leaves' : undefined;
+      if (deselected === marks.deselected && !(problem && isDelayedEviction(problem))) continue;
+      trees.update(member, { marks: { ...marks, deselected }, state: 'dirty' });
+    }
+  }
 }
 
 /**

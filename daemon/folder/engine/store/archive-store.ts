@@ -83,6 +83,10 @@ export class ArchiveStore {
     return this.#select(`fate = 'evicted' LIMIT 1`).length > 0;
   }
 
+  evicted(): Archived[] {
+    return this.#select(`fate = 'evicted'`);
+  }
+
   orphans(limit: number): Archived[] {
     return this.#select('orphan = 1 ORDER BY path LIMIT ?', limit);
   }

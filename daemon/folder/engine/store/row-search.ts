@@ -64,6 +64,14 @@ export function stateBelow({ trees, db }: Workspace, directory: string): 'proble
   return db.sql.prepare(query).pluck().get({ directory }) as ReturnType<typeof stateBelow>;
 }
 
+export function filesBelow({ trees, db }: Workspace, directory: string): number {
+  const count = (range: string): string =>
+    `(SELECT count(*) FROM entries WHERE ${range} AND size IS NOT NULL AND local IS NOT NULL AND behind = 0)`;
+  const query = `SELECT ${count('parent = @directory')} + ${count(`parent >= @directory || '/' AND parent < @directory || '0'`)}`;
+  trees.flush();
+  return db.sql.prepare(query).pluck().get({ directory }) as number;
+}
+
 function requireOpen({ signal }: Workspace): void {
   if (signal.aborted) throw new MtError('CANCELLED', 'The folder was closed meanwhile', 'Try again.');
 }

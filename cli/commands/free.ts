@@ -1,0 +1,23 @@
+import { requireId } from '../../codec/ids.ts';
+import { escapeForTerminal } from '../render/escape.ts';
+import { freedText } from '../render/freed.ts';
+import { SelectionCommand } from '../selection-command.ts';
+
+export default class Free extends SelectionCommand {
+  static override description = `Frees the space of files or directories on this computer. They stay in the group.
+
+It takes them from the folder's selection, and leaves the rest of it alone. A file leaves only after another computer has confirmed its copy. The answer names each file that stays, with the reason: it is the last copy, it is unpublished, in use or ignored. Such a file leaves by itself once the reason is gone.
+
+mt pin brings them back.`;
+  static override examples = ['mt free lab video', 'mt free lab data/2024 data/2025'];
+
+  override async run(): Promise<void> {
+    const { args } = await this.parseLine(Free);
+    const group_id = requireId('group', args.group_id);
+    const { paths } = await this.readPaths(group_id, args.path);
+    const result = await this.ask('free', { group_id, paths }, { unbounded: true });
+    const text = freedText(result).map(escapeForTerminal).join('\n');
+    if (result.kept.length === 0) this.done(result, text);
+    else this.answer(result, () => text);
+  }
+}

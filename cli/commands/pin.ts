@@ -1,0 +1,32 @@
+import * as Flags from '@oclif/core/flags';
+import { requireId } from '../../codec/ids.ts';
+import { formatSize, plural } from '../render/numbers.ts';
+import { SelectionCommand } from '../selection-command.ts';
+
+export default class Pin extends SelectionCommand {
+  static override description = `Keeps files or directories on this computer.
+
+It adds them to the folder's selection, leaves the rest of it alone, and waits until they are in their places in the folder. From then on they sync. If they do not fit on the disk, nothing changes.
+
+--timeout bounds only the wait for a computer that has them. After a timeout or Ctrl-C they stay selected, and arrive when they can.`;
+  static override examples = ['mt pin lab video/take1.mov', 'mt pin lab data/2026 data/README.md'];
+  static override flags = { detach: Flags.boolean({ description: 'Do not wait for the files' }) };
+  static override errors = [...SelectionCommand.errors, 'NO_SEEDERS', 'DISK_FULL'] as const;
+
+  override async run(): Promise<void> {
+    const { args, flags } = await this.parseLine(Pin);
+    const group_id = requireId('group', args.group_id);
+    const { paths, shown } = await this.readPaths(group_id, args.path);
+    const pin = (detach: boolean) => this.ask('pin', { group_id, paths, detach }, { unbounded: true });
+    if (process.stderr.isTTY && !flags.detach) {
+      const { missing } = await pin(true);
+      if (missing > 0) this.note(`Fetching ${formatSize(missing)}. After Ctrl-C it continues in the background.`);
+    }
+    const { files, size } = await pin(flags.detach);
+    const next = flags.detach ? `To wait for the files: mt wait ${group_id}` : 'Changes there now reach this computer.';
+    this.done(
+      { group_id, paths, files, size },
+      `Pinned ${shown}: ${plural(files, 'file')} (${formatSize(size)}). ${next}`,
+    );
+  }
+}

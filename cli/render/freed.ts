@@ -1,0 +1,22 @@
+// The answer of `mt free`, and of "Free up space" on the page.
+import type { Freed } from '../../codec/space-api.ts';
+import { formatSize, plural } from './numbers.ts';
+
+/** For each reason. `--json` names all. */
+const NAMED_MAX = 5;
+
+/** A summary, then each reason with its paths. */
+export function freedText({ freed, files, kept, kept_more = 0 }: Freed): string[] {
+  const count = kept.length + kept_more;
+  const stay = count === 0 ? '' : ` ${plural(count, 'path stays', 'paths stay')} on this computer.`;
+  const summary =
+    files > 0
+      ? `Freed ${formatSize(freed)}: ${plural(files, 'file is', 'files are')} now only on other computers.`
+      : `Nothing was freed.${count === 0 ? ' This computer had no files there.' : ''}`;
+  const reasons = [...Map.groupBy(kept, ({ reason }) => reason)].map(([reason, rows]) => {
+    const more = rows.length > NAMED_MAX ? ` and ${rows.length - NAMED_MAX} more` : '';
+    const paths = rows.slice(0, NAMED_MAX).map(({ path }) => path);
+    return `${paths.join(', ')}${more}: ${reason}.`;
+  });
+  return [summary + stay, ...reasons];
+}

@@ -1,0 +1,114 @@
+// Control methods for a group that is larger than the disk (codec/space-api.ts). daemon/space/ does the work.
+import type { ControlApi } from '../../codec/control-api.ts';
+import { MtError } from '../../codec/errors.ts';
+import { isBelow, parentOf } from '../../codec/group-path.ts';
+import type { Handlers } from '../../codec/rpc.ts';
+import { formatSize } from '../../codec/size-text.ts';
+import type { spaceApi } from '../../codec/space-api.ts';
+import { EVERYTHING, withDeselected, withSelected } from '../folder/core/selection.ts';
+import type { Engine } from '../folder/engine/engine.ts';
+import { previewFetch, roomAt } from '../space/fit.ts';
+import { Freeing } from '../space/free.ts';
+import { totalsAt, untilFetched } from '../space/pin.ts';
+import { nextRest, Standstill, type Waiting } from '../space/progress.ts';
+import { listSizes, noSuchPath } from '../space/sizes.ts';
+import { COMMAND_MS_DEFAULT } from '../trackers/client.ts';
+import { type ControlContext, waitOf } from './context.ts';
+
+interface OfPaths {
+  readonly group_id: string;
+  readonly paths: readonly string[];
+  readonly timeout_ms?: number | undefined;
+}
+
+export function spaceHandlers(context: ControlContext): Pick<Handlers<ControlApi>, keyof typeof spaceApi> {
+  const { client, folders, modes, reads } = context;
+
+  /** Brings the folder's rows at these paths up to date, and checks the paths. Nothing has changed if it throws. */
+  const prepare = async ({ group_id, paths: given, timeout_ms }: OfPaths, signal: AbortSignal) => {
+    await folders.active();
+    const { engine } = modes.requireReceiver(group_id);
+    const waiting = { signal, timeoutMs: timeout_ms ?? COMMAND_MS_DEFAULT };
+    const paths = [...new Set(given)].filter(
+      (path, _, all) => !all.some((other) => other !== path && isBelow(path, other)),
+    );
+    await Promise.all(paths.map((path) => engine.refresh(path)));
+    await untilCurrent(engine, waiting);
+    for (const path of given) requireEntry(engine, path);
+    return { engine, paths, waiting };
+  };
+
+  return {
+    pin: async ({ detach, ...request }, { signal }) => {
+      const { engine, paths, waiting } = await prepare(request, signal);
+      for (const path of paths) requireSynced(engine, path);
+      const { missing } = totalsAt(engine, paths);
+      const room = await roomAt(engine.record.path);
+      if (room !== null && missing > room) {
+        throw new MtError(
+          'DISK_FULL',
+          `${paths.length === 1 ? paths[0] || request.group_id : 'That'} does not fit: it needs ${formatSize(missing)}, and the disk has room for ${formatSize(room)}`,
+          `Pin a part of it, make room with mt free, or read it with mt mount. See the sizes: mt ls ${request.group_id} /`,
+        );
+      }
+      await modes.select(request.group_id, (before) => paths.reduce(withSelected, before));
+      if (!detach) await untilFetched(engine, paths, waiting);
+      return { ...totalsAt(engine, paths), missing };
+    },
+    free: async (request, { signal }) => {
+      const { engine, paths, waiting } = await prepare(request, signal);
+      const freeing = new Freeing(engine, paths);
+      await modes.select(request.group_id, (before) => paths.reduce(withDeselected, before));
+      await engine.letLeave(paths);
+      await freeing.untilDecided(waiting);
+      return freeing.report();
+    },
+    list_sizes: ({ timeout_ms, ...request }, { signal }) => {
+      const timeoutMs = timeout_ms ?? COMMAND_MS_DEFAULT;
+      const tree = reads.tree({ groupId: request.group_id, revision: null, timeoutMs });
+      return listSizes({ ...context, tree }, request, { timeoutMs, signal });
+    },
+    count_copies: ({ group_id, ...rest }, { signal }) =>
+      client.read('directory_totals', { group_id, path: '' }, waitOf(rest, signal)),
+    preview_fetch: async ({ group_id, path, selection, ...rest }, { signal }) => {
+      await folders.active();
+      const wanted = selection ?? folders.receiver(group_id)?.record.selection ?? EVERYTHING;
+      return await previewFetch(client, { group_id, path, selection: wanted }, waitOf(rest, signal));
+    },
+  };
+}
+
+/** A folder that is paused or offline goes by what it knows. */
+async function untilCurrent(engine: Engine, waiting: Waiting): Promise<void> {
+  const { view } = engine;
+  const standstill = new Standstill(waiting);
+  do await nextRest(engine, waiting);
+  while (!view.isFeedCurrent && !view.trackerError && !engine.record.isPaused && !standstill.hasLasted(true));
+}
+
+/** @throws MtError NO_SUCH_FILE; INVALID_ARGUMENT for a path inside a bundle. */
+function requireEntry({ view, record }: Engine, path: string): void {
+  const { local, remote } = view.rows.get(path);
+  if (path === '' || local || remote) return;
+  for (let above = parentOf(path); above !== ''; above = parentOf(above)) {
+    const row = view.rows.get(above);
+    if (row.state === 'ignored') throw ignoredError(path, row.marks.rule);
+    if (row.remote?.kind !== 'bundle') continue;
+    const message = `${above} was shared as one item, so a computer has all of it or nothing`;
+    throw new MtError('INVALID_ARGUMENT', message, `Name ${above}, or read a part of it with mt cat.`);
+  }
+  throw noSuchPath(record.groupId, path);
+}
+
+function requireSynced({ view }: Engine, path: string): void {
+  const { state, marks } = view.rows.get(path);
+  if (path !== '' && state === 'ignored') throw ignoredError(path, marks.rule);
+}
+
+function ignoredError(path: string, rule = ''): MtError {
+  return new MtError(
+    'INVALID_ARGUMENT',
+    `${path} is ignored here, by the rule ${rule}`,
+    'See the rules with: mt ignore',
+  );
+}

@@ -1,0 +1,105 @@
+// `mt free`: reports what became of the files at paths that were taken from the selection. It removes nothing itself. The engine evicts
+// them on fresh proof, like any deselected file, and goes on trying after the answer.
+import { parentOf } from '../../codec/group-path.ts';
+import type { Freed } from '../../codec/space-api.ts';
+import { hasContent, type Row } from '../folder/core/entries.ts';
+import { isSelected } from '../folder/core/selection.ts';
+import { IN_PROGRESS } from '../folder/core/states.ts';
+import type { Engine } from '../folder/engine/engine.ts';
+import { PRIVATE_DIRECTORY } from '../folder/rules/ignore.ts';
+import { nextRest, rowsAt, Standstill, type Waiting } from './progress.ts';
+
+/** As many as a folder's status names. */
+const KEPT_NAMED_MAX = 100_000;
+
+const REASONS = {
+  paused: 'The folder is paused. It leaves after --resume',
+  offline: 'No tracker answers, so no other copy can be confirmed. It leaves once one is',
+  held: 'The guard holds its change back',
+  ignored: (rule: string): string => `It is ignored (${rule}), and only files that sync can be freed`,
+  selected: 'It was changed or selected again meanwhile',
+  pending: 'It leaves once it is in sync, and another computer has confirmed its copy',
+  evicted: 'It has left the folder, and stays in the archive until another computer confirms its copy again',
+  earlier: 'It has left the folder. The group has a newer version or none, so this one stays in the archive for undo',
+} as const;
+
+export class Freeing {
+  readonly #engine: Engine;
+  readonly #paths: readonly string[];
+  /** By path, the files that were in the folder at the start. */
+  readonly #before = new Map<string, { readonly size: number; readonly content: string | null }>();
+
+  /** Make it before the selection changes. */
+  constructor(engine: Engine, paths: readonly string[]) {
+    this.#engine = engine;
+    this.#paths = paths;
+    for (const { path, local } of rowsAt(engine, paths)) {
+      if (hasContent(local)) this.#before.set(path, { size: local!.size, content: local!.content });
+      else if (local?.kind === 'unsettled') this.#addUnhashed(path);
+    }
+  }
+
+  /** @throws MtError CANCELLED, NEEDS_ATTENTION */
+  async untilDecided(waiting: Waiting): Promise<void> {
+    const engine = this.#engine;
+    const standstill = new Standstill(waiting);
+    for (;;) {
+      await nextRest(engine, waiting);
+      if (engine.record.isPaused) return;
+      const archived = this.#hasRowInProgress() ? null : engine.view.evictions((path) => this.#before.has(path));
+      if (archived === 'none') return;
+      if (standstill.hasLasted(engine.view.trackerError !== null || archived === 'waiting')) return;
+    }
+  }
+
+  report(): Freed {
+    const { view } = this.#engine;
+    const kept: Freed['kept'] = [];
+    let [freed, files] = [0, 0];
+    for (const row of rowsAt(this.#engine, this.#paths)) {
+      const reason = this.#whyKept(row);
+      if (reason !== null) kept.push({ path: row.path, reason });
+    }
+    for (const [path, { size, content }] of this.#before) {
+      const { local, remote } = view.rows.get(path);
+      if (local) continue;
+      const fate = view.archivedFate(path, content);
+      if (fate !== null) kept.push({ path, reason: fate === 'evicted' ? REASONS.evicted : REASONS.earlier });
+      // Without a remote entry, somebody has moved or deleted it.
+      else if (remote) [freed, files] = [freed + size, files + 1];
+    }
+    const more = kept.length - KEPT_NAMED_MAX;
+    return { freed, files, kept: kept.slice(0, KEPT_NAMED_MAX), ...(more > 0 && { kept_more: more }) };
+  }
+
+  #addUnhashed(path: string): void {
+    try {
+      const stat = this.#engine.view.stat(path);
+      if (stat?.kind === 'file') this.#before.set(path, { size: stat.size, content: null });
+    } catch {
+      // The scan reports it as a problem, and it is then named as kept.
+    }
+  }
+
+  #hasRowInProgress(): boolean {
+    if (!IN_PROGRESS.some((state) => this.#engine.view.rows.has(state))) return false;
+    for (const { state } of rowsAt(this.#engine, this.#paths)) if (IN_PROGRESS.includes(state)) return true;
+    return false;
+  }
+
+  /** @returns null if the disk has no file at this path, or an ignored directory above it is named. */
+  #whyKept({ path, local, state, problem, marks }: Row): string | null {
+    const { view, record } = this.#engine;
+    if (!local || path === PRIVATE_DIRECTORY) return null;
+    if (state === 'ignored' || local.kind === 'ignored') {
+      const isNamedAbove = !this.#paths.includes(path) && view.rows.get(parentOf(path)).state === 'ignored';
+      return isNamedAbove ? null : REASONS.ignored(marks.rule ?? local.note);
+    }
+    if (local.kind === 'directory') return null;
+    if (record.isPaused) return REASONS.paused;
+    if (state === 'held') return REASONS.held;
+    if (state === 'problem') return problem!.message;
+    if (view.trackerError) return REASONS.offline;
+    return marks.deselected === 'stays' || isSelected(path, record.selection) ? REASONS.selected : REASONS.pending;
+  }
+}

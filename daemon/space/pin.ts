@@ -1,0 +1,60 @@
+// `mt pin`: adds paths to a folder's selection, and waits until the folder has them. The engine does the fetching.
+import { MtError } from '../../codec/errors.ts';
+import { hasContent, isSame, needsPerson, type Row } from '../folder/core/entries.ts';
+import { isSelected } from '../folder/core/selection.ts';
+import type { Engine } from '../folder/engine/engine.ts';
+import { nextRest, rowsAt, Standstill, type Waiting } from './progress.ts';
+
+/** The group's files at these paths, and the bytes of those that the folder lacks. */
+export function totalsAt(engine: Engine, paths: readonly string[]): { files: number; size: number; missing: number } {
+  const totals = { files: 0, size: 0, missing: 0 };
+  for (const { local, remote, state } of rowsAt(engine, paths)) {
+    if (state === 'ignored' || !hasContent(remote)) continue;
+    totals.files++;
+    totals.size += remote!.size;
+    if (!local) totals.missing += remote!.size;
+  }
+  return totals;
+}
+
+/** @throws MtError NEEDS_ATTENTION, NO_SEEDERS, CANCELLED. The paths stay selected. */
+export async function untilFetched(engine: Engine, paths: readonly string[], waiting: Waiting): Promise<void> {
+  const { view } = engine;
+  const { groupId } = engine.record;
+  const advice = `It arrives by itself when it can. See the folder's status: mt sync ${groupId}`;
+  const standstill = new Standstill(waiting);
+  for (;;) {
+    await nextRest(engine, waiting);
+    const dropped = paths.find((path) => path !== '' && !isSelected(path, engine.record.selection));
+    if (dropped) throw new MtError('CANCELLED', `${dropped} is no longer being fetched`);
+    const lacking = lackingRow(engine, paths);
+    if (engine.record.isPaused) {
+      if (totalsAt(engine, paths).missing === 0) return;
+      const resume = `To continue: mt sync ${groupId} --resume`;
+      throw new MtError('NEEDS_ATTENTION', `The folder is paused, so ${paths[0] || groupId} waits`, resume);
+    }
+    if (lacking === null && view.isFeedCurrent) return;
+    const isOverQuota = lacking?.state === 'deferred' && !engine.isPlanning;
+    if (lacking && (isOverQuota || (lacking.problem && needsPerson(lacking.problem)))) {
+      const why = lacking.problem?.message ?? "There is no room for it within the folder's quota";
+      throw new MtError('NEEDS_ATTENTION', `${lacking.path}: ${why}`, advice);
+    }
+    const obstacle = lacking?.problem?.message ?? view.trackerError?.message;
+    if (standstill.hasLasted(obstacle !== undefined))
+      throw new MtError('NO_SEEDERS', `${lacking?.path || paths[0] || groupId}: ${obstacle}`, advice);
+  }
+}
+
+/** A row that the folder lacks: one that is under way if there is any, otherwise a blocked one. */
+function lackingRow(engine: Engine, paths: readonly string[]): Row | null {
+  let blocked: Row | null = null;
+  for (const row of rowsAt(engine, paths)) {
+    const { base, local, remote, state } = row;
+    if (remote === null || state === 'synced' || state === 'ignored') continue;
+    // A change of the user's that cannot be published yet is no reason to wait.
+    if (state === 'held' || (state === 'problem' && local && isSame(base?.remote, remote))) continue;
+    if (state !== 'deferred' && !row.problem) return row;
+    blocked ??= row;
+  }
+  return blocked;
+}
