@@ -94,6 +94,8 @@ export const folderApi = {
       path: v.string(),
       guard: v.boolean(),
       released: v.nullable(holdSchema),
+      /** The edited and new files that `undo` moves to the archive, the latest edit first. */
+      archived: v.optional(v.array(v.string())),
       held: v.boolean(),
     }),
   ),

@@ -36,7 +36,7 @@ In a group made with --team, every member may edit every file. Otherwise only a 
 
 --only, --skip and --all replace this computer's selection; mt pin and mt free change a part of it. Deselected files leave this disk, but not the group. Unpublished changes and last copies stay.
 
-The guard stops publishing when this computer deletes or overwrites at least 100 files and a third of the folder within ten minutes. --confirm publishes the held changes. --undo fetches the group's versions, and moves the changed and new files to the archive for 30 days. The guard is on by default in a team group.
+The guard stops publishing when this computer deletes or overwrites at least 100 files and a third of the folder within ten minutes. --confirm publishes the held changes. --undo fetches the group's versions, and moves the changed and new files to the archive for 30 days; a reader can use it without a hold. The guard is on by default in a team group.
 
 Before the first sync of a directory that has files, it says how many will go to how many people, and asks. If the group does not fit on the disk, it says so and offers a selection.
 

@@ -5,16 +5,24 @@ import type { Result } from '../../codec/rpc.ts';
 import { escapeForTerminal } from './escape.ts';
 import { plural } from './numbers.ts';
 
+const NAMED_MAX = 20;
+
 export function guardReport(action: 'on' | 'off' | 'confirm' | 'undo', answer: Result<ControlApi, 'guard'>): string {
-  const { group_id, released, held } = answer;
+  const { group_id, released, held, archived = [] } = answer;
   const where = escapeForTerminal(answer.path);
   const publishing = released ? [`Publishing the held changes (${heldChanges(released)}).`] : [];
   if (action === 'on' || action === 'off') return [`The guard of ${where} is ${action}.`, ...publishing].join('\n');
+  if (!released && archived.length > 0)
+    return [
+      `Undoing your changes. To wait for the group's files: mt wait ${group_id}`,
+      ...archivedLines(group_id, archived),
+    ].join('\n');
   if (!released) return `Nothing is held in ${where}.`;
   if (action === 'confirm') return publishing.join('\n');
   const { overwritten, added, published, revision } = released;
   const lines = [`Undoing the held changes (${heldChanges(released)}). To wait for the files: mt wait ${group_id}`];
-  if (overwritten + added > 0)
+  if (archived.length > 0) lines.push(...archivedLines(group_id, archived));
+  else if (answer.archived === undefined && overwritten + added > 0)
     lines.push(`Changed and new files move to the archive for 30 days. To list them: mt sync ${group_id}`);
   if (published > 0) {
     const count = plural(published, 'deletion or overwrite was', 'deletions and overwrites were');
@@ -22,4 +30,14 @@ export function guardReport(action: 'on' | 'off' | 'confirm' | 'undo', answer: R
   }
   if (held) lines.push('Files are still changing, so the hold continues. Stop what changes them, and undo again.');
   return lines.join('\n');
+}
+
+function archivedLines(groupId: string, paths: readonly string[]): string[] {
+  const more = paths.length - NAMED_MAX;
+  return [
+    `${plural(paths.length, 'edited or new file moves', 'edited or new files move')} to the archive for 30 days:`,
+    ...paths.slice(0, NAMED_MAX).map((path) => `  ${escapeForTerminal(path)}`),
+    ...(more > 0 ? [`  and ${more} more, which were written earlier`] : []),
+    `To get one back, copy it from the place that this lists: mt sync ${groupId}`,
+  ];
 }

@@ -24,8 +24,8 @@ export function guardHandlers({ folders, modes }: ControlContext): Pick<Handlers
         );
       }
       if (action === 'confirm' || action === 'undo') await settle(folder, signal);
-      const released = await folder.engine.guard(action);
-      return { group_id, path: folder.record.path, guard: guard.isOn, released, held: guard.isHolding };
+      const answer = await folder.engine.guard(action);
+      return { group_id, path: folder.record.path, guard: guard.isOn, ...answer, held: guard.isHolding };
     },
   };
 }

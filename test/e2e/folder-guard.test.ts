@@ -32,6 +32,8 @@ runSideBySide('the guard', [
       const content = { ...files(0, 110), plan: 'one' };
       const [a, b] = await scene.pair(content, { members: [cat, scene.bob] });
       a.remove('docs');
+      // A new file that is quiet before the deletion is would be published before the hold begins.
+      await a.untilStatus('held');
       a.write({ note: 'new' });
       assert.equal(await heldIn(a), [110, 0, 1, 0]);
       await cat.program.kill();
@@ -64,7 +66,10 @@ runSideBySide('the guard', [
       a.rename('moved', 'elsewhere');
       a.write({ plan: 'encrypted plan', 'elsewhere/0.txt': 'encrypted in a renamed directory' });
       await heldIn(a);
-      await a.ok('sync', '--undo');
+      assert.match(
+        (await a.member.mt('sync', a.group, '--undo')).stdout,
+        /112 edited or new files.*\n(.*\n)? {2}plan\n/,
+      );
       await expectEverywhere([a, b], content);
       assert.equal(await b.listed('--removed'), []);
       assert.is((await b.versionsOf('plan')).length, 1);

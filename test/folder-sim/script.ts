@@ -72,6 +72,7 @@ export interface Script {
 export function scripted(
   content: Record<string, string>,
   body: (script: Script) => Promise<void>,
+  guardWeight = 1,
 ): () => Promise<void> {
   return async () => {
     const disks = Array(3).fill({ ignoresCase: false, hasHardLinks: true });
@@ -80,7 +81,7 @@ export function scripted(
       third: 'two-way',
       hasRules: false,
       theme: '',
-      guardWeight: 1,
+      guardWeight,
       disks,
       actions: [],
     });

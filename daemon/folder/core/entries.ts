@@ -69,6 +69,8 @@ export interface Marks {
   readonly spelling?: string | undefined;
   /** Found by a safe first sync: it may be an old copy, so the trackers are asked before it is published. */
   readonly unverified?: true | undefined;
+  /** Found by a first scan, so it is no new file to the guard. */
+  readonly preexisting?: true | undefined;
   /** The trackers confirmed that it is an old copy, or the user has undone the change. */
   readonly outdated?: true | undefined;
   /** Superseded remote entries. A run that crashed may have installed one without recording it. */

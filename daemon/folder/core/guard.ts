@@ -2,7 +2,16 @@
 // change into something to fetch. It is pure; engine/guard.ts applies it.
 
 import { GUARD_FILES_MIN, GUARD_SHARE_DIVISOR } from '../../../codec/folder-api.ts';
-import { assumedRemote, hasContent, isSame, type Local, lastingMarks, type Row, type TreeView } from './entries.ts';
+import {
+  assumedRemote,
+  hasContent,
+  isSame,
+  isSameFile,
+  type Local,
+  lastingMarks,
+  type Row,
+  type TreeView,
+} from './entries.ts';
 import { isRenamed } from './moves.ts';
 import { reconcile, unconfirmed } from './reconcile.ts';
 import type { Policy, Step } from './steps.ts';
@@ -57,6 +66,20 @@ export function destroys(row: Row, { op }: Step, view: TreeView): boolean {
   return local !== null || !sameInode(row, view).some((other) => isSame(other.local, base!.local));
 }
 
+/**
+ * Whether the row is a file that the user has added, or may turn out to be one. Each added file makes up for one deletion of its content: the
+ * group loses nothing if a copy stays, or if the file was not there ten minutes ago. A renamed file is none.
+ */
+export function isAddition({ path, base, local, remote, marks }: Row, view: TreeView): boolean {
+  if (!local?.inode || base || remote || marks.preexisting || marks.unshared) return false;
+  if (local.kind !== 'file' && local.kind !== 'unsettled') return false;
+  return !view.withInode(local.inode).some((other) => other.path !== path && isMovedFrom(other, local));
+}
+
+function isMovedFrom({ base, local }: Row, moved: Local): boolean {
+  return base !== null && isSameFile(base.local, moved) && local?.inode !== moved.inode;
+}
+
 /** The mark `confirmed`. It names the content, so a later change of the file is not covered. */
 export function confirmationOf({ local }: Row): string {
   return local?.content ?? '';
@@ -73,7 +96,10 @@ export function undone(row: Row, view: TreeView, policy: Policy): Pick<Row, 'bas
   const step = reconcile(row, view, policy);
   // Without a base, the group's attributes win.
   if (step.op === 'touch') return { base: null, marks };
-  const isExcluded = step.op === 'problem' || step.op === 'ignore' || (step.op === 'rest' && step.state === 'ignored');
+  const isRefused = step.op === 'problem' && policy.isReader === true && step.problem.code === 'FORBIDDEN';
+  if (isRefused && isSame(local, remote)) return { base: null, marks };
+  const isExcluded =
+    (step.op === 'problem' && !isRefused) || step.op === 'ignore' || (step.op === 'rest' && step.state === 'ignored');
   if (isExcluded || isSame(local, base?.local) || isSame(local, remote)) return null;
   return { base: { local, remote: assumedRemote(local) }, marks: { ...lastingMarks(marks), outdated: true } };
 }

@@ -252,14 +252,15 @@ export class Engine {
     return this.#turns.change(() => markCorrupt(this.#parts, row, manifest));
   }
 
-  /** @returns the hold that the action has answered. */
-  guard(action: 'on' | 'off' | 'confirm' | 'undo'): Promise<Hold | null> {
+  /** @returns the hold that the action has answered, and the files that an undo moves to the archive. */
+  guard(action: 'on' | 'off' | 'confirm' | 'undo'): Promise<{ released: Hold | null; archived: string[] }> {
     const { guard } = this.#parts;
     return this.#turns.change(async () => {
       const { hold } = guard;
       if (action === 'on' || action === 'off') guard.turn(action === 'on');
-      else if (hold) await guard[action]();
-      return action === 'on' ? null : hold;
+      if (action === 'confirm' && hold) await guard.confirm();
+      const archived = action === 'undo' && guard.isUndoable ? await guard.undo() : [];
+      return { released: action === 'on' ? null : hold, archived };
     });
   }
 

@@ -2,11 +2,12 @@
 // overwrite files. The hold is stored in the folder's database. core/guard.ts has the decisions.
 
 import { GUARD_FILES_MIN, GUARD_SHARE_DIVISOR, GUARD_WINDOW_MS, type Hold } from '../../../codec/folder-api.ts';
-import { hasContent, type Row } from '../core/entries.ts';
+import { hasContent, mtimeMsOf, type Row } from '../core/entries.ts';
 import {
   classify,
   confirmationOf,
   destroys,
+  isAddition,
   isMass,
   isUnsettled,
   undone,
@@ -19,12 +20,14 @@ import { UNPUBLISHED } from '../core/states.ts';
 import type { Step } from '../core/steps.ts';
 import { rebase } from './apply/rebase.ts';
 import { Strays } from './scan/strays.ts';
+import { RecentAdditions } from './store/recent-additions.ts';
 import { RecentChanges } from './store/recent-changes.ts';
 import type { Workspace } from './workspace.ts';
 
 export class Guard {
   readonly #space: Workspace;
   readonly #recent: RecentChanges;
+  readonly #additions: RecentAdditions;
   readonly #weight: number;
   /** null: the disk or the policy has changed since the last review. Publishing only moves files from `pending` to `published`. */
   #verdict: Exclude<Verdict, 'hold'> | null = null;
@@ -35,6 +38,7 @@ export class Guard {
   constructor(space: Workspace) {
     this.#space = space;
     this.#recent = new RecentChanges(space.db);
+    this.#additions = new RecentAdditions(space.db);
     this.#weight = space.ports.guardWeight ?? 1;
   }
 
@@ -45,6 +49,12 @@ export class Guard {
 
   get isHolding(): boolean {
     return this.#space.db.progress.heldAtMs !== undefined;
+  }
+
+  /** A reader's changes are never published, so they can be undone without a hold. */
+  get isUndoable(): boolean {
+    const { db, record } = this.#space;
+    return this.isHolding || (db.progress.settings?.reader === true && record.mode === 'two-way');
   }
 
   get hold(): Hold | null {
@@ -64,8 +74,9 @@ export class Guard {
     if (this.isHolding || !this.#isActive()) return;
     const { clock, db } = this.#space;
     const nowMs = clock.wallMs();
-    if (this.#verdict === null || this.#addedCount > 0)
-      this.#recent.advance({ fromMs: nowMs - GUARD_WINDOW_MS, toMs: nowMs + GUARD_WINDOW_MS }, this.#addedCount);
+    const window = { fromMs: nowMs - GUARD_WINDOW_MS, toMs: nowMs + GUARD_WINDOW_MS };
+    if (this.#verdict === null || this.#addedCount > 0) this.#recent.advance(window, this.#addedCount);
+    if (this.#verdict === null) this.#additions.expire(window);
     this.#addedCount = 0;
     const verdict = this.#verdict ?? (await this.#judge());
     if (verdict === 'hold') db.progress.heldAtMs = Math.floor(nowMs);
@@ -86,7 +97,11 @@ export class Guard {
   onPublishing(row: Row, step: Step): void {
     if (!this.#isActive()) return;
     if (step.op === 'put' && !row.remote) this.#addedCount++;
-    if (destroys(row, step, this.#space.trees)) this.#queued.set(row.path, !hasContent(row.local));
+    const { trees, clock } = this.#space;
+    if (step.op === 'put' && isAddition(row, trees)) this.#additions.add(row.path, row.local!.content, clock.wallMs());
+    if (!destroys(row, step, trees)) return;
+    if (row.local || !this.#additions.spendOn(row.path, row.remote!.content))
+      this.#queued.set(row.path, !hasContent(row.local));
   }
 
   /** Judges the steps that the next commit really contains, whatever the review has foreseen. @returns false if it holds them. */
@@ -138,8 +153,11 @@ export class Guard {
     this.#release();
   }
 
-  /** Gives up every unpublished change. The hold stays while files are unsettled, because whatever changes them may still be running. */
-  async undo(): Promise<void> {
+  /**
+   * Gives up every unpublished change, also one that a reader may not publish. The hold stays while files are unsettled, because whatever
+   * changes them may still be running. @returns the files that move to the archive, the latest edit first.
+   */
+  async undo(): Promise<string[]> {
     const space = this.#space;
     const { trees, policy } = space;
     // With its base at the new path, a renamed entry looks as if the group had moved it to the old one.
@@ -150,13 +168,18 @@ export class Guard {
       rebase(trees, move.from, row.path);
     });
     let isChanging = false;
-    await this.#forEach(trees.unpublished(), (row) => {
+    const archived: Row[] = [];
+    const refused = policy.isReader ? trees.withProblem().filter(({ state }) => state === 'problem') : [];
+    await this.#forEach([...trees.unpublished(), ...refused.map(({ path }) => path)], (row) => {
       isChanging ||= isUnsettled(row);
       const change = undone(row, trees, policy);
+      if (change?.marks.outdated && hasContent(row.local)) archived.push(row);
       if (change && row.local) space.relyOn(space.diskPath(row.path), row.local.kind === 'file');
       if (change) trees.update(row.path, { ...change, state: 'dirty' });
     });
     if (!isChanging) this.#release();
+    const writtenAt = ({ local }: Row): number => (local!.kind === 'file' ? mtimeMsOf(local!) : 0);
+    return archived.sort((a, b) => writtenAt(b) - writtenAt(a)).map(({ path }) => path);
   }
 
   #isActive(): boolean {
@@ -176,12 +199,35 @@ export class Guard {
     if (!isMass(countMax * weight, files)) return 'publish';
     const strays = new Strays(this.#space);
     const tally = { published: recent.files * weight, pending: 0, unsettled: 0, files };
+    const offset = await this.#readOffsets();
     await this.#forEach(trees.changedHere(), (row) => {
-      const kind = !row.local && strays.has(row.base!.local) ? null : classify(row, trees, policy);
+      let kind = !row.local && strays.has(row.base!.local) ? null : classify(row, trees, policy);
+      if (kind === 'pending' && !row.local) kind = offset(row);
       if (kind) tally[kind] += weight;
       if (kind && this.#recent.has(row.path)) tally.published -= weight;
     });
     return verdictOf(tally);
+  }
+
+  /** @returns how each deletion in turn counts, after the added files have made up for theirs. One that is not hashed yet may be a copy. */
+  async #readOffsets(): Promise<(deleted: Row) => 'pending' | 'unsettled' | null> {
+    const { trees } = this.#space;
+    const balance = new Map<string, number>();
+    const balanceOf = (hash: string): number => balance.get(hash) ?? this.#additions.count(hash);
+    let unsettledCount = 0;
+    await this.#forEach(trees.unpublished(), (row) => {
+      if (!isAddition(row, trees)) return;
+      if (isUnsettled(row)) unsettledCount++;
+      else if (hasContent(row.local)) balance.set(row.local!.content, balanceOf(row.local!.content) + 1);
+    });
+    return ({ path, remote }) => {
+      const hash = remote!.content;
+      if (this.#additions.isSpentOn(path, hash)) return null;
+      const left = balanceOf(hash);
+      if (left === 0) return unsettledCount-- > 0 ? 'unsettled' : 'pending';
+      balance.set(hash, left - 1);
+      return null;
+    };
   }
 
   #release(): void {

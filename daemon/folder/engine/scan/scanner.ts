@@ -169,6 +169,7 @@ export class Scanner {
           corrupt: undefined,
           deselected: this.#deselected(row, local),
           ...(isUnverified && { unverified: true }),
+          ...(!row.base && this.#space.db.progress.firstScan !== null && { preexisting: true }),
         }
       : marksOfMissing(row);
     trees.update(row.path, { local, marks, state: 'dirty' });

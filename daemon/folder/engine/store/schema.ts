@@ -85,6 +85,16 @@ const VERSION_2 = `
   -- These columns are null in a synced row. All other rows are written anew when they are next reconciled.
   UPDATE entries SET state = 'dirty', woken = 1 WHERE state <> 'synced';
 
+  -- The files that this computer has added within the guard's window.
+  CREATE TABLE recent_additions (
+    path     TEXT PRIMARY KEY,
+    content  INTEGER NOT NULL, -- the first 48 bits of its hash
+    at       INTEGER NOT NULL, -- Unix ms
+    spent_on TEXT              -- the deleted file that it has made up for
+  ) STRICT, WITHOUT ROWID;
+  CREATE INDEX recent_additions_by_content ON recent_additions (content, spent_on);
+  CREATE INDEX recent_additions_by_age ON recent_additions (at);
+
   ALTER TABLE manifests ADD COLUMN members TEXT; -- of a bundle in a two-way folder: JSON, the hash of each of its files
 
   ALTER TABLE archive ADD COLUMN orphan INTEGER; -- 1: the trackers cannot restore it
