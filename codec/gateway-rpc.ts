@@ -197,6 +197,8 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
         now: countSchema,
         seen: ipAddressSchema,
         gateway_url: v.nullable(gatewayUrlSchema),
+        /** Changes whenever content is purged in any group. */
+        purge_index: countSchema,
         trackers: v.array(v.strictObject({ number: countSchema, address: addressSchema })),
         spools: v.array(v.strictObject({ user_id: idSchema, online: v.boolean() })),
       }),
@@ -217,6 +219,7 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
           v.strictObject({
             retired_at: v.nullable(countSchema),
             pinned: v.boolean(),
+            purged: v.boolean(),
             copies: countSchema,
             /** Current files that the spool holds with this content. */
             paths: v.array(groupPathSchema),

@@ -4,6 +4,7 @@ import { fileNameOfPath, parentOf } from '../../codec/group-path.ts';
 import type { KeptContent, PurgeItem, PurgeVerdict } from '../../codec/purge-rpc.ts';
 import { toHex } from './bytes.ts';
 import { memberOf } from './files.ts';
+import { endPurgedLinks } from './gateway/links.ts';
 import { requireSession } from './guards.ts';
 import { pastMarkOf } from './past-contents.ts';
 import { planPurge, twinOutside } from './purge-plan.ts';
@@ -34,6 +35,7 @@ export const purgeRules = {
     const about = { ...placeOf({ group, name, hidden: isHiddenName(name) }), user_id: daemon.user.id };
     if (payload.from === null) tx.emit({ type: 'path_purged', ...about });
     tx.emit({ type: 'contents_purged', group_id: group.id });
+    endPurgedLinks(tx, group, payload.path);
     return { files, versions, next };
   },
 } satisfies Partial<Rules>;

@@ -40,6 +40,7 @@ export const TABLE = {
   link: 50,
   linkPolicy: 51,
   gatewayUrl: 52,
+  lastPurge: 53,
   exclusion: 60,
   retirement: 61,
 } as const;

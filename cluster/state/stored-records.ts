@@ -7,7 +7,7 @@ import { Client, FAILURE_KINDS, Failures, StoredReply } from './caller-records.t
 import { addRetirement } from './computers.ts';
 import { addDay, Day } from './expiry.ts';
 import { addFolder } from './folders.ts';
-import { GATEWAY_SESSION_KINDS, GatewayUrl, Link, LinkPolicy } from './gateway/records.ts';
+import { GATEWAY_SESSION_KINDS, GatewayUrl, LastPurge, Link, LinkPolicy } from './gateway/records.ts';
 import { addIgnoreRule } from './ignore-rules.ts';
 import { addJob, JOB_KINDS, Job } from './jobs.ts';
 import { addKeeper, Keeper } from './keepers.ts';
@@ -300,6 +300,9 @@ export const RECORD_LOADERS: readonly Loader[] = [
     const policy = new LinkPolicy(group, known(linkMakersSchema.options.find((one) => one === makers)));
     return added(policy, (one) => state.gateway.setPolicy(one));
   }),
+  loader(TABLE.lastPurge, ['count'], ({ state }, [, index]) =>
+    added(new LastPurge(index), (one) => state.gateway.setLastPurge(one)),
+  ),
   loader(TABLE.gatewayUrl, ['text'], ({ state }, [, url]) =>
     added(new GatewayUrl(url), (one) => state.gateway.setUrl(one)),
   ),

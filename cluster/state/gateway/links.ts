@@ -2,7 +2,7 @@
 //
 //   made ──revoked; its time is over; its maker may no longer make links; its content is purged──▶ gone
 import { MtError } from '../../../codec/errors.ts';
-import { fileNameOfPath } from '../../../codec/group-path.ts';
+import { fileNameOfPath, isBelow } from '../../../codec/group-path.ts';
 import { printable } from '../../../codec/ids.ts';
 import { LINKS_PER_GROUP_MAX, LINKS_PER_USER_MAX } from '../../../codec/limits.ts';
 import { LINK_ID_LENGTH, type LinkMode } from '../../../codec/link-api.ts';
@@ -17,7 +17,7 @@ import type { Group, User } from '../records.ts';
 import type { State } from '../state.ts';
 import type { Rules, Transaction } from '../transaction.ts';
 import type { LinkEnd } from '../types.ts';
-import { GatewayUrl, Link, LinkPolicy } from './records.ts';
+import { GatewayUrl, LastPurge, Link, LinkPolicy } from './records.ts';
 
 export const linkRules = {
   create_link(tx, { group_id, path, mode, life_ms, password, ...link }) {
@@ -93,10 +93,20 @@ export function endForfeitedLinks(tx: Transaction): void {
   const { state } = tx;
   for (const event of [...tx.events]) {
     if (event.type === 'group_ended') state.gateway.setPolicy(new LinkPolicy(event.group_id, 'members'));
+    if (event.type === 'group_ended' && state.gateway.url !== null) state.gateway.setLastPurge(new LastPurge(tx.index));
     if (!CHANGES_OF_RIGHTS.has(event.type) || !('group_id' in event)) continue;
     for (const link of state.gateway.linksIn(event.group_id!)) {
       if (!mayLink(state, link.terms.group, link.terms.maker)) endLink(tx, link, 'forfeited');
     }
+  }
+}
+
+/** A link must not show whatever takes the purged path's name later. */
+export function endPurgedLinks(tx: Transaction, group: Group, purged: string): void {
+  const { gateway } = tx.state;
+  gateway.setLastPurge(new LastPurge(tx.index));
+  for (const link of gateway.linksIn(group.id)) {
+    if (link.terms.path === purged || isBelow(link.terms.path, purged)) endLink(tx, link, 'purged');
   }
 }
 

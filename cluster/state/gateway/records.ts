@@ -86,6 +86,19 @@ export class GatewayUrl implements StateRecord {
   }
 }
 
+/** The log index at which content was last purged, or a group ended. A gateway empties its cache when it changes. There is one at most. */
+export class LastPurge implements StateRecord {
+  readonly index: number;
+
+  constructor(index: number) {
+    this.index = index;
+  }
+
+  row(): Row {
+    return [TABLE.lastPurge, this.index];
+  }
+}
+
 const byId: Compare<Link, string> = ({ terms }, id) => compareText(terms.id, id);
 const byLinkEnd: Compare<Link, Link> = ({ terms: a }, { terms: b }) => a.endsAt - b.endsAt || compareText(a.id, b.id);
 const bySessionEnd: Compare<Session, Session> = (a, b) =>
@@ -104,6 +117,7 @@ export class GatewayRecords {
   /** By the gateway's key. */
   readonly #spools = new Map<string, readonly Session[]>();
   #url: GatewayUrl | null = null;
+  #lastPurge: LastPurge | null = null;
 
   constructor(records: RecordStore) {
     this.#records = records;
@@ -117,6 +131,16 @@ export class GatewayRecords {
     if (this.#url) this.#records.delete(this.#url);
     this.#url = url;
     if (url) this.#records.insert(url);
+  }
+
+  get purgeIndex(): number {
+    return this.#lastPurge?.index ?? 0;
+  }
+
+  setLastPurge(purge: LastPurge): void {
+    if (this.#lastPurge) this.#records.delete(this.#lastPurge);
+    this.#lastPurge = purge;
+    this.#records.insert(purge);
   }
 
   makersIn(groupId: string): LinkMakers {

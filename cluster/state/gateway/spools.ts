@@ -8,6 +8,7 @@ import { toHex } from '../bytes.ts';
 import { isBarred, requireGroup, requireMember } from '../guards.ts';
 import { isProven, release, shareWhole, unheldWith } from '../holding.ts';
 import { locateHolders } from '../proof-queries.ts';
+import { checkPurged } from '../purge.ts';
 import { type Group, Session, type User } from '../records.ts';
 import type { State } from '../state.ts';
 import type { Rules, Transaction } from '../transaction.ts';
@@ -97,10 +98,20 @@ export function checkSpooled(state: State, fingerprint: string, params: OfSpool 
   const actor = delegateOf(daemon.user, fingerprint);
   const { retired_at, pinned } = checkContents(state, actor, params);
   const { index, copies, holders } = locateHolders(state, actor, params);
+  const { verdicts } = checkPurged(state, actor, {
+    ...params,
+    items: params.hashes.map((hash) => ({ hash: Uint8Array.from(hash), path: null })),
+  });
   const contents = params.hashes.map((hash, at) => {
     const held = [...filesWith(state, group, toHex(hash))].filter((file) => !file.retired && file.sharers.has(daemon));
     const paths = held.slice(0, SPOOLED_PATHS_MAX).map(({ path }) => path);
-    return { retired_at: retired_at[at] as number | null, pinned: pinned[at]!, copies: copies[at]!, paths };
+    return {
+      retired_at: retired_at[at] as number | null,
+      pinned: pinned[at]!,
+      purged: verdicts[at]!.purged,
+      copies: copies[at]!,
+      paths,
+    };
   });
   const computers = holders.filter(({ peer }) => !findSpool(state, peer.fingerprint, peer.user_id));
   return { index, contents, holders: computers.map(({ peer, items }) => ({ peer, items })), epoch: group.epoch };

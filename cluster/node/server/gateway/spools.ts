@@ -77,7 +77,14 @@ const heartbeat: Handler<'gateway_heartbeat'> = async (context, caller, { addres
     return { user_id: spool.daemon.user.id, online };
   });
   const now = context.medianClock.nowMs();
-  return { now, seen: caller.seen, gateway_url: gateway.url, trackers: context.members(), spools };
+  return {
+    now,
+    seen: caller.seen,
+    gateway_url: gateway.url,
+    purge_index: gateway.purgeIndex,
+    trackers: context.members(),
+    spools,
+  };
 };
 
 const check: Handler<'check_spooled'> = async (context, caller, params, { timeoutMs }) => {
