@@ -1,13 +1,9 @@
 // The composition root. It builds one daemon bottom-up: data directory, identity, trust, tracker client, outbox,
 // shares, data plane, session, control socket. A lower part reaches a higher one only through a callback.
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
-import { MtError } from '../codec/errors.ts';
 import type { TlsIdentity } from '../codec/identity.ts';
 import { type Address, formatAddress } from '../codec/ids.ts';
-import { parseTrackerInfo, type TrackerInfo } from '../codec/tracker-info.ts';
-import { decodeText } from '../codec/typed-text.ts';
 import packageJson from '../package.json' with { type: 'json' };
 import type { ControlContext } from './control/context.ts';
 import { ControlServer } from './control/server.ts';
@@ -20,6 +16,7 @@ import { Folders } from './folder/service/folders.ts';
 import { Modes } from './folder/service/modes.ts';
 import type { DaemonArguments } from './process/arguments.ts';
 import { loadIdentity, openDataDir } from './process/data-dir.ts';
+import { readTrackerInfo } from './process/tracker-info-file.ts';
 import { OwnReads } from './reader/own-reads.ts';
 import { trackReachability } from './session/reachability.ts';
 import { Session } from './session/session.ts';
@@ -198,22 +195,6 @@ function startSharing(parts: SharingParts, closers: (() => unknown)[]) {
   });
   closers.push(() => folderScrubber.close());
   return { shares, uploads, maintenance, folderScrubber };
-}
-
-function readTrackerInfo(path: string): TrackerInfo {
-  let text: string;
-  try {
-    text = decodeText(readFileSync(path));
-  } catch (cause) {
-    const { code } = cause as NodeJS.ErrnoException;
-    throw new MtError(
-      'INVALID_TRACKER_INFO',
-      `The tracker info file ${path} cannot be read (${code ?? 'unknown error'})`,
-      'It must have the address of each tracker on a line of its own, as ip:port.',
-      { cause },
-    );
-  }
-  return parseTrackerInfo(text, path);
 }
 
 /** True if the daemon is unused, and neither a configuration file nor a service names its trackers. */

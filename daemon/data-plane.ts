@@ -9,7 +9,6 @@ import { MtError, notLoggedIn } from '../codec/errors.ts';
 import type { Address, FileRef } from '../codec/ids.ts';
 import type { PeerCall } from '../codec/reach.ts';
 import type { AdmissionLimits } from '../codec/service/admission.ts';
-import { PieceDisk } from './disk/piece-disk.ts';
 import type { PieceFile } from './disk/piece-file.ts';
 import { BatchFetcher } from './download/batch/fetcher.ts';
 import type { DownloadContext, FetchContext } from './download/context.ts';
@@ -25,15 +24,12 @@ import { PeerListener } from './peer/listener.ts';
 import { ReversalRequester } from './peer/nat/reversal-requester.ts';
 import { ReversalResponder } from './peer/nat/reversal-responder.ts';
 import { Serving } from './peer/serving.ts';
-import { UserFiles } from './pieces/user-shares.ts';
+import { closeResources, makeResources } from './peer/swarm/resources.ts';
 import { askForProof } from './proof/asker.ts';
 import type { Copy, Holder } from './proof/gather.ts';
 import { DownloadStore } from './store/download-store.ts';
 import type { Sqlite } from './store/store.ts';
-import { BackgroundLimiter } from './transfer/background-limiter.ts';
-import { BufferPool, PIECE_BUFFERS } from './transfer/buffer-pool.ts';
 import type { BatchRequest, StagedContent, StagingRequest } from './transfer/folder-ports.ts';
-import { Limiter } from './transfer/limiter.ts';
 import type {
   DataPlane,
   DataPlanePorts,
@@ -43,8 +39,6 @@ import type {
   FetchRequest,
   TransferLimits,
 } from './transfer/ports.ts';
-import { RateMeter } from './transfer/rate-meter.ts';
-import { SlotPool } from './transfer/slots.ts';
 
 export interface DataPlaneOptions {
   readonly ports: DataPlanePorts;
@@ -97,20 +91,7 @@ class PeerDataPlane implements DataPlane {
 
   constructor({ ports, listen, keptPort, limits, connections, db, log, onCrash }: DataPlaneOptions) {
     this.#log = log;
-    const pool = new SlotPool();
-    const downLimiter = new Limiter(limits.down);
-    this.#resources = {
-      pool,
-      disk: new PieceDisk(pool, onCrash),
-      buffers: new BufferPool(),
-      pieceBuffers: new BufferPool(PIECE_BUFFERS),
-      upLimiter: new Limiter(limits.up),
-      downLimiter,
-      keepLimiter: new BackgroundLimiter(downLimiter),
-      upMeter: new RateMeter(),
-      downMeter: new RateMeter(),
-      userFiles: new UserFiles(),
-    };
+    this.#resources = makeResources(limits, onCrash);
     const tls = peerTlsOptions(ports.identity);
     const context = createSecureContext(tls);
     const key = createPrivateKey(ports.identity.keyPem);
@@ -276,7 +257,6 @@ class PeerDataPlane implements DataPlane {
   }
 
   async close(): Promise<void> {
-    const { upLimiter, downLimiter, keepLimiter, disk } = this.#resources;
     this.#reversalResponder.close();
     this.#batches.close();
     await this.#staged.close();
@@ -284,9 +264,6 @@ class PeerDataPlane implements DataPlane {
     await this.#manager.close();
     await this.#serving.close();
     await this.#listener.close();
-    upLimiter.close();
-    downLimiter.close();
-    keepLimiter.close();
-    await disk.close();
+    await closeResources(this.#resources);
   }
 }

@@ -7,7 +7,7 @@ import { type ControlContext, waitOf } from './context.ts';
 
 type PassedOn = keyof typeof userCommands;
 
-export function commandHandlers({ client }: ControlContext): Pick<Handlers<ControlApi>, PassedOn> {
+export function commandHandlers({ client }: Pick<ControlContext, 'client'>): Pick<Handlers<ControlApi>, PassedOn> {
   const names = Object.keys(userCommands) as PassedOn[];
   const handlers = names.map((name) => [
     name,

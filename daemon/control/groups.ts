@@ -8,7 +8,7 @@ const STANDINGS = ['owner', 'member', 'requested', 'none'];
 
 type Listings = 'list_groups' | 'list_members' | 'list_requests';
 
-export function groupHandlers({ client }: ControlContext): Pick<Handlers<ControlApi>, Listings> {
+export function groupHandlers({ client }: Pick<ControlContext, 'client'>): Pick<Handlers<ControlApi>, Listings> {
   return {
     list_groups: async ({ part = '', ...rest }, { signal }) => {
       const groups = await client.listAll('list_groups', {}, waitOf(rest, signal));

@@ -2,7 +2,7 @@
 // memory and time limits and learns nothing about any file.
 import { once } from 'node:events';
 import type { AddressInfo, Socket } from 'node:net';
-import { createServer, type SecureContextOptions, type Server, type TLSSocket } from 'node:tls';
+import { createServer, type Server, type TLSSocket, type TlsOptions } from 'node:tls';
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
 import { FrameParser } from '../../codec/frames.ts';
 import { agreeOnVersion, OWN_VERSIONS } from '../../codec/hello.ts';
@@ -64,7 +64,7 @@ export class PeerListener {
 
   /** @param calls pending connection reversals. On their connections, this side sends the hello. */
   constructor(
-    tlsOptions: SecureContextOptions,
+    tlsOptions: TlsOptions,
     gate: Gate,
     calls: Pick<ReversalRequester, 'take'>,
     limits: AdmissionLimits = PEER_CONNECTIONS_DEFAULT,
@@ -251,7 +251,7 @@ function nameOf({ remoteAddress, remotePort, localPort }: Socket): string {
   return `${remoteAddress} ${remotePort} ${localPort}`;
 }
 
-function listenError(cause: Error, where: string): MtError {
+export function listenError(cause: Error, where: string): MtError {
   const { code } = cause as NodeJS.ErrnoException;
   if (code === 'EADDRINUSE') {
     return new MtError('ADDRESS_IN_USE', `Another program already uses ${where}`, 'Choose another port.');

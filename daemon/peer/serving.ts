@@ -4,6 +4,7 @@
 
 import type { Logger } from 'pino';
 import { MtError } from '../../codec/errors.ts';
+import { NO_CONTENT_HASH } from '../../codec/gateway-rpc.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import type { WantHello } from '../../codec/peer-messages.ts';
 import type { PeerCall } from '../../codec/reach.ts';
@@ -113,7 +114,8 @@ export class Serving implements Gate {
     const file = { groupId, fileName };
     const ticket = this.#tickets.read(bytes, { ...file, fingerprint });
     this.#tickets.requireValid(ticket);
-    if (!this.has(file, ticket.manifest_hash)) throw notShared();
+    const isForProof = sameBytes(ticket.manifest_hash, NO_CONTENT_HASH);
+    if (!isForProof && !this.has(file, ticket.manifest_hash)) throw notShared();
   }
 
   /** Whether all or a part of that content can be served. */

@@ -289,7 +289,7 @@ function parse(argv: readonly string[]) {
   }
 }
 
-function parseListen(text: string): Address | null {
+export function parseListen(text: string): Address | null {
   const address = parseAddress(text.replace(/([:\s])0$/, '$11'));
   return address && /[:\s]0$/.test(text) ? { host: address.host, port: 0 } : address;
 }

@@ -11,18 +11,19 @@ import type { Copy, Holder, ProofPorts } from './gather.ts';
 /** For one frame. The holder checks a few hundred files, or walks a bundle. */
 const ANSWER_MS_MAX = 20_000;
 
-/** As `ProofPorts.ask`. What was confirmed before a failure counts. */
+/** As `ProofPorts.ask`. What was confirmed before a failure counts. @param ticket for the holder's opener, if the caller has one. */
 export async function askForProof(
   context: FetchContext,
   groupId: string,
   holder: Holder,
   copies: readonly Copy[],
   signal: AbortSignal,
+  ticket?: Uint8Array,
 ): ReturnType<ProofPorts['ask']> {
   const answers: boolean[] = [];
   const conversation = new Conversation(signal);
   try {
-    if (!(await conversation.open(context, groupId, holder))) return 'older';
+    if (!(await conversation.open(context, groupId, holder, ticket))) return 'older';
     for (const frame of framesOf(copies)) answers.push(...(await conversation.confirm(frame)));
   } catch (error) {
     // Release 0.1.0 refuses the hello, and reports no `reach`.
@@ -69,9 +70,10 @@ class Conversation implements LinkOwner {
     { ports, dialler }: FetchContext,
     groupId: string,
     { peer, file_name, manifest_hash }: Holder,
+    given: Uint8Array | undefined,
   ): Promise<boolean> {
     const opener = { groupId, fileName: file_name, manifestHash: manifest_hash };
-    const { ticket } = await ports.trackers.locateFile(opener, { signal: this.#signal });
+    const ticket = given ?? (await ports.trackers.locateFile(opener, { signal: this.#signal })).ticket;
     const opened = this.#next();
     const onLink = (link: PeerLink): void => {
       link.owner = this;

@@ -163,6 +163,11 @@ const MIGRATIONS: readonly string[] = [
  * @throws MtError INTERNAL if a newer release wrote the file.
  */
 export function openStore(path: string): Sqlite {
+  return openDurably(path, migrate);
+}
+
+/** @param prepare creates or migrates the schema. */
+export function openDurably(path: string, prepare: (db: Sqlite) => void): Sqlite {
   const db = new Database(path);
   try {
     // WAL shares its index through a mapped file, which network file systems do not support. Locked exclusively, it uses the heap.
@@ -171,7 +176,7 @@ export function openStore(path: string): Sqlite {
     db.pragma('foreign_keys = ON');
     db.pragma(FULL_SYNC);
     setDurable(db);
-    migrate(db);
+    prepare(db);
     // In WAL mode, a new file's first write may reset this to NORMAL. Set it again, and verify it.
     setDurable(db);
     assert.strictEqual(db.pragma('synchronous', { simple: true }), SYNCHRONOUS_FULL, 'synchronous=FULL');

@@ -97,6 +97,10 @@ export class ReversalRequester {
     };
   }
 
+  isWaitingFor(call: string): boolean {
+    return this.#waiting.has(call);
+  }
+
   /** Matches an incoming connection to its call. @returns null if the call is unknown, or was made to another peer. */
   take(call: string, fingerprint: string): OnCalled | null {
     const waiting = this.#waiting.get(call);

@@ -77,7 +77,7 @@ export class ReversalResponder {
     if (from) ways.push({ way: punch(from, call.seen, signal), relayed: false });
     ways.push({ way: relayedWay(call, key, signal), relayed: true });
     const secured = ways.map(async ({ way, relayed }) => {
-      const socket = await this.#secure(await way, call.fingerprint, signal);
+      const socket = await this.#secure(await way, call, signal);
       // If two connections succeed at once, one is closed.
       if (found.signal.aborted) socket.destroy();
       found.abort();
@@ -89,11 +89,12 @@ export class ReversalResponder {
     accept(socket, call.fingerprint);
   }
 
-  /** Runs the TLS handshake and verifies the caller's key. */
-  #secure(raw: Socket, fingerprint: string, signal: AbortSignal): Promise<TLSSocket> {
+  /** Runs the TLS handshake and verifies the caller's key. A gateway has many keys, and chooses one by the server name. */
+  #secure(raw: Socket, { call, fingerprint }: PeerCall, signal: AbortSignal): Promise<TLSSocket> {
     return new Promise((resolve, reject) => {
       const socket = tlsConnect({
         socket: raw,
+        servername: call,
         secureContext: this.#options.context,
         rejectUnauthorized: false,
         checkServerIdentity: () => undefined,

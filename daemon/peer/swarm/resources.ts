@@ -1,11 +1,11 @@
 // The resources that all swarms of a daemon share: buffers, disk threads and rate limiters.
-import type { PieceDisk } from '../../disk/piece-disk.ts';
-import type { UserFiles } from '../../pieces/user-shares.ts';
-import type { BackgroundLimiter } from '../../transfer/background-limiter.ts';
-import type { BufferPool } from '../../transfer/buffer-pool.ts';
-import type { Limiter } from '../../transfer/limiter.ts';
-import type { RateMeter } from '../../transfer/rate-meter.ts';
-import type { SlotPool } from '../../transfer/slots.ts';
+import { PieceDisk } from '../../disk/piece-disk.ts';
+import { UserFiles } from '../../pieces/user-shares.ts';
+import { BackgroundLimiter } from '../../transfer/background-limiter.ts';
+import { BufferPool, PIECE_BUFFERS } from '../../transfer/buffer-pool.ts';
+import { Limiter } from '../../transfer/limiter.ts';
+import { RateMeter } from '../../transfer/rate-meter.ts';
+import { SlotPool } from '../../transfer/slots.ts';
 
 export interface SwarmResources {
   readonly disk: PieceDisk;
@@ -20,4 +20,29 @@ export interface SwarmResources {
   readonly upMeter: RateMeter;
   readonly downMeter: RateMeter;
   readonly userFiles: UserFiles;
+}
+
+/** @param limits in bytes a second; 0 is none. @param onCrash called when a disk thread dies. */
+export function makeResources(limits: { up: number; down: number }, onCrash: (error: Error) => void): SwarmResources {
+  const pool = new SlotPool();
+  const downLimiter = new Limiter(limits.down);
+  return {
+    pool,
+    disk: new PieceDisk(pool, onCrash),
+    buffers: new BufferPool(),
+    pieceBuffers: new BufferPool(PIECE_BUFFERS),
+    upLimiter: new Limiter(limits.up),
+    downLimiter,
+    keepLimiter: new BackgroundLimiter(downLimiter),
+    upMeter: new RateMeter(),
+    downMeter: new RateMeter(),
+    userFiles: new UserFiles(),
+  };
+}
+
+export async function closeResources({ upLimiter, downLimiter, keepLimiter, disk }: SwarmResources): Promise<void> {
+  upLimiter.close();
+  downLimiter.close();
+  keepLimiter.close();
+  await disk.close();
 }
