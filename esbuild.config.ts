@@ -12,7 +12,7 @@ import { type BuildOptions, build, type PluginBuild } from 'esbuild';
  */
 const DAEMON: BuildOptions = {
   format: 'esm',
-  external: ['better-sqlite3', 'cbor-x', 'pino', 'prom-client'],
+  external: ['better-sqlite3', 'cbor-x', 'pino', 'prom-client', '@fastify/busboy'],
   minifyWhitespace: true,
   lineLimit: 120, // a stack still says where; node --enable-source-maps says it in our own lines
 };
@@ -104,10 +104,11 @@ for (const folder of chosen) {
   const outdir = join(root, 'dist', folder);
   const { outputFiles } = await build({
     absWorkingDir: root,
-    entryPoints: [`${folder}/main.ts`, ...workers].map((file) => ({
-      in: file,
-      out: basename(file, '.ts'),
-    })),
+    entryPoints: [
+      ...[`${folder}/main.ts`, ...workers].map((file) => ({ in: file, out: basename(file, '.ts') })),
+      // Beside the daemon, whose worker threads it starts too.
+      ...(folder === 'daemon' ? [{ in: 'daemon/gateway/main.ts', out: 'gateway' }] : []),
+    ],
     outdir,
     bundle: true,
     platform: 'node',
@@ -129,7 +130,10 @@ if (chosen.includes('cli')) {
   const page = join(root, 'cli', 'web', 'page');
   const { outputFiles } = await build({
     absWorkingDir: root,
-    entryPoints: ['main.tsx', 'page.css'].map((file) => ({ in: join(page, file), out: 'page' })),
+    entryPoints: [
+      ...['main.tsx', 'page.css'].map((file) => ({ in: join(page, file), out: 'page' })),
+      { in: join(page, 'gateway', 'link-form.ts'), out: 'link' },
+    ],
     outdir: join(root, 'dist', 'web'),
     bundle: true,
     minify: true,

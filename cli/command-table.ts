@@ -113,6 +113,7 @@ const TASKS: Readonly<Record<Subject, { readonly title: string; readonly familie
       'status',
       'doctor',
       'daemon',
+      'gateway',
       'limits',
       'scrub',
       'tracker_status',

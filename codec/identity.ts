@@ -5,7 +5,7 @@ import {
   createPrivateKey,
   createPublicKey,
   generateKeyPairSync,
-  type KeyObject,
+  KeyObject,
   randomBytes,
   sign,
   verify,
@@ -96,9 +96,11 @@ export function parseClusterKeyPem(pem: string): KeyObject[] {
   });
 }
 
-/** A daemon's identity: a new key and a self-signed certificate. */
-export async function makeDaemonIdentity(nowMs: number): Promise<TlsIdentity> {
-  const { privateKey } = generateKeyPairSync('ed25519');
+/** A daemon's identity: a key, by default a new one, and a self-signed certificate. */
+export async function makeDaemonIdentity(
+  nowMs: number,
+  privateKey = generateKeyPairSync('ed25519').privateKey,
+): Promise<TlsIdentity> {
   const keys = await toCryptoKeys(privateKey);
   const x509 = await loadX509();
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
@@ -110,6 +112,26 @@ export async function makeDaemonIdentity(nowMs: number): Promise<TlsIdentity> {
     keys,
   });
   return identity(privateKey, [certificate]);
+}
+
+/** A gateway's self-signed certificate, after its key, as PEM. Browsers accept no Ed25519, and Apple's none that lasts over 825 days. */
+export async function makeServerCertificate(host: string, nowMs: number): Promise<string> {
+  const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
+  const keys = await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
+  const x509 = await loadX509();
+  const certificate = await x509.X509CertificateGenerator.createSelfSigned({
+    serialNumber: serial(),
+    name: 'CN=mini-torrent gateway',
+    notBefore: new Date(nowMs - YEAR_MS / 12),
+    notAfter: new Date(nowMs + 2 * YEAR_MS),
+    signingAlgorithm: algorithm,
+    keys,
+    extensions: [
+      new x509.SubjectAlternativeNameExtension([{ type: /^[\d.]+$|:/.test(host) ? 'ip' : 'dns', value: host }]),
+      new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]),
+    ],
+  });
+  return `${KeyObject.from(keys.privateKey).export({ type: 'pkcs8', format: 'pem' })}${certificate.toString('pem')}\n`;
 }
 
 /**

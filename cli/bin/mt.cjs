@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// The launcher of the command line, in old syntax. `mt peerd …` and `mt trackerd …` run the two daemons.
+// The launcher of the command line, in old syntax. `mt peerd …` and `mt trackerd …` run the two daemons, and `mt gateway …` the gateway.
 'use strict';
 
 var path = require('path');
@@ -14,6 +14,8 @@ if (Object.prototype.hasOwnProperty.call(OTHERS, process.argv[2])) {
   // As if it had been started itself: a daemon starts itself again from these words.
   process.argv.splice(1, 2, OTHERS[process.argv[2]]);
   require(process.argv[1]);
+} else if (require('./starts-gateway.cjs')(process.argv)) {
+  require('../../codec/bin/run-program.cjs')('mt', 'dist/daemon/gateway.js');
 } else {
   require('../../codec/bin/run-program.cjs')('mt', 'dist/cli/main.cjs');
 }

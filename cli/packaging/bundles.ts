@@ -8,13 +8,16 @@ import { type BuildOptions, build, type Plugin } from 'esbuild';
 const ROOT = join(import.meta.dirname, '..', '..');
 const DAEMONS = {
   peerd: 'daemon/main.ts',
+  gateway: 'daemon/gateway/main.ts',
   trackerd: 'cluster/main.ts',
   'identity-worker': 'daemon/process/identity-worker.ts',
 };
 const FILES = {
   'daemon/schema.sql': 'daemon/store/schema.sql',
   'cluster/schema.sql': 'cluster/store/schema.sql',
-  ...Object.fromEntries(['index.html', 'icon.svg', 'page.js', 'page.css'].map((n) => [`web/${n}`, `dist/web/${n}`])),
+  ...Object.fromEntries(
+    ['index.html', 'icon.svg', 'page.js', 'link.js', 'page.css'].map((n) => [`web/${n}`, `dist/web/${n}`]),
+  ),
 };
 /** The arguments with which each program runs to fill V8's code cache. */
 const WARM_UP = { mt: ['list_groups'], peerd: ['--help'], trackerd: ['--help'] };

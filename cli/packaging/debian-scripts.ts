@@ -8,7 +8,7 @@ export const MANUAL_PAGE = '/usr/share/man/man1/mini-torrent.1.gz';
  * nearly every system has, and below mt-st (20), which only people with a tape drive install.
  */
 const MT_PRIORITY = 15;
-const SYSTEM_UNITS = "'mt-trackerd@*.service' mt-relay.service mt-keeper.service";
+const SYSTEM_UNITS = "'mt-trackerd@*.service' mt-relay.service mt-keeper.service mt-gateway.service";
 /** The last pattern is what `--at-login` writes. */
 const USER_UNITS = "mt-peerd.service mt-web.service 'mini-torrent*.service'";
 

@@ -89,7 +89,9 @@ function installedFiles({ version, executable, licences, seconds }: DebianPackag
   const link = (path: string) => ({ path, content: { link: basename(EXECUTABLE) }, mode: 0o777 });
   const completion = (shell: string) =>
     execFileSync(process.execPath, [join(ROOT, 'cli/bin/mt.cjs'), 'completion', shell]);
-  const webUnit = readFileSync(join(ROOT, 'cli/bin/mt-web.service'), 'utf8');
+  // On Debian, `mt` may be the tape program.
+  const unitOfMt = (source: string) =>
+    readFileSync(join(ROOT, source), 'utf8').replace('/usr/bin/env mt ', `${EXECUTABLE} `);
   const pages = readdirSync(join(ROOT, 'dist/man')).map((name) => {
     const text = readFileSync(join(ROOT, 'dist/man', name));
     const path = name === 'mt.1' ? MANUAL_PAGE.slice(1) : `usr/share/man/man${name.at(-1)}/${name}.gz`;
@@ -100,10 +102,11 @@ function installedFiles({ version, executable, licences, seconds }: DebianPackag
     link('usr/bin/mt-peerd'),
     link('usr/bin/mt-trackerd'),
     own('usr/lib/systemd/user', 'daemon/bin/mt-peerd.service'),
-    file('usr/lib/systemd/user/mt-web.service', webUnit.replace('/usr/bin/env mt ', `${EXECUTABLE} `)),
+    file('usr/lib/systemd/user/mt-web.service', unitOfMt('cli/bin/mt-web.service')),
     own('usr/lib/systemd/system', 'cluster/bin/mt-trackerd@.service'),
     own('usr/lib/systemd/system', 'cluster/bin/mt-relay.service'),
     own('usr/lib/systemd/system', 'daemon/bin/mt-keeper.service'),
+    file('usr/lib/systemd/system/mt-gateway.service', unitOfMt('daemon/bin/mt-gateway.service')),
     file('usr/lib/sysusers.d/mini-torrent.conf', 'u mini-torrent - "mini-torrent trackers" /var/lib/mini-torrent\n'),
     file('usr/share/applications/mini-torrent.desktop', DESKTOP_ENTRY),
     file('usr/share/icons/hicolor/scalable/apps/mini-torrent.svg', readFileSync(join(ROOT, 'cli/web/page/icon.svg'))),

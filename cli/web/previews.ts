@@ -3,19 +3,18 @@
 import { randomBytes } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { MtError, toMtError } from '../../codec/errors.ts';
+import { mediaTypeOf, PREVIEW_SANDBOX, previewKindOf } from '../../codec/http/file-types.ts';
+import { mayHaveScripts } from '../../codec/http/pdf-scripts.ts';
 import { type Servable, sendError, sendFile, servableOf } from '../../codec/http/send-file.ts';
 import type { DaemonClient } from '../daemon-client.ts';
 import { RemoteTree } from '../read/remote-tree.ts';
 import { findEntry, servableOnDisk } from './content.ts';
-import { mediaTypeOf, previewKindOf } from './file-types.ts';
-import { mayHaveScripts } from './pdf-scripts.ts';
 
 const CONTENT_PREFIX = '/content/';
 /** Beyond this many addresses, the oldest stops working. */
 const GRANTS_MAX = 16;
 /** A PDF is checked and served from memory, so that what was checked is what is shown. */
 const PDF_BYTES_MAX = 64 * 2 ** 20;
-const SANDBOX = "sandbox; default-src 'none'; style-src 'unsafe-inline'; img-src data:; frame-ancestors 'self'";
 
 interface Grant {
   readonly path: string;
@@ -45,7 +44,7 @@ export class Previews {
 
   async serve(address: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { path, file } = this.#grants.get(address.slice(CONTENT_PREFIX.length))!;
-    response.setHeader('content-security-policy', SANDBOX).setHeader('content-type', mediaTypeOf(path));
+    response.setHeader('content-security-policy', PREVIEW_SANDBOX).setHeader('content-type', mediaTypeOf(path));
     await sendFile(request, response, file).catch((error: unknown) => sendError(response, toMtError(error)));
   }
 }

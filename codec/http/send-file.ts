@@ -1,6 +1,8 @@
 // Answers GET and HEAD for one version of a file, with ranges and conditions as in RFC 9110. The caller has authorised the request, and
 // sets the media type and the headers that keep the content from running.
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import type { Writable } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import { type ErrorCode, MtError } from '../errors.ts';
 import { type ByteRange, type ByteSink, type FileNode, type FileTree, versionTagOf } from '../file-tree.ts';
@@ -20,6 +22,8 @@ const STATUS_OF: Partial<Record<ErrorCode, number>> = {
   INTERNAL: 500,
   DISK_FULL: 507,
 };
+
+const transports = new WeakMap<Socket, Socket>();
 
 export interface Servable {
   readonly size: number;
@@ -68,10 +72,20 @@ export async function sendFile(request: IncomingMessage, response: ServerRespons
 /** Answers with the error's sentence. If the answer has begun, it cuts the connection, so that the client cannot take a part for the whole. */
 export function sendError(response: ServerResponse, error: MtError): void {
   if (!response.headersSent) return sendText(response, STATUS_OF[error.code] ?? 503, `${error.message}.`);
-  const { socket } = response;
-  // A reset also discards what the kernel would still deliver to a slow client. Node cannot send one through TLS.
-  if (socket?.remotePort !== undefined && !(socket instanceof TLSSocket)) socket.resetAndDestroy();
-  response.destroy();
+  cutConnection(response);
+}
+
+/** Lets `cutConnection` reset a TLS connection, which Node can do only through the TCP socket below it. */
+export function noteTransport(socket: Socket, transport: Socket): void {
+  transports.set(socket, transport);
+}
+
+/** A reset also discards what the kernel would still deliver to a slow client. */
+export function cutConnection(response: ServerResponse): void {
+  const transport = response.socket && (transports.get(response.socket) ?? response.socket);
+  const isTcp = transport?.remotePort !== undefined && !(transport instanceof TLSSocket);
+  if (isTcp && !transport.destroyed) transport.resetAndDestroy();
+  else response.destroy();
 }
 
 export function sendText(response: ServerResponse, status: number, sentence: string): void {
@@ -89,7 +103,7 @@ export function closeSignal(response: ServerResponse): AbortSignal {
 }
 
 /** Resolves when the kernel has taken the bytes. @throws MtError CANCELLED */
-export function write(response: ServerResponse, bytes: Uint8Array | string): Promise<void> {
+export function write(response: Writable, bytes: Uint8Array | string): Promise<void> {
   return new Promise((resolve, reject) => {
     // Node drops the callback of a write to a socket that is already destroyed.
     const onClose = () => reject(clientGone());

@@ -27,6 +27,8 @@ export interface WebDavShare {
   readonly base: string;
   /** Called for each failed request, unless the client went away or only asked for a path that does not exist. */
   readonly onError?: (error: MtError) => void;
+  /** Replaces an error before the client sees it. */
+  readonly explain?: (error: MtError) => MtError;
 }
 
 /** Never throws. */
@@ -42,7 +44,7 @@ export async function serveWebDav(
     if (method === 'OPTIONS') return answerOptions(response);
     if (!ALLOW.split(', ').includes(method)) return refuseMethod(response, 'This drive is read-only.');
     const wanted = method === 'PROPFIND' ? parsePropfind(await readBody(request)) : null;
-    node = await share.tree.find(pathOf(request, share.base), signal);
+    node = await share.tree.find(pathOfUrl(request, share.base), signal);
     if (wanted !== null) {
       const describe = (one: TreeNode) => responseXml(one, hrefOf(one, share.base), wanted);
       return await propfind(request, response, { tree: share.tree, node, describe, signal });
@@ -57,7 +59,7 @@ export async function serveWebDav(
     const error = toMtError(thrown);
     const isOrdinary = signal.aborted || error.code === 'CANCELLED' || (node === null && error.code === 'NO_SUCH_FILE');
     if (!isOrdinary) share.onError?.(error);
-    sendError(response, error);
+    sendError(response, share.explain?.(error) ?? error);
   }
 }
 
@@ -97,7 +99,7 @@ async function propfind(request: IncomingMessage, response: ServerResponse, quer
 }
 
 /** Each segment is decoded once, and must be one valid name: `..` and an encoded slash name nothing. @throws MtError NO_SUCH_FILE */
-function pathOf({ url = '' }: IncomingMessage, base: string): string {
+export function pathOfUrl({ url = '' }: IncomingMessage, base: string): string {
   const segments = url.split('?', 1)[0]!.slice(base.length).split('/');
   const names = segments.filter((segment) => segment !== '').map(decodeName);
   const path = names.join('/');
@@ -106,7 +108,7 @@ function pathOf({ url = '' }: IncomingMessage, base: string): string {
 }
 
 /** macOS sends names decomposed. @returns '' if the segment is not percent-encoded UTF-8. */
-function decodeName(segment: string): string {
+export function decodeName(segment: string): string {
   try {
     return decodeURIComponent(segment).normalize();
   } catch {

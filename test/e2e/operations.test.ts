@@ -232,17 +232,24 @@ testOrSkip(
 
 testOrSkip(
   test,
-  'systemd finds nothing wrong with the units, and the tracker is shut in',
+  'systemd finds nothing wrong with the units, and the tracker and the gateway are shut in',
   has('systemd-analyze') ? null : 'systemd-analyze is needed',
   () => {
     const daemons = ['daemon/bin/mt-peerd.service', 'daemon/bin/mt-keeper.service', 'cli/bin/mt-web.service'];
-    const names = ['cluster/bin/mt-trackerd@.service', 'cluster/bin/mt-relay.service', ...daemons];
+    const names = [
+      'cluster/bin/mt-trackerd@.service',
+      'daemon/bin/mt-gateway.service',
+      'cluster/bin/mt-relay.service',
+      ...daemons,
+    ];
     const units = names.map((unit) => join(PROJECT, unit));
     const verified = spawnSync('systemd-analyze', ['verify', ...units], { encoding: 'utf8' });
     assert.equal([verified.status, verified.stdout, verified.stderr], [0, '', '']);
-    const args = ['security', '--offline=true', '--threshold=25', units[0]!]; // in tenths: systemd's own daemons have 20 to 90
-    const { status, stdout } = spawnSync('systemd-analyze', args, { encoding: 'utf8' });
-    assert.is(status, 0, stdout);
+    for (const unit of units.slice(0, 2)) {
+      const args = ['security', '--offline=true', '--threshold=25', unit]; // in tenths: systemd's own daemons have 20 to 90
+      const { status, stdout } = spawnSync('systemd-analyze', args, { encoding: 'utf8' });
+      assert.is(status, 0, stdout);
+    }
   },
 );
 

@@ -1,8 +1,8 @@
 // Which PDFs the page refuses to preview.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { beginsLikeProgram } from '../../cli/web/file-types.ts';
-import { mayHaveScripts } from '../../cli/web/pdf-scripts.ts';
+import { beginsLikeProgram } from '../../codec/http/file-types.ts';
+import { mayHaveScripts } from '../../codec/http/pdf-scripts.ts';
 import { pdfWith, SCRIPT } from './pdf.ts';
 
 const test = suite('PDF scripts');

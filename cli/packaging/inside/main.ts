@@ -6,6 +6,7 @@ import { Script } from 'node:vm';
 import prepareProcess from '../../../codec/bin/prepare-process.cjs';
 import { isLaunchedFromDesktop } from '../../../codec/system/launch.ts';
 import hidePassword from '../../bin/hide-password.cjs';
+import startsGateway from '../../bin/starts-gateway.cjs';
 
 const PROGRAMS = ['peerd', 'trackerd', 'identity-worker'];
 
@@ -14,7 +15,7 @@ function chooseProgram(): string {
   const linked = /^mt-(peerd|trackerd)(\.exe)?$/i.exec(basename(process.argv0))?.[1];
   if (linked) process.argv.splice(1, 1, linked.toLowerCase());
   else if (PROGRAMS.includes(process.argv[2] ?? '')) process.argv.splice(1, 1);
-  else return 'mt';
+  else return startsGateway(process.argv) ? 'gateway' : 'mt';
   return process.argv[1]!;
 }
 

@@ -14,6 +14,11 @@ export function useMayChange(groupId: string): (publisher: string | null | undef
   return (publisher) => isManager || answer?.everyone_edits === true || publisher === userId.value;
 }
 
+export function useRole(groupId: string): string | undefined {
+  const { answer } = useAnswer('list_members', { group_id: groupId }, REFRESH_MS);
+  return answer?.members.find(({ user_id }) => user_id === userId.value)?.role;
+}
+
 interface EditsProps {
   readonly groupId: string;
   readonly isManager: boolean;

@@ -4,9 +4,12 @@ import type { EntryRow } from '../../../codec/browse-api.ts';
 import { plural } from '../../render/numbers.ts';
 import { childOf, lastNameOf, parentOf } from '../../render/paths.ts';
 import { ConfirmButton, Dialog } from './dialog.tsx';
+import { save } from './gateway/transfers.ts';
 import { Icon } from './icons.tsx';
+import { LinkButton } from './links.tsx';
 import { childrenOf, reloadListings, useListing } from './listing.ts';
 import { Loading } from './live.tsx';
+import { isGateway } from './mode.ts';
 import { attempt, tell } from './notices.tsx';
 import { ask } from './server.ts';
 import { useSubmit } from './submit.ts';
@@ -29,11 +32,11 @@ export function NewFolderButton({ groupId, directory }: { groupId: string; direc
 interface ActionsProps {
   readonly groupId: string;
   readonly entries: readonly EntryRow[];
-  readonly isSynced: boolean;
+  readonly canEdit: boolean;
   readonly onDone: () => void;
 }
 
-export function EntryActions({ groupId: group_id, entries, isSynced, onDone }: ActionsProps) {
+export function EntryActions({ groupId: group_id, entries, canEdit, onDone }: ActionsProps) {
   const [dialog, setDialog] = useState<'rename' | 'move' | null>(null);
   // A search may select a directory together with its descendants.
   const paths = entries
@@ -59,20 +62,30 @@ export function EntryActions({ groupId: group_id, entries, isSynced, onDone }: A
       if (kept > 0)
         tell(`${path} stays on this computer, with ${plural(kept, 'item that does', 'items that do')} not sync.`);
     }, `Deleted ${what}.`);
+  const saveAll = async () => {
+    for (const path of paths) if (!(await save(group_id, path))) return;
+    onDone();
+  };
   const rename = (name: string) => ask('move_entry', { group_id, path: first, to: childOf(parentOf(first), name) });
   return (
     <>
-      {isSynced && paths.length === 1 && (
+      {isGateway && (
+        <button type="button" class="quiet-button" onClick={saveAll}>
+          Download
+        </button>
+      )}
+      {entries.length === 1 && <LinkButton groupId={group_id} entry={entries[0]!} />}
+      {canEdit && paths.length === 1 && (
         <button type="button" class="quiet-button" onClick={() => setDialog('rename')}>
           Rename
         </button>
       )}
-      {isSynced && (
+      {canEdit && (
         <button type="button" class="quiet-button" onClick={() => setDialog('move')}>
           Move
         </button>
       )}
-      {isSynced || entries.every(({ kind }) => kind !== 'directory') ? (
+      {canEdit || (!isGateway && entries.every(({ kind }) => kind !== 'directory')) ? (
         <ConfirmButton
           action="Delete"
           of={what}
@@ -80,7 +93,7 @@ export function EntryActions({ groupId: group_id, entries, isSynced, onDone }: A
           question={`Delete ${what} for everybody in ${group_id}? Files that the group has can be restored from Trash.`}
         />
       ) : (
-        <span class="quiet">Sync a folder to rename, move or delete folders.</span>
+        !isGateway && <span class="quiet">Sync a folder to rename, move or delete folders.</span>
       )}
       {dialog === 'rename' && (
         <NameDialog

@@ -2,15 +2,18 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { EntryRow } from '../../../codec/browse-api.ts';
+import { isOpenable } from '../../../codec/http/file-types.ts';
 import { formatSize, percentOf, plural } from '../../render/numbers.ts';
 import { fileNameOf, lastNameOf } from '../../render/paths.ts';
-import { isOpenable } from '../file-types.ts';
 import { Chooser } from './chooser.tsx';
 import { ConfirmButton, Dialog } from './dialog.tsx';
 import { useMayChange } from './edits.tsx';
 import { download, shortPath } from './fetching.ts';
+import { save } from './gateway/transfers.ts';
+import { LinkButton } from './links.tsx';
 import { reloadListings } from './listing.ts';
 import { Loading, useAnswer } from './live.tsx';
+import { isGateway } from './mode.ts';
 import { attempt } from './notices.tsx';
 import { Preview } from './preview.tsx';
 import { ProgressLine } from './progress-line.tsx';
@@ -24,19 +27,21 @@ interface FileDialogProps {
   readonly groupId: string;
   readonly entry: EntryRow;
   readonly onClose: () => void;
+  /** Shown below the preview. */
+  readonly steps: ComponentChildren;
   /** Further buttons, for those who may change the file. */
   readonly children: ComponentChildren;
 }
 type FileRef = { readonly group_id: string; readonly file_name: string };
 
-export function FileDialog({ groupId, entry, onClose, children }: FileDialogProps) {
+export function FileDialog({ groupId, entry, onClose, steps, children }: FileDialogProps) {
   const [isPlacing, setIsPlacing] = useState(false);
   const { path, file, local_path, kind } = entry;
   const ref = { group_id: groupId, file_name: fileNameOf(path) };
   const transfer = downloads.value.find((row) => row.group_id === groupId && row.file_name === ref.file_name);
   const fetch = (version: number | null, folder?: string) => {
     onClose();
-    void download({ ...ref, version }, folder);
+    void (isGateway ? save(groupId, path, version) : download({ ...ref, version }, folder));
   };
   const remove = async () => {
     if (await attempt(() => ask('delete_entry', { group_id: groupId, path }), `Removed ${path}.`)) onClose();
@@ -61,7 +66,8 @@ export function FileDialog({ groupId, entry, onClose, children }: FileDialogProp
   return (
     <Dialog key="facts" title={lastNameOf(path)} onClose={onClose}>
       {kind === 'file' && <Preview groupId={groupId} entry={entry} />}
-      {local_path === null && file && (
+      {steps}
+      {local_path === null && file && !isGateway && (
         <div class="no-preview">
           <p class="quiet">This file is not on this computer.</p>
           {transfer && transfer.state !== 'complete' ? (
@@ -101,7 +107,7 @@ export function FileDialog({ groupId, entry, onClose, children }: FileDialogProp
           </>
         )}
       </dl>
-      {file && <Versions file={ref} mayRestore={mayChange} onDownload={fetch} onRestored={reloadListings} />}
+      {file && <Versions key={path} file={ref} mayRestore={mayChange} onDownload={fetch} onRestored={reloadListings} />}
       <footer>
         {mayChange && file && kind === 'file' && children}
         {mayChange && file && (
@@ -112,7 +118,13 @@ export function FileDialog({ groupId, entry, onClose, children }: FileDialogProp
             onYes={remove}
           />
         )}
-        {local_path === null && file && (
+        {file && <LinkButton groupId={groupId} entry={entry} />}
+        {isGateway && (
+          <button type="button" onClick={() => fetch(null)}>
+            Download
+          </button>
+        )}
+        {local_path === null && file && !isGateway && (
           <button type="button" class="quiet-button" onClick={() => setIsPlacing(true)}>
             Save to …
           </button>

@@ -7,10 +7,13 @@ import { fileNameOf, lastNameOf, parentOf } from '../../render/paths.ts';
 import { EntryActions, NewFolderButton } from './entry-actions.tsx';
 import { download, update } from './fetching.ts';
 import { FileDialog } from './file-dialog.tsx';
+import { save } from './gateway/transfers.ts';
 import { Icon, type IconName } from './icons.tsx';
 import { childrenOf, type Query, useListing } from './listing.ts';
 import { Loading, useAnswer } from './live.tsx';
 import { LockButton, lockedBy } from './locks.tsx';
+import { isGateway } from './mode.ts';
+import { PhotoSteps } from './photo-steps.tsx';
 import { ProgressLine } from './progress-line.tsx';
 import { downloads, hrefTo } from './store.ts';
 import { formatWhen } from './when.ts';
@@ -36,12 +39,12 @@ export function hrefOf(groupId: string, directory: string): string {
 interface FileManagerProps {
   readonly groupId: string;
   readonly directory: string;
-  /** Whether a two-way folder on this computer can carry out changes. */
-  readonly isSynced: boolean;
+  /** Whether entries can be made, moved and deleted: through a two-way folder on this computer, or a gateway. */
+  readonly canEdit: boolean;
   readonly onShare: () => void;
 }
 
-export function FileManager({ groupId, directory, isSynced, onShare }: FileManagerProps) {
+export function FileManager({ groupId, directory, canEdit, onShare }: FileManagerProps) {
   const [words, setWords] = useState('');
   const [sorting, setSorting] = useState<Pick<Query, 'order' | 'descending'>>({ order: 'name', descending: false });
   const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
@@ -67,12 +70,7 @@ export function FileManager({ groupId, directory, isSynced, onShare }: FileManag
         {chosen.length > 0 ? (
           <div class="selection">
             <b>{chosen.length} selected</b>
-            <EntryActions
-              groupId={groupId}
-              entries={chosen}
-              isSynced={isSynced}
-              onDone={() => setSelected(new Set())}
-            />
+            <EntryActions groupId={groupId} entries={chosen} canEdit={canEdit} onDone={() => setSelected(new Set())} />
           </div>
         ) : (
           <>
@@ -88,7 +86,7 @@ export function FileManager({ groupId, directory, isSynced, onShare }: FileManag
                 onInput={({ currentTarget }) => setWords(currentTarget.value)}
               />
             </label>
-            {isSynced && <NewFolderButton groupId={groupId} directory={directory} />}
+            {canEdit && <NewFolderButton groupId={groupId} directory={directory} />}
           </>
         )}
       </div>
@@ -99,9 +97,11 @@ export function FileManager({ groupId, directory, isSynced, onShare }: FileManag
           <Icon name="folder" />
           <h2>No files yet</h2>
           <p class="quiet">Drop a file or a folder here, or choose one on this computer.</p>
-          <button type="button" onClick={onShare}>
-            {isSynced ? 'Add a file' : 'Share a file'}
-          </button>
+          {(canEdit || !isGateway) && (
+            <button type="button" onClick={onShare}>
+              {canEdit ? 'Add a file' : 'Share a file'}
+            </button>
+          )}
         </div>
       )}
       {listing && entries.length > 0 && (
@@ -164,7 +164,7 @@ export function FileManager({ groupId, directory, isSynced, onShare }: FileManag
                     onOpen={() => (entry.kind === 'directory' ? setWords('') : setOpenPath(entry.path))}
                   />
                   <td class="status">
-                    <Status groupId={groupId} entry={entry} isSynced={isSynced} />
+                    <Status groupId={groupId} entry={entry} canEdit={canEdit} />
                   </td>
                 </tr>
               ))}
@@ -184,8 +184,22 @@ export function FileManager({ groupId, directory, isSynced, onShare }: FileManag
         </>
       )}
       {open && (
-        <FileDialog groupId={groupId} entry={open} onClose={() => setOpenPath(null)}>
-          <LockButton groupId={groupId} path={open.path} lock={lockOf(open.path)} onChanged={locks.refresh} />
+        <FileDialog
+          groupId={groupId}
+          entry={open}
+          onClose={() => setOpenPath(null)}
+          steps={
+            <PhotoSteps
+              entries={entries}
+              path={open.path}
+              onStep={setOpenPath}
+              onLast={listing?.next ? showMore : null}
+            />
+          }
+        >
+          {!isGateway && (
+            <LockButton groupId={groupId} path={open.path} lock={lockOf(open.path)} onChanged={locks.refresh} />
+          )}
         </FileDialog>
       )}
     </>
@@ -263,21 +277,17 @@ function Cells({
   );
 }
 
-function Status({ groupId, entry, isSynced }: { groupId: string; entry: EntryRow; isSynced: boolean }) {
+function Status({ groupId, entry, canEdit }: { groupId: string; entry: EntryRow; canEdit: boolean }) {
   const { path, kind, state } = entry;
+  if (isGateway) return <DownloadButton verb="Download" path={path} onClick={() => save(groupId, path)} />;
   const file = { group_id: groupId, file_name: fileNameOf(path), version: null };
   const transfer = downloads.value.find((row) => row.group_id === groupId && row.file_name === file.file_name);
   if (transfer && transfer.state !== 'complete') return <ProgressLine transfer={transfer} />;
-  if (state === 'outdated' || (state === 'remote' && !isSynced)) {
+  if (state === 'outdated' || (state === 'remote' && !canEdit)) {
     if (kind === 'directory' || kind === 'link') return null;
     const [verb, act] =
       state === 'outdated' ? ['Update', () => update(groupId, entry)] : ['Download', () => download(file)];
-    return (
-      <button type="button" class="quiet-button" aria-label={`${verb} ${path}`} onClick={act}>
-        <Icon name="download" />
-        <span>{verb}</span>
-      </button>
-    );
+    return <DownloadButton verb={verb} path={path} onClick={act} />;
   }
   const [icon, text] = STATES[state];
   return (
@@ -285,5 +295,14 @@ function Status({ groupId, entry, isSynced }: { groupId: string; entry: EntryRow
       <Icon name={icon} />
       <span>{text}</span>
     </span>
+  );
+}
+
+function DownloadButton({ verb, path, onClick }: { verb: string; path: string; onClick: () => void }) {
+  return (
+    <button type="button" class="quiet-button" aria-label={`${verb} ${path}`} onClick={onClick}>
+      <Icon name="download" />
+      <span>{verb}</span>
+    </button>
   );
 }

@@ -7,6 +7,7 @@ import { FolderSettings } from './folder-settings.tsx';
 import { Waiting } from './groups.tsx';
 import { HistoryView } from './history.tsx';
 import { Icon } from './icons.tsx';
+import { LinksView, useLinks } from './links.tsx';
 import { reloadListings } from './listing.ts';
 import { useAnswer } from './live.tsx';
 import { PeopleView } from './people.tsx';
@@ -27,7 +28,7 @@ export function GroupView({ groupId }: { groupId: string }) {
   const directory = names.join('/');
   const target = { groupId, directory: folder && directory };
   const drop = useDrop(target, reloadListings);
-  const group = groups.value?.find(({ group_id }) => group_id === groupId);
+  const hasGateway = !!useLinks(groupId).answer?.gateway_url;
   const isManager = manages(groupId);
   const share = () => (folder ? picker.current!.click() : setIsSharing(true));
   const addPicked = async (input: HTMLInputElement) => {
@@ -38,14 +39,7 @@ export function GroupView({ groupId }: { groupId: string }) {
   };
   return (
     <section class="group" {...drop.listeners}>
-      <header class="head">
-        <a class="back plain" href={hrefTo()} aria-label="All groups">
-          <Icon name="back" />
-        </a>
-        <div>
-          <h1>{groupId}</h1>
-          <p class="quiet">{group && `${plural(group.members, 'member')}, owned\u00a0by\u00a0${group.owner}`}</p>
-        </div>
+      <GroupHead groupId={groupId}>
         <button type="button" onClick={share}>
           <Icon name="plus" />
           {folder ? 'Add files' : 'Share'}
@@ -53,7 +47,7 @@ export function GroupView({ groupId }: { groupId: string }) {
         {folder && (
           <input ref={picker} type="file" multiple hidden onChange={({ currentTarget }) => addPicked(currentTarget)} />
         )}
-      </header>
+      </GroupHead>
       {folder ? (
         <StatusLine folder={folder} isStale={problem !== null} onChanged={refresh} />
       ) : (
@@ -64,14 +58,16 @@ export function GroupView({ groupId }: { groupId: string }) {
         <Tab groupId={groupId} name="people" text="People" here={tab} count={requestCounts.value.get(groupId)} />
         <Tab groupId={groupId} name="history" text="History" here={tab} />
         <Tab groupId={groupId} name="trash" text="Trash" here={tab} />
+        {hasGateway && <Tab groupId={groupId} name="links" text="Links" here={tab} />}
         <Tab groupId={groupId} name="settings" text="Settings" here={tab} />
       </nav>
       {tab === 'files' && (
-        <FileManager groupId={groupId} directory={directory} isSynced={folder !== null} onShare={share} />
+        <FileManager groupId={groupId} directory={directory} canEdit={folder !== null} onShare={share} />
       )}
       {tab === 'people' && <PeopleView groupId={groupId} isManager={isManager} />}
       {tab === 'history' && <HistoryView groupId={groupId} />}
       {tab === 'trash' && <TrashView groupId={groupId} />}
+      {tab === 'links' && <LinksView groupId={groupId} />}
       {tab === 'settings' && (
         <FolderSettings groupId={groupId} folder={folder} isManager={isManager} onChanged={refresh} />
       )}
@@ -80,6 +76,22 @@ export function GroupView({ groupId }: { groupId: string }) {
         <div class="drop-here">Drop files or a folder to add them to {(folder && directory) || groupId}</div>
       )}
     </section>
+  );
+}
+
+export function GroupHead({ groupId, children }: { groupId: string; children: preact.ComponentChildren }) {
+  const group = groups.value?.find(({ group_id }) => group_id === groupId);
+  return (
+    <header class="head">
+      <a class="back plain" href={hrefTo()} aria-label="All groups">
+        <Icon name="back" />
+      </a>
+      <div>
+        <h1>{groupId}</h1>
+        <p class="quiet">{group && `${plural(group.members, 'member')}, owned\u00a0by\u00a0${group.owner}`}</p>
+      </div>
+      {children}
+    </header>
   );
 }
 
@@ -92,7 +104,7 @@ interface TabProps {
   readonly count?: number | undefined;
 }
 
-function Tab({ groupId, name, text, here, count }: TabProps) {
+export function Tab({ groupId, name, text, here, count }: TabProps) {
   return (
     <a href={hrefTo('group', groupId, name)} aria-current={here === name ? 'page' : undefined}>
       {text}

@@ -5,6 +5,7 @@ import { Dialog } from './dialog.tsx';
 import { Icon } from './icons.tsx';
 import { JoinForm } from './join.tsx';
 import { Loading } from './live.tsx';
+import { isGateway } from './mode.ts';
 import { NameField } from './name-field.tsx';
 import { attempt } from './notices.tsx';
 import { ask } from './server.ts';
@@ -33,7 +34,7 @@ export function GroupList() {
   const found = all.filter(({ group_id }) => group_id.toLowerCase().includes(wanted.toLowerCase()));
   const isOwn = ({ standing }: Group) => standing === 'owner' || standing === 'member';
   const own = found.filter(isOwn);
-  const others = found.filter((group) => !isOwn(group));
+  const others = isGateway ? [] : found.filter((group) => !isOwn(group));
   return (
     <div class="groups">
       {all.length >= SEARCH_FROM && (
@@ -61,8 +62,8 @@ export function GroupList() {
           </GroupLink>
         ))}
       </ul>
-      <NewGroup />
-      <JoinWithCode />
+      {!isGateway && <NewGroup />}
+      {!isGateway && <JoinWithCode />}
       {others.length > 0 && <h2>Other groups</h2>}
       <ul>
         {others.slice(0, OTHERS_MAX).map((group) => (

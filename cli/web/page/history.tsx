@@ -3,6 +3,7 @@ import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { type Burst, burstsOf, describeBurst, type HistoryRow } from '../../render/bursts.ts';
 import { Loading } from './live.tsx';
+import { isGateway } from './mode.ts';
 import { RewindButton, Snapshots } from './rewind.tsx';
 import { AnswerError, ask } from './server.ts';
 import { keepFresh } from './store.ts';
@@ -40,7 +41,7 @@ export function HistoryView({ groupId }: { groupId: string }) {
   if (bursts.value === null) return <Loading problem={problem.value} />;
   return (
     <>
-      <Snapshots groupId={groupId} />
+      {!isGateway && <Snapshots groupId={groupId} />}
       <ol class="history">
         {bursts.value.map((burst) => (
           <li key={`${burst.at} ${burst.type} ${burst.user_id} ${burst.path}`}>
@@ -50,7 +51,7 @@ export function HistoryView({ groupId }: { groupId: string }) {
             <time class="quiet" dateTime={new Date(burst.at).toISOString()}>
               {formatWhen(burst.at)}
             </time>
-            {burst.rewindTo !== null && (
+            {burst.rewindTo !== null && !isGateway && (
               <RewindButton
                 groupId={groupId}
                 to={{ revision: burst.rewindTo }}

@@ -11,7 +11,7 @@ import { adviceOf } from './words.ts';
 const REST_FACTOR = 10;
 const REST_MS_MAX = 20_000;
 
-interface Live<R> {
+export interface Live<R> {
   /** Null: none came yet. */
   readonly answer: R | null;
   /** The error of the last request. */

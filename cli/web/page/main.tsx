@@ -3,10 +3,14 @@ import { render } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { ComputerView } from './computer.tsx';
 import { firstRun } from './first-run.tsx';
+import { GatewayGroup, RunningDownloads } from './gateway/group.tsx';
+import { Login, LogOut } from './gateway/login.tsx';
+import { startSession } from './gateway/session.ts';
 import { GroupView } from './group.tsx';
 import { GroupList } from './groups.tsx';
 import { Icon, type IconName } from './icons.tsx';
 import { maskBidiInViews } from './mask-bidi.ts';
+import { isGateway } from './mode.ts';
 import { Notices } from './notices.tsx';
 import { QuestionDialog } from './question.tsx';
 import { keepPageOnDrop } from './share.tsx';
@@ -16,6 +20,8 @@ import { TroubleBar } from './trouble.tsx';
 import { Underway } from './underway.tsx';
 import { Welcome } from './welcome.tsx';
 
+const Group = isGateway ? GatewayGroup : GroupView;
+
 function Page() {
   if (!hasKey || trouble.value?.code === 'NO_KEY') return <NoKey />;
   if (isLoading.value) return <p class="empty">Loading …</p>;
@@ -23,7 +29,7 @@ function Page() {
     return (
       <main class="narrow" tabIndex={-1}>
         <TroubleBar />
-        <Welcome />
+        {isGateway ? <Login /> : <Welcome />}
         <Notices dialog={null} />
       </main>
     );
@@ -40,15 +46,31 @@ function Page() {
       </nav>
       <nav class="bar" aria-label="Views">
         <BarLink to="home" icon="group" text="Groups" isHere={view === 'home' || view === 'group'} />
-        <BarLink to="transfers" icon="transfers" text="Transfers" isHere={view === 'transfers'} count={activeCount()} />
-        <BarLink to="computer" icon="computer" text="This computer" isHere={view === 'computer'} />
+        {isGateway ? (
+          <>
+            <span class="who quiet name">{userId.value}</span>
+            <LogOut />
+          </>
+        ) : (
+          <>
+            <BarLink
+              to="transfers"
+              icon="transfers"
+              text="Transfers"
+              isHere={view === 'transfers'}
+              count={activeCount()}
+            />
+            <BarLink to="computer" icon="computer" text="This computer" isHere={view === 'computer'} />
+          </>
+        )}
       </nav>
       <main tabIndex={-1}>
         <TroubleBar />
         <Underway />
-        {view === 'group' && group !== undefined && <GroupView key={group} groupId={group} />}
-        {view === 'transfers' && <TransfersView />}
-        {view === 'computer' && <ComputerView />}
+        {isGateway && <RunningDownloads />}
+        {view === 'group' && group !== undefined && <Group key={group} groupId={group} />}
+        {view === 'transfers' && !isGateway && <TransfersView />}
+        {view === 'computer' && !isGateway && <ComputerView />}
         {view === 'home' && <Home />}
       </main>
       <QuestionDialog />
@@ -81,12 +103,15 @@ function Home() {
   useEffect(() => {
     if (first && matchMedia('(min-width: 861px)').matches) location.replace(hrefTo('group', first));
   }, [first]);
-  if (groups.value === null || first) return null;
+  if (groups.value === null || first) return <h1 class="hidden">Your groups</h1>;
   return (
     <section class="home-hint">
       <Icon name="folder" />
       <h1>Welcome, {userId.value}</h1>
-      <p class="quiet">You are in no group yet. Create one, or ask to join one that is there.</p>
+      <p class="quiet">
+        You are in no group yet.{' '}
+        {isGateway ? 'Ask for an invitation code.' : 'Create one, or ask to join one that is there.'}
+      </p>
     </section>
   );
 }
@@ -105,5 +130,6 @@ function NoKey() {
 
 maskBidiInViews();
 keepPageOnDrop();
-if (hasKey) void start();
+if (isGateway) startSession();
+else if (hasKey) void start();
 render(<Page />, document.getElementById('page')!);

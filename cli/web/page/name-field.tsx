@@ -1,6 +1,7 @@
 // A field for the name of a user or a group.
 
 interface NameProps {
+  readonly text?: string;
   readonly value: string;
   readonly onInput: (name: string) => void;
   readonly autocomplete?: 'username';
@@ -8,10 +9,10 @@ interface NameProps {
 }
 
 /** The browser validates the name. It is trimmed, since phones append a space to a completed word. */
-export function NameField({ value, onInput, ...more }: NameProps) {
+export function NameField({ text = 'Name', value, onInput, ...more }: NameProps) {
   return (
     <label>
-      Name
+      {text}
       <input
         {...more}
         required

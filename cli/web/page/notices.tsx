@@ -26,6 +26,10 @@ export function tell(text: string): void {
   setTimeout(() => remove(shown), SHOWN_MS);
 }
 
+export function tellFailed(text: string): void {
+  add({ text, advice: null, isError: true, dialog: null });
+}
+
 /** Runs a button's action, and shows its error. @returns whether it succeeded. */
 export async function attempt(work: () => Promise<unknown>, done?: string): Promise<boolean> {
   const dialog = dialogs.value.at(-1) ?? null;

@@ -1,7 +1,7 @@
 // Shows a file, whether it is on this computer or only in the group. Its content never becomes markup: SVG is an <img>, and HTML is text.
 import { useEffect, useState } from 'preact/hooks';
 import type { EntryRow } from '../../../codec/browse-api.ts';
-import { previewKindOf } from '../file-types.ts';
+import { previewKindOf } from '../../../codec/http/file-types.ts';
 import { Loading } from './live.tsx';
 import { AnswerError, request } from './server.ts';
 

@@ -1,10 +1,11 @@
 // The page's client for its server. The key arrives in the URL fragment, which browsers never send. The bearer token is
 // derived from it and is valid only for that run of the server, since another program may later listen there while this
-// tab still polls.
+// tab still polls. A gateway has a cookie instead.
 import type { ControlApi } from '../../../codec/control-api.ts';
 import type { EventOf, Params, Result } from '../../../codec/rpc-types.ts';
 import { withSlashes } from '../../render/paths.ts';
 import { signAsClient } from '../sign.ts';
+import { isGateway } from './mode.ts';
 
 const KEY_NAME = 'mini-torrent key';
 
@@ -21,12 +22,14 @@ export class AnswerError extends Error {
 }
 
 const NO_KEY = { code: 'NO_KEY', message: 'This address does not open the page' };
-const STOPPED = { code: 'STOPPED', message: 'You stopped it' };
-const PAGE_CLOSED = {
-  code: 'PAGE_CLOSED',
-  message: 'The page was closed on this computer',
-  suggestion: 'Open mini-torrent there again, and use the page that it opens.',
-};
+export const STOPPED = { code: 'STOPPED', message: 'You stopped it' };
+export const UNREACHABLE = isGateway
+  ? { code: 'PAGE_CLOSED', message: 'The gateway does not answer', suggestion: 'Check your connection.' }
+  : {
+      code: 'PAGE_CLOSED',
+      message: 'The page was closed on this computer',
+      suggestion: 'Open mini-torrent there again, and use the page that it opens.',
+    };
 
 /**
  * Removes the key from the address bar, so that screenshots and shared links do not leak it. It is stored for bookmarks
@@ -89,8 +92,13 @@ export async function request<R, E = never>(method: string, path: string, option
 async function answerTo<E>(method: string, path: string, options: RequestOptions<E>): Promise<string> {
   const { body = null, onEvent, signal = null } = options;
   try {
-    const response = await send(path, { method, body, signal });
-    if (response.status === 401) throw new AnswerError(NO_KEY);
+    const response = await (isGateway
+      ? fetch(`/api${path}`, { method, body, signal })
+      : send(path, { method, body, signal }));
+    if (response.status === 401 && !isGateway) throw new AnswerError(NO_KEY);
+    if (response.headers.get('content-type')?.startsWith('text/plain')) {
+      throw new AnswerError({ code: 'REFUSED', message: (await response.text()).trim().replace(/\.$/, '') });
+    }
     for await (const line of linesOf(response)) {
       if (line.startsWith('{"result"')) return line;
       const { event, error } = JSON.parse(line);
@@ -99,9 +107,9 @@ async function answerTo<E>(method: string, path: string, options: RequestOptions
     }
   } catch (error) {
     if (error instanceof AnswerError) throw error;
-    throw new AnswerError(signal?.aborted ? STOPPED : PAGE_CLOSED);
+    throw new AnswerError(signal?.aborted ? STOPPED : UNREACHABLE);
   }
-  throw new AnswerError(PAGE_CLOSED);
+  throw new AnswerError(UNREACHABLE);
 }
 
 /** A restarted server needs a new token. */

@@ -6,6 +6,8 @@ import type { FolderSize } from '../answers.ts';
 import { Chooser } from './chooser.tsx';
 import { Dialog } from './dialog.tsx';
 import { type Dropped, type DropTarget, readDropped, readPicked, sendDropped } from './dropped.ts';
+import { upload } from './gateway/transfers.ts';
+import { isGateway } from './mode.ts';
 import { attempt } from './notices.tsx';
 import { publish } from './publish.ts';
 import { choose } from './question.tsx';
@@ -112,5 +114,9 @@ export function useDrop(target: DropTarget, onShared: () => void) {
 }
 
 export async function sendAll(target: DropTarget, dropped: readonly Dropped[]): Promise<void> {
-  for (const one of dropped) await shareInBackground(one.name, (progress) => sendDropped(target, one, progress));
+  for (const one of dropped) {
+    await shareInBackground(one.name, (progress) =>
+      isGateway ? upload(target.groupId, target.directory ?? '', one, progress) : sendDropped(target, one, progress),
+    );
+  }
 }

@@ -1,16 +1,20 @@
 // The page's state, as signals that views read. It is refreshed by polling while the page is visible.
 import { computed, signal } from '@preact/signals';
 import type { ControlApi, DownloadRow } from '../../../codec/control-api.ts';
+import type { PageSession } from '../../../codec/page-api.ts';
 import type { Result } from '../../../codec/rpc-types.ts';
 import { pathOf } from '../../render/paths.ts';
 import type { Computer } from '../answers.ts';
+import { isGateway } from './mode.ts';
 import { tell } from './notices.tsx';
 import { AnswerError, ask, repeatedly, request, takeKey } from './server.ts';
 
 type Status = Result<ControlApi, 'status'>;
 export type Group = Result<ControlApi, 'list_groups'>['groups'][number];
 
-export const hasKey = takeKey();
+export const hasKey = isGateway || takeKey();
+/** At a gateway, in place of `status`. */
+export const gatewaySession = signal<PageSession | null>(null);
 export const computer = signal<Computer | null>(null);
 export const status = signal<Status | null>(null);
 export const groups = signal<readonly Group[] | null>(null);
@@ -23,8 +27,8 @@ export const requestCounts = signal<ReadonlyMap<string, number>>(new Map());
 export const downloads = signal<readonly DownloadRow[]>([]);
 /** Why the daemon or the page's server does not answer; null: it does. */
 export const trouble = signal<AnswerError | null>(null);
-export const userId = computed(() => status.value?.user_id ?? null);
-export const isLoading = computed(() => status.value === null && trouble.value === null);
+export const userId = computed(() => (status.value ?? gatewaySession.value)?.user_id ?? null);
+export const isLoading = computed(() => (status.value ?? gatewaySession.value) === null && trouble.value === null);
 /** Consecutive answers without a leader. One or two are just an election. */
 const leaderless = signal(0);
 export const hasNoLeader = computed(() => leaderless.value >= LEADERLESS_MIN);

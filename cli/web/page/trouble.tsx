@@ -4,7 +4,7 @@ import { plural } from '../../render/numbers.ts';
 import { Icon } from './icons.tsx';
 import { attempt } from './notices.tsx';
 import { request } from './server.ts';
-import { hasNoLeader, refreshDaemon, status, trouble } from './store.ts';
+import { gatewaySession, hasNoLeader, refreshDaemon, status, trouble } from './store.ts';
 import { adviceOf } from './words.ts';
 
 export function TroubleBar() {
@@ -19,6 +19,9 @@ export function TroubleBar() {
         {why.message}. {adviceOf(why)}
       </Bar>
     );
+  }
+  if (gatewaySession.value?.user_id && !gatewaySession.value.has_quorum) {
+    return <Bar>Too few trackers answer, so no file can be listed or sent now.</Bar>;
   }
   const tracker = status.value?.tracker;
   if (hasNoLeader.value) {

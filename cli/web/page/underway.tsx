@@ -3,6 +3,7 @@
 import { signal } from '@preact/signals';
 import { percentOf } from '../../render/numbers.ts';
 import { Icon } from './icons.tsx';
+import { isGateway } from './mode.ts';
 import { attempt, tell } from './notices.tsx';
 
 export interface Progress {
@@ -28,10 +29,10 @@ export async function shareInBackground(name: string, work: (progress: Progress)
   const set = (step: string, percent: number) => {
     underway.value = new Map(underway.value).set(id, { name, step, percent, stop: () => ended.abort() });
   };
-  set('Reading', 0);
+  set(isGateway ? 'Uploading' : 'Reading', 0);
   const report = (step: string, done: number, size: number) => set(step, percentOf(done, size));
   await attempt(async () => {
-    if (await work({ signal: ended.signal, report })) tell(`Shared ${name}.`);
+    if (await work({ signal: ended.signal, report })) tell(`${isGateway ? 'Uploaded' : 'Shared'} ${name}.`);
   });
   const others = new Map(underway.value);
   others.delete(id);

@@ -28,12 +28,12 @@ const PLAIN_STREAM =
   /obj\s{0,32}<<((?:\s{0,32}\/(?:Type\s?\/ObjStm|Filter\s?(?:\/FlateDecode|\[\s?\/FlateDecode\s?\])|(?:N|First|Length|Extends) \d+(?: \d+ R)?)){1,8})\s{0,32}>>\s{0,32}stream\r?\n/g;
 
 /** Also true if objects are encrypted, or compressed in a way that is not checked. */
-export function mayHaveScripts(pdf: Buffer): boolean {
+export function mayHaveScripts(pdf: Buffer, inflatedBytesMax = INFLATED_BYTES_MAX): boolean {
   const text = pdf.toString('latin1');
   const texts = [text];
   const streams = [...text.matchAll(PLAIN_STREAM)].filter(([, keys]) => keys!.includes('/ObjStm'));
   if (streams.length !== (text.match(OBJECT_STREAM)?.length ?? 0)) return true;
-  let maxOutputLength = INFLATED_BYTES_MAX;
+  let maxOutputLength = inflatedBytesMax;
   for (const { 0: head, 1: keys, index } of streams) {
     if (!keys!.includes('/Filter')) continue;
     try {

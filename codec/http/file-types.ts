@@ -2,6 +2,10 @@
 // in browsers.
 export type PreviewKind = 'image' | 'audio' | 'video' | 'pdf' | 'text';
 
+/** The Content-Security-Policy of members' content: no scripts, and an origin of its own. */
+export const PREVIEW_SANDBOX =
+  "sandbox; default-src 'none'; style-src 'unsafe-inline'; img-src data:; frame-ancestors 'self'";
+
 const MEDIA_TYPES = new Map([
   ...['png', 'jpeg', 'gif', 'webp', 'avif', 'bmp'].map((end) => [end, `image/${end}`] as const),
   ...['wav', 'flac', 'ogg', 'aac'].map((end) => [end, `audio/${end}`] as const),

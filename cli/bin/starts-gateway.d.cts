@@ -1,0 +1,3 @@
+declare function startsGateway(argv: readonly string[]): boolean;
+
+export = startsGateway;

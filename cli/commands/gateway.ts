@@ -1,0 +1,38 @@
+import * as Flags from '@oclif/core/flags';
+import { MtError } from '../../codec/errors.ts';
+import { GATEWAY_OPTIONS } from '../../codec/gateway-options.ts';
+import { BaseCommand } from '../base-command.ts';
+
+/** Only describes the command. The launchers start daemon/gateway/main.ts for it. */
+export default class Gateway extends BaseCommand {
+  static override description = `Serves the groups to phones and browsers, and the links of mt link.
+
+Run it on a computer that stays on. Members log in to its page or use read-only WebDAV, with nothing installed. It has no rights of its own, needs no daemon, and runs until it gets SIGTERM or Ctrl-C.`;
+  static override examples = [
+    'mt gateway',
+    {
+      description: 'Behind a proxy that has the certificate:',
+      command: 'mt gateway --listen 127.0.0.1:8080 --url https://files.example.org --trust-proxy 127.0.0.1',
+    },
+  ];
+  static override flags = {
+    ...Object.fromEntries(
+      Object.entries(GATEWAY_OPTIONS).map(([name, { description, value }]) => [
+        name,
+        Flags.string({ description, helpValue: value }),
+      ]),
+    ),
+    config: Flags.string({ description: 'TOML with these options (default: mt-gateway.toml)', helpValue: 'FILE' }),
+    'at-login': Flags.boolean({ description: 'Start it with these options whenever you log in', allowNo: true }),
+  };
+  static override errors = [
+    ...(['INVALID_ARGUMENT', 'INVALID_TRACKER_INFO', 'PATH_NOT_FOUND'] as const),
+    ...(['ADDRESS_IN_USE', 'DATA_DIR_LOCKED', 'PERMISSION'] as const),
+  ] as const;
+  static override subject = 'STATE' as const;
+
+  override async run(): Promise<void> {
+    await this.parseLine(Gateway);
+    throw new MtError('USAGE', 'The gateway runs as a program of its own', 'In a terminal, begin with: mt gateway');
+  }
+}

@@ -1,0 +1,71 @@
+// One group at a gateway: the views that need no folder.
+import { useRef } from 'preact/hooks';
+import { pathOf } from '../../../render/paths.ts';
+import { readPicked } from '../dropped.ts';
+import { useRole } from '../edits.tsx';
+import { FileManager } from '../files.tsx';
+import { GroupHead, Tab } from '../group.tsx';
+import { HistoryView } from '../history.tsx';
+import { Icon } from '../icons.tsx';
+import { LinksView } from '../links.tsx';
+import { reloadListings } from '../listing.ts';
+import { ProgressLine } from '../progress-line.tsx';
+import { sendAll, useDrop } from '../share.tsx';
+import { downloads, place } from '../store.ts';
+import { TrashView } from '../trash.tsx';
+
+export function GatewayGroup({ groupId }: { groupId: string }) {
+  const picker = useRef<HTMLInputElement>(null);
+  const [, , tab = 'files', ...names] = place.value;
+  const target = { groupId, directory: names.join('/') };
+  const drop = useDrop(target, reloadListings);
+  const canEdit = useRole(groupId) !== 'reader';
+  const pick = () => picker.current!.click();
+  const addPicked = async (input: HTMLInputElement) => {
+    const picked = readPicked(input.files!);
+    input.value = '';
+    await sendAll(target, picked);
+    reloadListings();
+  };
+  return (
+    <section class="group" {...drop.listeners}>
+      <GroupHead groupId={groupId}>
+        {canEdit && (
+          <button type="button" onClick={pick}>
+            <Icon name="plus" />
+            Upload
+          </button>
+        )}
+        <input ref={picker} type="file" multiple hidden onChange={({ currentTarget }) => addPicked(currentTarget)} />
+      </GroupHead>
+      <nav class="tabs" aria-label={`Views of ${groupId}`}>
+        <Tab groupId={groupId} name="files" text="Files" here={tab} />
+        <Tab groupId={groupId} name="history" text="History" here={tab} />
+        <Tab groupId={groupId} name="trash" text="Trash" here={tab} />
+        <Tab groupId={groupId} name="links" text="Links" here={tab} />
+      </nav>
+      {tab === 'files' && <FileManager {...target} canEdit={canEdit} onShare={pick} />}
+      {tab === 'history' && <HistoryView groupId={groupId} />}
+      {tab === 'trash' && <TrashView groupId={groupId} />}
+      {tab === 'links' && <LinksView groupId={groupId} />}
+      {drop.isOver && <div class="drop-here">Drop files or a folder to add them to {target.directory || groupId}</div>}
+    </section>
+  );
+}
+
+/** As far as the gateway has sent them. The browser's own list shows when they are on the disk. */
+export function RunningDownloads() {
+  const running = downloads.value.filter(({ state }) => state === 'downloading');
+  if (running.length === 0) return null;
+  return (
+    <ul class="cards" aria-label="Being downloaded">
+      {running.map((row, index) => (
+        <li key={index}>
+          <Icon name="download" />
+          <span class="name">{pathOf(row.file_name) || row.group_id}</span>
+          <ProgressLine transfer={row} />
+        </li>
+      ))}
+    </ul>
+  );
+}

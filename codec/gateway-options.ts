@@ -1,0 +1,50 @@
+// The options of `mt gateway`. The gateway is a program of its own (daemon/gateway/), and `mt` describes it in its help, manual and
+// completion, so both read this table. Each option may also come from MT_GATEWAY_<NAME> or from mt-gateway.toml.
+
+export const GATEWAY_PORT_DEFAULT = 8443;
+export const GATEWAY_PEER_PORT_DEFAULT = 18_443;
+export const SPOOL_SIZE_DEFAULT = '50G';
+
+export const GATEWAY_OPTIONS = {
+  listen: {
+    kind: 'text',
+    value: 'IP:PORT',
+    description: `Where browsers connect; plain HTTP only on loopback (default: every address, port ${GATEWAY_PORT_DEFAULT})`,
+  },
+  url: { kind: 'text', value: 'URL', description: 'The address that people use, such as that of a proxy' },
+  cert: {
+    kind: 'path',
+    value: 'FILE',
+    description: 'The TLS certificate with its chain; SIGHUP reloads it (default: a self-signed one)',
+  },
+  key: { kind: 'path', value: 'FILE', description: "The certificate's private key" },
+  'trust-proxy': {
+    kind: 'text',
+    value: 'IP',
+    description: "Take visitors' addresses from this proxy's X-Forwarded-For; commas separate several",
+  },
+  'tracker-info': {
+    kind: 'path',
+    value: 'FILE',
+    description: "The trackers' addresses and key (default: those of your daemon or tracker)",
+  },
+  'cluster-key': { kind: 'path', value: 'FILE', description: 'Used once, to record the address at the trackers' },
+  'data-dir': {
+    kind: 'path',
+    value: 'DIR',
+    description: 'Its keys, cache and uploads (default: mini-torrent/gateway in the XDG state directory)',
+  },
+  cache: { kind: 'text', value: 'SIZE', description: 'The disk space for pieces that were read (default: 1G)' },
+  spool: {
+    kind: 'text',
+    value: 'SIZE',
+    description: `The disk space for uploads that no other computer has yet (default: ${SPOOL_SIZE_DEFAULT})`,
+  },
+  'peer-listen': {
+    kind: 'text',
+    value: 'IP:PORT',
+    description: `Where members' daemons fetch uploads (default: every address, port ${GATEWAY_PEER_PORT_DEFAULT})`,
+  },
+  'metrics-port': { kind: 'text', value: 'PORT', description: 'Serve /metrics, /healthz and /readyz on 127.0.0.1' },
+  'log-level': { kind: 'text', value: 'LEVEL', description: 'fatal, error, warn, info (default), debug or silent' },
+} as const;

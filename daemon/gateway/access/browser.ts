@@ -1,0 +1,59 @@
+// One browser or WebDAV session while it is in use: its own connection to the trackers, under its own key.
+import type { Logger } from 'pino';
+import type { DownloadRow } from '../../../codec/control-api.ts';
+import { isMtError } from '../../../codec/errors.ts';
+import { HEARTBEAT_MS } from '../../../codec/limits.ts';
+import type { ReadAccess } from '../../reader/ports.ts';
+import { every, type Ticker } from '../../system/ticks.ts';
+import type { TrackerClient } from '../../trackers/client.ts';
+import { makePathPort } from '../../trackers/path-port.ts';
+import { makeTrackerPort } from '../../trackers/tracker-port.ts';
+import type { Fetcher, PeerPort } from '../peers/peer-port.ts';
+
+export class Browser {
+  readonly userId: string;
+  readonly client: TrackerClient;
+  readonly access: ReadAccess;
+  /** For the page's progress bars. */
+  readonly downloads = new Set<DownloadRow>();
+  /** The trackers have said that the session is over. */
+  isEnded = false;
+  readonly #peers: PeerPort;
+  readonly #fetcher: Fetcher;
+  readonly #timer: Ticker;
+  /** The presence epoch; null while the trackers consider it offline. */
+  #epoch: number | null = null;
+  #isBeating = false;
+
+  /** @param client has the session. */
+  constructor(userId: string, client: TrackerClient, peers: PeerPort, log: Logger) {
+    this.userId = userId;
+    this.client = client;
+    this.#peers = peers;
+    this.#fetcher = peers.fetcherFor(client.identity, makeTrackerPort(client, log));
+    this.access = { fetching: this.#fetcher.fetching, paths: makePathPort(client) };
+    this.#timer = every(HEARTBEAT_MS, () => void this.#beat());
+    void this.#beat();
+  }
+
+  async close(): Promise<void> {
+    this.#timer.stop();
+    this.#fetcher.close();
+    await this.client.close();
+  }
+
+  /** Shows it as online in `mt computers`, and tells the trackers where holders may dial back. */
+  async #beat(): Promise<void> {
+    if (this.#isBeating || this.isEnded) return;
+    this.#isBeating = true;
+    const { main, others } = this.#peers.addresses;
+    try {
+      this.#epoch ??= (await this.client.command('resume', { address: main })).epoch;
+      const beat = { epoch: this.#epoch, downloads: [], reach: { addresses: [...others] } };
+      if (!(await this.client.read('heartbeat', beat)).online) this.#epoch = null;
+    } catch (error) {
+      this.isEnded ||= isMtError(error, 'NOT_LOGGED_IN');
+    }
+    this.#isBeating = false;
+  }
+}

@@ -1,0 +1,152 @@
+// Members' logins. Each is a session at the trackers, bound to a key that is derived from its cookie and the gateway's own key. So the
+// gateway stores no session, a stolen data directory has none, and a cookie is useless anywhere else.
+//
+//   cookie = nonce . session token . user . MAC          key = Ed25519(HMAC(nonce))
+import { createHmac, type KeyObject, randomBytes, timingSafeEqual } from 'node:crypto';
+import type { Logger } from 'pino';
+import * as v from 'valibot';
+import { isMtError, MtError, notLoggedIn } from '../../../codec/errors.ts';
+import { fingerprintOf, makeDaemonIdentity } from '../../../codec/identity.ts';
+import { idSchema, passwordSchema, requireId } from '../../../codec/ids.ts';
+import { decodeInvitation } from '../../../codec/invitation.ts';
+import { keyFromSeed } from '../../../codec/link-secret.ts';
+import { TrackerClient, type TrackerClientOptions } from '../../trackers/client.ts';
+import type { PeerPort } from '../peers/peer-port.ts';
+import { Browser } from './browser.ts';
+import { PASSWORD_WAIT, VerifiedPasswords } from './passwords.ts';
+import { Pool } from './pool.ts';
+
+/** Each has a connection to a tracker. */
+const ACTIVE_MAX = 512;
+
+interface BrowsersParts {
+  /** Under the gateway's own key. */
+  readonly client: TrackerClient;
+  readonly trackers: Omit<TrackerClientOptions, 'identity'>;
+  readonly peers: PeerPort;
+  readonly log: Logger;
+}
+
+export interface Credential {
+  readonly nonce: string;
+  readonly token: string;
+  readonly userId: string;
+}
+
+export interface Login {
+  readonly userId: string;
+  readonly password: string;
+  readonly visitor: string;
+  /** For `mt computers`. */
+  readonly name: string;
+  readonly code?: string | undefined;
+}
+
+export class Browsers {
+  /** Of WebDAV clients. */
+  readonly passwords = new VerifiedPasswords<Credential>();
+  readonly #parts: BrowsersParts;
+  readonly #pool = new Pool<Browser>(ACTIVE_MAX);
+
+  constructor(parts: BrowsersParts) {
+    this.#parts = parts;
+  }
+
+  get activeCount(): number {
+    return this.#pool.size;
+  }
+
+  /**
+   * A user's WebDAV clients share one key, and so one session.
+   * @throws MtError BAD_CREDENTIALS, TOO_MANY_ATTEMPTS, INVALID_INVITATION, NO_QUORUM …
+   */
+  async logIn(kind: 'browser' | 'webdav', { userId, password, visitor, name, code }: Login): Promise<Credential> {
+    const { client, peers, log } = this.#parts;
+    if (code !== undefined) requireId('user', userId);
+    if (!v.is(idSchema, userId) || !v.is(passwordSchema, password)) {
+      throw new MtError('BAD_CREDENTIALS', 'The user name or the password is wrong');
+    }
+    const nonce = kind === 'browser' ? randomBytes(16).toString('hex') : `webdav ${userId}`;
+    const browser = { kind, name, visitor, fingerprint: fingerprintOf(this.#keyOf(nonce)) };
+    const login = { user_id: userId, password, address: peers.addresses.main, browser };
+    try {
+      const { session } = await (code === undefined
+        ? client.command('browser_login', login, PASSWORD_WAIT)
+        : client.command('browser_join', { ...login, ...this.#invitationOf(code) }, PASSWORD_WAIT));
+      log.info({ user: userId, kind, visitor }, 'a member logged in');
+      return { nonce, token: session, userId };
+    } catch (error) {
+      // Without the name, in which people type their password by mistake.
+      if (isMtError(error, 'BAD_CREDENTIALS')) log.warn({ kind, visitor }, 'a login failed');
+      if (isMtError(error, 'OUTCOME_UNKNOWN')) throw new MtError('TIMEOUT', 'The login was not answered');
+      throw error;
+    }
+  }
+
+  cookieOf({ nonce, token, userId }: Credential): string {
+    const text = `${nonce}.${token}.${userId}`;
+    return `${text}.${this.#mac('cookie', text).toString('hex')}`;
+  }
+
+  /** @returns null unless this gateway made the cookie, so that a forged one costs no connection to the trackers. */
+  readCookie(cookie: string | undefined): Credential | null {
+    const [, text, nonce, token, userId, mac] =
+      /^((\w{32})\.(\w{32})\.(.{1,64}))\.([0-9a-f]{64})$/.exec(cookie ?? '') ?? [];
+    if (!text || !timingSafeEqual(Buffer.from(mac!, 'hex'), this.#mac('cookie', text))) return null;
+    return { nonce: nonce!, token: token!, userId: userId! };
+  }
+
+  isActive({ token }: Credential): boolean {
+    return this.#pool.has(token);
+  }
+
+  /** Knowing a credential proves nothing: the trackers decide each call of `work`. @throws MtError NOT_LOGGED_IN */
+  use<R>(credential: Credential, work: (browser: Browser) => Promise<R>): Promise<R> {
+    return this.#pool.use(
+      credential.token,
+      () => this.#open(credential),
+      async (browser) => {
+        try {
+          if (browser.isEnded) throw notLoggedIn();
+          return await work(browser);
+        } catch (error) {
+          browser.isEnded ||= isMtError(error, 'NOT_LOGGED_IN');
+          throw error;
+        }
+      },
+    );
+  }
+
+  close(): Promise<void> {
+    return this.#pool.close();
+  }
+
+  async #open({ nonce, token, userId }: Credential): Promise<Browser> {
+    const { trackers, peers, log } = this.#parts;
+    const client = new TrackerClient({
+      ...trackers,
+      identity: await makeDaemonIdentity(Date.now(), this.#keyOf(nonce)),
+    });
+    client.setSession(token);
+    return new Browser(userId, client, peers, log);
+  }
+
+  /** The code's addresses are ignored, so that no stranger can make the gateway dial anything. */
+  #invitationOf(code: string) {
+    const { id, secret, fingerprint } = decodeInvitation(code);
+    if (!this.#parts.trackers.trust.isOther(fingerprint)) return { invitation_id: id, secret };
+    throw new MtError(
+      'INVALID_INVITATION',
+      'This invitation belongs to another network',
+      'Ask its sender for the address.',
+    );
+  }
+
+  #keyOf(nonce: string): KeyObject {
+    return keyFromSeed(this.#mac('key', nonce));
+  }
+
+  #mac(purpose: string, text: string): Buffer {
+    return createHmac('sha256', this.#parts.client.identity.keyPem).update(`${purpose}\0${text}`).digest();
+  }
+}

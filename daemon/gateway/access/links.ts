@@ -1,0 +1,113 @@
+// Visitors' access through links. Every call to the trackers shows the link's pass, and peers are dialled with the link's own key.
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Logger } from 'pino';
+import * as v from 'valibot';
+import { isMtError, MtError } from '../../../codec/errors.ts';
+import type { LinkPass, LinkView } from '../../../codec/gateway-rpc.ts';
+import { makeDaemonIdentity } from '../../../codec/identity.ts';
+import { passwordSchema } from '../../../codec/ids.ts';
+import { linkKeyOf } from '../../../codec/link-secret.ts';
+import type { PathPort, ReadAccess } from '../../reader/ports.ts';
+import { hexOf } from '../../system/hex.ts';
+import type { CallSettings, TrackerClient } from '../../trackers/client.ts';
+import type { TrackerPort, VersionRef } from '../../transfer/ports.ts';
+import type { PeerPort } from '../peers/peer-port.ts';
+import { PASSWORD_WAIT, VerifiedPasswords } from './passwords.ts';
+import { Pool } from './pool.ts';
+
+const ACTIVE_MAX = 512;
+/** A link follows no event stream, so a download asks this often whether other holders have come online. */
+const HOLDERS_MS = 2_000;
+
+type Proof = NonNullable<LinkPass['proof']>;
+
+export class Links {
+  readonly passwords = new VerifiedPasswords<Proof>();
+  readonly #parts: { readonly client: TrackerClient; readonly peers: PeerPort; readonly log: Logger };
+  readonly #pool = new Pool<{ readonly access: ReadAccess; close(): void }>(ACTIVE_MAX);
+
+  constructor(parts: { client: TrackerClient; peers: PeerPort; log: Logger }) {
+    this.#parts = parts;
+  }
+
+  /** Whether this pass was valid a moment ago. */
+  isActive(pass: LinkPass): boolean {
+    return this.#pool.has(keyOf(pass));
+  }
+
+  /** @returns null if it needs its password. @throws MtError NO_SUCH_LINK, NO_QUORUM … */
+  async open(pass: LinkPass, wait: CallSettings): Promise<LinkView | null> {
+    return (await this.#parts.client.read('open_link', { pass }, wait)).link;
+  }
+
+  /** @throws MtError BAD_CREDENTIALS, TOO_MANY_ATTEMPTS, NO_SUCH_LINK */
+  async unlock(secret: LinkPass['secret'], password: string, visitor: string): Promise<Proof> {
+    if (!v.is(passwordSchema, password)) throw new MtError('BAD_CREDENTIALS', 'The password is wrong');
+    try {
+      return (await this.#parts.client.command('unlock_link', { secret, password, visitor }, PASSWORD_WAIT)).proof;
+    } catch (error) {
+      if (isMtError(error, 'BAD_CREDENTIALS')) this.#parts.log.warn({ kind: 'link', visitor }, 'a login failed');
+      if (isMtError(error, 'OUTCOME_UNKNOWN')) throw new MtError('TIMEOUT', 'The password was not answered');
+      throw error;
+    }
+  }
+
+  /** @param pass one that `open` has accepted. */
+  use<R>(pass: LinkPass, work: (access: ReadAccess) => Promise<R>): Promise<R> {
+    const make = async () => {
+      const identity = await makeDaemonIdentity(Date.now(), linkKeyOf(pass.secret));
+      const { fetching, close } = this.#parts.peers.fetcherFor(identity, this.#trackersOf(pass));
+      return { access: { fetching, paths: this.#pathsOf(pass) }, close };
+    };
+    return this.#pool.use(keyOf(pass), make, ({ access }) => work(access));
+  }
+
+  #pathsOf(pass: LinkPass): PathPort {
+    const { client } = this.#parts;
+    return {
+      findEntry: ({ path, revision }, wait) => client.read('link_find_entry', { pass, path, revision }, wait),
+      listDirectory: ({ path, revision }, from, wait) =>
+        client.read('link_list_directory', { pass, path, revision, from }, wait),
+      listHolders: async () => [],
+    };
+  }
+
+  #trackersOf(pass: LinkPass): TrackerPort {
+    const { client, peers } = this.#parts;
+    const contentOf = ({ fileName, manifestHash }: VersionRef) => ({
+      ...{ pass, file_name: fileName },
+      manifest_hash: Uint8Array.from(manifestHash!),
+    });
+    const locateFile: TrackerPort['locateFile'] = (file, wait) =>
+      client.read('link_locate_file', contentOf(file), wait);
+    return {
+      ...peers.trackers,
+      locateFile,
+      getManifest: async (file, wait) => (await client.read('link_get_manifest', contentOf(file), wait)).manifest,
+      callPeer: async (file, { fingerprint, ticket, call }, wait) => {
+        const params = {
+          ...contentOf(file),
+          fingerprint,
+          call,
+          ticket: Uint8Array.from(ticket),
+          addresses: peers.allAddresses,
+        };
+        const asked = await client.readFromNewPort('link_call_peer', params, wait);
+        return asked ? { ...asked.answer, from: asked.local } : client.read('link_call_peer', params, wait);
+      },
+      watchFile: async (file, onEvent, signal) => {
+        let before = '';
+        while (await sleep(HOLDERS_MS, true, { signal }).catch(() => false)) {
+          const located = await locateFile(file, { signal }).catch(() => null);
+          if (!located || JSON.stringify(located.peers) === before) continue;
+          before = JSON.stringify(located.peers);
+          onEvent({ index: located.index, reset: true, up: located.peers, down: [], removed: false });
+        }
+      },
+    };
+  }
+}
+
+function keyOf({ secret, proof }: LinkPass): string {
+  return hexOf(secret) + (proof ? hexOf(proof) : '');
+}

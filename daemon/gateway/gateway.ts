@@ -1,0 +1,146 @@
+// The composition root of the gateway: the only part of the product that faces browsers on other computers. SECURITY.md has its promises.
+//
+//   http/ ──▶ access/ ──▶ trackers            a browser's session or a link's pass: the trackers decide every request
+//     ├─────▶ reader ──▶ peers/ ──▶ holders   downloads
+//     └─────▶ spool/ ◀── peers/ ◀── members   uploads, until another computer has them
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Logger } from 'pino';
+import { toMtError } from '../../codec/errors.ts';
+import { GATEWAY_PEER_PORT_DEFAULT, GATEWAY_PORT_DEFAULT } from '../../codec/gateway-options.ts';
+import { formatAddress } from '../../codec/ids.ts';
+import { isLoopback } from '../../codec/tracker-info.ts';
+import { loadIdentity } from '../process/data-dir.ts';
+import { readTrackerInfo } from '../process/tracker-info-file.ts';
+import { Bundles } from '../reader/bundles.ts';
+import { Reader } from '../reader/reader.ts';
+import { SliceCache } from '../reader/slice-cache.ts';
+import { SettingsStore } from '../store/settings-store.ts';
+import { ownHosts } from '../system/network.ts';
+import { TrackerClient } from '../trackers/client.ts';
+import { ClusterTrust } from '../trackers/trust.ts';
+import { Browsers } from './access/browsers.ts';
+import { Links } from './access/links.ts';
+import { Downloads } from './http/downloads.ts';
+import { makeRouter } from './http/routes.ts';
+import { HttpServer } from './http/server.ts';
+import { PeerPort } from './peers/peer-port.ts';
+import { Presence } from './peers/presence.ts';
+import type { GatewayArguments } from './process/arguments.ts';
+import { type Certificate, readCertificate, selfSignedCertificate } from './process/certificate.ts';
+import { gatewayFiles, openDataDir } from './process/data-dir.ts';
+import { emptyAfterPurges } from './process/purges.ts';
+import { howToRecord, recordUrl } from './process/record-url.ts';
+import { Drain } from './spool/drain.ts';
+import { Spool } from './spool/spool.ts';
+
+/** The gateway says that it is ready once links can be made, or after this long without trackers. */
+const ANNOUNCE_MS_MAX = 8_000;
+
+export interface RunningGateway {
+  readonly url: string;
+  /** Of its certificate, if it has one. */
+  readonly fingerprint: string | undefined;
+  /** Resolves once its address is recorded at the trackers, or cannot be for now. */
+  readonly announced: Promise<unknown>;
+  readonly server: HttpServer;
+  readonly presence: Presence;
+  readonly spool: Spool;
+  readonly downloads: Downloads;
+  readonly browsers: Browsers;
+  reloadCertificate(): void;
+  close(): Promise<void>;
+}
+
+/** Resolves once it listens, even if no tracker is reachable. @throws MtError DATA_DIR_LOCKED, ADDRESS_IN_USE, PERMISSION … */
+export async function startGateway(args: GatewayArguments, log: Logger): Promise<RunningGateway> {
+  const { addresses, keyFingerprints } = readTrackerInfo(args.trackerInfoFile);
+  const files = gatewayFiles(args.dataDir);
+  const dataDir = openDataDir(args.dataDir);
+  const identity = await loadIdentity(files.identity);
+  const host = publicHostOf(args);
+  const certificate = await certificateFor(args, host, files.certificate);
+
+  const settings = new SettingsStore(dataDir.db);
+  const trackers = { trust: new ClusterTrust(settings, keyFingerprints, false), settings, addresses };
+  const client = new TrackerClient({ ...trackers, identity });
+  const spool = new Spool({ db: dataDir.db, directory: files.spool, sizeBytesMax: args.spoolBytes, log });
+  const peers = new PeerPort({
+    ...{ client, trust: trackers.trust, contents: spool.contents, log },
+    // Nobody else is meant to reach a gateway whose address is loopback.
+    listen: args.peerListen ?? (isLoopback(host) ? { host, port: 0 } : null),
+    keptPort: {
+      get: () => settings.get('port') ?? GATEWAY_PEER_PORT_DEFAULT,
+      set: (port) => settings.set('port', port),
+    },
+  });
+  await peers.open();
+  const presence = new Presence({ client, peers, log });
+  const drain = new Drain({ spool, client, peers, presence, log });
+  const reader = new Reader(new SliceCache({ directory: files.cache, sizeBytesMax: args.cacheBytes, log }));
+  const downloads = new Downloads(reader, new Bundles(reader));
+  const browsers = new Browsers({ client, trackers, peers, log });
+  const links = new Links({ client, peers, log });
+
+  const server = new HttpServer({ certificate, proxies: args.proxies, log });
+  const port = await server.listen(args.listen?.host ?? null, args.listen?.port ?? GATEWAY_PORT_DEFAULT);
+  const url = args.url ?? new URL(`${certificate ? 'https' : 'http'}://${formatAddress({ host, port })}`).origin;
+  server.serve(makeRouter({ url, browsers, links, downloads, spool, peers, presence, client, log }));
+
+  const closing = new AbortController();
+  void emptyAfterPurges(reader.cache, presence, closing.signal);
+  const announcing = announce(url, args, presence, closing.signal).then(
+    (isKnown) => isKnown && log.info({ url }, 'links lead here'),
+  );
+  return {
+    ...{ url, fingerprint: certificate?.fingerprint, server, presence, spool, downloads, browsers },
+    announced: Promise.race([announcing, sleep(ANNOUNCE_MS_MAX, null, { ref: false })]),
+    reloadCertificate: () => {
+      try {
+        if (args.tls) server.setCertificate(readCertificate(args.tls));
+      } catch (error) {
+        log.error({ why: toMtError(error).message }, 'the certificate cannot be read, so the old one stays');
+      }
+    },
+    close: async () => {
+      closing.abort();
+      server.close();
+      reader.close();
+      presence.close();
+      await Promise.all([drain.close(), browsers.close(), peers.close(), client.close()]);
+      await spool.close();
+      dataDir.close();
+    },
+  };
+}
+
+/** The host in the gateway's address. */
+function publicHostOf({ url, listen }: GatewayArguments): string {
+  if (url !== null) return new URL(url).hostname.replace(/^\[|\]$/g, '');
+  const isEvery = listen === null || listen.host === '0.0.0.0' || listen.host === '::';
+  return isEvery ? (ownHosts()[0] ?? '127.0.0.1') : listen.host;
+}
+
+/** @returns null for plain HTTP, which only loopback gets. */
+async function certificateFor(
+  { tls, listen }: GatewayArguments,
+  host: string,
+  ownFile: string,
+): Promise<Certificate | null> {
+  if (tls) return readCertificate(tls);
+  return listen !== null && isLoopback(listen.host) ? null : await selfSignedCertificate(ownFile, host);
+}
+
+/** @returns whether the trackers know the address. */
+async function announce(
+  url: string,
+  args: GatewayArguments,
+  presence: Presence,
+  signal: AbortSignal,
+): Promise<boolean> {
+  while (!signal.aborted && (await presence.nextAnswer()).gateway_url !== url) {
+    const outcome = await recordUrl(url, args, signal);
+    if (outcome === 'refused' && !signal.aborted) process.stderr.write(howToRecord(url));
+    if (outcome !== 'later') return outcome === 'recorded';
+  }
+  return !signal.aborted;
+}

@@ -1,0 +1,24 @@
+// What the routes work with.
+import type { Logger } from 'pino';
+import type { TrackerClient } from '../../trackers/client.ts';
+import type { Browsers } from '../access/browsers.ts';
+import type { Links } from '../access/links.ts';
+import type { PeerPort } from '../peers/peer-port.ts';
+import type { Presence } from '../peers/presence.ts';
+import type { Spool } from '../spool/spool.ts';
+import type { Downloads } from './downloads.ts';
+import type { Guard } from './guard.ts';
+
+export interface RouteContext {
+  readonly url: string;
+  /** Under the gateway's own key, without a session. */
+  readonly client: TrackerClient;
+  readonly browsers: Browsers;
+  readonly links: Links;
+  readonly downloads: Downloads;
+  readonly spool: Spool;
+  readonly peers: PeerPort;
+  readonly presence: Presence;
+  readonly guard: Guard;
+  readonly log: Logger;
+}

@@ -1,0 +1,76 @@
+// Read-only WebDAV for members, at /dav/<group>/…, with Basic authentication. /dav/ itself lists the member's groups.
+import * as v from 'valibot';
+import { isMtError, MtError } from '../../../codec/errors.ts';
+import type { FileTree } from '../../../codec/file-tree.ts';
+import { answerOptions, serveWebDav } from '../../../codec/http/webdav.ts';
+import { idSchema } from '../../../codec/ids.ts';
+import type { Browser } from '../access/browser.ts';
+import type { RouteContext } from './context.ts';
+import { askForPassword, forMember, logFailure, refuse } from './errors.ts';
+import { basicCredentialsOf, type Exchange, pathOf } from './exchange.ts';
+import { TIMES } from './limits.ts';
+
+export async function serveDav(context: RouteContext, exchange: Exchange): Promise<void> {
+  const { browsers, guard } = context;
+  const { request, response, visitor } = exchange;
+  const credentials = basicCredentialsOf(exchange);
+  if (!credentials) await guard.chargeStranger(exchange);
+  // Windows and Finder ask this before they send a password.
+  if (request.method === 'OPTIONS' && (!credentials || pathOf(exchange) === '/')) return answerOptions(response);
+  try {
+    if (!credentials) throw new MtError('NOT_LOGGED_IN', 'Log in with your user name and password');
+    const { user: userId, password } = credentials;
+    const logIn = async () => {
+      await guard.chargeStranger(exchange);
+      return await guard.passwords.use(visitor, () =>
+        browsers.logIn('webdav', { userId, password, visitor, name: 'WebDAV' }),
+      );
+    };
+    const attempt = async () => {
+      const credential = await browsers.passwords.check(userId.slice(0, 65), visitor, password, logIn);
+      await browsers.use(credential, (browser) => serve(context, exchange, browser));
+    };
+    // The session has ended, perhaps with a change of the password.
+    await attempt().catch((error: unknown) => {
+      if (!isMtError(error, 'NOT_LOGGED_IN') || response.headersSent) throw error;
+      browsers.passwords.forget(userId, visitor);
+      return attempt();
+    });
+  } catch (error) {
+    if (!isMtError(error, 'NOT_LOGGED_IN', 'BAD_CREDENTIALS') || response.headersSent) throw error;
+    askForPassword(exchange);
+    refuse(exchange, forMember(error));
+  }
+}
+
+async function serve({ downloads, log }: RouteContext, exchange: Exchange, browser: Browser): Promise<void> {
+  const { request, response, signal } = exchange;
+  const [, groupId = ''] = /^\/dav\/([^/]*)/.exec(pathOf(exchange)) ?? [];
+  if (groupId !== '' && !v.is(idSchema, groupId)) throw new MtError('NO_SUCH_GROUP', 'There is no such group');
+  const wait = { signal, timeoutMs: TIMES.trackersMs };
+  // Before the body is read, so that the request can be repeated after a new login.
+  const tree =
+    groupId === ''
+      ? treeOfGroups(await browser.client.listAll('list_groups', {}, wait))
+      : await browser.access.paths
+          .findEntry({ groupId, path: '', revision: null }, wait)
+          .then(() => downloads.counted(downloads.treeOf({ access: browser.access, groupId, revision: null })));
+  exchange.welcome();
+  if (request.method === 'PROPFIND') exchange.askForBody();
+  const onError = (error: MtError) => logFailure(log, error);
+  const share = { tree, base: groupId === '' ? '/dav' : `/dav/${groupId}`, explain: forMember, onError };
+  await downloads.inSlot(exchange, { kind: 'member', id: browser.userId }, () => serveWebDav(request, response, share));
+}
+
+function treeOfGroups(groups: readonly { group_id: string; standing: string }[]): FileTree {
+  const directory = (path: string) => ({ kind: 'directory', path, changed_at: 0 }) as const;
+  const own = groups.filter(({ standing }) => standing === 'owner' || standing === 'member');
+  const none = async (): Promise<never> => {
+    throw new MtError('NO_SUCH_FILE', 'There is nothing at this address');
+  };
+  return {
+    find: async (path) => (path === '' ? directory('') : none()),
+    list: async () => ({ nodes: own.map(({ group_id }) => directory(group_id)), next: null }),
+    read: none,
+  };
+}

@@ -1,0 +1,188 @@
+// Sends members' content: a file, a directory as a ZIP archive, or a preview. It is always an attachment or in a sandbox, so that it never
+// runs in the gateway's origin.
+import { maskBidi } from '../../../codec/bidi.ts';
+import { MtError } from '../../../codec/errors.ts';
+import { type ByteSink, type FileNode, type FileTree, type TreeNode, versionTagOf } from '../../../codec/file-tree.ts';
+import { mediaTypeOf, PREVIEW_SANDBOX, previewKindOf } from '../../../codec/http/file-types.ts';
+import { mayHaveScripts } from '../../../codec/http/pdf-scripts.ts';
+import { cutConnection, type Servable, sendFile, servableOf } from '../../../codec/http/send-file.ts';
+import { zipOf } from '../../../codec/http/zip.ts';
+import type { Bundles } from '../../reader/bundles.ts';
+import { GroupTree, type GroupTreeOptions } from '../../reader/group-tree.ts';
+import type { Reader } from '../../reader/reader.ts';
+import { type Exchange, whileAllowed } from './exchange.ts';
+import { AT_ONCE, Slots, TIMES } from './limits.ts';
+
+/** A PDF is checked for scripts in memory, one at a time. */
+const PDF_BYTES_MAX = 16 * 1024 * 1024;
+const CHECKED_PDFS_MAX = 1_000;
+
+/** Whose share of the downloads it takes. */
+export interface Downloader {
+  readonly kind: 'link' | 'member';
+  /** The link, or the user. */
+  readonly id: string;
+}
+
+export type TreeChoice = Pick<GroupTreeOptions, 'access' | 'groupId' | 'revision' | 'root'>;
+
+export interface Download {
+  readonly by: Downloader;
+  readonly from: TreeChoice;
+  readonly node: TreeNode;
+  /** Without `.zip`. */
+  readonly name: string;
+  /** Called with the position that the response has reached. */
+  readonly onProgress?: (sentBytes: number, sizeBytes: number) => void;
+}
+
+export class Downloads {
+  sentBytes = 0;
+  readonly #reader: Reader;
+  readonly #bundles: Bundles;
+  readonly #slots = { link: new Slots(AT_ONCE.linkDownloads), member: new Slots(AT_ONCE.memberDownloads) };
+  readonly #resumed = new Slots(AT_ONCE.resumedArchives);
+  readonly #running = new Map<Exchange, { readonly by: Downloader; readonly ended: Promise<unknown> }>();
+  /** Whether each version may have scripts. */
+  readonly #pdfs = new Map<string, boolean>();
+  #pdfTurn: Promise<unknown> = Promise.resolve();
+
+  constructor(reader: Reader, bundles: Bundles) {
+    this.#reader = reader;
+    this.#bundles = bundles;
+  }
+
+  get runningCount(): number {
+    return this.#running.size;
+  }
+
+  treeOf(choice: TreeChoice): GroupTree {
+    return new GroupTree({ ...choice, reader: this.#reader, bundles: this.#bundles, timeoutMs: TIMES.trackersMs });
+  }
+
+  /** For WebDAV, which sends files itself. */
+  counted(tree: FileTree): FileTree {
+    return {
+      find: (path, signal) => tree.find(path, signal),
+      list: (path, cursor, signal) => tree.list(path, cursor, signal),
+      read: (file, range, sink, signal) => tree.read(file, range, this.#counting(sink), signal),
+    };
+  }
+
+  /** Runs `work` in one of the downloader's slots. @throws MtError OVERLOADED */
+  async inSlot(exchange: Exchange, by: Downloader, work: () => Promise<void>): Promise<void> {
+    const slots = this.#slots[by.kind];
+    const reached = slots.reached(by.id);
+    if (reached)
+      await this.#evictStalled((other) => other.kind === by.kind && (reached === 'total' || other.id === by.id));
+    const sending = slots.use(by.id, work);
+    this.#running.set(exchange, { by, ended: sending.catch(() => {}) });
+    await sending.finally(() => this.#running.delete(exchange));
+  }
+
+  /** As an attachment. */
+  send(exchange: Exchange, download: Download): Promise<void> {
+    const { by, from, node, name } = download;
+    return this.inSlot(exchange, by, async () => {
+      if (node.kind === 'directory') return await this.#sendArchive(exchange, download);
+      describe(exchange, 'application/octet-stream', attachment(name));
+      await this.#sendFile(exchange, servableOf(this.treeOf(from), node), download.onProgress);
+    });
+  }
+
+  sendPreview(exchange: Exchange, by: Downloader, tree: FileTree, node: FileNode): Promise<void> {
+    return this.inSlot(exchange, by, async () => {
+      await this.requirePreview(tree, node, exchange.signal);
+      describe(exchange, mediaTypeOf(node.path), 'inline');
+      await this.#sendFile(exchange, servableOf(tree, node));
+    });
+  }
+
+  /** @throws MtError TOO_LARGE or FORBIDDEN for a PDF that is not shown. */
+  async requirePreview(tree: FileTree, node: FileNode, signal: AbortSignal): Promise<void> {
+    if (previewKindOf(node.path) !== 'pdf') return;
+    const advice = 'Download it instead.';
+    if (node.size > PDF_BYTES_MAX) throw new MtError('TOO_LARGE', 'This PDF is too large to preview', advice);
+    const tag = versionTagOf(node);
+    const check = async (): Promise<boolean> => {
+      const pdf = Buffer.alloc(node.size);
+      let at = 0;
+      const collect: ByteSink = async (bytes) => {
+        pdf.set(bytes, at);
+        at += bytes.length;
+      };
+      await tree.read(node, { first: 0, length: node.size }, collect, signal);
+      return mayHaveScripts(pdf, PDF_BYTES_MAX);
+    };
+    if (!this.#pdfs.has(tag)) {
+      const checking = this.#pdfTurn.then(async () => this.#pdfs.get(tag) ?? (await check()));
+      this.#pdfTurn = checking.catch(() => {});
+      const verdict = await checking;
+      if (this.#pdfs.size >= CHECKED_PDFS_MAX) this.#pdfs.clear();
+      this.#pdfs.set(tag, verdict);
+    }
+    if (this.#pdfs.get(tag) === false) return;
+    throw new MtError('FORBIDDEN', 'This PDF is encrypted or may contain scripts, so it has no preview', advice);
+  }
+
+  /** The reader checks the right to each file. Between files, and for the central directory, nothing would. */
+  async #sendArchive(exchange: Exchange, { from, node, name, onProgress }: Download): Promise<void> {
+    const top = { groupId: from.groupId, path: from.root ?? '', revision: from.revision };
+    const check = (signal: AbortSignal) => from.access.paths.findEntry(top, { signal, timeoutMs: TIMES.recheckMs });
+    const { revision } = await from.access.paths.findEntry(top, {
+      signal: exchange.signal,
+      timeoutMs: TIMES.trackersMs,
+    });
+    const send = () =>
+      whileAllowed(exchange, check, async (signal) => {
+        const archive = await zipOf({ tree: this.treeOf({ ...from, revision }), directory: node, name }, signal);
+        describe(exchange, 'application/zip', attachment(`${name}.zip`));
+        await this.#sendFile(exchange, archive, onProgress);
+      });
+    const isResumed = /^bytes=(?!0-)/.test(exchange.request.headers.range ?? '');
+    await (isResumed ? this.#resumed.use(exchange.visitor, send) : send());
+  }
+
+  #sendFile({ request, response }: Exchange, file: Servable, onProgress?: Download['onProgress']): Promise<void> {
+    const read: Servable['read'] = (range, sink, signal) => {
+      let position = range.first;
+      const reporting: ByteSink = async (bytes) => {
+        await sink(bytes);
+        position += bytes.length;
+        onProgress?.(position, file.size);
+      };
+      return file.read(range, this.#counting(reporting), signal);
+    };
+    return sendFile(request, response, { ...file, read });
+  }
+
+  #counting(sink: ByteSink): ByteSink {
+    return async (bytes) => {
+      await sink(bytes);
+      this.sentBytes += bytes.length;
+    };
+  }
+
+  /** Clients that never read must not keep the others out. */
+  async #evictStalled(matches: (by: Downloader) => boolean): Promise<void> {
+    const candidates = [...this.#running].filter(([, { by }]) => matches(by));
+    const [stalled] = candidates.sort(([a], [b]) => b.stalledMs() - a.stalledMs());
+    if (!stalled || stalled[0].stalledMs() < TIMES.evictableMs) return;
+    this.#running.delete(stalled[0]);
+    cutConnection(stalled[0].response);
+    await stalled[1].ended;
+  }
+}
+
+function describe({ response }: Exchange, type: string, disposition: string): void {
+  response.setHeader('content-type', type).setHeader('content-disposition', disposition);
+  response.setHeader('content-security-policy', PREVIEW_SANDBOX);
+}
+
+/** RFC 6266. Some clients, curl among them, read only the ASCII name. */
+function attachment(name: string): string {
+  const shown = maskBidi(name).toWellFormed();
+  const ascii = shown.replaceAll(/[^\x20-\x7e]|["\\%;]/gu, '_');
+  const encoded = encodeURIComponent(shown).replaceAll(/['()*]/g, (sign) => `%${sign.charCodeAt(0).toString(16)}`);
+  return `attachment; filename="${ascii}"; filename*=UTF-8''${encoded}`;
+}

@@ -1,0 +1,103 @@
+// Turns errors into HTTP. The trackers' and the reader's messages name members, groups and paths, so a link's visitor gets only the fixed
+// sentences here. Nobody gets a message that could name something of the gateway's host.
+import type { Logger } from 'pino';
+import { type ErrorCode, MtError, toMtError } from '../../../codec/errors.ts';
+import { cutConnection, sendText } from '../../../codec/http/send-file.ts';
+import type { Exchange } from './exchange.ts';
+
+const STATUS_OF: Partial<Record<ErrorCode, number>> = {
+  ...{ USAGE: 405, INVALID_ARGUMENT: 400, INVALID_NAME: 400, NOT_LOGGED_IN: 401, BAD_CREDENTIALS: 401 },
+  ...{ FORBIDDEN: 403, NOT_MEMBER: 403, NOT_OWNER: 403, NO_SUCH_GROUP: 404, NO_SUCH_FILE: 404, NO_SUCH_LINK: 404 },
+  ...{ FILE_EXISTS: 409, VERSION_CONFLICT: 409, TOO_LARGE: 413, LOCKED: 423, OVERLOADED: 429, TOO_MANY_ATTEMPTS: 429 },
+  ...{ INTERNAL: 500, DISK_FULL: 507 },
+};
+const RETRY_AFTER_S = 5;
+
+const NO_TRACKERS: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+  ...(['NO_QUORUM', 'TRACKER_UNREACHABLE', 'UNTRUSTED_CLUSTER', 'PROTOCOL_VERSION', 'TIMEOUT', 'CLOSED'] as const),
+]);
+
+/** An error that this directory wrote for visitors. */
+export class PublicError extends MtError {}
+
+/** Logs what is the gateway's own failure, and nothing of the request: its address may be a link's secret. */
+export function logFailure(log: Logger, thrown: unknown): void {
+  const error = toMtError(thrown);
+  if (['INTERNAL', 'PERMISSION', 'DISK_FAILED', 'PROTOCOL'].includes(error.code)) {
+    log.error({ err: error.cause ?? error }, 'a request failed');
+  }
+}
+
+export function statusOf({ code }: MtError): number {
+  return STATUS_OF[code] ?? 503;
+}
+
+export function forMember(thrown: unknown): MtError {
+  const error = toMtError(thrown);
+  const { code } = error;
+  if (NO_TRACKERS.has(code)) {
+    return new MtError(code, 'Too few trackers answer, so no file can be listed or sent now', 'Try again later.');
+  }
+  if (code === 'OUTCOME_UNKNOWN') {
+    return new MtError(code, 'The trackers did not answer in time', 'Check whether the change was made.');
+  }
+  if (code === 'TOO_MANY_ATTEMPTS') return new MtError(code, error.message.replace('failed logins', 'wrong passwords'));
+  if (code === 'DISK_FULL' && error.cause) return new MtError(code, "The gateway's disk is full", 'Try again later.');
+  const isOfHost = code === 'INTERNAL' || code === 'PERMISSION' || code === 'DISK_FAILED' || code === 'PROTOCOL';
+  return isOfHost ? new MtError('INTERNAL', 'The gateway has failed', 'Its log has the reason.') : error;
+}
+
+export function forVisitor(thrown: unknown): MtError {
+  if (thrown instanceof PublicError) return thrown;
+  const error = forMember(thrown);
+  const { code } = error;
+  if (NO_TRACKERS.has(code)) return new MtError(code, 'The servers behind this link do not answer', 'Try again later.');
+  switch (code) {
+    case 'NO_SEEDERS':
+    case 'INTEGRITY':
+      return new MtError(code, 'No computer that has this file is online', 'Try again later, or tell its sender.');
+    case 'NO_SUCH_FILE':
+      return new MtError(code, 'This link has no such file');
+    case 'NO_SUCH_LINK':
+    case 'NO_SUCH_GROUP':
+    case 'NOT_MEMBER':
+      return new MtError('NO_SUCH_LINK', 'This link does not exist or has ended', 'Ask its sender for a new one.');
+    case 'BAD_CREDENTIALS':
+      return new MtError(code, 'This link needs its password');
+    case 'OUTCOME_UNKNOWN':
+      return new MtError(code, 'The file may not have arrived', 'Send it again later.');
+    case 'OVERLOADED':
+      return new MtError(code, 'There are too many requests', 'Try again in a moment.');
+    // None of these is written with a name of the group in it.
+    case 'TOO_MANY_ATTEMPTS':
+    case 'TOO_LARGE':
+    case 'DISK_FULL':
+    case 'INVALID_NAME':
+    case 'INTERNAL':
+      return error;
+    default:
+      return new MtError('FORBIDDEN', 'This was refused', 'Tell the sender of the link.');
+  }
+}
+
+/** Suggestions that name a command are left out, since the reader has none. */
+export function sentenceOf({ message, suggestion }: MtError): string {
+  return suggestion && !/\bmt[ -]/.test(suggestion) ? `${message}. ${suggestion}` : `${message}.`;
+}
+
+/** Once the response has begun, the connection is cut, so that the client cannot take a part for the whole. */
+export function refuse(
+  { response }: Exchange,
+  error: MtError,
+  send: (status: number) => void = (status) => sendText(response, status, sentenceOf(error)),
+): void {
+  if (response.headersSent) return response.writableEnded ? undefined : cutConnection(response);
+  const status = statusOf(error);
+  if (status === 429 || status === 503) response.setHeader('retry-after', RETRY_AFTER_S);
+  response.removeHeader('content-disposition');
+  send(status);
+}
+
+export function askForPassword({ response }: Exchange): void {
+  response.setHeader('www-authenticate', 'Basic realm="mini-torrent", charset="UTF-8"');
+}

@@ -1,0 +1,132 @@
+// One request and its response, and how routes read it. Everything in a request is hostile until it has passed one of these functions.
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { setTimeout as sleep } from 'node:timers/promises';
+import * as v from 'valibot';
+import { MtError } from '../../../codec/errors.ts';
+import { isRetryable } from '../../trackers/errors.ts';
+import { BODY_BYTES_MAX, TIMES } from './limits.ts';
+
+export interface Exchange {
+  readonly request: IncomingMessage;
+  readonly response: ServerResponse;
+  /** The address by which it is throttled. */
+  readonly visitor: string;
+  /** The proxy says that it received the request without TLS. */
+  readonly isForwardedInClear: boolean;
+  /** Aborted when the response is over, or the client has gone. */
+  readonly signal: AbortSignal;
+  /** For how long the client has taken none of the bytes that wait for it. */
+  stalledMs(): number;
+  /** It has shown a valid session or link, so its connection no longer makes room for strangers. */
+  welcome(): void;
+  /** Sends `100 Continue` if the client waits for that. */
+  askForBody(): void;
+}
+
+export function pathOf({ request }: Exchange): string {
+  return (request.url ?? '').split('?', 1)[0]!;
+}
+
+export function queryOf({ request: { url = '' } }: Exchange): URLSearchParams {
+  return new URLSearchParams(url.includes('?') ? url.slice(url.indexOf('?') + 1) : '');
+}
+
+export function cookieOf({ request }: Exchange, name: string): string | undefined {
+  const pairs = (request.headers.cookie ?? '').split(';').map((pair) => pair.trim());
+  return pairs.find((pair) => pair.startsWith(`${name}=`))?.slice(name.length + 1);
+}
+
+export function setCookie({ response }: Exchange, pair: string, path: string, lifeMs: number | null): void {
+  const life = lifeMs === null ? '' : `; Max-Age=${Math.floor(lifeMs / 1_000)}`;
+  response.appendHeader('set-cookie', `${pair}; Path=${path}${life}; HttpOnly; Secure; SameSite=Strict`);
+}
+
+/** RFC 7617. Windows and older clients send Latin-1. */
+export function basicCredentialsOf({ request }: Exchange): { user: string; password: string } | null {
+  const encoded = /^basic +([\w+/]+=*)$/i.exec(request.headers.authorization ?? '')?.[1];
+  const bytes = Buffer.from(encoded ?? '', 'base64');
+  const text = bytes.toString(bytes.toString().includes('\ufffd') ? 'latin1' : 'utf8');
+  const colon = text.indexOf(':');
+  return colon < 0 ? null : { user: text.slice(0, colon), password: text.slice(colon + 1) };
+}
+
+/** null: the body's length is not known before its end. */
+export function contentLengthOf({ request: { headers } }: Exchange): number | null {
+  return headers['transfer-encoding'] === undefined ? Number(headers['content-length'] ?? 0) : null;
+}
+
+/** @throws MtError CANCELLED if it is cut short. The connection stays open for an answer if the reader stops early. */
+export async function* bodyOf({ request, askForBody }: Exchange): AsyncGenerator<Buffer> {
+  askForBody();
+  try {
+    yield* request.iterator({ destroyOnReturn: false });
+  } catch {
+    throw cutShort();
+  }
+  if (!request.complete) throw cutShort();
+}
+
+/** @throws MtError TOO_LARGE, CANCELLED */
+export async function readBody(exchange: Exchange): Promise<string> {
+  const chunks: Buffer[] = [];
+  const tooLarge = new MtError('TOO_LARGE', `A request has at most ${BODY_BYTES_MAX} bytes`);
+  let size = 0;
+  if ((contentLengthOf(exchange) ?? 0) > BODY_BYTES_MAX) throw tooLarge;
+  for await (const chunk of bodyOf(exchange)) {
+    size += chunk.length;
+    if (size > BODY_BYTES_MAX) throw tooLarge;
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks).toString();
+}
+
+/** @throws MtError INVALID_ARGUMENT, which repeats no value, since it may be a password. */
+export async function readJson<S extends v.GenericSchema>(exchange: Exchange, schema: S): Promise<v.InferOutput<S>> {
+  const text = await readBody(exchange);
+  let value: unknown;
+  try {
+    value = JSON.parse(text || '{}');
+  } catch {
+    throw new MtError('INVALID_ARGUMENT', 'The request is not JSON');
+  }
+  return checked(value, schema);
+}
+
+/** @throws MtError INVALID_NAME, INVALID_ARGUMENT */
+export function checked<S extends v.GenericSchema>(value: unknown, schema: S): v.InferOutput<S> {
+  const result = v.safeParse(schema, value, { abortEarly: true });
+  if (result.success) return result.output;
+  const field = result.issues[0].path?.[0]?.key;
+  if (field !== 'path' && field !== 'to')
+    throw new MtError('INVALID_ARGUMENT', 'The request is not valid', 'Reload the page.');
+  throw new MtError('INVALID_NAME', 'A group cannot have this name', 'Choose a shorter one, without slashes.');
+}
+
+/**
+ * Runs `work` while `check` is repeated, and aborts its signal once that is refused. A failure to ask is no refusal.
+ * @throws the refusal at once, even if `work` is waiting for the client.
+ */
+export async function whileAllowed<R>(
+  exchange: Exchange,
+  check: (signal: AbortSignal) => Promise<unknown>,
+  work: (signal: AbortSignal) => Promise<R>,
+): Promise<R> {
+  const over = new AbortController();
+  const signal = AbortSignal.any([exchange.signal, over.signal]);
+  const refusal = Promise.withResolvers<never>();
+  const watch = async (): Promise<void> => {
+    while (await sleep(TIMES.recheckMs, true, { signal }).catch(() => false)) {
+      await check(signal).catch((error: unknown) => signal.aborted || isRetryable(error) || refusal.reject(error));
+    }
+  };
+  void watch();
+  try {
+    return await Promise.race([work(signal), refusal.promise]);
+  } finally {
+    over.abort(cutShort());
+  }
+}
+
+function cutShort(): MtError {
+  return new MtError('CANCELLED', 'The request was cut short');
+}

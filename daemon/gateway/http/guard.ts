@@ -1,0 +1,44 @@
+// The checks that routes share: the origin of a change, and the throttles for those who have not shown a valid session or link.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { TLSSocket } from 'node:tls';
+import { MtError } from '../../../codec/errors.ts';
+import { TokenBuckets } from '../../../codec/service/token-bucket.ts';
+import type { Exchange } from './exchange.ts';
+import { ADDRESSES_MAX, AT_ONCE, Slots, STRANGER_REQUESTS, tooBusy, WRONG_LINKS } from './limits.ts';
+
+export class Guard {
+  /** By address. */
+  readonly passwords = new Slots(AT_ONCE.passwords);
+  readonly #url: string;
+  readonly #strangers = new TokenBuckets(STRANGER_REQUESTS, ADDRESSES_MAX);
+  readonly #wrongLinks = new TokenBuckets(WRONG_LINKS, ADDRESSES_MAX);
+
+  constructor(url: string) {
+    this.#url = url;
+  }
+
+  /** A request waits for the next token, so that a flood from one client slows its neighbours down without failing them. @throws MtError OVERLOADED */
+  async chargeStranger({ visitor }: Exchange): Promise<void> {
+    const waitMs = this.#strangers.tryTake(visitor, performance.now());
+    if (waitMs === 0) return;
+    await sleep(waitMs + 2);
+    if (this.#strangers.tryTake(visitor, performance.now()) > 0) throw tooBusy();
+  }
+
+  /** @throws MtError OVERLOADED once the address has tried too many. */
+  chargeWrongLink({ visitor }: Exchange): void {
+    if (this.#wrongLinks.tryTake(visitor, performance.now()) > 0) throw tooBusy();
+  }
+
+  /**
+   * Browsers send `Origin` with every change. The gateway may also be opened under another name than its address, such as an IP address.
+   * @param mayBeAbsent for a request that programs send too, and that carries its own secret.
+   * @throws MtError FORBIDDEN
+   */
+  requireOwnOrigin({ request }: Exchange, mayBeAbsent = false): void {
+    const { origin, host } = request.headers;
+    const direct = `${request.socket instanceof TLSSocket ? 'https' : 'http'}://${host}`;
+    if (origin === undefined ? mayBeAbsent : origin === this.#url || origin === direct) return;
+    throw new MtError('FORBIDDEN', 'This request comes from another site', `Open the gateway at ${this.#url}`);
+  }
+}

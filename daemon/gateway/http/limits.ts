@@ -1,0 +1,98 @@
+// What strangers, and everybody else, may cost the gateway. "Address" is an IPv4 address or an IPv6 /64, as the proxy reports it if there is one.
+import { MtError } from '../../../codec/errors.ts';
+import type { AdmissionLimits } from '../../../codec/service/admission.ts';
+
+/** About 60 KB each with TLS. Strangers have shown no valid session or link, and the oldest one makes room. */
+export const CONNECTIONS: AdmissionLimits = {
+  total: 1_536,
+  perAddress: 768,
+  strangers: 768,
+  strangersPerAddress: Infinity,
+};
+/** A class that opens a link at once, behind one router. */
+export const STRANGERS_PER_ADDRESS_MAX = 256;
+/** The longest path, percent-encoded, takes 6 KiB, and a browser repeats it as the referrer. */
+export const HEADER_BYTES_MAX = 16 * 1024;
+/** Of a request that is no upload. */
+export const BODY_BYTES_MAX = 16 * 1024;
+
+export const TIMES = {
+  /** For the TLS handshake, and again for the headers. */
+  headersMs: 10_000,
+  /** Between two requests of a connection. */
+  idleMs: 15_000,
+  /** For the end of a body, or its next UPLOAD_BYTES_PER_WINDOW_MIN. */
+  bodyWindowMs: 20_000,
+  /** For the rest of a body that was refused. */
+  lingerMs: 3_000,
+  /** For a client to take more bytes. The kernel's buffers hide two minutes of a client that reads 10 KB/s. */
+  sendMs: 5 * 60_000,
+  /** When all downloads are taken, one that has stalled for this long makes room. */
+  evictableMs: 10_000,
+  /** For each answer of the trackers, and each wait for a holder. */
+  trackersMs: 8_000,
+  /** A transfer asks the trackers this often whether it may go on, so that a removal ends it within 5 s. */
+  recheckMs: 2_000,
+} as const;
+export const UPLOAD_BYTES_PER_WINDOW_MIN = 16 * 1024;
+
+/** Requests of one address without a session or link that is known to be valid. */
+export const STRANGER_REQUESTS = { burst: 300, perSecond: 20 } as const;
+/** Wrong links of one address, before the answer is 429. */
+export const WRONG_LINKS = { burst: 20, perSecond: 0.2 } as const;
+export const ADDRESSES_MAX = 20_000;
+
+/** Work at the same time. Members and visitors have separate shares, so that a busy link leaves room for members. */
+export const AT_ONCE = {
+  requests: { total: 1_024, each: 384 },
+  /** Each is 60 ms of scrypt at a tracker. */
+  passwords: { total: 32, each: 4 },
+  /** Each takes about 1.5 MiB. `each` is for one link, or one user. */
+  linkDownloads: { total: 160, each: 128 },
+  memberDownloads: { total: 128, each: 100 },
+  /** ZIP downloads that resume, which read without sending. */
+  resumedArchives: { total: 4, each: 1 },
+  linkUploads: { total: 48, each: 16 },
+  memberUploads: { total: 48, each: 16 },
+  /** The page's questions. `each` is for one user. */
+  questions: { total: 256, each: 48 },
+} as const;
+
+export class Slots {
+  readonly #limits: { readonly total: number; readonly each: number };
+  readonly #taken = new Map<string, number>();
+  #count = 0;
+
+  constructor(limits: { readonly total: number; readonly each: number }) {
+    this.#limits = limits;
+  }
+
+  get count(): number {
+    return this.#count;
+  }
+
+  /** @returns which limit is reached, if one is. */
+  reached(key: string): 'each' | 'total' | null {
+    if ((this.#taken.get(key) ?? 0) >= this.#limits.each) return 'each';
+    return this.#count >= this.#limits.total ? 'total' : null;
+  }
+
+  /** @throws MtError OVERLOADED if no slot is free. */
+  async use<R>(key: string, work: () => Promise<R>): Promise<R> {
+    if (this.reached(key)) throw tooBusy();
+    this.#count++;
+    this.#taken.set(key, (this.#taken.get(key) ?? 0) + 1);
+    try {
+      return await work();
+    } finally {
+      this.#count--;
+      const left = this.#taken.get(key)! - 1;
+      if (left > 0) this.#taken.set(key, left);
+      else this.#taken.delete(key);
+    }
+  }
+}
+
+export function tooBusy(): MtError {
+  return new MtError('OVERLOADED', 'There are too many requests', 'Try again in a moment.');
+}

@@ -1,0 +1,132 @@
+// The pages of links. They work without scripts, and name the link's own files and its maker, and nothing else of the group.
+import { posix } from 'node:path';
+import { maskBidi } from '../../../codec/bidi.ts';
+import type { FileNode, TreeNode } from '../../../codec/file-tree.ts';
+import type { LinkView } from '../../../codec/gateway-rpc.ts';
+import { formatSize } from '../../../codec/size-text.ts';
+import type { Exchange } from './exchange.ts';
+
+/** Text that is markup. Every other value in a template is escaped. */
+class Markup {
+  readonly text: string;
+
+  constructor(text: string) {
+    this.text = text;
+  }
+}
+type Value = Markup | readonly Markup[] | string | number | false | null;
+
+function html(parts: TemplateStringsArray, ...values: readonly Value[]): Markup {
+  const textOf = (value: Value): string => {
+    if (value instanceof Markup) return value.text;
+    if (value === false || value === null) return '';
+    if (typeof value === 'object') return value.map(textOf).join('');
+    return maskBidi(String(value)).replaceAll(/[&<>"']/g, (sign) => `&#${sign.charCodeAt(0)};`);
+  };
+  return new Markup(parts.reduce((text, part, at) => text + textOf(values[at - 1]!) + part));
+}
+
+/** A place in a link's content. */
+interface Place {
+  readonly link: LinkView;
+  /** The secret, as in the address. */
+  readonly word: string;
+  /** The name of what the link shows. */
+  readonly top: string;
+  /** Below that; '' for itself. */
+  readonly path: string;
+}
+
+export function sendPage({ response }: Exchange, status: number, page: Markup): Promise<void> {
+  response.writeHead(status, { 'content-type': 'text/html; charset=utf-8' }).end(page.text);
+  return new Promise((resolve) => (response.closed ? resolve() : response.once('close', resolve)));
+}
+
+export function errorPage(sentence: string): Markup {
+  return page('Not available', html`<h1>Not available</h1><p>${sentence}</p>`);
+}
+
+export function passwordPage(word: string, problem: string | null): Markup {
+  return page(
+    'Password needed',
+    html`<h1>This link needs a password</h1>${problem !== null && html`<p class="problem" role="alert">${problem}</p>`}
+<form method="post" action="/s/${word}"><label>Password<input type="password" name="password" required maxlength="1024" autocomplete="off"></label>
+<button type="submit">Open</button></form>`,
+  );
+}
+
+export function filePage(place: Place, file: FileNode): Markup {
+  const name = posix.basename(place.path) || place.top;
+  return page(
+    name,
+    html`<h1>${name}</h1><p>${formatSize(file.size)}</p>${about(place.link)}
+<a class="button" href="${hrefOf('d', place, place.path)}">Download</a>`,
+  );
+}
+
+export function directoryPage(
+  place: Place,
+  { nodes, next }: { nodes: readonly TreeNode[]; next: string | null },
+): Markup {
+  const { link, top, path } = place;
+  const names = path === '' ? [] : path.split('/');
+  const above = [top, ...names]
+    .slice(0, -1)
+    .map((name, depth) => html`<a href="${hrefOf('s', place, names.slice(0, depth).join('/'))}">${name}</a>`);
+  const rows = nodes
+    .toSorted((a, b) => Number(a.kind === 'file') - Number(b.kind === 'file'))
+    .map((node) =>
+      node.kind === 'file'
+        ? html`<li><a href="${hrefOf('d', place, node.path)}">${posix.basename(node.path)}</a> <span class="quiet">${formatSize(node.size)}</span></li>`
+        : html`<li><a href="${hrefOf('s', place, node.path)}">${posix.basename(node.path)}/</a></li>`,
+    );
+  return page(
+    names.at(-1) ?? top,
+    html`${above.length > 0 && html`<nav class="breadcrumb" aria-label="Path">${above}</nav>`}<h1>${names.at(-1) ?? top}</h1>${about(link)}
+${link.is_partial && html`<p class="problem">This link is old. Files that have changed since it was made may be missing.</p>`}
+<a class="button" href="${hrefOf('d', place, path)}">Download all as ZIP</a>
+${rows.length > 0 ? html`<ul class="files">${rows}</ul>` : html`<p class="quiet">There are no files here.</p>`}
+${next !== null && html`<a href="${hrefOf('s', place, path)}?from=${encodeURIComponent(next)}">More files</a>`}`,
+  );
+}
+
+/** @param sent what became of the form that was just sent. */
+export function uploadPage(
+  link: LinkView,
+  word: string,
+  sent: { arrived: readonly string[]; problem: string | null } | null,
+): Markup {
+  const { files, bytes } = link.room!;
+  const title = `Send files to ${link.user_id}`;
+  const room = html`<p class="quiet" id="room">There is room for ${files} ${files === 1 ? 'file' : 'files'} and ${formatSize(bytes)}.</p>`;
+  return page(
+    title,
+    html`<h1>${title}</h1><p class="quiet">Other visitors cannot see them. The link works until ${dayOf(link.expires_at)}.</p>${sent === null && room}
+<form method="post" action="/s/${word}" enctype="multipart/form-data" data-put="/d/${word}">
+<label>Files<input type="file" name="files" multiple required></label><button type="submit">Upload</button></form>
+<ul class="files" id="sent" aria-live="polite">${sent?.arrived.map((name) => html`<li><span>${name}</span> <span class="quiet">has arrived</span></li>`) ?? null}</ul>
+${sent?.problem ? html`<p class="problem" role="alert">${sent.problem}</p>` : null}<script type="module" src="/link.js"></script>`,
+  );
+}
+
+function about({ user_id, expires_at }: LinkView): Markup {
+  return html`<p class="quiet">Shared by ${user_id}, until ${dayOf(expires_at)}.</p>`;
+}
+
+/** The gateway does not know a visitor's time zone. */
+function dayOf(unixMs: number): string {
+  return `${new Date(unixMs).toISOString().slice(0, 16).replace('T', '\u00a0')}\u00a0UTC`;
+}
+
+function hrefOf(kind: 's' | 'd', { word }: Place, path: string): string {
+  return [`/${kind}/${word}`, ...(path === '' ? [] : path.split('/').map(encodeURIComponent))].join('/');
+}
+
+function page(title: string, body: Markup): Markup {
+  return html`<!doctype html>
+<html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
+<meta name="color-scheme" content="light dark"><title>${title}</title>
+<link rel="icon" href="/icon.svg" type="image/svg+xml"><link rel="stylesheet" href="/page.css"></head>
+<body><main class="visit">${body}</main></body></html>
+`;
+}

@@ -1,0 +1,161 @@
+// Files from the visitors of an upload link: one with PUT, or several from a form that works without scripts.
+import type { Readable } from 'node:stream';
+import { Busboy } from '@fastify/busboy';
+import { maskBidi } from '../../../codec/bidi.ts';
+import { MtError } from '../../../codec/errors.ts';
+import { fileNameOfPath } from '../../../codec/group-path.ts';
+import { write } from '../../../codec/http/send-file.ts';
+import { decodeName } from '../../../codec/http/webdav.ts';
+import { isValidFileName } from '../../../codec/ids.ts';
+import type { RouteContext } from './context.ts';
+import { PublicError } from './errors.ts';
+import { bodyOf, contentLengthOf, whileAllowed } from './exchange.ts';
+import { AT_ONCE, Slots, TIMES } from './limits.ts';
+import type { Visit } from './link-routes.ts';
+import { ignoreRulesOf } from './member-api.ts';
+
+/** What a form adds to its files: boundaries and headers. */
+const FORM_BYTES_MAX = 1024 * 1024;
+
+export class LinkUploads {
+  readonly #context: RouteContext;
+  readonly #slots = new Slots(AT_ONCE.linkUploads);
+  /** By link: what its running uploads have announced or sent. Together they may not take more of the spool than the link has room. */
+  readonly #claimed = new Map<string, number>();
+
+  constructor(context: RouteContext) {
+    this.#context = context;
+  }
+
+  /** @param encoded the rest of the address. */
+  async put(visit: Visit, encoded: string): Promise<void> {
+    const { exchange } = visit;
+    await this.#inSlot(visit, (signal) =>
+      this.#receive(visit, {
+        name: decodeName(encoded),
+        sizeBytes: contentLengthOf(exchange),
+        body: () => bodyOf(exchange),
+        signal,
+      }),
+    );
+  }
+
+  /** @returns the names that have arrived, and why the others have not. */
+  async post(visit: Visit): Promise<{ arrived: string[]; error: unknown }> {
+    const { exchange, link } = visit;
+    const arrived: string[] = [];
+    try {
+      const sizeBytes = contentLengthOf(exchange);
+      if (sizeBytes === null) throw notForm();
+      if (sizeBytes > link.room!.bytes + FORM_BYTES_MAX) throw noRoom();
+      this.#context.spool.requireRoom(sizeBytes);
+      await this.#inSlot(visit, (signal) =>
+        readForm(visit, async (name, body) => {
+          const now = { ...visit, link: (await this.#context.links.open(visit.pass, { signal }))! };
+          await this.#receive(now, { name, sizeBytes: null, body: () => body, signal });
+          arrived.push(name);
+        }),
+      );
+      return { arrived, error: arrived.length > 0 ? null : new PublicError('INVALID_ARGUMENT', 'No file was chosen') };
+    } catch (error) {
+      return { arrived, error };
+    }
+  }
+
+  #inSlot({ exchange, pass, link }: Visit, work: (signal: AbortSignal) => Promise<void>): Promise<void> {
+    const check = (signal: AbortSignal) => this.#context.links.open(pass, { signal, timeoutMs: TIMES.recheckMs });
+    return this.#slots.use(link.link_id, () => whileAllowed(exchange, check, work));
+  }
+
+  async #receive(
+    { exchange, pass, link }: Visit,
+    file: { name: string; sizeBytes: number | null; body: () => AsyncIterable<Buffer>; signal: AbortSignal },
+  ): Promise<void> {
+    const { spool, client, peers, log } = this.#context;
+    const { link_id, user_id: userId, group_id: groupId } = link;
+    const { name, sizeBytes, signal } = file;
+    const room = link.room!;
+    const path = link.path === '' ? name : `${link.path}/${name}`;
+    if (!isPlainName(name) || ignoreRulesOf(room).ignoredBy(path, false) !== null) {
+      throw new PublicError('INVALID_NAME', 'A file cannot have this name here', 'Rename it, and send it again.');
+    }
+    let claimedBytes = 0;
+    const claim = (bytes: number): void => {
+      const all = (this.#claimed.get(link_id) ?? 0) + bytes;
+      if (bytes > 0 && all > room.bytes) throw noRoom();
+      claimedBytes += bytes;
+      if (all > 0) this.#claimed.set(link_id, all);
+      else this.#claimed.delete(link_id);
+    };
+    async function* body(): AsyncGenerator<Buffer> {
+      for await (const chunk of file.body()) {
+        if (sizeBytes === null) claim(chunk.length);
+        yield chunk;
+      }
+    }
+    const publish = (manifest: Uint8Array<ArrayBuffer>) =>
+      client.command('link_upload', { pass, name, manifest, address: peers.addresses.main });
+    if (room.files === 0) throw noRoom();
+    claim(sizeBytes ?? 0);
+    const size = await spool
+      .accept({ userId, groupId, path, sizeBytes, body, publish, signal })
+      .finally(() => claim(-claimedBytes));
+    log.info({ link: link_id, group: groupId, size, visitor: exchange.visitor }, 'a file arrived through a link');
+  }
+}
+
+/** Not hidden, no path in any spelling, and nothing that disguises its type or that Windows would take for another name. */
+function isPlainName(name: string): boolean {
+  const isDisguised = maskBidi(name) !== name || /^[\s.\p{Cf}]|[\s.]$/u.test(name);
+  return isValidFileName(name) && !name.includes(fileNameOfPath('/')) && !isDisguised;
+}
+
+/** Calls `onFile` for one file after the other. Its body throws unless the form goes on properly behind it. */
+async function readForm(
+  { exchange }: Visit,
+  onFile: (name: string, body: AsyncIterable<Buffer>) => Promise<void>,
+): Promise<void> {
+  const type = exchange.request.headers['content-type'] ?? '';
+  if (!/^multipart\/form-data;/i.test(type)) throw notForm();
+  const failed = Promise.withResolvers<never>();
+  const limits = { fields: 0, headerPairs: 8, headerSize: 4_096 };
+  let parser: InstanceType<typeof Busboy>;
+  try {
+    parser = new Busboy({ headers: { 'content-type': type }, preservePath: true, limits });
+  } catch {
+    throw notForm();
+  }
+  let current: Readable | undefined;
+  let files = Promise.resolve();
+  parser.on('error', () => failed.reject(notForm()));
+  parser.on('file', (_field, stream, name) => {
+    stream.on('error', () => failed.reject(notForm()));
+    files = files.then(() => {
+      current = stream;
+      // A form with no file chosen has one part without a name.
+      if (!name) return void stream.resume();
+      // HTML's form encoding escapes a quote in this way.
+      return onFile(name.replaceAll('%22', '"').normalize(), stream);
+    });
+    files.catch(failed.reject);
+  });
+  const feed = async (): Promise<void> => {
+    for await (const chunk of bodyOf(exchange)) await write(parser, chunk);
+    await new Promise((resolve) => parser.end(resolve));
+    await files;
+  };
+  try {
+    await Promise.race([feed(), failed.promise]);
+  } finally {
+    current?.destroy(notForm());
+    parser.destroy();
+  }
+}
+
+function noRoom(): MtError {
+  return new MtError('TOO_LARGE', 'This link has no room for the file', 'Ask its sender for a new one.');
+}
+
+function notForm(): MtError {
+  return new PublicError('INVALID_ARGUMENT', 'The form did not arrive whole', 'Send it again.');
+}

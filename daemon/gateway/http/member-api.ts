@@ -1,0 +1,124 @@
+// The control methods that the page may ask of a gateway: this list, and no other. Each is answered from the trackers alone, under the
+// browser's own session.
+import type { EntryRow } from '../../../codec/browse-api.ts';
+import type { ListedEntry } from '../../../codec/browse-rpc.ts';
+import type { ControlApi } from '../../../codec/control-api.ts';
+import { PageSelector, sortKeyOf } from '../../../codec/entry-order.ts';
+import { MtError } from '../../../codec/errors.ts';
+import { fileNameOfPath, pathProblem } from '../../../codec/group-path.ts';
+import type { Handlers, Result } from '../../../codec/rpc.ts';
+import type { GroupSettings } from '../../../codec/tree-rpc.ts';
+import { groupDeletions, restoreRow } from '../../browse/trash.ts';
+import { commandHandlers } from '../../control/commands.ts';
+import { waitOf } from '../../control/context.ts';
+import { groupHandlers } from '../../control/groups.ts';
+import { linkHandlers } from '../../control/links.ts';
+import { purgeHandlers } from '../../control/purge.ts';
+import { IgnoreRules } from '../../folder/rules/ignore.ts';
+import { listDeleted } from '../../rewind/restore.ts';
+import { trackersOfGroup } from '../../rewind/trackers.ts';
+import { hexOf } from '../../system/hex.ts';
+import type { CallSettings, TrackerClient } from '../../trackers/client.ts';
+
+/** The page shows the latest 200 lines, and a group's history may have millions of events. */
+const HISTORY_ROWS_MAX = 10_000;
+
+export type MemberMethod =
+  | `list_${'groups' | 'members' | 'entries' | 'locks' | 'versions' | 'seeders' | 'trash' | 'links'}`
+  | `${'make_directory' | 'move_entry' | 'delete_entry' | 'restore_file' | 'restore_deleted' | 'history'}`
+  | `${'create_link' | 'revoke_link' | 'allow_links'}`;
+
+export function memberHandlers(client: TrackerClient): Pick<Handlers<ControlApi>, MemberMethod> {
+  const { list_groups, list_members } = groupHandlers({ client });
+  const { restore_file, revoke_link, allow_links } = commandHandlers({ client });
+  const edit = async (group_id: string, path: string, to: string | null, wait: CallSettings) => {
+    const problem = pathProblem(path) ?? pathProblem(to ?? path);
+    if (problem !== null) throw new MtError('INVALID_NAME', `A group cannot have this name. ${problem}`);
+    const isDirectory = to === null || (await findListed(client, group_id, path, wait))?.kind === 'directory';
+    const rule = ignoreRulesOf(await readSettings(client, group_id, wait)).ignoredBy(to ?? path, isDirectory);
+    if (rule !== null) throw ignored(to ?? path, rule);
+    return await client.command('edit_tree', { group_id, path, to }, wait);
+  };
+  return {
+    ...{ list_groups, list_members, restore_file, revoke_link, allow_links, ...linkHandlers({ client }) },
+    list_entries: async ({ group_id, timeout_ms, ...query }, { signal }) => {
+      const selector = new PageSelector<ListedEntry>(query);
+      let [total, isCut] = [0, false];
+      let from: string | null = null;
+      do {
+        const range: Awaited<ReturnType<typeof client.read<'browse'>>> = await client.read(
+          'browse',
+          { group_id, from, ...query },
+          waitOf({ timeout_ms }, signal),
+        );
+        for (const entry of range.entries) selector.add(sortKeyOf(entry, query.order), entry);
+        [total, isCut, from] = [total + range.total, isCut || range.has_more, range.resume];
+      } while (from !== null);
+      const { items, lastKey, hasMore } = selector.page();
+      const entries = items.map(
+        ({ revision: _revision, ...entry }): EntryRow => ({ ...entry, state: 'remote', note: null, local_path: null }),
+      );
+      return { entries, total, next: hasMore || isCut ? lastKey : null, is_offline: false };
+    },
+    list_locks: async ({ group_id, ...rest }, { signal }) => ({
+      locks: await client.listAll('list_locks', { group_id }, waitOf(rest, signal)),
+    }),
+    list_versions: async ({ group_id, file_name, ...rest }, { signal }) => {
+      const { versions } = await client.read('list_versions', { group_id, file_name }, waitOf(rest, signal));
+      return { versions: versions.map((version) => ({ ...version, sha1: hexOf(version.sha1) })) };
+    },
+    list_seeders: async ({ group_id, file_name, ...rest }, { signal }) => ({
+      seeders: await client.listAll('list_seeders', { group_id, file_name }, waitOf(rest, signal)),
+    }),
+    history: async ({ group_id, file_name, after, ...rest }, { signal }) => {
+      let events: Result<ControlApi, 'history'>['events'] = [];
+      let cursor = after;
+      for await (const page of client.pages('history', { group_id, file_name }, waitOf(rest, signal), after)) {
+        const changes = page.events.filter(({ type }) => type !== 'fetched');
+        // A key begins with the index of the log entry.
+        const rows = changes.map(({ key, ...event }) => ({ ...event, revision: Number.parseInt(key, 10) }));
+        events = [...events, ...rows].slice(-HISTORY_ROWS_MAX);
+        cursor = page.events.at(-1)?.key ?? cursor;
+      }
+      return { events, cursor };
+    },
+    list_trash: async ({ group_id, limit, ...rest }, { signal }) => {
+      const rows = groupDeletions(await listDeleted(trackersOfGroup(client, group_id, waitOf(rest, signal)), ''));
+      return { rows: rows.slice(0, limit), total: rows.length };
+    },
+    restore_deleted: async ({ group_id, path, since, at, ...rest }) => ({
+      restored: await restoreRow(trackersOfGroup(client, group_id, waitOf(rest)), { path, since, at }),
+    }),
+    make_directory: ({ group_id, path, ...rest }) => edit(group_id, path, null, waitOf(rest)),
+    move_entry: ({ group_id, path, to, ...rest }) => edit(group_id, path, to, waitOf(rest)),
+    delete_entry: async ({ group_id, path, ...rest }, call) => {
+      const isDirectory = (await findListed(client, group_id, path, waitOf(rest)))?.kind === 'directory';
+      if (isDirectory) await purgeHandlers({ client }).remove_directory({ group_id, path, ...rest }, call);
+      else await client.command('remove_file', { group_id, file_name: fileNameOfPath(path) }, waitOf(rest));
+      return { kept: 0 };
+    },
+  };
+}
+
+export async function findListed(client: TrackerClient, group_id: string, path: string, wait: CallSettings) {
+  const query = { scope: 'entry', text: path, order: 'name', descending: false, after: null } as const;
+  return (await client.read('browse', { group_id, from: null, ...query }, wait)).entries[0];
+}
+
+/** The first page of the change feed has them. */
+export async function readSettings(
+  client: TrackerClient,
+  group_id: string,
+  wait: CallSettings,
+): Promise<GroupSettings> {
+  return (await client.read('changes', { group_id, since: Number.MAX_SAFE_INTEGER, after: null }, wait)).settings!;
+}
+
+/** Those of a member's folder, which would never fetch an ignored path. */
+export function ignoreRulesOf({ team, rules }: Pick<GroupSettings, 'team' | 'rules'>): IgnoreRules {
+  return new IgnoreRules({ mode: 'two-way', isTeam: team, group: rules, local: [], nested: [], isDeep: true });
+}
+
+export function ignored(path: string, rule: string): MtError {
+  return new MtError('INVALID_NAME', `The group ignores "${path}", by the rule ${rule}`, 'Choose another name.');
+}

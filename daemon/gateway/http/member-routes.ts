@@ -1,0 +1,293 @@
+// The routes of the members' page, below /api/. A question is answered as the local page's server does, with one JSON line that has a
+// `result` or an `error`. Every route but the login needs the session's cookie, and everything but a GET needs the gateway's own origin.
+import * as v from 'valibot';
+import { type ControlApi, controlApi, type DownloadRow } from '../../../codec/control-api.ts';
+import { pathTextSchema } from '../../../codec/entry-order.ts';
+import { isMtError, MtError, notLoggedIn } from '../../../codec/errors.ts';
+import { versionTagOf } from '../../../codec/file-tree.ts';
+import { fileNameOfPath, groupPathSchema } from '../../../codec/group-path.ts';
+import { countSchema, idSchema } from '../../../codec/ids.ts';
+import { BROWSER_LIFE_MS } from '../../../codec/limits.ts';
+import { type PageSession, pageLoginSchema, type UploadCheck, uploadCheckSchema } from '../../../codec/page-api.ts';
+import type { Handlers } from '../../../codec/rpc.ts';
+import type { Browser } from '../access/browser.ts';
+import { browserNameOf } from './browser-name.ts';
+import type { RouteContext } from './context.ts';
+import { forMember, logFailure, refuse } from './errors.ts';
+import {
+  bodyOf,
+  checked,
+  contentLengthOf,
+  cookieOf,
+  type Exchange,
+  pathOf,
+  queryOf,
+  readJson,
+  setCookie,
+  whileAllowed,
+} from './exchange.ts';
+import { AT_ONCE, Slots, TIMES } from './limits.ts';
+import { findListed, ignored, ignoreRulesOf, type MemberMethod, memberHandlers, readSettings } from './member-api.ts';
+
+/** With this prefix, browsers accept the cookie only from this very host, over TLS. */
+const COOKIE = '__Host-session';
+/** The page sees a finished download once or twice. */
+const FINISHED_MS = 2_500;
+
+const numberSchema = v.pipe(v.string(), v.regex(/^\d{1,15}$/), v.transform(Number), countSchema);
+const ofEntry = { group_id: idSchema, path: pathTextSchema };
+const downloadSchema = v.object({ ...ofEntry, version: v.optional(numberSchema) });
+const contentSchema = v.object({ ...ofEntry, tag: v.string() });
+const uploadSchema = v.object({
+  group_id: idSchema,
+  path: groupPathSchema,
+  expect: numberSchema,
+  mtime_ms: numberSchema,
+});
+
+/** @returns the result of a question, or nothing if it has sent the response itself. */
+type Route = (exchange: Exchange, browser: Browser) => Promise<object | undefined>;
+
+export class MemberRoutes {
+  readonly #context: RouteContext;
+  readonly #questions = new Slots(AT_ONCE.questions);
+  readonly #uploads = new Slots(AT_ONCE.memberUploads);
+  readonly #routes: ReadonlyMap<string, Route> = new Map<string, Route>([
+    ['GET /api/session', async (_, browser) => this.#sessionOf(browser)],
+    ['POST /api/logout', (exchange, browser) => this.#logOut(exchange, browser)],
+    ['POST /api/preview', (exchange, browser) => this.#grantPreview(exchange, browser)],
+    ['GET /api/content', (exchange, browser) => this.#sendPreview(exchange, browser)],
+    ['POST /api/download', (exchange, browser) => this.#checkDownload(exchange, browser)],
+    ['GET /api/download', (exchange, browser) => this.#download(exchange, browser)],
+    [
+      'POST /api/upload',
+      async (exchange, browser) => this.#checkUpload(exchange, browser, await readJson(exchange, uploadCheckSchema)),
+    ],
+    ['PUT /api/upload', (exchange, browser) => this.#upload(exchange, browser)],
+  ]);
+
+  constructor(context: RouteContext) {
+    this.#context = context;
+  }
+
+  async serve(exchange: Exchange): Promise<void> {
+    const { browsers, guard, log } = this.#context;
+    const { method } = exchange.request;
+    const name = `${method} ${pathOf(exchange)}`;
+    const credential = browsers.readCookie(cookieOf(exchange, COOKIE));
+    if (!credential || !browsers.isActive(credential) || name === 'POST /api/login')
+      await guard.chargeStranger(exchange);
+    if (method !== 'GET') guard.requireOwnOrigin(exchange);
+    const route = this.#routes.get(name) ?? this.#ask;
+    try {
+      if (name === 'POST /api/login') return answer(exchange, 200, { result: await this.#logIn(exchange) });
+      if (!credential) throw notLoggedIn();
+      const result = await browsers.use(credential, (browser) => route(exchange, browser));
+      exchange.welcome();
+      if (result) answer(exchange, 200, { result });
+    } catch (thrown) {
+      const isLoggedOut = isMtError(thrown, 'NOT_LOGGED_IN');
+      if (isLoggedOut && credential) await guard.chargeStranger(exchange);
+      if (isLoggedOut && name === 'GET /api/session') return answer(exchange, 200, { result: this.#sessionOf(null) });
+      if (method === 'GET' || isMtError(thrown, 'USAGE')) throw thrown;
+      logFailure(log, thrown);
+      // A browser reports every other status on its console.
+      const error = forMember(thrown);
+      refuse(exchange, error, (status) =>
+        answer(exchange, method === 'POST' && !isLoggedOut ? 200 : status, { error: error.toWire() }),
+      );
+    }
+  }
+
+  readonly #ask: Route = async (exchange, { client, userId }) => {
+    const handlers = memberHandlers(client);
+    const method = /^\/api\/ask\/(\w+)$/.exec(pathOf(exchange))?.[1] as MemberMethod;
+    if (exchange.request.method !== 'POST' || !Object.hasOwn(handlers, method)) {
+      throw new MtError('USAGE', 'The gateway does not offer this', 'Reload the page.');
+    }
+    const params = { ...(await readJson(exchange, controlApi[method].params)), timeout_ms: TIMES.trackersMs };
+    const handler = handlers[method] as (...all: unknown[]) => ReturnType<Handlers<ControlApi>[MemberMethod]>;
+    return await this.#questions.use(userId, async () => await handler(params, { signal: exchange.signal }));
+  };
+
+  async #logIn(exchange: Exchange): Promise<object> {
+    const { browsers, guard } = this.#context;
+    const { visitor, request } = exchange;
+    const { user_id: userId, password, code } = await readJson(exchange, pageLoginSchema);
+    const login = { userId, password, code, visitor, name: browserNameOf(request.headers['user-agent'] ?? '') };
+    const credential = await guard.passwords.use(visitor, () => browsers.logIn('browser', login));
+    setCookie(exchange, `${COOKIE}=${browsers.cookieOf(credential)}`, '/', BROWSER_LIFE_MS);
+    return {};
+  }
+
+  /** The cookie goes in any case, since the next person may sit at this browser. */
+  async #logOut(exchange: Exchange, browser: Browser): Promise<object> {
+    setCookie(exchange, `${COOKIE}=`, '/', 0);
+    await browser.client.command('logout', {}, { timeoutMs: TIMES.trackersMs });
+    browser.isEnded = true;
+    return {};
+  }
+
+  #sessionOf(browser: Browser | null): PageSession {
+    const has_quorum = this.#context.presence.problem === null;
+    return { user_id: browser?.userId ?? null, has_quorum, downloads: [...(browser?.downloads ?? [])] };
+  }
+
+  async #find(
+    exchange: Exchange,
+    { access }: Browser,
+    { group_id, path, version }: v.InferOutput<typeof downloadSchema>,
+  ) {
+    const from = { access, groupId: group_id, revision: null };
+    const tree = this.#context.downloads.treeOf(from);
+    const { signal } = exchange;
+    const node = await (version === undefined ? tree.find(path, signal) : tree.findVersion(path, version, signal));
+    exchange.welcome();
+    return { from, tree, node };
+  }
+
+  /** A browser does not say why an image, a video or a download failed, so the first byte is read before it is asked for. */
+  async #probe(exchange: Exchange, browser: Browser) {
+    const wanted = await readJson(exchange, v.object({ ...ofEntry, version: v.optional(countSchema) }));
+    return await this.#questions.use(browser.userId, async () => {
+      const { tree, node } = await this.#find(exchange, browser, wanted);
+      if (node.kind === 'file')
+        await tree.read(node, { first: 0, length: Math.min(1, node.size) }, async () => {}, exchange.signal);
+      return { wanted, tree, node };
+    });
+  }
+
+  async #checkDownload(exchange: Exchange, browser: Browser): Promise<object> {
+    const { wanted, node } = await this.#probe(exchange, browser);
+    const { group_id, path, version } = wanted;
+    if (version !== undefined && node.kind !== 'file') {
+      throw new MtError(
+        'INVALID_ARGUMENT',
+        'An earlier version of a directory cannot be downloaded here',
+        'Restore it first.',
+      );
+    }
+    return {
+      url: `/api/download?${new URLSearchParams({ group_id, path, ...(version && { version: String(version) }) })}`,
+    };
+  }
+
+  async #grantPreview(exchange: Exchange, browser: Browser): Promise<object> {
+    const { wanted, tree, node } = await this.#probe(exchange, browser);
+    if (node.kind !== 'file') throw new MtError('INVALID_ARGUMENT', `${node.path} is a directory`);
+    await this.#questions.use(browser.userId, () =>
+      this.#context.downloads.requirePreview(tree, node, exchange.signal),
+    );
+    const { group_id, path } = wanted;
+    return { url: `/api/content?${new URLSearchParams({ group_id, path, tag: versionTagOf(node) })}` };
+  }
+
+  /** A player asks for many ranges, and the tag keeps them all of one version. */
+  async #sendPreview(exchange: Exchange, browser: Browser): Promise<undefined> {
+    const { tag, ...wanted } = checked(Object.fromEntries(queryOf(exchange)), contentSchema);
+    const { tree, node } = await this.#find(exchange, browser, wanted);
+    if (node.kind !== 'file' || versionTagOf(node) !== tag)
+      throw new MtError('NO_SUCH_FILE', 'The file has changed', 'Open it again.');
+    await this.#context.downloads.sendPreview(exchange, { kind: 'member', id: browser.userId }, tree, node);
+  }
+
+  async #download(exchange: Exchange, browser: Browser): Promise<undefined> {
+    const wanted = checked(Object.fromEntries(queryOf(exchange)), downloadSchema);
+    const { group_id, path, version } = wanted;
+    const { from, node } = await this.#find(exchange, browser, wanted);
+    if (version !== undefined && node.kind !== 'file') throw new MtError('NO_SUCH_FILE', 'This version is not a file');
+    const row: DownloadRow = {
+      ...{ group_id, file_name: fileNameOfPath(path), state: 'downloading', bytes_done: 0, size: 0, rate: 0, peers: 0 },
+      ...{ destination: '', reason: null, reason_code: null },
+    };
+    const beganMs = performance.now();
+    let firstBytes: number | undefined;
+    const onProgress = (sentBytes: number, size: number): void => {
+      firstBytes ??= sentBytes;
+      Object.assign(row, {
+        bytes_done: sentBytes,
+        size,
+        rate: ((sentBytes - firstBytes) * 1_000) / (performance.now() - beganMs),
+      });
+      browser.downloads.add(row);
+    };
+    const name = path.slice(path.lastIndexOf('/') + 1) || group_id;
+    try {
+      await this.#context.downloads.send(exchange, {
+        by: { kind: 'member', id: browser.userId },
+        from,
+        node,
+        name,
+        onProgress,
+      });
+      row.state = 'complete';
+    } catch (error) {
+      // A directory's download has not been probed, and its browser shows no reason.
+      if (!exchange.signal.aborted)
+        browser.downloads.add(Object.assign(row, { state: 'failed', reason: forMember(error).message }));
+      throw error;
+    } finally {
+      setTimeout(() => browser.downloads.delete(row), row.state === 'downloading' ? 0 : FINISHED_MS).unref();
+    }
+  }
+
+  async #checkUpload(
+    { signal }: Exchange,
+    { client }: Browser,
+    upload: v.InferOutput<typeof uploadCheckSchema>,
+  ): Promise<UploadCheck> {
+    const { group_id, path, size } = upload;
+    const wait = { signal, timeoutMs: TIMES.trackersMs };
+    const [settings, entry] = await Promise.all([
+      readSettings(client, group_id, wait),
+      findListed(client, group_id, path, wait),
+    ]);
+    if (settings.reader) throw new MtError('FORBIDDEN', `You are a reader of ${group_id}, and cannot change it`);
+    this.#context.spool.requireRoom(size);
+    const existing = entry && {
+      is_file: entry.kind === 'file',
+      revision: entry.revision,
+      editor: entry.editor,
+      changed_at: entry.changed_at,
+    };
+    return { ignored: ignoreRulesOf(settings).ignoredBy(path, false), existing: existing ?? null };
+  }
+
+  /** What is checked before the body is read, the trackers check again when the file is published. */
+  async #upload(exchange: Exchange, browser: Browser): Promise<object> {
+    const { spool, peers, client: own, log } = this.#context;
+    const { client, userId } = browser;
+    const put = checked(Object.fromEntries(queryOf(exchange)), uploadSchema);
+    const { group_id, path, expect } = put;
+    const sizeBytes = contentLengthOf(exchange);
+    const { ignored: rule, existing } = await this.#checkUpload(exchange, browser, {
+      group_id,
+      path,
+      size: sizeBytes ?? 0,
+    });
+    exchange.welcome();
+    if (rule !== null) throw ignored(path, rule);
+    if (existing && !existing.is_file) throw new MtError('FILE_EXISTS', `"${path}" exists already, and is not a file`);
+    if ((existing?.revision ?? 0) !== expect) {
+      throw new MtError('VERSION_CONFLICT', `"${path}" has changed in the group`, 'Add the file again.');
+    }
+    const publish = (manifest: Uint8Array<ArrayBuffer>) =>
+      client.command('upload', {
+        ...put,
+        manifest,
+        holder: { fingerprint: own.identity.fingerprint, address: peers.addresses.main },
+      });
+    const check = (signal: AbortSignal) => findListed(client, group_id, path, { signal, timeoutMs: TIMES.recheckMs });
+    const size = await this.#uploads.use(userId, () =>
+      whileAllowed(exchange, check, (signal) =>
+        spool.accept({ userId, groupId: group_id, path, sizeBytes, body: () => bodyOf(exchange), publish, signal }),
+      ),
+    );
+    log.info({ user: userId, group: group_id, size }, 'a member uploaded a file');
+    return {};
+  }
+}
+
+function answer({ response }: Exchange, status: number, line: object): void {
+  response.writeHead(status, { 'content-type': 'application/x-ndjson' }).end(`${JSON.stringify(line)}\n`);
+}

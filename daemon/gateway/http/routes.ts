@@ -1,0 +1,93 @@
+// Every route of the gateway. It is an allow-list of its own: nothing of the local page's server is reachable, and no route takes a path
+// on this computer.
+//
+//   /, /page.js …    the page's files               /s/<secret>/…    a link's page       link-routes.ts
+//   /healthz         the process lives              /d/<secret>/…    its bytes, uploads
+//   /api/…           the page's questions and       /dav/…           WebDAV              dav-routes.ts
+//                    transfers   member-routes.ts
+import { MtError } from '../../../codec/errors.ts';
+import { sendText } from '../../../codec/http/send-file.ts';
+import { readOwnFile } from '../../../codec/system/own-files.ts';
+import { isLoopback } from '../../../codec/tracker-info.ts';
+import type { RouteContext } from './context.ts';
+import { serveDav } from './dav-routes.ts';
+import { forMember, logFailure, refuse } from './errors.ts';
+import { type Exchange, pathOf } from './exchange.ts';
+import { Guard } from './guard.ts';
+import { AT_ONCE, Slots } from './limits.ts';
+import { LinkRoutes } from './link-routes.ts';
+import { MemberRoutes } from './member-routes.ts';
+
+const FILES: Readonly<Record<string, readonly [name: string, type: string]>> = {
+  '/': ['index.html', 'text/html; charset=utf-8'],
+  '/page.js': ['page.js', 'text/javascript; charset=utf-8'],
+  '/link.js': ['link.js', 'text/javascript; charset=utf-8'],
+  '/page.css': ['page.css', 'text/css; charset=utf-8'],
+  '/icon.svg': ['icon.svg', 'image/svg+xml'],
+};
+
+const HEADERS = {
+  'content-security-policy':
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; media-src 'self'; frame-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'",
+  'cross-origin-opener-policy': 'same-origin',
+  'cross-origin-resource-policy': 'same-origin',
+  // A link's address is its secret. With `no-referrer`, a form would send `Origin: null`.
+  'referrer-policy': 'same-origin',
+  'x-content-type-options': 'nosniff',
+  'x-robots-tag': 'noindex, nofollow',
+  'cache-control': 'no-store',
+};
+
+/** @returns a function that answers a request, and never throws. */
+export function makeRouter(parts: Omit<RouteContext, 'guard'>): (exchange: Exchange) => Promise<void> {
+  const context = { ...parts, guard: new Guard(parts.url) };
+  const { guard, log } = context;
+  const { protocol, port, hostname } = new URL(parts.url);
+  // HSTS applies to every port of a host, and to none with a self-signed certificate.
+  const hsts = protocol === 'https:' && port === '' && { 'strict-transport-security': 'max-age=31536000' };
+  const headers = new Map(Object.entries({ ...HEADERS, ...hsts }));
+  const files = new Map(Object.entries(FILES).map(([path, [name, type]]) => [path, { type, body: load(name) }]));
+  const requests = new Slots(AT_ONCE.requests);
+  const members = new MemberRoutes(context);
+  const links = new LinkRoutes(context);
+
+  const route = async (exchange: Exchange): Promise<void> => {
+    const { request, response } = exchange;
+    const path = pathOf(exchange);
+    if (exchange.isForwardedInClear && !isLoopback(hostname)) {
+      throw new MtError('FORBIDDEN', 'The gateway answers only over HTTPS', `Open it at ${parts.url}`);
+    }
+    if (path.startsWith('/api/')) return await members.serve(exchange);
+    if (/^\/[sd]\//.test(path)) return await links.serve(exchange);
+    if (/^\/dav(\/|$)/.test(path) || (path === '/' && request.method === 'OPTIONS'))
+      return await serveDav(context, exchange);
+    await guard.chargeStranger(exchange);
+    const file = files.get(path);
+    if (!file && path !== '/healthz') throw new MtError('NO_SUCH_FILE', 'There is nothing at this address');
+    if (request.method !== 'GET' && request.method !== 'HEAD')
+      throw new MtError('USAGE', 'This address only answers GET');
+    if (!file) return sendText(response, 200, 'ok');
+    response.writeHead(200, { 'content-type': file.type, 'content-length': file.body.length }).end(file.body);
+  };
+
+  return async (exchange) => {
+    exchange.response.setHeaders(headers);
+    try {
+      await requests.use(exchange.visitor, () => route(exchange));
+    } catch (error) {
+      logFailure(log, error);
+      refuse(exchange, forMember(error));
+    }
+  };
+}
+
+/** The mark on the page's root tells it that it has no daemon. */
+function load(name: string): Buffer {
+  try {
+    // From dist/daemon/, where this module is bundled.
+    const bytes = readOwnFile(`web/${name}`, new URL(`../web/${name}`, import.meta.url));
+    return name === 'index.html' ? Buffer.from(bytes.toString().replace('<html ', '<html data-gateway ')) : bytes;
+  } catch (cause) {
+    throw new MtError('INTERNAL', `The page was not built: ${name} is missing`, 'Run: npm run build', { cause });
+  }
+}

@@ -1,0 +1,220 @@
+// The gateway's listener, and every limit that does not depend on a route: connections, header sizes, and requests or responses that stall.
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer as createTlsServer, Server as TlsServer } from 'node:https';
+import { type AddressInfo, isIP, type Socket } from 'node:net';
+import type { Logger } from 'pino';
+import { closeSignal, cutConnection, noteTransport } from '../../../codec/http/send-file.ts';
+import { formatAddress, plainHost } from '../../../codec/ids.ts';
+import { Admission, addressGroup } from '../../../codec/service/admission.ts';
+import { listenError } from '../../peer/listener.ts';
+import { every } from '../../system/ticks.ts';
+import type { Certificate } from '../process/certificate.ts';
+import type { Exchange } from './exchange.ts';
+import {
+  CONNECTIONS,
+  HEADER_BYTES_MAX,
+  STRANGERS_PER_ADDRESS_MAX,
+  TIMES,
+  UPLOAD_BYTES_PER_WINDOW_MIN,
+} from './limits.ts';
+
+interface Connection {
+  readonly name: string;
+  readonly socket: Socket;
+  /** Its address's connections that have shown no valid session or link, oldest first. */
+  readonly strangers: Set<Connection> | null;
+  /** Requests that are being answered, or wait for their turn. */
+  requestCount: number;
+}
+
+/** One request, until its body has arrived and its response has left. */
+interface Watched {
+  readonly request: IncomingMessage;
+  readonly response: ServerResponse;
+  readonly connection: Connection;
+  readBytes: number;
+  readSinceMs: number;
+  writtenBytes: number;
+  writtenSinceMs: number;
+  answeredAtMs: number;
+}
+
+export class HttpServer {
+  readonly statusCounts = new Map<number, number>();
+  readonly #server: Server;
+  readonly #proxies: ReadonlySet<string>;
+  readonly #log: Logger;
+  readonly #admission = new Admission(CONNECTIONS);
+  readonly #connections = new Map<string, Connection>();
+  readonly #strangers = new Map<string, Set<Connection>>();
+  readonly #watched = new Set<Watched>();
+  readonly #timer = every(1_000, () => this.#cutStalled(performance.now()));
+
+  constructor({
+    certificate,
+    proxies,
+    log,
+  }: { certificate: Certificate | null; proxies: readonly string[]; log: Logger }) {
+    this.#proxies = new Set(proxies.map(canonical));
+    this.#log = log;
+    const options = {
+      maxHeaderSize: HEADER_BYTES_MAX,
+      headersTimeout: TIMES.headersMs,
+      keepAliveTimeout: TIMES.idleMs,
+      connectionsCheckingInterval: 1_000,
+      // An upload may take hours. Its pace is checked instead.
+      requestTimeout: 0,
+    };
+    this.#server = certificate
+      ? createTlsServer({ ...options, ...tlsOptionsOf(certificate), handshakeTimeout: TIMES.headersMs })
+      : createServer(options);
+    this.#server.on('connection', (socket: Socket) => this.#admit(socket));
+  }
+
+  get connectionCount(): number {
+    return this.#admission.size;
+  }
+
+  /** @param host null for every address. @returns the port. @throws MtError ADDRESS_IN_USE, PERMISSION, INVALID_ARGUMENT */
+  async listen(host: string | null, port: number): Promise<number> {
+    const listening = once(this.#server, 'listening');
+    this.#server.listen({ ...(host !== null && { host }), port, backlog: 1_024 });
+    await listening.catch((error: Error) => {
+      throw listenError(error, host === null ? `port ${port}` : formatAddress({ host, port }));
+    });
+    // Out of file descriptors, for example.
+    this.#server.on('error', (error) => this.#log.error({ err: error }, 'a connection could not be accepted'));
+    return (this.#server.address() as AddressInfo).port;
+  }
+
+  /** @param answer never throws. */
+  serve(answer: (exchange: Exchange) => Promise<void>): void {
+    const onRequest = (expectsContinue: boolean) => (request: IncomingMessage, response: ServerResponse) => {
+      const connection = this.#connections.get(nameOf(request.socket));
+      // A client may send its next request a moment before the last response is over. Nobody needs a longer pipeline.
+      if (!connection || ++connection.requestCount > 2) return void request.socket.destroy();
+      const begin = () => void answer(this.#exchangeOf(request, response, connection, expectsContinue));
+      if (response.socket) begin();
+      else response.once('socket', () => process.nextTick(begin));
+    };
+    this.#server.on('request', onRequest(false)).on('checkContinue', onRequest(true));
+  }
+
+  setCertificate(certificate: Certificate): void {
+    if (this.#server instanceof TlsServer) this.#server.setSecureContext(tlsOptionsOf(certificate));
+    this.#log.info({ fingerprint: certificate.fingerprint }, 'the certificate was read again');
+  }
+
+  close(): void {
+    this.#timer.stop();
+    this.#server.close();
+    for (const { socket } of this.#connections.values()) socket.destroy();
+  }
+
+  /** A flood replaces its own oldest connections, so that a member at the same address still gets in. */
+  #admit(socket: Socket): void {
+    const name = nameOf(socket);
+    const remote = socket.remoteAddress ?? '';
+    const isProxy = this.#proxies.has(canonical(remote));
+    const address = addressGroup(remote);
+    const strangers = isProxy ? null : (this.#strangers.get(address) ?? new Set<Connection>());
+    if (strangers && strangers.size >= STRANGERS_PER_ADDRESS_MAX) {
+      const [oldest] = strangers;
+      strangers.delete(oldest!);
+      oldest!.socket.destroy();
+    }
+    // A proxy's connections are those of many addresses.
+    if (!this.#admission.enter(name, isProxy ? `proxy ${socket.remotePort}` : remote, () => socket.destroy())) {
+      return void socket.destroy();
+    }
+    const connection = { name, socket, strangers, requestCount: 0 };
+    this.#connections.set(name, connection);
+    if (strangers) this.#strangers.set(address, strangers.add(connection));
+    socket.once('close', () => {
+      if (this.#connections.get(name) === connection) this.#admission.leave(name);
+      if (this.#connections.get(name) === connection) this.#connections.delete(name);
+      strangers?.delete(connection);
+      if (this.#strangers.get(address)?.size === 0) this.#strangers.delete(address);
+    });
+  }
+
+  #exchangeOf(
+    request: IncomingMessage,
+    response: ServerResponse,
+    connection: Connection,
+    expectsContinue: boolean,
+  ): Exchange {
+    const { socket } = request;
+    const nowMs = performance.now();
+    noteTransport(socket, connection.socket);
+    const watched: Watched = {
+      ...{ request, response, connection, answeredAtMs: Infinity },
+      ...{ readBytes: socket.bytesRead, readSinceMs: nowMs, writtenBytes: 0, writtenSinceMs: nowMs },
+    };
+    this.#watched.add(watched);
+    response.once('close', () => {
+      connection.requestCount--;
+      watched.answeredAtMs = performance.now();
+      if (request.complete) this.#watched.delete(watched);
+      if (response.headersSent)
+        this.statusCounts.set(response.statusCode, (this.statusCounts.get(response.statusCode) ?? 0) + 1);
+    });
+    const isProxied = this.#proxies.has(canonical(socket.remoteAddress ?? ''));
+    return {
+      ...{ request, response, signal: closeSignal(response) },
+      visitor: addressGroup((isProxied && this.#forwardedFor(request)) || canonical(socket.remoteAddress ?? '0.0.0.0')),
+      isForwardedInClear: isProxied && request.headers['x-forwarded-proto'] === 'http',
+      stalledMs: () => (socket.writableLength > 0 ? performance.now() - watched.writtenSinceMs : 0),
+      welcome: () => {
+        this.#admission.welcome(connection.name);
+        connection.strangers?.delete(connection);
+      },
+      askForBody: () => {
+        if (expectsContinue) response.writeContinue();
+        expectsContinue = false;
+        watched.readSinceMs = performance.now();
+      },
+    };
+  }
+
+  /** The last address that is not a proxy's. Those before it are the visitor's own words. */
+  #forwardedFor({ headers }: IncomingMessage): string | null {
+    const hops = String(headers['x-forwarded-for'] ?? '').split(',');
+    const last = hops.map((hop) => canonical(hop.trim())).findLast((hop) => !this.#proxies.has(hop));
+    return last && isIP(last) !== 0 ? last : null;
+  }
+
+  #cutStalled(nowMs: number): void {
+    for (const watched of this.#watched) {
+      const { request, response, connection } = watched;
+      const { bytesRead, bytesWritten, writableLength } = request.socket;
+      if (bytesRead - watched.readBytes >= UPLOAD_BYTES_PER_WINDOW_MIN || request.complete) {
+        Object.assign(watched, { readBytes: bytesRead, readSinceMs: nowMs });
+      }
+      if (bytesWritten !== watched.writtenBytes || writableLength === 0) {
+        Object.assign(watched, { writtenBytes: bytesWritten, writtenSinceMs: nowMs });
+      }
+      const isAnswered = watched.answeredAtMs <= nowMs;
+      if (connection.socket.destroyed || (isAnswered && request.complete)) this.#watched.delete(watched);
+      // The rest of a refused body is discarded for a moment, because a reset would overtake the answer.
+      else if (nowMs - watched.answeredAtMs > TIMES.lingerMs) connection.socket.destroy();
+      else if (nowMs - watched.readSinceMs > TIMES.bodyWindowMs) request.socket.destroy();
+      else if (nowMs - watched.writtenSinceMs > TIMES.sendMs) cutConnection(response);
+    }
+  }
+}
+
+function tlsOptionsOf({ cert, key }: Certificate) {
+  return { cert, key, minVersion: 'TLSv1.2' } as const;
+}
+
+function nameOf({ remoteAddress, remotePort, localAddress }: Socket): string {
+  return `${remoteAddress} ${remotePort} ${localAddress}`;
+}
+
+/** One spelling for each IP address. */
+function canonical(host: string): string {
+  const plain = plainHost(host).replace(/%.*$/, '');
+  return isIP(plain) === 6 ? new URL(`http://[${plain}]`).hostname.slice(1, -1) : plain;
+}

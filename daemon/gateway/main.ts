@@ -1,0 +1,63 @@
+// Entry point of `mt gateway`: parses the command line, starts the gateway (gateway.ts), and stops it on a signal.
+import { toMtError } from '../../codec/errors.ts';
+import { createLog } from '../../codec/service/log.ts';
+import { notifySystemd } from '../../codec/service/notify.ts';
+import { onReloadSignal, onStopSignal } from '../../codec/system/signals.ts';
+import packageJson from '../../package.json' with { type: 'json' };
+import { keepHeapSmall } from '../system/garbage.ts';
+import { startGateway } from './gateway.ts';
+import { type GatewayArguments, parseArguments } from './process/arguments.ts';
+import { setAtLogin } from './process/at-login.ts';
+import { monitorGateway } from './process/metrics.ts';
+
+/** A hanging disk must not block the exit. */
+const STOP_MS_MAX = 5_000;
+
+/** The launchers leave the word `gateway` in place, so that the autostart entry can repeat the command. */
+const words = process.argv.slice(3);
+
+async function main(): Promise<void> {
+  const args = parseArguments(words, process.env);
+  if (args.atLogin === null) return await run(args);
+  const text = setAtLogin(args, process.env);
+  process.stdout.write(`${args.json ? JSON.stringify({ at_login: args.atLogin }) : text}\n`);
+}
+
+async function run(args: GatewayArguments): Promise<void> {
+  keepHeapSmall();
+  const log = createLog(args.logLevel, {});
+  const fatal = (error: unknown) => {
+    log.fatal({ err: error }, 'the gateway cannot go on');
+    process.exit(1);
+  };
+  process.on('uncaughtException', fatal);
+  process.on('unhandledRejection', fatal);
+  const gateway = await startGateway(args, log);
+  const monitor =
+    args.metricsPort === null ? null : await monitorGateway(args.metricsPort, packageJson.version, gateway);
+  onStopSignal(() => {
+    setTimeout(() => process.exit(1), STOP_MS_MAX).unref();
+    Promise.all([notifySystemd(log, 'STOPPING=1'), monitor?.close(), gateway.close()]).then(
+      () => process.exit(0),
+      fatal,
+    );
+  });
+  onReloadSignal(() => gateway.reloadCertificate());
+  if (monitor) log.info({ port: monitor.port }, 'metrics are served on loopback');
+  await gateway.announced;
+  const { url, fingerprint } = gateway;
+  const certificate = fingerprint ? `The SHA-256 fingerprint of its certificate: ${fingerprint}\n` : '';
+  process.stdout.write(
+    args.json ? `${JSON.stringify({ url, fingerprint })}\n` : `mt gateway ready on ${url}\n${certificate}`,
+  );
+  await notifySystemd(log, 'READY=1');
+}
+
+main().catch((error: unknown) => {
+  const failure = toMtError(error);
+  const { message, suggestion, exit, code, cause } = failure;
+  if (code === 'INTERNAL' && cause) console.error(cause);
+  if (words.includes('--json')) process.stdout.write(`${JSON.stringify({ error: failure.toWire() })}\n`);
+  else process.stderr.write(`mt gateway: ${message}\n${suggestion ? `${suggestion}\n` : ''}`);
+  process.exit(exit);
+});

@@ -1,0 +1,176 @@
+// The gateway among the peers. It serves the spool under its own key, and fetches under the key of each session or link, since a ticket
+// is bound to that. All share one port: a holder that dials back names its call in the TLS handshake, which selects the key.
+import { createPrivateKey } from 'node:crypto';
+import { createSecureContext, type SecureContext } from 'node:tls';
+import type { Logger } from 'pino';
+import { MtError } from '../../../codec/errors.ts';
+import type { TlsIdentity } from '../../../codec/identity.ts';
+import type { Address } from '../../../codec/ids.ts';
+import type { WantHello } from '../../../codec/peer-messages.ts';
+import type { FetchContext } from '../../download/context.ts';
+import { peerTlsOptions } from '../../peer/auth/tls.ts';
+import { type KeptPort, ListenPort } from '../../peer/listen-port.ts';
+import { type Admitted, PeerListener } from '../../peer/listener.ts';
+import { LocalAddresses } from '../../peer/nat/local-addresses.ts';
+import { ReversalRequester } from '../../peer/nat/reversal-requester.ts';
+import { ReversalResponder } from '../../peer/nat/reversal-responder.ts';
+import { Serving } from '../../peer/serving.ts';
+import { closeResources, makeResources, type SwarmResources } from '../../peer/swarm/resources.ts';
+import { ownHosts } from '../../system/network.ts';
+import { every, type Ticker } from '../../system/ticks.ts';
+import type { TrackerClient } from '../../trackers/client.ts';
+import { makeTrackerPort } from '../../trackers/tracker-port.ts';
+import type { ClusterTrust } from '../../trackers/trust.ts';
+import type { FolderContents } from '../../transfer/folder-ports.ts';
+import type { DataPlanePorts, SharePort, TrackerPort } from '../../transfer/ports.ts';
+
+/** The spool follows no event stream. It asks about its connected peers this often, so that a removal ends a transfer within 5 s. */
+const RECHECK_MS = 2_000;
+
+const NO_SHARES: SharePort = {
+  find: () => null,
+  copyOf: () => null,
+  namesOf: () => [],
+  copiesAt: () => [],
+  newerVersion: () => null,
+  reportChanged: () => {},
+  prepare: () => {},
+  addDownloaded: async () => null,
+  giveUp: () => {},
+};
+
+interface PeerPortParts {
+  /** Under the gateway's own key. */
+  readonly client: TrackerClient;
+  readonly trust: ClusterTrust;
+  readonly contents: FolderContents;
+  readonly listen: Address | null;
+  readonly keptPort: KeptPort;
+  readonly log: Logger;
+}
+
+/** One key's means of fetching. */
+export interface Fetcher {
+  readonly fetching: FetchContext;
+  close(): void;
+}
+
+export class PeerPort {
+  /** The gateway's own calls, which have no session. Those that need one are refused. */
+  readonly trackers: TrackerPort;
+  readonly addresses: LocalAddresses;
+  readonly #parts: PeerPortParts;
+  readonly #resources: SwarmResources;
+  readonly #serving: Serving;
+  readonly #listener: PeerListener;
+  readonly #listenPort: ListenPort;
+  readonly #responder: ReversalResponder;
+  readonly #requesters = new Map<ReversalRequester, SecureContext>();
+  readonly #timer: Ticker;
+  readonly #closing = new AbortController();
+
+  constructor(parts: PeerPortParts) {
+    const { client, listen, keptPort, log } = parts;
+    this.#parts = parts;
+    this.#resources = makeResources({ up: 0, down: 0 }, (error) => {
+      throw error;
+    });
+    this.trackers = {
+      ...makeTrackerPort(client, log),
+      checkHolders: async (holders, wait) => {
+        const rows = holders.map(({ userId: user_id, fingerprint, groupId: group_id }) => ({
+          user_id,
+          fingerprint,
+          group_id,
+        }));
+        return (await client.read('spool_check_holders', { holders: rows }, wait)).standings;
+      },
+    };
+    this.#serving = new Serving(this.#portsOf(client.identity, this.trackers), this.#resources, log);
+    const tls = peerTlsOptions(client.identity);
+    const requesterOf = (call: string) => [...this.#requesters.keys()].find((one) => one.isWaitingFor(call));
+    this.#listener = new PeerListener(
+      { ...tls, SNICallback: (call, use) => use(null, this.#requesters.get(requesterOf(call)!)) },
+      { admit: (hello, fingerprint) => this.#admit(hello, fingerprint) },
+      { take: (call, fingerprint) => requesterOf(call)?.take(call, fingerprint) ?? null },
+    );
+    this.#responder = new ReversalResponder({
+      ...{
+        context: createSecureContext(tls),
+        key: createPrivateKey(client.identity.keyPem),
+        trackers: this.trackers,
+        log,
+      },
+      check: (call) => this.#serving.checkCall(call),
+      accept: (socket, fingerprint) => this.#listener.serve(socket, fingerprint),
+    });
+    this.#listenPort = new ListenPort(this.#listener, listen, keptPort);
+    this.addresses = new LocalAddresses({
+      ...{ listen, announce: null, mapped: () => null, ownHosts, onMoved: () => {} },
+      listenPort: () => this.#listenPort.address,
+      openListenPort: () => void this.#listenPort.open().catch(() => {}),
+      hostTowardsTrackers: () => client.link?.local.host ?? null,
+      onNetwork: () => client.onNetwork((host) => this.addresses.has(host)),
+    });
+    this.#timer = every(RECHECK_MS, () => this.#serving.onGap());
+  }
+
+  /** Every address at which a holder may dial back. */
+  get allAddresses(): Address[] {
+    return [this.addresses.main, ...this.addresses.others];
+  }
+
+  /** @throws MtError ADDRESS_IN_USE, PERMISSION */
+  async open(): Promise<void> {
+    const { client, log } = this.#parts;
+    await this.#listenPort.open();
+    client
+      .watch('watch_calls', {}, (call) => this.#responder.answer(call), this.#closing.signal)
+      .catch((error: unknown) => log.warn({ err: error }, 'members behind a firewall cannot ask to be dialled'));
+  }
+
+  fetcherFor(identity: TlsIdentity, trackers: TrackerPort): Fetcher {
+    const context = createSecureContext(peerTlsOptions(identity));
+    const key = createPrivateKey(identity.keyPem);
+    const reversalRequester = new ReversalRequester(trackers, key, (socket) => this.#listener.take(socket));
+    this.#requesters.set(reversalRequester, context);
+    const ports = this.#portsOf(identity, trackers);
+    return {
+      fetching: { ports, resources: this.#resources, dialler: { context, reversalRequester }, log: this.#parts.log },
+      close: () => void this.#requesters.delete(reversalRequester),
+    };
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort();
+    this.#timer.stop();
+    this.addresses.close();
+    this.#responder.close();
+    await this.#serving.close();
+    await this.#listener.close();
+    await closeResources(this.#resources);
+  }
+
+  /** A ticket outlives a removal, so the trackers are asked about every peer. Without a quorum, none is admitted. */
+  async #admit(hello: WantHello, fingerprint: string): Promise<Admitted> {
+    const admitted = await this.#serving.admit(hello, fingerprint);
+    const holder = { userId: admitted.ticket.user_id, fingerprint, groupId: hello.group_id };
+    const [standing] = await this.trackers.checkHolders([holder], {
+      timeoutMs: RECHECK_MS,
+      signal: this.#closing.signal,
+    });
+    if (standing === 'valid') return admitted;
+    throw new MtError('FORBIDDEN', 'The ticket is no longer valid');
+  }
+
+  #portsOf(identity: TlsIdentity, trackers: TrackerPort): DataPlanePorts {
+    const { client, trust, contents } = this.#parts;
+    const rest = {
+      userId: () => '',
+      clusterKeys: () => trust.keys,
+      nowMs: () => client.clock.nowMs(),
+      groupEpoch: () => null,
+    };
+    return { trackers, shares: NO_SHARES, folders: contents, identity: { ...identity, ...rest } };
+  }
+}

@@ -1,0 +1,66 @@
+// The gateway's heartbeats. They keep its spools online, and tell it whether the trackers have a quorum.
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Logger } from 'pino';
+import { MtError, toMtError } from '../../../codec/errors.ts';
+import { HEARTBEAT_MS } from '../../../codec/limits.ts';
+import type { Result } from '../../../codec/rpc.ts';
+import type { TrackerApi } from '../../../codec/tracker-rpc.ts';
+import type { TrackerClient } from '../../trackers/client.ts';
+import type { PeerPort } from './peer-port.ts';
+
+type Answer = Result<TrackerApi, 'gateway_heartbeat'>;
+
+const RETRY_MS = 500;
+
+export class Presence {
+  /** Why the last heartbeat failed; null if it did not. */
+  problem: MtError | null = new MtError('TRACKER_UNREACHABLE', 'No tracker has answered yet');
+  readonly #parts: { readonly client: TrackerClient; readonly peers: PeerPort; readonly log: Logger };
+  readonly #closing = new AbortController();
+  #next = Promise.withResolvers<Answer>();
+
+  constructor(parts: { client: TrackerClient; peers: PeerPort; log: Logger }) {
+    this.#parts = parts;
+    void this.#run();
+  }
+
+  /** Resolves with the next heartbeat that is answered. */
+  nextAnswer(): Promise<Answer> {
+    return this.#next.promise;
+  }
+
+  close(): void {
+    this.#closing.abort();
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#closing;
+    let logged: string | null = null;
+    while (!signal.aborted) {
+      this.problem = await this.#beat().then(() => null, toMtError);
+      const why = this.problem?.message ?? null;
+      if (why !== logged && !signal.aborted) {
+        if (why === null) this.#parts.log.info('the trackers answer again');
+        else this.#parts.log.warn({ why, advice: this.problem!.suggestion }, 'the trackers do not answer');
+      }
+      logged = why;
+      await sleep(this.problem ? RETRY_MS : HEARTBEAT_MS, null, { signal }).catch(() => {});
+    }
+  }
+
+  async #beat(): Promise<void> {
+    const { client, peers } = this.#parts;
+    const { addresses } = peers;
+    const wait = { timeoutMs: HEARTBEAT_MS, signal: this.#closing.signal };
+    const reach = { addresses: [...addresses.others] };
+    const answer = await client.read('gateway_heartbeat', { address: addresses.main, reach }, wait);
+    client.clock.heard(answer.now);
+    client.setMembers(answer.trackers);
+    addresses.seenFrom(answer.seen);
+    if (answer.spools.some(({ online }) => !online)) {
+      await client.command('resume_spools', { address: addresses.main }, wait);
+    }
+    this.#next.resolve(answer);
+    this.#next = Promise.withResolvers();
+  }
+}

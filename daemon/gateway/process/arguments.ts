@@ -1,0 +1,127 @@
+// Parses and validates the command line, environment and configuration file of `mt gateway`. It has no side effects.
+import { existsSync } from 'node:fs';
+import { isIP } from 'node:net';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { MtError } from '../../../codec/errors.ts';
+import { GATEWAY_OPTIONS, SPOOL_SIZE_DEFAULT } from '../../../codec/gateway-options.ts';
+import { type Address, plainHost, printable } from '../../../codec/ids.ts';
+import { parseGatewayUrl } from '../../../codec/link-secret.ts';
+import { type LogLevel, parseLogLevel } from '../../../codec/service/log.ts';
+import { parsePort } from '../../../codec/service/monitor.ts';
+import { loadSettings } from '../../../codec/service/settings.ts';
+import { knownTrackers, stateDir } from '../../../codec/system/places.ts';
+import { joinUnits, parseSize } from '../../../codec/typed-size.ts';
+import { parseListen } from '../../process/arguments.ts';
+import { readLastStart } from '../../process/last-start.ts';
+import { CACHE_BYTES_DEFAULT } from '../../reader/slice-cache.ts';
+
+export interface GatewayArguments {
+  /** Port 0: any free one. null: every address. */
+  readonly listen: Address | null;
+  readonly peerListen: Address | null;
+  /** null: from the listening address. */
+  readonly url: string | null;
+  readonly tls: { readonly certFile: string; readonly keyFile: string } | null;
+  readonly proxies: readonly string[];
+  readonly trackerInfoFile: string;
+  readonly clusterKeyFile: string | null;
+  readonly dataDir: string;
+  readonly cacheBytes: number;
+  readonly spoolBytes: number;
+  readonly metricsPort: number | null;
+  readonly logLevel: LogLevel;
+  readonly json: boolean;
+  /** Install or remove the autostart entry, instead of running. */
+  readonly atLogin: boolean | null;
+  /** The words that start this gateway again from any directory. */
+  readonly restartArgs: readonly string[];
+}
+
+type Name = keyof typeof GATEWAY_OPTIONS;
+const NAMES = Object.keys(GATEWAY_OPTIONS) as Name[];
+
+/** @throws MtError USAGE or INVALID_ARGUMENT, naming the option; PATH_NOT_FOUND or PERMISSION for a configuration file. */
+export function parseArguments(argv: readonly string[], env: NodeJS.ProcessEnv): GatewayArguments {
+  const flags = parse(argv);
+  const settings = loadSettings({ program: 'mt-gateway', table: GATEWAY_OPTIONS, flags, env });
+  const read = <T>(name: Name, parser: (option: string, text: string) => T): T | null => {
+    const text = settings.get(name);
+    return text === undefined ? null : parser(`--${name}`, text);
+  };
+  const [certFile, keyFile] = [settings.get('cert'), settings.get('key')];
+  if ((certFile === undefined) !== (keyFile === undefined)) throw usage('--cert and --key go together');
+  const atLogin = (flags['at-login'] as boolean | undefined) ?? null;
+  const trackerInfoFile = settings.get('tracker-info') ?? (atLogin === false ? '' : usualTrackerInfo(env));
+  const told = NAMES.filter((name) => name !== 'tracker-info' && !['file', 'default'].includes(settings.from(name)));
+  return {
+    listen: read('listen', parseAddress),
+    peerListen: read('peer-listen', parseAddress),
+    url: read('url', parseGatewayUrl),
+    tls: certFile && keyFile ? { certFile, keyFile } : null,
+    proxies: read('trust-proxy', parseProxies) ?? [],
+    trackerInfoFile,
+    clusterKeyFile: settings.get('cluster-key') ?? null,
+    dataDir: settings.get('data-dir') ?? defaultDataDir(env),
+    cacheBytes: read('cache', parseSize) ?? CACHE_BYTES_DEFAULT,
+    spoolBytes: parseSize('--spool', settings.get('spool') ?? SPOOL_SIZE_DEFAULT),
+    metricsPort: read('metrics-port', parsePort),
+    logLevel: parseLogLevel(settings.get('log-level') ?? 'info'),
+    json: flags.json === true,
+    atLogin,
+    restartArgs: [
+      ...(flags.config === undefined ? [] : ['--config', settings.file!]),
+      ...(settings.from('tracker-info') === 'file' ? [] : ['--tracker-info', trackerInfoFile]),
+      ...told.flatMap((name) => [`--${name}`, settings.get(name)!]),
+    ],
+  };
+}
+
+export function defaultDataDir(env: NodeJS.ProcessEnv): string {
+  return join(stateDir(env), 'gateway');
+}
+
+/** That of this user's daemon, else of this user's tracker. */
+function usualTrackerInfo(env: NodeJS.ProcessEnv): string {
+  const ofDaemon = readLastStart(env, { dataDir: undefined, socket: env.MT_SOCKET })?.options['tracker-info'];
+  const found = [ofDaemon, knownTrackers(env)].find((path) => path !== undefined && existsSync(path));
+  if (found) return found;
+  throw new MtError(
+    'USAGE',
+    'No tracker or daemon was started here before, so the gateway does not know your trackers',
+    'Name their file: mt gateway --tracker-info trackers.txt',
+  );
+}
+
+function parseAddress(option: string, text: string): Address {
+  const address = parseListen(text);
+  if (address) return address;
+  throw new MtError('INVALID_ARGUMENT', `${option} takes ip:port or [v6]:port, not "${printable(text)}"`);
+}
+
+function parseProxies(option: string, text: string): string[] {
+  const hosts = text.split(/[\s,]+/).map((host) => plainHost(host.replace(/^\[|\]$/g, '')));
+  if (hosts.every((host) => isIP(host) !== 0)) return hosts;
+  throw new MtError('INVALID_ARGUMENT', `${option} takes IP addresses, not "${printable(text)}"`);
+}
+
+function parse(argv: readonly string[]): Record<string, string | boolean | undefined> {
+  // The flags that every command of `mt` has are accepted, and only --json has an effect.
+  const texts = [...NAMES, 'config', 'socket', 'timeout'].map((name) => [name, { type: 'string' }]);
+  const switches = ['json', 'at-login', 'quiet', 'full', 'input'].map((name) => [name, { type: 'boolean' }]);
+  try {
+    const { values } = parseArgs({
+      args: joinUnits(argv, (option) => /(cache|spool)$/.test(option)),
+      allowNegative: true,
+      options: { ...Object.fromEntries([...texts, ...switches]), 'trust-proxy': { type: 'string', multiple: true } },
+    });
+    const { 'trust-proxy': proxies, ...others } = values as Record<string, unknown>;
+    return { ...others, 'trust-proxy': (proxies as string[] | undefined)?.join() };
+  } catch (error) {
+    throw usage((error as Error).message);
+  }
+}
+
+function usage(message: string): MtError {
+  return new MtError('USAGE', message, 'See: mt gateway --help');
+}

@@ -1,0 +1,65 @@
+// The gateway's data directory and its database. Sessions are not stored: a browser's cookie and the gateway's key make one together.
+import { join } from 'node:path';
+import { isMtError, MtError } from '../../../codec/errors.ts';
+import { holdPrivateDir } from '../../../codec/service/private-dir.ts';
+import { shellWord } from '../../../codec/system/shell-word.ts';
+import { openDurably, type Sqlite } from '../../store/store.ts';
+import { stateError } from '../../system/disk-error.ts';
+
+const SCHEMA_VERSION = 1;
+const SCHEMA = `
+CREATE TABLE settings (
+  key   TEXT PRIMARY KEY, -- as in store/settings-store.ts
+  value TEXT NOT NULL     -- JSON
+) STRICT;
+CREATE TABLE uploads (
+  id           TEXT PRIMARY KEY, -- the name of its file in spool/
+  user_id      TEXT NOT NULL,    -- who uploaded it, or made the link
+  group_id     TEXT NOT NULL,
+  path         TEXT NOT NULL,    -- where it was sent to, for an operator who has to rescue it
+  hash         TEXT NOT NULL,    -- of the manifest, in hex
+  size_bytes   INTEGER NOT NULL,
+  stored_at    INTEGER NOT NULL, -- Unix ms
+  is_published INTEGER NOT NULL, -- 0 until the trackers have confirmed that
+  manifest     BLOB NOT NULL     -- codec/manifest.ts
+) STRICT;
+CREATE INDEX uploads_by_content ON uploads (group_id, hash);
+PRAGMA user_version = ${SCHEMA_VERSION};`;
+
+export function gatewayFiles(dataDir: string) {
+  return {
+    store: join(dataDir, 'gateway.sqlite'),
+    lock: join(dataDir, 'lock.sqlite'),
+    identity: join(dataDir, 'identity.pem'),
+    certificate: join(dataDir, 'self-signed.pem'),
+    cache: join(dataDir, 'cache'),
+    spool: join(dataDir, 'spool'),
+  };
+}
+
+/** @throws MtError DATA_DIR_LOCKED, PERMISSION, DISK_FULL */
+export function openDataDir(dataDir: string): { db: Sqlite; close(): void } {
+  const files = gatewayFiles(dataDir);
+  try {
+    const release = holdPrivateDir(dataDir, files);
+    if (!release) {
+      const advice = `To start a second one, add: --data-dir ${shellWord(`${dataDir}-2`)}`;
+      throw new MtError('DATA_DIR_LOCKED', `Another program already uses the data directory ${dataDir}`, advice);
+    }
+    const db = openDurably(files.store, migrate);
+    const close = (): void => {
+      db.close();
+      release();
+    };
+    return { db, close };
+  } catch (cause) {
+    throw isMtError(cause) ? cause : stateError(`The data directory ${dataDir} cannot be used`, cause);
+  }
+}
+
+function migrate(db: Sqlite): void {
+  const version = db.pragma('user_version', { simple: true }) as number;
+  if (version === 0) db.transaction(() => db.exec(SCHEMA))();
+  if (version <= SCHEMA_VERSION) return;
+  throw new MtError('INTERNAL', `A newer release of mini-torrent wrote ${db.name}`, 'Use that release.');
+}
