@@ -88,6 +88,11 @@ export class Daemon {
     return this.#world.mt(this.socket, args, this.dir, {}, '', this.netns);
   }
 
+  /** The same, with this on its stdin. */
+  typing(input: string, ...args: string[]): Promise<MtResult> {
+    return this.#world.mt(this.socket, args, this.dir, {}, input, this.netns);
+  }
+
   /** Runs a command that must succeed; returns its JSON. */
   async ok<T = Record<string, unknown>>(...words: string[]): Promise<T> {
     const args = words.includes('--timeout') ? words : [...words, ...PATIENT];
