@@ -260,7 +260,14 @@ export const treeReads = {
   check_past: {
     params: v.strictObject({
       ...ofGroup,
-      items: batchOf(v.strictObject({ path: groupPathSchema, hash: v.nullable(sha256Schema) })),
+      items: batchOf(
+        v.strictObject({
+          path: groupPathSchema,
+          hash: v.nullable(sha256Schema),
+          /** A `revision_at` of the feed, of any log, at which the path had this content. Nothing earlier makes it past. Since protocol 5. */
+          listed_at: v.optional(countSchema),
+        }),
+      ),
     }),
     result: v.strictObject({ past: v.array(v.boolean()) }),
   },

@@ -66,6 +66,7 @@ export function planPurge(state: State, group: Group, user: User, { path, from }
       `Find its name with: mt history ${group.id}`,
     );
   }
+  if (from === null && next === null && !places.some(({ isFile }) => isFile)) requireNotRenamed(state, group, path);
   if ((group.tree?.purgeCount ?? 0) * HISTORY_ROW_BYTES > state.policy.historyPerGroup) {
     throw new MtError(
       'FORBIDDEN',
@@ -96,6 +97,22 @@ function requireRemoved(state: State, group: Group, path: string): void {
     `"${path}" is still in ${group.id}, and only what was removed can be purged`,
     `Copy what you still need to a place outside the folder, then remove it: mt remove_file ${group.id} ${word}`,
   );
+}
+
+/** A renamed directory takes its deleted files along, so a purge of its old name would delete nothing. */
+function requireNotRenamed(state: State, group: Group, path: string): void {
+  const place = state.entries.place(group, path);
+  for (const { kind, id } of place ? state.spans.at(place) : []) {
+    if (ENTRY_KINDS[kind] !== 'directory') continue;
+    const last = state.spans.ofEntry(group, id, Number.MAX_SAFE_INTEGER)!;
+    const newPath = state.entries.withId(group, id)?.path ?? pathOf(state, last);
+    if (newPath === path) continue;
+    throw new MtError(
+      'NO_SUCH_FILE',
+      `"${path}" was renamed to "${newPath}", and its deleted files and earlier versions moved along`,
+      `Purge them under that name. They are listed by: mt history ${group.id} ${shellWord(`${newPath}/`)}`,
+    );
+  }
 }
 
 function describe(state: State, place: Place, root: string): PurgedPlace {

@@ -65,7 +65,7 @@ export function checkPurged(state: State, actor: Actor, params: OfGroup & { read
   const group = membersGroup(state, actor, params.group_id);
   const verdicts = params.items.map(({ path, hash: bytes }): PurgeVerdict => {
     const hash = toHex(bytes);
-    const at_path = path !== null && state.purges.hasAt(group, hash, path);
+    const at_path = path !== null && state.purges.timeAt(group, hash, path) > 0;
     const isUnused = !isUsed(state, group, hash);
     return {
       purged: isUnused && (at_path || state.purges.hasContent(group, hash)),

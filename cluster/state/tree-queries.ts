@@ -54,19 +54,24 @@ function settingsOf({ createdAt, owner, everyoneEdits, tree }: Group): GroupSett
 interface PastItem {
   readonly path: string;
   readonly hash: Uint8Array | null;
+  readonly listed_at?: number | undefined;
 }
 
 export function checkPast(state: State, actor: Actor, params: OfGroup & { readonly items: readonly PastItem[] }) {
   const group = syncedGroup(state, actor, params.group_id);
   const scopes = new Map<string, Scope>();
-  const past = params.items.map(({ path, hash }) => {
+  const past = params.items.map(({ path, hash, listed_at = 0 }) => {
     const hex = hash === null ? NO_CONTENT : toHex(hash);
-    if (state.purges.hasAt(group, hex, path)) return true;
+    const purgedAt = state.purges.timeAt(group, hex, path);
+    if (purgedAt > 0) return purgedAt > listed_at;
+    const superseded = listed_at === 0 ? 0 : state.revisions.madeBy(group, listed_at);
     const parent = parentOf(path);
     if (!scopes.has(parent)) scopes.set(parent, narrow(state, wholeTree(state, group), parent, since(0)));
     return directoriesOf(scopes.get(parent)!.stays).some((dir) => {
       const place = { dir, leaf: leafOf(path) };
       const entry = state.entries.current(place);
+      // The content returned to the path after this entry was made, in commits that the trackers have lost.
+      if (superseded > 0 && entry?.path === path && entry.revision <= superseded) return false;
       if (hasPast(entry?.past ?? '', hex)) return true;
       // It has left the path with its directory.
       if (

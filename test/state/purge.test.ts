@@ -80,6 +80,16 @@ test('only the owner purges, and only what was removed', () => {
   refused(old.purge('keys'), 'PROTOCOL_VERSION');
 });
 
+test('the old name of a renamed directory is refused, and the error names the new one', () => {
+  const { ann, had, purge } = team();
+  had('d/keys', 'one');
+  ann.commit([ann.move('d', 'e')]);
+  refused(purge('d'), 'NO_SUCH_FILE');
+  ann.commit([ann.remove('e')]);
+  assert.match(JSON.stringify(purge('d').reply), /renamed to ..e/);
+  assert.is(resultOf(purge('e')).files, 1);
+});
+
 test('a snapshot prevents it, also one that has the file under an earlier name', () => {
   const { world, ann, had, purge } = team();
   ann.commit([ann.put('draft', 'one'), ann.put('d/plain', 'two')]);

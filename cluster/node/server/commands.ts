@@ -190,7 +190,7 @@ async function proposeManifest<T extends 'share_file' | 'replace_file'>(
 /** A daemon of an older release knows no purge, and would publish its old copy again in a first sync or a recovery. */
 function requireNotPurged({ state }: ServerContext, { group_id, file_name }: OfFile, hash: Uint8Array): void {
   const group = state().groups.get(group_id);
-  if (!group || !state().purges.hasAt(group, toHex(hash), pathOfFileName(file_name))) return;
+  if (!group || state().purges.timeAt(group, toHex(hash), pathOfFileName(file_name)) === 0) return;
   throw new MtError('FORBIDDEN', `This content of "${file_name}" was purged from ${group_id}`, 'Delete your copy.');
 }
 

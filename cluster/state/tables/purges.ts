@@ -52,9 +52,9 @@ export class Purges {
     );
   }
 
-  /** @param hash a manifest hash in hex, or NO_CONTENT. */
-  hasAt(group: Group, hash: string, path: string): boolean {
-    return this.#rowsAt(group, hash, path).length > 0;
+  /** Unix ms of the latest purge of the content at that path; 0 if there was none. @param hash a manifest hash in hex, or NO_CONTENT. */
+  timeAt(group: Group, hash: string, path: string): number {
+    return Math.max(0, ...this.#rowsAt(group, hash, path).map(({ at }) => Math.max(1, at)));
   }
 
   /** Unix ms of the latest purge of the path or one of its ancestors; 0 if there was none. */

@@ -71,6 +71,8 @@ export interface Marks {
   readonly unverified?: true | undefined;
   /** Found by a first scan, so it is no new file to the guard. */
   readonly preexisting?: true | undefined;
+  /** With `unverified`: Unix ms, by the trackers' clock, at which the group still had the base's content at this path. */
+  readonly listedAtMs?: number | undefined;
   /** The trackers confirmed that it is an old copy, or the user has undone the change. */
   readonly outdated?: true | undefined;
   /** Superseded remote entries. A run that crashed may have installed one without recording it. */

@@ -144,9 +144,10 @@ class Batch {
 
   async #ask(): Promise<void> {
     const { space } = this.#parts;
-    const items = this.#asked.map(({ path, local }) => ({
+    const items = this.#asked.map(({ path, base, local, marks: { listedAtMs } }) => ({
       path,
       hash: hasContent(local) ? hashBytesOf(local!.content) : null,
+      ...(listedAtMs && space.db.progress.cursor && isSame(local, base?.local) && { listed_at: listedAtMs }),
     }));
     space.disk.release();
     const past = [...(await space.trackers.checkPast(items))];
@@ -156,7 +157,7 @@ class Batch {
       const outdated = past[index] ? true : undefined;
       if (!row.local) continue;
       if (outdated) space.relyOn(space.diskPath(path), row.local.kind === 'file');
-      const marks = { ...row.marks, unverified: undefined, outdated } as const;
+      const marks = { ...row.marks, unverified: undefined, listedAtMs: undefined, outdated } as const;
       space.trees.update(path, { base: baseAfterAsking(row, past[index]!), marks, state: 'dirty' });
     }
     this.#parts.guard.invalidate();

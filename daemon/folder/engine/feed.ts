@@ -45,7 +45,7 @@ export async function readFeed(space: Workspace): Promise<void> {
     recordLocks(space, page.changes);
     after = page.next;
     if (after === null) {
-      db.progress.revision = page.revision;
+      Object.assign(db.progress, { revision: page.revision, revisionAtMs: page.revision_at });
       return;
     }
     if (pageCount % PAGES_PER_CHECKPOINT === 0) await space.checkpoint();
@@ -100,11 +100,13 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
   delete db.progress.isForgotten;
   delete db.progress.cleanAfter;
   space.purgeBacklog.reset();
-  if (isOtherLog) db.progress.hasStaleClaims = true;
+  if (isOtherLog) Object.assign(db.progress, { hasStaleClaims: true, isCorrectingClaims: true });
   // A crashed run may have installed files that no row knows yet.
   db.progress.firstScan ??= 'new';
   for (const row of trees.below('')) {
-    const marks = { ...row.marks, incoming: undefined, ...(row.local && { unverified: true as const }) };
+    const isListed = row.remote !== null && isSame(row.remote, row.base?.local);
+    const doubt = { unverified: true as const, ...(isListed && { listedAtMs: db.progress.revisionAtMs }) };
+    const marks = { ...row.marks, incoming: undefined, ...(row.local && doubt) };
     trees.update(row.path, {
       base: row.base && isOtherLog ? unconfirmed(row.base) : row.base,
       remote: null,

@@ -30,7 +30,9 @@ export interface FolderTrackers {
     cursor?: Cursor;
   }): Promise<Result<typeof treeReads, 'changes'>>;
   commit(commit: Omit<Commit, 'group_id'>): Promise<CommitResult>;
-  checkPast(items: { path: string; hash: Uint8Array<ArrayBuffer> | null }[]): Promise<readonly boolean[]>;
+  checkPast(
+    items: { path: string; hash: Uint8Array<ArrayBuffer> | null; listed_at?: number }[],
+  ): Promise<readonly boolean[]>;
   /** Only for a group that has had a purge. */
   checkPurged(items: readonly PurgeItem[]): Promise<readonly PurgeVerdict[]>;
   checkContents(hashes: Uint8Array<ArrayBuffer>[]): Promise<Result<typeof treeReads, 'check_contents'>>;

@@ -85,6 +85,7 @@ export class Committer {
         if (!this.#holdings.has(hash) && !trees.withholds(hash)) contents.delete(hash);
         else if (!contents.setClaimed(hash, index < held.length)) this.#rehash(hash);
       }
+      if (!db.progress.hasStaleClaims && contents.claims(1).length === 0) delete db.progress.isCorrectingClaims;
       this.#apply(batch.effects, result.revision);
     } else if (result.outcome === 'other_token') {
       this.#takeOver(result.token);
@@ -135,7 +136,7 @@ export class Committer {
    */
   #claims(): { held: string[]; released: string[]; isWithheld: boolean } {
     const { contents, trees, db } = this.#space;
-    const { isWithdrawn, firstScan } = db.progress;
+    const { isWithdrawn, firstScan, isCorrectingClaims } = db.progress;
     const claims = this.#mayClaim() ? contents.claims(BATCH_ITEMS_MAX) : [];
     const kindOf = (hash: string) => (this.#holds(hash) ? 'held' : trees.withholds(hash) ? 'withheld' : 'gone');
     const { held = [], withheld = [], gone = [] } = Object.groupBy(claims, kindOf);
@@ -144,7 +145,7 @@ export class Committer {
     return {
       held,
       released: mayRelease || isWithdrawn ? released : [],
-      isWithheld: mayRelease && released === withheld,
+      isWithheld: mayRelease && (released === withheld || isCorrectingClaims === true),
     };
   }
 

@@ -118,7 +118,7 @@ export class Archive {
         this.#add(name, { ...evicted, local: evicted.base.local }, 'evicted');
         // The absence of the file is no deletion.
         trees.update(evicted.path, { base: unconfirmed(evicted.base), state: 'dirty' });
-      } else if (stat.kind === 'file' && stat.linkCount > 1) {
+      } else if (stat.kind === 'file' && this.#isAlsoVisible(stat)) {
         // A second name of a file that is still visible: `replace` was interrupted before its rename.
         disk.unlink(this.diskPathOf({ name }));
       } else if (stat.kind === 'file') {
@@ -137,6 +137,13 @@ export class Archive {
     const stamp = { inode, mtime: bundleStamp(disk, this.diskPathOf({ name })), size: rows[0]?.base?.local.size ?? 0 };
     const local: Local = { ...NO_LOCAL, kind: 'bundle', content: hash, ...stamp };
     this.#add(name, { path: rows[0]?.path ?? UNKNOWN_PATH, local, marks: {} }, 'unreceived');
+  }
+
+  /** Another link alone proves nothing: a backup program may have made it. */
+  #isAlsoVisible({ inode, linkCount }: Stat): boolean {
+    const { trees, disk } = this.#space;
+    const isAt = ({ path }: Row): boolean => disk.stat(this.#space.diskPath(path))?.inode === inode;
+    return linkCount > 1 && trees.withInode(inode).some(isAt);
   }
 
   /** Such a file is archived as a copy, or an edit under its other name would change the archived version. */

@@ -65,6 +65,8 @@ export interface Progress {
   joined?: number;
   /** The remote tree is complete as of this revision. 0: it is being loaded. */
   revision: number;
+  /** Unix ms at which the trackers made the latest revision that was read completely. Trackers before log rules 4 do not say. */
+  revisionAtMs?: number | undefined;
   settings: GroupSettings | null;
   /** As in `folderReportSchema`. */
   token: number;
@@ -82,6 +84,8 @@ export interface Progress {
   isForgotten?: true;
   /** The trackers may count copies that this folder gave up in commits that they have forgotten. */
   hasStaleClaims?: true;
+  /** The pending claims correct trackers that went back in time. They may have forgotten other holders too, so no release says "gone". */
+  isCorrectingClaims?: true;
   /** The inode and birth time of the root when it last had the marker. */
   root?: string;
   /** By their names in the archive, the paths of the files that are being evicted. A crash may have left them in either place. */
