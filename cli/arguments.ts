@@ -31,7 +31,8 @@ export function requireOrder(command: string, [path, groupId]: readonly [string,
  */
 export async function requireNotEverything(path: string): Promise<string> {
   const real = await realpath(path).catch(() => path);
-  if (real !== homeDir(process.env) && real !== dirname(real)) return real;
+  const home = homeDir(process.env);
+  if (real !== (await realpath(home).catch(() => home)) && real !== dirname(real)) return real;
   throw new MtError('INVALID_ARGUMENT', `Everything in ${real} would be shared`, 'Name a directory in it.');
 }
 

@@ -71,9 +71,16 @@ export type FolderRow = v.InferOutput<typeof folderRowSchema>;
 const folderRootSchema = v.strictObject({ ...ofGroup, path: folderEntries.path, mode: folderEntries.mode });
 export type FolderRoot = v.InferOutput<typeof folderRootSchema>;
 
-const ruleSchema = v.strictObject({ pattern: v.string(), source: v.picklist(['fixed', 'default', 'group', 'local']) });
+const ruleSchema = v.strictObject({
+  pattern: v.string(),
+  source: v.picklist(['fixed', 'default', 'gitignore', 'group', 'local']),
+});
 export type IgnoreRule = v.InferOutput<typeof ruleSchema>;
-const rulesSchema = v.strictObject({ rules: v.array(ruleSchema) });
+const rulesSchema = v.strictObject({
+  rules: v.array(ruleSchema),
+  /** Present if the group's .gitignore files count as rules. */
+  gitignore: v.optional(v.literal(true)),
+});
 
 export const folderApi = {
   /** Starts a two-way folder, or follows one that was moved. `path` null: changes only the selection or the pause of the existing folder. */
@@ -96,6 +103,8 @@ export const folderApi = {
       released: v.nullable(holdSchema),
       /** The edited and new files that `undo` moves to the archive, the latest edit first. */
       archived: v.optional(v.array(v.string())),
+      /** How many paths `confirm` has released that a .gitignore no longer covers. Absent if none. */
+      uncovered: v.optional(countSchema),
       held: v.boolean(),
     }),
   ),
@@ -149,6 +158,8 @@ export const folderApi = {
   ),
   /** Adds and removes rules, and lists all that apply. With nothing to add or remove it only lists. */
   ignore: change({ ...ofGroup, add: ignoreRulesSchema, remove: ignoreRulesSchema, local: v.boolean() }, rulesSchema),
+  /** The group's setting: whether .gitignore files count as rules. */
+  use_gitignore: change({ ...ofGroup, on: v.boolean() }, rulesSchema),
   /** `path`: in the group, or absolute in its folder. */
   explain_ignore: read(
     { ...ofGroup, path: v.union([groupPathSchema, pathSchema]) },

@@ -1,7 +1,7 @@
 // The control API that shows the effect of a command before it is given. Nothing here changes anything.
 import * as v from 'valibot';
 import { pathSchema, read } from './control-method.ts';
-import { countSchema } from './ids.ts';
+import { countSchema, idSchema } from './ids.ts';
 import { ofGroup } from './logged-commands.ts';
 import { ignoreRulesSchema } from './tree-rpc.ts';
 
@@ -13,6 +13,8 @@ const firstSyncSchema = v.strictObject({
   is_complete: v.boolean(),
   /** The group's members besides the user. */
   others: countSchema,
+  /** Present if the directory has a .gitignore, and the group does not apply those. */
+  unused_gitignore: v.optional(v.strictObject({ owner: idSchema, may_turn_on: v.boolean() })),
 });
 export type FirstSync = v.InferOutput<typeof firstSyncSchema>;
 

@@ -194,6 +194,12 @@ export const ignoreRulesSchema = v.pipe(
   v.maxLength(IGNORE_RULES_MAX),
 );
 
+/**
+ * Among a group's rules, this line makes the folder's .gitignore files count as rules. It is a comment in .gitignore syntax, so trackers
+ * of 0.3.0 store it, and daemons of 0.3.0 skip it.
+ */
+export const GITIGNORE_DIRECTIVE = '#include .gitignore';
+
 /** The parameters of `change_ignore_rules`. A pattern is one line of a .gitignore file. */
 const patternsSchema = v.pipe(
   ignoreRulesSchema,

@@ -1,5 +1,6 @@
 // The composition root. It builds one daemon bottom-up: data directory, identity, trust, tracker client, outbox,
 // shares, data plane, session, control socket. A lower part reaches a higher one only through a callback.
+import { realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
 import type { TlsIdentity } from '../codec/identity.ts';
@@ -93,6 +94,7 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
     closers.push(() => pool.close());
     const folders: Folders = new Folders({
       ...{ db, client, shares, log, directory: join(args.dataDir, 'folders') },
+      dataDirectories: ['', 'folders', 'cache', 'repairs'].map((name) => join(realpathSync.native(args.dataDir), name)),
       transfers: () => dataPlane,
       hasher: new FileHasher(pool),
     });

@@ -21,11 +21,12 @@ export default class Ignore extends BaseCommand {
 
 Rules use .gitignore syntax. Quote them, so that your shell does not expand them. A path on disk inside the folder becomes the rule for that path. It says how many paths a new rule matches, and warns if none. Ignoring a path never deletes it, here or in the group.
 
-A rule has one of four sources. fixed: always applies (.git, our own files, links that leave the folder, sockets, devices). default: hidden files (except in a --team group), temporary and lock files of editors and databases; --remove or a rule that begins with ! overrides it. group: set by the owner, applies to every member. local: set with --local, applies to this computer.`;
+A rule has one of five sources. fixed: always applies (.git, our own files and data, links that leave the folder, sockets, devices). default: hidden files (except in a --team group), temporary and lock files of editors and databases, and system files; --remove overrides it, and so does a ! rule with the same pattern or a literal name. gitignore: from the folder's .gitignore files, after --gitignore on. group: set by the owner, applies to every member. local: set with --local, applies to this computer.`;
   static override examples = [
     { description: 'List the rules:', command: 'mt ignore lab' },
     { description: 'For every member:', command: "mt ignore lab node_modules/ '*.o'" },
     { description: 'On this computer only:', command: 'mt ignore lab scratch/ --local' },
+    { description: 'Leave out what git leaves out:', command: 'mt ignore lab --gitignore on' },
     { description: 'Find the rule that ignores a path:', command: 'mt ignore lab --why build/main.o' },
   ];
   static override args = {
@@ -35,6 +36,10 @@ A rule has one of four sources. fixed: always applies (.git, our own files, link
   static override flags = {
     remove: Flags.boolean({ description: 'Remove the rules instead of adding them' }),
     local: Flags.boolean({ description: "Change this computer's rules, not the group's" }),
+    gitignore: Flags.option({
+      description: "Whether the folder's .gitignore files count as rules, for every member",
+      options: ['on', 'off'] as const,
+    })(),
     why: Flags.string({ description: 'Say whether this path is ignored, and by which rule', helpValue: 'PATH' }),
   };
   static override errors = [
@@ -54,6 +59,15 @@ A rule has one of four sources. fixed: always applies (.git, our own files, link
     const group_id = requireId('group', args.group_id);
     const typed = args.pattern ?? [];
     const { remove, local, why } = flags;
+    if (flags.gitignore) {
+      if (typed.length === 0 && !remove && !local && why === undefined)
+        return await this.#useGitignore(group_id, flags.gitignore === 'on');
+      throw new MtError(
+        'USAGE',
+        '--gitignore takes only the group',
+        `For example: mt ignore ${group_id} --gitignore on`,
+      );
+    }
     if (why !== undefined) {
       if (typed.length === 0 && !remove) return await this.#explain(group_id, why);
       throw new MtError('USAGE', '--why cannot be combined with a change of rules');
@@ -63,10 +77,12 @@ A rule has one of four sources. fixed: always applies (.git, our own files, link
     }
     const patterns = await this.#rulesOf(group_id, typed, remove);
     const change = remove ? { add: [], remove: patterns } : { add: patterns, remove: [] };
-    const { rules } = await this.ask('ignore', { group_id, ...change, local });
+    const listing = await this.ask('ignore', { group_id, ...change, local });
+    const { rules } = listing;
     if (patterns.length === 0) {
       const rows = rules.map(({ pattern, source }) => [pattern, source]);
-      return this.answer({ rules }, () => table(['pattern', { left: 'source', whole: true }], rows));
+      if (listing.gitignore) this.note(`The .gitignore files in the folders of ${group_id} count as rules.`);
+      return this.answer(listing, () => table(['pattern', { left: 'source', whole: true }], rows));
     }
     const scope = local ? 'on this computer' : 'for every member';
     if (remove)
@@ -77,6 +93,14 @@ A rule has one of four sources. fixed: always applies (.git, our own files, link
     const added = matches.map(({ pattern, paths }) => pattern + matchesText(paths)).join(', ');
     this.done({ rules, matches }, `Added in ${group_id}, ${scope}: ${escapeForTerminal(added)}`);
     for (const { pattern, paths } of matches) if (paths === 0) this.warning(escapeForTerminal(noMatchText(pattern)));
+  }
+
+  async #useGitignore(group_id: string, on: boolean): Promise<void> {
+    const { rules } = await this.ask('use_gitignore', { group_id, on });
+    const effect = on
+      ? 'count as rules now, for every member. What is in the group already stays there'
+      : "no longer count as rules. What they list is published from every member's folder";
+    this.done({ rules, gitignore: on }, `The .gitignore files of ${group_id} ${effect}.`);
   }
 
   async #rulesOf(group_id: string, typed: readonly string[], isRemoval: boolean): Promise<string[]> {

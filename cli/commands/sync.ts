@@ -3,6 +3,7 @@ import * as Flags from '@oclif/core/flags';
 import { MtError } from '../../codec/errors.ts';
 import { type FolderRow, SELECTED_PATHS_MAX, type Selection } from '../../codec/folder-api.ts';
 import { requireId } from '../../codec/ids.ts';
+import type { FirstSync } from '../../codec/preview-api.ts';
 import type { FirstFetch } from '../../codec/space-api.ts';
 import { meansNoLimit, parseSize } from '../../codec/typed-size.ts';
 import { requireNotEverything } from '../arguments.ts';
@@ -14,7 +15,7 @@ import { readGroupPath } from '../group-paths.ts';
 import { askLine } from '../passwords.ts';
 import { archiveLimitWarnings } from '../render/archive-limit.ts';
 import { escapeForTerminal } from '../render/escape.ts';
-import { firstFetchText, firstSyncWarnings, offerText } from '../render/first-sync.ts';
+import { firstFetchText, firstSyncWarnings, gitignoreOffer, offerText } from '../render/first-sync.ts';
 import { folderDetails, folderList, selectionText } from '../render/folders.ts';
 import { guardReport } from '../render/guard.ts';
 import { formatSize } from '../render/numbers.ts';
@@ -60,7 +61,9 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     pause: Flags.boolean({ description: 'Stop transfers in both directions' }),
     resume: Flags.boolean({ description: 'Continue after --pause' }),
     guard: Flags.option({ description: 'Hold back mass changes', options: ['on', 'off'] as const })(),
-    confirm: Flags.boolean({ description: 'Publish the held changes' }),
+    confirm: Flags.boolean({
+      description: 'Publish the held changes, and files that a changed .gitignore no longer covers',
+    }),
     undo: Flags.boolean({ description: 'Give up the held changes' }),
     yes: Flags.boolean({ description: 'Do not ask before publishing a directory or deleting earlier versions' }),
     'archive-limit': Flags.string({
@@ -149,9 +152,20 @@ Syncing continues across restarts until mt unsync. If you move the folder, run t
     const selection = fetch && !fetch.fits ? await this.#offerSelection(group_id, path, fetch, mayAsk) : null;
     const sizes = fetch?.fits && fetch.files > 0 ? firstFetchText(group_id, fetch) : null;
     if (sizes && mayAsk) this.note(sizes);
-    const warnings = isConfirmed ? [] : firstSyncWarnings(group_id, path, preview.first);
+    const first = mayAsk ? await this.#offerGitignore(group_id, path, preview.first) : preview.first;
+    const warnings = isConfirmed ? [] : firstSyncWarnings(group_id, path, first);
     await this.confirm(warnings.map(escapeForTerminal), 'Sync it?');
     return { selection, sizes: mayAsk ? null : sizes };
+  }
+
+  /** @returns what the first sync publishes after the user's answer. */
+  async #offerGitignore(group_id: string, path: string, first: FirstSync): Promise<FirstSync | null> {
+    if (!first.unused_gitignore?.may_turn_on) return first;
+    this.note(escapeForTerminal(gitignoreOffer(group_id, path)));
+    if (!/^y(es)?$/i.test(await askLine('Set --gitignore on? (y/n)', 'y', this.signal)))
+      return { ...first, unused_gitignore: undefined };
+    await this.ask('use_gitignore', { group_id, on: true });
+    return (await this.ask('preview_sync', { group_id, path }, { unbounded: true })).first;
   }
 
   async #offerSelection(group_id: string, path: string, fetch: FirstFetch, mayAsk: boolean): Promise<Selection | null> {

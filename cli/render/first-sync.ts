@@ -12,7 +12,15 @@ export function firstSyncWarnings(groupId: string, directory: string, first: Fir
     others === 0
       ? `${groupId}, where you are the only person so far. Whoever joins later gets them`
       : `${plural(others, 'other person', 'other people')} in ${groupId}, and to whoever joins later`;
-  return [`Syncing ${directory} publishes ${contents} to ${people}.`];
+  return [`Syncing ${directory} publishes ${contents} to ${people}.`, ...gitignoreAdvice(groupId, first)];
+}
+
+function gitignoreAdvice(groupId: string, { unused_gitignore: unused }: FirstSync): string[] {
+  if (!unused) return [];
+  const who = unused.may_turn_on ? 'run' : `ask ${unused.owner} to run`;
+  return [
+    `That includes what its .gitignore lists. To leave that out, first ${who}: mt ignore ${groupId} --gitignore on`,
+  ];
 }
 
 export function firstFetchText(groupId: string, { files, size, room, fits }: FirstFetch): string {
@@ -28,4 +36,9 @@ export function firstFetchText(groupId: string, { files, size, room, fits }: Fir
 export function offerText({ selection: { only, skip }, files, size }: NonNullable<FirstFetch['offer']>): string {
   const part = only.length > 0 ? `With only ${only.join(', ')}` : `Without ${skip.join(', ')}`;
   return `${part}, it fits: ${plural(files, 'file')} (${formatSize(size)}).`;
+}
+
+/** For somebody who may change the group's setting. */
+export function gitignoreOffer(groupId: string, directory: string): string {
+  return `${directory} has a .gitignore. ${groupId} can leave out what such files list, on every member's computer.`;
 }

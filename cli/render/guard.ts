@@ -17,8 +17,10 @@ export function guardReport(action: 'on' | 'off' | 'confirm' | 'undo', answer: R
       `Undoing your changes. To wait for the group's files: mt wait ${group_id}`,
       ...archivedLines(group_id, archived),
     ].join('\n');
+  if (answer.uncovered)
+    publishing.push(`Publishing ${plural(answer.uncovered, 'path')} that a .gitignore no longer covers.`);
+  if (action === 'confirm' && publishing.length > 0) return publishing.join('\n');
   if (!released) return `Nothing is held in ${where}.`;
-  if (action === 'confirm') return publishing.join('\n');
   const { overwritten, added, published, revision } = released;
   const lines = [`Undoing the held changes (${heldChanges(released)}). To wait for the files: mt wait ${group_id}`];
   if (archived.length > 0) lines.push(...archivedLines(group_id, archived));

@@ -1,7 +1,7 @@
 // The platform differences of synced folders: mount points, open files, file watching, and hiding a directory.
 
 import { execFile } from 'node:child_process';
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
 import { SYSTEM } from './kind.ts';
 import { CAN_HOLD } from './open-files.ts';
 import { systemProgram } from './tools.ts';
@@ -11,6 +11,8 @@ export const HAS_RECURSIVE_WATCH = SYSTEM !== 'linux';
 
 /** O_ACCMODE of open(2); 0 is O_RDONLY. */
 const ACCESS_MODE = 3;
+/** PROC_PID_INIT_INO. In any other namespace, /proc lacks the processes outside the container. */
+const HOST_PID_NAMESPACE = 'pid:[4026531836]';
 
 /** What to do when the kernel refuses another watch. */
 export const WATCH_LIMIT_ADVICE = 'Raise the limit with: sysctl fs.inotify.max_user_watches=1048576';
@@ -25,8 +27,18 @@ export function mountPoints(): Set<string> {
   return new Set(lines.map((line) => unescaped(line.split(' ')[4] ?? '')));
 }
 
-/** How some process has a file open. */
-export type OpenFiles = (file: { readonly dev: bigint; readonly ino: bigint }) => 'read' | 'write' | null;
+/** How processes have a file open. */
+export interface OpenFile {
+  readonly isWriting: boolean;
+  /** One of them holds a write lock on it, or on a part of it. */
+  readonly isLocked: boolean;
+}
+
+export interface OpenFiles {
+  find(file: { readonly dev: bigint; readonly ino: bigint }): OpenFile | null;
+  /** False: the handles of some processes are hidden. */
+  readonly isComplete: boolean;
+}
 
 /**
  * The files that the other processes of this user have open now, by device and inode, so under any name and mount.
@@ -34,7 +46,7 @@ export type OpenFiles = (file: { readonly dev: bigint; readonly ino: bigint }) =
  */
 export function openFiles(): OpenFiles | null {
   if (!CAN_HOLD) return null;
-  const byInode = new Map<string, { link: string; isWriting: boolean }[]>();
+  const byInode = new Map<string, (OpenFile & { link: string })[]>();
   for (const pid of readdirSync('/proc').filter((name) => /^\d+$/.test(name) && name !== String(process.pid))) {
     for (const fd of orNull(() => readdirSync(`/proc/${pid}/fd`)) ?? []) {
       const link = `/proc/${pid}/fd/${fd}`;
@@ -42,15 +54,23 @@ export function openFiles(): OpenFiles | null {
       const info = orNull(() => readFileSync(`/proc/${pid}/fdinfo/${fd}`, 'latin1')) ?? '';
       const inode = /^ino:\s*(\d+)/m.exec(info)?.[1] ?? orNull(() => String(statSync(link, { bigint: true }).ino));
       const flags = Number.parseInt(/^flags:\s*(\d+)/m.exec(info)?.[1] ?? '2', 8);
-      if (inode !== null)
-        byInode.set(inode, [...(byInode.get(inode) ?? []), { link, isWriting: (flags & ACCESS_MODE) !== 0 }]);
+      const handle = { link, isWriting: (flags & ACCESS_MODE) !== 0, isLocked: /^lock:.* WRITE /m.test(info) };
+      if (inode !== null) byInode.set(inode, [...(byInode.get(inode) ?? []), handle]);
     }
   }
-  return ({ dev, ino }) => {
+  const find: OpenFiles['find'] = ({ dev, ino }) => {
     const isOnDevice = ({ link }: { link: string }): boolean =>
       orNull(() => statSync(link, { bigint: true }).dev) === dev;
     const handles = (byInode.get(String(ino)) ?? []).filter(isOnDevice);
-    return handles.length === 0 ? null : handles.some(({ isWriting }) => isWriting) ? 'write' : 'read';
+    if (handles.length === 0) return null;
+    return {
+      isWriting: handles.some(({ isWriting }) => isWriting),
+      isLocked: handles.some(({ isLocked }) => isLocked),
+    };
+  };
+  return {
+    find,
+    isComplete: process.geteuid!() === 0 && orNull(() => readlinkSync('/proc/self/ns/pid')) === HOST_PID_NAMESPACE,
   };
 }
 

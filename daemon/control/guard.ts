@@ -25,7 +25,15 @@ export function guardHandlers({ folders, modes }: ControlContext): Pick<Handlers
       }
       if (action === 'confirm' || action === 'undo') await settle(folder, signal);
       const answer = await folder.engine.guard(action);
-      return { group_id, path: folder.record.path, guard: guard.isOn, ...answer, held: guard.isHolding };
+      const uncovered = action === 'confirm' ? await folder.engine.confirmUncovered() : 0;
+      return {
+        group_id,
+        path: folder.record.path,
+        guard: guard.isOn,
+        ...answer,
+        ...(uncovered > 0 && { uncovered }),
+        held: guard.isHolding,
+      };
     },
   };
 }

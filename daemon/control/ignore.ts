@@ -5,12 +5,17 @@ import { basename, dirname, isAbsolute, join } from 'node:path';
 import type { ControlApi } from '../../codec/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
-import type { Handlers } from '../../codec/rpc.ts';
-import { type GroupSettings, IGNORE_RULE_LENGTH_MAX, IGNORE_RULES_MAX } from '../../codec/tree-rpc.ts';
+import type { Handlers, Result } from '../../codec/rpc.ts';
+import {
+  GITIGNORE_DIRECTIVE,
+  type GroupSettings,
+  IGNORE_RULE_LENGTH_MAX,
+  IGNORE_RULES_MAX,
+} from '../../codec/tree-rpc.ts';
+import { MESSAGES } from '../folder/core/messages.ts';
 import { pathWithin } from '../folder/disk/root.ts';
 import { isTemporary } from '../folder/rules/failures.ts';
-import { IgnoreRules } from '../folder/rules/ignore.ts';
-import { rulesOf } from '../folder/rules/policy.ts';
+import { IgnoreRules, type Rules } from '../folder/rules/ignore.ts';
 import type { Folder } from '../folder/service/folder.ts';
 import type { CallSettings } from '../trackers/client.ts';
 import { type ControlContext, waitOf } from './context.ts';
@@ -19,21 +24,21 @@ export function ignoreHandlers({
   client,
   folders,
   modes,
-}: ControlContext): Pick<Handlers<ControlApi>, 'ignore' | 'explain_ignore'> {
+}: ControlContext): Pick<Handlers<ControlApi>, 'ignore' | 'use_gitignore' | 'explain_ignore'> {
   /** The group's folders on this computer, the receiving one first. */
   const foldersOf = async (groupId: string): Promise<Folder[]> => {
     const active = (await folders.active()).filter(({ record }) => record.groupId === groupId);
     return active.toSorted((a, b) => Number(a.record.mode === 'send') - Number(b.record.mode === 'send'));
   };
   /** If no tracker answers, the folder's cached rules. */
-  const rulesFor = async (groupId: string, folder: Folder | undefined, wait: CallSettings): Promise<IgnoreRules> => {
+  const rulesFor = async (groupId: string, folder: Folder | undefined, wait: CallSettings): Promise<Rules> => {
     const known = folder?.view.progress.settings;
     const fallBack = (error: MtError): GroupSettings => {
       if (known && isTemporary(error)) return known;
       throw error;
     };
     const group = known && !client.tracker ? known : await modes.settingsOf(groupId, wait).catch(fallBack);
-    if (folder) return rulesOf(folder.view.settings, group);
+    if (folder) return folder.view.rules(group);
     return new IgnoreRules({
       mode: 'two-way',
       isTeam: group.team,
@@ -57,7 +62,13 @@ export function ignoreHandlers({
           );
         }
       }
-      return { rules: [...(await rulesFor(group_id, own[0], wait)).rules] };
+      return listingOf(await rulesFor(group_id, own[0], wait));
+    },
+    use_gitignore: async ({ group_id, on, ...rest }, { signal }) => {
+      const wait = waitOf(rest, signal);
+      const [add, remove] = on ? [[GITIGNORE_DIRECTIVE], []] : [[], [GITIGNORE_DIRECTIVE]];
+      await client.command('change_ignore_rules', { group_id, add, remove }, wait);
+      return listingOf(await rulesFor(group_id, (await foldersOf(group_id))[0], wait));
     },
     explain_ignore: async ({ group_id, path: typed, ...rest }, { signal }) => {
       const { folder, path } = await locate(await foldersOf(group_id), typed, group_id);
@@ -65,10 +76,16 @@ export function ignoreHandlers({
       const stats = folder && (await lstat(join(folder.record.path, path)).catch(() => null));
       const row = folder?.view.rows.get(path);
       const isDirectory = stats ? stats.isDirectory() : row?.remote?.kind === 'directory';
-      const rule = rules.ignoredBy(path, isDirectory) ?? (row?.local?.kind === 'special' ? row.local.note : null);
+      const rule =
+        rules.ignoredBy(path, isDirectory) ??
+        (row?.local?.kind === 'special' || row?.local?.note === MESSAGES.dataRule ? row.local.note : null);
       return { path, ignored: rule !== null, rule };
     },
   };
+}
+
+function listingOf({ rules, usesGitignore }: Rules): Result<ControlApi, 'ignore'> {
+  return { rules: [...rules], ...(usesGitignore && { gitignore: true }) };
 }
 
 interface RuleChange {
@@ -78,7 +95,7 @@ interface RuleChange {
 
 /** Removing a rule of an earlier source means overriding it with its negation. @throws MtError INVALID_ARGUMENT */
 function resolveRemovals(
-  { rules }: IgnoreRules,
+  { rules }: Rules,
   source: 'group' | 'local',
   add: readonly string[],
   remove: readonly string[],
@@ -90,7 +107,8 @@ function resolveRemovals(
     const shown = `"${printable(pattern)}"`;
     if (sources.includes('fixed'))
       throw new MtError('INVALID_ARGUMENT', `${shown} is a fixed rule and cannot be removed`);
-    const isInherited = sources.includes('default') || (source === 'local' && sources.includes('group'));
+    const isInherited =
+      sources.includes('default') || sources.includes('gitignore') || (source === 'local' && sources.includes('group'));
     if (sources.includes(source)) change.remove.push(pattern);
     else if (isInherited && !pattern.startsWith('!')) change.add.push(`!${pattern}`);
     else if (sources.includes('local'))

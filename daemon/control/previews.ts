@@ -1,11 +1,14 @@
-// Control methods that show what a first sync would publish, what an ignore rule would match, and what an archive limit would delete. They only read names and sizes.
-import { existsSync } from 'node:fs';
+// Control methods that show what a first sync would publish, what an ignore rule would match, and what an archive limit would delete. They only read names, sizes and .gitignore files.
+import { createReadStream, existsSync } from 'node:fs';
 import { lstat, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import type { ControlApi } from '../../codec/control-api.ts';
-import type { previewApi } from '../../codec/preview-api.ts';
+import type { FirstSync, previewApi } from '../../codec/preview-api.ts';
 import type { Handlers } from '../../codec/rpc.ts';
-import { fixedRuleOf, IgnoreRules, PRIVATE_DIRECTORY, patternMatcher } from '../folder/rules/ignore.ts';
+import { GITIGNORE, GITIGNORE_BYTES_MAX, parseGitignore } from '../folder/rules/gitignore.ts';
+import { fixedRuleOf, IgnoreRules, PRIVATE_DIRECTORY } from '../folder/rules/ignore.ts';
+import { patternMatcher } from '../folder/rules/matcher.ts';
 import type { CallSettings } from '../trackers/client.ts';
 import { type ControlContext, waitOf } from './context.ts';
 
@@ -43,15 +46,20 @@ export function previewHandlers({
       if (synced && (synced.path === path || existsSync(join(path, PRIVATE_DIRECTORY)))) return { first: null };
       const wait = waitOf(rest, signal);
       const members = await client.listAll('list_members', { group_id }, wait);
-      const { team, rules: group } = await modes.settingsOf(group_id, wait);
+      const { team, rules: group, owner, admin } = await modes.settingsOf(group_id, wait);
       const local = records.find((record) => record.path === path)?.localRules ?? [];
-      const rules = new IgnoreRules({ mode: 'two-way', isTeam: team, group, local, nested: [], isDeep: true });
-      const first = { files: 0, size: 0, is_complete: true, others: members.length - 1 };
-      for await (const entry of diskEntries(
-        path,
-        (one) => rules.ignoredBy(one.path, one.isDirectory) === null,
-        signal,
-      )) {
+      const sources = { isTeam: team, group, local, nested: [], data: folders.dataIn(path) };
+      const rules = new IgnoreRules({ ...sources, mode: 'two-way', isDeep: true });
+      const first: FirstSync = { files: 0, size: 0, is_complete: true, others: members.length - 1 };
+      const gitignores = new Map<string, string[]>();
+      const onGitignore = async (directory: string): Promise<void> => {
+        if (!rules.usesGitignore)
+          first.unused_gitignore = { owner, may_turn_on: admin === true || owner === folders.userId };
+        else gitignores.set(directory.normalize(), await readGitignore(join(path, directory)));
+      };
+      const isWanted = (one: Entry): boolean =>
+        rules.ignoredBy(one.path.normalize(), one.isDirectory, (directory) => gitignores.get(directory)) === null;
+      for await (const entry of diskEntries(path, isWanted, signal, onGitignore)) {
         const stats = entry.isDirectory ? null : await lstat(join(path, entry.path)).catch(() => null);
         if (!stats?.isFile()) continue;
         if (first.files === ENTRIES_MAX) return { first: { ...first, is_complete: false } };
@@ -92,16 +100,24 @@ export function previewHandlers({
   };
 }
 
+async function readGitignore(directory: string): Promise<string[]> {
+  const head = createReadStream(join(directory, GITIGNORE), { end: GITIGNORE_BYTES_MAX - 1 });
+  return await buffer(head).then(parseGitignore, () => []);
+}
+
 /** The wanted entries below a directory, level by level. It follows no link, and skips what it cannot read. */
 async function* diskEntries(
   root: string,
   isWanted: (entry: Entry) => boolean,
   signal: AbortSignal,
+  onGitignore?: (directory: string) => Promise<void>,
 ): AsyncGenerator<Entry> {
   const directories = [''];
   for (const directory of directories) {
     signal.throwIfAborted();
-    for (const found of await readdir(join(root, directory), { withFileTypes: true }).catch(() => [])) {
+    const listing = await readdir(join(root, directory), { withFileTypes: true }).catch(() => []);
+    if (listing.some((found) => found.name === GITIGNORE && found.isFile())) await onGitignore?.(directory);
+    for (const found of listing) {
       const entry = {
         path: directory === '' ? found.name : `${directory}/${found.name}`,
         isDirectory: found.isDirectory(),

@@ -73,14 +73,19 @@ export class DirectoryHandle implements DirectoryIdentity {
    * Reopens a directory. A different inode, or a link, is accepted only where no other user could have put it there:
    * users move their directories, and inode numbers change with a restore or, on some file systems, a remount.
    * @param inode null if unknown. The path must then contain no link at all.
+   * @param isUnproven the caller cannot tell by its content whether it is the right directory. A link must then lead to the same inode.
    * @throws as `open`; MtError PATH_NOT_FOUND if it is a different directory.
    */
-  static async again({ path, inode }: { path: string; inode: bigint | null }): Promise<DirectoryHandle> {
+  static async again(
+    { path, inode }: { path: string; inode: bigint | null },
+    isUnproven = false,
+  ): Promise<DirectoryHandle> {
     const held = await DirectoryHandle.open(path);
     try {
       const isSame = held.path === path && (inode === null || held.inode === inode);
       // A case-insensitive file system may report either spelling.
-      const isMoved = inode !== null || held.path.toLowerCase() === path.toLowerCase();
+      const mayBeLinked = isUnproven ? held.inode === inode : inode !== null;
+      const isMoved = mayBeLinked || held.path.toLowerCase() === path.toLowerCase();
       if (isSame || (isMoved && (await findOpenDirectory(path)) === null)) return held;
     } catch (error) {
       await held.close();

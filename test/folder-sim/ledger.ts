@@ -24,6 +24,9 @@ export function filesOn({ fs, unplugged }: Computer): [string, Node][] {
   );
 }
 
+/** The content of files such as `.DS_Store`, which are deleted with their directory. */
+export const LITTER_TEXT = 'litter';
+
 export class Ledger {
   /** Texts that a user has written and no user has overwritten or deleted. */
   readonly live = new Set<string>();
@@ -110,6 +113,7 @@ export class Ledger {
     const { trackers, computers, nowMs } = this.#sim;
     const hash = hashOf(node.text);
     const has = (other: Computer) => filesOn(other).filter(([, { text }]) => text === node.text);
+    if (node.text === LITTER_TEXT) return null;
     if (computer.fs.handle === node) return 'which a program has open';
     if (has(computer).some(([path]) => path.startsWith('.mt-kept/'))) return null;
     if (this.#sim.purges.mayBeDestroyed(hash)) return null;

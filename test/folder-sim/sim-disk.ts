@@ -97,8 +97,13 @@ export class SimDisk implements Disk {
 
   openHandles() {
     const { handle } = this.#fs;
-    return (path: string) => (handle !== null && this.#fs.find(path) === handle ? ('write' as const) : null);
+    const find = (path: string) =>
+      handle !== null && this.#fs.find(path) === handle ? { isWriting: true, isLocked: false } : null;
+    return { find, isComplete: true };
   }
+
+  inheritOwner() {}
+  makePrivate() {}
 
   copy(from: string, to: string) {
     this.#process.step(`copy ${from} ${to}`);

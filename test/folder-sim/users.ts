@@ -9,7 +9,8 @@ import type { Sim } from './sim.ts';
 
 /** Few names, so that users collide. Two differ only in case, and one is NFD. */
 const NAMES = ['a', 'b', 'c', 'd', 'A', 'e\u0301'];
-export const IGNORED_NAME = '.DS_Store';
+/** Ignored by default. Unlike `.DS_Store`, it keeps a deleted directory alive. */
+export const IGNORED_NAME = '.DS_Store~';
 /** The name that users' rules ignore. */
 export const RULED_NAME = 'd';
 

@@ -21,7 +21,11 @@ export function withheldBy(row: Row): string | null {
   const { base, local, state, problem, marks } = row;
   if (!base || marks.stopped || !hasContent(base.local) || heldBy(row) !== null) return null;
   const isPending =
-    marks.rule !== undefined || state === 'held' || local?.kind === 'unsettled' || problem?.retry === 'tracker';
+    marks.rule !== undefined ||
+    state === 'held' ||
+    local?.kind === 'unsettled' ||
+    problem?.retry === 'tracker' ||
+    problem?.code === 'OVERLOADED';
   return isPending ? base.local.content : null;
 }
 

@@ -1,6 +1,7 @@
 // The three trees of a folder, one row for each path: local (the latest scan), remote (the replica of the group's tree) and base (the pair on
 // which the two last agreed).
 import { MTIME_MS_MAX } from '../../../codec/limits.ts';
+import { MESSAGES } from './messages.ts';
 import type { RowState } from './states.ts';
 
 /** What the scanner found at a path. Fields that do not apply to the kind are 0, '' or false. */
@@ -50,6 +51,9 @@ export const BUNDLED = -2;
 /** `ctime` of a local entry that a single share described, and that no scan has seen yet. */
 export const IMPORTED = 'imported';
 
+/** `content` of an ignored file that a file manager made about its directory, such as `.DS_Store`. It keeps no directory alive. */
+export const LITTER = 'litter';
+
 /** Both sides are kept, because a disk may round a time or drop a mode that the group has. */
 export interface Base {
   readonly local: Local;
@@ -92,6 +96,8 @@ export interface Marks {
   readonly deselected?: 'stays' | 'leaves' | undefined;
   /** The local content that the user confirmed to the guard; '' for a deletion. */
   readonly confirmed?: string | undefined;
+  /** An office program had an earlier version open when this one arrived, so what it saves is a conflict. */
+  readonly replacedWhileOpen?: true | undefined;
   /** The rule that makes it ignored. */
   readonly rule?: string | undefined;
 }
@@ -130,8 +136,8 @@ export const NO_LOCAL: Local = {
 };
 
 /** The marks that outlast a step. */
-export function lastingMarks({ spelling, deselected }: Marks): Marks {
-  return { spelling, deselected };
+export function lastingMarks({ spelling, deselected, replacedWhileOpen }: Marks): Marks {
+  return { spelling, deselected, ...(replacedWhileOpen && { replacedWhileOpen }) };
 }
 
 /** Whether two local entries are one file, directory or link of the disk, perhaps renamed. An edited file is known by its birth time. */
@@ -144,6 +150,10 @@ export function isSameFile(a: Local, b: Local): boolean {
 /** The row is in sync, and only waits to leave this disk. */
 export function isDelayedEviction({ code }: Problem): boolean {
   return code === 'LAST_COPY' || code === 'IN_USE';
+}
+
+export function isLitter({ local }: Row): boolean {
+  return local?.kind === 'ignored' && local.content === LITTER;
 }
 
 export function emptyRow(path: string): Row {
@@ -194,8 +204,8 @@ export function assumedRemote({ kind, content, size }: Local): Remote {
 }
 
 /** Only a person can solve it. The others end when another computer comes online, or a program closes the file. */
-export function needsPerson({ retry, code }: Problem): boolean {
-  return code === 'NO_COPY' || retry !== 'source';
+export function needsPerson({ retry, code, message }: Problem): boolean {
+  return code === 'NO_COPY' || (retry !== 'source' && message !== MESSAGES.databaseTransaction);
 }
 
 /** Whether the row has a content that is as the group last had it from this path. */

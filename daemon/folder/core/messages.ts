@@ -16,6 +16,7 @@ export const MESSAGES = {
   specialInTheWay: (what: string): string =>
     `The group has this path, and your entry here is ignored (${what}). Move it away`,
   outsideLinkRule: 'links that leave the folder',
+  dataRule: "the daemon's data directory",
   specialRule: 'sockets and devices',
   outsideLink: "The group's entry is a link that leaves the folder. Delete it on the computer that made it",
   collision: 'The group has a file with the name of one of its directories. Remove one of the two with mt remove_file',
@@ -49,6 +50,16 @@ export const MESSAGES = {
   caseTwin:
     'This disk cannot tell its name from another one in the same directory. Rename one of them on another computer',
   databaseInUse: 'A program has this database open. It is updated when that program closes it',
+  databaseTransaction: 'This database has an open transaction. It waits until that ends',
+  databaseLog: 'This database has changes in its -wal file. It waits until the program that has it open closes it',
+  databaseUnclean: (ending: string): string =>
+    `This database waits, because its ${ending} file shows that it is in use or was not closed. Close its program. After a crash, open the database once and read from it`,
+  straySidecar: (ending: string): string =>
+    `An earlier database has left its ${ending} file here, which would corrupt this one. Put that file beside its own database, or delete it`,
+  documentOpen: (lockFile: string): string =>
+    `The group has changed this document while it is open here. It is updated when you close it, and what you save becomes a conflict copy. If it is not open, delete ${lockFile}`,
+  uncovered: (rule: string, groupId: string): string =>
+    `It was ignored by ${rule}, until another member changed that file. To publish it: mt sync ${groupId} --confirm. To keep it here, add a rule with mt ignore --local`,
 } as const;
 
 /** Why a file that is to leave this computer stays. */

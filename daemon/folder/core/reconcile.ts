@@ -10,6 +10,7 @@ import {
   hasContent,
   IMPORTED,
   isIdentical,
+  isLitter,
   isSame,
   type Local,
   mtimeMsOf,
@@ -55,7 +56,8 @@ export function reconcile(row: Row, view: TreeView, policy: Policy): Step {
   if (!isLocalChanged) return changedThere(situation, local);
   if (policy.mode === 'receive') return receiveOnly(situation);
   if (marks.corrupt) return problem('INTEGRITY', MESSAGES.corrupt);
-  if (!remote || !isRemoteChanged) return changedHere(situation, local);
+  const isSavedOver = marks.replacedWhileOpen && local.kind === 'file';
+  if (!remote || !(isRemoteChanged || isSavedOver)) return changedHere(situation, local);
   return changedOnBoth(situation, local, remote);
 }
 
@@ -279,7 +281,7 @@ function removeDirectory(situation: Situation, displace: Displace): Step {
 /** Deletes a local directory that the group removed or replaced, or that is not selected, once it is empty. */
 function deleteDirectory(situation: Situation): Step {
   const { row, view, policy } = situation;
-  const remaining = view.children(row.path).filter((child) => child.local !== null);
+  const remaining = view.children(row.path).filter((child) => child.local !== null && !isLitter(child));
   if (remaining.length === 0 || remaining.some(({ state }) => state === 'dirty' || state === 'removing')) {
     return { op: 'delete' };
   }

@@ -14,7 +14,13 @@ import {
   syncFileSync,
   syncWholeDisk,
 } from '../../../codec/system/durable.ts';
-import { HAS_RECURSIVE_WATCH, hideDirectory, mountPoints, openFiles } from '../../../codec/system/folders.ts';
+import {
+  HAS_RECURSIVE_WATCH,
+  hideDirectory,
+  mountPoints,
+  type OpenFile,
+  openFiles,
+} from '../../../codec/system/folders.ts';
 import { portableTarget } from '../../../codec/system/links.ts';
 import { AS_PLACE, rootOf } from '../../../codec/system/open-files.ts';
 import { HAS_MODES } from '../../../codec/system/users.ts';
@@ -23,6 +29,7 @@ import { Descent, DirectoryHandle, type DirectoryIdentity } from '../../system/d
 import { isLocal } from '../../system/local-disks.ts';
 import { mayBePlanted, planted } from '../../system/other-users.ts';
 import { join, lastName } from '../core/paths.ts';
+import type { Mode } from '../core/steps.ts';
 import type { DiskSpace, OpenHandles } from '../ports/disk.ts';
 import { type Attributes, type Disk, errnoOf, RootChanged, type Stat } from '../ports/disk.ts';
 import { GIT_EXCLUSION, PRIVATE_DIRECTORY, TEMPORARY_PREFIX } from '../rules/ignore.ts';
@@ -36,6 +43,8 @@ const read = promisify(fs.read);
 /** Beyond this many paths, one syncfs(2) is cheaper than an fsync for each. */
 const FSYNCS_MAX = 64;
 const FSYNCS_AT_ONCE = 16;
+/** S_ISGID: new files in such a directory get its group. */
+const SET_GROUP_ID = 0o2000n;
 const NO_HARD_LINKS = new Set(['EPERM', 'ENOTSUP', 'ENOSYS', 'EXDEV', 'EMLINK', 'EISDIR', 'EACCES', 'EINVAL']);
 /** The path has gone, or the disk has nothing to flush there. */
 const NOT_FLUSHABLE = new Set([
@@ -51,6 +60,9 @@ const NOT_FLUSHABLE = new Set([
   'ENXIO',
 ]);
 
+/** A folder in the mode `send` has no marker that proves its root. */
+type RootIdentity = DirectoryIdentity & { readonly mode?: Mode };
+
 interface Handles {
   readonly fd: number;
   /** Two, so that a step can name its source and its target, and alternating between them opens nothing twice. */
@@ -64,7 +76,7 @@ export class RealDisk implements Disk {
   #isLocal = false;
   /** A scan has met a mount point below the root. */
   hasMounts = false;
-  readonly #identity: () => DirectoryIdentity;
+  readonly #identity: () => RootIdentity;
   readonly #watcher: Watcher;
   /** Files are opened only when their turn comes: thousands may wait. */
   readonly #hashing: fastq.queueAsPromised<() => Promise<Uint8Array>, Uint8Array>;
@@ -72,7 +84,7 @@ export class RealDisk implements Disk {
   #root: { readonly path: string; readonly inode: bigint; readonly device: bigint } | null = null;
   #handles: Handles | null = null;
 
-  constructor(identity: () => DirectoryIdentity, watcher: Watcher, hasher: FileHasher) {
+  constructor(identity: () => RootIdentity, watcher: Watcher, hasher: FileHasher) {
     this.#identity = identity;
     this.#watcher = watcher;
     this.#hasher = hasher;
@@ -98,7 +110,7 @@ export class RealDisk implements Disk {
     this.release();
     const identity = this.#identity();
     if (this.#root?.path === identity.path && this.#isRootThere()) return;
-    const held = await DirectoryHandle.again(identity);
+    const held = await DirectoryHandle.again(identity, identity.mode === 'send');
     try {
       const { dev } = await held.handle.stat({ bigint: true });
       this.#isLocal = await isLocal(held.root);
@@ -217,12 +229,13 @@ export class RealDisk implements Disk {
   }
 
   openHandles(): OpenHandles | null {
-    const find = openFiles();
-    if (!find) return null;
-    return (path) => {
+    const files = openFiles();
+    if (!files) return null;
+    const find = (path: string): OpenFile | null => {
       const stats = this.#lstat(path);
-      return stats && find(stats);
+      return stats && files.find(stats);
     };
+    return { find, isComplete: files.isComplete };
   }
 
   keepsName(directory: string, name: string): boolean {
@@ -267,6 +280,24 @@ export class RealDisk implements Disk {
 
   setMode(path: string, mode: number): void {
     this.#withFile(path, O_RDONLY, (fd) => fs.fchmodSync(fd, mode));
+  }
+
+  inheritOwner(staged: string, path: string): void {
+    if (!HAS_MODES) return;
+    const old = this.#lstat(path);
+    const model = old?.isFile() ? old : this.#lstat(parentOf(path));
+    if (!model || (model !== old && (model.mode & SET_GROUP_ID) === 0n)) return;
+    const uid = model === old ? Number(model.uid) : -1;
+    ifSupported(() => this.#withFile(staged, O_RDONLY, (fd) => takeOwner(fd, uid, Number(model.gid))));
+  }
+
+  makePrivate(path: string): void {
+    if (!HAS_MODES) return;
+    const restrict = (fd: number): void => {
+      const { mode } = fs.fstatSync(fd);
+      if ((mode & 0o077) !== 0) fs.fchmodSync(fd, mode & 0o7700);
+    };
+    ifSupported(() => this.#withFile(path, O_RDONLY, restrict));
   }
 
   rename(from: string, to: string): void {
@@ -467,6 +498,18 @@ function timeArgument(seconds: number): string {
   return String(seconds);
 }
 
+/**
+ * Only root may give a file away, and a user only to a group of their own. A file that has to stay in another group gives that group no
+ * more rights than everybody has. @param uid -1: unchanged.
+ */
+function takeOwner(fd: number, uid: number, gid: number): void {
+  const before = fs.fstatSync(fd);
+  if (before.gid !== gid) ifSupported(() => fs.fchownSync(fd, -1, gid));
+  const isOtherGroup = before.gid !== gid && fs.fstatSync(fd).gid !== gid;
+  if (isOtherGroup) ifSupported(() => fs.fchmodSync(fd, before.mode & (0o707 | ((before.mode & 0o007) << 3))));
+  if (uid !== -1 && before.uid !== uid) ifSupported(() => fs.fchownSync(fd, uid, -1));
+}
+
 /** FAT has no modes, and only a file's owner may set its times. */
 function ifSupported(change: () => void): void {
   try {
@@ -494,6 +537,14 @@ function copyDurably(source: string, target: string): void {
     ifSupported(() =>
       fs.utimesSync(temporary, Date.now() / 1000, timeArgument((Number(before.mtimeNs / 1000n) + 0.5) / 1e6)),
     );
+    if (HAS_MODES) {
+      const fd = fs.openSync(temporary, O_RDONLY | SAFELY);
+      try {
+        takeOwner(fd, Number(before.uid), Number(before.gid));
+      } finally {
+        fs.closeSync(fd);
+      }
+    }
     syncFileSync(temporary);
     const after = fs.lstatSync(source, { bigint: true });
     if (after.ctimeNs !== before.ctimeNs || after.ino !== before.ino || changedAt() !== targetBefore) {

@@ -9,7 +9,7 @@ import { DirectoryHandle, type DirectoryIdentity } from '../../system/directory-
 import { fileError } from '../../system/disk-error.ts';
 import { join } from '../core/paths.ts';
 import { errnoOf } from '../ports/disk.ts';
-import { type IgnoreRules, markerPath, PRIVATE_DIRECTORY, TEMPORARY_PREFIX } from '../rules/ignore.ts';
+import { markerPath, PRIVATE_DIRECTORY, type Rules, TEMPORARY_PREFIX } from '../rules/ignore.ts';
 import type { FolderRecord } from '../rules/settings.ts';
 
 /** Where `typed` leads, through the user's own links only. @param typed absolute. @throws MtError */
@@ -46,7 +46,7 @@ export async function requireWritableDirectory(typed: string): Promise<Directory
 }
 
 /** How many directories below the root are not ignored. */
-export async function countSubdirectories(root: string, rules: IgnoreRules, path = ''): Promise<number> {
+export async function countSubdirectories(root: string, rules: Rules, path = ''): Promise<number> {
   let count = 0;
   for (const entry of await readdir(`${root}/${path}`, { withFileTypes: true }).catch(() => [])) {
     const below = join(path, entry.name);

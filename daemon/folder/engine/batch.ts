@@ -1,10 +1,12 @@
 // One batch of the engine: reconciles dirty rows, and hands each step to the part that applies it.
 
+import { MtError } from '../../../codec/errors.ts';
 import type { PurgeItem } from '../../../codec/purge-rpc.ts';
 import { BATCH_ITEMS_MAX } from '../../../codec/tree-rpc.ts';
 import { type Base, hasContent, isDelayedEviction, isSame, lastingMarks, type Row } from '../core/entries.ts';
 import { baseAfterAsking, reconcile, unconfirmed } from '../core/reconcile.ts';
 import { isRemoval, type PublishStep, rest, type Step } from '../core/steps.ts';
+import { StaleScan } from '../ports/disk.ts';
 import { hashBytesOf } from '../ports/trackers.ts';
 import { attempt } from './apply/attempt.ts';
 import { rebase } from './apply/rebase.ts';
@@ -74,7 +76,7 @@ class Batch {
     }
     switch (step.op) {
       case 'rest':
-        this.#rest(row, step);
+        this.#rest(step.state === 'synced' ? this.#checkUse(row) : row, step);
         return false;
       case 'problem':
         trees.update(path, { state: 'problem', problem: step.problem, marks: { ...row.marks, rule: undefined } });
@@ -110,11 +112,34 @@ class Batch {
 
   #publish(row: Row, step: PublishStep): void {
     const { space, guard, publisher } = this.#parts;
+    if (!row.remote && step.op !== 'move' && this.#awaitsRules(row)) return;
     const state =
       step.op === 'remove' && !row.local && this.#strays.has(row.base!.local) ? 'waiting' : guard.blocks(step);
     if (state) space.trees.update(row.path, { state, problem: null });
     else publisher.add(row, step);
     if (space.trees.get(row.path).state === 'publishing') guard.onPublishing(row, step);
+  }
+
+  /** A new entry is published only once the .gitignore files above it are fetched and read. @throws StaleScan */
+  #awaitsRules({ path, local }: Row): boolean {
+    const { space, scanner } = this.#parts;
+    for (const directory of space.exclusions.refreshAbove(path)) scanner.request(directory, true);
+    if (space.policy.ignoredBy(path, local?.kind === 'directory' || local?.kind === 'bundle'))
+      throw new StaleScan(path);
+    const isWaiting = space.exclusions.awaitsGitignore(path);
+    if (isWaiting) space.trees.update(path, { state: 'waiting', problem: null });
+    return isWaiting;
+  }
+
+  /** @returns the row without a mark that has ended. @throws MtError while its database has unpublished changes; StaleScan */
+  #checkUse(row: Row): Row {
+    const { space, preconditions } = this.#parts;
+    const obstacle = space.isActive && space.inUse.obstacleToRest(row);
+    if (obstacle) throw new MtError('OVERLOADED', obstacle);
+    if (!row.marks.replacedWhileOpen || space.inUse.mayBeInEditor(row.path)) return row;
+    // The editor may have saved just before it closed.
+    preconditions.require(row);
+    return { ...row, marks: { ...row.marks, replacedWhileOpen: undefined } };
   }
 
   #rest(row: Row, { state, forget, rule }: Extract<Step, { op: 'rest' }>): void {

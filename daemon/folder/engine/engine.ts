@@ -264,6 +264,15 @@ export class Engine {
     });
   }
 
+  /** Publishes what a .gitignore covered until another member changed it. @returns how many paths it releases. */
+  confirmUncovered(): Promise<number> {
+    return this.#turns.change(() => {
+      const paths = this.#space.exclusions.confirm();
+      for (const path of paths) this.#parts.scanner.request(path, true);
+      return paths.length;
+    });
+  }
+
   /** Stores values that the folder's database keeps for others. */
   async store(values: Pick<Progress, 'archiveLimitBytes' | 'scrub' | 'documents'>): Promise<void> {
     await this.#turns.change(() => Object.assign(this.#space.db.progress, values));
@@ -290,7 +299,9 @@ export class Engine {
       // After a failure, another round tells the trackers that it is over.
       if ((await this.#maintenance.round(epoch !== null)) || space.failure) this.wake();
       space.failure = null;
-      this.#turns.wakeAt(this.#parts.scanner.debounce.nextDueMs);
+      this.#turns.wakeAt(
+        Math.min(this.#parts.scanner.debounce.nextDueMs, space.exclusions.gitignores.debounce.nextDueMs),
+      );
       this.#keeper.afterRound();
       this.onRound();
     } catch (error) {

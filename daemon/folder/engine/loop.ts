@@ -11,7 +11,7 @@ import { unconfirmed } from '../core/reconcile.ts';
 import { isSelected } from '../core/selection.ts';
 import { RESTING, UNDER_WAY, WAITING } from '../core/states.ts';
 import { FolderCloned, FolderMissing } from '../rules/failures.ts';
-import { policyOf } from '../rules/policy.ts';
+import { policyOf, rulesOf } from '../rules/policy.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
 import { type Committer, NO_STEPS } from './apply/committer.ts';
 import { resolveLost } from './apply/lost-versions.ts';
@@ -44,6 +44,7 @@ export class Loop {
     const { scanner, bundles, evictor } = this.parts;
     const isBusy =
       scanner.hasRequests ||
+      (this.space.isActive && this.space.exclusions.gitignores.hasChanges) ||
       bundles.isBusy ||
       evictor.isBusy ||
       this.#needsRestart ||
@@ -300,6 +301,7 @@ export class Loop {
     const policy = policyOf(
       settings,
       group,
+      this.space.exclusions.adopt(rulesOf(settings, group)),
       () => this.space.quota,
       (id) => db.progress.locks?.[id]?.holder,
     );
@@ -319,7 +321,9 @@ export class Loop {
     const { progress } = this.space.db;
     const { changeCount } = this.space.trees;
     this.parts.bundles.collect();
-    if (await scanner.scan()) this.space.fullScanCount++;
+    const isFull = await scanner.scan();
+    if (isFull) this.space.fullScanCount++;
+    if (!scanner.hasRequests) this.space.exclusions.onScanned(isFull);
     if (this.space.trees.changeCount !== changeCount) this.parts.guard.invalidate();
     const isCopying = progress.firstScan === 'restored' && scanner.debounce.isWaiting;
     if (!isCopying) progress.firstScan = null;

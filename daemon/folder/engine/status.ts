@@ -93,6 +93,10 @@ export function statusOf({ space, guard, budget }: Parts, { probe, isWorking, ke
       ...[...space.purgeBacklog.stuck.values()]
         .slice(0, LISTED_MAX)
         .map((file) => ({ file, message: MESSAGES.unpurged })),
+      ...[...space.exclusions.uncovered()].slice(0, LISTED_MAX).map(({ path, rule }) => ({
+        file: path,
+        message: MESSAGES.uncovered(rule, record.groupId),
+      })),
       ...troublesOf(problems),
     ],
     notes: space.disk.isAtWatchLimit

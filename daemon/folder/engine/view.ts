@@ -3,13 +3,14 @@
 import type { EntryQuery } from '../../../codec/entry-order.ts';
 import type { MtError } from '../../../codec/errors.ts';
 import { RETIRED_MS } from '../../../codec/limits.ts';
+import type { GroupSettings } from '../../../codec/tree-rpc.ts';
 import { originalOf } from '../core/conflict-name.ts';
 import type { Row } from '../core/entries.ts';
 import { ARCHIVE_SHARE_DEFAULT } from '../core/retention.ts';
 import type { Policy } from '../core/steps.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Stat } from '../ports/disk.ts';
-import type { IgnoreRules } from '../rules/ignore.ts';
+import type { Rules } from '../rules/ignore.ts';
 import type { FolderSettings } from '../rules/settings.ts';
 import type { Guard } from './guard.ts';
 import type { Holdings } from './holdings.ts';
@@ -107,8 +108,21 @@ export class FolderView {
     return this.#parts.scanner.debounce.isWaiting || this.#space.trees.has('unsettled');
   }
 
-  rules(): IgnoreRules {
-    return this.#space.rules();
+  /** @param group settings that are newer than the folder's. */
+  rules(group?: GroupSettings): Rules {
+    return this.#space.rules(group);
+  }
+
+  /** The documents that an office lock file stands for, as far as that can be told. */
+  openDocuments(lockFile: string): string[] {
+    this.#space.inUse.reset();
+    return this.#space.inUse.openDocuments(lockFile);
+  }
+
+  /** Why a database cannot be published as it is now; null for any other file. */
+  obstacleToPublishing(path: string): string | null {
+    this.#space.inUse.reset();
+    return this.#space.inUse.obstacle(this.diskPath(path), 'publish');
   }
 
   /** A path of the trees as the disk spells it. */

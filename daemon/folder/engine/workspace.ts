@@ -10,11 +10,12 @@ import type { Clock } from '../ports/clock.ts';
 import type { Disk } from '../ports/disk.ts';
 import type { EnginePorts } from '../ports/engine-ports.ts';
 import type { FolderTrackers } from '../ports/trackers.ts';
-import { type IgnoreRules, PRIVATE_DIRECTORY } from '../rules/ignore.ts';
+import { PRIVATE_DIRECTORY, type Rules } from '../rules/ignore.ts';
 import type { Quota } from '../rules/policy.ts';
 import { rulesOf } from '../rules/policy.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
 import { PurgeBacklog } from './archive/purge-backlog.ts';
+import { Exclusions } from './exclusions/exclusions.ts';
 import { InUse } from './in-use.ts';
 import { Marker } from './scan/marker.ts';
 import { ArchiveStore } from './store/archive-store.ts';
@@ -40,6 +41,7 @@ export class Workspace {
   readonly purgeBacklog: PurgeBacklog;
   readonly marker: Marker;
   readonly inUse: InUse;
+  readonly exclusions: Exclusions;
   readonly archiveDirectory: string;
   readonly stagingDirectory: string;
   /** Set by the engine before the first scan. */
@@ -82,7 +84,8 @@ export class Workspace {
     this.purgeBacklog = new PurgeBacklog(this.db);
     this.archiveDirectory = `${PRIVATE_DIRECTORY}/${this.groupId}`;
     this.stagingDirectory = `${this.archiveDirectory}/.staging-${id}`;
-    this.inUse = new InUse(this.disk);
+    this.inUse = new InUse(this);
+    this.exclusions = new Exclusions(this);
     this.marker = new Marker(this.disk, this.groupId, id);
   }
 
@@ -101,8 +104,8 @@ export class Workspace {
   }
 
   /** Without the group's settings, the rules are those of release 0.2.0. */
-  rules(): IgnoreRules {
-    return rulesOf(this.settings, this.db.progress.settings ?? this.ports.firstGroup ?? { team: false, rules: [] });
+  rules(group = this.db.progress.settings ?? this.ports.firstGroup): Rules {
+    return this.exclusions.over(rulesOf(this.settings, group ?? { team: false, rules: [] }));
   }
 
   /** A path of the trees as the disk spells it. */
@@ -151,6 +154,7 @@ export class Workspace {
   rollback(): void {
     this.db.rollback();
     this.trees.onRollback();
+    this.exclusions.onRollback();
     this.purgeBacklog.reset();
   }
 

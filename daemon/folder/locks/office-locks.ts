@@ -3,11 +3,11 @@
 
 import type { Logger } from 'pino';
 import { isMtError } from '../../../codec/errors.ts';
-import { parentOf } from '../../../codec/group-path.ts';
 import { HOUR_MS, LOCK_HOURS_DEFAULT } from '../../../codec/lock-api.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
 import { mtimeMsOf } from '../core/entries.ts';
-import { join, lastName } from '../core/paths.ts';
+import { isLockFile } from '../core/office-names.ts';
+import { lastName } from '../core/paths.ts';
 import type { Engine, OfficeDocument } from '../engine/engine.ts';
 import { fileEntry, type Stat } from '../ports/disk.ts';
 import { publishFile } from './sync-file.ts';
@@ -24,16 +24,8 @@ const MISSES_MAX = 2;
 const UNSEEN_MS_MAX = LOCK_HOURS_DEFAULT * HOUR_MS;
 const PUBLISH_MS_MAX = 10_000;
 const IGNORED_ROWS_MAX = 100_000;
-const LOCK_FILE = /^(?:\.~lock\.(.+)#|~\$(.+))$/s;
-
-/** The names that a lock file may stand for. Word drops one character of a name with a stem of 7, and two of a longer one. */
-export function documentsOf(lockFile: string, siblings: () => readonly string[]): string[] {
-  const [, libre, microsoft] = LOCK_FILE.exec(lockFile) ?? [];
-  if (microsoft === undefined) return libre === undefined ? [] : [libre];
-  const shortened = (name: string): string => name.slice(Math.min(2, Math.max(0, name.lastIndexOf('.') - 6)));
-  const names = siblings().filter((name) => !LOCK_FILE.test(name));
-  return names.includes(microsoft) ? [microsoft] : names.filter((name) => shortened(name) === microsoft);
-}
+/** Between two attempts to tell which of several documents a lock file stands for. */
+const RESOLVE_MS = 1_000;
 
 export class OfficeLocks {
   readonly #engine: Engine;
@@ -41,6 +33,7 @@ export class OfficeLocks {
   readonly #log: Logger;
   readonly #lockFiles = new Set<string>();
   readonly #probes = new Map<string, { atMs: number; misses: number }>();
+  readonly #resolved = new Map<string, { stamp: string; paths: string[]; atMs: number }>();
   #scanCount = 0;
   #isRunning = false;
 
@@ -51,7 +44,7 @@ export class OfficeLocks {
   }
 
   onEvent(diskPath: string): void {
-    if (this.#isEnabled() && LOCK_FILE.test(lastName(diskPath))) this.#lockFiles.add(diskPath.normalize());
+    if (this.#isEnabled() && isLockFile(lastName(diskPath))) this.#lockFiles.add(diskPath.normalize());
   }
 
   /** Takes, renews and releases locks in the background. A failure is tried again at the next call. */
@@ -104,15 +97,15 @@ export class OfficeLocks {
       const stat = isSignal ? view.stat(lockFile) : null;
       if (stat?.kind !== 'file') {
         this.#lockFiles.delete(lockFile);
+        this.#resolved.delete(lockFile);
         continue;
       }
-      const directory = parentOf(lockFile);
-      const siblings = (): string[] => trees.children(directory).map(({ path }) => lastName(path));
-      for (const path of documentsOf(lastName(lockFile), siblings).map((name) => join(directory, name))) {
+      const stamp = `${stat.inode} ${stat.mtime}`;
+      const before = known.flatMap((one) => (one.lockFile === lockFile && one.stamp === stamp ? one.path : []));
+      for (const path of new Set([...before, ...this.#resolve(lockFile, stamp)])) {
         const { remote, state } = trees.get(path);
         if (remote?.kind !== 'file' || state === 'ignored') continue;
         const earlier = known.find((document) => document.path === path);
-        const stamp = `${stat.inode} ${stat.mtime}`;
         const fresh = { path, lockFile, stamp, lockedAtMs: earlier?.lockedAtMs ?? 0 };
         if (earlier?.stamp !== stamp) this.#probes.delete(path);
         found.set(path, this.#probe(earlier?.stamp === stamp ? earlier : fresh, stat));
@@ -120,6 +113,14 @@ export class OfficeLocks {
     }
     for (const path of this.#probes.keys()) if (!found.has(path)) this.#probes.delete(path);
     return [...found.values()];
+  }
+
+  #resolve(lockFile: string, stamp: string): string[] {
+    const last = this.#resolved.get(lockFile);
+    if (last?.stamp === stamp && performance.now() - last.atMs < RESOLVE_MS) return last.paths;
+    const paths = this.#engine.view.openDocuments(lockFile);
+    this.#resolved.set(lockFile, { stamp, paths, atMs: performance.now() });
+    return paths;
   }
 
   /** Finds out whether a crash has left the lock file behind. */

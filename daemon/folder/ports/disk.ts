@@ -27,8 +27,12 @@ export interface Attributes {
   readonly mode?: number | undefined;
 }
 
-/** How a program has the file at this path open. */
-export type OpenHandles = (path: string) => 'read' | 'write' | null;
+export interface OpenHandles {
+  /** How other programs have the file at this path open. `isLocked`: one holds a write lock on it. */
+  find(path: string): { readonly isWriting: boolean; readonly isLocked: boolean } | null;
+  /** False: the handles of some processes are hidden, such as another user's. */
+  readonly isComplete: boolean;
+}
 
 export interface DiskSpace {
   /** null: the file system does not tell. */
@@ -80,6 +84,10 @@ export interface Disk {
   setAttributes(path: string, attributes: Attributes): void;
   /** Sets a file's permission bits. Windows takes only whether it is writable. */
   setMode(path: string, mode: number): void;
+  /** Gives a staged file the owner and group of the file at `path`, or else the group that a new file would get there. */
+  inheritOwner(staged: string, path: string): void;
+  /** Closes a directory to other users, as far as the disk supports that. */
+  makePrivate(path: string): void;
   /** Replaces a file at `to`. */
   rename(from: string, to: string): void;
   /** Creates a durable copy of a file, with its mode and mtime. */

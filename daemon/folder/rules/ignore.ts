@@ -1,10 +1,13 @@
-// Ignore rules: the fixed ones, the defaults, the group's and this computer's, in that order. Later rules override earlier ones as in
-// .gitignore, except that nothing overrides a fixed rule.
-import ignore, { type Ignore } from 'ignore';
+// Ignore rules: the fixed ones, the defaults, those of .gitignore files, the group's and this computer's. docs/folders.md says which
+// overrides which.
 import type { IgnoreRule } from '../../../codec/folder-api.ts';
 import { isBelow } from '../../../codec/group-path.ts';
+import { GITIGNORE_DIRECTIVE } from '../../../codec/tree-rpc.ts';
 import { MESSAGES } from '../core/messages.ts';
+import { lastName } from '../core/paths.ts';
 import type { Mode } from '../core/steps.ts';
+import { type GitignoreLookup, gitignoreRuleOf } from './gitignore.ts';
+import { firstOfLevels, Matcher, type Verdict } from './matcher.ts';
 
 /** The folder's private directory. It holds a marker, a staging area and an archive for each group. */
 export const PRIVATE_DIRECTORY = '.mt-kept';
@@ -12,7 +15,14 @@ export const GIT_EXCLUSION = `${PRIVATE_DIRECTORY}/.gitignore`;
 /** Temporary files of a move to another file system. */
 export const TEMPORARY_PREFIX = '.mt-tmp-';
 
-const FIXED = ['.git', PRIVATE_DIRECTORY, `${TEMPORARY_PREFIX}*`, MESSAGES.outsideLinkRule, MESSAGES.specialRule];
+const FIXED = [
+  '.git',
+  PRIVATE_DIRECTORY,
+  `${TEMPORARY_PREFIX}*`,
+  MESSAGES.dataRule,
+  MESSAGES.outsideLinkRule,
+  MESSAGES.specialRule,
+];
 /** Matches the fixed names under every spelling that some disk takes for them: other case, trailing dots, NTFS short names. */
 const FIXED_NAME = /(?:^|\/)(?:(\.git|git~\d)|(\.mt-kept|mt-kep~\d)|\.mt-tmp-[^/]*)[. ]*(?::[^/]*)?(?:\/|$)/iu;
 /** HFS+ skips these code points when it compares names. */
@@ -24,9 +34,24 @@ const UNFINISHED = ['part', 'partial', 'crdownload', 'download', 'tmp', 'TMP', '
   (end) => `*.${end}`,
 );
 const EDITORS = ['*~', '\\#*#', '.#*', '.goutputstream-*', '~$*', '.~lock.*#'];
-const DESKTOPS = ['.DS_Store', '._*', 'Thumbs.db', 'desktop.ini', '.Trash-*', '.fuse_hidden*', '.nfs0*'];
-/** The matcher caches every path that it has seen. */
-const CACHED_PATHS_MAX = 10_000;
+/** Finder's file for a directory's icon is called `Icon\r`. */
+const CONTROL_CHARACTER = '[[:cntrl:]]';
+/** What file managers leave in a directory about that directory. */
+const LITTER = [
+  '.DS_Store',
+  '._*',
+  `Icon${CONTROL_CHARACTER}`,
+  'Thumbs.db',
+  'ehthumbs.db',
+  'desktop.ini',
+  'Desktop.ini',
+];
+/** What systems keep at the top of a volume, and in place of a deleted file that is still open. */
+const VOLUMES = [
+  ...['.fseventsd', '.Spotlight-V100', '.Trashes', '.TemporaryItems', '.DocumentRevisions-V100'],
+  ...['$RECYCLE.BIN', '$Recycle.Bin', 'System Volume Information', 'lost+found', '.Trash-*', '.fuse_hidden*', '.nfs0*'],
+];
+const CACHED_DIRECTORIES_MAX = 10_000;
 
 export interface RuleSources {
   readonly mode: Mode;
@@ -35,70 +60,95 @@ export interface RuleSources {
   readonly local: readonly string[];
   /** Subdirectories that are folders of their own. */
   readonly nested: readonly string[];
+  /** The directories with the daemon's own data; '' if the folder is one. */
+  readonly data?: readonly string[] | undefined;
   /** False: a watch with --no-subdirectories. */
   readonly isDeep: boolean;
 }
 
+/** What decides whether a path is ignored. */
+export type Rules = Pick<IgnoreRules, 'rules' | 'usesGitignore' | 'ignoredBy'>;
+
 export class IgnoreRules {
   readonly rules: readonly IgnoreRule[];
+  /** The group's setting. */
+  readonly usesGitignore: boolean;
   readonly #sources: RuleSources;
-  /** Matches every path that a default rule may concern. One expression is much faster than the matcher's thirty. */
+  /** Matches every path that a default rule may concern. One expression is much faster than the matcher's forty. */
   readonly #mayMatchDefault: RegExp;
-  readonly #all: Matcher;
+  /** The defaults for temporary and system files, and the `!` rules that are specific enough to override them. */
+  readonly #junk: Matcher;
+  readonly #hidden: Matcher;
   readonly #custom: Matcher;
+  readonly #hasCustom: boolean;
+  /** The verdicts on directories without .gitignore files, which every path below them needs. */
+  readonly #directories = new Map<string, Verdict>();
 
   constructor(sources: RuleSources) {
     const from = (source: IgnoreRule['source'], patterns: readonly string[]): IgnoreRule[] =>
       patterns.map((pattern) => ({ pattern, source }));
+    const group = sources.group.filter((pattern) => pattern !== GITIGNORE_DIRECTIVE);
+    const [junk, hidden, custom] = [junkOf(sources), hiddenOf(sources), [...group, ...sources.local]];
     this.#sources = sources;
+    this.usesGitignore = group.length < sources.group.length;
     this.rules = [
       ...from('fixed', FIXED),
-      ...from('default', defaultsOf(sources)),
-      ...from('group', sources.group),
+      ...from('default', [...junk, ...hidden]),
+      ...from('group', group),
       ...from('local', sources.local),
     ];
-    const [defaults, custom] = [defaultsOf(sources), [...sources.group, ...sources.local]];
-    this.#mayMatchDefault = new RegExp(defaults.map(expressionOf).join('|') || '(?!)');
-    this.#all = new Matcher([...defaults, ...custom]);
+    this.#mayMatchDefault = new RegExp([...junk, ...hidden].map(expressionOf).join('|') || '(?!)');
+    this.#junk = new Matcher([
+      ...junk.filter((pattern) => !custom.includes(`!${pattern}`)),
+      ...custom.filter((pattern) => isExceptionTo(junk, pattern)),
+    ]);
+    this.#hidden = new Matcher(hidden);
     this.#custom = new Matcher(custom);
+    this.#hasCustom = custom.length > 0;
   }
 
   /** The rule that excludes the path or one of its ancestors. */
-  ignoredBy(path: string, isDirectory: boolean): string | null {
+  ignoredBy(path: string, isDirectory: boolean, gitignores?: GitignoreLookup): string | null {
     const fixed = fixedRuleOf(path);
     if (fixed) return fixed;
-    const { isDeep, nested } = this.#sources;
+    const { isDeep, nested, data = [] } = this.#sources;
+    const isWithin = (root: string): boolean => root === path || isBelow(path, root);
+    if (data.some(isWithin)) return MESSAGES.dataRule;
     if (!isDeep && (isDirectory || path.includes('/'))) return '--no-subdirectories';
-    if (nested.some((root) => root === path || isBelow(path, root))) return 'another synced, kept or watched directory';
-    return (this.#mayMatchDefault.test(path) ? this.#all : this.#custom).ruleOf(isDirectory ? `${path}/` : path);
+    if (nested.some(isWithin)) return 'another synced, kept or watched directory';
+    const lookup = this.usesGitignore ? gitignores : undefined;
+    if (!this.#hasCustom && !lookup && !this.#mayMatchDefault.test(path)) return null;
+    return firstOfLevels(path, isDirectory, (level, isLevelDirectory) => {
+      const verdict = isLevelDirectory ? this.#judgeDirectory(level) : this.#judge(level, false);
+      // Any member may edit a .gitignore, so its `!` lines override no rule from elsewhere.
+      if (verdict === null && lookup) return gitignoreRuleOf(lookup, level, isLevelDirectory);
+      return verdict || null;
+    });
+  }
+
+  #judgeDirectory(path: string): Verdict {
+    if (this.#directories.size >= CACHED_DIRECTORIES_MAX) this.#directories.clear();
+    if (!this.#directories.has(path)) this.#directories.set(path, this.#judge(path, true));
+    return this.#directories.get(path)!;
+  }
+
+  #judge(path: string, isDirectory: boolean): Verdict {
+    const custom = this.#custom.judge(path, isDirectory);
+    if (!this.#mayMatchDefault.test(path)) return custom;
+    return this.#junk.judge(path, isDirectory) || (custom ?? this.#hidden.judge(path, isDirectory));
   }
 }
 
-/** Tests paths against one pattern alone. */
-export function patternMatcher(pattern: string): (path: string, isDirectory: boolean) => boolean {
-  const matcher = new Matcher([pattern]);
-  return (path, isDirectory) => matcher.ruleOf(isDirectory ? `${path}/` : path) !== null;
+/** Whether a file that this rule ignores may be deleted with its directory. */
+export function isLitterRule(rule: string): boolean {
+  return LITTER.includes(rule);
 }
 
-class Matcher {
-  readonly #patterns: readonly string[];
-  #ignore: Ignore | null = null;
-  #cachedCount = 0;
-
-  constructor(patterns: readonly string[]) {
-    this.#patterns = patterns;
-  }
-
-  ruleOf(path: string): string | null {
-    if (this.#patterns.length === 0) return null;
-    if (!this.#ignore || this.#cachedCount++ === CACHED_PATHS_MAX) {
-      this.#cachedCount = 0;
-      // A name such as `...` looks like a relative path to the library's own check.
-      this.#ignore = ignore({ ignorecase: false, allowRelativePaths: true }).add(this.#patterns);
-    }
-    const { ignored, rule } = this.#ignore.test(path);
-    return ignored ? (rule?.pattern ?? '*') : null;
-  }
+/** A `!` rule whose last name is literal, or is a default's pattern within some directory. */
+function isExceptionTo(defaults: readonly string[], pattern: string): boolean {
+  if (!pattern.startsWith('!')) return false;
+  const name = lastName(pattern.slice(1).replace(/\/$/, ''));
+  return !/[*?[]/.test(name.replaceAll(/\\./g, '')) || (name !== pattern.slice(1) && defaults.includes(name));
 }
 
 /** Matches every path in which some name fits the last name of a default pattern. */
@@ -108,7 +158,7 @@ function expressionOf(pattern: string): string {
     .replace(/\/$/, '')
     .split('/')
     .at(-1)!;
-  const parts = name.split('*').map((part) => part.replaceAll(/[.$]/g, '\\$&'));
+  const parts = name.split('*').map((part) => part.replaceAll(/[.$+]/g, '\\$&').replace(CONTROL_CHARACTER, '[^/]'));
   return name.startsWith('*') ? `${parts.slice(1).join('[^/]*')}(?:/|$)` : `(?:^|/)${parts.join('[^/]*')}(?:/|$)`;
 }
 
@@ -118,10 +168,15 @@ export function fixedRuleOf(path: string): string | null {
   return fixed && (fixed[1] ? '.git' : fixed[2] ? PRIVATE_DIRECTORY : `${TEMPORARY_PREFIX}*`);
 }
 
-/** A keeper holds whatever members shared on purpose, such as `notes.tmp`, but takes no hidden directory outside a team group. */
-function defaultsOf({ mode, isTeam }: RuleSources): string[] {
-  if (mode === 'receive') return isTeam ? [] : ['.*/', '*/**/.*'];
-  return [...SIDECARS, ...UNFINISHED, ...EDITORS, ...DESKTOPS, ...(isTeam ? [] : ['.*'])];
+/** A keeper holds whatever members shared on purpose, such as `notes.tmp`. */
+function junkOf({ mode }: RuleSources): string[] {
+  return mode === 'receive' ? [] : [...SIDECARS, ...UNFINISHED, ...EDITORS, ...LITTER, ...VOLUMES];
+}
+
+/** Outside a team group, a keeper takes hidden files only at the top. */
+function hiddenOf({ mode, isTeam }: RuleSources): string[] {
+  if (isTeam) return [];
+  return mode === 'receive' ? ['.*/', '*/**/.*'] : ['.*'];
 }
 
 export function markerPath(groupId: string, folderId: string): string {

@@ -1,12 +1,14 @@
 // Combines a folder's settings with its group's into the policy by which the reconciler decides.
 
+import { parentOf } from '../../../codec/group-path.ts';
 import { isRefusedName } from '../../../codec/system/names.ts';
 import type { GroupSettings } from '../../../codec/tree-rpc.ts';
 import type { Remote, Row } from '../core/entries.ts';
 import { lastName } from '../core/paths.ts';
 import { isSelected } from '../core/selection.ts';
 import type { Policy } from '../core/steps.ts';
-import { IgnoreRules } from './ignore.ts';
+import { GITIGNORE } from './gitignore.ts';
+import { IgnoreRules, type Rules } from './ignore.ts';
 import type { FolderSettings } from './settings.ts';
 
 /** Limits what a keeper holds. */
@@ -20,14 +22,18 @@ export interface Quota {
   readonly lack: 'syncing' | 'attention' | null;
 }
 
-export function rulesOf({ record, nested }: FolderSettings, group: Pick<GroupSettings, 'team' | 'rules'>): IgnoreRules {
+export function rulesOf(
+  { record, nested, data }: FolderSettings,
+  group: Pick<GroupSettings, 'team' | 'rules'>,
+): IgnoreRules {
   const { mode, localRules: local, isDeep } = record;
-  return new IgnoreRules({ mode, isTeam: group.team, group: group.rules, local, nested, isDeep });
+  return new IgnoreRules({ mode, isTeam: group.team, group: group.rules, local, nested, data, isDeep });
 }
 
 export function policyOf(
   settings: FolderSettings,
   group: GroupSettings,
+  rules: Rules,
   quota: () => Quota | null,
   holderOf: (entryId: number) => string | undefined = () => undefined,
 ): Policy {
@@ -36,13 +42,16 @@ export function policyOf(
   const isManager = group.owner === userId || group.admin === true;
   const lockedBy = ({ id }: Remote): string | null => (holderOf(id) === userId ? null : (holderOf(id) ?? null));
   const isFree = (remote: Remote): boolean => !isReader && lockedBy(remote) === null;
-  const rules = rulesOf(settings, group);
+  // A .gitignore is needed wherever a part of its directory is.
+  const selects = (path: string): boolean =>
+    rules.usesGitignore && lastName(path) === GITIGNORE
+      ? path === GITIGNORE || isSelected(parentOf(path), selection)
+      : isSelected(path, selection);
   return {
     mode,
     ignoredBy: (path, isDirectory) => rules.ignoredBy(path, isDirectory),
-    isSelected: (path) => isSelected(path, selection),
-    want: (row) =>
-      row.marks.deselected === 'stays' || isSelected(row.path, selection) ? (quota()?.want(row) ?? 'fetch') : 'evict',
+    isSelected: selects,
+    want: (row) => (row.marks.deselected === 'stays' || selects(row.path) ? (quota()?.want(row) ?? 'fetch') : 'evict'),
     isReader,
     lockedBy,
     mayEdit: (remote) => isFree(remote) && (group.everyone_edits || remote.publisher === userId || isManager),

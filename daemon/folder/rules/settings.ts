@@ -42,6 +42,8 @@ export interface FolderSettings {
   readonly record: FolderRecord;
   /** Subdirectories that are folders of their own. */
   readonly nested: readonly string[];
+  /** The directories with the daemon's own data; '' if the folder is one. */
+  readonly data?: readonly string[];
 }
 
 /** A file in a watched directory whose share a user ended in release 0.2.0. */

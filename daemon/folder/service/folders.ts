@@ -18,7 +18,7 @@ import type { TrackerClient } from '../../trackers/client.ts';
 import type { FolderTransfers, ProofTransfers } from '../../transfer/folder-ports.ts';
 import { diskPathWithin, pathWithin } from '../disk/root.ts';
 import { readRows } from '../engine/engine.ts';
-import type { FolderRecord } from '../rules/settings.ts';
+import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
 import { DEFAULT_SETTINGS } from '../rules/settings.ts';
 import { FolderFiles, listStopped } from '../shares/files.ts';
 import { ServedContents } from '../shares/served-contents.ts';
@@ -29,6 +29,8 @@ export interface FoldersParts {
   readonly db: Sqlite;
   /** Where each folder's database is. */
   readonly directory: string;
+  /** The data directory, and those that the daemon makes in it. Absolute, without links. */
+  readonly dataDirectories: readonly string[];
   readonly client: TrackerClient;
   readonly shares: Shares;
   readonly transfers: () => FolderTransfers & ProofTransfers;
@@ -62,6 +64,10 @@ export class Folders implements FolderPort {
   /** Ended folders too, which only seed. */
   get all(): readonly Folder[] {
     return this.#folders;
+  }
+
+  get userId(): string | null {
+    return this.#userId;
   }
 
   of(groupId: string): Folder[] {
@@ -163,7 +169,7 @@ export class Folders implements FolderPort {
   async update(folder: Folder, change: Partial<FolderRecord>, isNamed = false): Promise<void> {
     const record = { ...folder.record, ...change, ...(isNamed && { isUpgraded: false }) };
     const records = this.#allRecords().map((other) => (other.id === record.id ? record : other));
-    await folder.engine.configure({ record, nested: nestedIn(record, records) }, isNamed);
+    await folder.engine.configure(this.#settingsOf(record, records), isNamed);
     this.#records.put(record);
     await this.#updateNesting(records);
   }
@@ -181,6 +187,15 @@ export class Folders implements FolderPort {
     await this.#userChange;
   }
 
+  /** The directories with the daemon's own data, as paths in a folder at `root`; '' if that is one. */
+  dataIn(root: string): string[] {
+    return this.#parts.dataDirectories.flatMap((path) => (path === root ? '' : (pathWithin(root, path) ?? [])));
+  }
+
+  #settingsOf(record: FolderRecord, records: readonly FolderRecord[]): FolderSettings {
+    return { record, nested: nestedIn(record, records), data: this.dataIn(record.path) };
+  }
+
   #allRecords(): FolderRecord[] {
     return this.#folders.map(({ record }) => record);
   }
@@ -189,30 +204,27 @@ export class Folders implements FolderPort {
     for (const folder of this.#folders) {
       const nested = nestedIn(folder.record, records);
       if (nested.join('\0') !== folder.view.settings.nested.join('\0'))
-        await folder.engine.configure({ record: folder.record, nested }, false);
+        await folder.engine.configure(this.#settingsOf(folder.record, records), false);
     }
   }
 
   #start(record: FolderRecord, records: readonly FolderRecord[], firstGroup?: GroupSettings): Folder {
     const { client, transfers, hasher, log, shares } = this.#parts;
-    const folder: Folder = new Folder(
-      { record, nested: nestedIn(record, records) },
-      {
-        ...{ client, hasher, log, firstGroup, transfers: transfers(), database: this.#databasePath(record) },
-        singles: {
-          shares,
-          stopped: () => this.#records.stoppedIn(record),
-          forgetStopped: () => this.#records.forgetStopped(record),
-        },
-        isHeldElsewhere: (hash) => this.contents.isHeldBeside(record, hash),
-        attributesElsewhere: (hash) => this.contents.attributesBeside(record, hash),
-        readElsewhere: (hash) => this.contents.readBeside(record, hash),
-        onMoved: (from) =>
-          this.inTurn(async () => {
-            if (folder.record.movingFrom === from) await this.update(folder, { movingFrom: null });
-          }),
+    const folder: Folder = new Folder(this.#settingsOf(record, records), {
+      ...{ client, hasher, log, firstGroup, transfers: transfers(), database: this.#databasePath(record) },
+      singles: {
+        shares,
+        stopped: () => this.#records.stoppedIn(record),
+        forgetStopped: () => this.#records.forgetStopped(record),
       },
-    );
+      isHeldElsewhere: (hash) => this.contents.isHeldBeside(record, hash),
+      attributesElsewhere: (hash) => this.contents.attributesBeside(record, hash),
+      readElsewhere: (hash) => this.contents.readBeside(record, hash),
+      onMoved: (from) =>
+        this.inTurn(async () => {
+          if (folder.record.movingFrom === from) await this.update(folder, { movingFrom: null });
+        }),
+    });
     if (this.#isSuperseded) folder.engine.setSuperseded(true);
     return folder;
   }

@@ -21,7 +21,6 @@ import {
   requireDirectory,
   requireWritableDirectory,
 } from '../disk/root.ts';
-import { rulesOf } from '../rules/policy.ts';
 import type { FolderRecord, MoveSource } from '../rules/settings.ts';
 import type { Folder } from './folder.ts';
 import type { Folders } from './folders.ts';
@@ -142,9 +141,7 @@ export class Modes {
       } as const;
       const folder = outer ?? (await this.#place(groupId, group, directory, change));
       const { record, view } = folder;
-      const subdirectories = record.isDeep
-        ? await countSubdirectories(record.path, rulesOf(view.settings, group))
-        : null;
+      const subdirectories = record.isDeep ? await countSubdirectories(record.path, view.rules(group)) : null;
       return { folder, isNew: !outer && (before === null || before.mode === 'receive'), subdirectories };
     });
   }
@@ -230,6 +227,9 @@ export class Modes {
     change: Partial<FolderRecord> & Pick<FolderRecord, 'mode'>,
     moved?: Folder,
   ): Promise<Folder> {
+    if (this.#folders.dataIn(path).includes('')) {
+      throw new MtError('INVALID_ARGUMENT', `${path} holds the daemon's private data`, 'Name another directory.');
+    }
     const there = this.#at(groupId, path);
     this.#requireOwnEvictions({ ...(moved ?? there)?.record, groupId, path, ...change });
     const replaced = moved && there !== moved ? there : undefined;
@@ -294,7 +294,7 @@ export class Modes {
   #around(groupId: string, path: string, group: GroupSettings): Folder | undefined {
     return this.#folders.of(groupId).find(({ record, view }) => {
       const inner = record.isActive && record.mode !== 'receive' ? pathWithin(record.path, path) : null;
-      return inner !== null && rulesOf(view.settings, group).ignoredBy(inner, true) === null;
+      return inner !== null && view.rules(group).ignoredBy(inner, true) === null;
     });
   }
 }

@@ -27,10 +27,17 @@ export async function uploadFile(folders: Folders, uploads: Uploads, request: Up
     const newFile = await publishDirectory(publisher.folder, publisher.row.path, request);
     return { fileName: fileNameOfPath(publisher.row.path) || basename(real), manifest, newFile, version: 1 };
   }
+  const obstacle = publisher && !isDirectory && !publisher.folder.view.failure && obstacleOf(publisher);
+  if (obstacle) throw new MtError('NEEDS_ATTENTION', `${publisher.row.path} cannot be published now`, `${obstacle}.`);
   const fileName = publisher ? fileNameOfPath(publisher.row.path) : basename(request.path).normalize();
   const copies = folders.files.named({ groupId, fileName });
   const own = copies.find(({ folder }) => folder === publisher?.folder) ?? copies[0];
   return await uploads.upload({ ...request, ...(publisher && { fileName }), inFolder: own && versionOf(own) });
+}
+
+/** Before its first scan, a folder may not have opened its root. */
+function obstacleOf({ folder: { view }, row }: { folder: Folder; row: Row }): string | null {
+  return view.fullScanCount > 0 ? view.obstacleToPublishing(row.path) : null;
 }
 
 async function findPublisher(

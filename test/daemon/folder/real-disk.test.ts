@@ -104,10 +104,10 @@ testOrSkip(
     for (const handle of handles) fs.closeSync(handle);
     await once(program, 'spawn');
     disk.rename('d/f', 'moved');
-    const found = ['read', 'moved'].map(disk.openHandles()!);
+    const found = ['read', 'moved'].map((path) => disk.openHandles()!.find(path)?.isWriting);
     program.kill();
     await once(program, 'close');
-    assert.equal([found, disk.openHandles()!('moved')], [['read', 'write'], null]);
+    assert.equal([found, disk.openHandles()!.find('moved')], [[false, true], null]);
   }),
 );
 

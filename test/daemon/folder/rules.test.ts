@@ -4,8 +4,10 @@ import ignore from 'ignore';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { pathProblem } from '../../../codec/group-path.ts';
+import { GITIGNORE_DIRECTIVE } from '../../../codec/tree-rpc.ts';
 import { conflictName, originalOf } from '../../../daemon/folder/core/conflict-name.ts';
 import { isSelected, withDeselected, withSelected } from '../../../daemon/folder/core/selection.ts';
+import { parseGitignore } from '../../../daemon/folder/rules/gitignore.ts';
 import { IgnoreRules, type RuleSources } from '../../../daemon/folder/rules/ignore.ts';
 import { fc } from '../../harness/fast-check.ts';
 
@@ -66,6 +68,48 @@ test("the group's rules override the defaults, and this computer's override the 
   assert.is(ruleFor('build', { group: ['build/'] }), null);
   assert.is(ruleFor('a.log', { group: ['*.log'], local: ['!a.log'] }), null);
   assert.is(ruleFor('A.LOG', { group: ['*.log'] }), null);
+});
+
+test('system files are ignored by default', () => {
+  const paths = [
+    'a/Icon\r',
+    '.fseventsd/',
+    '.Spotlight-V100/Store',
+    '$RECYCLE.BIN/S-1/x',
+    'System Volume Information/',
+    'lost+found/',
+  ];
+  for (const path of paths) assert.is.not(ruleFor(path), null, path);
+  for (const path of ['Icon', 'Icons', 'Icon1/', 'lostfound']) assert.is(ruleFor(path), null, path);
+});
+
+test('a default yields only to its own pattern or a literal name, and `.*` to any ! rule', () => {
+  const junk = ['.DS_Store', 'a/.plan.swp', '~$sheet.xlsx', 'a/._sheet.xlsx', 'a/$RECYCLE.BIN/sheet.xlsx'];
+  for (const group of [['!.*'], ['*', '!*/', '!*.xlsx'], ['!*'], ['!a/**']])
+    for (const path of junk) assert.is.not(ruleFor(path, { group, isTeam: false }), null, `${group} ${path}`);
+  assert.is(ruleFor('a/.env', { group: ['!.*'], isTeam: false }), null);
+  assert.is(ruleFor('.a/sheet.xlsx', { group: ['*', '!*/', '!*.xlsx'], isTeam: false }), null);
+  for (const rule of ['!*.tmp', '!x.tmp', '!/a/x.tmp', '!**/x.tmp', '!a/*.tmp'])
+    assert.is(ruleFor('a/x.tmp', { local: [rule] }), null, rule);
+  assert.is(ruleFor('a/y.tmp', { local: ['!x.tmp'] }), '*.tmp');
+  assert.is(ruleFor('~$x.tmp', { local: ['!*.tmp'] }), '~$*');
+  assert.is(ruleFor('x.tmp', { group: ['!*.tmp'], local: ['x.*'] }), 'x.*');
+});
+
+test(".gitignore files apply as in git, below the group's rules, and include nothing that another rule ignores", () => {
+  const files = new Map([
+    ['', parseGitignore(Buffer.from('\ufeff*.log\r\n# note\r\n/build/\r\n!.env\r\n!*.tmp\r\n'))],
+    ['a', parseGitignore(Buffer.from('\ufeff!keep.log\n/key\n', 'utf16le'))],
+  ]);
+  const under = (group: string[]) => (path: string) => {
+    const rules = new IgnoreRules({ mode: 'two-way', isTeam: false, group, local: [], nested: [], isDeep: true });
+    return rules.ignoredBy(path, false, (directory) => files.get(directory));
+  };
+  const paths = ['a/b/x.log', 'a/keep.log', 'build/x', 'a/build/x', 'a/key', 'key', '.env', 'x.tmp'];
+  const [log, build, key] = ['*.log (.gitignore)', '/build/ (.gitignore)', '/key (a/.gitignore)'];
+  assert.equal(paths.map(under([GITIGNORE_DIRECTIVE])), [log, null, build, null, key, null, '.*', '*.tmp']);
+  assert.equal(paths.map(under([])), [null, null, null, null, null, null, '.*', '*.tmp']);
+  assert.equal(['build/x', 'build/x.log'].map(under([GITIGNORE_DIRECTIVE, '!build/'])), [null, log]);
 });
 
 test('a keeper takes what members shared on purpose, but no hidden path in a subdirectory', () => {

@@ -103,6 +103,11 @@ test('links are followed when it is named, and never again', async ({ dir, root,
     await refused({ path: root, inode: null });
     // Its user moved it and left a link, or somebody else did.
     await DirectoryHandle.again(held).then((again) => again.close());
+    const unproven = await DirectoryHandle.again(held, true).then(
+      (again) => again.close().then(() => 'followed'),
+      () => 'refused',
+    );
+    assert.is(unproven, target === home ? 'refused' : 'followed');
     chmodSync(dir, 0o777);
     await refused(held);
     chmodSync(dir, 0o700);

@@ -2,7 +2,7 @@
 // name that it has not archived, and records the result in the trees.
 
 import { MtError } from '../../../../codec/errors.ts';
-import { parentOf } from '../../../../codec/group-path.ts';
+import { isInsideLink, parentOf } from '../../../../codec/group-path.ts';
 import { hasContent, isIdentical, type Local, lastingMarks, NO_LOCAL, type Row } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
 import { lastName } from '../../core/paths.ts';
@@ -15,6 +15,7 @@ import type { Scanner } from '../scan/scanner.ts';
 import type { Workspace } from '../workspace.ts';
 import type { ExactNames } from './exact-names.ts';
 import type { Fetcher, Staged } from './fetcher.ts';
+import { deleteLitter } from './litter.ts';
 import type { Preconditions } from './preconditions.ts';
 import { moveLocal } from './rebase.ts';
 import type { WriteProtection } from './write-protection.ts';
@@ -76,12 +77,15 @@ export class Executor {
     const { path } = row;
     const remote = staged?.remote ?? row.remote!;
     const before = this.#requireReplaceable(row);
+    if (remote.kind === 'file') this.#requireNoSidecar(row);
     const isUpdate = row.local?.kind === 'file' && remote.kind === 'file';
     if (isUpdate) {
       const executable =
         remote.executable || (remote.mtimeMs === null && (staged!.attributes?.isExecutable ?? before!.executable));
       disk.setAttributes(staged!.diskPath, { mtimeMs: null, executable, mode: before!.mode });
     }
+    if (remote.kind === 'file') disk.inheritOwner(staged!.diskPath, this.#space.diskPath(path));
+    const replacedWhileOpen = (isUpdate && this.#space.inUse.mayBeInEditor(path)) || undefined;
     const expected = staged && this.#statStaged(path, staged);
     if (isUpdate && displace === 'archive') {
       this.#replace(row, staged!);
@@ -95,7 +99,7 @@ export class Executor {
       contents.put(remote.content, staged.manifest, staged.tree);
     }
     const local = this.#describeInstalled(trees.get(path), expected);
-    const marks = { ...lastingMarks(row.marks), spelling: trees.get(path).marks.spelling };
+    const marks = { ...lastingMarks(row.marks), spelling: trees.get(path).marks.spelling, replacedWhileOpen };
     trees.update(path, { base: { local, remote }, local, marks, problem: null, state: 'dirty' });
     this.#onEntryChanged(path);
     if (local.kind === 'bundle') scanner.request(path);
@@ -200,6 +204,11 @@ export class Executor {
     const isOwnName =
       parentOf(from) === parentOf(to) && lastName(source.path).toLowerCase() === lastName(to).toLowerCase();
     if (disk.stat(to) && !isOwnName) throw this.#nameTaken(target.path);
+    if (source.local!.kind === 'file') this.#requireNoSidecar(target);
+    if (source.local!.kind === 'directory' && !this.#mayMoveWhole(source.path, target.path)) {
+      this.#space.trees.update(target.path, { marks: { ...target.marks, unmovable: true } });
+      return;
+    }
     try {
       this.#move(source, target.path, true);
     } catch (error) {
@@ -207,6 +216,16 @@ export class Executor {
       if (errnoOf(error) !== 'EXDEV' && errnoOf(error) !== 'EBUSY') throw error;
       this.#space.trees.update(target.path, { marks: { ...target.marks, unmovable: true } });
     }
+  }
+
+  /** Otherwise its entries move one by one, and a link that would lead out of the folder from the new place stays behind. */
+  #mayMoveWhole(from: string, to: string): boolean {
+    const { trees, inUse } = this.#space;
+    if (inUse.hasOpenDatabaseBelow(from)) return false;
+    if (to.split('/').length >= from.split('/').length) return true;
+    for (const { path, local } of trees.below(from))
+      if (local?.kind === 'link' && !isInsideLink(to + path.slice(from.length), local.content)) return false;
+    return true;
   }
 
   #makeConflictCopy(row: Row, isUnshared: boolean): void {
@@ -226,6 +245,7 @@ export class Executor {
     if (source.local!.kind === 'file') {
       trees.update(path, { local: this.#restamp(path, source.local!) });
     } else {
+      this.#space.exclusions.onMoved(source.path, path);
       disk.unwatch(from, true);
       this.#parts.preconditions.reset();
       this.#parts.scanner.request(path, true);
@@ -248,6 +268,7 @@ export class Executor {
   }
 
   #removeDirectory(path: string, diskPath: string): void {
+    deleteLitter(this.#space, path);
     try {
       this.#space.disk.removeDirectory(diskPath);
     } catch (error) {
@@ -261,6 +282,11 @@ export class Executor {
     const stat = this.#parts.preconditions.require(row);
     if (obstacle) throw new MtError('OVERLOADED', obstacle);
     return stat;
+  }
+
+  #requireNoSidecar({ path }: Row): void {
+    const obstacle = this.#space.inUse.obstacleToArrival(this.#space.diskPath(path));
+    if (obstacle) throw new MtError('OVERLOADED', obstacle);
   }
 
   #onEntryChanged(path: string): void {

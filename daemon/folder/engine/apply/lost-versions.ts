@@ -51,7 +51,12 @@ export async function resolveLost(space: Workspace, rows: readonly Row[]): Promi
       policy.mode === 'two-way' &&
       policy.mayEdit(remote!)
     ) {
-      trees.update(path, { base: baseOfEdit(remote!), problem: null, state: 'dirty' });
+      trees.update(path, {
+        base: baseOfEdit(remote!),
+        marks: { ...marks, replacedWhileOpen: undefined },
+        problem: null,
+        state: 'dirty',
+      });
       hasEdits = true;
     } else {
       trees.update(path, { problem: { code: 'NO_COPY', message, retry: 'source' } });

@@ -1,4 +1,5 @@
 // Collects the reconciler's steps for the group into one commit, and records the trackers' answer in the rows.
+import { MtError } from '../../../../codec/errors.ts';
 import {
   BATCH_ITEMS_MAX,
   COMMIT_BYTES_MAX,
@@ -37,12 +38,16 @@ export class Publisher {
     this.#committer = committer;
   }
 
-  /** Queues a step, or leaves its row for the next commit. @throws StaleScan */
+  /** Queues a step, or leaves its row for the next commit. @throws StaleScan, MtError */
   add(row: Row, step: PublishStep): void {
     const { trees } = this.#space;
     // Such a step changes what other rows mean, so it is committed alone.
     const isAlone = step.op === 'move-aside' || (step.op === 'move' && row.local!.kind === 'directory');
+    // Before the stamp is checked: a transaction that ends in between has changed the stamp, or has left the file as it was hashed.
+    const isFile = step.op === 'put' && row.local!.kind === 'file';
+    const obstacle = isFile && this.#space.inUse.obstacle(this.#space.diskPath(row.path), 'publish');
     this.#preconditions.require(row);
+    if (obstacle) throw new MtError('OVERLOADED', obstacle);
     if (step.op === 'move') this.#preconditions.require(trees.get(step.from));
     const queued = this.#describe(row, step);
     this.#bytes += stepBytes(queued.step);

@@ -53,7 +53,28 @@ export class Archive {
       disk.copy(diskPath, archived);
       disk.unlink(diskPath);
     } else disk.rename(diskPath, archived);
-    this.#add(name, row, fate);
+    this.#add(
+      name,
+      row.local!.kind === 'bundle' ? { ...row, local: this.#unlinkMembers(archived, row.local!) } : row,
+      fate,
+    );
+  }
+
+  /** Replaces the files of an archived bundle that have other names by copies. @returns the bundle with its new stamp. */
+  #unlinkMembers(root: string, bundle: Local): Local {
+    const { disk } = this.#space;
+    const linkedIn = (path: string): string[] => {
+      if (disk.stat(path)?.kind === 'directory') return disk.list(path).flatMap((name) => linkedIn(join(path, name)));
+      return this.#hasOtherNames(path) ? [path] : [];
+    };
+    const linked = linkedIn(root);
+    if (linked.length === 0 || bundleStamp(disk, root) !== bundle.mtime) return bundle;
+    const copy = join(this.#space.stagingDirectory, newName(bundle));
+    for (const path of linked) {
+      disk.copy(path, copy);
+      disk.rename(copy, path);
+    }
+    return { ...bundle, mtime: bundleStamp(disk, root) };
   }
 
   /** Archives the row's file and renames `successor` over it, so that readers always find one of the two. */
@@ -109,6 +130,8 @@ export class Archive {
   sweep(): void {
     const { disk, archived, archiveDirectory, trees, db } = this.#space;
     const { evicting = {} } = db.progress;
+    // An archived file has lost the protection of its directory. Earlier releases left the archive open.
+    disk.makePrivate(archiveDirectory);
     for (const name of disk.list(archiveDirectory)) {
       const hash = NAME.exec(name)?.[1];
       const stat = hash && !archived.get(name) ? disk.stat(this.diskPathOf({ name })) : null;
@@ -221,6 +244,7 @@ export class Archive {
     disk.rename(this.diskPathOf(file), space.diskPath(path));
     space.relyOn(space.diskPath(path));
     space.archived.delete(file);
+    if (space.policy.ignoredBy(file.path, file.local.kind === 'bundle')) space.exclusions.onMoved(file.path, path);
     trees.update(path, { local: NO_LOCAL, state: 'dirty' });
     this.#scanner.request(path, true);
     this.returned.add(path);

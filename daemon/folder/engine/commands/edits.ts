@@ -10,10 +10,11 @@ import { isBelow, parentOf, pathProblem } from '../../../../codec/group-path.ts'
 import { printable } from '../../../../codec/ids.ts';
 import { fileError, isErrno } from '../../../system/disk-error.ts';
 import { originalOf } from '../../core/conflict-name.ts';
-import { hasContent, isSame, type Row } from '../../core/entries.ts';
+import { hasContent, isLitter, isSame, type Row } from '../../core/entries.ts';
 import { join, lastName } from '../../core/paths.ts';
 import { errnoOf, StaleScan } from '../../ports/disk.ts';
 import { PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
+import { deleteLitter } from '../apply/litter.ts';
 import type { Parts } from '../parts.ts';
 import type { Turns } from '../turns.ts';
 
@@ -108,6 +109,7 @@ export class Edits {
         const { local, remote, state } = row;
         const isSynced = local && state !== 'ignored' && (hasContent(local) || local.kind === 'link');
         if (local?.kind === 'directory') removeIfEmpty(parts, row.path);
+        else if (isLitter(row)) continue;
         else if (state === 'ignored' || (local && !isSynced && local.kind !== 'unsettled')) outcome.kept++;
         else if (hasContent(remote) && (!local || !policy.mayRemove(remote!))) outcome.others.push(row.path);
         else if (isSynced) discard(parts, row);
@@ -187,6 +189,7 @@ function discard({ space, preconditions, archive }: Parts, row: Row): void {
 }
 
 function removeIfEmpty({ space }: Parts, path: string): void {
+  deleteLitter(space, path);
   try {
     space.disk.removeDirectory(space.diskPath(path));
   } catch (error) {

@@ -13,7 +13,7 @@ import { assumedRemote, IMPORTED, isSame, type Local, type Marks, NO_LOCAL, stop
 import { lastName } from '../../core/paths.ts';
 import { diskPathWithin } from '../../disk/root.ts';
 import { RootChanged } from '../../ports/disk.ts';
-import type { IgnoreRules } from '../../rules/ignore.ts';
+import type { Rules } from '../../rules/ignore.ts';
 import type { StoppedFile } from '../../rules/settings.ts';
 import type { Loop } from '../loop.ts';
 import type { Parts } from '../parts.ts';
@@ -26,7 +26,7 @@ const PAGE_SHARES = 1_000;
 type Single = ShareRecord | EarlierCopy;
 
 interface ImportParts extends Parts {
-  readonly rules: IgnoreRules;
+  readonly rules: Rules;
   readonly shares: Shares;
 }
 

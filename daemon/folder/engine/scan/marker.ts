@@ -39,6 +39,7 @@ export class Marker {
 
   async create(generation: number): Promise<void> {
     for (const directory of this.#directories) makeDirectoryOnce(this.#disk, directory);
+    this.#disk.makePrivate(this.#directories.at(-1)!);
     await this.#write(generation);
     await this.#disk.flush([], ['', ...this.#directories]);
   }

@@ -3,18 +3,21 @@
 import { isMtError } from '../../../../codec/errors.ts';
 import { isInsideLink, pathProblem } from '../../../../codec/group-path.ts';
 import { FILE_SIZE_MAX } from '../../../pieces/geometry.ts';
+import { dataFiles } from '../../../process/paths.ts';
 import { isErrno } from '../../../system/disk-error.ts';
-import { isSame, type Local, NO_LOCAL, type Row } from '../../core/entries.ts';
+import { isSame, LITTER, type Local, NO_LOCAL, type Row } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
 import { lastName } from '../../core/paths.ts';
 import { directoryEntry, errnoOf, fileEntry, hasStamp, linkEntry, type Stat } from '../../ports/disk.ts';
-import { PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
+import { isLitterRule, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import type { Workspace } from '../workspace.ts';
 import { bundleStamp } from './bundle-stamp.ts';
 import type { Debounce } from './debounce.ts';
 import type { Hasher } from './hasher.ts';
 import { confirmImported } from './imported.ts';
 import { isSameTarget } from './names.ts';
+
+const DATA_FILES = [dataFiles('').identity, dataFiles('').store];
 
 export interface ObserverParts {
   readonly space: Workspace;
@@ -52,10 +55,17 @@ export function observe(parts: ObserverParts, row: Row, diskPath: string): Local
 }
 
 function describe(parts: ObserverParts, row: Row, diskPath: string, stat: Stat): Local {
-  const { disk, policy } = parts.space;
+  const { disk, policy, exclusions } = parts.space;
   const { path } = row;
   const rule = policy.ignoredBy(path, stat.kind === 'directory');
-  if (rule && !mayBeUnchanged(row, stat)) return { ...NO_LOCAL, kind: 'ignored', note: rule };
+  if (rule) exclusions.onIgnored(path, stat.kind === 'directory', hasStamp(row.base?.local, stat));
+  if (rule && !mayBeUnchanged(row, stat))
+    return {
+      ...NO_LOCAL,
+      kind: 'ignored',
+      note: rule,
+      content: stat.kind === 'file' && isLitterRule(rule) ? LITTER : '',
+    };
   if (hasStamp(row.local, stat)) return row.local!;
   const imported = confirmImported(parts.space, row.local, diskPath, stat);
   if (imported) return imported;
@@ -69,6 +79,8 @@ function describe(parts: ObserverParts, row: Row, diskPath: string, stat: Stat):
   const known = [row.remote, row.base?.local].find((one) => one?.kind === 'link' && isSameTarget(one.content, spelled));
   const target = known?.content ?? spelled;
   const isInside = isInsideLink(path, target);
+  if (isInside && !row.base && exclusions.retainsLink(path, target))
+    return { ...NO_LOCAL, kind: 'ignored', note: MESSAGES.outsideLinkRule };
   return isInside ? linkEntry(stat, target) : { ...NO_LOCAL, kind: 'special', note: MESSAGES.outsideLinkRule };
 }
 
@@ -115,6 +127,10 @@ function describeDirectory({ space }: ObserverParts, row: Row, diskPath: string,
   // It holds the files of a folder that was ended, or that another daemon syncs.
   if (disk.stat(`${diskPath}/${PRIVATE_DIRECTORY}`))
     return { ...NO_LOCAL, kind: 'ignored', note: MESSAGES.otherFolderRule };
+  // It is a daemon's data directory under a name that the rules do not know: a bind mount, or another daemon's.
+  if (DATA_FILES.every((name) => disk.stat(`${diskPath}/${name}`)))
+    return { ...NO_LOCAL, kind: 'ignored', note: MESSAGES.dataRule };
+  if (row.local?.inode !== stat.inode) space.exclusions.onDirectoryFound(row, directoryEntry(stat, ''));
   const moved = row.base || row.local ? [] : trees.withInode(stat.inode);
   const bundle = [row.local, ...[row, ...moved].map(({ base }) => base?.local)].find(
     (local) => local?.kind === 'bundle',

@@ -6,6 +6,7 @@ import { isIdentical, isSame, type Local, type Marks, NO_LOCAL, type Row } from 
 import { join, lastName } from '../../core/paths.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
 import { errnoOf } from '../../ports/disk.ts';
+import { GITIGNORE } from '../../rules/gitignore.ts';
 import type { Workspace } from '../workspace.ts';
 import type { Bundles } from './bundles.ts';
 import { Debounce } from './debounce.ts';
@@ -53,6 +54,7 @@ export class Scanner {
   /** @returns whether it scanned the whole folder. */
   async scan(): Promise<boolean> {
     for (const path of this.debounce.due()) this.request(path);
+    this.#readGitignores();
     const requests = this.#requests;
     this.#requests = new Map();
     this.#checkpointAt = this.#space.trees.changeCount + CHANGES_PER_CHECKPOINT;
@@ -65,6 +67,18 @@ export class Scanner {
       return requests.has('');
     } finally {
       this.#listings.clear();
+    }
+  }
+
+  /** Before any other path, which their rules may cover. */
+  #readGitignores(): void {
+    const { exclusions, trees } = this.#space;
+    for (const path of [...exclusions.gitignores.debounce.due(), ...this.#requests.keys()]) {
+      const directory = lastName(path) === GITIGNORE ? parentOf(path) : null;
+      if (directory === null) continue;
+      const isScanned = directory === '' || trees.get(directory).local?.kind === 'directory';
+      const isKnown = exclusions.gitignores.current(directory) !== undefined;
+      if ((isScanned || isKnown) && exclusions.refresh(directory)) this.request(directory, true);
     }
   }
 
@@ -124,6 +138,7 @@ export class Scanner {
     const { trees, clock } = this.#space;
     const known = new Map(trees.children(path).map((row) => [lastName(row.path), row]));
     const directories: string[] = [];
+    this.#space.exclusions.refresh(path);
     for (const [name, spelling] of resolveNames(names)) {
       const row = known.get(name) ?? trees.absent(join(path, name));
       known.delete(name);
@@ -148,6 +163,7 @@ export class Scanner {
       this.debounce.forget(row.path);
     }
     this.#store(row, local, spelling);
+    if ((local ?? row.local)?.kind === 'ignored') space.inUse.onIgnoredSeen(row.path, local !== null);
     return local?.kind === 'directory' && (isDeep || !isIdentical(row.local, local));
   }
 

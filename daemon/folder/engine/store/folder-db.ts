@@ -100,6 +100,8 @@ export interface Progress {
   isGuarded?: boolean;
   /** Unix ms: since when the guard has stopped publishing. */
   heldAtMs?: number;
+  /** The `!` rules that were last in force, without the `!`. */
+  negations?: string[];
   scrub?: ScrubCursor;
   /** The group's locks, by entry id. */
   locks?: Record<number, { readonly path: string; readonly holder: string }>;

@@ -95,6 +95,13 @@ const VERSION_2 = `
   CREATE INDEX recent_additions_by_content ON recent_additions (content, spent_on);
   CREATE INDEX recent_additions_by_age ON recent_additions (at);
 
+  CREATE TABLE path_records (
+    kind  TEXT NOT NULL, -- which of the maps in engine/exclusions/
+    path  TEXT NOT NULL,
+    value TEXT NOT NULL, -- JSON
+    PRIMARY KEY (kind, path)
+  ) STRICT;
+
   ALTER TABLE manifests ADD COLUMN members TEXT; -- of a bundle in a two-way folder: JSON, the hash of each of its files
 
   ALTER TABLE archive ADD COLUMN orphan INTEGER; -- 1: the trackers cannot restore it

@@ -1,0 +1,254 @@
+// What this folder ignores, and that it stays ignored. Rules match paths, so a rename or another member's change of a .gitignore can leave
+// an ignored entry without a rule. Until the next scan has finished, a path is therefore also judged as it was before. Each entry that
+// only this catches is retained: it is stored with its old rule, which holds until a person says otherwise.
+
+import type { IgnoreRule } from '../../../../codec/folder-api.ts';
+import { isBelow, isInsideLink, parentOf } from '../../../../codec/group-path.ts';
+import { isSame, isSameFile, type Local, type Row } from '../../core/entries.ts';
+import { MESSAGES } from '../../core/messages.ts';
+import { join, lastName } from '../../core/paths.ts';
+import { GITIGNORE, type GitignoreLookup, listGitignore } from '../../rules/gitignore.ts';
+import type { IgnoreRules, Rules } from '../../rules/ignore.ts';
+import { firstOfLevels, Matcher } from '../../rules/matcher.ts';
+import type { FolderContext } from '../folder-context.ts';
+import { PathRecords } from '../store/path-records.ts';
+import { GitignoreFiles } from './gitignore-files.ts';
+
+interface Retained {
+  readonly rule: string;
+  /** The path that the rule matched. */
+  readonly origin: string;
+  readonly isDirectory: boolean;
+  /** `uncovered`: by a .gitignore that another member has changed since, so it waits for `mt sync --confirm`. */
+  readonly cause: 'rules' | 'gitignore' | 'uncovered' | 'link';
+}
+
+interface Move {
+  readonly from: string;
+  /** A later move may start below the destination of an earlier one. */
+  readonly order: number;
+}
+
+export class Exclusions {
+  readonly gitignores: GitignoreFiles;
+  readonly #space: FolderContext;
+  readonly #retained: PathRecords<Retained>;
+  /** By destination, the renames below which a scan has not finished. */
+  readonly #moves: PathRecords<readonly Move[]>;
+  /** Set before the first scan. */
+  #rules!: IgnoreRules;
+  #lastOrder = 0;
+  /** A row may rest as ignored because of a former path or pattern. */
+  #hasInherited = false;
+
+  constructor(space: FolderContext) {
+    this.#space = space;
+    this.gitignores = new GitignoreFiles(space);
+    this.#retained = new PathRecords(space.db, 'retained');
+    this.#moves = new PathRecords(space.db, 'move');
+    for (const moves of this.#moves.all.values()) this.#lastOrder = Math.max(this.#lastOrder, moves.at(-1)!.order);
+  }
+
+  /** These rules, with the folder's .gitignore files and what it has retained. */
+  over(rules: IgnoreRules): Rules {
+    const { gitignores } = this;
+    return {
+      usesGitignore: rules.usesGitignore,
+      get rules() {
+        const files = rules.usesGitignore ? [...gitignores.records.all].sort(([a], [b]) => (a < b ? -1 : 1)) : [];
+        const isBuiltIn = ({ source }: IgnoreRule): boolean => source === 'fixed' || source === 'default';
+        const listed = files.flatMap(([directory, { patterns }]) => listGitignore(directory, patterns));
+        return [...rules.rules.filter(isBuiltIn), ...listed, ...rules.rules.filter((rule) => !isBuiltIn(rule))];
+      },
+      ignoredBy: (path, isDirectory) =>
+        rules.ignoredBy(path, isDirectory, gitignores.current) ??
+        (this.#retainedAt(path) ?? this.#inherited(rules, path, isDirectory))?.rule ??
+        (gitignores.hasChanges ? rules.ignoredBy(path, isDirectory, gitignores.beforeAll) : null),
+    };
+  }
+
+  /** Only people change these rules. That releases an entry whose rule has gone, or that a new `!` rule matches. */
+  adopt(rules: IgnoreRules): Rules {
+    const { progress } = this.#space.db;
+    const negations = rules.rules.flatMap(({ pattern, source }) =>
+      source !== 'default' && pattern.startsWith('!') ? pattern.slice(1) : [],
+    );
+    const added = new Matcher(negations.filter((pattern) => !progress.negations?.includes(pattern)));
+    progress.negations = negations;
+    this.#rules = rules;
+    if (!rules.usesGitignore) this.gitignores.clear();
+    this.#retained.deleteIf(({ cause, origin, isDirectory }, path) => {
+      if (added.judge(path, isDirectory)) return true;
+      return cause === 'rules'
+        ? rules.ignoredBy(origin, isDirectory) === null
+        : cause !== 'link' && !rules.usesGitignore;
+    });
+    return this.over(rules);
+  }
+
+  /** An entry was renamed on the disk. The caller has everything at and below `to` scanned. */
+  onMoved(from: string, to: string): void {
+    this.#moves.set(to, [...(this.#moves.all.get(to) ?? []), { from, order: ++this.#lastOrder }]);
+  }
+
+  /** The scanner has found a directory that the row did not have. The user may have renamed it, or a run that crashed. */
+  onDirectoryFound({ path, remote }: Row, found: Local): void {
+    const { trees, policy } = this.#space;
+    const isIt = (local: Local | null | undefined): boolean => local?.kind === 'directory' && isSameFile(local, found);
+    const sources = [
+      ...trees.withInode(found.inode).filter(({ base, local }) => isIt(base?.local) || isIt(local)),
+      ...(remote?.kind === 'directory' ? trees.withBaseId(remote.id) : []),
+    ];
+    for (const { path: from } of sources) {
+      const isKnown = from === path || this.#formerPaths(path).some((former) => former.from === from);
+      // Whoever renames an ignored directory itself means to sync it.
+      if (!isKnown && policy.ignoredBy(from, true) === null) this.onMoved(from, path);
+    }
+  }
+
+  /** The scanner has found an ignored entry. @param isSynced the group has it as it is. */
+  onIgnored(path: string, isDirectory: boolean, isSynced: boolean): void {
+    const retained = this.#retained.all.get(path);
+    const inherited = this.#inherited(this.#rules, path, isDirectory);
+    if (retained?.cause !== 'uncovered' && (retained || !inherited)) return;
+    const rule = this.#rules.ignoredBy(path, isDirectory, this.gitignores.current);
+    if (retained || !inherited) {
+      if (rule) this.#retained.delete(path);
+      return;
+    }
+    const isCovered = rule !== null && (rule === inherited.rule || inherited.cause !== 'rules');
+    if (isCovered || this.#retainedAt(path) || (isSynced && inherited.cause === 'uncovered')) return;
+    this.#retained.set(path, inherited);
+  }
+
+  /** Whether a link led out of the folder before its directory was moved. It is retained then. */
+  retainsLink(path: string, target: string): boolean {
+    const origin = this.#formerPaths(path).find(({ from }) => !isInsideLink(from, target))?.from;
+    if (origin === undefined) return false;
+    this.#retained.set(path, { rule: MESSAGES.outsideLinkRule, origin, isDirectory: false, cause: 'link' });
+    return true;
+  }
+
+  /** Reads the directory's .gitignore if it counts and has changed. @returns whether everything below must be scanned again. */
+  refresh(directory: string): boolean {
+    const { gitignores } = this;
+    if (!this.#rules.usesGitignore) return false;
+    const release = (): void =>
+      this.#retained.deleteIf(
+        ({ cause, origin, isDirectory }) =>
+          cause === 'gitignore' &&
+          this.#rules.ignoredBy(origin, isDirectory, gitignores.beforeAll) !== null &&
+          this.#rules.ignoredBy(origin, isDirectory, gitignores.current) === null,
+      );
+    const isChanged = gitignores.refresh(directory, release);
+    if (isChanged) this.#hasInherited = true;
+    return isChanged;
+  }
+
+  /** Whether the group has a .gitignore above this path that is still to be fetched. A new entry is not published before that. */
+  awaitsGitignore(path: string): boolean {
+    const { trees, hasMarker } = this.#space;
+    if (!this.#rules.usesGitignore || !hasMarker || lastName(path) === GITIGNORE) return false;
+    return directoriesAbove(path).some((directory) => {
+      const { base, local, remote, state } = trees.get(join(directory, GITIGNORE));
+      if (remote?.kind !== 'file' || state === 'ignored' || isSame(local, remote)) return false;
+      return !isSame(remote, base?.remote) && (!local || state !== 'problem');
+    });
+  }
+
+  /** @returns the directories above a path whose .gitignore has changed since the scan. */
+  refreshAbove(path: string): string[] {
+    return this.#rules.usesGitignore ? directoriesAbove(path).filter((directory) => this.refresh(directory)) : [];
+  }
+
+  /** Every requested scan has finished. @param isFull one of the whole folder. */
+  onScanned(isFull: boolean): void {
+    const { trees, isActive } = this.#space;
+    // An ended folder does not look at ignored entries.
+    if (!isActive) return;
+    const sources = new Set([...this.#moves.all.values()].flatMap((moves) => moves.map(({ from }) => from)));
+    const hasMoved = (path: string): boolean =>
+      firstOfLevels(path, false, (level) => sources.has(level) || null) === true;
+    this.#moves.deleteIf(() => true);
+    const hasDropped = this.gitignores.dropChangesOfOthers();
+    for (const root of isFull ? [''] : sources) this.gitignores.prune(root);
+    // An entry that is only missing stays retained, because editors save by deleting and renaming.
+    if (isFull || sources.size > 0)
+      this.#retained.deleteIf((_, path) => (hasMoved(path) && !trees.get(path).local) || this.#isGone(parentOf(path)));
+    if (this.#hasInherited || hasDropped) trees.wake(['ignored']);
+    this.#hasInherited = false;
+  }
+
+  /** The entries that wait for `mt sync --confirm`. */
+  *uncovered(): Generator<{ path: string; rule: string }> {
+    if (this.#space.record.mode === 'receive') return;
+    for (const [path, { cause, rule }] of this.#retained.all)
+      if (cause === 'uncovered' && this.#space.trees.get(path).local) yield { path, rule };
+  }
+
+  /** Lets those entries sync. @returns their paths, which must be scanned again. */
+  confirm(): string[] {
+    const paths = [...this.uncovered()].map(({ path }) => path);
+    this.#retained.deleteIf(({ cause }) => cause === 'uncovered');
+    this.#space.trees.wake(['ignored']);
+    return paths;
+  }
+
+  onRollback(): void {
+    for (const records of [this.gitignores, this.#retained, this.#moves]) records.reload();
+  }
+
+  #isGone(directory: string): boolean {
+    const { base, local, remote } = this.#space.trees.get(directory);
+    return directory !== '' && !base && !local && !remote && !this.#space.policy.ignoredBy(directory, true);
+  }
+
+  #retainedAt(path: string): Retained | null {
+    const { all } = this.#retained;
+    return all.size === 0 ? null : firstOfLevels(path, false, (level) => all.get(level) ?? null);
+  }
+
+  /** How the path was ignored before the changes that have not been scanned. @param before only moves of a lower order count. */
+  #inherited(
+    rules: IgnoreRules,
+    path: string,
+    isDirectory: boolean,
+    before = Number.POSITIVE_INFINITY,
+  ): Retained | null {
+    const { gitignores } = this;
+    for (const { from: origin, root, order } of this.#formerPaths(path, before)) {
+      const rule = rules.ignoredBy(origin, isDirectory, gitignores.current);
+      const found = rule
+        ? { rule, origin, isDirectory, cause: this.#causeOf(rules, origin, isDirectory, root) }
+        : (this.#retainedAt(origin) ?? this.#inherited(rules, origin, isDirectory, order));
+      this.#hasInherited ||= found !== null;
+      if (found) return found;
+    }
+    const rule = gitignores.hasChanges ? rules.ignoredBy(path, isDirectory, gitignores.beforeOthers) : null;
+    return rule === null ? null : { rule, origin: path, isDirectory, cause: 'uncovered' };
+  }
+
+  /** A .gitignore inside the moved directory `root` has moved along, so it stops covering a path only if it was changed too. */
+  #causeOf(rules: IgnoreRules, origin: string, isDirectory: boolean, root: string): Retained['cause'] {
+    if (rules.ignoredBy(origin, isDirectory)) return 'rules';
+    const outer: GitignoreLookup = (directory) =>
+      isBelow(root, directory) ? this.gitignores.current(directory) : undefined;
+    return rules.ignoredBy(origin, isDirectory, outer) ? 'gitignore' : 'uncovered';
+  }
+
+  /** Where the path was before each move of it or of an ancestor. */
+  #formerPaths(path: string, before = Number.POSITIVE_INFINITY): (Move & { readonly root: string })[] {
+    const { all } = this.#moves;
+    if (all.size === 0) return [];
+    return [...directoriesAbove(path), path].flatMap((level) =>
+      (all.get(level) ?? [])
+        .filter(({ order }) => order < before)
+        .map(({ from, order }) => ({ from: from + path.slice(level.length), root: from, order })),
+    );
+  }
+}
+
+/** Innermost first, with the root. */
+function directoriesAbove(path: string): string[] {
+  return path === '' ? [] : [parentOf(path), ...directoriesAbove(parentOf(path))];
+}

@@ -1,0 +1,43 @@
+// A small map from paths to JSON values. It is held in memory, and written through to the folder's open transaction.
+import type { FolderDb } from './folder-db.ts';
+
+export class PathRecords<T> {
+  readonly #db: FolderDb;
+  readonly #kind: string;
+  #values = new Map<string, T>();
+
+  constructor(db: FolderDb, kind: string) {
+    this.#db = db;
+    this.#kind = kind;
+    this.reload();
+  }
+
+  get all(): ReadonlyMap<string, T> {
+    return this.#values;
+  }
+
+  set(path: string, value: T): void {
+    this.#db.begin();
+    this.#db.sql
+      .prepare('INSERT OR REPLACE INTO path_records VALUES (?, ?, ?)')
+      .run(this.#kind, path, JSON.stringify(value));
+    this.#values.set(path, value);
+  }
+
+  delete(path: string): void {
+    if (!this.#values.delete(path)) return;
+    this.#db.begin();
+    this.#db.sql.prepare('DELETE FROM path_records WHERE kind = ? AND path = ?').run(this.#kind, path);
+  }
+
+  deleteIf(isMeant: (value: T, path: string) => boolean): void {
+    for (const [path, value] of this.#values) if (isMeant(value, path)) this.delete(path);
+  }
+
+  /** After a rollback. */
+  reload(): void {
+    const query = this.#db.sql.prepare('SELECT path, value FROM path_records WHERE kind = ?').raw();
+    const rows = query.all(this.#kind) as [string, string][];
+    this.#values = new Map(rows.map(([path, value]) => [path, JSON.parse(value) as T]));
+  }
+}

@@ -1,0 +1,65 @@
+// One list of patterns in .gitignore syntax. It judges only a path's last level, so that the caller can combine several lists level by
+// level: one list may ignore a directory that another one includes again.
+import ignore, { type Ignore } from 'ignore';
+
+/** The library caches every path that it has seen. */
+const CACHED_PATHS_MAX = 10_000;
+
+/** The pattern that ignores the path. false: a `!` pattern includes it. null: no pattern matches. */
+export type Verdict = string | false | null;
+
+export class Matcher {
+  readonly #patterns: readonly string[];
+  /** By the number of a path's ancestors. */
+  readonly #byDepth = new Map<number, Ignore>();
+  #compiled: Ignore | null = null;
+  #cachedCount = 0;
+
+  constructor(patterns: readonly string[]) {
+    this.#patterns = patterns;
+  }
+
+  judge(path: string, isDirectory: boolean): Verdict {
+    if (this.#patterns.length === 0) return null;
+    if (++this.#cachedCount % CACHED_PATHS_MAX === 0) this.#byDepth.clear();
+    const { ignored, unignored, rule } = this.#at(path.split('/').length - 1).test(isDirectory ? `${path}/` : path);
+    return ignored ? (rule?.pattern ?? '*') : unignored ? false : null;
+  }
+
+  /** The library gives a path the verdict of an ignored ancestor, so all ancestors are included first. */
+  #at(depth: number): Ignore {
+    let matcher = this.#byDepth.get(depth);
+    if (!matcher) {
+      this.#compiled ??= empty().add(this.#patterns);
+      const ancestors = Array.from({ length: depth }, (_, index) => `!/${'*/'.repeat(index + 1)}`);
+      matcher = empty().add(this.#compiled).add(ancestors);
+      this.#byDepth.set(depth, matcher);
+    }
+    return matcher;
+  }
+}
+
+/** Tests paths and their ancestors against one pattern alone. */
+export function patternMatcher(pattern: string): (path: string, isDirectory: boolean) => boolean {
+  const matcher = new Matcher([pattern]);
+  return (path, isDirectory) =>
+    firstOfLevels(path, isDirectory, (...level) => matcher.judge(...level) || null) !== null;
+}
+
+/** The first result for the path's ancestors, outermost first, and then for the path. */
+export function firstOfLevels<T>(
+  path: string,
+  isDirectory: boolean,
+  find: (level: string, isDirectory: boolean) => T | null,
+): T | null {
+  for (let end = path.indexOf('/'); end >= 0; end = path.indexOf('/', end + 1)) {
+    const found = find(path.slice(0, end), true);
+    if (found !== null) return found;
+  }
+  return find(path, isDirectory);
+}
+
+function empty(): Ignore {
+  // A name such as `...` looks like a relative path to the library's own check.
+  return ignore({ ignorecase: false, allowRelativePaths: true });
+}

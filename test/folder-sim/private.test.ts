@@ -1,0 +1,349 @@
+// Scripted cases of the real engine in the simulated world: what was ignored stays ignored, and what is in use is left alone.
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { GITIGNORE_DIRECTIVE } from '../../codec/tree-rpc.ts';
+import { LITTER_TEXT } from './ledger.ts';
+import { type Desk, type Script, scripted } from './script.ts';
+
+const test = suite('private files in the simulator');
+
+/** Also makes the directories. A text that begins with `-> ` makes a link. */
+function put(desk: Desk, content: Record<string, string>): void {
+  const { fs } = desk.computer;
+  for (const [path, text] of Object.entries(content)) {
+    for (const { index } of path.matchAll(/\//g))
+      if (!fs.find(path.slice(0, index))) fs.add(path.slice(0, index), fs.newNode('directory', ''));
+    if (text.startsWith('-> ')) fs.add(path, fs.newNode('link', text.slice(3)));
+    else desk.write({ [path]: text });
+  }
+}
+
+function play(name: string, content: Record<string, string>, body: (script: Script) => Promise<void>): void {
+  const start = async (script: Script) => {
+    put(script.ann, content);
+    await script.sim.rest();
+    await body(script);
+  };
+  test(name, scripted({}, start));
+}
+
+const published = ({ sim }: Script) =>
+  sim.trackers
+    .tree()
+    .flatMap(({ path, kind }) => (kind === 'directory' ? [] : path))
+    .sort();
+const ignored = ({ computer }: Desk) =>
+  computer
+    .engine!.view.ignoredPaths()
+    .map(({ path, rule }) => `${path}: ${rule}`)
+    .sort();
+const troubles = (desk: Desk) => desk.status().troubles.map(({ file }) => file);
+const texts = (desk: Desk) => Object.values(desk.content()).filter(Boolean).sort();
+
+/** Bob has `site/sub/.env`, which a rule ignores. */
+async function withSecret({ sim, bob }: Script, source: 'local' | 'group', ...rules: string[]): Promise<void> {
+  if (source === 'local') await bob.configure({ localRules: rules });
+  else sim.trackers.setRules(rules, []);
+  await sim.rest();
+  put(bob, { 'site/sub/.env': 'secret' });
+  await sim.rest();
+}
+
+const SITE = { 'site/sub/page': 'page' };
+const RULE = 'site/sub/.env';
+
+for (const source of ['local', 'group'] as const) {
+  play(`a ${source} rule follows renames, saves and restarts, until it is removed`, SITE, async (script) => {
+    const { sim, ann, bob } = script;
+    await withSecret(script, source, RULE, '!web/**');
+    ann.computer.fs.rename('site', 'web');
+    await sim.rest();
+    assert.equal(ignored(bob), [`web/sub/.env: ${RULE}`]);
+    bob.computer.fs.remove('web/sub/.env');
+    await sim.rest();
+    put(bob, { 'web/sub/.env': 'saved anew' });
+    bob.computer.kill();
+    ann.computer.fs.rename('web/sub', 'top');
+    await sim.rest();
+    bob.computer.start();
+    await sim.rest();
+    assert.equal([published(script), ignored(bob)], [['top/page'], [`top/.env: ${RULE}`]]);
+    assert.is(bob.status().status, 'up_to_date');
+    if (source === 'local') await bob.configure({ localRules: [] });
+    else sim.trackers.setRules([], [RULE]);
+    await sim.rest();
+    assert.equal(published(script), ['top/.env', 'top/page']);
+  });
+}
+
+for (const diesIn of [1, 2, 3]) {
+  play(`it stays ignored if the daemon dies at step ${diesIn} of the rename`, SITE, async (script) => {
+    const { sim, ann, bob } = script;
+    await withSecret(script, 'local', RULE);
+    bob.computer.diesIn = diesIn;
+    ann.computer.fs.rename('site', 'web');
+    await sim.rest();
+    bob.computer.kill();
+    bob.computer.start();
+    await sim.rest();
+    assert.equal([published(script), ignored(bob)], [['web/sub/page'], [`web/sub/.env: ${RULE}`]]);
+  });
+}
+
+play("it stays ignored after the user's own rename of its directory, until a ! rule names it", SITE, async (script) => {
+  const { sim, bob } = script;
+  await withSecret(script, 'group', RULE);
+  bob.computer.fs.rename('site', 'web');
+  await sim.rest();
+  assert.equal(published(script), ['web/sub/page']);
+  await bob.configure({ localRules: ['!*/'] });
+  assert.equal(published(script), ['web/sub/page']);
+  await bob.configure({ localRules: ['!web/sub/.env'] });
+  assert.equal(published(script), ['web/sub/.env', 'web/sub/page']);
+});
+
+play('it stays ignored whatever takes the name of its directory', SITE, async (script) => {
+  const { sim, ann, bob } = script;
+  await withSecret(script, 'local', RULE);
+  bob.computer.kill();
+  ann.computer.fs.rename('site', 'old');
+  await sim.rest();
+  put(ann, { 'site/sub/new': 'new' });
+  await sim.rest();
+  bob.computer.start();
+  await sim.rest();
+  assert.equal(published(script), ['old/sub/page', 'site/sub/new']);
+  assert.ok(texts(bob).includes('secret'));
+});
+
+play('renaming the ignored entry itself publishes it', SITE, async (script) => {
+  await withSecret(script, 'local', RULE);
+  script.bob.computer.fs.rename(RULE, 'site/sub/example');
+  await script.sim.rest();
+  assert.equal(published(script), ['site/sub/example', 'site/sub/page']);
+});
+
+play('a link that leaves the folder is not published after a move to a deeper place', SITE, async (script) => {
+  const { sim, ann, bob } = script;
+  put(bob, { 'site/out': '-> ../../private' });
+  put(ann, { 'a/f': 'f' });
+  await sim.rest();
+  ann.computer.fs.rename('site', 'a/site');
+  await sim.rest();
+  assert.equal(published(script), ['a/f', 'a/site/sub/page']);
+});
+
+play('a move takes no link out of the folder', { 'a/b/c/link': '-> ../../../x', 'a/b/c/f': 'f' }, async (script) => {
+  const { sim, ann, bob } = script;
+  bob.computer.kill();
+  ann.computer.fs.remove('a/b/c/link');
+  await sim.rest();
+  ann.computer.fs.rename('a/b/c', 'c');
+  await sim.rest();
+  bob.computer.start();
+  await sim.rest();
+  assert.equal(bob.content(), ann.content());
+});
+
+const CHANGES: Record<string, (ann: Desk) => void> = {
+  deletes: ({ computer: { fs } }) => {
+    fs.remove('d/f');
+    fs.remove('d');
+  },
+  'replaces by a file': (ann) => {
+    CHANGES.deletes!(ann);
+    ann.write({ d: 'file' });
+  },
+  'renames over': (ann) => {
+    CHANGES.deletes!(ann);
+    ann.computer.fs.rename('e', 'd');
+  },
+};
+for (const [what, change] of Object.entries(CHANGES)) {
+  play(`litter keeps no directory alive that another member ${what}`, { 'd/f': 'f', 'e/g': 'g' }, async (script) => {
+    const { sim, ann, bob } = script;
+    put(bob, { 'd/.DS_Store': LITTER_TEXT, 'd/Icon\r': LITTER_TEXT, 'e/Thumbs.db': LITTER_TEXT });
+    await sim.rest();
+    change(ann);
+    await sim.rest();
+    const kept = Object.entries(bob.content()).filter(([, text]) => text !== LITTER_TEXT);
+    assert.equal(Object.fromEntries(kept), ann.content());
+  });
+}
+
+play('litter stays beside another ignored file', { 'd/f': 'f' }, async ({ sim, ann, bob }) => {
+  put(bob, { 'd/.DS_Store': LITTER_TEXT, 'd/draft.tmp': 'draft', 'd/._dir/x': 'x' });
+  await sim.rest();
+  CHANGES.deletes!(ann);
+  await sim.rest();
+  assert.equal(texts(bob), ['draft', LITTER_TEXT, 'x']);
+});
+
+/** Bob has two entries that `p/.gitignore` covers. */
+function playGitignore(name: string, body: (script: Script) => Promise<void>): void {
+  play(name, { 'p/.gitignore': '*.key\nbuild/\n', 'p/src/main': 'main' }, async (script) => {
+    script.sim.trackers.setRules([GITIGNORE_DIRECTIVE], []);
+    await script.sim.rest();
+    put(script.bob, { 'p/src/my.key': 'secret', 'p/build/out': 'out' });
+    await script.sim.rest();
+    assert.equal(ignored(script.bob), ['p/build: build/ (p/.gitignore)', 'p/src/my.key: *.key (p/.gitignore)']);
+    await body(script);
+  });
+}
+
+const isLeaked = (script: Script) => published(script).some((path) => path.endsWith('my.key'));
+const UNCOVERINGS: Record<string, (ann: Desk) => void> = {
+  edits: (ann) => ann.write({ 'p/.gitignore': 'build/\n' }),
+  deletes: (ann) => ann.computer.fs.remove('p/.gitignore'),
+  renames: (ann) => ann.computer.fs.rename('p/.gitignore', 'p/gitignore'),
+  overrides: (ann) => ann.write({ 'p/src/.gitignore': '!*.key\n' }),
+  'edits and moves': (ann) => {
+    ann.write({ 'p/.gitignore': '\n' });
+    ann.computer.fs.rename('p', 'q');
+  },
+};
+for (const [what, change] of Object.entries(UNCOVERINGS)) {
+  for (const diesIn of [0, 2, 4, 6]) {
+    playGitignore(
+      `files wait for --confirm if another member ${what} a .gitignore (crash ${diesIn})`,
+      async (script) => {
+        const { sim, ann, bob } = script;
+        bob.computer.diesIn = diesIn;
+        change(ann);
+        await sim.rest();
+        bob.computer.kill();
+        bob.computer.start();
+        await sim.rest();
+        assert.not.ok(isLeaked(script));
+        assert.is(bob.status().status, 'attention');
+        assert.ok(troubles(bob).some((path) => path!.endsWith('my.key')));
+        bob.computer.command((engine) => engine.confirmUncovered());
+        await sim.rest();
+        assert.equal([isLeaked(script), bob.status().status], [true, 'up_to_date']);
+      },
+    );
+  }
+}
+
+playGitignore(
+  'they stop waiting when a rule covers them again, and an own edit does not release them',
+  async (script) => {
+    const { sim, ann, bob } = script;
+    UNCOVERINGS.edits!(ann);
+    await sim.rest();
+    bob.write({ 'p/.gitignore': 'build/\n*.o\n' });
+    await sim.rest();
+    assert.equal(troubles(bob), ['p/src/my.key']);
+    await bob.configure({ localRules: ['my.key'] });
+    assert.equal([isLeaked(script), bob.status().status], [false, 'up_to_date']);
+  },
+);
+
+playGitignore(
+  "the user's own edit takes effect, but not the empty file that an editor writes first",
+  async (script) => {
+    const { sim, bob } = script;
+    bob.write({ 'p/.gitignore': '' });
+    await sim.drain();
+    sim.nowMs += 500;
+    await sim.drain();
+    bob.write({ 'p/.gitignore': '*.key\n' });
+    await sim.rest();
+    assert.equal([published(script), troubles(bob)], [['p/.gitignore', 'p/build/out', 'p/src/main'], []]);
+  },
+);
+
+playGitignore(
+  'a file that is moved out of reach of its .gitignore stays ignored, until the setting is off',
+  async (script) => {
+    const { sim, ann, bob } = script;
+    ann.computer.fs.rename('p/src', 'src');
+    await sim.rest();
+    assert.equal([ignored(bob)[1], bob.status().status], ['src/my.key: *.key (p/.gitignore)', 'up_to_date']);
+    sim.trackers.setRules([], [GITIGNORE_DIRECTIVE]);
+    await sim.rest();
+    assert.ok(isLeaked(script));
+  },
+);
+
+playGitignore('nothing new is published before a .gitignore above it has arrived', async (script) => {
+  const { sim, ann, bob } = script;
+  bob.computer.kill();
+  ann.write({ '.gitignore': '.env\n' });
+  put(bob, { '.env': 'secret' });
+  await sim.rest();
+  bob.computer.start();
+  await sim.rest();
+  assert.not.ok(published(script).includes('.env'));
+});
+
+playGitignore('a selection leaves the .gitignore files above what it selects', async (script) => {
+  await script.bob.configure({ selection: { only: ['p/src'], skip: [] } });
+  put(script.bob, { 'p/src/new.key': 'secret' });
+  await script.sim.rest();
+  assert.equal([published(script), troubles(script.bob)], [['p/.gitignore', 'p/src/main'], []]);
+});
+
+const DATABASE = 'SQLite format 3\0';
+const HOT_JOURNAL = '\xd9\xd5\x05\xf9\x20\xa1\x63\xd7';
+
+play('a journal whose database is gone keeps another database from arriving', {}, async ({ sim, ann, bob }) => {
+  bob.write({ 'db-journal': HOT_JOURNAL });
+  ann.write({ db: `${DATABASE}one` });
+  await sim.rest();
+  assert.equal([bob.content().db, troubles(bob)], [undefined, ['db']]);
+  bob.computer.fs.remove('db-journal');
+  await sim.rest();
+  assert.is(bob.content().db, `${DATABASE}one`);
+});
+
+play(
+  'a database in a transaction keeps its place while its directory is renamed',
+  { 'a/db': DATABASE, 'a/f': 'f' },
+  async ({ sim, ann, bob }) => {
+    bob.write({ 'a/db-journal': HOT_JOURNAL });
+    await sim.rest();
+    ann.computer.fs.rename('a', 'b');
+    await sim.rest();
+    assert.equal([bob.content()['a/db'], bob.content()['b/f']], [DATABASE, 'f']);
+    bob.computer.fs.remove('a/db-journal');
+    await sim.rest();
+    assert.equal(bob.content(), ann.content());
+  },
+);
+
+play(
+  'every save of a document that was open during an update is a conflict',
+  { 'Proposal.docx': 'one' },
+  async ({ sim, ann, bob }) => {
+    bob.write({ '~$oposal.docx': '' });
+    ann.write({ 'Proposal.docx': 'by ann' });
+    await sim.rest();
+    assert.equal([texts(bob), troubles(bob)], [['one'], ['Proposal.docx']]);
+    bob.write({ 'Proposal.docx': 'first save' });
+    await sim.rest();
+    bob.write({ 'Proposal.docx': 'second save' });
+    bob.computer.fs.remove('~$oposal.docx');
+    await sim.rest();
+    assert.equal(texts(ann), ['by ann', 'first save', 'second save']);
+    bob.write({ 'Proposal.docx': 'reopened' });
+    await sim.rest();
+    assert.equal(texts(ann), ['first save', 'reopened', 'second save']);
+  },
+);
+
+play('a document that was closed without saving is edited as usual', { 'a.odt': 'one' }, async ({ sim, ann, bob }) => {
+  bob.write({ '.~lock.a.odt#': '', 'a.odt': 'by bob' });
+  bob.computer.kill();
+  ann.write({ 'a.odt': 'by ann' });
+  await sim.rest();
+  bob.computer.start();
+  await sim.rest();
+  bob.computer.fs.remove('.~lock.a.odt#');
+  await sim.rest();
+  bob.write({ 'a.odt': 'merged' });
+  await sim.rest();
+  assert.equal(texts(ann), ['by bob', 'merged']);
+});
+
+test.run();
