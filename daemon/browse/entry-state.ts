@@ -31,15 +31,17 @@ function inFolder(folder: Folder, row: Row, { path, kind, revision }: ListedEntr
   const { local, remote, problem, state, marks } = row;
   const local_path = local ? placeOf({ folder, row }) : null;
   const as = (shown: EntryRow['state'], note: string | null = null): EntryState => ({ state: shown, note, local_path });
-  if (state === 'ignored' || state === 'lingering') return as('ignored', marks.rule ?? null);
+  const isLeftOver = state === 'lingering' && remote?.kind === 'directory';
+  if (state === 'ignored' || (state === 'lingering' && !isLeftOver)) return as('ignored', marks.rule ?? null);
   if (local && originalOf(path, remote?.publisher) !== null) return as('conflict', problem?.message ?? null);
   if (problem) return as('problem', problem.message);
   const below = kind === 'directory' ? folder.view.stateBelow(path) : null;
   if (below) return as(below);
   if (state === 'unselected') return as('remote');
+  if (isLeftOver) return as('remote', 'Only some files are still on this computer');
   if (PENDING.includes(state) || !local || (remote?.revision ?? 0) < revision) return as('pending');
-  const { only, skip } = folder.record.selection;
-  const isPartial = kind === 'directory' && [...only, ...skip].some((other) => isBelow(other, path));
+  const { only, skip, pinned = [] } = folder.record.selection;
+  const isPartial = kind === 'directory' && [...only, ...skip, ...pinned].some((other) => isBelow(other, path));
   return as('synced', isPartial ? 'Only the selected parts are on this computer' : null);
 }
 

@@ -44,7 +44,8 @@ export function spaceHandlers(context: ControlContext): Pick<Handlers<ControlApi
       for (const path of paths) requireSynced(engine, path);
       const { missing } = totalsAt(engine, paths);
       const room = await roomAt(engine.record.path);
-      if (room !== null && missing > room) {
+      // The archive gives way to a download.
+      if (room !== null && missing > room && missing > room + engine.view.archiveTotals().size) {
         throw new MtError(
           'DISK_FULL',
           `${paths.length === 1 ? paths[0] || request.group_id : 'That'} does not fit: it needs ${formatSize(missing)}, and the disk has room for ${formatSize(room)}`,

@@ -175,7 +175,7 @@ runSideBySide('folder space', [
       await settle(await a.sync());
       const disk = scene.bob.path(`${scene.group}-disk`);
       await withMount(disk, 'size=12m', async () => {
-        const b = new Folder(scene.bob, scene.group, `${disk}/new/Team`);
+        const b = new Folder(scene.bob, scene.group, `${disk}/Team`);
         const mt = new RunningMt(['sync', scene.group, b.root, '--quiet'], {
           socket: b.member.socket,
           terminal: true,

@@ -148,6 +148,27 @@ atPage(
   },
 );
 
+atPage('free up space, keep on this computer, sizes and copies', NOTES, async ({ page, a, b }) => {
+  await row(page, 'docs').getByText('2 copies').waitFor();
+  await row(page, 'docs').getByText('3 B').waitFor();
+  await b.ok('free', 'docs/old');
+  await page.getByText('1 file (1 B) has only one copy: on this computer').waitFor();
+  await row(page, 'docs').getByText('1 copy').waitFor();
+  for (const name of ['docs', 'n2.txt']) await page.getByLabel(`Select ${name}`).check();
+  await inspect(page, 'copies');
+  await click(page, 'Free up space');
+  await page.getByRole('dialog').getByText('docs/old/a.txt: It stays on this computer until another one').waitFor();
+  assert.equal(a.content(), { 'docs/old/a.txt': 'a', 'n10.txt': 'ten' });
+  await inspect(page, 'kept');
+  await click(page, 'OK');
+  await row(page, 'n2.txt').getByText('Only in the group').waitFor();
+  await click(page, 'n2.txt');
+  await page.getByText('This file is not on this computer').waitFor();
+  await inspect(page, 'keep');
+  await click(page, 'Keep on this computer');
+  await a.untilHas('n2.txt', 'second');
+});
+
 const MANY = Object.fromEntries(Array.from({ length: 120 }, (_, index) => [`data/${index}.txt`, `${index}`]));
 
 atPage(

@@ -29,12 +29,14 @@ interface FileDialogProps {
   readonly onClose: () => void;
   /** Shown below the preview. */
   readonly steps: ComponentChildren;
+  /** The buttons that keep or free it, if the group has a folder here. */
+  readonly space: ComponentChildren;
   /** Further buttons, for those who may change the file. */
   readonly children: ComponentChildren;
 }
 type FileRef = { readonly group_id: string; readonly file_name: string };
 
-export function FileDialog({ groupId, entry, onClose, steps, children }: FileDialogProps) {
+export function FileDialog({ groupId, entry, onClose, steps, space, children }: FileDialogProps) {
   const [isPlacing, setIsPlacing] = useState(false);
   const { path, file, local_path, kind } = entry;
   const ref = { group_id: groupId, file_name: fileNameOf(path) };
@@ -73,7 +75,8 @@ export function FileDialog({ groupId, entry, onClose, steps, children }: FileDia
           {transfer && transfer.state !== 'complete' ? (
             <ProgressLine transfer={transfer} />
           ) : (
-            entry.state === 'remote' && (
+            entry.state === 'remote' &&
+            !space && (
               <button type="button" onClick={() => download({ ...ref, version: null })}>
                 Download
               </button>
@@ -118,6 +121,7 @@ export function FileDialog({ groupId, entry, onClose, steps, children }: FileDia
             onYes={remove}
           />
         )}
+        {file && space}
         {file && <LinkButton groupId={groupId} entry={entry} />}
         {isGateway && (
           <button type="button" onClick={() => fetch(null)}>

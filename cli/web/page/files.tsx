@@ -15,6 +15,7 @@ import { LockButton, lockedBy } from './locks.tsx';
 import { isGateway } from './mode.ts';
 import { PhotoSteps } from './photo-steps.tsx';
 import { ProgressLine } from './progress-line.tsx';
+import { Copies, SpaceButtons, withDirectoriesBySize } from './space.tsx';
 import { downloads, hrefTo } from './store.ts';
 import { formatWhen } from './when.ts';
 import { withoutCommands } from './words.ts';
@@ -41,10 +42,12 @@ interface FileManagerProps {
   readonly directory: string;
   /** Whether entries can be made, moved and deleted: through a two-way folder on this computer, or a gateway. */
   readonly canEdit: boolean;
+  /** Whether this computer has a folder that receives the group's files. */
+  readonly hasFolder?: boolean;
   readonly onShare: () => void;
 }
 
-export function FileManager({ groupId, directory, canEdit, onShare }: FileManagerProps) {
+export function FileManager({ groupId, directory, canEdit, hasFolder = false, onShare }: FileManagerProps) {
   const [words, setWords] = useState('');
   const [sorting, setSorting] = useState<Pick<Query, 'order' | 'descending'>>({ order: 'name', descending: false });
   const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
@@ -56,7 +59,8 @@ export function FileManager({ groupId, directory, canEdit, onShare }: FileManage
   const { listing, problem, showMore } = useListing(groupId, query);
   const locks = useAnswer('list_locks', { group_id: groupId }, LOCKS_MS);
   const lockOf = (path: string) => locks.answer?.locks.find((lock) => lock.path === path);
-  const entries = listing?.entries ?? [];
+  const listed = listing?.entries ?? [];
+  const entries = sorting.order === 'size' ? withDirectoriesBySize(listed, sorting.descending) : listed;
   const chosen = entries.filter(({ path }) => selected.has(path));
   const open = entries.find(({ path }) => path === openPath);
   const toggle = (path: string) => {
@@ -70,6 +74,7 @@ export function FileManager({ groupId, directory, canEdit, onShare }: FileManage
         {chosen.length > 0 ? (
           <div class="selection">
             <b>{chosen.length} selected</b>
+            {hasFolder && <SpaceButtons groupId={groupId} entries={chosen} onDone={() => setSelected(new Set())} />}
             <EntryActions groupId={groupId} entries={chosen} canEdit={canEdit} onDone={() => setSelected(new Set())} />
           </div>
         ) : (
@@ -140,6 +145,7 @@ export function FileManager({ groupId, directory, canEdit, onShare }: FileManage
                     </button>
                   </th>
                 ))}
+                <th class="by-copies">Copies</th>
                 <th class="status">
                   <span class="hidden">Status</span>
                 </th>
@@ -188,6 +194,7 @@ export function FileManager({ groupId, directory, canEdit, onShare }: FileManage
           groupId={groupId}
           entry={open}
           onClose={() => setOpenPath(null)}
+          space={hasFolder && <SpaceButtons groupId={groupId} entries={[open]} onDone={() => setOpenPath(null)} />}
           steps={
             <PhotoSteps
               entries={entries}
@@ -236,7 +243,7 @@ function Cells({
   lock: LockRow | undefined;
   onOpen: () => void;
 }) {
-  const { path, kind, size, changed_at, editor, note, state } = entry;
+  const { path, kind, size, changed_at, editor, note, state, totals } = entry;
   const [name, hasSize] = [lastNameOf(path), kind === 'file' || kind === 'bundle'];
   return (
     <>
@@ -270,9 +277,14 @@ function Cells({
           </div>
         </div>
       </td>
-      <td class="by-size">{hasSize && formatSize(size)}</td>
+      <td class="by-size" title={totals && plural(totals.files, 'file')}>
+        {(hasSize || totals) && formatSize(totals?.size ?? size)}
+      </td>
       <td class="by-changed">{changed_at !== null && formatWhen(changed_at)}</td>
       <td class="by-editor">{editor}</td>
+      <td class="by-copies">
+        <Copies entry={entry} />
+      </td>
     </>
   );
 }

@@ -5,7 +5,7 @@ import { attempt, forgetErrors } from './notices.tsx';
 import { AnswerError, ask, request } from './server.ts';
 import { computer } from './store.ts';
 import { useSubmit } from './submit.ts';
-import { firstSyncWarning } from './team-folder.tsx';
+import { type FirstSyncPlan, planFirstSync } from './team-folder.tsx';
 
 /** null: no first run is under way. `groupId` is null until the user has joined a group. */
 export const firstRun = signal<{
@@ -28,8 +28,8 @@ export function FirstRunStep() {
 function FolderStep({ groupId }: { groupId: string }) {
   const home = computer.value?.home ?? '';
   const [path, setPath] = useState(`${home}${home.includes('\\') ? '\\' : '/'}${groupId}`);
-  /** What the chosen folder already contains, once the user has been told. */
-  const [existing, setExisting] = useState<string | null>(null);
+  /** Set once the user has been shown its warning. */
+  const [shown, setShown] = useState<FirstSyncPlan | null>(null);
   const next = () => (firstRun.value = { step: 'login', groupId });
   const sync = async () => {
     if (path.replace(/[\\/]+$/, '').length <= home.length && home.startsWith(path.replace(/[\\/]+$/, ''))) {
@@ -40,13 +40,13 @@ function FolderStep({ groupId }: { groupId: string }) {
         suggestion,
       });
     }
-    const warning = existing === null ? await firstSyncWarning(groupId, path) : null;
-    if (warning !== null) return setExisting(warning);
-    await ask('sync', { group_id: groupId, path, selection: null, paused: null });
+    const plan = shown ?? (await planFirstSync(groupId, path));
+    if (shown === null && plan.warning !== null) return setShown(plan);
+    await ask('sync', { group_id: groupId, path, selection: plan.selection, paused: null });
     next();
   };
   return (
-    <Step title="Choose the folder" action={existing === null ? 'Continue' : 'Sync it'} onSubmit={sync}>
+    <Step title="Choose the folder" action={shown === null ? 'Continue' : 'Sync it'} onSubmit={sync}>
       <label>
         Folder for {groupId}
         <input
@@ -55,11 +55,13 @@ function FolderStep({ groupId }: { groupId: string }) {
           value={path}
           onInput={({ currentTarget }) => {
             setPath(currentTarget.value);
-            setExisting(null);
+            setShown(null);
           }}
         />
       </label>
-      <p role="status">{existing ?? `The files of ${groupId} appear here, and what you put here goes to everybody.`}</p>
+      <p role="status">
+        {shown?.warning ?? `The files of ${groupId} appear here, and what you put here goes to everybody.`}
+      </p>
       <button type="button" class="link" onClick={next}>
         Continue without a folder
       </button>

@@ -9,6 +9,7 @@ import { childrenOf, useListing } from './listing.ts';
 import { Loading, useAnswer } from './live.tsx';
 import { attempt } from './notices.tsx';
 import { ask } from './server.ts';
+import { free, pin } from './space.tsx';
 import { useSubmit } from './submit.ts';
 import type { SyncedFolder } from './team-folder.tsx';
 
@@ -23,8 +24,7 @@ interface SettingsProps {
 
 export function FolderSettings({ groupId, folder, isManager, onChanged }: SettingsProps) {
   const select = async (path: string, isOn: boolean) => {
-    const selection = withChoice(folder!, path, isOn);
-    await attempt(() => ask('sync', { group_id: groupId, path: null, selection, paused: null }));
+    await (isOn ? pin : free)(groupId, [path]);
     await onChanged();
   };
   const stop = () =>
@@ -60,17 +60,6 @@ function isChosen(path: string, selection: Selection): boolean {
   if (path === '') return selection.only.length === 0;
   const isNamed = selection.only.includes(path) || selection.pinned?.includes(path) === true;
   return !selection.skip.includes(path) && (isNamed || isChosen(parentOf(path), selection));
-}
-
-function withChoice(before: Selection, path: string, isOn: boolean): Selection {
-  const isOutside = (other: string) => other !== path && !other.startsWith(`${path}/`);
-  const [only, skip, pinned] = [before.only, before.skip, before.pinned ?? []].map((list) =>
-    list.filter(isOutside),
-  ) as [string[], string[], string[]];
-  // An empty `only` means everything, so its last entry is overridden instead of removed.
-  if (only.length === 0 && before.only.length > 0) return { only: [path], skip: isOn ? skip : [...skip, path], pinned };
-  if (isChosen(path, { only, skip, pinned }) !== isOn) (!isOn ? skip : only.length > 0 ? only : pinned).push(path);
-  return { only, skip, ...(pinned.length > 0 && { pinned }) };
 }
 
 interface DirectoriesProps {

@@ -12,6 +12,7 @@ import { reloadListings } from './listing.ts';
 import { useAnswer } from './live.tsx';
 import { PeopleView } from './people.tsx';
 import { ShareDialog, sendAll, useDrop } from './share.tsx';
+import { CopyWarning } from './space.tsx';
 import { groups, hrefTo, manages, place, requestCounts } from './store.ts';
 import { StatusLine, SyncOffer } from './team-folder.tsx';
 import { TrashView } from './trash.tsx';
@@ -53,6 +54,7 @@ export function GroupView({ groupId }: { groupId: string }) {
       ) : (
         (hasNone || answer) && <SyncOffer groupId={groupId} kept={hasNone ? null : answer} onChanged={refresh} />
       )}
+      <CopyWarning groupId={groupId} />
       <nav class="tabs" aria-label={`Views of ${groupId}`}>
         <Tab groupId={groupId} name="files" text="Files" here={tab} />
         <Tab groupId={groupId} name="people" text="People" here={tab} count={requestCounts.value.get(groupId)} />
@@ -62,7 +64,13 @@ export function GroupView({ groupId }: { groupId: string }) {
         <Tab groupId={groupId} name="settings" text="Settings" here={tab} />
       </nav>
       {tab === 'files' && (
-        <FileManager groupId={groupId} directory={directory} canEdit={folder !== null} onShare={share} />
+        <FileManager
+          groupId={groupId}
+          directory={directory}
+          canEdit={folder !== null}
+          hasFolder={!hasNone && answer !== null}
+          onShare={share}
+        />
       )}
       {tab === 'people' && <PeopleView groupId={groupId} isManager={isManager} />}
       {tab === 'history' && <HistoryView groupId={groupId} />}

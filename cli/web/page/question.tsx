@@ -35,7 +35,9 @@ export function QuestionDialog() {
   const { title, text, choices, onAnswer } = question.value;
   return (
     <Dialog key={text} title={title} onClose={() => onAnswer(null)}>
-      <p>{text}</p>
+      {text.split('\n').map((line) => (
+        <p key={line}>{line}</p>
+      ))}
       <footer>
         {choices.map((choice, index) => (
           <button

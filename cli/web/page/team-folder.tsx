@@ -1,16 +1,18 @@
 // A synced folder's status line, with what needs a decision, and the offer to start syncing.
 import { useState } from 'preact/hooks';
 import type { ControlApi } from '../../../codec/control-api.ts';
+import type { Selection } from '../../../codec/folder-api.ts';
 import { heldChanges } from '../../../codec/hold-text.ts';
 import type { Result } from '../../../codec/rpc-types.ts';
-import { firstSyncWarnings } from '../../render/first-sync.ts';
+import { firstFetchText, firstSyncWarnings, offerText } from '../../render/first-sync.ts';
 import { DEVICE_REASONS, statusSummary } from '../../render/folder-status.ts';
-import { plural } from '../../render/numbers.ts';
+import { formatSize, plural } from '../../render/numbers.ts';
 import { Chooser } from './chooser.tsx';
 import { ConflictDialog } from './conflict.tsx';
 import { ConfirmButton, Dialog } from './dialog.tsx';
 import { shortPath } from './fetching.ts';
 import { Icon, type IconName } from './icons.tsx';
+import { useAnswer } from './live.tsx';
 import { attempt } from './notices.tsx';
 import { choose } from './question.tsx';
 import { ask } from './server.ts';
@@ -20,6 +22,7 @@ import { withoutCommands } from './words.ts';
 
 export type SyncedFolder = Result<ControlApi, 'show_folder'>;
 
+const TOTALS_MS = 10_000;
 const TROUBLES_SHOWN = 3;
 const CONFLICTS_SHOWN = 3;
 const ICONS: Readonly<Record<SyncedFolder['status'], IconName>> = {
@@ -146,11 +149,16 @@ export function SyncOffer({
   onChanged: () => Promise<void>;
 }) {
   const [isOpen, setIsOpen] = useState(false);
+  const { answer: totals } = useAnswer('count_copies', isOpen ? { group_id: groupId } : null, TOTALS_MS);
   const start = async (folder: string) => {
     setIsOpen(false);
-    if (!(await isSure(groupId, folder))) return;
+    const plan = await confirmedPlan(groupId, folder);
+    if (plan === null) return;
     const done = `${shortPath(folder)} is the folder of ${groupId} now.`;
-    await attempt(() => ask('sync', { group_id: groupId, path: folder, selection: null, paused: null }), done);
+    await attempt(
+      () => ask('sync', { group_id: groupId, path: folder, selection: plan.selection, paused: null }),
+      done,
+    );
     await refresh();
   };
   return (
@@ -163,8 +171,9 @@ export function SyncOffer({
       {isOpen && (
         <Dialog title={`A folder for ${groupId}`} onClose={() => setIsOpen(false)}>
           <p>
-            All files of {groupId} come into it. What you put there, edit, rename or delete reaches everybody in{' '}
-            {groupId}.
+            All files of {groupId}
+            {totals && totals.files > 0 && ` (${formatSize(totals.size)})`} come into it. What you put there, edit,
+            rename or delete reaches everybody in {groupId}.
           </p>
           <Chooser start="" onFile={null}>
             {({ path: folder, parent, entries }) => (
@@ -204,21 +213,38 @@ function Troubles({ of: { troubles } }: { of: SyncedFolder }) {
   );
 }
 
-/** @returns null if syncing the directory publishes nothing. */
-export async function firstSyncWarning(groupId: string, path: string): Promise<string | null> {
-  const { first } = await ask('preview_sync', { group_id: groupId, path });
-  return firstSyncWarnings(groupId, shortPath(path), first).join(' ') || null;
+export interface FirstSyncPlan {
+  /** null if the group fits, and syncing the directory publishes nothing. */
+  readonly warning: string | null;
+  /** The part that fits, which the warning names. */
+  readonly selection: Selection | null;
 }
 
-/** Asks for confirmation: the existing files are shared too, which cannot be undone. */
-async function isSure(groupId: string, path: string): Promise<boolean> {
-  let isSure = false;
+export async function planFirstSync(group_id: string, path: string): Promise<FirstSyncPlan> {
+  const { first } = await ask('preview_sync', { group_id, path });
+  // Trackers of an earlier release have no totals.
+  const fetch = first && (await ask('preview_fetch', { group_id, path, selection: null }).catch(() => null));
+  const fit =
+    fetch?.fits === false
+      ? [
+          firstFetchText(group_id, fetch),
+          ...(fetch.offer ? [offerText(fetch.offer), 'Only that will be synced; Settings has the choice.'] : []),
+        ]
+      : [];
+  const warning = [...fit, ...firstSyncWarnings(group_id, shortPath(path), first)].join(' ') || null;
+  return { warning, selection: fetch?.offer?.selection ?? null };
+}
+
+/** Asks for confirmation: the existing files are shared too, which cannot be undone. @returns null unless the user is sure. */
+async function confirmedPlan(groupId: string, path: string): Promise<FirstSyncPlan | null> {
+  let confirmed: FirstSyncPlan | null = null;
   await attempt(async () => {
-    const warning = await firstSyncWarning(groupId, path);
-    isSure =
-      warning === null || (await choose(`Sync ${shortPath(path)}?`, warning, ['Go back', 'Sync it'])) === 'Sync it';
+    const plan = await planFirstSync(groupId, path);
+    const { warning } = plan;
+    if (warning === null || (await choose(`Sync ${shortPath(path)}?`, warning, ['Go back', 'Sync it'])) === 'Sync it')
+      confirmed = plan;
   });
-  return isSure;
+  return confirmed;
 }
 
 function within(folder: string, name: string): string {
