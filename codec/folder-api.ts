@@ -93,6 +93,27 @@ export const folderApi = {
     },
     v.strictObject({ ...ofGroup, path: v.string(), new_sync: v.boolean() }),
   ),
+  /** Fetches a directory of the tree once. `fetched` null: the group has no such directory, or has it as one item. */
+  download_subdirectory: {
+    ...change(
+      { ...ofPath, destination: pathSchema, force: v.boolean(), detach: v.boolean(), peer: v.nullable(idSchema) },
+      v.strictObject({
+        fetched: v.nullable(
+          v.strictObject({
+            ...ofPath,
+            file_name: v.string(),
+            destination: v.string(),
+            files: countSchema,
+            size: countSchema,
+            bytes_fetched: countSchema,
+            state: v.picklist(['complete', 'downloading']),
+            warning: v.nullable(v.string()),
+          }),
+        ),
+      }),
+    ),
+    event: v.strictObject({ bytes_done: countSchema, size: countSchema }),
+  },
   /** `released`: the hold that the action answered. `held`: it continues, because files are still changing. */
   guard: change(
     { ...ofGroup, action: v.picklist(['on', 'off', 'confirm', 'undo']) },

@@ -1,18 +1,19 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import type { DownloadRow } from '../../codec/control-api.ts';
+import type { ControlApi, DownloadRow } from '../../codec/control-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
+import type { Params } from '../../codec/rpc.ts';
 import { fileArgument } from '../../codec/system/shell-word.ts';
 import { groupArg, pathArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
 import { downloadInPlace } from '../download-in-place.ts';
-import { downloadSubdirectory, type SubdirectoryRequest, subdirectoryText } from '../download-subdirectory.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
+import { unlessTooOld } from '../folders.ts';
 import { pathBelow } from '../group-paths.ts';
 import { escapeForTerminal } from '../render/escape.ts';
-import { ProgressBar, progressText } from '../render/progress.ts';
-import { formatSize, parseVersion, shortHash } from '../render/units.ts';
+import { ProgressBar, progressText, type TransferProgress } from '../render/progress.ts';
+import { formatSize, parseVersion, plural, shortHash } from '../render/units.ts';
 
 export default class DownloadFile extends BaseCommand {
   static override description =
@@ -90,10 +91,9 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
       if (answer !== null) return this.done(answer.json, escapeForTerminal(answer.text));
     }
     const bar = new ProgressBar(path, json || quiet || detach);
-    if (typed.isDirectory && version === null) {
-      const request = { group_id, path, destination, force, detach, peer };
-      if (await this.#fetchSubdirectory(request, bar)) return;
-    }
+    const request = { group_id, path, destination, force, detach, peer };
+    const outcome = typed.isDirectory && version === null ? await this.#fetchSubdirectory(request, bar) : 'none';
+    if (outcome === 'fetched') return;
     const onEvent = (row: DownloadRow) => (progress ? this.#report(row) : bar.update(row));
     try {
       const params = { group_id, file_name, destination, force, detach, peer, ...(version !== null && { version }) };
@@ -110,17 +110,31 @@ Elsewhere, a path that ends with a slash fetches that subdirectory of a synced f
       this.done(result, sentence);
     } catch (error) {
       bar.stop();
+      if (outcome === 'old daemon' && isMtError(error, 'NO_SUCH_FILE')) {
+        const advice = 'Restart the daemon: mt daemon stop, then mt daemon start';
+        throw new MtError('DAEMON_VERSION', 'The running daemon is too old to fetch a subdirectory', advice);
+      }
       throw isMtError(error, 'INTERRUPTED') ? goesOn(group_id, path) : error;
     }
   }
 
-  /** @returns false if the group has no such directory. */
-  async #fetchSubdirectory(request: SubdirectoryRequest, bar: ProgressBar): Promise<boolean> {
-    const fetching = downloadSubdirectory(this.ask.bind(this), request, (progress) => bar.update(progress));
-    const result = await fetching.finally(() => bar.stop());
-    if (result?.warning) this.warning(escapeForTerminal(result.warning));
-    if (result) this.done(result, escapeForTerminal(subdirectoryText(result)));
-    return result !== null;
+  /** @returns `none` if the group has no such directory. */
+  async #fetchSubdirectory(
+    request: Params<ControlApi, 'download_subdirectory'>,
+    bar: ProgressBar,
+  ): Promise<'fetched' | 'none' | 'old daemon'> {
+    const onEvent = (progress: TransferProgress) => bar.update(progress);
+    const fetching = this.ask('download_subdirectory', request, { unbounded: true, onEvent });
+    const answer = await unlessTooOld(fetching).finally(() => bar.stop());
+    if (!answer?.fetched) return answer ? 'none' : 'old daemon';
+    const { state, destination, files, size, warning } = answer.fetched;
+    if (warning) this.warning(escapeForTerminal(warning));
+    const sentence =
+      state === 'complete'
+        ? `Fetched ${escapeForTerminal(destination)} (${plural(files, 'file')}, ${formatSize(size)}).`
+        : 'The downloads run in the background. Watch them with: mt show_downloads --watch';
+    this.done(answer.fetched, sentence);
+    return 'fetched';
   }
 
   #report(row: DownloadRow): void {

@@ -135,7 +135,7 @@ export const fileRules = {
     const { publisher } = listed ?? target;
     requireMetadataRoom(tx.state, publisher, target.content, listed);
     if (!listed) requireNoFileAbove(tx.state, group, file_name);
-    if (!listed) requirePlace(tx.state, group, file_name);
+    if (!listed) requirePlace(tx.state, group, file_name, daemon.user);
     if (target.removed) bringBack(tx.state, target);
     const file =
       target.retired === 0
@@ -305,7 +305,7 @@ function publishFirst(tx: Transaction, group: Group, daemon: Daemon, payload: Pa
   requireRoom(tx, daemon);
   const content = contentIn(payload);
   requireMetadataRoom(tx.state, daemon.user, content);
-  requirePlace(tx.state, group, name);
+  requirePlace(tx.state, group, name, daemon.user);
   const file = publish(tx, group, name, content, daemon.user, { ...NO_ATTRIBUTES, hidden: !isValidFileName(name) });
   shareWhole(tx, file, daemon);
   inheritHolders(tx, file);

@@ -2,17 +2,21 @@
 
 import { MtError } from '../../codec/errors.ts';
 import { parentOf, pathOfFileName } from '../../codec/group-path.ts';
-import type { Group } from './records.ts';
+import { isProtectedFrom } from './access.ts';
+import type { Group, User } from './records.ts';
 import type { State } from './state.ts';
-import type { Entry } from './tables/entry.ts';
+import type { Entry, File } from './tables/entry.ts';
 import { talliesBelow } from './tree.ts';
+import { PROOF_SINCE } from './tree-records.ts';
+import { mayEdit } from './versions.ts';
 
 /**
  * Directories without any file or link in them do not stand in the way: older daemons can neither see nor remove them. Nor does a file
- * that has the name of a parent: when a directory replaces a file, they publish its contents before they remove the file.
+ * that has the name of a parent: when a directory replaces a file, they publish its contents before they remove the file. Since
+ * rules 4 that takes the right to remove it.
  * @param name one that no listed file has. @throws MtError FILE_EXISTS or FORBIDDEN
  */
-export function requirePlace(state: State, group: Group, name: string): void {
+export function requirePlace(state: State, group: Group, name: string, user: User): void {
   const { policy, totals } = state;
   const { id, tree } = group;
   const path = pathOfFileName(name);
@@ -24,6 +28,7 @@ export function requirePlace(state: State, group: Group, name: string): void {
   if (entry?.kind === 'link') {
     throw new MtError('FORBIDDEN', `"${entry.path}" is a link in ${id}, not a directory`, 'Rename your directory.');
   }
+  if (entry?.kind === 'file' && state.version >= PROOF_SINCE && !mayRemove(entry as File, user)) throw fileAbove(entry);
   if (policy.entriesTotal === 0 || totals.entries < policy.entriesTotal) return;
   throw new MtError(
     'FORBIDDEN',
@@ -41,6 +46,25 @@ export function requireNoFileAbove(state: State, group: Group, name: string): vo
     'FILE_EXISTS',
     `"${entry.path}" is a file in ${id}, not a directory`,
     'Rename or remove that file first.',
+  );
+}
+
+/** For a daemon that never needs to publish below a file. @throws MtError FORBIDDEN */
+export function requireDirectoriesAbove(state: State, group: Group, name: string): void {
+  if (state.version < PROOF_SINCE || state.entries.file(group, name) !== undefined) return;
+  const entry = group.tree && nearestEntry(state, group, parentOf(pathOfFileName(name)));
+  if (entry?.kind === 'file') throw fileAbove(entry);
+}
+
+function mayRemove(file: File, user: User): boolean {
+  return mayEdit(file, user) && !isProtectedFrom(file, user);
+}
+
+function fileAbove({ path, group }: Entry): MtError {
+  return new MtError(
+    'FORBIDDEN',
+    `"${path}" is a file in ${group.id}, not a directory`,
+    'Rename your file or directory.',
   );
 }
 

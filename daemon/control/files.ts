@@ -6,11 +6,11 @@ import { type FilesPage, filesIn } from '../../codec/control-versions.ts';
 import { HISTORY_LATEST_EVENTS, listedFile } from '../../codec/file-reads.ts';
 import type { Handlers, Result } from '../../codec/rpc.ts';
 import { uploadFile } from '../folder/service/upload.ts';
-import { isOutdated as isOutdatedRow, placeOf } from '../folder/shares/files.ts';
 import { collectAfter } from '../system/garbage.ts';
 import { hexOf } from '../system/hex.ts';
 import { columnsIn } from '../trackers/listing.ts';
 import { type ControlContext, fileOf, waitOf } from './context.ts';
+import { isCopyOutdated, pathOfCopy } from './local-copy.ts';
 
 const HISTORY_EVENTS_AT_ONCE = 2 * HISTORY_LATEST_EVENTS;
 
@@ -25,17 +25,8 @@ export function fileHandlers({
 }: ControlContext): Pick<Handlers<ControlApi>, Methods> {
   return {
     list_files: async ({ group_id, removed, in_pages, brief, ...rest }, { signal, emit }) => {
-      const inFolder = (fileName: string) => folders.files.intact({ groupId: group_id, fileName });
-      const isOutdated = (fileName: string) => {
-        const found = inFolder(fileName);
-        return found ? isOutdatedRow(found.row) : shares.newerVersion({ groupId: group_id, fileName }) !== null;
-      };
-      const pathOf = (fileName: string) => {
-        const found = inFolder(fileName);
-        if (found) return placeOf(found);
-        const record = shares.record({ groupId: group_id, fileName });
-        return record && shares.files.isServable(record) ? record.path : undefined;
-      };
+      const isOutdated = (fileName: string) => isCopyOutdated({ folders, shares }, { groupId: group_id, fileName });
+      const pathOf = (fileName: string) => pathOfCopy({ folders, shares }, { groupId: group_id, fileName });
       const files: ReturnType<typeof filesIn> = [];
       let count = 0;
       const method = removed ? 'list_removed' : 'list_files';

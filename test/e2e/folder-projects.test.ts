@@ -249,4 +249,19 @@ runSideBySide('folder projects', [
       assert.not(existsSync(b.path('nothing')));
     },
   },
+  {
+    name: 'download_file writes no spelling of .git, and no upload goes below a file',
+    async run(scene) {
+      const [a, b] = await scene.join();
+      const names = ['proj∕a.txt', 'proj∕GIT~1∕config', 'proj∕.git.∕config', 'proj∕.g\u200cit∕config'];
+      a.write(Object.fromEntries([...names, 'proj∕a.txt∕x'].map((name) => [name, name])));
+      for (const name of names) await a.upload(a.path(name));
+      await a.member.fails('FORBIDDEN', 'upload_file', a.path('proj∕a.txt∕x'), a.group);
+      const { warning } = await b.ok('download_file', 'proj/', `${b.root}/`);
+      assert.match(String(warning), /Left out 6 paths.*\.git is never written/);
+      assert.equal(b.content(), { 'proj/a.txt': 'proj∕a.txt' });
+      await a.ok('snapshot', 'all');
+      await b.member.fails('FORBIDDEN', 'download_snapshot', b.group, 'all', b.path('all'));
+    },
+  },
 ]);

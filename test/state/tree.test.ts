@@ -127,6 +127,18 @@ test('the upgrade builds the tree, keeps a file that is also a parent, and chang
   assert.is(alice.at('a')!.kind, 'directory');
 });
 
+test('since rules 4, a file goes below another file only for a member who may remove that one', () => {
+  const [old, today] = [team(3).world, team().world];
+  for (const world of [old, today]) {
+    ok(share(world, 'alice', 'a.txt'));
+    ok(world.run('alice', 'allow_edits', { ...G, everyone: false }));
+  }
+  ok(share(old, 'bob', 'a.txt/x'));
+  refused(share(today, 'bob', 'a.txt/x'), 'FORBIDDEN');
+  refused(share(today, 'bob', 'a.txt/deep/x'), 'FORBIDDEN');
+  ok(share(today, 'alice', 'a.txt/x'));
+});
+
 test('only a new cluster gets the higher limits', () => {
   const used = new World().people('alice').group('g', 'alice');
   ok(share(used, 'alice', 'a'));

@@ -18,6 +18,7 @@ import {
 } from '../../state/guards.ts';
 import { needsCopy } from '../../state/holding.ts';
 import { mayUse, sessionInfo } from '../../state/lookups.ts';
+import { requireDirectoriesAbove } from '../../state/places.ts';
 import { leftOf, type OfFile } from '../../state/queries.ts';
 import { TREE_SINCE } from '../../state/tree-records.ts';
 import type { CommandType, Payloads, Reply, ResultOf } from '../../state/types.ts';
@@ -171,6 +172,7 @@ async function proposeManifest<T extends 'share_file' | 'replace_file'>(
   await requireMember(context, caller, session, group_id, timeoutMs);
   const hash = manifestHash(bytes);
   if (caller.version() < PROOF_PROTOCOL) requireNotPurged(context, params, hash);
+  else requireDirectories(context, params);
   const payload = {
     group_id,
     file_name,
@@ -185,6 +187,12 @@ async function proposeManifest<T extends 'share_file' | 'replace_file'>(
   const result = await proposeAs(context.engine, speaker, type, payload, { timeoutMs, manifest: { hash, bytes } });
   context.leases.noteWhole(session, group_id, file_name);
   return result;
+}
+
+/** A file below another file stops every folder's `mt wait`. Only daemons of older releases need to publish one for a moment. */
+function requireDirectories({ state }: ServerContext, { group_id, file_name }: OfFile): void {
+  const group = state().groups.get(group_id);
+  if (group) requireDirectoriesAbove(state(), group, file_name);
 }
 
 /** A daemon of an older release knows no purge, and would publish its old copy again in a first sync or a recovery. */

@@ -1,19 +1,17 @@
 // Writes a named snapshot into an empty directory, or compares a directory with it. The files are not shared from there.
 
 import { writeFileSync } from 'node:fs';
-import { chmod, cp, lstat, mkdir, readdir, readFile, readlink, rename, rm, symlink, utimes } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { chmod, cp, lstat, mkdir, readdir, readFile, rename, rm, utimes } from 'node:fs/promises';
+import { join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
-import { fileNameOfPath, isInsideLink } from '../../codec/group-path.ts';
+import { fileNameOfPath } from '../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../codec/limits.ts';
 import type { SnapshotEntry } from '../../codec/rewind-rpc.ts';
-import { portableTarget } from '../../codec/system/links.ts';
-import { isRefusedName } from '../../codec/system/names.ts';
 import { HAS_MODES } from '../../codec/system/users.ts';
 import { hashBytes } from '../folder/disk/hash-bytes.ts';
-import { fixedRuleOf } from '../folder/rules/ignore.ts';
 import { hexOf } from '../system/hex.ts';
 import type { FolderTransfers, WantedContent } from '../transfer/folder-ports.ts';
+import { hasTarget, screen, writeSubtree } from './write-subtree.ts';
 
 const BATCH_FILES_MAX = 500;
 const NAMED_MAX = 20;
@@ -43,31 +41,17 @@ export async function writeSnapshot(
     const paths = named(lost.map(({ path }) => path));
     throw new MtError('NO_SEEDERS', `No computer has these files of the snapshot: ${paths}`, 'Nothing was written.');
   }
-  for (const { path, kind, target } of entries) {
-    // Git runs the commands that `.git` names, and another member may have chosen them.
-    const rule = fixedRuleOf(path);
-    if (rule !== null) {
-      const advice = 'Nothing was written. Fetch the files that you need with mt download_file.';
-      throw new MtError(
-        'FORBIDDEN',
-        `The snapshot contains "${path}", and ${rule} is never written from a group`,
-        advice,
-      );
-    }
-    const problem =
-      kind === 'link' && !isInsideLink(path, target)
-        ? 'The link leaves the folder'
-        : path.split('/').some((name) => isRefusedName(name))
-          ? 'Windows does not allow its name'
-          : null;
-    if (problem !== null) throw new MtError('INVALID_NAME', `"${path}" cannot be written here. ${problem}`);
+  const [refusal] = screen(entries).refusals;
+  if (refusal) {
+    const advice = 'Nothing was written. Fetch the files that you need with mt download_file.';
+    throw new MtError(refusal.code, `The snapshot contains "${refusal.path}", and ${refusal.reason}`, advice);
   }
   await requireEmpty(directory);
   const staging = join(directory, STAGING);
   const root = join(staging, 'tree');
   await mkdir(root, { recursive: true });
   try {
-    await fill(entries, { root, staging }, ports);
+    await writeSubtree(entries, { root, isNew: true, fetch: (files) => fill(files, { root, staging }, ports) });
     for (const name of await readdir(root)) await rename(join(root, name), join(directory, name));
   } finally {
     await ports.transfers.discardStaging(staging, new Set());
@@ -92,18 +76,17 @@ async function requireEmpty(directory: string): Promise<void> {
   await rm(join(directory, STAGING), { recursive: true, force: true });
 }
 
-/** Links come last and every creation is exclusive, so nothing is written through a link or over a twin that differs only in case. */
+/** Every creation is exclusive, so nothing is written over a twin that differs only in case. */
 async function fill(
   entries: readonly SnapshotEntry[],
   { root, staging }: { root: string; staging: string },
   ports: SnapshotPorts,
-): Promise<void> {
+): Promise<readonly SnapshotEntry[]> {
   const { groupId, transfers, signal } = ports;
   const ofKind = (kind: SnapshotEntry['kind']) => entries.filter((entry) => entry.kind === kind);
   const wantedOf = ({ path, source, hash, size }: SnapshotEntry): WantedContent => {
     return { fileName: source ?? fileNameOfPath(path), hash: hexOf(hash!), sizeBytes: size, basis: null };
   };
-  for (const { path } of ofKind('directory')) await mkdir(join(root, path));
   const small = ofKind('file').filter(({ size }) => size <= SMALL_FILE_BYTES_MAX);
   const write = (twins: readonly SnapshotEntry[], bytes: Uint8Array): void => {
     for (const { path } of twins) writeFileSync(join(root, path), bytes, { flag: 'wx' });
@@ -131,19 +114,13 @@ async function fill(
       await transfers.fetchToStaging({ ...wanted, groupId, destination, signal });
     if (await lstat(final).catch(() => null))
       throw new MtError('FILE_EXISTS', `This disk confuses "${entry.path}" with another name`);
+    // A local copy has its source's mode.
+    if (entry.kind === 'file') await chmod(destination, (await lstat(destination)).mode & ~0o111);
     await rename(destination, final);
   }
-  for (const { path, executable, mtime_ms } of ofKind('file')) {
-    const file = join(root, path);
-    const { mode } = await lstat(file);
-    await chmod(file, executable ? mode | ((mode & 0o444) >> 2) : mode & ~0o111);
-    if (mtime_ms !== null) await utimes(file, new Date(mtime_ms), new Date(mtime_ms));
-  }
-  for (const { path, target } of ofKind('link')) {
-    if (!(await lstat(dirname(join(root, path)))).isDirectory())
-      throw new MtError('FILE_EXISTS', `A link is in the way of "${path}"`);
-    await symlink(target, join(root, path));
-  }
+  for (const { path, mtime_ms } of ofKind('file'))
+    if (mtime_ms !== null) await utimes(join(root, path), new Date(mtime_ms), new Date(mtime_ms));
+  return entries;
 }
 
 /** @returns false if this computer has no such content. */
@@ -186,7 +163,7 @@ export async function checkSnapshot(
 async function matches(entry: SnapshotEntry, diskPath: string, { hashOf }: SnapshotPorts): Promise<boolean> {
   const stats = await lstat(diskPath);
   if (entry.kind === 'directory') return stats.isDirectory();
-  if (entry.kind === 'link') return stats.isSymbolicLink() && portableTarget(await readlink(diskPath)) === entry.target;
+  if (entry.kind === 'link') return hasTarget(diskPath, entry.target);
   const isSameMode = !HAS_MODES || entry.executable === ((stats.mode & 0o100) !== 0);
   const isAlike =
     entry.kind === 'bundle' ? stats.isDirectory() : stats.isFile() && stats.size === entry.size && isSameMode;

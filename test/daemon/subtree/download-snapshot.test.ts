@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type SnapshotPorts, writeSnapshot } from '../../../daemon/rewind/download-snapshot.ts';
+import { type SnapshotPorts, writeSnapshot } from '../../../daemon/subtree/download-snapshot.ts';
 
 test("a snapshot with .git or the daemon's own names is refused, and nothing is written", async () => {
   const directory = mkdtempSync(join(tmpdir(), 'mt-snapshot-'));
