@@ -26,20 +26,22 @@ const manifestSchema = v.pipe(
 );
 /** `expect`: the revision of the entry at `path` before this commit; 0 if there must be none, or an earlier step took it away. */
 const at = { path: groupPathSchema, expect: countSchema };
+/** Since rules 4: the revision of the directory that gets a new entry, before this commit. With it, no missing parent is created. */
+const into = { parent: v.optional(countSchema) };
 const attributes = { mtime_ms: countSchema, executable: v.boolean() };
 
 /** Every step that creates an entry also creates its missing parent directories. */
 export const stepSchema = v.variant('op', [
   /** A new file or the next version of one. It may replace a link. */
-  v.strictObject({ op: v.literal('put'), ...at, manifest: manifestSchema, ...attributes }),
+  v.strictObject({ op: v.literal('put'), ...at, ...into, manifest: manifestSchema, ...attributes }),
   /** Changes the attributes of a file without making a version. */
   v.strictObject({ op: v.literal('touch'), ...at, ...attributes }),
   /** Succeeds if the directory exists already. It may replace a file, a link or a bundle, which counts as an edit of that entry. */
-  v.strictObject({ op: v.literal('mkdir'), ...at }),
+  v.strictObject({ op: v.literal('mkdir'), ...at, ...into }),
   /** It may replace a link or a file. */
-  v.strictObject({ op: v.literal('link'), ...at, target: targetSchema }),
+  v.strictObject({ op: v.literal('link'), ...at, ...into, target: targetSchema }),
   /** Moves an entry with its versions, and a directory with its descendants. Nothing may exist at `to`. */
-  v.strictObject({ op: v.literal('move'), ...at, to: groupPathSchema }),
+  v.strictObject({ op: v.literal('move'), ...at, ...into, to: groupPathSchema }),
   /** A directory must be empty. */
   v.strictObject({ op: v.literal('remove'), ...at }),
 ]);
@@ -48,7 +50,7 @@ export type CommitStep = v.InferOutput<typeof stepSchema>;
 /** An upper bound of a step's encoded size. */
 export function stepBytes(step: CommitStep): number {
   const second = step.op === 'move' ? step.to : step.op === 'link' ? step.target : '';
-  return 96 + 3 * (step.path.length + second.length) + (step.op === 'put' ? step.manifest.length : 0);
+  return 112 + 3 * (step.path.length + second.length) + (step.op === 'put' ? step.manifest.length : 0);
 }
 
 /** `off`: the folder was ended with unsync, unkeep or unwatch, and only seeds. */

@@ -17,9 +17,10 @@ export function payloadOfCommit(commit: Omit<Commit, 'epoch'>): Payloads['commit
 }
 
 /** Whether the commit has a field that a tracker of rules 3 cannot read. */
-export function needsProofRules({ folder, evict, proof, cursor }: Omit<Commit, 'epoch' | 'steps'>): boolean {
+export function needsProofRules(commit: Omit<Commit, 'epoch'> | Payloads['commit']): boolean {
+  const { folder, evict, proof, cursor, steps } = commit;
   const fields = [folder.state, folder.versions, proof, cursor, ...evict.map(({ by }) => by)];
-  return fields.some((field) => field !== undefined);
+  return fields.some((field) => field !== undefined) || steps.some((step) => 'parent' in step);
 }
 
 function logged(step: CommitStep): LoggedStep {

@@ -61,6 +61,10 @@ class Plan {
     const { node } = slot;
     if (step.op === 'mkdir' && node?.kind === 'directory') return null;
     if ((node?.revision ?? 0) !== step.expect) return stale('It has changed in the group');
+    if ('parent' in step && step.parent !== undefined) {
+      const parent = step.op === 'move' ? this.#overlay.along(step.to).at(-2) : ancestors.at(-1);
+      if (parent?.node?.revision !== step.parent) return stale('Its directory has changed in the group');
+    }
     if (step.op === 'put' || step.op === 'mkdir' || step.op === 'link') return this.#write(step, slot, ancestors);
     if (node === undefined) return stale('It does not exist in the group');
     if (step.op === 'move') return this.#move(slot, step);

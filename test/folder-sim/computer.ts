@@ -77,6 +77,11 @@ export class Computer {
     return this.running?.engine;
   }
 
+  /** The engine's, which follows the group's moves. */
+  get selection(): FolderRecord['selection'] {
+    return (this.engine ?? this).record.selection;
+  }
+
   /** The folder has no marker, and waits for its user. */
   get isMissing(): boolean {
     return this.engine?.view.failure?.code === 'PATH_NOT_FOUND';
@@ -188,7 +193,7 @@ export class Computer {
 
   /** As `mt sync` with flags. @param isNamed with the directory. */
   configure(change: Partial<FolderRecord>, isNamed = false): boolean {
-    const record = { ...this.record, ...change };
+    const record = { ...this.record, selection: this.selection, ...change };
     return this.command(async (engine) => {
       await engine.configure({ record, nested: [] }, isNamed);
       if (this.engine === engine) this.record = record;

@@ -246,7 +246,8 @@ export function heal(sim: Sim): void {
   trackers.allowEdits(true);
   trackers.endLocks();
   for (const computer of sim.computers) {
-    const { fs, name, record } = computer;
+    const { fs, name } = computer;
+    const record = { ...computer.record, selection: computer.selection };
     logIn(sim, computer);
     if (!trackers.isMember(name)) trackers.admit(name);
     trackers.setRole(name, 'member');

@@ -72,15 +72,14 @@ export class Ledger {
   }
 
   /** A user deletes a file. */
-  onUserDeletes({ engine, record }: Computer, path: string, text: string): void {
+  onUserDeletes({ engine, record, selection }: Computer, path: string, text: string): void {
     const name = path.normalize();
     const rows = name.split('/').map((_, depth, names) => engine?.view.rows.get(names.slice(0, depth + 1).join('/')));
     const isInBundle = rows.some((row) => row?.base?.local.kind === 'bundle');
     const isSynced = isInBundle
       ? engine!.status(0).status === 'up_to_date'
       : rows.at(-1)?.state === 'synced' && rows.at(-1)!.base?.local.content === hashOf(text);
-    if (isSynced && !engine!.isBusy && record.mode === 'two-way' && isSelected(name, record.selection))
-      this.deleted.add(text);
+    if (isSynced && !engine!.isBusy && record.mode === 'two-way' && isSelected(name, selection)) this.deleted.add(text);
     else this.entangled.add(text);
   }
 

@@ -55,7 +55,21 @@ export const THEMES = {
   bundles: kinds('uploadBundle rest network remove edit'),
 };
 
+/** The seeds from here on begin with a tree of directories, and half of their actions concern its renames. */
+export const MOVES_FROM_SEED = 1_000_000;
+const MOVES = kinds('renameDirectory renameDirectory renameDirectory rotate rotate create mkdir browse network kill');
+const PLANTING = kinds('mkdir mkdir mkdir create create create create');
+
 export function scenarioOf(seed: number): Scenario {
+  const scenario = themedScenarioOf(seed);
+  if (seed < MOVES_FROM_SEED) return scenario;
+  const prng = new Prng(~seed >>> 0);
+  const planting = [...PLANTING, 'rest' as const].map((kind) => ({ kind, computer: 0, seed: prng.uint32(), steps: 0 }));
+  const actions = scenario.actions.map((action) => (prng.chance(0.5) ? { ...action, kind: prng.pick(MOVES) } : action));
+  return { ...scenario, theme: `moves ${scenario.theme}`, actions: [...planting, ...actions] };
+}
+
+function themedScenarioOf(seed: number): Scenario {
   const prng = new Prng(seed);
   const names = Object.keys(THEMES) as (keyof typeof THEMES)[];
   const chosen = [names[seed % names.length]!, ...(prng.chance(0.3) ? [prng.pick(names)] : [])];

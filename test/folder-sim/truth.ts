@@ -68,7 +68,7 @@ function lackOf(sim: Sim, computer: Computer): string | undefined {
   const rules = engine!.view.rules();
   return groupPicture(sim).find((line) => {
     const [, path, kind] = /^(.*) (file|directory|link) \S* \w+$/.exec(line)!;
-    return !own.has(line) && isSelected(path!, record.selection) && !rules.ignoredBy(path!, kind === 'directory');
+    return !own.has(line) && isSelected(path!, computer.selection) && !rules.ignoredBy(path!, kind === 'directory');
   });
 }
 

@@ -174,6 +174,20 @@ export const USER_ACTIONS = {
     if (to) user.rename(path, to);
     return to ?? false;
   }),
+  renameDirectory: onEntry('directory', (user, path) => {
+    const to = user.freePath(path);
+    if (to) user.rename(path, to);
+    return to ?? false;
+  }),
+  /** As `mv current 2026; mkdir current`. */
+  rotate: onEntry('directory', (user, path) => {
+    const { fs } = user.computer;
+    const to = user.freePath(path);
+    if (!to || foldName(to) === foldName(path)) return false;
+    user.rename(path, to);
+    fs.add(path, fs.newNode('directory', ''));
+    return `${to} ${user.prng.chance(0.5) ? user.create(`${path}/a`) : ''}`;
+  }),
   renameOver: onEntry('file', (user, path, node) => {
     const [to, replaced] = user.pick('file')!;
     if (replaced === node || !user.mayRemove(path, to)) return false;

@@ -153,6 +153,22 @@ test('only a new cluster gets the higher limits', () => {
   assert.equal(limitsOf(World.ofToday()), [10_000_000, 16 * 2 ** 30, 20_000_000]);
 });
 
+test('a step that names its parent does not bring back a directory that has moved', () => {
+  const { alice } = team();
+  alice.commit([alice.put('p/a'), alice.put('b')]);
+  const stepsInto = (directory: string, parent: number) =>
+    [
+      alice.put(`${directory}/file`),
+      alice.mkdir(`${directory}/sub`),
+      alice.link(`${directory}/link`, 'a'),
+      alice.move('b', `${directory}/b`),
+    ].map((step) => ({ ...step, parent }));
+  const late = stepsInto('p', alice.at('p')!.revision);
+  alice.commit([alice.move('p', 'q')]);
+  assert.equal(alice.refusals(late), ['0 stale', '1 stale', '2 stale', '3 stale']);
+  assert.equal(alice.refusals(stepsInto('q', alice.at('q')!.revision)), []);
+});
+
 test('the token is checked first, and a refusal leaves it alone', () => {
   const { world, alice } = team();
   alice.token = 41;

@@ -11,10 +11,9 @@ export function localMove(row: Row, local: Local, view: TreeView, policy: Policy
   const source = view.withInode(local.inode).find((other) => other.path !== row.path && wasEntry(other, local));
   if (!source || isBelow(row.path, source.path)) return null;
   const base = source.base!;
-  const isUnsettled = (other: Row): boolean => other.local?.kind === 'unsettled' && other.local.note === '';
   const ancestors = ancestorsOf(source.path, view);
   if (isUnsettled(source) || ancestors.some(isUnsettled) || source.state === 'publishing') return rest('moving');
-  if (source.local !== null || ancestors.some(hidesDescendants)) return null;
+  if ((source.local !== null && !isReplaced(source)) || ancestors.some(hidesDescendants)) return null;
   const isMovedInGroup = [row.remote, ...(row.marks.incoming ?? [])].some((entry) => entry?.id === base.remote.id);
   if (isMovedInGroup) return { op: 'rebase', from: source.path };
   if (row.remote) return null;
@@ -25,6 +24,25 @@ export function localMove(row: Row, local: Local, view: TreeView, policy: Policy
   const isAllowed = remote.kind === base.remote.kind && (remote.kind === 'directory' || policy.mayEdit(remote));
   const isSynced = policy.ignoredBy(source.path, remote.kind === 'directory') === null;
   return isAllowed && isSynced ? { op: 'move', from: source.path } : null;
+}
+
+function isUnsettled({ local }: Row): boolean {
+  return local?.kind === 'unsettled' && local.note === '';
+}
+
+/**
+ * Whether another entry has taken the name of the base's directory, as after `mv current 2026; mkdir current`. Without birth times, a disk
+ * that has renumbered its inodes would look the same.
+ */
+export function isReplaced({ base, local }: Pick<Row, 'base' | 'local'>): boolean {
+  if (base?.local.kind !== 'directory' || base.remote.began === UNCONFIRMED || !local) return false;
+  if (local.kind === 'directory') return local.inode !== base.local.inode && local.ctime !== base.local.ctime;
+  return local.kind === 'file' || local.kind === 'link';
+}
+
+/** Whether the base's directory is no longer known to be at this path. */
+export function hasLeftDisk(row: Row): boolean {
+  return row.base?.local.kind === 'directory' && (row.local?.kind !== 'directory' || isReplaced(row));
 }
 
 /** A file may have been edited too. The move then gives it its base, against which the edit is published as the next version. */
@@ -48,6 +66,11 @@ export function isRenamed(row: Row, view: TreeView): boolean {
   return successorsOf(row, view).some(({ local, state }) => state !== 'ignored' && isSameFile(row.base!.local, local!));
 }
 
+/** Whether a missing directory has been renamed, and its move is about to be published. */
+export function awaitsMove(row: Row, view: TreeView): boolean {
+  return successorsOf(row, view).some(({ local, state }) => state === 'moving' && isSameFile(row.base!.local, local!));
+}
+
 /** Whether a missing entry may have been renamed, and its new name is not published. Its removal depends on that. */
 export function awaitsDestination(row: Row, view: TreeView): boolean {
   return successorsOf(row, view).some(({ base, local, remote, state }) => {
@@ -63,6 +86,8 @@ export function remoteMove(row: Row, remote: Remote, view: TreeView, policy: Pol
   const source = row.marks.unmovable ? undefined : view.withBaseId(remote.id).find(({ path }) => path !== row.path);
   if (!source?.base || source.base.remote.began === UNCONFIRMED || source.remote?.id === remote.id) return null;
   const { local, base } = source;
+  const concurrent = remote.kind === 'directory' && policy.mode === 'two-way' && concurrentMove(source, view);
+  if (concurrent) return concurrent;
   if (local?.kind !== remote.kind || base.local.kind !== remote.kind || source.state === 'publishing') return null;
   if (policy.ignoredBy(source.path, local.kind === 'directory') !== null) return null;
   if (isBelow(row.path, source.path) || ancestorsOf(source.path, view).some(hidesDescendants)) return null;
@@ -70,4 +95,20 @@ export function remoteMove(row: Row, remote: Remote, view: TreeView, policy: Pol
   if (remote.kind === 'link') return null;
   if (policy.mode === 'receive' && (remote.kind === 'directory' || !isSame(local, base.local))) return null;
   return { op: 'rename', from: source.path };
+}
+
+/**
+ * The group has moved a directory that the user may have renamed too. The group's name wins: the bases go to where the directory is, and
+ * from there it is renamed like any other.
+ */
+function concurrentMove(source: Row, view: TreeView): Step | null {
+  if (source.base!.local.kind !== 'directory') return null;
+  const ancestors = ancestorsOf(source.path, view);
+  if ([source, ...ancestors].some(isUnsettled)) return rest('waiting');
+  if ((source.local !== null && !isReplaced(source)) || ancestors.some(hidesDescendants)) return null;
+  const place = successorsOf(source, view).find(({ local }) => isSameFile(source.base!.local, local!));
+  if (!place || place.base || place.remote || isBelow(place.path, source.path)) return null;
+  return ancestorsOf(place.path, view).some(hidesDescendants)
+    ? null
+    : { op: 'rebase', from: source.path, to: place.path };
 }

@@ -22,7 +22,7 @@ import {
   UNCONFIRMED,
 } from './entries.ts';
 import { MESSAGES } from './messages.ts';
-import { awaitsDestination, isRenamed, localMove, remoteMove } from './moves.ts';
+import { awaitsDestination, awaitsMove, isRenamed, localMove, remoteMove } from './moves.ts';
 import { type Displace, type Policy, problem, rest, type Step } from './steps.ts';
 
 interface Situation {
@@ -327,6 +327,7 @@ function pull({ row, ancestors, view, policy }: Situation, displace: Displace): 
   if (parent) {
     // The user deleted or replaced the directory, and this entry keeps it alive.
     const isDeleted = parent.base?.local.kind === 'directory' && ['removing', 'waiting', 'held'].includes(parent.state);
+    if (isDeleted && awaitsMove(parent, view)) return rest('waiting');
     // A file that moves into a directory that is not selected keeps a visible name there until it is evicted.
     const isLeftOut = parent.state === 'unselected' && !parent.local;
     return isDeleted || isLeftOut ? { op: 'pull', path: parent.path, displace: 'conflict' } : rest('waiting');

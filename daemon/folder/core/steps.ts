@@ -53,8 +53,8 @@ export type Step =
   | { readonly op: 'problem'; readonly problem: Problem }
   /** Replaces the base; the row is then reconciled again. */
   | { readonly op: 'record'; readonly base: Base | null }
-  /** Disk and group have both made this move: only the bases follow. */
-  | { readonly op: 'rebase'; readonly from: string }
+  /** Disk and group have both moved the entry: only the bases follow, to its place on the disk. That is `to`, or else the row's path. */
+  | { readonly op: 'rebase'; readonly from: string; readonly to?: string }
   /** Asks the trackers whether the local entry is an old copy. */
   | { readonly op: 'ask' };
 

@@ -9,7 +9,7 @@ import { isRemoval, type PublishStep, rest, type Step } from '../core/steps.ts';
 import { StaleScan } from '../ports/disk.ts';
 import { hashBytesOf } from '../ports/trackers.ts';
 import { attempt } from './apply/attempt.ts';
-import { rebase } from './apply/rebase.ts';
+import { adoptMove } from './apply/rebase.ts';
 import type { Parts } from './parts.ts';
 import { Strays } from './scan/strays.ts';
 
@@ -34,21 +34,31 @@ class Batch {
   }
 
   async run(): Promise<void> {
-    const { space, publisher, preconditions, guard } = this.#parts;
-    const state = this.#removals ? 'removing' : 'dirty';
+    const { space, publisher, preconditions, guard, directoryMoves } = this.#parts;
     preconditions.reset();
     space.inUse.reset();
-    for (const { path } of space.trees.inState(state, BATCH_ITEMS_MAX, this.#removals ? 'DESC' : 'ASC')) {
-      if (space.trees.get(path).state === state) this.#reconcile(path);
-      if (publisher.isFull) break;
-      if (!space.clock.isSliceOver()) continue;
-      await space.pause();
-      preconditions.reset();
-      space.inUse.reset();
-    }
+    const stepper = { reconcile: (path: string) => this.#reconcile(path), pause: () => this.#pause() };
+    if (this.#removals || !(await directoryMoves.run(stepper))) await this.#reconcileRows();
     if (guard.admitsCommit()) await publisher.flush();
     else for (const { paths } of publisher.clear()) for (const path of paths) space.trees.setState(path, 'dirty');
     if (this.#asked.length > 0) await this.#ask();
+  }
+
+  async #reconcileRows(): Promise<void> {
+    const { space, publisher } = this.#parts;
+    const state = this.#removals ? 'removing' : 'dirty';
+    for (const { path } of space.trees.inState(state, BATCH_ITEMS_MAX, this.#removals ? 'DESC' : 'ASC')) {
+      if (space.trees.get(path).state === state) this.#reconcile(path);
+      if (publisher.isFull) break;
+      if (space.clock.isSliceOver()) await this.#pause();
+    }
+  }
+
+  async #pause(): Promise<void> {
+    const { space, preconditions } = this.#parts;
+    await space.pause();
+    preconditions.reset();
+    space.inUse.reset();
   }
 
   #reconcile(path: string): void {
@@ -85,8 +95,7 @@ class Batch {
         this.#record(row, step.base);
         return true;
       case 'rebase':
-        for (const moved of [path, step.from]) space.relyOn(space.diskPath(moved));
-        rebase(trees, step.from, path);
+        adoptMove(space, step.from, step.to ?? path);
         return true;
       case 'ask':
         this.#asked.push(row);

@@ -5,6 +5,7 @@
 //                           base ──┼─▶ reconcile() ──┤
 //   trackers ──▶ feed ───▶ remote ─┘                 └─▶ publisher ──▶ commit ──▶ trackers
 
+import { isDeepStrictEqual } from 'node:util';
 import { MtError } from '../../../codec/errors.ts';
 import type { Hold } from '../../../codec/folder-api.ts';
 import type { Copy } from '../../proof/gather.ts';
@@ -165,6 +166,8 @@ export class Engine {
     try {
       await this.#turns.change(async () => {
         if (record.selection !== before.record.selection && !isNamed) await this.#loop.scanPending();
+        // A selection that the caller has left alone may have followed a move meanwhile.
+        if (!isDeepStrictEqual(record.selection, before.record.selection)) this.#loop.select(record.selection);
         this.#loop.configure(settings);
         if (isNamed && record.movingFrom) await this.#move.markNewRoot();
         // The other directory may be an incomplete copy, whose missing files nobody deleted.

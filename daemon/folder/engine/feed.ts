@@ -5,6 +5,7 @@ import { hexOf } from '../../system/hex.ts';
 import { isIdentical, isSame, type Remote, type Row } from '../core/entries.ts';
 import { unconfirmed } from '../core/reconcile.ts';
 import { GroupReplaced } from '../rules/failures.ts';
+import { anchorSelection, followAnchors, moveAnchors } from './anchors.ts';
 import type { Workspace } from './workspace.ts';
 
 /** Superseded entries that a row remembers until it is reconciled: the oldest ones, and the latest. */
@@ -36,6 +37,7 @@ export async function readFeed(space: Workspace): Promise<void> {
       [since, after] = [0, null];
       continue;
     }
+    if (isFirstOfLoad || page.changes.length > 0) anchorSelection(space);
     if (isFirstOfLoad) {
       needed = page.revision;
       await forgetRemote(space);
@@ -43,9 +45,11 @@ export async function readFeed(space: Workspace): Promise<void> {
     db.progress.settings = page.settings ?? db.progress.settings;
     for (const change of page.changes) setRemote(space, space.trees.get(change.path), remoteOf(change));
     recordLocks(space, page.changes);
+    moveAnchors(space, page.changes);
     after = page.next;
     if (after === null) {
       Object.assign(db.progress, { revision: page.revision, revisionAtMs: page.revision_at });
+      if (db.progress.anchors) followAnchors(space);
       return;
     }
     if (pageCount % PAGES_PER_CHECKPOINT === 0) await space.checkpoint();
@@ -101,6 +105,9 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
   delete db.progress.cleanAfter;
   space.purgeBacklog.reset();
   if (isOtherLog) Object.assign(db.progress, { hasStaleClaims: true, isCorrectingClaims: true });
+  // Another log may have given the same ids to other entries.
+  if (isOtherLog) delete db.progress.anchors;
+  else anchorSelection(space);
   // A crashed run may have installed files that no row knows yet.
   db.progress.firstScan ??= 'new';
   for (const row of trees.below('')) {

@@ -18,7 +18,7 @@ import { localMove, successorsOf } from '../core/moves.ts';
 import type { RowState } from '../core/states.ts';
 import { UNPUBLISHED } from '../core/states.ts';
 import type { Step } from '../core/steps.ts';
-import { rebase } from './apply/rebase.ts';
+import { adoptMove } from './apply/rebase.ts';
 import { Strays } from './scan/strays.ts';
 import { RecentAdditions } from './store/recent-additions.ts';
 import { RecentChanges } from './store/recent-changes.ts';
@@ -160,12 +160,9 @@ export class Guard {
   async undo(): Promise<string[]> {
     const space = this.#space;
     const { trees, policy } = space;
-    // With its base at the new path, a renamed entry looks as if the group had moved it to the old one.
     await this.#forEach(trees.unpublished(), (row) => {
       const move = row.local && !row.base ? localMove(row, row.local, trees, policy) : null;
-      if (move?.op !== 'move') return;
-      for (const path of [row.path, move.from]) space.relyOn(space.diskPath(path));
-      rebase(trees, move.from, row.path);
+      if (move?.op === 'move') adoptMove(space, move.from, row.path);
     });
     let isChanging = false;
     const archived: Row[] = [];

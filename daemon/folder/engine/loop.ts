@@ -1,7 +1,6 @@
 // One round of the engine: it proves the root, reads the change feed, scans what was requested, reconciles one batch of dirty rows and
 // applies its steps. It has no timer, and no two of its calls may overlap: turns.ts runs them one at a time.
 
-import { isDeepStrictEqual } from 'node:util';
 import { isMtError } from '../../../codec/errors.ts';
 import type { Selection } from '../../../codec/folder-api.ts';
 import { isMissingMount } from '../core/ancestors.ts';
@@ -156,7 +155,7 @@ export class Loop {
     }
   }
 
-  /** Call it within `transact`, before the new settings are stored. */
+  /** Call it within `transact`, before the new settings are stored. Only `select` changes the selection. */
   configure(settings: FolderSettings): void {
     const [before, after] = [this.space.record, settings.record];
     const isTwoWay = ({ mode, isActive }: FolderRecord): boolean => mode === 'two-way' && isActive;
@@ -164,7 +163,6 @@ export class Loop {
     if (isTwoWay(after) && !isTwoWay(before)) this.unconfirmBases();
     if (after.mode !== 'send' && before.mode === 'send') this.space.db.progress.generation = 0;
     if (after.mode === 'send' && after.isActive && !before.isActive) this.#forgetRemoved();
-    if (!isDeepStrictEqual(after.selection, before.selection)) this.#onSelected(before.selection, after.selection);
     this.parts.fetcher.stop();
     this.parts.evictor.stop();
     this.space.settings = settings;
@@ -197,9 +195,14 @@ export class Loop {
     }
   }
 
-  /** A change from before the selection is published as if the path were still selected, but keeps nothing on this disk. */
-  #onSelected(before: Selection, after: Selection): void {
-    const { trees } = this.space;
+  /**
+   * A change from before the selection is published as if the path were still selected, but keeps nothing on this disk. Call it within
+   * `transact`.
+   */
+  select(after: Selection): void {
+    const { trees, db } = this.space;
+    const before = this.space.record.selection;
+    db.progress.selection = after;
     for (const { path, base, local, marks } of trees.below('')) {
       const isSelectedNow = isSelected(path, after);
       if (!isSelectedNow && !isSelected(path, before)) continue;

@@ -11,6 +11,7 @@ import { WriteProtection } from './apply/write-protection.ts';
 import { Archive } from './archive/archive.ts';
 import { Destroyer } from './archive/destroyer.ts';
 import { Evictor } from './archive/evictor.ts';
+import { DirectoryMoves } from './directory-moves.ts';
 import { Guard } from './guard.ts';
 import { Holdings } from './holdings.ts';
 import { Bundles } from './scan/bundles.ts';
@@ -36,6 +37,7 @@ export interface Parts {
   readonly destroyer: Destroyer;
   readonly evictor: Evictor;
   readonly guard: Guard;
+  readonly directoryMoves: DirectoryMoves;
 }
 
 export function buildParts(space: Workspace): Parts {
@@ -66,11 +68,13 @@ export function buildParts(space: Workspace): Parts {
     protection,
   };
   const executor = new Executor(lower);
+  const guard = new Guard(space);
   return {
     ...lower,
     executor,
     publisher: new Publisher(space, preconditions, committer),
     evictor: new Evictor({ ...lower, executor }),
-    guard: new Guard(space),
+    guard,
+    directoryMoves: new DirectoryMoves(space, guard),
   };
 }

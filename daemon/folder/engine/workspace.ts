@@ -46,7 +46,6 @@ export class Workspace {
   readonly stagingDirectory: string;
   /** Set by the engine before the first scan. */
   policy!: Policy;
-  settings: FolderSettings;
   /** Set while the folder is a keeper. */
   quota: Quota | null = null;
   /** Why the whole folder cannot go on. */
@@ -61,12 +60,16 @@ export class Workspace {
   isDetached = false;
   /** Paths whose step has failed its precondition since the engine was last at rest. */
   readonly stale = new Set<string>();
+  /** As they were given, and with the selection of the progress. */
+  #given: FolderSettings;
+  #settings: FolderSettings;
   readonly #unflushedFiles = new Set<string>();
   readonly #unflushedDirectories = new Set<string>();
 
   constructor(settings: FolderSettings, ports: EnginePorts, life: Pick<Workspace, 'signal' | 'wake'>) {
     const { id, groupId, userId } = settings.record;
-    this.settings = settings;
+    this.#given = settings;
+    this.#settings = settings;
     this.ports = ports;
     this.groupId = groupId;
     this.userId = userId;
@@ -87,6 +90,19 @@ export class Workspace {
     this.inUse = new InUse(this);
     this.exclusions = new Exclusions(this);
     this.marker = new Marker(this.disk, this.groupId, id);
+  }
+
+  get settings(): FolderSettings {
+    const { record } = this.#given;
+    const selection = this.db.progress.selection ?? record.selection;
+    if (selection !== this.#settings.record.selection)
+      this.#settings = { ...this.#given, record: { ...record, selection } };
+    return this.#settings;
+  }
+
+  set settings(settings: FolderSettings) {
+    this.#given = settings;
+    this.#settings = settings;
   }
 
   get record(): FolderRecord {

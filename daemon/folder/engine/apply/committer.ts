@@ -7,6 +7,7 @@ import { lastingMarks } from '../../core/entries.ts';
 import { UNJUDGED } from '../../core/states.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import { FolderCloned } from '../../rules/failures.ts';
+import { anchorSelection } from '../anchors.ts';
 import type { Holdings } from '../holdings.ts';
 import { ownStateOf } from '../own-state.ts';
 import type { Scanner } from '../scan/scanner.ts';
@@ -174,6 +175,7 @@ export class Committer {
     const { trees, db } = this.#space;
     // Entries that this commit has replaced must not pass for changes of others that were never pulled. The feed brings the new ones.
     const isFeedOlder = db.progress.revision < revision;
+    if (isFeedOlder && effects.length > 0) anchorSelection(this.#space);
     for (const effect of effects) {
       if ('from' in effect) {
         rebase(trees, effect.from, effect.path, isFeedOlder);

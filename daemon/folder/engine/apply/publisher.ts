@@ -1,5 +1,6 @@
 // Collects the reconciler's steps for the group into one commit, and records the trackers' answer in the rows.
 import { MtError } from '../../../../codec/errors.ts';
+import { parentOf } from '../../../../codec/group-path.ts';
 import {
   BATCH_ITEMS_MAX,
   COMMIT_BYTES_MAX,
@@ -15,6 +16,7 @@ import type { Effect } from '../store/folder-db.ts';
 import type { Workspace } from '../workspace.ts';
 import type { Committer } from './committer.ts';
 import type { Preconditions } from './preconditions.ts';
+import { adoptMove } from './rebase.ts';
 
 interface Queued {
   /** The rows that wait for it; the first is the one that was reconciled. */
@@ -92,6 +94,7 @@ export class Publisher {
   #describe(row: Row, step: PublishStep): Queued {
     const { path, local, remote } = row;
     const at = { path, expect: remote?.revision ?? 0 };
+    const into = remote ? null : this.#expectedParent(path);
     const paths = [path];
     const becomes = (change: Partial<Remote>, isNewVersion: boolean): Effect => {
       const before = remote?.kind === local!.kind ? remote : assumedRemote(local!);
@@ -106,16 +109,16 @@ export class Publisher {
         const effect = becomes({ mtimeMs, executable: local!.executable }, step.op === 'put');
         const attributes = { ...at, mtime_ms: mtimeMs, executable };
         if (step.op === 'touch') return { paths, effect, step: { op: 'touch', ...attributes } };
-        return { paths, effect, step: { op: 'put', ...attributes, manifest: this.#manifestOf(row) } };
+        return { paths, effect, step: { op: 'put', ...attributes, ...into, manifest: this.#manifestOf(row) } };
       }
       case 'mkdir':
         return {
           paths,
           effect: becomes({}, true),
-          step: { op: 'mkdir', path, expect: remote?.kind === 'bundle' ? 0 : at.expect },
+          step: { op: 'mkdir', path, expect: remote?.kind === 'bundle' ? 0 : at.expect, ...into },
         };
       case 'link':
-        return { paths, effect: becomes({}, true), step: { op: 'link', ...at, target: local!.content } };
+        return { paths, effect: becomes({}, true), step: { op: 'link', ...at, ...into, target: local!.content } };
       case 'remove':
         return { paths, effect: { path, base: null, isNewVersion: false }, step: { op: 'remove', ...at } };
       case 'move-aside': {
@@ -125,9 +128,20 @@ export class Publisher {
       case 'move': {
         const { from } = step;
         const expect = this.#space.trees.get(from).remote!.revision;
-        return { paths: [path, from], effect: { path, from }, step: { op: 'move', path: from, expect, to: path } };
+        return {
+          paths: [path, from],
+          effect: { path, from },
+          step: { op: 'move', path: from, expect, to: path, ...into },
+        };
       }
     }
+  }
+
+  /** Without it, a new entry would bring back the old name of a directory that somebody has just moved. Older trackers know no such field. */
+  #expectedParent(path: string): { parent: number } | null {
+    const { trees, db } = this.#space;
+    const { remote } = trees.get(parentOf(path));
+    return db.progress.cursor && remote?.kind === 'directory' ? { parent: remote.revision } : null;
   }
 
   #manifestOf({ path, local }: Row): Uint8Array<ArrayBuffer> {
@@ -146,7 +160,13 @@ export class Publisher {
     const refused = queue[index];
     if (!refused) return;
     const path = refused.paths[0]!;
-    if (refused.step.op === 'move' && reason !== 'stale') {
+    const from = refused.paths[1];
+    const isDirectoryMove = from !== undefined && trees.get(path).local?.kind === 'directory';
+    if (isDirectoryMove && reason === 'locked' && this.#space.policy.mode === 'two-way') {
+      const about = { group: this.#space.groupId, from, to: path, reason: message };
+      this.#space.ports.log.warn(about, 'the rename of a directory with a locked file is taken back');
+      adoptMove(this.#space, from, path);
+    } else if (refused.step.op === 'move' && reason !== 'stale') {
       trees.update(path, { marks: { ...trees.get(path).marks, unmovable: true } });
     } else if (reason === 'stale' || reason === 'locked') {
       // The feed that follows brings the change that made it stale, and wakes the row.

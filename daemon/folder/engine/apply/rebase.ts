@@ -1,6 +1,16 @@
 // Updates a folder's rows after a rename: moves a subtree's base and local entries to the new path.
 import type { Base, Row } from '../../core/entries.ts';
 import type { Trees } from '../store/trees.ts';
+import type { Workspace } from '../workspace.ts';
+
+/**
+ * Lets the bases follow a rename on the disk without publishing it. Unless the group has the entry at `to` as well, it then looks as if the
+ * group had moved it away from there, so the reconciler renames it to the group's path.
+ */
+export function adoptMove(space: Workspace, from: string, to: string): void {
+  for (const path of [to, from]) space.relyOn(space.diskPath(path));
+  rebase(space.trees, from, to);
+}
 
 /**
  * After a move on the disk and in the group: the bases of `from` and its descendants now belong to `to`.

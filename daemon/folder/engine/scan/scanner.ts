@@ -3,6 +3,7 @@
 
 import { parentOf } from '../../../../codec/group-path.ts';
 import { isIdentical, isSame, type Local, type Marks, NO_LOCAL, type Row } from '../../core/entries.ts';
+import { isReplaced } from '../../core/moves.ts';
 import { join, lastName } from '../../core/paths.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
 import { errnoOf } from '../../ports/disk.ts';
@@ -157,7 +158,7 @@ export class Scanner {
     let local = spelling === undefined ? null : observe(this.#parts, row, diskPath);
     if (local?.kind === 'bundle') this.#bundles.onSeen(diskPath, local);
     if (local?.kind === 'ignored' && !row.base && this.#isInIgnored(row)) local = null;
-    if (local === null && row.local !== null && row.base !== null && this.debounce.missing(row.path) !== 'quiet') {
+    if (this.#isVanishing(row, local) && this.debounce.missing(row.path) !== 'quiet') {
       local = NO_LOCAL;
     } else if (local?.kind !== 'unsettled') {
       this.debounce.forget(row.path);
@@ -189,6 +190,16 @@ export class Scanner {
         }
       : marksOfMissing(row);
     trees.update(row.path, { local, marks, state: 'dirty' });
+  }
+
+  /**
+   * A directory that another one has replaced is debounced like a missing one: a program that rebuilds it may be about to delete the renamed
+   * original. That covers the entries below it.
+   */
+  #isVanishing({ path, base, local: before }: Row, local: Local | null): boolean {
+    if (before === null || base === null) return false;
+    const isNewDirectory = local?.kind === 'directory' && !isIdentical(before, local) && isReplaced({ base, local });
+    return (local === null || isNewDirectory) && !isReplaced(this.#space.trees.get(parentOf(path)));
   }
 
   /** An ignored directory is read only for the entries that have a base. */

@@ -2,6 +2,7 @@
 // no base is durable before the files that it describes.
 
 import Database from 'better-sqlite3';
+import type { Selection } from '../../../../codec/folder-api.ts';
 import { FULL_SYNC } from '../../../../codec/system/durable.ts';
 import type { Cursor, GroupSettings } from '../../../../codec/tree-rpc.ts';
 import type { Sqlite } from '../../../store/store.ts';
@@ -105,6 +106,10 @@ export interface Progress {
   scrub?: ScrubCursor;
   /** The group's locks, by entry id. */
   locks?: Record<number, { readonly path: string; readonly holder: string }>;
+  /** It overrides that of the folder's record, because it follows the group's moves. */
+  selection?: Selection;
+  /** While the remote tree is being updated: by entry id, the old and the latest path of each entry that the selection depends on. */
+  anchors?: Record<number, { readonly from: string; to: string }>;
   protected?: ProtectedFile[];
   documents?: OfficeDocument[];
 }

@@ -38,6 +38,7 @@ export class Trees implements TreeView {
   readonly #writer: RowWriter;
   /** Rows that were read after `wake` had changed them. */
   readonly #woken = new WeakSet<Row>();
+  #arrivals: Set<string> | null = null;
   #cache = new Map<string, Row>();
   #olderCache = new Map<string, Row>();
 
@@ -47,6 +48,14 @@ export class Trees implements TreeView {
     this.#db = db;
     this.#contents = contents;
     this.#writer = new RowWriter(db);
+  }
+
+  /** The paths at which the disk or the group has a new directory, which may have been moved there. The caller deletes those that were not. */
+  get arrivals(): Set<string> {
+    const query = `SELECT ${PATH} FROM entries WHERE state <> 'synced' AND base IS NULL
+      AND (local ->> 0 = 'directory' OR remote ->> 0 = 'directory')`;
+    this.#arrivals ??= new Set(this.#prepare(query).pluck().all() as string[]);
+    return this.#arrivals;
   }
 
   get(path: string): Row {
@@ -283,6 +292,7 @@ export class Trees implements TreeView {
 
   onRollback(): void {
     this.#writer.clear();
+    this.#arrivals = null;
     this.#forgetCache();
     this.isBaseChanged = false;
   }
@@ -303,6 +313,8 @@ export class Trees implements TreeView {
     const isChanged = !isIdentical(before.local, row.local) || !isIdentical(before.remote, row.remote);
     const isDecided = row.state !== before.state && DECIDED.has(row.state);
     if (isChanged || isDecided || before.base !== row.base) this.changeCount++;
+    const isDirectory = row.local?.kind === 'directory' || row.remote?.kind === 'directory';
+    if (isDirectory && !row.base && (isChanged || before.base)) this.#arrivals?.add(row.path);
     const wasUnpublished = hasContent(before.local) && !isSame(before.local, before.base?.local);
     if (wasUnpublished && !isSame(before.local, row.local)) this.#contents.abandon(before.local!.content);
     return row;
