@@ -4,7 +4,12 @@ import type { FirstFetch } from '../../codec/space-api.ts';
 import { formatSize, plural } from './numbers.ts';
 
 /** One sentence for each consequence. Empty if there is nothing to ask about. */
-export function firstSyncWarnings(groupId: string, directory: string, first: FirstSync | null): string[] {
+export function firstSyncWarnings(
+  groupId: string,
+  directory: string,
+  first: FirstSync | null,
+  medium: 'terminal' | 'page' = 'terminal',
+): string[] {
   if (first === null || first.files === 0) return [];
   const { files, size, is_complete, others } = first;
   const contents = `${is_complete ? '' : 'more than '}${plural(files, 'file')} (${formatSize(size)})`;
@@ -12,11 +17,16 @@ export function firstSyncWarnings(groupId: string, directory: string, first: Fir
     others === 0
       ? `${groupId}, where you are the only person so far. Whoever joins later gets them`
       : `${plural(others, 'other person', 'other people')} in ${groupId}, and to whoever joins later`;
-  return [`Syncing ${directory} publishes ${contents} to ${people}.`, ...gitignoreAdvice(groupId, first)];
+  return [`Syncing ${directory} publishes ${contents} to ${people}.`, ...gitignoreAdvice(groupId, first, medium)];
 }
 
-function gitignoreAdvice(groupId: string, { unused_gitignore: unused }: FirstSync): string[] {
+function gitignoreAdvice(
+  groupId: string,
+  { unused_gitignore: unused }: FirstSync,
+  medium: 'terminal' | 'page',
+): string[] {
   if (!unused) return [];
+  if (medium === 'page') return ['That includes what its .gitignore lists.'];
   const who = unused.may_turn_on ? 'run' : `ask ${unused.owner} to run`;
   return [
     `That includes what its .gitignore lists. To leave that out, first ${who}: mt ignore ${groupId} --gitignore on`,

@@ -5,6 +5,7 @@ import * as fs from 'node:fs';
 import Database from 'better-sqlite3';
 import * as assert from 'uvu/assert';
 import type { IgnoreRule } from '../../codec/folder-api.ts';
+import { RunningMt } from '../cli/run-mt.ts';
 import { ARCHIVE, expectEverywhere, Folder, runSideBySide, settle, undated } from '../harness/folders.ts';
 import { until } from '../harness/until.ts';
 
@@ -61,14 +62,26 @@ runSideBySide('private files and files in use', [
     async run(scene) {
       const [a, b] = await scene.join();
       a.write({ 'app/.gitignore': '.env\r\n', 'app/.env': 'of ann', 'app/main': 'main' });
-      const preview = await a.member.mt('sync', a.group, a.root, '--pause');
-      assert.match(preview.stderr, /publishes 3 files.*first run: mt ignore \S+ --gitignore on/s);
-      assert.match((await b.member.mt('ignore', b.group, '--gitignore', 'on')).stderr, /owner/);
-      await a.ok('ignore', '--gitignore', 'on');
-      await a.ok('sync', '--resume');
+      b.write({ '.gitignore': 'none' });
+      const warning = (await b.member.mt('sync', b.group, b.root, '--pause')).stderr;
+      assert.match(warning, /ask ann to run: mt ignore \S+ --gitignore on/);
+      await b.member.fails('NOT_OWNER', 'ignore', b.group, '--gitignore', 'on');
+      b.remove('.gitignore');
+      const mt = new RunningMt(['sync', a.group, a.root, '--quiet'], {
+        socket: a.member.socket,
+        terminal: true,
+        env: scene.world.env,
+      });
+      await mt.shows('--gitignore on? (y/n)');
+      mt.type('y\r');
+      await mt.shows('Sync it? (y/n)');
+      assert.match(mt.stdout, 'publishes 2 files');
+      mt.type('y\r');
+      assert.is((await mt.done).exit, 0);
       await a.ok('wait');
       b.write({ 'app/.env': 'of bob' });
-      await settle(await b.sync(), a);
+      await b.ok('sync', '--resume');
+      await settle(b, a);
       assert.equal(await a.listed(), ['app/.gitignore', 'app/main']);
       const { rules } = await b.ok<{ rules: IgnoreRule[] }>('ignore');
       const own = rules.filter(({ source }) => source !== 'fixed' && source !== 'default');
@@ -84,6 +97,7 @@ runSideBySide('private files and files in use', [
       assert.equal(await a.listed(), ['app/main']);
       await b.ok('sync', '--confirm');
       await expectEverywhere([b, a], { 'app/.env': 'of bob', 'app/main': 'main' });
+      assert.is((await a.ok('ignore', '--gitignore', 'off')).gitignore, false);
     },
   },
   {

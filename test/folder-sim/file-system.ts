@@ -28,6 +28,8 @@ export class FileSystem {
   root: Node;
   /** A file that a program keeps open for writing. */
   handle: Node | null = null;
+  /** As on macOS and Windows. */
+  hidesHandles = false;
   /** How many files fit. */
   capacity = Number.POSITIVE_INFINITY;
   /** The capacity that it reports. */

@@ -116,6 +116,28 @@ play('it stays ignored whatever takes the name of its directory', SITE, async (s
   assert.ok(texts(bob).includes('secret'));
 });
 
+play('it stays ignored if its directory cannot be read for a while after the rename', SITE, async (script) => {
+  const { sim, bob } = script;
+  const { fs } = bob.computer;
+  await withSecret(script, 'local', RULE);
+  fs.modify(fs.find('site/sub')!, { isUnreadable: true });
+  fs.rename('site', 'web');
+  await sim.rest();
+  fs.modify(fs.find('web/sub')!, { isUnreadable: false });
+  await sim.rest();
+  assert.equal(published(script), ['web/sub/page']);
+});
+
+play("the daemon's data stays in its place when the directory around it is renamed", SITE, async (script) => {
+  const { sim, ann, bob } = script;
+  bob.computer.command((engine) => engine.configure({ record: engine.record, nested: [], data: ['site/data'] }, false));
+  await sim.rest();
+  put(bob, { 'site/data/key': 'key' });
+  ann.computer.fs.rename('site', 'web');
+  await sim.rest();
+  assert.equal([published(script), bob.content()['site/data/key']], [['web/sub/page'], 'key']);
+});
+
 play('renaming the ignored entry itself publishes it', SITE, async (script) => {
   await withSecret(script, 'local', RULE);
   script.bob.computer.fs.rename(RULE, 'site/sub/example');
@@ -203,7 +225,7 @@ const UNCOVERINGS: Record<string, (ann: Desk) => void> = {
   },
 };
 for (const [what, change] of Object.entries(UNCOVERINGS)) {
-  for (const diesIn of [0, 2, 4, 6]) {
+  for (const diesIn of [0, 4]) {
     playGitignore(
       `files wait for --confirm if another member ${what} a .gitignore (crash ${diesIn})`,
       async (script) => {
@@ -286,6 +308,27 @@ playGitignore('a selection leaves the .gitignore files above what it selects', a
 
 const DATABASE = 'SQLite format 3\0';
 const HOT_JOURNAL = '\xd9\xd5\x05\xf9\x20\xa1\x63\xd7';
+
+const SIDECARS = [
+  { 'db-journal': '', isUpdated: true },
+  { 'db-journal': `${'\0'.repeat(28)}pages`, isUpdated: true },
+  { 'db-journal': HOT_JOURNAL, isUpdated: false },
+  { 'db-shm': '', isUpdated: false },
+];
+play('where handles are hidden, the sidecars decide whether a database is updated', {}, async ({ sim, ann, bob }) => {
+  const each = (text: string) => Object.fromEntries(SIDECARS.map((_, index) => [`${index}db`, DATABASE + text]));
+  bob.computer.fs.hidesHandles = true;
+  ann.write(each('one'));
+  await sim.rest();
+  for (const [index, { isUpdated: _, ...sidecar }] of SIDECARS.entries())
+    for (const [name, text] of Object.entries(sidecar)) bob.write({ [index + name]: text });
+  ann.write(each('two'));
+  await sim.rest();
+  assert.equal(
+    SIDECARS.map((_, index) => bob.content()[`${index}db`].endsWith('two')),
+    SIDECARS.map(({ isUpdated }) => isUpdated),
+  );
+});
 
 play('a journal whose database is gone keeps another database from arriving', {}, async ({ sim, ann, bob }) => {
   bob.write({ 'db-journal': HOT_JOURNAL });

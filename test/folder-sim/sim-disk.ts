@@ -52,7 +52,9 @@ export class SimDisk implements Disk {
   }
 
   list(path: string) {
-    return [...this.#require(path, 'directory').children.keys()];
+    const { children, isUnreadable } = this.#require(path, 'directory');
+    if (isUnreadable) throw errno('EACCES', path);
+    return [...children.keys()];
   }
 
   read(path: string) {
@@ -99,7 +101,7 @@ export class SimDisk implements Disk {
     const { handle } = this.#fs;
     const find = (path: string) =>
       handle !== null && this.#fs.find(path) === handle ? { isWriting: true, isLocked: false } : null;
-    return { find, isComplete: true };
+    return this.#fs.hidesHandles ? null : { find, isComplete: true };
   }
 
   inheritOwner() {}

@@ -3,8 +3,9 @@ import { useState } from 'preact/hooks';
 import type { ControlApi } from '../../../codec/control-api.ts';
 import type { Selection } from '../../../codec/folder-api.ts';
 import { heldChanges } from '../../../codec/hold-text.ts';
+import type { FirstSync } from '../../../codec/preview-api.ts';
 import type { Result } from '../../../codec/rpc-types.ts';
-import { firstFetchText, firstSyncWarnings, offerText } from '../../render/first-sync.ts';
+import { firstFetchText, firstSyncWarnings, gitignoreOffer, offerText } from '../../render/first-sync.ts';
 import { DEVICE_REASONS, statusSummary } from '../../render/folder-status.ts';
 import { formatSize, plural } from '../../render/numbers.ts';
 import { Chooser } from './chooser.tsx';
@@ -221,7 +222,7 @@ export interface FirstSyncPlan {
 }
 
 export async function planFirstSync(group_id: string, path: string): Promise<FirstSyncPlan> {
-  const { first } = await ask('preview_sync', { group_id, path });
+  const first = await previewWithOffer(group_id, path);
   // Trackers of an earlier release have no totals.
   const fetch = first && (await ask('preview_fetch', { group_id, path, selection: null }).catch(() => null));
   const fit =
@@ -231,8 +232,19 @@ export async function planFirstSync(group_id: string, path: string): Promise<Fir
           ...(fetch.offer ? [offerText(fetch.offer), 'Only that will be synced; Settings has the choice.'] : []),
         ]
       : [];
-  const warning = [...fit, ...firstSyncWarnings(group_id, shortPath(path), first)].join(' ') || null;
+  const warning = [...fit, ...firstSyncWarnings(group_id, shortPath(path), first, 'page')].join(' ') || null;
   return { warning, selection: fetch?.offer?.selection ?? null };
+}
+
+/** What the first sync publishes, after the user has decided about the directory's .gitignore. */
+async function previewWithOffer(group_id: string, path: string): Promise<FirstSync | null> {
+  const { first } = await ask('preview_sync', { group_id, path });
+  if (!first?.unused_gitignore?.may_turn_on) return first;
+  const choices = ['Sync them too', 'Leave them out'];
+  if ((await choose('Files that git ignores', gitignoreOffer(group_id, shortPath(path)), choices)) !== choices[1])
+    return first;
+  await ask('use_gitignore', { group_id, on: true });
+  return (await ask('preview_sync', { group_id, path })).first;
 }
 
 /** Asks for confirmation: the existing files are shared too, which cannot be undone. @returns null unless the user is sure. */

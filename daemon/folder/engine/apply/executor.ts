@@ -2,7 +2,7 @@
 // name that it has not archived, and records the result in the trees.
 
 import { MtError } from '../../../../codec/errors.ts';
-import { isInsideLink, parentOf } from '../../../../codec/group-path.ts';
+import { isBelow, isInsideLink, parentOf } from '../../../../codec/group-path.ts';
 import { hasContent, isIdentical, type Local, lastingMarks, NO_LOCAL, type Row } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
 import { lastName } from '../../core/paths.ts';
@@ -218,10 +218,10 @@ export class Executor {
     }
   }
 
-  /** Otherwise its entries move one by one, and a link that would lead out of the folder from the new place stays behind. */
+  /** Otherwise its entries move one by one. An open database, the daemon's data, and a link that would leave the folder stay behind. */
   #mayMoveWhole(from: string, to: string): boolean {
-    const { trees, inUse } = this.#space;
-    if (inUse.hasOpenDatabaseBelow(from)) return false;
+    const { trees, inUse, settings } = this.#space;
+    if (inUse.hasOpenDatabaseBelow(from) || settings.data?.some((path) => isBelow(path, from))) return false;
     if (to.split('/').length >= from.split('/').length) return true;
     for (const { path, local } of trees.below(from))
       if (local?.kind === 'link' && !isInsideLink(to + path.slice(from.length), local.content)) return false;

@@ -38,8 +38,9 @@ export class Exclusions {
   /** Set before the first scan. */
   #rules!: IgnoreRules;
   #lastOrder = 0;
-  /** A row may rest as ignored because of a former path or pattern. */
+  /** A row may rest as ignored because of a former path, or of a former pattern of a .gitignore. */
   #hasInherited = false;
+  #isRuleChanged = false;
 
   constructor(space: FolderContext) {
     this.#space = space;
@@ -141,7 +142,7 @@ export class Exclusions {
           this.#rules.ignoredBy(origin, isDirectory, gitignores.current) === null,
       );
     const isChanged = gitignores.refresh(directory, release);
-    if (isChanged) this.#hasInherited = true;
+    this.#isRuleChanged ||= isChanged;
     return isChanged;
   }
 
@@ -166,17 +167,22 @@ export class Exclusions {
     const { trees, isActive } = this.#space;
     // An ended folder does not look at ignored entries.
     if (!isActive) return;
-    const sources = new Set([...this.#moves.all.values()].flatMap((moves) => moves.map(({ from }) => from)));
+    const unread = this.#moves.all.size > 0 ? trees.withProblem().filter(isUnreadable) : [];
+    const isRead = (to: string): boolean =>
+      trees.get(to).local?.kind !== 'unsettled' && !unread.some(({ path }) => path === to || isBelow(path, to));
+    const finished = [...this.#moves.all].filter(([to]) => isRead(to));
+    const sources = new Set(finished.flatMap(([, moves]) => moves.map(({ from }) => from)));
     const hasMoved = (path: string): boolean =>
       firstOfLevels(path, false, (level) => sources.has(level) || null) === true;
-    this.#moves.deleteIf(() => true);
+    for (const [to] of finished) this.#moves.delete(to);
     const hasDropped = this.gitignores.dropChangesOfOthers();
     for (const root of isFull ? [''] : sources) this.gitignores.prune(root);
     // An entry that is only missing stays retained, because editors save by deleting and renaming.
     if (isFull || sources.size > 0)
       this.#retained.deleteIf((_, path) => (hasMoved(path) && !trees.get(path).local) || this.#isGone(parentOf(path)));
-    if (this.#hasInherited || hasDropped) trees.wake(['ignored']);
-    this.#hasInherited = false;
+    if ((this.#hasInherited && finished.length > 0) || this.#isRuleChanged || hasDropped) trees.wake(['ignored']);
+    this.#hasInherited &&= this.#moves.all.size > 0;
+    this.#isRuleChanged = false;
   }
 
   /** The entries that wait for `mt sync --confirm`. */
@@ -233,7 +239,8 @@ export class Exclusions {
     if (rules.ignoredBy(origin, isDirectory)) return 'rules';
     const outer: GitignoreLookup = (directory) =>
       isBelow(root, directory) ? this.gitignores.current(directory) : undefined;
-    return rules.ignoredBy(origin, isDirectory, outer) ? 'gitignore' : 'uncovered';
+    // Nobody else changes a watch's files, and it has no --confirm.
+    return !this.#space.hasMarker || rules.ignoredBy(origin, isDirectory, outer) ? 'gitignore' : 'uncovered';
   }
 
   /** Where the path was before each move of it or of an ancestor. */
@@ -246,6 +253,11 @@ export class Exclusions {
         .map(({ from, order }) => ({ from: from + path.slice(level.length), root: from, order })),
     );
   }
+}
+
+/** Unlike a name that the group refuses, this can end without a rename. */
+function isUnreadable({ local }: Row): boolean {
+  return local?.kind === 'problem' && local.content !== 'INVALID_NAME';
 }
 
 /** Innermost first, with the root. */
