@@ -30,6 +30,7 @@ function Page() {
       <main class="narrow" tabIndex={-1}>
         <TroubleBar />
         {isGateway ? <Login /> : <Welcome />}
+        <QuestionDialog />
         <Notices dialog={null} />
       </main>
     );
