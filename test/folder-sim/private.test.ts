@@ -301,6 +301,7 @@ playGitignore('nothing new is published before a .gitignore above it has arrived
 
 playGitignore('a selection leaves the .gitignore files above what it selects', async (script) => {
   await script.bob.configure({ selection: { only: ['p/src'], skip: [] } });
+  assert.ok(script.bob.content()['p/.gitignore']);
   put(script.bob, { 'p/src/new.key': 'secret' });
   await script.sim.rest();
   assert.equal([published(script), troubles(script.bob)], [['p/.gitignore', 'p/src/main'], []]);

@@ -122,10 +122,11 @@ export class GitignoreFiles {
   /** The daemon records its own steps in the row, and takes one only while the group's entry differs from the base. */
   #isOwnChange(path: string, { stat }: GitignoreFile): boolean {
     const { trees, hasMarker } = this.#space;
-    const { base, local, remote, state } = trees.get(path);
+    const { base, local, remote, state, marks } = trees.get(path);
     if (!hasMarker || state === 'ignored') return true;
     const isAsRead = local?.kind === 'unsettled' || (stat ? hasStamp(local, stat) : local === null);
-    return isAsRead && isSame(remote, base?.remote);
+    // A run that crashed may have applied a change that the group has taken back since.
+    return isAsRead && isSame(remote, base?.remote) && remote?.began === base?.remote.began && !marks.incoming;
   }
 
   #store(directory: string, file: GitignoreFile): void {
