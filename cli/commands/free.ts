@@ -1,4 +1,5 @@
 import { requireId } from '../../codec/ids.ts';
+import { withNearPath } from '../near-paths.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { freedText } from '../render/freed.ts';
 import { SelectionCommand } from '../selection-command.ts';
@@ -15,7 +16,9 @@ mt pin brings them back.`;
     const { args } = await this.parseLine(Free);
     const group_id = requireId('group', args.group_id);
     const { paths } = await this.readPaths(group_id, args.path);
-    const result = await this.ask('free', { group_id, paths }, { unbounded: true });
+    const result = await this.ask('free', { group_id, paths }, { unbounded: true }).catch(
+      withNearPath(this.ask.bind(this), group_id, paths),
+    );
     const text = freedText(result).map(escapeForTerminal).join('\n');
     if (result.kept.length === 0) this.done(result, text);
     else this.answer(result, () => text);

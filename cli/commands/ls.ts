@@ -5,6 +5,7 @@ import { requireId } from '../../codec/ids.ts';
 import type { SizeRow } from '../../codec/space-api.ts';
 import { optionalPathArg } from '../arguments.ts';
 import { BaseCommand } from '../base-command.ts';
+import { withNearPath } from '../near-paths.ts';
 import { formatSize } from '../render/numbers.ts';
 import { lastNameOf } from '../render/paths.ts';
 import { table } from '../render/table.ts';
@@ -54,7 +55,9 @@ Without a path it is short for mt list_groups and mt list_files. With a path, a 
     let cursor: ListCursor | null = null;
     do {
       const params: { cursor: ListCursor | null } = { cursor };
-      const page = await this.ask('list_sizes', { group_id, path, ...params });
+      const page = await this.ask('list_sizes', { group_id, path, ...params }).catch(
+        withNearPath(this.ask.bind(this), group_id, [path]),
+      );
       for (const entry of page.entries) entries.push(entry);
       cursor = page.next;
     } while (cursor !== null);

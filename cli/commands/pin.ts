@@ -1,5 +1,6 @@
 import * as Flags from '@oclif/core/flags';
 import { requireId } from '../../codec/ids.ts';
+import { withNearPath } from '../near-paths.ts';
 import { formatSize, plural } from '../render/numbers.ts';
 import { SelectionCommand } from '../selection-command.ts';
 
@@ -17,7 +18,10 @@ It adds them to the folder's selection, leaves the rest of it alone, and waits u
     const { args, flags } = await this.parseLine(Pin);
     const group_id = requireId('group', args.group_id);
     const { paths, shown } = await this.readPaths(group_id, args.path);
-    const pin = (detach: boolean) => this.ask('pin', { group_id, paths, detach }, { unbounded: true });
+    const pin = (detach: boolean) =>
+      this.ask('pin', { group_id, paths, detach }, { unbounded: true }).catch(
+        withNearPath(this.ask.bind(this), group_id, paths),
+      );
     if (process.stderr.isTTY && !flags.detach) {
       const { missing } = await pin(true);
       if (missing > 0) this.note(`Fetching ${formatSize(missing)}. After Ctrl-C it continues in the background.`);

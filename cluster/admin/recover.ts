@@ -72,7 +72,9 @@ export function inspect(archive: Archive, dataDir: string): Found {
     lastIndex: archive.log.lastIndex(),
     commit: archive.commit(),
     lastAt: state.now,
-    counts: `${state.users.size} users, ${state.groups.size} groups, ${state.totals.files} files`,
+    counts: Object.entries({ user: state.users.size, group: state.groups.size, file: state.totals.files })
+      .map(([noun, count]) => `${count} ${noun}${count === 1 ? '' : 's'}`)
+      .join(', '),
   };
 }
 

@@ -7,12 +7,14 @@ import { formatSize } from '../../codec/size-text.ts';
 import type { spaceApi } from '../../codec/space-api.ts';
 import { EVERYTHING, withDeselected, withSelected } from '../folder/core/selection.ts';
 import type { Engine } from '../folder/engine/engine.ts';
+import { PRIVATE_DIRECTORY } from '../folder/rules/ignore.ts';
 import { previewFetch, roomAt } from '../space/fit.ts';
 import { Freeing } from '../space/free.ts';
 import { totalsAt, untilFetched } from '../space/pin.ts';
-import { nextRest, Standstill, type Waiting } from '../space/progress.ts';
+import { requireRunning, type Waiting } from '../space/progress.ts';
 import { listSizes, noSuchPath } from '../space/sizes.ts';
 import { COMMAND_MS_DEFAULT } from '../trackers/client.ts';
+import { noTracker } from '../trackers/errors.ts';
 import { type ControlContext, waitOf } from './context.ts';
 
 interface OfPaths {
@@ -28,13 +30,21 @@ export function spaceHandlers(context: ControlContext): Pick<Handlers<ControlApi
   const prepare = async ({ group_id, paths: given, timeout_ms }: OfPaths, signal: AbortSignal) => {
     await folders.active();
     const { engine } = modes.requireReceiver(group_id);
-    const waiting = { signal, timeoutMs: timeout_ms ?? COMMAND_MS_DEFAULT };
+    const timeoutMs = timeout_ms ?? COMMAND_MS_DEFAULT;
+    const waiting = {
+      signal,
+      timeoutMs,
+      trackerError: () => (client.tracker ? engine.view.trackerError : noTracker()),
+    };
+    // A daemon that has just started has no link and no error yet.
+    if (!client.tracker && !client.linkError) await client.read('list_devices', { group_id }, { timeoutMs, signal });
     const paths = [...new Set(given)].filter(
       (path, _, all) => !all.some((other) => other !== path && isBelow(path, other)),
     );
     await Promise.all(paths.map((path) => engine.refresh(path)));
-    await untilCurrent(engine, waiting);
-    for (const path of given) requireEntry(engine, path);
+    await engine.afterQueued();
+    requireRunning(engine, signal);
+    for (const path of given) requireEntry(engine, path, waiting);
     return { engine, paths, waiting };
   };
 
@@ -58,10 +68,10 @@ export function spaceHandlers(context: ControlContext): Pick<Handlers<ControlApi
     },
     free: async (request, { signal }) => {
       const { engine, paths, waiting } = await prepare(request, signal);
-      const freeing = new Freeing(engine, paths);
+      const freeing = new Freeing(engine, paths, waiting);
       await modes.select(request.group_id, (before) => paths.reduce(withDeselected, before));
       await engine.letLeave(paths);
-      await freeing.untilDecided(waiting);
+      await freeing.untilDecided();
       return freeing.report();
     },
     list_sizes: ({ timeout_ms, ...request }, { signal }) => {
@@ -79,16 +89,9 @@ export function spaceHandlers(context: ControlContext): Pick<Handlers<ControlApi
   };
 }
 
-/** A folder that is paused or offline goes by what it knows. */
-async function untilCurrent(engine: Engine, waiting: Waiting): Promise<void> {
-  const { view } = engine;
-  const standstill = new Standstill(waiting);
-  do await nextRest(engine, waiting);
-  while (!view.isFeedCurrent && !view.trackerError && !engine.record.isPaused && !standstill.hasLasted(true));
-}
-
 /** @throws MtError NO_SUCH_FILE; INVALID_ARGUMENT for a path inside a bundle. */
-function requireEntry({ view, record }: Engine, path: string): void {
+function requireEntry({ view, record }: Engine, path: string, waiting: Waiting): void {
+  if (path === PRIVATE_DIRECTORY) throw ignoredError(path, PRIVATE_DIRECTORY);
   const { local, remote } = view.rows.get(path);
   if (path === '' || local || remote) return;
   for (let above = parentOf(path); above !== ''; above = parentOf(above)) {
@@ -98,7 +101,7 @@ function requireEntry({ view, record }: Engine, path: string): void {
     const message = `${above} was shared as one item, so a computer has all of it or nothing`;
     throw new MtError('INVALID_ARGUMENT', message, `Name ${above}, or read a part of it with mt cat.`);
   }
-  throw noSuchPath(record.groupId, path);
+  throw waiting.trackerError() ?? noSuchPath(record.groupId, path);
 }
 
 function requireSynced({ view }: Engine, path: string): void {

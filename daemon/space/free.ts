@@ -4,10 +4,10 @@ import { parentOf } from '../../codec/group-path.ts';
 import type { Freed } from '../../codec/space-api.ts';
 import { hasContent, type Row } from '../folder/core/entries.ts';
 import { isSelected } from '../folder/core/selection.ts';
-import { IN_PROGRESS } from '../folder/core/states.ts';
+import { IN_PROGRESS, PENDING } from '../folder/core/states.ts';
 import type { Engine } from '../folder/engine/engine.ts';
 import { PRIVATE_DIRECTORY } from '../folder/rules/ignore.ts';
-import { nextRest, rowsAt, Standstill, type Waiting } from './progress.ts';
+import { nextCheck, rowsAt, Standstill, type Waiting } from './progress.ts';
 
 /** As many as a folder's status names. */
 const KEPT_NAMED_MAX = 100_000;
@@ -26,11 +26,13 @@ const REASONS = {
 export class Freeing {
   readonly #engine: Engine;
   readonly #paths: readonly string[];
+  readonly #waiting: Waiting;
   /** By path, the files that were in the folder at the start. */
   readonly #before = new Map<string, { readonly size: number; readonly content: string | null }>();
 
   /** Make it before the selection changes. */
-  constructor(engine: Engine, paths: readonly string[]) {
+  constructor(engine: Engine, paths: readonly string[], waiting: Waiting) {
+    this.#waiting = waiting;
     this.#engine = engine;
     this.#paths = paths;
     for (const { path, local } of rowsAt(engine, paths)) {
@@ -40,15 +42,15 @@ export class Freeing {
   }
 
   /** @throws MtError CANCELLED, NEEDS_ATTENTION */
-  async untilDecided(waiting: Waiting): Promise<void> {
-    const engine = this.#engine;
+  async untilDecided(): Promise<void> {
+    const [engine, waiting] = [this.#engine, this.#waiting];
     const standstill = new Standstill(waiting);
     for (;;) {
-      await nextRest(engine, waiting);
+      await nextCheck(engine, waiting);
       if (engine.record.isPaused) return;
       const archived = this.#hasRowInProgress() ? null : engine.view.evictions((path) => this.#before.has(path));
       if (archived === 'none') return;
-      if (standstill.hasLasted(engine.view.trackerError !== null || archived === 'waiting')) return;
+      if (standstill.hasLasted(waiting.trackerError() !== null || archived === 'waiting')) return;
     }
   }
 
@@ -82,8 +84,10 @@ export class Freeing {
   }
 
   #hasRowInProgress(): boolean {
-    if (!IN_PROGRESS.some((state) => this.#engine.view.rows.has(state))) return false;
-    for (const { state } of rowsAt(this.#engine, this.#paths)) if (IN_PROGRESS.includes(state)) return true;
+    // A row that waits for another one is at rest only when the engine is.
+    const states = this.#engine.isBusy ? PENDING : IN_PROGRESS;
+    if (!states.some((state) => this.#engine.view.rows.has(state))) return false;
+    for (const { state } of rowsAt(this.#engine, this.#paths)) if (states.includes(state)) return true;
     return false;
   }
 
@@ -99,7 +103,7 @@ export class Freeing {
     if (record.isPaused) return REASONS.paused;
     if (state === 'held') return REASONS.held;
     if (state === 'problem') return problem!.message;
-    if (view.trackerError) return REASONS.offline;
+    if (this.#waiting.trackerError()) return REASONS.offline;
     return marks.deselected === 'stays' || isSelected(path, record.selection) ? REASONS.selected : REASONS.pending;
   }
 }

@@ -3,7 +3,7 @@ import { MtError } from '../../codec/errors.ts';
 import { hasContent, isSame, needsPerson, type Row } from '../folder/core/entries.ts';
 import { isSelected } from '../folder/core/selection.ts';
 import type { Engine } from '../folder/engine/engine.ts';
-import { nextRest, rowsAt, Standstill, type Waiting } from './progress.ts';
+import { nextCheck, rowsAt, Standstill, type Waiting } from './progress.ts';
 
 /** The group's files at these paths, and the bytes of those that the folder lacks. */
 export function totalsAt(engine: Engine, paths: readonly string[]): { files: number; size: number; missing: number } {
@@ -17,14 +17,13 @@ export function totalsAt(engine: Engine, paths: readonly string[]): { files: num
   return totals;
 }
 
-/** @throws MtError NEEDS_ATTENTION, NO_SEEDERS, CANCELLED. The paths stay selected. */
+/** @throws MtError NEEDS_ATTENTION, NO_SEEDERS, CANCELLED, or why no tracker answers. The paths stay selected. */
 export async function untilFetched(engine: Engine, paths: readonly string[], waiting: Waiting): Promise<void> {
-  const { view } = engine;
   const { groupId } = engine.record;
   const advice = `It arrives by itself when it can. See the folder's status: mt sync ${groupId}`;
   const standstill = new Standstill(waiting);
   for (;;) {
-    await nextRest(engine, waiting);
+    await nextCheck(engine, waiting);
     const dropped = paths.find((path) => path !== '' && !isSelected(path, engine.record.selection));
     if (dropped) throw new MtError('CANCELLED', `${dropped} is no longer being fetched`);
     const lacking = lackingRow(engine, paths);
@@ -33,15 +32,18 @@ export async function untilFetched(engine: Engine, paths: readonly string[], wai
       const resume = `To continue: mt sync ${groupId} --resume`;
       throw new MtError('NEEDS_ATTENTION', `The folder is paused, so ${paths[0] || groupId} waits`, resume);
     }
-    if (lacking === null && view.isFeedCurrent) return;
-    const isOverQuota = lacking?.state === 'deferred' && !engine.isPlanning;
-    if (lacking && (isOverQuota || (lacking.problem && needsPerson(lacking.problem)))) {
-      const why = lacking.problem?.message ?? "There is no room for it within the folder's quota";
-      throw new MtError('NEEDS_ATTENTION', `${lacking.path}: ${why}`, advice);
+    if (lacking === null) return;
+    const { path, state, problem } = lacking;
+    // A round that is under way may still try the row again.
+    const isBlocked = problem ? needsPerson(problem) : state === 'deferred' && !engine.isPlanning;
+    const trackerError = waiting.trackerError();
+    if (isBlocked && !engine.isBusy && !trackerError) {
+      const why = problem?.message ?? "There is no room for it within the folder's quota";
+      throw new MtError('NEEDS_ATTENTION', `${path}: ${why}`, advice);
     }
-    const obstacle = lacking?.problem?.message ?? view.trackerError?.message;
-    if (standstill.hasLasted(obstacle !== undefined))
-      throw new MtError('NO_SEEDERS', `${lacking?.path || paths[0] || groupId}: ${obstacle}`, advice);
+    if (!standstill.hasLasted(problem !== null || trackerError !== null)) continue;
+    if (trackerError) throw new MtError(trackerError.code, trackerError.message, advice);
+    throw new MtError(isBlocked ? 'NEEDS_ATTENTION' : 'NO_SEEDERS', `${path}: ${problem!.message}`, advice);
   }
 }
 

@@ -2,14 +2,17 @@
 import { MtError } from '../../codec/errors.ts';
 import type { Row } from '../folder/core/entries.ts';
 import type { Engine } from '../folder/engine/engine.ts';
+import { isTemporary } from '../folder/rules/failures.ts';
 
-/** The rows are checked after every round, and this often without one. */
+/** The rows are checked whenever the engine becomes idle, and otherwise this often. */
 const RECHECK_MS = 1_000;
 
 export interface Waiting {
   readonly signal: AbortSignal;
   /** For a standstill. Work that makes progress has no time limit. */
   readonly timeoutMs: number;
+  /** Why the folder cannot use the trackers at the moment; null if it can. */
+  trackerError(): MtError | null;
 }
 
 /** The rows at and below these paths, of which none is below another. */
@@ -20,15 +23,21 @@ export function* rowsAt({ view }: Engine, paths: readonly string[]): Generator<R
   }
 }
 
-/** Resolves when the engine is next between two rounds. @throws MtError CANCELLED; NEEDS_ATTENTION if the whole folder has stopped. */
-export async function nextRest(engine: Engine, { signal }: Waiting): Promise<void> {
+/** Resolves when the rows are worth another look: the engine is idle, or has been busy for a while. @throws MtError as `requireRunning`. */
+export async function nextCheck(engine: Engine, { signal }: Waiting): Promise<void> {
+  const dueMs = performance.now() + RECHECK_MS;
   do {
     await engine.nextChange(RECHECK_MS, signal);
-    if (signal.aborted || engine.signal.aborted || !engine.record.isActive)
-      throw new MtError('CANCELLED', 'The wait was cancelled');
-    const { failure } = engine.view;
-    if (failure) throw new MtError('NEEDS_ATTENTION', failure.message, failure.suggestion);
-  } while (engine.isBusy || engine.isMoving);
+    requireRunning(engine, signal);
+  } while (engine.isMoving || (engine.isBusy && performance.now() < dueMs));
+}
+
+/** @throws MtError CANCELLED; NEEDS_ATTENTION if the whole folder has stopped; the trackers' refusal of this computer. */
+export function requireRunning({ view, record, signal: closing }: Engine, signal: AbortSignal): void {
+  if (signal.aborted || closing.aborted || !record.isActive) throw new MtError('CANCELLED', 'The wait was cancelled');
+  const { failure, trackerError } = view;
+  if (failure) throw new MtError('NEEDS_ATTENTION', failure.message, failure.suggestion);
+  if (trackerError && !isTemporary(trackerError)) throw trackerError;
 }
 
 /** Bounds a wait for something that this computer cannot bring about. It decides when to answer, and nothing else. */

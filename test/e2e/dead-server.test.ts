@@ -76,7 +76,7 @@ test(
     for (const backup of [file, plain]) assert.match(await trackerd(world, 5, 'restore', backup), 'is not the one');
     rmSync(key);
 
-    assert.match(await trackerd(world, 0, 'restore', file), /2 users, 1 groups[\s\S]*Start it: mt trackerd\n/);
+    assert.match(await trackerd(world, 0, 'restore', file), /2 users, 1 group,[\s\S]*Start it: mt trackerd\n/);
     for (const name of readdirSync(data)) assert.not.ok(readFileSync(join(data, name)).includes(secret), name);
     assert.is(statSync(key).mode & 0o777, 0o600);
     await world.spawn('new tracker', BINS.trackerd, listen).ready();

@@ -48,7 +48,7 @@ runSideBySide('disks', [
         for (let index = 0; index < 40; index++) a.file(`photos/${index}`, 200_000);
         for (let index = 0; index < 3; index++) a.file(`photos/large${index}`, 3 * MIB);
         await settle(a);
-        assert.match((await b.member.fails('NEEDS_ATTENTION', 'wait', b.group)).message, /--skip/);
+        assert.match((await b.member.fails('NEEDS_ATTENTION', 'wait', b.group)).message, /mt free/);
         const { bavail, bsize } = statfsSync(b.root);
         assert.ok(bavail * bsize >= 4 * MIB && bavail * bsize < 4.5 * MIB, `${bavail * bsize} bytes are free`);
         assert.is((await b.status()).troubles.length, 1);

@@ -116,6 +116,16 @@ runSideBySide('folder space', [
     },
   },
   {
+    name: 'a retired computer is refused, and its selection stays',
+    async run(scene) {
+      const [a, b] = await scene.pair(CONTENT, { members: [scene.ann, await scene.member('dan')] });
+      const { computers } = await b.member.ok<{ computers: { computer_id: string }[] }>('computers');
+      await a.ok('computers', '--forget', computers[0]!.computer_id);
+      await b.member.fails('FORBIDDEN', 'free', scene.group, 'Data');
+      assert.equal([b.content(), (await b.status()).skip], [CONTENT, []]);
+    },
+  },
+  {
     name: 'a large file is gone from the archive too when free answers, also at a keeper',
     async run(scene) {
       const [a, b] = await scene.join();
@@ -159,7 +169,8 @@ runSideBySide('folder space', [
         await b.member.fails('NO_SUCH_FILE', 'ls', scene.group, path);
       for (const command of ['pin', 'free']) {
         await b.member.fails('NO_SUCH_SHARE', command, scene.group, 'docs');
-        await a.member.fails('NO_SUCH_FILE', command, scene.group, 'docs', 'dcos');
+        const { suggestion } = await a.member.fails('NO_SUCH_FILE', command, scene.group, 'docs', 'dcos/a');
+        assert.is(suggestion, 'Did you mean docs/a?');
         await a.member.fails('INVALID_ARGUMENT', command, scene.group, 'set/one');
       }
       assert.equal((await a.status()).skip, []);

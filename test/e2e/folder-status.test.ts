@@ -78,6 +78,9 @@ testInScene('a refused edit, a missing folder, a stopped tracker and a limit', n
   b.write({ plan: 'offline' });
   await reports(scene, b, 'offline');
   await b.member.fails('TIMEOUT', 'wait', 'lab', '--timeout', '1');
+  const { kept } = JSON.parse((await b.member.mt('free', 'lab', 'plan', '--timeout', '1', '--json')).stdout);
+  assert.match(kept[0]!.reason, 'No tracker answers');
+  await b.ok('sync', '--all');
   await world.startTracker(1);
   await a.untilHas('plan', 'offline');
 

@@ -69,7 +69,7 @@ play('downloads stop above the reserve with one message, and go on when there is
   assert.is(bob.computer.fs.freeFiles, RESERVE_FILES);
   const { status, troubles } = bob.status();
   assert.equal([status, troubles.length], ['attention', 1]);
-  assert.match(troubles[0].message, /^7 files are missing.*mt sync g --skip/);
+  assert.match(troubles[0].message, /^7 files are missing.*mt free g/);
   limit(bob, 7);
   await sim.rest();
   assert.equal(bob.content(), ann.content());

@@ -40,7 +40,7 @@ export const MESSAGES = {
   keeperRule: 'a keeper publishes nothing',
   changing: 'It has kept changing for 30 s, and syncs when it stays unchanged for 2 s',
   noSpace: (groupId: string): string =>
-    `${NO_SPACE}. Free some space, or leave a directory out: mt sync ${groupId} --skip <path>`,
+    `${NO_SPACE}. Free some space, or leave a directory out: mt free ${groupId} <path>`,
   tooLarge: 'It is larger than 8 TiB, the limit for a file. Move it away, or ignore it with mt ignore',
   alteredName:
     'This disk would alter its name, for example by dropping a final dot or changing its case. Rename it on another computer',

@@ -207,6 +207,11 @@ export class Engine {
     });
   }
 
+  /** Resolves after the rounds and commands that are queued now. */
+  afterQueued(): Promise<void> {
+    return this.#turns.change(() => {});
+  }
+
   /** A file with this content was not as `view.holdings` described it. */
   reportChanged(hash: string): void {
     const { holdings, scanner, archive } = this.#parts;

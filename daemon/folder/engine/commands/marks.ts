@@ -2,7 +2,7 @@
 
 import { hash as digest } from 'node:crypto';
 import type { Row } from '../../core/entries.ts';
-import { isDelayedEviction, isIdentical, stopStamp } from '../../core/entries.ts';
+import { isIdentical, stopStamp } from '../../core/entries.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
 import type { Parts } from '../parts.ts';
 import type { Workspace } from '../workspace.ts';
@@ -31,10 +31,9 @@ export function share({ space: { trees }, scanner }: Parts, path: string): boole
  */
 export function letLeave({ trees }: Workspace, path: string): void {
   for (const rows of [path === '' ? [] : [trees.get(path)], trees.below(path)]) {
-    for (const { path: member, local, marks, problem } of rows) {
+    for (const { path: member, local, marks } of rows) {
       if (!local || (local.kind === 'unsettled' && local.inode === '')) continue;
       const deselected = local.kind === 'unsettled' ? 'leaves' : undefined;
-      if (deselected === marks.deselected && !(problem && isDelayedEviction(problem))) continue;
       trees.update(member, { marks: { ...marks, deselected }, state: 'dirty' });
     }
   }
