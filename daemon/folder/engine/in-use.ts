@@ -146,7 +146,9 @@ export class InUse {
     const size = this.#sizeOf(diskPath) ?? 0;
     const [logSize, journalSize] = [this.#sizeOf(`${diskPath}-wal`), this.#sizeOf(`${diskPath}-journal`)];
     const hasSidecar = Boolean(logSize || journalSize);
-    if (action === 'publish' && !hasSidecar && (size === 0 || size % PAGE_BYTES_MIN !== 0)) return null;
+    const hasSharedMemory = (): boolean => action !== 'publish' && this.#sizeOf(`${diskPath}-shm`) !== null;
+    // Most files need not be opened: a database has whole pages.
+    if (!hasSidecar && (size === 0 || size % PAGE_BYTES_MIN !== 0) && !hasSharedMemory()) return null;
     const isDatabase = this.#head(diskPath, SQLITE_HEADER.length) === SQLITE_HEADER;
     if (!isDatabase && !(hasSidecar && this.#sidecarByMagic(diskPath))) return null;
     const handles = this.#openHandles();
@@ -161,7 +163,7 @@ export class InUse {
     if (isHot) return MESSAGES.databaseUnclean('-journal');
     if (action === 'publish' || handles?.isComplete) return null;
     if (isBegun) return MESSAGES.databaseUnclean('-journal');
-    return this.#sizeOf(`${diskPath}-shm`) === null ? null : MESSAGES.databaseUnclean('-shm');
+    return hasSharedMemory() ? MESSAGES.databaseUnclean('-shm') : null;
   }
 
   /** The ending of a sidecar that has content, and is one beyond doubt. */
