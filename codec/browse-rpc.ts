@@ -99,6 +99,8 @@ export const browseReads = {
     result: v.strictObject({
       files: v.array(deletedFileSchema),
       others: v.optional(v.array(deletedEntrySchema)),
+      /** Since rules 4: nothing is deleted at `path`, but something is at this path, to which a move of its directory has taken it. */
+      moved_to: v.optional(pathTextSchema),
       resume: cursorSchema,
     }),
   },

@@ -54,6 +54,8 @@ export const rewindApi = {
       files: pathsSchema,
       links: pathsSchema,
       directories: pathsSchema,
+      /** Nothing came back, because what was deleted at `path` has moved with its directory to this path. */
+      moved_to: v.optional(v.string()),
       refused: v.nullable(v.strictObject({ count: countSchema, first_reason: v.string() })),
     }),
   ),

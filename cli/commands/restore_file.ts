@@ -9,6 +9,12 @@ import { unlessTooOld } from '../folders.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { parseVersion, plural } from '../render/units.ts';
 
+interface Target {
+  /** '' for the whole group. */
+  readonly path: string;
+  readonly isDirectory: boolean;
+}
+
 export default class RestoreFile extends BaseCommand {
   static override description =
     `Brings back an earlier version of a file, or a removed file. For a directory, it brings back all files, links and empty directories that were removed from it, and for a slash alone all of the group. In a synced folder you can also give the path on disk.
@@ -42,9 +48,14 @@ The publisher of the file, the owner and admins can do this, as long as somebody
     const version = flags.version === undefined ? null : parseVersion(flags.version);
     const options = { allowTop: true, includeRemoved: true, outsideCode: 'NO_SUCH_FILE' } as const;
     const { path, isDirectory } = await this.readPath(group_id, args.file_name, options);
+    await this.#restore(group_id, { path, isDirectory }, version);
+  }
+
+  async #restore(group_id: string, target: Target, version: number | null): Promise<void> {
+    const { path, isDirectory } = target;
     if (isDirectory) {
       if (version !== null) throw noVersions();
-      if (await this.#restoreAll(group_id, path)) return;
+      if (await this.#restoreAll(group_id, target)) return;
       const how = `See what can be brought back: mt list_files ${group_id} --removed`;
       throw new MtError(
         'NO_SUCH_FILE',
@@ -56,7 +67,7 @@ The publisher of the file, the owner and admins can do this, as long as somebody
       await this.#restoreOne(group_id, path, version);
     } catch (error) {
       if (!isMtError(error, 'NO_SUCH_FILE')) throw error;
-      if (version === null && (await unlessTooOld(this.#restoreAll(group_id, path)))) return;
+      if (version === null && (await unlessTooOld(this.#restoreAll(group_id, target)))) return;
       const { files } = version === null ? { files: [] } : await this.ask('list_files', { group_id, removed: true });
       throw files.some(({ file_name }) => isBelow(pathOfFileName(file_name), path)) ? noVersions() : error;
     }
@@ -73,10 +84,16 @@ The publisher of the file, the owner and admins can do this, as long as somebody
     this.done({ group_id, file_name, version }, `${text} in ${group_id} now.`);
   }
 
-  /** @param path '' for the whole group. @returns false if there was nothing to restore. */
-  async #restoreAll(group_id: string, path: string): Promise<boolean> {
+  /** @returns false if there was nothing to restore. */
+  async #restoreAll(group_id: string, { path, isDirectory }: Target): Promise<boolean> {
     const request = { group_id, path, timeout_ms: this.timeoutMs };
-    const { files, links, directories, refused } = await this.ask('restore_directory', request, { unbounded: true });
+    const answer = await this.ask('restore_directory', request, { unbounded: true });
+    const { files, links, directories, refused, moved_to } = answer;
+    if (moved_to !== undefined) {
+      this.note(`After a rename, ${escapeForTerminal(path)} is ${escapeForTerminal(moved_to)}.`);
+      await this.#restore(group_id, { path: moved_to, isDirectory }, null);
+      return true;
+    }
     const counts = [
       ...(files.length > 0 ? [plural(files.length, 'file')] : []),
       ...(links.length > 0 ? [plural(links.length, 'link')] : []),

@@ -4,6 +4,7 @@ import type { DeletedEntry, DeletedFile } from '../../codec/browse-rpc.ts';
 import { fileNameOfPath, parentOf, pathOfFileName, pathProblem } from '../../codec/group-path.ts';
 import { FilePage, isVisible } from './file-pages.ts';
 import { hasOldRules } from './limits.ts';
+import { narrow, since, wholeTree } from './path-history.ts';
 import { copiesOf, fileColumns, membersGroup, noShortfall, type OfGroup, type PageParams } from './queries.ts';
 import type { Group } from './records.ts';
 import type { State } from './state.ts';
@@ -23,6 +24,15 @@ const EXAMINED_MAX = 2_000;
 const PAGE_BYTES_MAX = 384 * 1024;
 /** A deleted entry without its paths. */
 const DELETED_BYTES_MAX = 160;
+
+/** Each costs up to a page of work. */
+const LATER_PATHS_MAX = 3;
+
+interface DeletedPage {
+  files: DeletedFile[];
+  others: DeletedEntry[];
+  resume: string | null;
+}
 
 /** The rows of one flat name. A directory begins with an item that has none. */
 interface Named {
@@ -80,10 +90,40 @@ export function listRemoved(
 export function listDeleted(
   state: State,
   actor: Actor,
-  { group_id, from, path: within }: OfGroup & { readonly from: string | null; readonly path: string },
+  { group_id, from, path }: OfGroup & { readonly from: string | null; readonly path: string },
   shortfallOf = noShortfall,
-) {
+): DeletedPage & { moved_to?: string } {
   const group = syncedGroup(state, actor, group_id);
+  const page = deletedPage(state, group, { within: path, from }, shortfallOf);
+  if (from !== null || path === '' || !isEmpty(page) || hasOldRules(state) || state.entries.at(group, path))
+    return page;
+  const moved_to = laterPathsOf(state, group, path).find(
+    (within) => !isEmpty(deletedPage(state, group, { within, from }, shortfallOf)),
+  );
+  return moved_to === undefined ? page : { ...page, moved_to };
+}
+
+function isEmpty({ files, others, resume }: DeletedPage): boolean {
+  return files.length + others.length === 0 && resume === null;
+}
+
+/** Where the directories are now that were at this path, or else the path in those that were its parent. Latest first. */
+function laterPathsOf(state: State, group: Group, path: string): string[] {
+  const staysAt = (former: string) => narrow(state, wholeTree(state, group), former, since(0)).stays;
+  const latestFirst = (former: string) => [...staysAt(former)].sort((a, b) => b.until - a.until);
+  const paths = [
+    ...latestFirst(path).map(({ dir }) => dir.prefix.slice(0, -1)),
+    ...latestFirst(parentOf(path)).map(({ dir }) => dir.prefix + leafOf(path)),
+  ];
+  return [...new Set(paths)].filter((later) => later !== path && pathProblem(later) === null).slice(0, LATER_PATHS_MAX);
+}
+
+function deletedPage(
+  state: State,
+  group: Group,
+  { within, from }: { readonly within: string; readonly from: string | null },
+  shortfallOf: typeof noShortfall,
+): DeletedPage {
   const files: DeletedFile[] = [];
   const others: DeletedEntry[] = [];
   const tops = new Map<string, string | null>();

@@ -43,7 +43,7 @@ export function rewindHandlers({
     rewind: ({ group_id, ...request }, { signal }) =>
       rewind(trackersOfGroup(client, group_id, waitOf(request, signal)), request),
     restore_directory: async ({ group_id, path, ...rest }, { signal }) => {
-      const { restored, refusals } = await restoreDirectory(
+      const { restored, refusals, movedTo } = await restoreDirectory(
         trackersOfGroup(client, group_id, waitOf(rest, signal)),
         path,
       );
@@ -51,7 +51,8 @@ export function rewindHandlers({
       if (first && restored.length === 0) throw first;
       const pathsOf = (kind: Deleted['kind']) => restored.flatMap((one) => (one.kind === kind ? one.path : []));
       const refused = first ? { count: refusals.length, first_reason: first.message } : null;
-      return { files: pathsOf('file'), links: pathsOf('link'), directories: pathsOf('directory'), refused };
+      const moved = movedTo !== undefined && { moved_to: movedTo };
+      return { files: pathsOf('file'), links: pathsOf('link'), directories: pathsOf('directory'), refused, ...moved };
     },
     limit_archive: async ({ group_id, bytes }) => {
       await folders.active();

@@ -13,6 +13,8 @@ export type Deleted = (DeletedFile & { readonly kind: 'file' }) | DeletedEntry;
 interface Restored {
   readonly restored: readonly Deleted[];
   readonly refusals: readonly MtError[];
+  /** There was nothing to restore, because it has moved with its directory to this path. */
+  readonly movedTo?: string | undefined;
 }
 
 /** For one group. All calls throw MtError. */
@@ -20,7 +22,12 @@ export interface RestoreTrackers extends Reverter {
   deleted(
     path: string,
     from: string | null,
-  ): Promise<{ files: DeletedFile[]; others?: DeletedEntry[] | undefined; resume: string | null }>;
+  ): Promise<{
+    files: DeletedFile[];
+    others?: DeletedEntry[] | undefined;
+    moved_to?: string | undefined;
+    resume: string | null;
+  }>;
   restoreVersion(path: string, version: number): Promise<unknown>;
 }
 
@@ -39,6 +46,8 @@ export async function listDeleted(trackers: Pick<RestoreTrackers, 'deleted'>, pa
 /** Everything that was deleted in a directory; if there is nothing, the entry that had its name. */
 export async function restoreDirectory(trackers: RestoreTrackers, path: string): Promise<Restored> {
   const deleted = await listDeleted(trackers, path);
+  if (deleted.length === 0)
+    return { restored: [], refusals: [], movedTo: (await trackers.deleted(path, null)).moved_to };
   const below = deleted.filter((one) => one.path !== path);
   return restore(trackers, below.length > 0 ? below : deleted);
 }

@@ -70,7 +70,7 @@ runSideBySide('rewind and snapshots', [
 
       const { stdout, stderr } = await b.member.mt('restore_file', b.group, 'd/');
       assert.match(stdout + stderr, 'Restored 1 file, 1 link and 1 empty directory of d/');
-      await b.ok('restore_file', 'q/a.txt');
+      assert.is((await b.ok('restore_file', 'p/a.txt')).file_name, 'q\u2215a.txt');
       await b.untilHas('q/a.txt', 'a');
       assert.is((await rewind(a, 'q', '--to', start)).restored, 1);
       await settle(a, b);

@@ -55,6 +55,20 @@ test('a deleted file follows its directory through renames', async () => {
   assert.equal(paths(), ['q/', 'q/a.txt', 'q/b.txt', 'q/sub/', 'q/sub/c.txt']);
 });
 
+test('a former path leads to the present one of what was deleted there', async () => {
+  const { world, alice } = setUp();
+  alice.commit([alice.put('p/a'), alice.put('p/kept'), alice.put('p/sub/c')]);
+  alice.commit([alice.remove('p/a'), alice.remove('p/sub/c')]);
+  alice.commit([alice.move('p', 'q')]);
+  alice.commit([alice.move('q', 'x/r')]);
+  const movedTo = async (path: string) => (await restoreDirectory(trackersOf(world, 'alice'), path)).movedTo;
+  const asked = ['p', 'q', 'p/a', 'q/sub', 'p/sub/c', 'p/kept', 'p/never'];
+  const expected = ['x/r', 'x/r', 'x/r/a', 'x/r/sub', 'x/r/sub/c', undefined, undefined];
+  assert.equal(await Promise.all(asked.map(movedTo)), expected);
+  alice.commit([alice.mkdir('p')]);
+  assert.equal([await movedTo('p'), await movedTo('p/a')], [undefined, 'x/r/a']);
+});
+
 test('a rewind of a renamed directory acts on it under its new name', async () => {
   const { world, alice, paths } = setUp();
   const { revision } = alice.commit([alice.put('p/a.txt'), alice.put('p/b.txt', 'old')]);
