@@ -7,7 +7,7 @@ import { type Desk, type Script, scripted } from './script.ts';
 import { IGNORED_NAME } from './users.ts';
 
 const test = suite('directory moves');
-/** Each case runs under this many schedules: `SCHEDULES=20` tries more. */
+/** Each case runs under this many schedules: `SCHEDULES=20` tries more, and `CASE=text` only some cases. */
 const SCHEDULES = Number(process.env.SCHEDULES ?? 1);
 
 /** Runs shell-like commands: `mv a b`, `mkdir a`, `rm a`, and `put a`, whose text is its path. Parents are created. */
@@ -38,6 +38,7 @@ function listing(desk: Desk): string {
 }
 
 function play(name: string, start: string, body: (script: Script) => Promise<void>): void {
+  if (!name.includes(process.env.CASE ?? '')) return;
   test(name, async () => {
     for (let seed = 0; seed < SCHEDULES; seed++) {
       await scripted({}, async (script) => {
@@ -143,6 +144,26 @@ for (const [byBob, expected] of [
     });
   }
 }
+
+play('a rename that the guard holds does not get its old directory back', 'put p/a', async (script) => {
+  const { sim, ann, bob } = script;
+  bob.computer.isOnline = false;
+  sh(bob, 'mv p q');
+  await sim.rest();
+  bob.computer.command((engine) => engine.store({ heldAtMs: sim.nowMs } as never));
+  await meet(script, 'offline', 'put p/new', '');
+  assert.equal([bob.status().status, listing(bob)], ['held', 'q/a']);
+  await sim.rest(true);
+  assert.is(listing(bob), listing(ann));
+  assert.match(listing(bob), /^(q\/a q\/new|p\/a p\/new)$/);
+});
+
+play('a file leaves the selected directory that its user has renamed', 'put p/a; put p/b', async (script) => {
+  await script.bob.configure({ selection: { only: ['p'], skip: [] } });
+  await meet(script, 'online', '', 'mv p q');
+  await meet(script, 'online', 'mv q/b z/b', '');
+  assert.is(listing(script.bob), 'q/a');
+});
 
 const SELECTIONS = [
   [{ only: ['p'] }, 'mv p q', '', { only: ['q'] }, 'q/a q/v/b q/v/c'],

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { run } from './run.ts';
-import { scenarioOf } from './scenario.ts';
+import { MOVES_FROM_SEED, scenarioOf } from './scenario.ts';
 
 const test = suite('folder simulator');
 const SEEDS = 60;
@@ -15,6 +15,11 @@ for (let from = 1; from <= SEEDS; from += SEEDS_PER_TEST) {
     }
   });
 }
+
+test('so do the first seeds that rename directories', async () => {
+  for (let seed = MOVES_FROM_SEED; seed < MOVES_FROM_SEED + 10; seed++)
+    assert.is((await run(scenarioOf(seed))).violation, null, `npm run sim:folders -- --seed ${seed}`);
+});
 
 test('with readers and locks, no forbidden change is committed and no file stays read-only', async () => {
   let protectedCount = 0;

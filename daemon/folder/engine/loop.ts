@@ -315,8 +315,13 @@ export class Loop {
     if (rulesKey !== this.#rulesKey) this.parts.scanner.request('', true);
     this.#rulesKey = rulesKey;
     if (selection.only.length + selection.skip.length === 0) return;
-    for (const row of trees.below(''))
-      if (row.state === 'synced' && policy.want(row) === 'evict') trees.setState(row.path, 'dirty');
+    for (const row of trees.below('')) {
+      const { path, state, marks } = row;
+      if (state === 'synced' && policy.want(row) === 'evict') trees.setState(path, 'dirty');
+      // The selection has followed the user's rename, so these files are not in a deselected place after all.
+      if (marks.deselected === 'stays' && policy.isSelected(path))
+        trees.update(path, { marks: { ...marks, deselected: undefined } });
+    }
   }
 
   async #scan(): Promise<void> {
