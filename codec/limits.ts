@@ -50,7 +50,8 @@ export const WEBDAV_LIFE_MS = 7 * 24 * 60 * 60_000;
 
 /** Type names in a frame are short ASCII words. */
 export const FRAME_TYPE_BYTES_MAX = 24;
-/** The end of the year 9999, in Unix ms. A disk may have later times, which no date format shows and no number holds exactly. */
+/** The years 1 to 9999, in Unix ms. A disk may have other times, which no date format shows and no number holds exactly. */
+export const MTIME_MS_MIN = -62_135_596_800_000;
 export const MTIME_MS_MAX = 253_402_300_799_000;
 /** Pieces of a file, so that a manifest stays small; the piece size grows for very large files. */
 export const PIECE_COUNT_MAX = 8_192;

@@ -4,7 +4,7 @@ import * as v from 'valibot';
 import { groupPathSchema } from './group-path.ts';
 import { countSchema, fileNameSchema, idSchema, sha256Schema, tokenSchema } from './ids.ts';
 import type { Api } from './rpc.ts';
-import { historySinceSchema } from './tree-rpc.ts';
+import { historySinceSchema, mtimeSchema } from './tree-rpc.ts';
 
 /** The most reverts in one command. Its stored reply may refuse each one. */
 export const REVERTS_MAX = 500;
@@ -76,7 +76,7 @@ const snapshotEntrySchema = v.strictObject({
   hash: v.nullable(sha256Schema),
   /** The name under which the content can be located. Null if no daemon has it. */
   source: v.nullable(fileNameSchema),
-  mtime_ms: v.nullable(countSchema),
+  mtime_ms: v.nullable(mtimeSchema),
   executable: v.boolean(),
   target: v.string(),
 });

@@ -6,7 +6,7 @@
 import * as v from 'valibot';
 import { groupPathSchema } from './group-path.ts';
 import { countSchema, fingerprintSchema, idSchema, sha256Schema, tokenSchema } from './ids.ts';
-import { MANIFEST_BYTES_MAX, TREE_PATH_BYTES_MAX } from './limits.ts';
+import { MANIFEST_BYTES_MAX, MTIME_MS_MIN, TREE_PATH_BYTES_MAX } from './limits.ts';
 import type { Api } from './rpc.ts';
 
 /** Steps of one commit, and contents or paths of one list. */
@@ -28,7 +28,9 @@ const manifestSchema = v.pipe(
 const at = { path: groupPathSchema, expect: countSchema };
 /** Since rules 4: the revision of the directory that gets a new entry, before this commit. With it, no missing parent is created. */
 const into = { parent: v.optional(countSchema) };
-const attributes = { mtime_ms: countSchema, executable: v.boolean() };
+/** Unix ms. It may be negative since rules 4, and a daemon before protocol 5 is told 0 instead. */
+export const mtimeSchema = v.pipe(v.number(), v.safeInteger(), v.minValue(MTIME_MS_MIN));
+const attributes = { mtime_ms: mtimeSchema, executable: v.boolean() };
 
 /** Every step that creates an entry also creates its missing parent directories. */
 export const stepSchema = v.variant('op', [
@@ -176,7 +178,7 @@ export const changeSchema = v.strictObject({
   size: countSchema,
   hash: v.nullable(sha256Schema),
   /** null: a command that carries no attributes published this version. */
-  mtime_ms: v.nullable(countSchema),
+  mtime_ms: v.nullable(mtimeSchema),
   executable: v.boolean(),
   target: targetSchema,
   publisher: v.pipe(v.string(), v.maxLength(64)),

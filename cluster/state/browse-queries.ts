@@ -28,7 +28,7 @@ const SEARCHED_PER_CALL = 100_000;
 const SORTED: Readonly<Record<EntryQuery['order'], string>> = {
   name: '0',
   size: 'size',
-  changed: 'iif(mtime > 0, mtime - 1, published_at)',
+  changed: 'iif(mtime <> 0, max(0, mtime - 1), published_at)',
   editor: 'iif(kind = 2, owner, published_by)',
 };
 
@@ -117,7 +117,8 @@ function search(state: State, { number }: Group, { text, order }: EntryQuery, fr
 }
 
 function columnsOf({ path, kind, content, mtime, publishedAt, by, publisher }: Entry): Sortable {
-  if (kind === 'file') return { path, kind, size: content.size, changed_at: mtime ?? publishedAt, editor: by };
+  if (kind === 'file')
+    return { path, kind, size: content.size, changed_at: Math.max(0, mtime ?? publishedAt), editor: by };
   return { path, kind, size: 0, changed_at: null, editor: kind === 'link' ? (publisher?.id ?? null) : null };
 }
 

@@ -20,7 +20,8 @@ export function payloadOfCommit(commit: Omit<Commit, 'epoch'>): Payloads['commit
 export function needsProofRules(commit: Omit<Commit, 'epoch'> | Payloads['commit']): boolean {
   const { folder, evict, proof, cursor, steps } = commit;
   const fields = [folder.state, folder.versions, proof, cursor, ...evict.map(({ by }) => by)];
-  return fields.some((field) => field !== undefined) || steps.some((step) => 'parent' in step);
+  const hasNewStep = steps.some((step) => 'parent' in step || ('mtime_ms' in step && step.mtime_ms < 0));
+  return hasNewStep || fields.some((field) => field !== undefined);
 }
 
 function logged(step: CommitStep): LoggedStep {

@@ -11,7 +11,7 @@ import { LIMIT, storedName } from './storage/database.ts';
 import { grouped, mapped, paged } from './storage/sequences.ts';
 import type { Directory, Move } from './tables/directories.ts';
 import { behind, leafOf } from './tables/entries.ts';
-import { ENTRY_KINDS, type Entry, type EntryKind, NO_STAMP, type Stamp } from './tables/entry.ts';
+import { ENTRY_KINDS, type Entry, type EntryKind, NO_STAMP, type Stamp, unpackTime } from './tables/entry.ts';
 import type { Span } from './tables/spans.ts';
 import { type Walk, walk } from './walk.ts';
 
@@ -299,7 +299,7 @@ function stateOfSpan(span: Span, path: string): PastState {
     id,
     content: hash || target,
     size,
-    mtime: mtime === 0 ? null : mtime - 1,
+    mtime: unpackTime(mtime),
     executable,
     ended,
     endStamp: { by: span.end_author, at: span.end_at },

@@ -88,7 +88,7 @@ function rowAt(state: State, group: Group, records: PathRecords, revision: numbe
   const held = stateAt(records, revision);
   if (held === null) return null;
   const { path, kind, size, content } = held;
-  const row = { path, size, changed_at: held.mtime ?? held.stamp.at };
+  const row = { path, size, changed_at: Math.max(0, held.mtime ?? held.stamp.at) };
   if (kind === 'link') return { ...row, kind, target: content };
   const isNow = revision === group.tree!.revision;
   if (kind !== 'file')

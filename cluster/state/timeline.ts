@@ -7,7 +7,7 @@ import type { Group } from './records.ts';
 import type { State } from './state.ts';
 import { LIMIT, storedName } from './storage/database.ts';
 import type { Place } from './tables/entries.ts';
-import { ENTRY_KINDS, type Entry, type File } from './tables/entry.ts';
+import { ENTRY_KINDS, type Entry, type File, packTime } from './tables/entry.ts';
 import type { Span, SpanFields } from './tables/spans.ts';
 import { filesWith } from './tree.ts';
 
@@ -38,7 +38,7 @@ export function endSpan(state: State, entry: Entry): void {
     hash: content.manifestHash,
     target: entry.target,
     size: content.size,
-    mtime: mtime === null ? 0 : mtime + 1,
+    mtime: packTime(mtime),
     executable: entry.executable,
   });
   if (state.spans.countAt(entry) > RETIRED_PER_FILE_MAX && mayThinNow(state, entry)) thinSpans(state, entry);

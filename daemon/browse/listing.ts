@@ -90,7 +90,13 @@ function entryOf({ view }: Folder, row: Row): ListedEntry | null {
   const { path, local, remote } = row;
   const unknown = { path, editor: null, file: null };
   if (remote)
-    return { ...unknown, kind: remote.kind, size: remote.size, changed_at: remote.mtimeMs, revision: remote.revision };
+    return {
+      ...unknown,
+      kind: remote.kind,
+      size: remote.size,
+      changed_at: remote.mtimeMs && Math.max(0, remote.mtimeMs),
+      revision: remote.revision,
+    };
   if (!local) return null;
   if (local.kind === 'directory' || local.kind === 'link')
     return { ...unknown, kind: local.kind, size: 0, changed_at: null, revision: 0 };
@@ -99,7 +105,7 @@ function entryOf({ view }: Folder, row: Row): ListedEntry | null {
     const stat = local.kind === 'file' ? local : view.stat(path);
     if (!stat) return null;
     if (stat.kind === 'directory') return { ...unknown, kind: 'directory', size: 0, changed_at: null, revision: 0 };
-    const changed_at = mtimeMsOf({ ...local, mtime: stat.mtime });
+    const changed_at = Math.max(0, mtimeMsOf(stat));
     return { ...unknown, kind: stat.kind === 'link' ? 'link' : 'file', size: stat.size, changed_at, revision: 0 };
   } catch {
     return { ...unknown, kind: 'file', size: 0, changed_at: null, revision: 0 };

@@ -1,10 +1,11 @@
 // Folders on real disks that are small or alter names, with files that are huge, oddly dated or keep changing.
 import { execFileSync } from 'node:child_process';
-import { closeSync, openSync, readdirSync, statfsSync, statSync, truncateSync, writeSync } from 'node:fs';
+import { closeSync, openSync, readdirSync, statfsSync, statSync, truncateSync, utimesSync, writeSync } from 'node:fs';
 import * as assert from 'uvu/assert';
 import { sha1Of } from '../harness/files.ts';
-import { ARCHIVE, type Folder, runSideBySide, type Scene, settle } from '../harness/folders.ts';
+import { ARCHIVE, Folder, runSideBySide, type Scene, settle, startFrom } from '../harness/folders.ts';
 import { mountRefusal, whyNoDisk, withForeignDisk, withMount } from '../harness/mount.ts';
+import { unpackRelease } from '../harness/release.ts';
 import { until } from '../harness/until.ts';
 
 const MIB = 2 ** 20;
@@ -61,7 +62,7 @@ runSideBySide('disks', [
     async run(scene) {
       const [a, b] = await scene.join({ members: [await scene.member('cat'), scene.bob] });
       await settle(await b.sync());
-      await a.member.ok('limits', '--up', '200K');
+      await a.member.ok('limits', '--up', '64K');
       a.file('film', 12 * MIB);
       await settle(await a.sync());
       const part = await until('a part has arrived', () => partsIn(b).find((path) => statSync(path).blocks > 0));
@@ -94,6 +95,31 @@ runSideBySide('disks', [
         assert.equal(Object.keys(a.content()), ['late', 'late and large', 'plain']);
         assert.ok(statSync(a.path('late')).mtime.getFullYear() > 2037);
       }),
+  },
+  {
+    name: 'a time before 1970 arrives, also in a snapshot, and a daemon of 0.3.0 gets 1970',
+    async run(scene) {
+      const [a, b] = await scene.join();
+      const old = await (
+        await startFrom(scene.world, unpackRelease('0.3.0', scene.ann.dir), scene.world.daemon('old'))
+      ).enter();
+      await scene.admit(a.member, old);
+      const c = new Folder(old, a.group);
+      const date = new Date('1955-11-05T06:00:00.250Z');
+      a.write({ letter: 'text' });
+      utimesSync(a.path('letter'), date, date);
+      await settle(await a.sync(), await b.sync(), await c.sync());
+      await a.ok('snapshot', 's');
+      await b.ok('download_snapshot', 's', b.member.path('copy'));
+      await c.ok('download_snapshot', 's', c.member.path('copy'));
+      const times = [a.path('letter'), b.path('letter'), b.member.path('copy/letter'), c.path('letter')];
+      assert.equal(
+        times.map((path) => statSync(path).mtime.getTime()),
+        [+date, +date, +date, 0],
+      );
+      await a.ok('list_files');
+      assert.is((await b.member.mt('cat', b.group, 'letter')).stdout, 'text');
+    },
   },
   {
     name: 'a disk that lists every name in lower case renames nothing for the others',

@@ -139,6 +139,18 @@ test('since rules 4, a file goes below another file only for a member who may re
   ok(share(today, 'alice', 'a.txt/x'));
 });
 
+test('a time before 1970 is stored as it is', () => {
+  const { world, alice } = team();
+  const times = [-470_000_000_000, -1, 0];
+  alice.commit(times.map((mtime_ms, index) => ({ ...alice.put(`f${index}`), mtime_ms })));
+  const state = restoreFrom(snapshotOf(world.state));
+  const { changes: rows } = changes(state, world.actor('bob'), { ...G, since: 0, after: null });
+  assert.equal(
+    rows.map(({ mtime_ms }) => mtime_ms),
+    times,
+  );
+});
+
 test('only a new cluster gets the higher limits', () => {
   const used = new World().people('alice').group('g', 'alice');
   ok(share(used, 'alice', 'a'));

@@ -10,7 +10,7 @@ import { syncedGroup } from '../../state/tree-queries.ts';
 import type { TreeSnapshot } from '../../state/tree-records.ts';
 import { listSnapshotEntries } from '../../state/tree-snapshots.ts';
 import type { Handler, HandlerTable } from './context.ts';
-import { reading } from './tree.ts';
+import { reading, withTimesFor } from './tree.ts';
 
 /** A few milliseconds. */
 const SLICE_PATHS = 2_000;
@@ -71,5 +71,9 @@ export const rewindHandlers: HandlerTable<keyof typeof rewindReads> = {
     names: syncedGroup(state(), actor, group_id).tree?.snapshots.map(({ name }) => name) ?? [],
   })),
   describe_snapshot: describeSnapshot,
-  list_snapshot_entries: reading(({ state }, actor, params) => listSnapshotEntries(state(), actor, params)),
+  list_snapshot_entries: async (context, caller, params, call) => {
+    const read = reading(({ state }, actor) => listSnapshotEntries(state(), actor, params));
+    const page = await read(context, caller, params, call);
+    return { ...page, entries: withTimesFor(caller, page.entries) };
+  },
 };

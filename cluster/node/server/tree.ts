@@ -2,6 +2,7 @@
 // manifests and the data from heartbeats.
 import { MtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
+import { PROOF_PROTOCOL } from '../../../codec/proof.ts';
 import type { CallContext } from '../../../codec/rpc.ts';
 import type { Commit } from '../../../codec/tree-rpc.ts';
 import { toHex } from '../../state/bytes.ts';
@@ -75,6 +76,12 @@ export function reading<P, R>(query: (context: ServerContext, actor: Actor, para
   };
 }
 
+/** Daemons of earlier releases refuse a time before 1970. */
+export function withTimesFor<T extends { mtime_ms: number | null }>(caller: Caller, rows: T[]): T[] {
+  if (caller.version() >= PROOF_PROTOCOL) return rows;
+  return rows.map((row) => (row.mtime_ms !== null && row.mtime_ms < 0 ? { ...row, mtime_ms: 0 } : row));
+}
+
 const locate: Handler<'locate_holders'> = async (context, caller, params, call) => {
   await requireRules(context, PROOF_SINCE, 'Freeing space', call.timeoutMs);
   const located = await reading(({ state }, actor) => locateHolders(state(), actor, params))(
@@ -103,10 +110,11 @@ type TreeMethod =
 export const treeHandlers: HandlerTable<TreeMethod> = {
   commit,
   locate_holders: locate,
-  changes: reading(({ state, epoch }, actor, params) => ({
-    epoch,
-    ...changes(state(), actor, params),
-  })),
+  changes: async (context, caller, params, call) => {
+    const read = reading(({ state }, actor) => changes(state(), actor, params));
+    const page = await read(context, caller, params, call);
+    return { epoch: context.epoch, ...page, changes: withTimesFor(caller, page.changes) };
+  },
   check_past: reading(({ state }, actor, params) => checkPast(state(), actor, params)),
   check_contents: reading(({ state, leases }, actor, params) =>
     checkContents(state(), actor, params, leases.shortfallOf),

@@ -36,7 +36,7 @@ export const ENTRIES = {
     id: 'count',
     sharers: 'count',
     size: 'count',
-    /** Unix ms plus 1; 0 for none. */
+    /** As `packTime` gives it. */
     mtime: 'count',
     published_at: 'count',
     published_by: 'text',
@@ -192,7 +192,7 @@ export function rowOf(entry: Entry): RowOf<typeof ENTRIES> {
     id: entry.id,
     sharers: entry.sharers.id,
     size: content.size,
-    mtime: entry.mtime === null ? 0 : entry.mtime + 1,
+    mtime: packTime(entry.mtime),
     published_at: entry.publishedAt,
     published_by: entry.by,
     owner: entry.publisher?.id ?? '',
@@ -237,11 +237,20 @@ export function entryOfRow(state: State, row: EntryRow): Entry {
   entry.retiredAt = row.retired_at;
   entry.removed = row.removed;
   entry.began = row.began;
-  entry.mtime = row.mtime === 0 ? null : row.mtime - 1;
+  entry.mtime = unpackTime(row.mtime);
   entry.executable = row.executable;
   entry.wasHidden = row.hidden;
   entry.sharers = state.sharerSets.get(row.sharers);
   entry.manifest = row.manifest;
   entry.treeSize = row.tree_size || null;
   return entry;
+}
+
+/** A modification time in a column: 0 for none, Unix ms before 1970, and otherwise Unix ms plus 1. */
+export function packTime(mtime: number | null): number {
+  return mtime === null ? 0 : mtime < 0 ? mtime : mtime + 1;
+}
+
+export function unpackTime(packed: number): number | null {
+  return packed === 0 ? null : packed < 0 ? packed : packed - 1;
 }

@@ -1,6 +1,6 @@
 // The three trees of a folder, one row for each path: local (the latest scan), remote (the replica of the group's tree) and base (the pair on
 // which the two last agreed).
-import { MTIME_MS_MAX } from '../../../codec/limits.ts';
+import { MTIME_MS_MAX, MTIME_MS_MIN } from '../../../codec/limits.ts';
 import { MESSAGES } from './messages.ts';
 import type { RowState } from './states.ts';
 
@@ -184,9 +184,16 @@ export function stopStamp({ size, mtime }: Pick<Local, 'size' | 'mtime'>): strin
   return `${size} ${mtime}`;
 }
 
-/** Unix ms; a time before 1970 counts as 0, and one after the year 9999 as its end. */
-export function mtimeMsOf({ mtime }: Local): number {
-  return mtime.startsWith('-') ? 0 : Math.min(MTIME_MS_MAX, Number(mtime.slice(0, -6)));
+/** Unix ms; a time outside the years 1 to 9999 is clamped. */
+export function mtimeMsOf({ mtime }: Pick<Local, 'mtime'>): number {
+  // Rounded down, before 1970 too.
+  const ms = mtime.startsWith('-') ? Number((BigInt(mtime) - 999_999n) / 1_000_000n) : Number(mtime.slice(0, -6));
+  return Math.min(MTIME_MS_MAX, Math.max(MTIME_MS_MIN, ms));
+}
+
+/** Trackers and daemons of earlier releases have 0 for any time before 1970. */
+export function hasTimeOf({ mtimeMs }: Remote, local: Local): boolean {
+  return mtimeMs === mtimeMsOf(local) || (mtimeMs === 0 && mtimeMsOf(local) < 0);
 }
 
 /** The entry that the group would have if it had `local`, for a base that no commit and no pull has established. */

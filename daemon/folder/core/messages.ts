@@ -43,7 +43,7 @@ export const MESSAGES = {
     `${NO_SPACE}. Free some space, or leave a directory out: mt free ${groupId} <path>`,
   tooLarge: 'It is larger than 8 TiB, the limit for a file. Move it away, or ignore it with mt ignore',
   alteredName:
-    'This disk would alter its name, for example by dropping a final dot or changing its case. Rename it on another computer',
+    'This disk would refuse or alter its name, for example by dropping a final dot or changing its case. Rename it on another computer',
   ignoredRename: 'This disk ignored the rename to this name. Rename it by hand, by way of a third name',
   notUtf8: 'Its name is not valid UTF-8. Rename it',
   unicodeTwin: 'Another name in its directory differs only in Unicode normalisation. Rename one of them',

@@ -8,6 +8,7 @@ import {
   type Base,
   BUNDLED,
   hasContent,
+  hasTimeOf,
   IMPORTED,
   isIdentical,
   isLitter,
@@ -149,7 +150,7 @@ function mergeAttributes({ row, policy }: Situation, local: Local, remote: Remot
     !base || remote.mtimeMs !== base.remote.mtimeMs || remote.executable !== base.remote.executable;
   if (isRemoteChanged && remote.mtimeMs !== null && policy.mode !== 'send') {
     const executable = isModeChanged ? local.executable : remote.executable;
-    if (remote.mtimeMs !== mtimeMsOf(local) || executable !== local.executable) return { op: 'attributes', executable };
+    if (!hasTimeOf(remote, local) || executable !== local.executable) return { op: 'attributes', executable };
   }
   // A version without attributes inherits the executable bit, and otherwise has that of its source.
   const isInherited = isRemoteChanged && remote.mtimeMs === null && remote.executable && !local.executable;
@@ -158,7 +159,7 @@ function mergeAttributes({ row, policy }: Situation, local: Local, remote: Remot
   if (!policy.mayEdit(remote)) return isModeChanged ? refusal(policy, remote) : null;
   if (!isModeChanged && mtimeMsOf(local) === mtimeMsOf(base.local)) return null;
   const executable = executableOf(row, local);
-  const isNew = remote.mtimeMs !== mtimeMsOf(local) || remote.executable !== executable;
+  const isNew = !hasTimeOf(remote, local) || remote.executable !== executable;
   return isNew ? { op: 'touch', executable } : null;
 }
 

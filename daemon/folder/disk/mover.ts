@@ -6,6 +6,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { MtError } from '../../../codec/errors.ts';
 import { parentOf } from '../../../codec/group-path.ts';
+import { mtimeMsOf } from '../core/entries.ts';
 import { join } from '../core/paths.ts';
 import { errnoOf, hasStamp, type Stat } from '../ports/disk.ts';
 import type { RealDisk } from './real-disk.ts';
@@ -116,7 +117,7 @@ export class Mover {
       await withFile(source.locate(from), READING, (input) =>
         withFile(target.locate(temporary), 'wx', async (output) => {
           for await (const chunk of chunksOf(input, this.#buffers[0], signal)) await writeAll(output, chunk);
-          const mtimeMs = stat.mtime.startsWith('-') ? null : Number(stat.mtime.slice(0, -6));
+          const mtimeMs = mtimeMsOf(stat);
           target.setAttributes(temporary, { mtimeMs, executable: stat.executable, mode: stat.mode });
           await fsync(output);
         }),

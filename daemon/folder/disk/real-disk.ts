@@ -245,6 +245,10 @@ export class RealDisk implements Disk {
     try {
       fs.mkdirSync(`${trial}/${name}`);
       return fs.readdirSync(trial).some((listed) => listed.normalize() === name.normalize());
+    } catch (error) {
+      // exfat-fuse reports ENOENT for a name that it refuses.
+      if (errnoOf(error) === 'ENOENT') return false;
+      throw error;
     } finally {
       fs.rmSync(trial, { recursive: true, force: true });
     }

@@ -104,7 +104,9 @@ export class Publisher {
       case 'put':
       case 'touch': {
         const { executable } = step;
-        const mtimeMs = local!.kind === 'file' ? mtimeMsOf(local!) : 0;
+        // Trackers before rules 4, which give no cursor, take no time before 1970.
+        const earliestMs = this.#space.db.progress.cursor ? Number.NEGATIVE_INFINITY : 0;
+        const mtimeMs = local!.kind === 'file' ? Math.max(earliestMs, mtimeMsOf(local!)) : 0;
         // If the published bit is the group's and not this disk's, the feed then shows it as a change to apply.
         const effect = becomes({ mtimeMs, executable: local!.executable }, step.op === 'put');
         const attributes = { ...at, mtime_ms: mtimeMs, executable };
