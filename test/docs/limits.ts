@@ -119,7 +119,7 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
     [
       'time that folders keep replaced and deleted files',
       time(codec.RETIRED_MS),
-      '`mt keep --versions` keeps them longer',
+      '`mt keep --versions` keeps earlier versions for as long as their file exists',
     ],
     ["a folder's archive", `${100 * ARCHIVE_SHARE_DEFAULT}% of its disk`, '`mt sync --archive-limit`'],
     ['snapshots of one group', count(SNAPSHOTS_PER_GROUP_MAX), ''],

@@ -59,7 +59,7 @@ async function expectLossNamed(scene: Scene, lose: (source: Folder) => Promise<v
     await lose(a);
     await b.ok(command, b.root, ...flags);
     await b.untilTrouble('gone', /No computer has its current version|reports that its copy is missing/);
-    assert.is((await b.status()).status, 'attention');
+    await b.untilStatus('attention');
     await b.member.fails('NEEDS_ATTENTION', 'wait', b.group);
     await a.ok('remove_file', 'gone');
     await expectEverywhere([b], {});
