@@ -134,7 +134,7 @@ const MUTANTS: readonly Mutant[] = [
     file: `${FOLDER}/core/copies.ts`,
     find: " || local?.kind === 'problem'",
     replace: '',
-    also: { file: `${FOLDER}/core/copies.ts`, find: " || local?.kind === 'unsettled'", replace: '' },
+    also: { file: `${FOLDER}/core/copies.ts`, find: "local?.kind === 'unsettled' ||", replace: '' },
   },
   {
     name: 'a rename to a refused name is a deletion',
