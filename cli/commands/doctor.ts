@@ -2,6 +2,7 @@ import { EXIT_OF, isMtError, type MtError } from '../../codec/errors.ts';
 import { BaseCommand } from '../base-command.ts';
 import * as checks from '../doctor/checks.ts';
 import { checkFolders } from '../doctor/folders.ts';
+import { checkGateway } from '../doctor/gateway.ts';
 import { DAEMON_ERRORS } from '../error-sets.ts';
 import { withoutSyncedFiles } from '../folders.ts';
 import { escapeForTerminal } from '../render/escape.ts';
@@ -18,7 +19,7 @@ const LEVEL_COLUMNS = 9;
 export default class Doctor extends BaseCommand {
   static override description = `Checks this computer, and says how to fix what is broken.
 
-It looks at the daemon, your login, the trackers, the clocks, the port that other members use, disk space, open files, keys, shares, folders, and files that only one computer has. A warning means that nothing here is broken. If something is broken, the exit number is that of the first broken thing.`;
+It looks at the daemon, your login, the trackers, the clocks, the port that other members use, the gateway, disk space, open files, keys, shares, folders, and files that only one computer has. A warning means that nothing here is broken. If something is broken, the exit number is that of the first broken thing.`;
   static override examples = ['mt doctor', 'mt doctor --json'];
   static override errors = [
     ...DAEMON_ERRORS,
@@ -53,17 +54,19 @@ It looks at the daemon, your login, the trackers, the clocks, the port that othe
       const problem = failed('daemon', error);
       return [...(await network(false)), problem];
     }
+    const quorum = await attempt('quorum', async () => checks.checkQuorum(await this.ask('tracker_status', {})));
     return [
       ...(await network(status.tracker.connected)),
       await attempt('socket', () => checks.checkSocket(socket)),
       await attempt('version', () => checks.checkVersion(status)),
       await attempt('login', () => checks.checkLogin(status)),
       await attempt('tracker', () => checks.checkTracker(status)),
-      await attempt('quorum', async () => checks.checkQuorum(await this.ask('tracker_status', {}))),
+      quorum,
       await attempt('updates', () => checks.checkOutbox(status)),
       await attempt('peer port', () => checks.checkPort(status)),
       ...(status.router ? [checks.checkRouter(status.router)] : []),
       ...(status.tracker.connected ? await this.#askTracker(status) : []),
+      ...(quorum.level === 'broken' ? [] : await checkGateway(this.ask.bind(this))),
       await attempt('disk', () => checks.checkDisk(status)),
       await attempt('open files', () => checks.checkOpenFiles(status)),
       await attempt('keys', () => checks.checkKeys(status)),

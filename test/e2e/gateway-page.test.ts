@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { Finding } from '../../cli/doctor/checks.ts';
 import { contentOf, expectEverywhere, type Folder, Scene, settle } from '../harness/folders.ts';
 import { Gateway, LARGE, linkTo, MIB, runTool, whyNo } from '../harness/gateway.ts';
 import { testOrSkip } from '../harness/skip.ts';
@@ -75,6 +76,11 @@ async function inspect(page: Page, view: string): Promise<void> {
   if (process.env.SHOTS) await page.screenshot({ path: join(process.env.SHOTS, `gateway-${view}.png`) });
   await isAccessible(page);
   assert.is(await page.evaluate('document.documentElement.scrollWidth - innerWidth'), 0, `${view} fits`);
+}
+
+async function doctorOf({ member }: Folder): Promise<string[]> {
+  const { checks } = JSON.parse((await member.mt('doctor', '--json')).stdout) as { checks: Finding[] };
+  return checks.flatMap(({ check, level, detail }) => (check === 'gateway' ? [level, detail] : []));
 }
 
 async function logIn(page: Page, name: string, password = `pw-${name}`): Promise<void> {
@@ -291,6 +297,18 @@ onPhone(
   },
   { javaScriptEnabled: false },
 );
+
+onPhone('on loopback, a browser logs in without TLS, and mt doctor checks the gateway', async (page) => {
+  assert.match((await doctorOf(a)).join(), /^warning,.*browsers will warn of its certificate/);
+  const plain = await new Gateway(world, [], 'http').start();
+  await page.goto(`${plain.url}/#/group/lab`);
+  await logIn(page, 'bob');
+  await row(page, 'Photos').waitFor();
+  assert.equal(await doctorOf(a), ['good', `${plain.url} answers`]);
+  await page.close();
+  await plain.program.stop();
+  assert.equal(await doctorOf(a), ['warning', `no gateway answers at ${plain.url} (ECONNREFUSED)`]);
+});
 
 onPhone('without a holder or a quorum, the page says so, and no download begins', async (page) => {
   await openLab(page);
