@@ -72,6 +72,7 @@ export function Notices({ dialog }: { dialog: string | null }) {
             <Icon name={notice.isError ? 'warning' : 'check'} />
             <p>
               {notice.text}
+              {notice.advice && !/[.?!]$/.test(notice.text) && '.'}
               {notice.advice && <span class="quiet"> {notice.advice}</span>}
             </p>
             <button type="button" class="plain" aria-label="Close this notice" onClick={() => remove(notice)}>
