@@ -16,7 +16,8 @@ ENV NODE_ENV=production \
     XDG_STATE_HOME=/data \
     XDG_RUNTIME_DIR=/run/mini-torrent \
     MT_TRACKERD_METRICS_PORT=9464 \
-    MT_PEERD_METRICS_PORT=9464
+    MT_PEERD_METRICS_PORT=9464 \
+    MT_GATEWAY_METRICS_PORT=9464
 WORKDIR /app
 COPY --from=build /src/package.json ./
 COPY --from=build /src/node_modules ./node_modules

@@ -1,4 +1,4 @@
-# Three trackers, two peers and a keeper on one machine, to try things out:   docker compose up -d
+# Three trackers, two peers, a keeper and a gateway on one machine, to try things out:   docker compose up -d
 #
 #   docker compose exec peer-1 mt create_user ann
 #   docker compose exec peer-1 mt login ann
@@ -58,6 +58,15 @@ services:
     <<: *program
     command: [mt-peerd, "0.0.0.0:18000", /config/trackers.txt, --announce, "keeper:18000"]
     volumes: [keeper:/data, "config:/config:ro"]
+  # The page for browsers, at https://localhost:8443 with a self-signed certificate. It gets no cluster key, so for links, record its address once:
+  #   docker compose exec tracker-1 mt-trackerd limits --gateway-url https://localhost:8443 --tracker-info /config/trackers.txt --cluster-key /key/cluster.key
+  gateway:
+    <<: *program
+    command: [mt, gateway, --tracker-info, /config/trackers.txt, --url, "https://localhost:8443"]
+    environment:
+      MT_GATEWAY_PEER_LISTEN: "0.0.0.0:18443"
+    ports: ["127.0.0.1:${MT_GATEWAY_PORT:-8443}:8443"]
+    volumes: [gateway:/data, "config:/config:ro"]
 
 volumes:
   key:
@@ -68,3 +77,4 @@ volumes:
   peer-1:
   peer-2:
   keeper:
+  gateway:

@@ -1,6 +1,6 @@
 // `npm run demo`: the whole of mini-torrent on one screen, with the real programs and a real file, and nothing left behind.
 //
-//   npm run demo              three trackers, three peers, one file of about 100 MB, a leader killed midway, and a synced folder
+//   npm run demo              three trackers, three peers, one file of about 100 MB, a leader killed midway, a synced folder and a link
 //   npm run demo -- --keep    the same, then leaves it running and says how to play with it (Ctrl-C ends it)
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
@@ -11,7 +11,7 @@ import { sha1Of } from './harness/files.ts';
 import { contentOf } from './harness/folders.ts';
 import { freePorts } from './harness/free-ports.ts';
 import { Meter } from './harness/meter.ts';
-import { BINS } from './harness/program.ts';
+import { BINS, type Program } from './harness/program.ts';
 import { until } from './harness/until.ts';
 import { type Daemon, World } from './harness/world.ts';
 
@@ -21,9 +21,10 @@ const FILE = process.execPath;
 const NAME = basename(FILE);
 
 const { values: flags } = parseArgs({ options: { keep: { type: 'boolean', default: false } } });
-const ports = await freePorts(6);
+const [gatewayPort, ...ports] = await freePorts(7);
 const world = new World({ addresses: ports.map((port) => ({ host: '127.0.0.1', port })) });
 const showing = new Set<ChildProcess>();
+let gateway: Program | undefined;
 let ending = false;
 
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
@@ -117,6 +118,7 @@ async function demo(): Promise<void> {
 
   compareCopies(bob, carol);
   await syncFolder(alice, bob);
+  await fetchLink(alice);
 }
 
 function compareCopies(bob: Daemon, carol: Daemon): void {
@@ -155,6 +157,23 @@ async function syncFolder(alice: Daemon, bob: Daemon): Promise<void> {
   if (!isDeepStrictEqual(contentOf(alice.path('Team')), contentOf(bob.path('Team'))))
     throw new Error('the folders differ');
   console.log(pc.green(pc.bold('\n  Both folders are equal.')));
+}
+
+async function fetchLink(alice: Daemon): Promise<void> {
+  step('Alice sends a link to somebody who has no account');
+  const args = ['gateway', '--listen', `127.0.0.1:${gatewayPort}`, '--tracker-info', world.trackerInfo];
+  command('', 'mt', ...args.map(shown));
+  gateway = world.spawn('mt gateway', BINS.mt, args);
+  output(await gateway.ready());
+  await until('the trackers know its address', () => gateway!.stderr.includes('links lead here'));
+  command('alice', 'mt', 'link', 'team', 'docs/plan.txt');
+  const link = await alice.ok<{ url: string; download_url: string }>('link', 'team', 'docs/plan.txt');
+  output(link.url);
+  command('', 'curl', link.download_url);
+  const text = await (await fetch(link.download_url)).text();
+  output(text.trimEnd());
+  if (text !== readFileSync(alice.path('Team/docs/plan.txt'), 'utf8')) throw new Error('the link has other content');
+  console.log(pc.green(pc.bold('\n  The link has the same file.')));
 }
 
 /** Carol's download on screen; when some of it is there, the leader is killed. Watched without `mt`, which might start too late for it. */
@@ -220,6 +239,7 @@ function play(): void {
       `  kill -9 ${[...world.trackers.values()].map(({ pid }) => pid).join(' | ')}    ${pc.dim('# any one tracker')}\n`,
     );
   }
+  console.log(`  The gateway is at http://127.0.0.1:${gatewayPort}; log in as alice, with secret-of-alice.`);
   console.log(`\n  Files are under ${world.dir}. ${pc.bold('Ctrl-C here stops everything and removes it.')}`);
   setInterval(() => {}, 1 << 30); // until Ctrl-C
 }
@@ -231,11 +251,12 @@ async function end(code: number): Promise<never> {
   if (code === 0) {
     step('The end: everything is stopped and removed');
     // On a slow disk, a daemon may give up writing what it can do without.
+    await gateway?.stop().catch(() => {});
     for (const daemon of world.daemons) await daemon.program.stop().catch(() => {});
     for (const tracker of world.trackers.values()) await tracker.stop().catch(() => {});
   }
   await world.close();
-  if (code === 0) console.log(pc.dim('  6 programs stopped, no file left behind'));
+  if (code === 0) console.log(pc.dim('  7 programs stopped, no file left behind'));
   process.exit(code);
 }
 

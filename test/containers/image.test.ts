@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { freePorts } from '../harness/free-ports.ts';
 import { BINS, PROJECT } from '../harness/program.ts';
 import { testOrSkip } from '../harness/skip.ts';
 import { until } from '../harness/until.ts';
@@ -109,7 +110,12 @@ function findCompose(): string[] | null {
 
 const noCompose = reason ?? (compose ? null : 'there is neither docker compose nor docker-compose');
 testOrSkip(test, 'the compose file brings up three trackers and two peers that share a file', noCompose, async () => {
-  const env = { ...process.env, MT_IMAGE: IMAGE, COMPOSE_PROJECT_NAME: `mt-${run}` };
+  const env = {
+    ...process.env,
+    MT_IMAGE: IMAGE,
+    COMPOSE_PROJECT_NAME: `mt-${run}`,
+    MT_GATEWAY_PORT: String((await freePorts(1))[0]),
+  };
   const [program, ...words] = compose!;
   const composed = (...args: string[]) =>
     execFileSync(program!, [...words, ...args], {
@@ -140,6 +146,11 @@ testOrSkip(test, 'the compose file brings up three trackers and two peers that s
       env,
     });
     assert.is.not(key.status, 0, 'peers do not see the key');
+    const isReady = "fetch('http://127.0.0.1:9464/readyz').then((r) => process.exit(r.ok ? 0 : 1))";
+    await until('the gateway has a quorum', () => attempt(() => on('gateway', 'node', '-e', isReady)), {
+      timeoutMs: HEALTHY_MS_MAX,
+      everyMs: 200,
+    });
     const ids = composed('ps', '-q').split('\n').filter(Boolean);
     assert.is(ids.length >= 5, true);
     composed('stop');

@@ -103,6 +103,26 @@ test(
 );
 
 test(
+  'the systemd unit starts the same gateway, until it is removed',
+  asUser(async (user, world) => {
+    const listen = `${world.trackerAddress(1).host}:8080`;
+    const options = ['--tracker-info', world.trackerInfo, '--listen', listen];
+    const run = (...args: string[]) => world.spawn('gateway', BINS.mt, args);
+    assert.is((await run('gateway', '--at-login', ...options).exit()).code, 0);
+    const [node, script, ...args] = user.unit('mini-torrent-gateway').words;
+    assert.equal([node, script, ...args], [process.execPath, BINS.mt, 'gateway', ...options]);
+    await world.startTrackers();
+    const gateway = run(...args);
+    assert.is(await gateway.ready(), `mt gateway ready on http://${listen}`);
+    await world.trackers.get(1)!.kill();
+    await gateway.stop();
+    assert.is((await gateway.exit()).code, 0);
+    assert.is((await run('gateway', '--no-at-login').exit()).code, 0);
+    assert.not.ok(existsSync(user.path('.config/systemd/user/mini-torrent-gateway.service')));
+  }),
+);
+
+test(
   'the launchd agent starts the same daemon, and fails if that crashes, so that launchd starts it again',
   asUser(async (user, world) => {
     const dataDir = join(world.dir, 'my data');

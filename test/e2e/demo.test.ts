@@ -72,6 +72,9 @@ test('ends with three equal copies after a leader was killed in the middle, and 
     'sync team Team',
     '\nMeet on Tuesday\n',
     'Both folders are equal',
+    'mt gateway ready on',
+    '\nMeet on Tuesday\n',
+    'The link has the same file',
   ];
   let at = 0;
   for (const mark of order) {

@@ -1,5 +1,5 @@
 // What people download, in a Debian that has nothing else: the package installs there; the one file under three names is a cluster of
-// trackers, two daemons and `mt`; and whoever has that file and a code has the group's files.
+// trackers, two daemons, a gateway and `mt`; and whoever has that file and a code has the group's files.
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import {
@@ -54,7 +54,7 @@ function personIn(root: string, netns: string) {
 testOrSkip(test, 'one file is everything, in an empty Debian', whyNoDebian, async () => {
   for (const path of [debian, join(PACKAGES, 'mt-linux-x64.gz')]) assert.ok(statSync(path).size <= DOWNLOAD_BYTES_MAX);
   const root = mkdtempSync(join(tmpdir(), 'mt-debian-'));
-  const trackers: ChildProcess[] = [];
+  const servers: ChildProcess[] = [];
   await withEmptyDebian(root, async () => {
     execFileSync('dpkg', [`--root=${root}`, '-i', debian], { stdio: 'pipe' });
     writeFileSync(join(root, 'trackers.txt'), `${TRACKERS.join('\n')}\n`);
@@ -67,7 +67,7 @@ testOrSkip(test, 'one file is everything, in an empty Debian', whyNoDebian, asyn
       }
       for (const [i] of TRACKERS.entries()) {
         const words = [...inNetns(netns).slice(1), 'chroot', root, 'mt-trackerd', '/trackers.txt', String(i + 1)];
-        trackers.push(spawn('ip', words, { env: envOf('/root'), stdio: 'ignore' }));
+        servers.push(spawn('ip', words, { env: envOf('/root'), stdio: 'ignore' }));
       }
       try {
         as('ann', 'mt', 'daemon', 'start', '127.0.0.1:18000', '/trackers.txt');
@@ -93,15 +93,26 @@ testOrSkip(test, 'one file is everything, in an empty Debian', whyNoDebian, asyn
         assert.match(JSON.parse(String(line)).url, /^http:.*#key=/);
         const { page: always } = JSON.parse(as('ann', 'mt', 'daemon', 'start', '--web', '--json'));
         assert.is(JSON.parse(as('ann', 'mt', 'web', '--json')).url, always);
+        const serve = ['mt', 'gateway', '--json', '--listen', '127.0.0.1:8080', '--tracker-info', '/trackers.txt'];
+        const gateway = spawn('ip', [...inNetns(netns).slice(1), 'chroot', root, ...serve], {
+          env: envOf('/root'),
+          stdio: 'ignore',
+        });
+        servers.push(gateway);
+        const make = async () => JSON.parse(as('ann', 'mt', 'link', 'lab', 'report', '--json')).download_url as string;
+        const link = await until('a link can be made', () => make().catch(() => null), { everyMs: 200 });
+        const curl = [...inNetns(netns).slice(1), 'curl', '-fsS', '--noproxy', '*', '-o', join(root, 'linked'), link];
+        execFileSync('ip', curl);
+        assert.is(sha1Of(join(root, 'linked')), sha1);
         assert.equal(readdirSync(join(root, 'tmp')), [], 'nothing is left in /tmp');
       } finally {
         for (const name of ['ann', 'bob']) as(name, 'mt', 'daemon', 'stop');
-        for (const tracker of trackers) tracker.kill();
-        await until('the trackers have ended', () => trackers.every(({ exitCode }) => exitCode !== null));
+        for (const server of servers) server.kill();
+        await until('the servers have ended', () => servers.every(({ exitCode }) => exitCode !== null));
       }
       assert.equal(
-        trackers.map(({ exitCode }) => exitCode),
-        [0, 0, 0],
+        servers.map(({ exitCode }) => exitCode),
+        [0, 0, 0, 0],
       );
     });
   });
