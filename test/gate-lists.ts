@@ -60,6 +60,7 @@ export function isLong(file: string): boolean {
 /** What they promise are times of real programs, some within a tenth: a neighbour on the same cores would be measured with them. */
 export const ALONE = files(
   'cluster/planned-stop',
+  'e2e/gateway-promises',
   'e2e/limits',
   'e2e/no-quorum',
   'e2e/thrown-out',

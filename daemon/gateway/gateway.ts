@@ -26,7 +26,7 @@ import { HttpServer } from './http/server.ts';
 import { PeerPort } from './peers/peer-port.ts';
 import { Presence } from './peers/presence.ts';
 import type { GatewayArguments } from './process/arguments.ts';
-import { type Certificate, readCertificate, selfSignedCertificate } from './process/certificate.ts';
+import { certificateFor, readCertificate } from './process/certificate.ts';
 import { gatewayFiles, openDataDir } from './process/data-dir.ts';
 import { emptyAfterPurges } from './process/purges.ts';
 import { howToRecord, recordUrl } from './process/record-url.ts';
@@ -118,16 +118,6 @@ function publicHostOf({ url, listen }: GatewayArguments): string {
   if (url !== null) return new URL(url).hostname.replace(/^\[|\]$/g, '');
   const isEvery = listen === null || listen.host === '0.0.0.0' || listen.host === '::';
   return isEvery ? (ownHosts()[0] ?? '127.0.0.1') : listen.host;
-}
-
-/** @returns null for plain HTTP, which only loopback gets. */
-async function certificateFor(
-  { tls, listen }: GatewayArguments,
-  host: string,
-  ownFile: string,
-): Promise<Certificate | null> {
-  if (tls) return readCertificate(tls);
-  return listen !== null && isLoopback(listen.host) ? null : await selfSignedCertificate(ownFile, host);
 }
 
 /** @returns whether the trackers know the address. */

@@ -7,7 +7,9 @@ import { MtError } from '../../../codec/errors.ts';
 import { makeServerCertificate } from '../../../codec/identity.ts';
 import { replaceFileSync } from '../../../codec/system/durable.ts';
 import { fileError } from '../../../codec/system/file-error.ts';
+import { isLoopback } from '../../../codec/tracker-info.ts';
 import { decodeText } from '../../../codec/typed-text.ts';
+import type { GatewayArguments } from './arguments.ts';
 
 /** A certificate that ends sooner is replaced at a start. */
 const RENEWAL_MS = 60 * 24 * 3_600_000;
@@ -17,6 +19,16 @@ export interface Certificate {
   readonly key: string;
   /** SHA-256, as browsers show it. */
   readonly fingerprint: string;
+}
+
+/** @returns null for plain HTTP, which only loopback gets. */
+export async function certificateFor(
+  { tls, listen }: Pick<GatewayArguments, 'tls' | 'listen'>,
+  host: string,
+  ownFile: string,
+): Promise<Certificate | null> {
+  if (tls) return readCertificate(tls);
+  return listen !== null && isLoopback(listen.host) ? null : await selfSignedCertificate(ownFile, host);
 }
 
 /** @throws MtError PATH_NOT_FOUND, PERMISSION, INVALID_ARGUMENT */
@@ -38,7 +50,7 @@ export function readCertificate({ certFile, keyFile }: { certFile: string; keyFi
 }
 
 /** @param path has both the key and the certificate. @param host what people type. */
-export async function selfSignedCertificate(path: string, host: string): Promise<Certificate> {
+async function selfSignedCertificate(path: string, host: string): Promise<Certificate> {
   const files = { certFile: path, keyFile: path };
   if (existsSync(path)) {
     const kept = readCertificate(files);

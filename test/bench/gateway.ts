@@ -1,0 +1,151 @@
+// npm run bench:gateway -- [--mib 1024] [--rounds 3] [--seconds 20] [--upload-mib 5120]: a link's download beside nginx, a crowd of visitors,
+// and a large upload, with TLS between real programs on loopback. Needs curl and nginx.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { truncateSync, writeFileSync } from 'node:fs';
+import { devNull, loadavg } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { Gateway, linkTo, MIB, type Visitor } from '../harness/gateway.ts';
+import { until } from '../harness/until.ts';
+import { World } from '../harness/world.ts';
+import { median } from './side-by-side.ts';
+import { cpuSeconds, peakMiB } from './transfer-scenarios.ts';
+
+const { values } = parseArgs({
+  options: {
+    mib: { type: 'string', default: '1024' },
+    rounds: { type: 'string', default: '3' },
+    seconds: { type: 'string', default: '20' },
+    'upload-mib': { type: 'string', default: '5120' },
+  },
+});
+const SIZE = Number(values.mib) * MIB;
+const VISITORS = 100;
+const SLOW_BYTES_PER_S = 10_000;
+const LISTING_PAUSE_MS = 50;
+
+const world = new World({ trackerCount: 1 });
+const print = (name: string, figures: string): void => console.log(`| ${name} | ${figures} |`);
+await world.startTracker(1);
+const { kim } = await world.people('kim');
+const gateway = new Gateway(world);
+const lab = { member: kim, group: 'lab' };
+
+/** With an empty cache, and a new peak of memory. */
+async function restart(): Promise<void> {
+  await gateway.program.stop();
+  await gateway.start();
+}
+
+async function curl(...args: string[]): Promise<number> {
+  const { code, stdout, stderr } = await gateway.visitor().curl('-f', '-o', devNull, '-w', '%{time_total}', ...args);
+  if (code !== 0) throw new Error(stderr);
+  return Number(stdout);
+}
+
+async function download(path: string, link: string): Promise<void> {
+  const address = `${gateway.host}:9443`;
+  const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((kind) => `${kind}_temp_path ${kind};`);
+  const tls = `ssl_protocols TLSv1.3; ssl_certificate ${gateway.pemFile}; ssl_certificate_key ${gateway.pemFile};`;
+  const server = `server { listen ${address} ssl; ${tls} location = /file { alias ${path}; } }`;
+  const config = join(world.dir, 'nginx.conf');
+  const http = `http { access_log off; ${temporary.join(' ')} ${server} }`;
+  writeFileSync(config, `daemon off; master_process off; pid nginx.pid; events {} ${http}`);
+  const nginx = spawn('nginx', ['-e', 'stderr', '-p', world.dir, '-c', config], { stdio: 'inherit' });
+  const timed = async (url: string, ...pids: number[]) => {
+    const before = pids.map(cpuSeconds);
+    const seconds = await curl(url);
+    return { seconds, cpu: pids.map((pid, at) => cpuSeconds(pid) - before[at]!) };
+  };
+  const runs = new Map<string, Awaited<ReturnType<typeof timed>>[]>();
+  const add = (name: string, run: Awaited<ReturnType<typeof timed>>) =>
+    runs.set(name, [...(runs.get(name) ?? []), run]);
+  try {
+    await until('nginx listens', () => curl('-I', `https://${address}/file`).catch(() => false), { everyMs: 200 });
+    for (let round = 0; round < Number(values.rounds); round++) {
+      await restart();
+      add('nginx', await timed(`https://${address}/file`, nginx.pid!));
+      add('a link (CPU: gateway + keeper)', await timed(link, gateway.program.pid, kim.program.pid));
+    }
+  } finally {
+    nginx.kill();
+  }
+  for (const [name, all] of runs) {
+    const cpu = all[0]!.cpu.map((_, at) => median(all.map((run) => run.cpu[at]!)).toFixed(2));
+    print(
+      name,
+      `${(SIZE / 1e6 / median(all.map(({ seconds }) => seconds))).toFixed(0)} MB/s, ${cpu.join(' + ')} CPU s`,
+    );
+  }
+}
+
+/** Prints the gateway's peak memory during `work`, and a member's listings meanwhile, each on a new TLS connection. */
+async function whileListing(name: string, work: () => Promise<string>): Promise<void> {
+  await restart();
+  const browser = await gateway.browserOf(kim);
+  await browser.list('lab');
+  const times: number[] = [];
+  let isOver = false;
+  const list = async () => {
+    while (!isOver) {
+      const beganMs = performance.now();
+      const { error } = await browser.list('lab');
+      if (error) throw new Error(`a listing failed: ${error.code}`);
+      times.push(performance.now() - beganMs);
+      await sleep(LISTING_PAUSE_MS);
+    }
+  };
+  const [figures] = await Promise.all([work().finally(() => (isOver = true)), list()]);
+  const p99 = times.toSorted((a, b) => a - b)[Math.ceil(times.length * 0.99) - 1]!;
+  const listings = `${times.length} listings: median ${median(times).toFixed(0)} ms, p99 ${p99.toFixed(0)} ms`;
+  print(name, `${figures}; ${peakMiB(gateway.program.pid)} MiB; ${listings}`);
+}
+
+/** Each visitor begins at another place of the file, and every second one reads slowly. */
+async function crowd(link: string): Promise<string> {
+  const signal = AbortSignal.timeout(Number(values.seconds) * 1_000);
+  const visit = async (visitor: Visitor, at: number): Promise<number> => {
+    const range = `bytes=${Math.floor((SIZE / 2 / VISITORS) * at)}-`;
+    const request = visitor.begin(link, { headers: { range } }).end();
+    signal.addEventListener('abort', () => request.destroy());
+    let bytes = 0;
+    try {
+      const [response] = await once(request, 'response');
+      if (response.statusCode !== 206) return 0;
+      for await (const { length } of response) {
+        bytes += length;
+        if (at % 2 === 0) await sleep((length / SLOW_BYTES_PER_S) * 1_000, null, { signal });
+      }
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    }
+    return bytes;
+  };
+  const got = await Promise.all(Array.from({ length: VISITORS }, (_, at) => visit(gateway.visitor(), at)));
+  const rate = got.reduce((sum, bytes) => sum + bytes) / 1e6 / Number(values.seconds);
+  return `${got.filter(Boolean).length} served, ${rate.toFixed(0)} MB/s together`;
+}
+
+try {
+  await kim.ok('create_group', 'lab', '--team');
+  const { path } = kim.file('kept/large.bin', SIZE);
+  await kim.ok('upload_file', path, 'lab');
+  await kim.ok('keep', 'lab', kim.path('kept'));
+  await kim.ok('wait', 'lab');
+  await gateway.start();
+  const [link, inbox] = [await linkTo(lab, 'large.bin'), await linkTo(lab, '/', '--upload', '--max-size', '1T')];
+  await download(path, link.bytes);
+  await whileListing(`${VISITORS} visitors`, () => crowd(link.bytes));
+
+  await kim.program.stop();
+  const [zeros, uploadSize] = [kim.file('zeros.bin', 0).path, Number(values['upload-mib']) * MIB];
+  truncateSync(zeros, uploadSize);
+  await whileListing(`an upload of ${values['upload-mib']} MiB`, async () => {
+    return `${(uploadSize / 1e6 / (await curl('-T', zeros, `${inbox.bytes}/zeros.bin`))).toFixed(0)} MB/s`;
+  });
+  console.log(`Load average: ${loadavg()[0]!.toFixed(1)}`);
+} finally {
+  await world.close();
+}
