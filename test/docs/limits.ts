@@ -11,6 +11,7 @@ import { IGNORE_RULE_LENGTH_MAX, IGNORE_RULES_MAX } from '../../codec/tree-rpc.t
 import { ARCHIVE_SHARE_DEFAULT } from '../../daemon/folder/core/retention.ts';
 import { DEBOUNCE_MS } from '../../daemon/folder/engine/scan/debounce.ts';
 import { FOLDERS_MAX } from '../../daemon/folder/service/modes.ts';
+import * as gateway from '../../daemon/gateway/http/limits.ts';
 import { FILE_SIZE_MAX } from '../../daemon/pieces/geometry.ts';
 import { PEER_CONNECTIONS_DEFAULT } from '../../daemon/system/listen-defaults.ts';
 
@@ -79,6 +80,29 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
     ],
     ['browser and WebDAV sessions of one user', count(codec.BROWSERS_PER_USER_MAX), 'the oldest idle one makes room'],
     ["life of a browser's session", time(codec.BROWSER_LIFE_MS), `${time(codec.WEBDAV_LIFE_MS)} for WebDAV`],
+    [
+      'connections of a gateway',
+      count(gateway.CONNECTIONS.total),
+      `${gateway.STRANGERS_PER_ADDRESS_MAX} from one address before a login or a valid link`,
+    ],
+    ['requests of one address without a login or a link', rate(gateway.STRANGER_REQUESTS), ''],
+    ['wrong links of one address', rate(gateway.WRONG_LINKS), 'valid links still work'],
+    [
+      'downloads through links at once',
+      count(gateway.AT_ONCE.linkDownloads.total),
+      `${gateway.AT_ONCE.linkDownloads.each} for one link; members have ${gateway.AT_ONCE.memberDownloads.total} more`,
+    ],
+    [
+      'uploads through links at once',
+      count(gateway.AT_ONCE.linkUploads.total),
+      `${gateway.AT_ONCE.linkUploads.each} for one link; members have ${gateway.AT_ONCE.memberUploads.total} more`,
+    ],
+    ["a request's headers", `${size(gateway.HEADER_BYTES_MAX)} in ${time(gateway.TIMES.headersMs)}`, ''],
+    [
+      'slowest upload',
+      `${size(gateway.UPLOAD_BYTES_PER_WINDOW_MIN)} in ${time(gateway.TIMES.bodyWindowMs)}`,
+      `a download may stall for ${time(gateway.TIMES.sendMs)}`,
+    ],
   ],
   Folders: [
     ['synced, kept and watched directories of one daemon', count(FOLDERS_MAX), ''],
