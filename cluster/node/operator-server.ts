@@ -33,7 +33,7 @@ export function operatorHandlers(context: () => ServerContext): Pick<Handlers<Ad
     remove_user: (payload, call) => change('remove_user', payload, call),
     remove_group: (payload, call) => change('remove_group', payload, call),
     reset_password: async ({ user_id, password }, call) => {
-      const stored = await context().passwords.hash(password, OPERATOR);
+      const stored = await context().passwords.hash(password, { asker: OPERATOR, subject: user_id });
       return change('reset_password', { user_id, password: stored }, call);
     },
     limits: async ({ gateway_url, ...wanted }, call) => {

@@ -11,7 +11,7 @@ import { randomToken } from './tokens.ts';
 const createUser: Handler<'create_user'> = async (context, caller, { request, user_id, password }, { timeoutMs }) => {
   const speaker = { request, session: null, fingerprint: caller.fingerprint };
   context.budgets.accounts.take(caller.remote, Date.now());
-  const stored = await context.passwords.hash(password, caller.remote);
+  const stored = await context.passwords.hash(password, { asker: caller.remote, subject: user_id });
   return proposeAs(context.engine, speaker, 'create_user', { user_id, password: stored }, { timeoutMs });
 };
 
@@ -64,7 +64,7 @@ const changePassword: Handler<'change_password'> = async (context, caller, param
   await context.engine.readBarrier(timeoutMs);
   const info = requireSessionInfo(context.state(), { fingerprint: caller.fingerprint, session });
   const passwordVersion = await verify(context, caller, speaker, info.user_id, old_password, timeoutMs);
-  const password = await context.passwords.hash(new_password, caller.remote);
+  const password = await context.passwords.hash(new_password, { asker: caller.remote, subject: info.user_id });
   const payload = { password_version: passwordVersion, password };
   return proposeAs(context.engine, speaker, 'change_password', payload, { timeoutMs });
 };
@@ -91,7 +91,7 @@ export async function verify(
   const stored = credentials(state(), userId);
   // A known device has its own lane, even if unknown ones share its address.
   const asker = isKnownDevice(state(), attempt) ? fingerprint : shown.visitor ? `${remote} visitors` : remote;
-  if (await passwords.verify(password, stored, asker)) return stored!.version;
+  if (await passwords.verify(password, stored, { asker, subject: userId })) return stored!.version;
   // Logged, so that the count survives a failover; the state machine answers with the right error.
   await proposeAs(engine, speaker, 'login_failed', { user_id: userId, remote, ...shown }, { timeoutMs });
   throw new MtError('INTERNAL', 'A failed login was accepted');

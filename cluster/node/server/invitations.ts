@@ -32,7 +32,7 @@ const join: Handler<'join' | 'browser_join'> = async (context, caller, params, {
     context.budgets.accounts.take(caller.remote, Date.now());
     const similar = similarUser(context.state(), user_id);
     if (similar !== null) throw similarUserExists(user_id, similar);
-    const password = await context.passwords.hash(params.password, caller.remote);
+    const password = await context.passwords.hash(params.password, { asker: caller.remote, subject: user_id });
     const payload = { ...ofInvitation, ...login, password, password_version: 0 };
     return proposeAs(context.engine, speaker, 'join', payload, { timeoutMs });
   }

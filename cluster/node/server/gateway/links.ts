@@ -29,9 +29,10 @@ const createLink: Handler<'create_link'> = async (context, caller, params, { tim
   const { request, session, password, ...link } = params;
   await requireRules(context, GATEWAY_SINCE, 'A link', timeoutMs);
   await requireMember(context, caller, session, link.group_id, timeoutMs);
+  const question = { asker: caller.remote, subject: link.fingerprint };
   const payload = {
     ...link,
-    password: password === null ? null : await context.passwords.hash(password, caller.remote),
+    password: password === null ? null : await context.passwords.hash(password, question),
   };
   const speaker = { request, session, fingerprint: caller.fingerprint };
   return proposeAs(context.engine, speaker, 'create_link', payload, { timeoutMs });
@@ -57,7 +58,7 @@ const unlockLink: Handler<'unlock_link'> = async (context, caller, params, { tim
   };
   requireNoWait();
   const hash = { ...stored, salt: fromHex(stored.salt), hash: fromHex(stored.hash) };
-  if (await passwords.verify(password, hash, `${remote} visitors`)) {
+  if (await passwords.verify(password, hash, { asker: `${remote} visitors`, subject: id })) {
     // Guesses that were sent together have all passed the first check.
     await engine.readBarrier(timeoutMs);
     requireNoWait();
