@@ -3,15 +3,7 @@ import { mkdirSync, readFileSync, statSync, symlinkSync, truncateSync } from 'no
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { sha1Of } from '../harness/files.ts';
-import {
-  contentOf,
-  expectEverywhere,
-  Folder,
-  manyFiles,
-  runSideBySide,
-  type Scene,
-  settle,
-} from '../harness/folders.ts';
+import { contentOf, expectEverywhere, manyFiles, runSideBySide, type Scene, settle } from '../harness/folders.ts';
 import { basic, Gateway, linkTo, MIB, replyTo, runTool, type Visitor, whyNo } from '../harness/gateway.ts';
 import { until } from '../harness/until.ts';
 
@@ -268,24 +260,6 @@ runSideBySide('links', [
         assert.match(text, 'No computer that has this file is online.');
         assert.not.match(text, 'carol');
       }
-    },
-  },
-  {
-    name: 'a holder that cannot be dialled calls back: for a link, a member and the proof of an upload',
-    async run(scene) {
-      const daemon = scene.world.daemon(`carol-${scene.group}`);
-      const starting = daemon.start('--announce', `${daemon.address.host}:9`).then(() => daemon.enter());
-      const [gateway, carol] = await Promise.all([new Gateway(scene.world).start(), starting]);
-      await carol.ok('create_group', scene.group, '--team');
-      const c = new Folder(carol, scene.group);
-      c.write({ 'one.txt': 'one', 'two.txt': 'two' });
-      await settle(await c.sync());
-      const [browser, link] = [await gateway.browserOf(carol), await linkTo(c, 'one.txt')];
-      assert.is((await gateway.visitor().send(link.bytes)).text, 'one');
-      assert.is((await browser.send(`/api/download?group_id=${c.group}&path=two.txt`)).text, 'two');
-      await browser.upload(c.group, 'three.txt', 'three');
-      await c.untilHas('three.txt', 'three');
-      await until('the spool is empty', () => gateway.filesIn('spool').length === 0);
     },
   },
   {

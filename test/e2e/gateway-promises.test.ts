@@ -184,9 +184,16 @@ runSideBySide('the promises of the gateway', [
     async run(scene) {
       const [gateway, [a]] = await Promise.all([new Gateway(scene.world).start(), scene.pair({})]);
       const browser = await gateway.browserOf(scene.ann);
-      for (const path of [undefined, join(gateway.dataDir, 'spool')]) {
+      const [spool, incoming] = [join(gateway.dataDir, 'spool'), join(gateway.dataDir, 'spool', 'incoming')];
+      for (const flushed of ['file', 'directory']) {
+        const request = browser.begin(uploadPath(a.group, 'plan.txt'), { method: 'PUT' });
+        const reply = replyTo(request);
+        request.write(Buffer.alloc(MIB));
+        const name = await until('the upload has begun', () => readdirSync(incoming)[0]);
+        const path = flushed === 'file' ? join(incoming, name) : spool;
         const end = await tamper(gateway.program.pid, 'fsync:error=EIO:when=1', path);
-        const { status, text } = await browser.upload(a.group, 'plan.txt', 'plan').finally(end);
+        request.end();
+        const { status, text } = await reply.finally(end);
         assert.equal([status, await a.listed(), gateway.filesIn('spool')], [500, [], []]);
         assert.not.match(text, scene.world.dir);
       }

@@ -117,7 +117,7 @@ export async function linkTo({ member, group }: Pick<Folder, 'member' | 'group'>
   const password = flags.find((flag) => flag.startsWith('password='))?.slice('password='.length);
   const words = ['link', group, path, ...flags.map((flag) => flag.replace(/^password=.*/, '--password-stdin'))];
   const made: { link_id: string; url: string; download_url: string } = password
-    ? JSON.parse((await member.typing(`${password}\n`, ...words, '--json')).stdout)
+    ? JSON.parse((await member.typing(`${password}\n`, ...words, '--json', '--timeout', '60')).stdout)
     : await member.ok(...words);
   const [page, bytes] = [made.url, made.download_url].map((url) => new URL(url).pathname) as [string, string];
   return { id: made.link_id, page, bytes, secret: page.slice('/s/'.length) };
