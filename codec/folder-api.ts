@@ -152,8 +152,9 @@ export const folderApi = {
       ignored_paths: v.array(v.strictObject({ path: v.string(), rule: v.string() })),
       /** Archived files that the trackers cannot restore. `file` is absolute. */
       archived: v.array(v.strictObject({ path: v.string(), file: v.string(), until: countSchema })),
-      /** Unix ms. A limit has removed versions that were replaced until then from this computer's archive; null if none. */
+      /** Unix ms from which this computer can undo every change of what it syncs, and whether the archive's limit has shortened that. */
       undo_since: v.optional(v.nullable(countSchema)),
+      undo_limited: v.optional(v.boolean()),
       /** Null also while no tracker answers. */
       history_since: historySinceSchema,
       /** Absent if there are none, or no tracker answers. */

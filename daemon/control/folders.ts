@@ -53,7 +53,8 @@ export function folderHandlers({ client, folders, modes }: ControlContext): Pick
         conflict_files: folder.view.conflictFiles(),
         ignored_paths: folder.view.ignoredPaths(),
         archived: folder.view.orphans(),
-        undo_since: folder.view.undoSinceMs,
+        undo_since: folder.view.undo.sinceMs,
+        undo_limited: folder.view.undo.isLimited,
         history_since: group?.history_since ?? null,
       };
       return { ...rowOf(status), ...folder.record.selection, ...details, devices };

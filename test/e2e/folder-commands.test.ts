@@ -4,6 +4,7 @@ import * as assert from 'uvu/assert';
 import { RunningMt } from '../cli/run-mt.ts';
 import { Folder, runSideBySide, settle } from '../harness/folders.ts';
 import { describe } from '../harness/mt.ts';
+import { until } from '../harness/until.ts';
 
 async function typed(folder: Folder, command: string, ...words: string[]): Promise<{ stdout: string; stderr: string }> {
   const result = await folder.member.mt(command, folder.group, ...words, '--timeout', '60');
@@ -141,7 +142,10 @@ runSideBySide('folder commands', [
   {
     name: 'an archive limit says what it will delete, and none means no limit',
     async run(scene) {
+      const beganMs = Date.now();
       const [a, b] = await scene.pair({ 'a.txt': 'a first version, of more than twenty bytes' });
+      const { undo_since, undo_limited } = await b.status();
+      assert.equal([undo_since! >= beganMs, undo_since! <= Date.now(), undo_limited], [true, true, false]);
       a.write({ 'a.txt': 'second' });
       await settle(a, b);
       const mt = new RunningMt(['sync', scene.group, '--archive-limit', '20'], {
@@ -158,6 +162,8 @@ runSideBySide('folder commands', [
         (await typed(b, 'sync', '--archive-limit', '0')).stderr,
         /^Warning: .*\(42 B\).* deletes them all .* none\n/,
       );
+      await until('undo reaches less far', async () => (await b.status()).undo_limited, { everyMs: 200 });
+      assert.ok((await b.status()).undo_since! > undo_since!);
     },
   },
   {

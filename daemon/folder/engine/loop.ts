@@ -248,6 +248,7 @@ export class Loop {
       const generation = Math.floor(this.space.clock.wallMs());
       await marker.create(generation);
       db.progress.generation = generation;
+      db.progress.archiveSinceMs = generation;
     }
     if (hasMarker) db.progress.root = this.#rootIdentity();
     if (db.progress.isWithdrawn) this.space.contents.claimAll();

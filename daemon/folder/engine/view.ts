@@ -142,11 +142,12 @@ export class FolderView {
     return inUse.handleOf(this.diskPath(path)) !== null;
   }
 
-  /** Unix ms from which this computer's archive has every version that it once had; null if no limit has shortened its 30 days. */
-  get undoSinceMs(): number | null {
+  /** `sinceMs`: Unix ms from which this computer's archive has every version that it replaced. `isLimited`: a limit has shortened that. */
+  get undo(): { sinceMs: number; isLimited: boolean } {
     const { db, clock } = this.#space;
-    const { undoSinceMs = 0 } = db.progress;
-    return clock.wallMs() - undoSinceMs < RETIRED_MS ? undoSinceMs : null;
+    const { undoSinceMs = 0, archiveSinceMs = 0 } = db.progress;
+    const sinceMs = Math.max(undoSinceMs, archiveSinceMs, Math.ceil(clock.wallMs() - RETIRED_MS));
+    return { sinceMs, isLimited: sinceMs === undoSinceMs };
   }
 
   /** @param which `unsynced`: only the rows whose local side may differ from the group's tree. */

@@ -93,6 +93,8 @@ export interface Progress {
   evicting?: Record<string, string>;
   /** Unix ms at which the newest version was archived that a limit has removed. Earlier changes may not be undone from here. */
   undoSinceMs?: number;
+  /** Unix ms at which the folder's marker was made. Its archive may lack what was replaced before. */
+  archiveSinceMs?: number;
   /** The revision of the group's latest purge. */
   purged?: number | undefined;
   /** The purge after which the archive and the staging area were last found clean. Absent once a file has been archived since. */
