@@ -26,7 +26,7 @@ export const copyCountsSchema = v.strictObject({
   ...directoryTotalsSchema.entries,
   no_copy: v.strictObject(amountEntries),
   single_copy: v.strictObject(amountEntries),
-  /** The computers that have the single copies, those with most first. `name` is '' for one without a folder. */
+  /** The computers that have the single copies, those with most first. `name` is as in `list_computers`, and may be ''. */
   single_holders: v.array(
     v.strictObject({ user_id: idSchema, name: v.string(), is_caller: v.boolean(), ...amountEntries }),
   ),

@@ -11,7 +11,7 @@ export function copyWarnings(counts: CopyCounts | null | undefined): string[] {
   const subject = ({ files, size }: CopyCounts['no_copy']): string =>
     `${plural(files, 'file')} (${formatSize(size)}) ${files === 1 ? 'has' : 'have'}`;
   const places = single_holders.slice(0, HOLDERS_NAMED_MAX).map(({ user_id, name, is_caller, files }) => {
-    const computer = is_caller ? 'this computer' : `${name || 'a computer'} of ${user_id}`;
+    const computer = is_caller ? 'this computer' : name === '' ? `a computer of ${user_id}` : `${name} (${user_id})`;
     return `${single_holders.length > 1 ? `${files} ` : ''}on ${computer}`;
   });
   const more = single_holders.length > HOLDERS_NAMED_MAX ? ', and the rest on others' : '';

@@ -44,7 +44,10 @@ export function directoryTotals(state: State, actor: Actor, { group_id, path }: 
   const caller = requireSession(state, actor).daemon;
   const holders = [...byHolder].map(([daemon, held]) => ({
     user_id: daemon.user.id,
-    name: daemon.folders.filter((folder) => folder.group === group).sort((a, b) => b.seenAt - a.seenAt)[0]?.name ?? '',
+    name:
+      daemon.session?.gateway?.name ||
+      daemon.name ||
+      (daemon.folders.filter((folder) => folder.group === group).sort((a, b) => b.seenAt - a.seenAt)[0]?.name ?? ''),
     is_caller: daemon === caller,
     ...sumOf(held),
   }));

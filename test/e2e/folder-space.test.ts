@@ -40,6 +40,11 @@ runSideBySide('folder space', [
         'Data/y #1 é file 3 1 true 2',
       ]);
       assert.match(await text(b, 'ls', '/'), /^Data\/ +9 B +3 +2 of 3 +1$/m);
+      a.rename('Data', 'Raw');
+      await settle(a, b);
+      assert.equal(b.content(), { 'Raw/sub/z': 'zzzz', 'Raw/y #1 é': 'yyy', 'docs/a': 'a' });
+      a.rename('Raw', 'Data');
+      await settle(a, b);
       const inside = await scene.world.mt(b.member.socket, ['free', 'z'], b.path('Data/sub'));
       assert.match(inside.stdout, 'Freed 4 B');
       assert.is((await free(b, '/')).freed, 4);
@@ -62,7 +67,7 @@ runSideBySide('folder space', [
       assert.equal((await b.ok('sync')).single_copy, { files: 3, size: 9 });
       assert.match(
         await text(b, 'sync'),
-        new RegExp(`3 files \\(9 B\\) have only one copy: on .+ of ${a.member.name}`),
+        new RegExp(`3 files \\(9 B\\) have only one copy: on .+ \\(${a.member.name}\\)`),
       );
       assert.match((await a.member.mt('sync')).stdout, 'only one copy: on this computer');
       const result = await free(a, 'Data/x', 'docs');
