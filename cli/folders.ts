@@ -9,7 +9,7 @@ import type { ControlMethod } from './control-client.ts';
 import { unanswered } from './unanswered.ts';
 
 /** A status does not wait out an election. */
-const COUNT_MS_MAX = 2_000;
+const COUNT_MS_MAX = 5_000;
 
 export type Ask = <M extends ControlMethod>(
   method: M,

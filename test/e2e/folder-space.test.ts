@@ -45,7 +45,7 @@ runSideBySide('folder space', [
       assert.equal(b.content(), { 'Raw/sub/z': 'zzzz', 'Raw/y #1 é': 'yyy', 'docs/a': 'a' });
       a.rename('Raw', 'Data');
       await settle(a, b);
-      const inside = await scene.world.mt(b.member.socket, ['free', 'z'], b.path('Data/sub'));
+      const inside = await scene.world.mt(b.member.socket, ['free', 'z', '--timeout', '60'], b.path('Data/sub'));
       assert.match(inside.stdout, 'Freed 4 B');
       assert.is((await free(b, '/')).freed, 4);
       a.write({ later: 'l' });
@@ -61,7 +61,7 @@ runSideBySide('folder space', [
   {
     name: 'a last copy stays, with a warning of where it is, until another computer pins it',
     async run(scene) {
-      const [a, b] = await scene.join({ members: [await scene.member('cat'), scene.bob] });
+      const [a, b] = await scene.join();
       a.write(CONTENT);
       await settle(await a.sync(), await b.sync('--skip', 'Data'));
       assert.equal((await b.ok('sync')).single_copy, { files: 3, size: 9 });
@@ -69,7 +69,10 @@ runSideBySide('folder space', [
         await text(b, 'sync'),
         new RegExp(`3 files \\(9 B\\) have only one copy: on .+ \\(${a.member.name}\\)`),
       );
-      assert.match((await a.member.mt('sync')).stdout, 'only one copy: on this computer');
+      assert.match(
+        (await a.member.mt('sync')).stdout,
+        `${scene.group}: 3 files (9 B) have only one copy: on this computer`,
+      );
       const result = await free(a, 'Data/x', 'docs');
       assertKept(result, { 'Data/x': /until another one has a copy/ });
       assert.equal([result.freed, a.read('Data/x')], [1, 'xx']);
@@ -123,7 +126,7 @@ runSideBySide('folder space', [
   {
     name: 'a retired computer is refused, and its selection stays',
     async run(scene) {
-      const [a, b] = await scene.pair(CONTENT, { members: [scene.ann, await scene.member('dan')] });
+      const [a, b] = await scene.pair(CONTENT);
       const { computers } = await b.member.ok<{ computers: { computer_id: string }[] }>('computers');
       await a.ok('computers', '--forget', computers[0]!.computer_id);
       await b.member.fails('FORBIDDEN', 'free', scene.group, 'Data');
@@ -192,7 +195,7 @@ runSideBySide('folder space', [
       const disk = scene.bob.path(`${scene.group}-disk`);
       await withMount(disk, 'size=12m', async () => {
         const b = new Folder(scene.bob, scene.group, `${disk}/Team`);
-        const mt = new RunningMt(['sync', scene.group, b.root, '--quiet'], {
+        const mt = new RunningMt(['sync', scene.group, b.root, '--quiet', '--timeout', '60'], {
           socket: b.member.socket,
           terminal: true,
           env: scene.world.env,
@@ -207,7 +210,7 @@ runSideBySide('folder space', [
         await b.member.fails('DISK_FULL', 'pin', scene.group, 'raw video');
         assert.equal((await b.status()).skip, ['raw video']);
         await b.ok('unsync');
-        const words = ['sync', scene.group, b.root, '--pause', '--yes'];
+        const words = ['sync', scene.group, b.root, '--pause', '--yes', '--timeout', '60'];
         assert.match((await b.member.mt(...words)).stderr, /^Warning: .* does not fit.* --skip 'raw video'\n/);
         await b.ok('unsync');
         const fitting = await b.member.mt(...words, '--only', 'docs');
