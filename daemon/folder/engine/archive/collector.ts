@@ -54,7 +54,8 @@ async function readCandidates({ space, archive }: Parts): Promise<Candidate[]> {
         retiredAtMs,
         isPinned: answer.pinned[index]!,
         sizeBytes: local.size,
-        fromMs: mtimeMsOf(local),
+        // A bundle's mtime is a digest.
+        fromMs: local.kind === 'file' ? mtimeMsOf(local) : 0,
         untilMs,
       });
     }
