@@ -110,4 +110,22 @@ play(
   },
 );
 
+play(
+  'a rename that a crash left unrecorded, and a second one, delete no file that has a new inode',
+  { 'site/a': 'a', 'site/b': 'b' },
+  async ({ sim, ann, bob }) => {
+    const { computer } = bob;
+    computer.diesIn = 2;
+    ann.computer.fs.rename('site', 'web');
+    await sim.rest();
+    assert.ok(!computer.engine && computer.fs.find('web'), 'the daemon died right after it applied the rename');
+    computer.fs.find('web/a')!.inode += 1_000;
+    ann.computer.fs.rename('web', 'x');
+    await sim.rest();
+    computer.start();
+    await sim.rest();
+    for (const desk of [ann, bob]) assert.equal(desk.content(), { x: '', 'x/a': 'a', 'x/b': 'b' });
+  },
+);
+
 test.run();

@@ -43,6 +43,8 @@ export function reconcile(row: Row, view: TreeView, policy: Policy): Step {
   const moved = local && !base && !marks.unshared ? localMove(row, local, view, policy) : null;
   if (moved && (moved.op !== 'move' || mayPublishBelow(situation))) return moved;
   if (moved) return rest('moving');
+  // The move brings the bases below it. Acting without one could delete a file whose base then makes that look like the user's deletion.
+  if (local && !base && situation.ancestors.some(({ state }) => state === 'moving')) return rest('waiting');
   if (isUnbundled(row)) return { op: 'unbundle' };
   if (local && remote && isSame(local, remote)) return agree(situation, local, remote);
   const installed = marks.incoming?.find((version) => isSame(version, local) && !isSame(local, base?.local));
