@@ -94,7 +94,6 @@ const MEETINGS = [
   ['mv z zz; mv p z; mkdir p', 'put p/#; put z/#', 'p/ z/# z/a z/s/b zz/# zz/c'],
   ['mv p a; mv z p; mkdir z', 'put p/#; put z/#', 'a/# a/a a/s/b p/# p/c z/'],
   ['put p/new', 'mv p q; mkdir p', 'p/ q/a q/new q/s/b z/c'],
-  ['mv p p.old; put p/a; rm p.old', 'put p/#', 'p/# p/a z/c'],
 ] as const;
 
 for (const [byAnn, byBob, expected] of MEETINGS) {
@@ -144,6 +143,18 @@ for (const [byBob, expected] of [
     });
   }
 }
+
+play('a directory that a program rebuilds within the debounce stays where it is', 'put p/a', async (script) => {
+  const { sim, ann, bob } = script;
+  await bob.configure({ selection: { only: ['p'], skip: [] } });
+  sh(ann, 'mv p p.old; put p/a');
+  for (let count = 0; count < 5; count++) {
+    await sim.drain();
+    sim.nowMs += 200;
+  }
+  await meet(script, 'online', 'rm p.old', 'put p/#');
+  assert.equal([bob.computer.selection.only, listing(bob)], [['p'], 'p/# p/a']);
+});
 
 play('a rename that the guard holds does not get its old directory back', 'put p/a', async (script) => {
   const { sim, ann, bob } = script;
