@@ -39,7 +39,7 @@ const SOME_PHOTOS = files('photos', 15, () => 'encrypted');
 const sameText = () => 'same';
 
 type Step = { write: Content } | { remove: Content } | { seconds: number };
-const [pause, moment] = [{ seconds: 8 }, { seconds: 0 }];
+const [pause, moment] = [{ seconds: 8 }, { seconds: 1 }];
 const CASES: [name: string, status: string, steps: Step[], content?: Content][] = [
   ['copies, then the originals go', 'up_to_date', [{ write: COPIES }, pause, { remove: OLD }]],
   ['the same at once', 'up_to_date', [{ write: COPIES }, { remove: OLD }]],
