@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import * as v from 'valibot';
 import { MtError } from '../../../codec/errors.ts';
 import { isRetryable } from '../../trackers/errors.ts';
+import { PublicError } from './errors.ts';
 import { BODY_BYTES_MAX, TIMES } from './limits.ts';
 
 export interface Exchange {
@@ -53,6 +54,16 @@ export function basicCredentialsOf({ request }: Exchange): { user: string; passw
 /** null: the body's length is not known before its end. */
 export function contentLengthOf({ request: { headers } }: Exchange): number | null {
   return headers['transfer-encoding'] === undefined ? Number(headers['content-length'] ?? 0) : null;
+}
+
+/** RFC 9110 §14.5: a part of a file must not be stored as the whole. @throws MtError INVALID_ARGUMENT */
+export function requireWholeBody({ request: { headers } }: Exchange): void {
+  if (headers['content-range'] === undefined) return;
+  throw new PublicError(
+    'INVALID_ARGUMENT',
+    'An upload cannot be resumed or sent in parts',
+    'Send the whole file, without Content-Range.',
+  );
 }
 
 /** @throws MtError CANCELLED if it is cut short. The connection stays open for an answer if the reader stops early. */

@@ -9,7 +9,7 @@ import { decodeName } from '../../../codec/http/webdav.ts';
 import { isValidFileName } from '../../../codec/ids.ts';
 import type { RouteContext } from './context.ts';
 import { PublicError } from './errors.ts';
-import { bodyOf, contentLengthOf, whileAllowed } from './exchange.ts';
+import { bodyOf, contentLengthOf, requireWholeBody, whileAllowed } from './exchange.ts';
 import { AT_ONCE, Slots, TIMES } from './limits.ts';
 import type { Visit } from './link-routes.ts';
 import { ignoreRulesOf } from './member-api.ts';
@@ -30,6 +30,7 @@ export class LinkUploads {
   /** @param encoded the rest of the address. */
   async put(visit: Visit, encoded: string): Promise<void> {
     const { exchange } = visit;
+    requireWholeBody(exchange);
     await this.#inSlot(visit, (signal) =>
       this.#receive(visit, {
         name: decodeName(encoded),

@@ -23,6 +23,7 @@ import {
   pathOf,
   queryOf,
   readJson,
+  requireWholeBody,
   setCookie,
   whileAllowed,
 } from './exchange.ts';
@@ -257,6 +258,7 @@ export class MemberRoutes {
   async #upload(exchange: Exchange, browser: Browser): Promise<object> {
     const { spool, peers, client: own, log } = this.#context;
     const { client, userId } = browser;
+    requireWholeBody(exchange);
     const put = checked(Object.fromEntries(queryOf(exchange)), uploadSchema);
     const { group_id, path, expect } = put;
     const sizeBytes = contentLengthOf(exchange);
