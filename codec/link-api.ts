@@ -54,3 +54,6 @@ export const linkListEntries = {
   /** Null: no gateway is recorded, so no link can be made. */
   gateway_url: v.nullable(gatewayUrlSchema),
 };
+
+/** The name of a gateway's spool among its user's computers. */
+export const SPOOL_NAME = 'Uploads at the gateway';

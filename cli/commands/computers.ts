@@ -6,7 +6,7 @@ import { printable, requireId } from '../../codec/ids.ts';
 import { BaseCommand } from '../base-command.ts';
 import { CHANGE_ERRORS } from '../error-sets.ts';
 import { onlyCopiesLines } from '../only-copies.ts';
-import { nameOf, presenceOf } from '../render/computers.ts';
+import { nameOf, presenceOf, untilReturn } from '../render/computers.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { table } from '../render/table.ts';
 import { formatTime } from '../render/units.ts';
@@ -55,14 +55,14 @@ Your own computer is also logged out. The owner and admins can retire another me
     if (this.canAsk && !flags.yes) {
       const { only_copies } = await this.ask('list_only_copies', { group_id, computer_id }, { unbounded: true });
       const inUse = computer.online ? [`${shown} is ${computer.this_computer ? 'this computer' : 'online now'}.`] : [];
-      previewed = onlyCopiesLines(only_copies);
+      previewed = onlyCopiesLines(only_copies, computer);
       await this.confirm([...inUse, ...previewed], 'Retire it?');
     }
     const result = await this.ask('forget_computer', { group_id, computer_id }, { unbounded: true });
     const sentence = result.logged_out
       ? `Retired ${shown}, and logged it out. The files on its disk stay there.`
-      : `Retired ${shown} from ${group_id}. It cannot read the group until ${user_id} logs in on it again. The files on its disk stay there.`;
-    const named = onlyCopiesLines(result.only_copies);
+      : `Retired ${shown} from ${group_id}. It cannot read the group until ${untilReturn(computer, `${user_id} logs in on it again`)}. The files on its disk stay there.`;
+    const named = onlyCopiesLines(result.only_copies, computer);
     const lines = [sentence, ...(named.join() === previewed.join() ? [] : named)];
     this.done({ computer_id, user_id, name, ...result }, lines.join('\n'));
   }

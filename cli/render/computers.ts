@@ -1,6 +1,7 @@
 // Sentences about computers, for the commands and the page.
 import type { ComputerRow } from '../../codec/computer-api.ts';
 import type { OnlyCopy } from '../../codec/computer-rpc.ts';
+import { SPOOL_NAME } from '../../codec/link-api.ts';
 import { plural } from './numbers.ts';
 
 export function nameOf({ name, computer_id }: Pick<ComputerRow, 'name' | 'computer_id'>): string {
@@ -15,7 +16,14 @@ export function describeOnlyCopy({ group_id, path, version }: OnlyCopy): string 
   return `${group_id}: ${path} (version ${version})`;
 }
 
+type Retired = Pick<ComputerRow, 'name' | 'user_id'>;
+
+/** What ends a retirement. Nobody can log in on a gateway's spool. */
+export function untilReturn(computer: Retired | undefined, otherwise: string): string {
+  return computer?.name === SPOOL_NAME ? `${computer.user_id} uploads any file through the gateway` : otherwise;
+}
+
 /** @param count at least 1. */
-export function onlyCopiesSentence(count: number): string {
-  return `No other computer has the newest version of ${plural(count, 'file')}. Such a file stays in the group, and arrives if somebody logs in on that computer again. Until then, an edit or a restore replaces that version.`;
+export function onlyCopiesSentence(count: number, computer?: Retired): string {
+  return `No other computer has the newest version of ${plural(count, 'file')}. Such a file stays in the group, and arrives if ${untilReturn(computer, 'somebody logs in on that computer again')}. Until then, an edit or a restore replaces that version.`;
 }

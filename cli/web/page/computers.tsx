@@ -1,7 +1,7 @@
 // The user's computers, or a group's, and retiring one.
 import { useState } from 'preact/hooks';
 import type { ComputerRow } from '../../../codec/computer-api.ts';
-import { describeOnlyCopy, nameOf, onlyCopiesSentence, presenceOf } from '../../render/computers.ts';
+import { describeOnlyCopy, nameOf, onlyCopiesSentence, presenceOf, untilReturn } from '../../render/computers.ts';
 import { Dialog } from './dialog.tsx';
 import { Icon } from './icons.tsx';
 import { Loading, useAnswer } from './live.tsx';
@@ -85,12 +85,13 @@ function ForgetDialog({ groupId, computer, onClose, onDone }: ForgetProps) {
     <Dialog title={`Forget ${titleOf(computer)}`} onClose={onClose}>
       <p>
         {computer.user_id === userId.value ? 'It is logged out.' : `It can no longer read ${groupId}.`} Nobody waits for
-        it or counts its copies, until somebody logs in on it again. The files on its disk stay there.
+        it or counts its copies, until {untilReturn(computer, 'somebody logs in on it again')}. The files on its disk
+        stay there.
       </p>
       {answer === null && <Loading problem={problem} />}
       {copies.length > 0 && (
         <>
-          <p>{onlyCopiesSentence(copies.length)}</p>
+          <p>{onlyCopiesSentence(copies.length, computer)}</p>
           <ul>
             {copies.slice(0, NAMED_MAX).map((copy) => (
               <li key={`${copy.group_id}/${copy.path}`}>{describeOnlyCopy(copy)}</li>
