@@ -226,7 +226,7 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
           }),
         ),
         holders: v.array(v.strictObject({ peer: peerSchema, items: v.array(countSchema) })),
-        /** For NO_CONTENT_HASH under the name PROOF_FILE_NAME. */
+        /** For NO_CONTENT_HASH under the name PROOF_FILE_NAME. Empty if there is no holder to ask. */
         ticket: v.instance(Uint8Array),
       }),
     },

@@ -15,7 +15,7 @@ import { computerRules } from './computers.ts';
 import { enforceHistoryQuotas } from './expiry.ts';
 import { fileRules } from './files.ts';
 import { editRules } from './gateway/edits.ts';
-import { endForfeitedLinks, linkRules } from './gateway/links.ts';
+import { endDanglingLinks, endForfeitedLinks, linkRules } from './gateway/links.ts';
 import { spoolRules } from './gateway/spools.ts';
 import { groupRules } from './groups.ts';
 import { findSession } from './guards.ts';
@@ -88,6 +88,7 @@ function applyCommand(state: State, command: Command): Applied {
   if (reply.ok) {
     endForfeitedLinks(tx);
     runJobs(tx, command.type === 'expire');
+    endDanglingLinks(tx);
     rememberEvents(tx, command);
     enforceHistoryQuotas(state);
   }

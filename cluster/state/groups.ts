@@ -2,6 +2,7 @@
 
 import { MtError } from '../../codec/errors.ts';
 import { dissolve } from './dissolving.ts';
+import { handOverSpools } from './gateway/spools.ts';
 import {
   requireGroup,
   requireManaged,
@@ -187,6 +188,8 @@ export function endMembership(tx: Transaction, member: Member, removed: boolean)
   endKeeping(state, group, user);
   state.setEpoch(group, tx.index);
   tx.emit({ type: 'member_left', group_id: group.id, user_id: user.id, removed, epoch: group.epoch });
+  const heir = group.owner === user && group.members.size > 0 ? longestStanding(group) : group.owner;
+  if (heir !== user) handOverSpools(tx, group, { from: user, to: heir });
   if (hasOldRules(state)) endSharesSingly(tx, group, user);
   else endShares(tx, group, user);
   if (group.members.size === 0) {
@@ -195,7 +198,6 @@ export function endMembership(tx: Transaction, member: Member, removed: boolean)
     dissolve(state, group);
     tx.emit({ type: 'group_ended', group_id: group.id });
   } else if (group.owner === user) {
-    const heir = longestStanding(group);
     setRole(tx, group.members.get(heir.id)!, 'member');
     state.setOwner(group, heir);
     raiseRevision(state, group);

@@ -16,10 +16,12 @@ export const operatorRules = {
   remove_user(tx, { user_id }) {
     const { state } = tx;
     const user = requireUser(state, user_id);
-    endSessions(tx, user);
+    endSessions(tx, user, 'spool');
     for (const invitation of [...user.invitations.values()]) endInvitation(tx, invitation);
     const memberships = [...user.groups].map(({ members }) => members.get(user.id)!);
     for (const member of memberships.sort((a, b) => a.joined - b.joined)) endMembership(tx, member, true);
+    // The spools have handed their uploads over.
+    endSessions(tx, user);
     // Only a scan of all groups finds those that the user is not a member of. This is rare.
     for (const group of state.groupsInOrder.items()) {
       const request = group.requests.get(user.id);

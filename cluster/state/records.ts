@@ -398,6 +398,6 @@ export class Session implements StateRecord {
   row(): Row {
     const { id, daemon, since, host, port, online, epoch, gateway } = this;
     const row = [TABLE.session, id, daemon.user.id, daemon.fingerprint, since, host, port, online, epoch];
-    return gateway ? [...row, gateway.kind, gateway.name, gateway.endsAt] : row;
+    return gateway ? [...row, gateway.kind, gateway.name, gateway.endsAt, gateway.isInherited] : row;
   }
 }

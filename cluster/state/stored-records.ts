@@ -165,13 +165,13 @@ export const RECORD_LOADERS: readonly Loader[] = [
   ),
   loader(
     TABLE.session,
-    ['text', 'text', 'text', 'count', 'text', 'count', 'flag', 'count', 'text', 'text', 'count'],
-    (found, [, id, user, fingerprint, since, host, port, online, epoch, kind = '', name, endsAt]) => {
+    ['text', 'text', 'text', 'count', 'text', 'count', 'flag', 'count', 'text', 'text', 'count', 'flag'],
+    (found, [, id, user, fingerprint, since, host, port, online, epoch, kind = '', name, endsAt, isInherited]) => {
       const daemon = found.daemon(user, fingerprint);
       if (daemon.session !== null) throw damaged('a daemon has two sessions');
       const session = Object.assign(new Session(id, daemon, since, host, port, epoch), { online });
       if (kind !== '')
-        session.gateway = { kind: known(GATEWAY_SESSION_KINDS.find((one) => one === kind)), name, endsAt };
+        session.gateway = { kind: known(GATEWAY_SESSION_KINDS.find((one) => one === kind)), name, endsAt, isInherited };
       return added(session, (one) => found.state.addSession(one));
     },
     8,

@@ -144,6 +144,7 @@ export function vacate(state: State, entry: Entry, content: string, leave: () =>
     revised(state, group),
   );
   const lock = lockOf(entry);
+  state.gateway.noteVacated(entry);
   endSpan(state, entry);
   leave();
   if (lock !== undefined && lockOf(entry) === undefined) removeLock(state, lock);

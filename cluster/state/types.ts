@@ -97,7 +97,7 @@ export interface Applied {
  */
 export type SessionEnd = 'logout' | 'revoked' | 'replaced' | 'renewed';
 
-export type LinkEnd = 'revoked' | 'expired' | 'forfeited' | 'purged';
+export type LinkEnd = 'revoked' | 'expired' | 'forfeited' | 'purged' | 'gone';
 
 interface OfUser {
   readonly user_id: string;

@@ -45,6 +45,7 @@ export interface RunningGateway {
   readonly server: HttpServer;
   readonly presence: Presence;
   readonly spool: Spool;
+  readonly drain: Drain;
   readonly downloads: Downloads;
   readonly browsers: Browsers;
   reloadCertificate(): void;
@@ -92,7 +93,7 @@ export async function startGateway(args: GatewayArguments, log: Logger): Promise
     (isKnown) => isKnown && log.info({ url }, 'links lead here'),
   );
   return {
-    ...{ url, fingerprint: certificate?.fingerprint, server, presence, spool, downloads, browsers },
+    ...{ url, fingerprint: certificate?.fingerprint, server, presence, spool, drain, downloads, browsers },
     announced: Promise.race([announcing, sleep(ANNOUNCE_MS_MAX, null, { ref: false })]),
     reloadCertificate: () => {
       try {

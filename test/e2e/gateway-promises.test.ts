@@ -157,6 +157,52 @@ runSideBySide('the promises of the gateway', [
     },
   },
   {
+    name: "5: an upload arrives, and a purge reaches one, after the link's maker has left",
+    async run(scene) {
+      const [gateway, carol, dave] = await Promise.all([
+        new Gateway(scene.world).start(),
+        scene.member('carol'),
+        scene.member('dave'),
+      ]);
+      await carol.ok('create_group', scene.group, '--team');
+      await scene.admit(carol, dave);
+      const [c, d] = [new Folder(carol, scene.group), new Folder(dave, scene.group)];
+      const link = await linkTo(d, '/', '--upload');
+      for (const name of ['kept', 'purged'])
+        assert.is((await gateway.visitor().put(`${link.bytes}/${name}`, name)).status, 201);
+      await d.ok('leave_group');
+      await c.ok('remove_file', 'purged');
+      await c.ok('purge', 'purged', '--yes');
+      await until('the purged one has left', () => gateway.filesIn('spool').join() === '4');
+      await settle(await c.sync());
+      assert.is(c.read('kept'), 'kept');
+      await until('the spool is empty', () => gateway.filesIn('spool').length === 0);
+    },
+  },
+  {
+    name: '5: a stranded upload is reported, and returns with the next upload; a part of a file is refused',
+    async run(scene) {
+      const [gateway, { carol: c }] = await Promise.all([new Gateway(scene.world).start(), scene.lab(['carol'])]);
+      const [browser, link] = [await gateway.browserOf(c.member), await linkTo(c, '/', '--upload')];
+      for (const path of [uploadPath(c.group, 'part'), `${link.bytes}/part`]) {
+        const part = { method: 'PUT', headers: { 'content-range': 'bytes 6-9/10' }, body: 'tail' };
+        assert.is(await browser.status(path, part), 400);
+      }
+      await browser.upload(c.group, 'plan.txt', 'plan');
+      const { stdout } = await c.member.mt('computers', '--forget', 'Uploads at the gateway');
+      assert.match(stdout, `arrives if ${c.member.name} uploads any file through the gateway`);
+      await until('it is stranded', async () => (await gateway.metric('spool_stranded_files')) === 1);
+      const warning = await until('it is logged', () =>
+        gateway.program.stderr.split('\n').find((line) => line.includes('stranded')),
+      );
+      const file = readdirSync(join(gateway.dataDir, 'spool')).find((name) => name !== 'incoming')!;
+      for (const part of [c.group, 'plan.txt', join(gateway.dataDir, 'spool', file)]) assert.match(warning, part);
+      await browser.upload(c.group, 'next.txt', 'next');
+      await until('it is served', async () => (await browser.send(downloadPath(c.group, 'plan.txt'))).text === 'plan');
+      await until('none is stranded', async () => (await gateway.metric('spool_stranded_files')) === 0);
+    },
+  },
+  {
     name: '5: a copy that the trackers list is no proof',
     async run(scene) {
       const [gateway, { carol: c }] = await Promise.all([new Gateway(scene.world).start(), scene.lab(['carol'])]);

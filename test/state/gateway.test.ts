@@ -12,7 +12,7 @@ import {
   requireLink,
   viewOf,
 } from '../../cluster/state/gateway/link-queries.ts';
-import { checkSpooled } from '../../cluster/state/gateway/spools.ts';
+import { checkSpooled, mayReachMembers } from '../../cluster/state/gateway/spools.ts';
 import { isWorkDue } from '../../cluster/state/job-runner.ts';
 import { SESSIONS_PER_USER_MAX } from '../../cluster/state/limits.ts';
 import { locateFile } from '../../cluster/state/locating.ts';
@@ -359,7 +359,10 @@ test("a spool has none of its user's rights, and gives a content up only on proo
   assert.is(world.state.gateway.spoolsOf(HOLDER.fingerprint).length, 1);
   ok(world.runCluster('remove_user', { user_id: 'cat' }));
   world.finishJobs();
-  assert.is(world.state.gateway.spoolsOf(HOLDER.fingerprint).length, 0);
+  assert.equal(
+    world.state.gateway.spoolsOf(HOLDER.fingerprint).map(({ daemon }) => daemon.user.id),
+    ['ann'],
+  );
 });
 
 test("a retired spool's copies return with its user's next upload, and it can claim no others", () => {
@@ -376,6 +379,109 @@ test("a retired spool's copies return with its user's next upload, and it can cl
   ok(upload(world, 'bob', 'more', 'more'));
   ok(hold());
   assert.equal([ann.copies('up'), ann.copies('secret')], [['v1:1'], ['v1:1']]);
+});
+
+test("a leaver's uploads pass to the owner's spool, which learns only of what it holds", () => {
+  const endings: Record<string, (world: World) => unknown> = {
+    left: (world) => ok(world.run('bob', 'leave_group', G)),
+    removed: (world) => ok(world.run('ann', 'remove_member', { ...G, user_id: 'bob' })),
+    account: (world) => ok(world.runCluster('remove_user', { user_id: 'bob' })),
+  };
+  for (const [name, end] of Object.entries(endings)) {
+    const { world, ann } = team();
+    ok(makeLink(world, 'bob', 's', { mode: 'upload' }));
+    ok(send(world, 's', 'up'));
+    ok(upload(world, 'bob', 'pub/a', 'mine', ann.at('pub/a')!.revision));
+    const second = { ...HOLDER, fingerprint: fingerprintOf('second gateway') };
+    ok(world.run('bob', 'upload', { ...G, path: 'x', expect: 0, mtime_ms: 1, holder: second, ...realContentOf('x') }));
+    end(world);
+    world.finishJobs();
+    const hash = hashHex(world.state);
+    world.restart();
+    assert.is(hashHex(world.state), hash);
+    checkTree(world.state);
+    assert.equal(
+      ['pub/up', 'pub/a', 'x'].map((path) => ann.copies(path)),
+      [['v1:1'], ['v2:1', 'v1:1'], ['v1:1']],
+      name,
+    );
+    const { peers } = locateFile(world.state, world.actor('ann'), { ...G, file_name: fileNameOfPath('pub/up') });
+    assert.equal(
+      peers.map(({ user_id, fingerprint }) => [user_id, fingerprint]),
+      [['ann', HOLDER.fingerprint]],
+    );
+
+    const check = (text: string) =>
+      checkSpooled(world.state, HOLDER.fingerprint, { ...G, user_id: 'ann', hashes: [hashOf(text)] });
+    assert.equal(check('up').contents[0]!.paths, ['pub/up']);
+    assert.equal(check('secret'), check('no such content'));
+    ann.commit([], { hold: ['up', 'mine'], release: ['pub-secret/c'] });
+    const spool = () => world.state.users.get('ann')!.daemons.get(HOLDER.fingerprint)!;
+    const mayReach = () => mayReachMembers(world.state, world.state.groups.get('g')!, spool());
+    assert.ok(mayReach());
+    const { reply } = world.run('gateway', 'release_spooled', {
+      ...{ ...G, user_id: 'ann', release: [], hold: [hashOf('pub-secret/c')] },
+      evict: ['up', 'mine', 'secret'].map((text) => ({ hash: hashOf(text), others: 1, by: [0] })),
+      proof: { asked_at: world.index, confirmers: [fingerprintOf('ann')] },
+    });
+    assert.equal([reply, spool().shareCount, mayReach()], [{ ok: true, result: { kept: [2] } }, 0, false]);
+  }
+});
+
+test("an owner's uploads pass to the next owner, and leave that spool even if the gateway never noticed", () => {
+  const { world } = team();
+  const bob = new TestFolder(world, 'bob');
+  ok(upload(world, 'cat', 'up', 'up'));
+  ok(upload(world, 'bob', 'twin', 'up'));
+  ok(upload(world, 'ann', 'own', 'own'));
+  ok(world.run('ann', 'leave_group', G));
+  ok(world.run('cat', 'leave_group', G));
+  checkTree(world.state);
+  assert.equal([bob.copies('own'), bob.copies('up')], [['v1:1'], ['v1:1']]);
+  ok(world.run('cat', 'join_group', G));
+  ok(world.run('bob', 'accept_request', { ...G, user_id: 'cat' }));
+  const released = { ...G, user_id: 'cat', release: [hashOf('up')], hold: [], evict: [] };
+  ok(world.run('gateway', 'release_spooled', { ...released, proof: { asked_at: 0, confirmers: [] } }));
+  assert.equal(bob.copies('up'), ['v1:0']);
+  ok(world.runCluster('remove_group', G));
+  assert.equal(
+    world.state.gateway.spoolsOf(HOLDER.fingerprint).map(({ daemon }) => daemon.shareCount),
+    [0, 0, 0],
+  );
+});
+
+test('a link that follows its path ends when the path is deleted or moved away, and outlives a save', () => {
+  const links = {
+    directory: { path: 'pub', mode: 'newest' },
+    upload: { path: 'pub', mode: 'upload' },
+    file: { path: 'pub/a', mode: 'newest' },
+    fixed: { path: 'pub/a', mode: 'fixed' },
+  } as const;
+  const all = Object.keys(links);
+  const cases: [string, (ann: TestFolder, world: World) => unknown, string[]][] = [
+    ['edited', (ann) => ann.commit([ann.put('pub/a', 'v2'), ann.remove('pub/sub/b')]), all],
+    [
+      'saved by a rename',
+      (ann) => ann.commit([ann.move('pub/a', 'pub/a.bak'), { ...ann.put('pub/a', 'v2'), expect: 0 }]),
+      all,
+    ],
+    ['file deleted', (ann) => ann.commit([ann.remove('pub/a')]), ['directory', 'upload', 'fixed']],
+    ['file moved', (ann) => ann.commit([ann.move('pub/a', 'b')]), ['directory', 'upload', 'fixed']],
+    ['deleted', (_ann, world) => ok(world.run('ann', 'remove_directory', { ...G, path: 'pub' })), ['fixed']],
+    ['moved', (ann) => ann.commit([ann.move('pub', 'old')]), ['fixed']],
+    ['exchanged', (ann) => ann.commit([ann.move('pub', 'old'), ann.move('hr', 'pub')]), ['fixed']],
+  ];
+  for (const [name, change, alive] of cases) {
+    const { world, ann } = team();
+    ann.commit([ann.put('hr/a')]);
+    for (const [secret, terms] of Object.entries(links)) ok(makeLink(world, 'bob', secret, terms));
+    change(ann, world);
+    assert.equal(
+      all.filter((secret) => codeOf(() => linkOf(world, secret)) === 'ok'),
+      alive,
+      name,
+    );
+  }
 });
 
 test.run();

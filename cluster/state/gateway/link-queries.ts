@@ -112,13 +112,17 @@ function revisionFor({ terms }: Link, wanted: number | null): number {
 }
 
 /** A link to a file must not show a directory that has taken its name, nor follow a symbolic link. */
-export function requireTarget(state: State, { terms }: Link, revision: number): void {
+export function requireTarget(state: State, link: Link, revision: number): void {
+  if (!hasTarget(state, link, revision)) throw noSuchLink();
+}
+
+export function hasTarget(state: State, { terms }: Link, revision: number): boolean {
   const { group, path, isDirectory, mode } = terms;
   if (!state.isApplying) state.directories.limitCache();
-  if (path === '') return;
+  if (path === '') return true;
   const entry = entryIn(state, group, path, revision);
   const kinds = !isDirectory ? ['file'] : mode === 'upload' ? ['directory'] : ['directory', 'bundle'];
-  if (entry?.path !== path || !kinds.includes(entry.kind)) throw noSuchLink();
+  return entry?.path === path && kinds.includes(entry.kind);
 }
 
 function forVisitors({ source: _source, copies: _copies, totals: _totals, ...row }: PathRow): PathRow {

@@ -1,8 +1,10 @@
 // The life of a link: who may make one, and when it ends. The log has only hashes of its secret and password.
 //
 //   made ──revoked; its time is over; its maker may no longer make links; its content is purged──▶ gone
+//
+// A link that follows its path (`newest`, `upload`) also ends when that path is deleted or moved away.
 import { MtError } from '../../../codec/errors.ts';
-import { fileNameOfPath, isBelow } from '../../../codec/group-path.ts';
+import { fileNameOfPath, isBelow, parentOf } from '../../../codec/group-path.ts';
 import { printable } from '../../../codec/ids.ts';
 import { LINKS_PER_GROUP_MAX, LINKS_PER_USER_MAX } from '../../../codec/limits.ts';
 import { LINK_ID_LENGTH, type LinkMode } from '../../../codec/link-api.ts';
@@ -16,7 +18,9 @@ import { findEntry } from '../path-queries.ts';
 import type { Group, User } from '../records.ts';
 import type { State } from '../state.ts';
 import type { Rules, Transaction } from '../transaction.ts';
+import { directoryAt } from '../tree.ts';
 import type { LinkEnd } from '../types.ts';
+import { hasTarget } from './link-queries.ts';
 import { GatewayUrl, LastPurge, Link, LinkPolicy } from './records.ts';
 
 export const linkRules = {
@@ -99,6 +103,28 @@ export function endForfeitedLinks(tx: Transaction): void {
       if (!mayLink(state, link.terms.group, link.terms.maker)) endLink(tx, link, 'forfeited');
     }
   }
+}
+
+/** After each command: a link must not show, or add to, whatever takes the name of a deleted or moved entry. */
+export function endDanglingLinks(tx: Transaction): void {
+  const { state } = tx;
+  for (const [group, paths] of state.gateway.vacated) {
+    const isVacated = (path: string): boolean => path !== '' && (paths.has(path) || isVacated(parentOf(path)));
+    state.settle();
+    for (const link of state.gateway.linksIn(group.id)) {
+      const { mode, path } = link.terms;
+      if (mode !== 'fixed' && isVacated(path) && isDangling(state, link)) endLink(tx, link, 'gone');
+    }
+  }
+  state.gateway.vacated.clear();
+}
+
+/** One commit may put another directory in the place of the link's. Another file in the same directory is how editors save. */
+function isDangling(state: State, link: Link): boolean {
+  const { group, path, revision } = link.terms;
+  if (!hasTarget(state, link, state.index)) return true;
+  const entry = state.entries.at(group, path)!;
+  return (directoryAt(state, entry) ?? entry.dir).lastMove > revision;
 }
 
 /** A link must not show whatever takes the purged path's name later. */

@@ -4,6 +4,7 @@ import { type Compare, compareText, Ordered } from '../ordered.ts';
 import { type Group, type Session, type StoredPassword, TABLE, type User } from '../records.ts';
 import type { Row } from '../storage/content-hash.ts';
 import type { RecordStore, StateRecord } from '../storage/record-store.ts';
+import type { Entry } from '../tables/entry.ts';
 
 export const GATEWAY_SESSION_KINDS = ['browser', 'webdav', 'spool'] as const;
 
@@ -14,6 +15,8 @@ export interface GatewaySession {
   readonly name: string;
   /** `State.elapsed` at its end; 0 for a spool, which does not expire. */
   readonly endsAt: number;
+  /** A spool that its user, a group's owner, got from a member who left. That member chose its key, so it learns only of what it holds. */
+  readonly isInherited: boolean;
 }
 
 export interface LinkTerms {
@@ -110,6 +113,8 @@ export class GatewayRecords {
   readonly linksByEnd = new Ordered<Link, Link>(byLinkEnd);
   /** Browser and WebDAV sessions. */
   readonly sessionsByEnd = new Ordered<Session, Session>(bySessionEnd);
+  /** Of the command that is being applied, in groups with links: the paths that an entry has left. Not content. */
+  readonly vacated = new Map<Group, Set<string>>();
   readonly #records: RecordStore;
   readonly #linksByGroup = new Map<string, Ordered<Link, string>>();
   readonly #linkCounts = new Map<User, number>();
@@ -159,6 +164,11 @@ export class GatewayRecords {
   /** By id, from `from` on. */
   linksIn(groupId: string, from?: string): Link[] {
     return [...(this.#linksByGroup.get(groupId)?.values(from) ?? [])];
+  }
+
+  noteVacated({ group, path }: Entry): void {
+    if (this.#linksByGroup.has(group.id))
+      this.vacated.set(group, (this.vacated.get(group) ?? new Set<string>()).add(path));
   }
 
   linkCountOf(user: User): number {

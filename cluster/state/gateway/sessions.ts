@@ -20,7 +20,8 @@ export function logInBrowser(tx: Transaction, user: User, login: Payloads['login
   if (own.length >= BROWSERS_PER_USER_MAX) endSession(tx, own.find(({ online }) => !online) ?? own[0]!, 'revoked');
   const { host, port } = login.address;
   const session = new Session(login.session, state.daemonOf(user, fingerprint), tx.now, host, port, tx.index);
-  session.gateway = { kind, name, endsAt: tx.elapsed + (kind === 'browser' ? BROWSER_LIFE_MS : WEBDAV_LIFE_MS) };
+  const endsAt = tx.elapsed + (kind === 'browser' ? BROWSER_LIFE_MS : WEBDAV_LIFE_MS);
+  session.gateway = { kind, name, endsAt, isInherited: false };
   state.addSession(session);
   tx.emit({ type: 'logged_in', user_id: user.id, fingerprint });
   return session;

@@ -1,15 +1,16 @@
 // Spools: a gateway as the holder of one user's uploads. A spool is a session, so that peers find it as they find any daemon, but nothing
 // accepts its id. Its key may only report presence, ask about what it holds, and give that up.
-import { MtError } from '../../../codec/errors.ts';
+import { isMtError, MtError } from '../../../codec/errors.ts';
 import { SPOOLED_PATHS_MAX } from '../../../codec/gateway-rpc.ts';
 import type { Address } from '../../../codec/ids.ts';
-import { endSession } from '../accounts.ts';
+import { SPOOL_NAME } from '../../../codec/link-api.ts';
+import { addressOf, endSession } from '../accounts.ts';
 import { toHex } from '../bytes.ts';
 import { isBarred, requireGroup, requireMember } from '../guards.ts';
 import { isProven, release, shareWhole, unheldWith } from '../holding.ts';
 import { locateHolders } from '../proof-queries.ts';
 import { checkPurged } from '../purge.ts';
-import { type Group, Session, type User } from '../records.ts';
+import { type Daemon, type Group, Session, type User } from '../records.ts';
 import type { State } from '../state.ts';
 import type { Rules, Transaction } from '../transaction.ts';
 import { filesWith } from '../tree.ts';
@@ -35,12 +36,13 @@ export const spoolRules = {
     const { daemon, group } = requireSpool(tx.state, tx.actor.fingerprint!, params);
     const kept = evict.flatMap(({ hash, others, by = [] }, index) => {
       const confirmers = by.map((at) => proof.confirmers[at]);
+      if (isInherited(daemon) && !holds(tx.state, group, daemon, toHex(hash))) return index;
       if (!isProven(tx.state, group, daemon, toHex(hash), others, { ...proof, confirmers })) return index;
-      release(tx, group, daemon, toHex(hash));
+      releaseAtKey(tx, group, daemon, toHex(hash));
       return [];
     });
-    for (const hash of params.release) release(tx, group, daemon, toHex(hash));
-    for (const hash of params.hold) {
+    for (const hash of params.release) releaseAtKey(tx, group, daemon, toHex(hash));
+    for (const hash of isInherited(daemon) ? [] : params.hold) {
       for (const file of unheldWith(tx.state, group, toHex(hash))) shareWhole(tx, file, daemon);
     }
     return { kept };
@@ -70,17 +72,94 @@ export function openSpool(
   user: User,
   { fingerprint, address }: Payloads['upload']['holder'],
 ): Session {
-  const { state } = tx;
-  let spool = findSpool(state, fingerprint, user.id);
-  if (spool === undefined || isBarred(group, spool.daemon)) {
-    if (spool) endSession(tx, spool, 'renewed');
-    const id = tx.index.toString(16).padStart(32, '0');
-    spool = new Session(id, state.daemonOf(user, fingerprint), tx.now, address.host, address.port, tx.index);
-    Object.assign(spool, { gateway: { kind: 'spool', name: 'Uploads at the gateway', endsAt: 0 }, online: false });
-    state.addSession(spool);
-  }
+  const known = findSpool(tx.state, fingerprint, user.id);
+  const isUsable = known && !isBarred(group, known.daemon) && !known.gateway!.isInherited;
+  const spool = isUsable ? known : renewSpool(tx, user, { fingerprint, address }, false);
   if (!spool.online) setOnline(tx, spool, address);
   return spool;
+}
+
+function renewSpool(
+  tx: Transaction,
+  user: User,
+  { fingerprint, address }: Payloads['upload']['holder'],
+  isInherited: boolean,
+): Session {
+  const { state } = tx;
+  const known = findSpool(state, fingerprint, user.id);
+  if (known) endSession(tx, known, 'renewed');
+  // One command may open several.
+  let number = 0;
+  const idOf = () => number.toString(16).padStart(16, '0') + tx.index.toString(16).padStart(16, '0');
+  while (state.sessions.has(idOf())) number++;
+  const spool = new Session(idOf(), state.daemonOf(user, fingerprint), tx.now, address.host, address.port, tx.index);
+  spool.gateway = { kind: 'spool', name: SPOOL_NAME, endsAt: 0, isInherited };
+  spool.online = false;
+  state.addSession(spool);
+  return spool;
+}
+
+/**
+ * A member leaves, and a spool may have the only copy of an acknowledged upload. The same gateway goes on holding it, for the group's
+ * owner. If the owner can have no further spool, the copies end like those of the member's computers.
+ */
+export function handOverSpools(tx: Transaction, group: Group, { from, to }: { from: User; to: User }): void {
+  const { state } = tx;
+  for (const daemon of [...from.daemons.values()]) {
+    const { session, fingerprint } = daemon;
+    if (session?.gateway?.kind !== 'spool') continue;
+    state.tidy();
+    const tallies = talliesHeld(state, group, daemon);
+    if (tallies.length === 0 || !hasRoomForHeir(state, to, fingerprint)) continue;
+    const address = addressOf(session);
+    const known = findSpool(state, fingerprint, to.id);
+    const isUsable = known && !isBarred(group, known.daemon);
+    const heir = isUsable ? known : renewSpool(tx, to, { fingerprint, address }, true);
+    if (session.online && !heir.online) setOnline(tx, heir, address);
+    for (const { sharers, kind, count } of tallies) {
+      state.countShares(daemon, -count, kind === 'file');
+      if (!state.sharerSets.get(sharers).has(heir.daemon)) state.countShares(heir.daemon, count, kind === 'file');
+    }
+    for (const id of new Set(tallies.map(({ sharers }) => sharers))) {
+      state.sharerSets.replace(state.sharerSets.get(id), daemon, heir.daemon);
+    }
+  }
+}
+
+function hasRoomForHeir(state: State, user: User, fingerprint: string): boolean {
+  try {
+    requireRoomForSpool(state, user, fingerprint, 'visitor');
+    return true;
+  } catch (error) {
+    if (isMtError(error, 'FORBIDDEN')) return false;
+    throw error;
+  }
+}
+
+function talliesHeld(state: State, group: Group, daemon: Daemon) {
+  return state.tallies.of({ id: group.number }).filter(({ sharers }) => state.sharerSets.get(sharers).has(daemon));
+}
+
+/** Whether a spool may call the group's computers, and ask the trackers about them. */
+export function mayReachMembers(state: State, group: Group, daemon: Daemon): boolean {
+  return daemon.user.groups.has(group) && (!isInherited(daemon) || talliesHeld(state, group, daemon).length > 0);
+}
+
+function isInherited({ session }: Daemon): boolean {
+  return session?.gateway?.isInherited ?? false;
+}
+
+function holds(state: State, group: Group, daemon: Daemon, hash: string): boolean {
+  return [...filesWith(state, group, hash)].some(({ sharers }) => sharers.has(daemon));
+}
+
+/** The gateway may not have noticed a handover, so a content leaves the spools of all users at its key. */
+function releaseAtKey(tx: Transaction, group: Group, { fingerprint }: Daemon, hash: string): void {
+  const sharers = [...filesWith(tx.state, group, hash)].flatMap((file) => file.sharers.values());
+  for (const daemon of new Set(sharers.map((sharer) => sharer.daemon))) {
+    if (daemon.fingerprint === fingerprint && daemon.session?.gateway?.kind === 'spool')
+      release(tx, group, daemon, hash);
+  }
 }
 
 /** @throws MtError NOT_LOGGED_IN, NO_SUCH_GROUP, NOT_MEMBER */
@@ -102,7 +181,9 @@ export function checkSpooled(state: State, fingerprint: string, params: OfSpool 
     ...params,
     items: params.hashes.map((hash) => ({ hash: Uint8Array.from(hash), path: null })),
   });
+  const isTold = params.hashes.map((hash) => !isInherited(daemon) || holds(state, group, daemon, toHex(hash)));
   const contents = params.hashes.map((hash, at) => {
+    if (!isTold[at]) return { retired_at: 0, pinned: false, purged: verdicts[at]!.purged, copies: 0, paths: [] };
     const held = [...filesWith(state, group, toHex(hash))].filter((file) => !file.retired && file.sharers.has(daemon));
     const paths = held.slice(0, SPOOLED_PATHS_MAX).map(({ path }) => path);
     return {
@@ -113,8 +194,10 @@ export function checkSpooled(state: State, fingerprint: string, params: OfSpool 
       paths,
     };
   });
-  const computers = holders.filter(({ peer }) => !findSpool(state, peer.fingerprint, peer.user_id));
-  return { index, contents, holders: computers.map(({ peer, items }) => ({ peer, items })), epoch: group.epoch };
+  const computers = holders
+    .map(({ peer, items }) => ({ peer, items: items.filter((at) => isTold[at]) }))
+    .filter(({ peer, items }) => items.length > 0 && !findSpool(state, peer.fingerprint, peer.user_id));
+  return { index, contents, holders: computers, epoch: group.epoch };
 }
 
 function findSpool(state: State, fingerprint: string, userId: string): Session | undefined {

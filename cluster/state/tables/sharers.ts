@@ -136,6 +136,18 @@ export class SharerSets {
     this.#last = null;
   }
 
+  /** Puts a daemon with a complete copy in another's place. No version that has the set may be in memory. */
+  replace(set: SharerSet, from: Daemon, to: Daemon): void {
+    const row = this.#require(set.id);
+    const items = [
+      ...set.values().filter(({ daemon }) => daemon !== from && daemon !== to),
+      { daemon: to, complete: true },
+    ];
+    this.table.update(row, { ...row, members: textOf(items.sort((a, b) => compareDaemons(a.daemon, b.daemon))) });
+    this.#cached.delete(set.id);
+    this.#last = null;
+  }
+
   /** A version has stopped using the set. */
   release(id: number, tree: number): void {
     if (id !== 0) this.#released.set(id, tree);

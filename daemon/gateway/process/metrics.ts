@@ -5,7 +5,7 @@ import type { RunningGateway } from '../gateway.ts';
 
 /** @throws MtError ADDRESS_IN_USE */
 export async function monitorGateway(port: number, version: string, gateway: RunningGateway): Promise<Monitor> {
-  const { server, presence, spool, downloads, browsers } = gateway;
+  const { server, presence, spool, drain, downloads, browsers } = gateway;
   const { gauge, registry } = await createMetrics(version);
   const add = (name: string, help: string, value: () => number) =>
     gauge({ name: `mt_gateway_${name}`, help, rows: single(value), isCounter: name.endsWith('_total') });
@@ -16,6 +16,7 @@ export async function monitorGateway(port: number, version: string, gateway: Run
   add('sent_bytes_total', 'Content sent to browsers and WebDAV clients', () => downloads.sentBytes);
   add('received_bytes_total', 'Content of uploads', () => spool.receivedBytes);
   add('spool_files', 'Uploads that the gateway still holds', () => spool.fileCount);
+  add('spool_stranded_files', 'Acknowledged uploads that no computer can fetch', () => drain.strandedCount);
   add('spool_bytes', 'The part of the spool that is used or reserved', () => spool.usedBytes);
   add('spool_limit_bytes', 'The size of the spool', () => spool.sizeBytesMax);
   gauge({

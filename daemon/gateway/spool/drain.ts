@@ -6,7 +6,7 @@ import { isMtError, toMtError } from '../../../codec/errors.ts';
 import { NO_CONTENT_HASH, PROOF_FILE_NAME, SPOOLED_CHECKED_MAX } from '../../../codec/gateway-rpc.ts';
 import type { Result } from '../../../codec/rpc.ts';
 import type { TrackerApi } from '../../../codec/tracker-rpc.ts';
-import { destroyReason } from '../../folder/core/retention.ts';
+import { type DestroyReason, destroyReason } from '../../folder/core/retention.ts';
 import { askForProof } from '../../proof/asker.ts';
 import { gatherProof, type Proof } from '../../proof/gather.ts';
 import { unlessAborted } from '../../reader/read-ahead.ts';
@@ -18,6 +18,7 @@ import type { Spool, Upload } from './spool.ts';
 /** A large spool that nobody fetches is checked for at most a tenth of the time, but at least once a minute. */
 const REST_FACTOR = 10;
 const REST_MS_MAX = 60_000;
+const REFUSALS = ['NOT_LOGGED_IN', 'NOT_MEMBER', 'NO_SUCH_GROUP', 'FORBIDDEN'] as const;
 
 type Checked = Result<TrackerApi, 'check_spooled'>;
 type OfSpool = Pick<Upload, 'user_id' | 'group_id'>;
@@ -34,12 +35,17 @@ export class Drain {
   readonly #parts: DrainParts;
   readonly #closing = new AbortController();
   readonly #running: Promise<void>;
-  /** The uploads that were reported as stranded. */
-  readonly #reported = new Set<string>();
+  /** The published uploads that the trackers do not know or refuse to speak of; and those of them that the running pass has met. */
+  #stranded = new Set<string>();
+  #strandedNow = new Set<string>();
 
   constructor(parts: DrainParts) {
     this.#parts = parts;
     this.#running = this.#run();
+  }
+
+  get strandedCount(): number {
+    return this.#stranded.size;
   }
 
   close(): Promise<void> {
@@ -54,7 +60,7 @@ export class Drain {
       try {
         const { spools } = await unlessAborted(presence.nextAnswer(), signal);
         const beganMs = performance.now();
-        await this.#pass();
+        await this.#pass(spools.map(({ user_id }) => user_id));
         for (const { user_id } of spools) if (!spool.hasAnyOf(user_id)) await client.command('end_spool', { user_id });
         await sleep(Math.min((performance.now() - beganMs) * REST_FACTOR, REST_MS_MAX), null, { signal });
       } catch (error) {
@@ -64,16 +70,21 @@ export class Drain {
     }
   }
 
-  async #pass(): Promise<void> {
+  /** @param users who have a spool here. */
+  async #pass(users: readonly string[]): Promise<void> {
     const { spool } = this.#parts;
+    this.#strandedNow = new Set();
     const next = (after?: Upload) => spool.list(after, SPOOLED_CHECKED_MAX);
     for (let page = next(); page.length > 0; page = next(page.at(-1))) {
       const settled = page.filter((upload) => !spool.isUnderWay(upload));
       for (const uploads of Map.groupBy(settled, ({ user_id, group_id }) => `${user_id} ${group_id}`).values()) {
         const { user_id, group_id } = uploads[0]!;
-        await this.#settle({ user_id, group_id }, uploads).catch((error: unknown) => this.#onRefused(uploads, error));
+        await this.#settle({ user_id, group_id }, uploads).catch((error: unknown) =>
+          this.#onRefused(uploads, error, users),
+        );
       }
     }
+    this.#stranded = this.#strandedNow;
   }
 
   async #settle(of: OfSpool, uploads: readonly Upload[]): Promise<void> {
@@ -101,13 +112,16 @@ export class Drain {
         .map((content) => ({ ...content, isHere: content.uploads.some((one) => spool.isPresent(one)) }));
       const proven = proof.isFresh() ? contents.filter(({ by, isHere }) => isHere && Array.isArray(by)) : [];
       const reasonOf = (content: (typeof contents)[number], isProven: boolean) =>
-        content.isHere ? this.#reasonFor(content, content.uploads, isProven) : 'missing';
+        content.isHere ? reasonToLeave({ ...content, isProven }, client.clock.surelyMs()) : 'missing';
       const gone = contents.filter((content) => reasonOf(content, false) !== null);
       const unlisted = contents.filter(
         (one) => one.isHere && one.retired_at === null && one.copies + one.paths.length === 0,
       );
       for (const { retired_at, uploads: known } of contents) {
         for (const upload of known) if (retired_at !== 0 && !upload.is_published) spool.markPublished(upload);
+      }
+      for (const content of contents.filter((one) => one.isHere && isUnknown(one))) {
+        for (const upload of content.uploads) this.#noteStranded(upload, 'NO_SUCH_FILE');
       }
       if (proven.length + gone.length + unlisted.length === 0) return;
       const { kept } = await client.command('release_spooled', {
@@ -122,28 +136,6 @@ export class Drain {
         for (const upload of content.uploads) if (reason) await spool.destroy(upload, reason);
       }
     });
-  }
-
-  /** A replaced or deleted upload may leave on proof too, since its other copy is then in that computer's archive. */
-  #reasonFor(
-    { retired_at, pinned, purged }: Checked['contents'][number],
-    uploads: readonly Upload[],
-    isProven: boolean,
-  ) {
-    const facts = {
-      ...{
-        retiredAtMs: retired_at,
-        isPinned: pinned,
-        isPurged: purged,
-        isProven,
-        isOverLimit: isProven,
-        isVerified: true,
-        handle: null,
-      },
-      archivedAtMs: Math.max(...uploads.map(({ stored_at }) => stored_at)),
-      fate: retired_at === 0 ? 'unreceived' : 'evicted',
-    } as const;
-    return destroyReason(facts, this.#parts.client.clock.surelyMs());
   }
 
   async #prove(of: OfSpool, hashes: readonly string[], checked: Checked, peers: PeerPort): Promise<Proof> {
@@ -174,22 +166,77 @@ export class Drain {
   }
 
   /** The uploader has left the group, or the spool was retired. What was acknowledged stays, since it may be the only copy. */
-  async #onRefused(uploads: readonly Upload[], error: unknown): Promise<void> {
-    const { spool, log } = this.#parts;
-    if (!isMtError(error, 'NOT_LOGGED_IN', 'NOT_MEMBER', 'NO_SUCH_GROUP', 'FORBIDDEN')) throw error;
-    const unknown = { retired_at: 0, pinned: false, purged: false, copies: 0, paths: [] };
-    for (const upload of uploads) {
-      const reason = spool.isPresent(upload)
-        ? !upload.is_published && this.#reasonFor(unknown, [upload], false)
-        : 'missing';
-      const { user_id: user, group_id: group, id } = upload;
+  async #onRefused(uploads: readonly Upload[], error: unknown, users: readonly string[]): Promise<void> {
+    const { spool, client } = this.#parts;
+    if (!isMtError(error, ...REFUSALS)) throw error;
+    for (const upload of await this.#passOn(uploads, users)) {
+      const facts = { ...UNKNOWN, uploads: [upload], isProven: false };
+      const reason = spool.isPresent(upload) ? reasonToLeave(facts, client.clock.surelyMs()) : 'missing';
       if (reason) await spool.destroy(upload, reason);
-      else if (upload.is_published && !this.#reported.has(id)) {
-        this.#reported.add(id);
-        log.warn({ user, group, upload: id, why: toMtError(error).code }, 'an upload is stranded in the spool');
-      }
+      else this.#noteStranded(upload, toMtError(error).code);
     }
   }
+
+  /** When a member leaves, the trackers hand the uploads over to the spool of the group's owner. @returns those that no spool has. */
+  async #passOn(uploads: readonly Upload[], users: readonly string[]): Promise<readonly Upload[]> {
+    const { spool, client } = this.#parts;
+    const { group_id, user_id: refused } = uploads[0]!;
+    let rest = uploads;
+    for (const user_id of users) {
+      if (user_id === refused || rest.length === 0) continue;
+      const params = { user_id, group_id, hashes: rest.map(({ hash }) => bytesOf(hash)) };
+      const checked = await client
+        .read('check_spooled', params, { signal: this.#closing.signal })
+        .catch((error: unknown) => {
+          if (!isMtError(error, ...REFUSALS)) throw error;
+        });
+      const known = rest.filter((_, at) => checked && !isUnknown(checked.contents[at]!));
+      for (const upload of known) spool.passTo(upload, user_id);
+      rest = rest.filter((upload) => !known.includes(upload));
+    }
+    return rest;
+  }
+
+  #noteStranded(upload: Upload, why: string): void {
+    const { spool, log } = this.#parts;
+    const { id, user_id: user, group_id: group, path } = upload;
+    if (!upload.is_published) return;
+    this.#strandedNow.add(id);
+    if (this.#stranded.has(id)) return;
+    log.warn({ user, group, path, file: spool.fileOf(upload), why }, 'an upload is stranded in the spool');
+    this.#stranded.add(id);
+  }
+}
+
+type Standing = Pick<Checked['contents'][number], 'retired_at' | 'pinned' | 'purged'>;
+
+const UNKNOWN: Standing = { retired_at: 0, pinned: false, purged: false };
+
+function isUnknown({ retired_at, purged }: Standing): boolean {
+  return retired_at === 0 && !purged;
+}
+
+/**
+ * A published upload never expires, since the spool may have the only copy: a restored tracker does not know it. A replaced or deleted
+ * one may leave on proof, since its other copy is then in that computer's archive.
+ */
+export function reasonToLeave(
+  content: Standing & {
+    readonly uploads: readonly Pick<Upload, 'stored_at' | 'is_published'>[];
+    readonly isProven: boolean;
+  },
+  nowMs: number,
+): DestroyReason | null {
+  const { retired_at, pinned, purged, uploads, isProven } = content;
+  const isPublished = retired_at !== 0 || uploads.some(({ is_published }) => is_published);
+  if (isPublished && !purged && !isProven) return null;
+  const facts = {
+    ...{ retiredAtMs: retired_at, isPinned: pinned, isPurged: purged, isProven, isOverLimit: isProven },
+    ...{ isVerified: true, handle: null },
+    archivedAtMs: Math.max(...uploads.map(({ stored_at }) => stored_at)),
+    fate: retired_at === 0 ? 'unreceived' : 'evicted',
+  } as const;
+  return destroyReason(facts, nowMs);
 }
 
 function bytesOf(hash: string): Uint8Array<ArrayBuffer> {

@@ -26,12 +26,14 @@ import type { FolderContents } from '../../transfer/folder-ports.ts';
 const FILE_BYTES_MIN = 64 * 1024;
 /** An upload of unknown length reserves space in these steps. */
 const STEP_BYTES = 1024 * 1024;
-const COLUMNS = 'id, user_id, group_id, hash, size_bytes, stored_at, is_published';
+const COLUMNS = 'id, user_id, group_id, path, hash, size_bytes, stored_at, is_published';
 
 export interface Upload {
   readonly id: string;
   readonly user_id: string;
   readonly group_id: string;
+  /** Where it was sent to. */
+  readonly path: string;
   readonly hash: string;
   readonly size_bytes: number;
   readonly stored_at: number;
@@ -122,8 +124,15 @@ export class Spool {
       const hashing = this.#hasher.hash({ handle: file, sizeBytes: size, signal, onProgress: () => {} });
       const manifest = Uint8Array.from(encodeManifest((await Promise.all([hashing, file.sync()]))[0]));
       await file.close();
-      const row = { id, user_id: userId, group_id: groupId, hash: hexOf(manifestHash(manifest)), size_bytes: size };
-      upload = this.#insert({ ...row, stored_at: Date.now(), is_published: 0 }, path, manifest);
+      const row = {
+        id,
+        user_id: userId,
+        group_id: groupId,
+        path,
+        hash: hexOf(manifestHash(manifest)),
+        size_bytes: size,
+      };
+      upload = this.#insert({ ...row, stored_at: Date.now(), is_published: 0 }, manifest);
       active.reservedBytes = active.writtenBytes = 0;
       await rename(temporary, join(this.#directory, id));
       await syncDirectory(this.#directory);
@@ -180,6 +189,15 @@ export class Spool {
     }
   }
 
+  /** The trackers list it under this user's spool now. The drain repeats it if it is lost. */
+  passTo({ id }: Upload, userId: string): void {
+    withoutFsync(this.#db, () => this.#db.prepare('UPDATE uploads SET user_id = ? WHERE id = ?').run(userId, id));
+  }
+
+  fileOf({ id }: Upload): string {
+    return join(this.#directory, id);
+  }
+
   /** Runs `work` before any upload that is not yet being published. */
   exclusively<T>(work: () => Promise<T>): Promise<T> {
     const running = work();
@@ -201,11 +219,9 @@ export class Spool {
     return this.#pool.close();
   }
 
-  #insert(upload: Upload, path: string, manifest: Uint8Array): Upload {
-    const values = `${COLUMNS}, path, manifest`.replaceAll(/\w+/g, '@$&');
-    this.#db
-      .prepare(`INSERT INTO uploads (${COLUMNS}, path, manifest) VALUES (${values})`)
-      .run({ ...upload, path, manifest });
+  #insert(upload: Upload, manifest: Uint8Array): Upload {
+    const values = `${COLUMNS}, manifest`.replaceAll(/\w+/g, '@$&');
+    this.#db.prepare(`INSERT INTO uploads (${COLUMNS}, manifest) VALUES (${values})`).run({ ...upload, manifest });
     this.#count(upload, 1);
     return upload;
   }

@@ -6,7 +6,7 @@ import { hashLinkSecret } from '../../../../codec/link-secret.ts';
 import { decodeManifest, manifestHash } from '../../../../codec/manifest.ts';
 import type { RequestId } from '../../../../codec/tracker-rpc.ts';
 import { addressOf } from '../../../state/accounts.ts';
-import { checkSpooled, requireSpool } from '../../../state/gateway/spools.ts';
+import { checkSpooled, mayReachMembers, requireSpool } from '../../../state/gateway/spools.ts';
 import { isMember, standingOfHolder } from '../../../state/lookups.ts';
 import type { Payloads } from '../../../state/types.ts';
 import { placeCall } from '../call-peer.ts';
@@ -91,6 +91,7 @@ const check: Handler<'check_spooled'> = async (context, caller, params, { timeou
   const { fingerprint } = caller;
   await context.engine.readBarrier(timeoutMs);
   const { epoch, holders, ...checked } = await inOwnTurn(() => checkSpooled(context.state(), fingerprint, params));
+  if (holders.length === 0) return { ...checked, holders: [], ticket: new Uint8Array() };
   const peers = withReach(
     context,
     caller,
@@ -105,10 +106,11 @@ const callPeer: Handler<'spool_call_peer'> = async (context, { fingerprint, seen
   await context.engine.readBarrier(timeoutMs);
   const state = context.state();
   const { user_id, group_id, addresses } = params;
-  requireSpool(state, fingerprint, params);
+  const { group, daemon } = requireSpool(state, fingerprint, params);
   context.budgets.calls.take(`${user_id}/spool`, performance.now());
   const called = state.sessionsByFingerprint.get(params.fingerprint)?.daemon;
-  const peers = called && isMember(state, group_id, called.user.id) ? [called] : [];
+  const peers =
+    called && mayReachMembers(state, group, daemon) && isMember(state, group_id, called.user.id) ? [called] : [];
   const from = { user_id, fingerprint, seen, addresses };
   return placeCall(context, from, peers, { ...params, file_name: PROOF_FILE_NAME });
 };
@@ -116,10 +118,13 @@ const callPeer: Handler<'spool_call_peer'> = async (context, { fingerprint, seen
 const checkHolders: Handler<'spool_check_holders'> = async (context, { fingerprint }, { holders }, { timeoutMs }) => {
   await context.engine.readBarrier(timeoutMs);
   const state = context.state();
-  const groups = new Set(state.gateway.spoolsOf(fingerprint).flatMap(({ daemon }) => [...daemon.user.groups]));
-  const standings = holders.map((holder) =>
-    groups.has(state.groups.get(holder.group_id)!) ? standingOfHolder(state, holder) : 'left',
-  );
+  const spools = state.gateway.spoolsOf(fingerprint);
+  const isReached = (id: string): boolean => {
+    const group = state.groups.get(id);
+    return group !== undefined && spools.some(({ daemon }) => mayReachMembers(state, group, daemon));
+  };
+  const groups = new Set([...new Set(holders.map(({ group_id }) => group_id))].filter(isReached));
+  const standings = holders.map((holder) => (groups.has(holder.group_id) ? standingOfHolder(state, holder) : 'left'));
   return { standings };
 };
 
