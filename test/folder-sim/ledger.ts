@@ -24,8 +24,8 @@ export function filesOn({ fs, unplugged }: Computer): [string, Node][] {
   );
 }
 
-/** The content of files such as `.DS_Store`, which are deleted with their directory. */
-export const LITTER_TEXT = 'litter';
+/** The content of files such as `.DS_Store`, which are deleted with their directory. It begins as an AppleDouble file does. */
+export const LITTER_TEXT = '\0\x05\x16\x07litter';
 
 export class Ledger {
   /** Texts that a user has written and no user has overwritten or deleted. */

@@ -198,7 +198,15 @@ play('litter stays beside another ignored file', { 'd/f': 'f' }, async ({ sim, a
   await sim.rest();
   CHANGES.deletes!(ann);
   await sim.rest();
-  assert.equal(texts(bob), ['draft', LITTER_TEXT, 'x']);
+  assert.equal(texts(bob), [LITTER_TEXT, 'draft', 'x']);
+});
+
+play('a ._ file is litter only if it is an AppleDouble file', { 'd/f': 'f', 'e/g': 'g' }, async ({ sim, ann, bob }) => {
+  put(bob, { 'd/._notes.txt': 'notes', 'e/._g': LITTER_TEXT });
+  await sim.rest();
+  for (const path of ['d/f', 'd', 'e/g', 'e']) ann.computer.fs.remove(path);
+  await sim.rest();
+  assert.equal([texts(bob), bob.status().status], [['notes'], 'up_to_date']);
 });
 
 /** Bob has two entries that `p/.gitignore` covers. */
@@ -307,6 +315,117 @@ playGitignore('a selection leaves the .gitignore files above what it selects', a
   assert.equal([published(script), troubles(script.bob)], [['p/.gitignore', 'p/src/main'], []]);
 });
 
+async function setUnreadable({ sim, bob }: Script, path: string, isUnreadable: boolean): Promise<void> {
+  bob.computer.fs.modify(bob.computer.fs.find(path)!, { isUnreadable });
+  await sim.rest();
+}
+
+async function restart({ sim, bob }: Script): Promise<void> {
+  bob.computer.kill();
+  bob.computer.start();
+  await sim.rest();
+}
+
+async function confirm({ sim, bob }: Script): Promise<void> {
+  bob.computer.command((engine) => engine.confirmUncovered());
+  await sim.rest();
+}
+
+for (const what of ['edits', 'deletes', 'edits and moves']) {
+  playGitignore(`files in an unreadable directory wait too if another member ${what} a .gitignore`, async (script) => {
+    const { sim, ann, bob } = script;
+    await setUnreadable(script, 'p/src', true);
+    UNCOVERINGS[what]!(ann);
+    await sim.rest();
+    await restart(script);
+    const source = bob.computer.fs.find('p/src') ? 'p/src' : 'q/src';
+    await setUnreadable(script, source, false);
+    assert.equal([isLeaked(script), troubles(bob).some((path) => path!.endsWith('my.key'))], [false, true]);
+    await confirm(script);
+    assert.equal([isLeaked(script), bob.status().status], [true, 'up_to_date']);
+  });
+}
+
+playGitignore('an unreadable directory keeps every former pattern, and delays nothing beside it', async (script) => {
+  const { sim, ann, bob } = script;
+  await setUnreadable(script, 'p/src', true);
+  ann.write({ 'p/.gitignore': '*.pem\nbuild/\n' });
+  await sim.rest();
+  put(bob, { 'p/src/my.pem': 'secret', 'p/public.key': 'public' });
+  UNCOVERINGS.edits!(ann);
+  await sim.rest();
+  await setUnreadable(script, 'p/src', false);
+  assert.equal(published(script), ['p/.gitignore', 'p/public.key', 'p/src/main']);
+  assert.equal(troubles(bob).sort(), ['p/src/my.key', 'p/src/my.pem']);
+});
+
+playGitignore('a file still waits after its directory was away, even during a --confirm', async (script) => {
+  const { sim, ann, bob } = script;
+  const { fs } = bob.computer;
+  UNCOVERINGS.edits!(ann);
+  await sim.rest();
+  const directory = fs.find('p/src')!;
+  fs.remove('p/src');
+  await sim.rest();
+  await restart(script);
+  assert.is(bob.status().status, 'up_to_date');
+  await confirm(script);
+  fs.add('p/src', directory);
+  await sim.rest();
+  assert.equal([isLeaked(script), troubles(bob)], [false, ['p/src/my.key']]);
+});
+
+play('it stays ignored at a former path when a backup is restored', SITE, async (script) => {
+  const { sim, ann, bob } = script;
+  await withSecret(script, 'local', RULE);
+  ann.computer.fs.rename('site', 'web');
+  await sim.rest();
+  const backup = bob.computer.fs.copy(bob.computer.fs.root);
+  ann.computer.fs.rename('web', 'www');
+  await sim.rest();
+  bob.computer.kill();
+  bob.computer.setRoot(backup);
+  bob.computer.start();
+  await sim.rest();
+  assert.equal(published(script), ['www/sub/page']);
+});
+
+play('renaming an ignored directory publishes it, without what other rules ignored in it', SITE, async (script) => {
+  const { sim, ann, bob } = script;
+  await withSecret(script, 'local', RULE);
+  sim.trackers.setRules([GITIGNORE_DIRECTIVE], []);
+  ann.write({ '.gitignore': 'sub/\n' });
+  await sim.rest();
+  put(bob, { 'site/sub/new': 'new' });
+  bob.computer.fs.rename('site/sub', 'site/lib');
+  await sim.rest();
+  const inLib = () => published(script).filter((path) => path.startsWith('site/lib/'));
+  assert.equal(inLib(), ['site/lib/new', 'site/lib/page']);
+  await bob.configure({ localRules: [] });
+  assert.ok(inLib().includes('site/lib/.env'));
+});
+
+const WITHOUT_P = { selection: { only: [], skip: ['p'] } };
+
+playGitignore('a deselected directory keeps its .gitignore while it has ignored files', async (script) => {
+  const { sim, bob } = script;
+  await bob.configure(WITHOUT_P);
+  assert.equal([texts(bob), bob.status().status], [['*.key\nbuild/\n', 'out', 'secret'], 'up_to_date']);
+  for (const path of ['p/src/my.key', 'p/build/out', 'p/build']) bob.computer.fs.remove(path);
+  await sim.rest();
+  assert.equal([bob.content(), published(script)], [{}, ['p/.gitignore', 'p/src/main']]);
+});
+
+play('a new file in a deselected directory has its .gitignore fetched', { 'p/.gitignore': '*.key' }, async (script) => {
+  const { sim, bob } = script;
+  sim.trackers.setRules([GITIGNORE_DIRECTIVE], []);
+  await bob.configure(WITHOUT_P);
+  assert.equal(bob.content(), {});
+  put(bob, { 'p/report': 'report', 'p/my.key': 'secret' });
+  await sim.rest();
+  assert.equal([published(script), bob.status().status], [['p/.gitignore', 'p/report'], 'up_to_date']);
+});
+
 const DATABASE = 'SQLite format 3\0';
 const HOT_JOURNAL = '\xd9\xd5\x05\xf9\x20\xa1\x63\xd7';
 
@@ -355,6 +474,18 @@ play(
     assert.equal(bob.content(), ann.content());
   },
 );
+
+const PAGE = DATABASE.padEnd(512, '.');
+play('so does an open database without a sidecar', { 'a/db': PAGE, 'a/f': 'f' }, async ({ sim, ann, bob }) => {
+  const { fs } = bob.computer;
+  fs.handle = fs.find('a/db')!;
+  ann.computer.fs.rename('a', 'b');
+  await sim.rest();
+  assert.equal([bob.content()['a/db'], bob.content()['b/f']], [PAGE, 'f']);
+  fs.handle = null;
+  await sim.rest();
+  assert.equal(bob.content(), ann.content());
+});
 
 play(
   'every save of a document that was open during an update is a conflict',

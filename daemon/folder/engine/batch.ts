@@ -1,6 +1,7 @@
 // One batch of the engine: reconciles dirty rows, and hands each step to the part that applies it.
 
 import { MtError } from '../../../codec/errors.ts';
+import { parentOf } from '../../../codec/group-path.ts';
 import type { PurgeItem } from '../../../codec/purge-rpc.ts';
 import { BATCH_ITEMS_MAX } from '../../../codec/tree-rpc.ts';
 import { type Base, hasContent, isDelayedEviction, isSame, lastingMarks, type Row } from '../core/entries.ts';
@@ -136,8 +137,10 @@ class Batch {
     if (space.policy.ignoredBy(path, local?.kind === 'directory' || local?.kind === 'bundle'))
       throw new StaleScan(path);
     const isWaiting = space.exclusions.awaitsGitignore(path);
-    if (isWaiting) space.trees.update(path, { state: 'waiting', problem: null });
-    return isWaiting;
+    if (!isWaiting) return false;
+    space.trees.update(path, { state: 'waiting', problem: null });
+    space.exclusions.reviewGitignores(parentOf(path));
+    return true;
   }
 
   /** @returns the row without a mark that has ended. @throws MtError while its database has unpublished changes; StaleScan */
@@ -156,6 +159,7 @@ class Batch {
     // An eviction that is tried again keeps its reason meanwhile.
     const problem = state === 'leaving' && row.problem && isDelayedEviction(row.problem) ? row.problem : null;
     this.#parts.space.trees.update(row.path, { state, problem, marks, ...(forget && { base: null }) });
+    if (state === 'lingering') this.#parts.space.exclusions.reviewGitignores(row.path);
   }
 
   /** The base is unconfirmed, so that a file that is deleted while it is ignored is fetched again. */

@@ -74,8 +74,14 @@ export class InUse {
 
   /** SQLite finds a sidecar by its path, so it could not end a transaction in a directory that was renamed meanwhile. */
   hasOpenDatabaseBelow(directory: string): boolean {
-    const databases = [...this.#sidecars].filter((path) => isBelow(path, directory));
-    return databases.some((path) => this.#databaseObstacle(this.#space.diskPath(path.replace(SIDECAR, '')), 'replace'));
+    const databases = [...this.#sidecars].flatMap((path) =>
+      isBelow(path, directory) ? path.replace(SIDECAR, '') : [],
+    );
+    // An idle connection has no sidecar. The row of an ignored file has size 0.
+    for (const { path, local } of this.#space.trees.below(directory))
+      if ((local?.kind === 'file' || local?.kind === 'ignored') && local.size % PAGE_BYTES_MIN === 0)
+        databases.push(path);
+    return databases.some((path) => this.#databaseObstacle(this.#space.diskPath(path), 'replace'));
   }
 
   /** The scanner has seen an ignored entry, or found it gone. That may change what its database or document waits for. */

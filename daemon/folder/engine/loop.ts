@@ -308,6 +308,7 @@ export class Loop {
       this.space.exclusions.adopt(rulesOf(settings, group)),
       () => this.space.quota,
       (id) => db.progress.locks?.[id]?.holder,
+      (directory) => trees.below(directory),
     );
     this.space.policy = policy;
     this.parts.guard.invalidate();

@@ -107,23 +107,28 @@ export class IgnoreRules {
     this.#hasCustom = custom.length > 0;
   }
 
-  /** The rule that excludes the path or one of its ancestors. */
-  ignoredBy(path: string, isDirectory: boolean, gitignores?: GitignoreLookup): string | null {
-    const fixed = fixedRuleOf(path);
+  /** The rule that excludes the path or one of its ancestors. @param depth only patterns count, and only on this many of its last levels. */
+  ignoredBy(path: string, isDirectory: boolean, gitignores?: GitignoreLookup, depth?: number): string | null {
+    const fixed = depth === undefined ? (fixedRuleOf(path) ?? this.#boundaryOf(path, isDirectory)) : null;
     if (fixed) return fixed;
-    const { isDeep, nested, data = [] } = this.#sources;
-    const isWithin = (root: string): boolean => root === path || isBelow(path, root);
-    if (data.some(isWithin)) return MESSAGES.dataRule;
-    if (!isDeep && (isDirectory || path.includes('/'))) return '--no-subdirectories';
-    if (nested.some(isWithin)) return 'another synced, kept or watched directory';
     const lookup = this.usesGitignore ? gitignores : undefined;
     if (!this.#hasCustom && !lookup && !this.#mayMatchDefault.test(path)) return null;
     return firstOfLevels(path, isDirectory, (level, isLevelDirectory) => {
+      if (!isWithinDepth(level, path, depth)) return null;
       const verdict = isLevelDirectory ? this.#judgeDirectory(level) : this.#judge(level, false);
       // Any member may edit a .gitignore, so its `!` lines override no rule from elsewhere.
       if (verdict === null && lookup) return gitignoreRuleOf(lookup, level, isLevelDirectory);
       return verdict || null;
     });
+  }
+
+  /** The rule by which the path is no part of this folder. */
+  #boundaryOf(path: string, isDirectory: boolean): string | null {
+    const { isDeep, nested, data = [] } = this.#sources;
+    const isWithin = (root: string): boolean => root === path || isBelow(path, root);
+    if (data.some(isWithin)) return MESSAGES.dataRule;
+    if (!isDeep && (isDirectory || path.includes('/'))) return '--no-subdirectories';
+    return nested.some(isWithin) ? 'another synced, kept or watched directory' : null;
   }
 
   #judgeDirectory(path: string): Verdict {
@@ -137,6 +142,11 @@ export class IgnoreRules {
     if (!this.#mayMatchDefault.test(path)) return custom;
     return this.#junk.judge(path, isDirectory) || (custom ?? this.#hidden.judge(path, isDirectory));
   }
+}
+
+/** Whether a level is one of the path's last `depth`, of which the path itself is the first. */
+export function isWithinDepth(level: string, path: string, depth: number | undefined): boolean {
+  return depth === undefined || path.slice(level.length).split('/').length <= depth;
 }
 
 /** Whether a file that this rule ignores may be deleted with its directory. */

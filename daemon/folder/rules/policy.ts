@@ -3,7 +3,7 @@
 import { parentOf } from '../../../codec/group-path.ts';
 import { isRefusedName } from '../../../codec/system/names.ts';
 import type { GroupSettings } from '../../../codec/tree-rpc.ts';
-import type { Remote, Row } from '../core/entries.ts';
+import { isLitter, isSame, type Remote, type Row } from '../core/entries.ts';
 import { lastName } from '../core/paths.ts';
 import { isSelected } from '../core/selection.ts';
 import type { Policy } from '../core/steps.ts';
@@ -36,6 +36,7 @@ export function policyOf(
   rules: Rules,
   quota: () => Quota | null,
   holderOf: (entryId: number) => string | undefined = () => undefined,
+  below: (directory: string) => Iterable<Row> = () => [],
 ): Policy {
   const { userId, mode, selection } = settings.record;
   const isReader = group.reader === true;
@@ -47,11 +48,18 @@ export function policyOf(
     rules.usesGitignore && lastName(path) === GITIGNORE
       ? path === GITIGNORE || isSelected(parentOf(path), selection)
       : isSelected(path, selection);
+  const coversLocalEntry = ({ path }: Row): boolean => {
+    if (mode !== 'two-way' || !rules.usesGitignore || lastName(path) !== GITIGNORE) return false;
+    for (const row of below(parentOf(path))) if (row.path !== path && staysUnselected(row)) return true;
+    return false;
+  };
+  const isWanted = (row: Row): boolean =>
+    row.marks.deselected === 'stays' || selects(row.path) || coversLocalEntry(row);
   return {
     mode,
     ignoredBy: (path, isDirectory) => rules.ignoredBy(path, isDirectory),
     isSelected: selects,
-    want: (row) => (row.marks.deselected === 'stays' || selects(row.path) ? (quota()?.want(row) ?? 'fetch') : 'evict'),
+    want: (row) => (isWanted(row) ? (quota()?.want(row) ?? 'fetch') : 'evict'),
     isReader,
     lockedBy,
     mayEdit: (remote) => isFree(remote) && (group.everyone_edits || remote.publisher === userId || isManager),
@@ -60,4 +68,11 @@ export function policyOf(
     nameProblem: (path) =>
       isRefusedName(lastName(path)) ? 'Windows does not allow its name. Rename it on another computer' : null,
   };
+}
+
+/** Whether the disk has an entry that no selection removes: it is ignored, or the user has made or changed it. */
+function staysUnselected(row: Row): boolean {
+  const { base, local, state, marks } = row;
+  if (!local || isLitter(row)) return false;
+  return state === 'ignored' || marks.deselected === 'stays' || !isSame(local, base?.local);
 }

@@ -1,6 +1,7 @@
 // What this folder ignores, and that it stays ignored. Rules match paths, so a rename or another member's change of a .gitignore can leave
 // an ignored entry without a rule. Until the next scan has finished, a path is therefore also judged as it was before. Each entry that
-// only this catches is retained: it is stored with its old rule, which holds until a person says otherwise.
+// only this catches is retained: it is stored with its old rule, which holds until a person says otherwise, even while the entry
+// is absent: editors save by deleting and renaming, and a directory may return from another disk or a backup.
 
 import type { IgnoreRule } from '../../../../codec/folder-api.ts';
 import { isBelow, isInsideLink, parentOf } from '../../../../codec/group-path.ts';
@@ -8,11 +9,12 @@ import { isSame, isSameFile, type Local, type Row } from '../../core/entries.ts'
 import { MESSAGES } from '../../core/messages.ts';
 import { join, lastName } from '../../core/paths.ts';
 import { GITIGNORE, type GitignoreLookup, listGitignore } from '../../rules/gitignore.ts';
-import type { IgnoreRules, Rules } from '../../rules/ignore.ts';
+import { type IgnoreRules, isWithinDepth, type Rules } from '../../rules/ignore.ts';
 import { firstOfLevels, Matcher } from '../../rules/matcher.ts';
 import type { FolderContext } from '../folder-context.ts';
 import { PathRecords } from '../store/path-records.ts';
 import { GitignoreFiles } from './gitignore-files.ts';
+import { isOnOneBranch, isUnreadable, UnreadPaths } from './unread-paths.ts';
 
 interface Retained {
   readonly rule: string;
@@ -21,12 +23,16 @@ interface Retained {
   readonly isDirectory: boolean;
   /** `uncovered`: by a .gitignore that another member has changed since, so it waits for `mt sync --confirm`. */
   readonly cause: 'rules' | 'gitignore' | 'uncovered' | 'link';
+  /** Only this many of the origin's last levels count. Default: all. */
+  readonly depth?: number | undefined;
 }
 
 interface Move {
   readonly from: string;
   /** A later move may start below the destination of an earlier one. */
   readonly order: number;
+  /** The user has renamed an ignored directory, and so means to sync it. Only the rules that match below it are inherited. */
+  readonly wasIgnored?: boolean;
 }
 
 export class Exclusions {
@@ -35,6 +41,7 @@ export class Exclusions {
   readonly #retained: PathRecords<Retained>;
   /** By destination, the renames below which a scan has not finished. */
   readonly #moves: PathRecords<readonly Move[]>;
+  readonly #unread: UnreadPaths;
   /** Set before the first scan. */
   #rules!: IgnoreRules;
   #lastOrder = 0;
@@ -47,6 +54,7 @@ export class Exclusions {
     this.gitignores = new GitignoreFiles(space);
     this.#retained = new PathRecords(space.db, 'retained');
     this.#moves = new PathRecords(space.db, 'move');
+    this.#unread = new UnreadPaths(space);
     for (const moves of this.#moves.all.values()) this.#lastOrder = Math.max(this.#lastOrder, moves.at(-1)!.order);
   }
 
@@ -78,18 +86,19 @@ export class Exclusions {
     progress.negations = negations;
     this.#rules = rules;
     if (!rules.usesGitignore) this.gitignores.clear();
-    this.#retained.deleteIf(({ cause, origin, isDirectory }, path) => {
+    this.#unread.records.deleteIf(() => !rules.usesGitignore);
+    this.#retained.deleteIf(({ cause, origin, isDirectory, depth }, path) => {
       if (added.judge(path, isDirectory)) return true;
       return cause === 'rules'
-        ? rules.ignoredBy(origin, isDirectory) === null
+        ? rules.ignoredBy(origin, isDirectory, undefined, depth) === null
         : cause !== 'link' && !rules.usesGitignore;
     });
     return this.over(rules);
   }
 
   /** An entry was renamed on the disk. The caller has everything at and below `to` scanned. */
-  onMoved(from: string, to: string): void {
-    this.#moves.set(to, [...(this.#moves.all.get(to) ?? []), { from, order: ++this.#lastOrder }]);
+  onMoved(from: string, to: string, wasIgnored = false): void {
+    this.#moves.set(to, [...(this.#moves.all.get(to) ?? []), { from, order: ++this.#lastOrder, wasIgnored }]);
   }
 
   /** The scanner has found a directory that the row did not have. The user may have renamed it, or a run that crashed. */
@@ -102,8 +111,7 @@ export class Exclusions {
     ];
     for (const { path: from } of sources) {
       const isKnown = from === path || this.#formerPaths(path).some((former) => former.from === from);
-      // Whoever renames an ignored directory itself means to sync it.
-      if (!isKnown && policy.ignoredBy(from, true) === null) this.onMoved(from, path);
+      if (!isKnown) this.onMoved(from, path, policy.ignoredBy(from, true) !== null);
     }
   }
 
@@ -114,7 +122,7 @@ export class Exclusions {
     if (retained?.cause !== 'uncovered' && (retained || !inherited)) return;
     const rule = this.#rules.ignoredBy(path, isDirectory, this.gitignores.current);
     if (retained || !inherited) {
-      if (rule) this.#retained.delete(path);
+      if (rule || isSynced) this.#retained.delete(path);
       return;
     }
     const isCovered = rule !== null && (rule === inherited.rule || inherited.cause !== 'rules');
@@ -136,10 +144,10 @@ export class Exclusions {
     if (!this.#rules.usesGitignore) return false;
     const release = (): void =>
       this.#retained.deleteIf(
-        ({ cause, origin, isDirectory }) =>
+        ({ cause, origin, isDirectory, depth }) =>
           cause === 'gitignore' &&
-          this.#rules.ignoredBy(origin, isDirectory, gitignores.beforeAll) !== null &&
-          this.#rules.ignoredBy(origin, isDirectory, gitignores.current) === null,
+          this.#rules.ignoredBy(origin, isDirectory, gitignores.beforeAll, depth) !== null &&
+          this.#rules.ignoredBy(origin, isDirectory, gitignores.current, depth) === null,
       );
     const isChanged = gitignores.refresh(directory, release);
     this.#isRuleChanged ||= isChanged;
@@ -157,6 +165,18 @@ export class Exclusions {
     });
   }
 
+  /** Has the .gitignore files at and above a directory reconciled again if the entries that stay in a deselected place have changed. */
+  reviewGitignores(directory: string): void {
+    const { trees, policy } = this.#space;
+    if (!this.#rules.usesGitignore || policy.mode !== 'two-way') return;
+    for (const level of directoriesAbove(join(directory, GITIGNORE))) {
+      const row = trees.get(join(level, GITIGNORE));
+      const isLeftOut = row.state === 'unselected' || row.state === 'leaving';
+      if (row.remote?.kind !== 'file' || !(isLeftOut || (row.state === 'synced' && row.local))) continue;
+      if (isLeftOut !== (policy.want(row) === 'evict')) trees.setState(row.path, 'dirty');
+    }
+  }
+
   /** @returns the directories above a path whose .gitignore has changed since the scan. */
   refreshAbove(path: string): string[] {
     return this.#rules.usesGitignore ? directoriesAbove(path).filter((directory) => this.refresh(directory)) : [];
@@ -172,14 +192,12 @@ export class Exclusions {
       trees.get(to).local?.kind !== 'unsettled' && !unread.some(({ path }) => path === to || isBelow(path, to));
     const finished = [...this.#moves.all].filter(([to]) => isRead(to));
     const sources = new Set(finished.flatMap(([, moves]) => moves.map(({ from }) => from)));
-    const hasMoved = (path: string): boolean =>
-      firstOfLevels(path, false, (level) => sources.has(level) || null) === true;
     for (const [to] of finished) this.#moves.delete(to);
-    const hasDropped = this.gitignores.dropChangesOfOthers();
-    for (const root of isFull ? [''] : sources) this.gitignores.prune(root);
-    // An entry that is only missing stays retained, because editors save by deleting and renaming.
-    if (isFull || sources.size > 0)
-      this.#retained.deleteIf((_, path) => (hasMoved(path) && !trees.get(path).local) || this.#isGone(parentOf(path)));
+    const isMoving = (path: string): boolean =>
+      [...this.#moves.all.values()].flat().some(({ from }) => isOnOneBranch(from, path));
+    const hasRead = this.#unread.dropRead(isMoving);
+    const hasDropped = this.gitignores.dropChangesOfOthers(this.#unread) || hasRead;
+    for (const root of isFull ? [''] : sources) this.gitignores.prune(root, isMoving);
     if ((this.#hasInherited && finished.length > 0) || this.#isRuleChanged || hasDropped) trees.wake(['ignored']);
     this.#hasInherited &&= this.#moves.all.size > 0;
     this.#isRuleChanged = false;
@@ -192,55 +210,63 @@ export class Exclusions {
       if (cause === 'uncovered' && this.#space.trees.get(path).local) yield { path, rule };
   }
 
-  /** Lets those entries sync. @returns their paths, which must be scanned again. */
+  /** Lets those entries sync. An absent one, which the status did not name, stays retained unless the group has its path. @returns their paths, which must be scanned again. */
   confirm(): string[] {
     const paths = [...this.uncovered()].map(({ path }) => path);
-    this.#retained.deleteIf(({ cause }) => cause === 'uncovered');
+    for (const [path, { cause }] of this.#retained.all) {
+      const { local, remote } = this.#space.trees.get(path);
+      if (cause !== 'uncovered' || !(local || remote)) continue;
+      this.#retained.delete(path);
+      this.#unread.records.delete(path);
+    }
     this.#space.trees.wake(['ignored']);
     return paths;
   }
 
   onRollback(): void {
-    for (const records of [this.gitignores, this.#retained, this.#moves]) records.reload();
+    for (const records of [this.gitignores, this.#retained, this.#moves, this.#unread.records]) records.reload();
   }
 
-  #isGone(directory: string): boolean {
-    const { base, local, remote } = this.#space.trees.get(directory);
-    return directory !== '' && !base && !local && !remote && !this.#space.policy.ignoredBy(directory, true);
-  }
-
-  #retainedAt(path: string): Retained | null {
+  #retainedAt(path: string, depth?: number): Retained | null {
     const { all } = this.#retained;
-    return all.size === 0 ? null : firstOfLevels(path, false, (level) => all.get(level) ?? null);
+    if (all.size === 0) return null;
+    return firstOfLevels(path, false, (level) => (isWithinDepth(level, path, depth) && all.get(level)) || null);
   }
 
-  /** How the path was ignored before the changes that have not been scanned. @param before only moves of a lower order count. */
+  /**
+   * How the path was ignored before the changes that have not been scanned.
+   * @param before only moves of a lower order count. @param depthMax only this many of the path's last levels count.
+   */
   #inherited(
     rules: IgnoreRules,
     path: string,
     isDirectory: boolean,
     before = Number.POSITIVE_INFINITY,
+    depthMax?: number,
   ): Retained | null {
     const { gitignores } = this;
-    for (const { from: origin, root, order } of this.#formerPaths(path, before)) {
-      const rule = rules.ignoredBy(origin, isDirectory, gitignores.current);
+    for (const { from: origin, root, order, wasIgnored } of this.#formerPaths(path, before)) {
+      const below = origin.split('/').length - root.split('/').length;
+      const depth = wasIgnored ? Math.min(below, depthMax ?? below) : depthMax;
+      const rule = rules.ignoredBy(origin, isDirectory, gitignores.current, depth);
       const found = rule
-        ? { rule, origin, isDirectory, cause: this.#causeOf(rules, origin, isDirectory, root) }
-        : (this.#retainedAt(origin) ?? this.#inherited(rules, origin, isDirectory, order));
+        ? { rule, origin, isDirectory, depth, cause: this.#causeOf(rules, origin, isDirectory, root, depth) }
+        : (this.#retainedAt(origin, depth) ?? this.#inherited(rules, origin, isDirectory, order, depth));
       this.#hasInherited ||= found !== null;
       if (found) return found;
     }
-    const rule = gitignores.hasChanges ? rules.ignoredBy(path, isDirectory, gitignores.beforeOthers) : null;
+    const judge = (lookup: GitignoreLookup): string | null => rules.ignoredBy(path, isDirectory, lookup, depthMax);
+    const rule = (gitignores.hasChanges ? judge(gitignores.beforeOthers) : null) ?? this.#unread.ruleOf(path, judge);
     return rule === null ? null : { rule, origin: path, isDirectory, cause: 'uncovered' };
   }
 
   /** A .gitignore inside the moved directory `root` has moved along, so it stops covering a path only if it was changed too. */
-  #causeOf(rules: IgnoreRules, origin: string, isDirectory: boolean, root: string): Retained['cause'] {
-    if (rules.ignoredBy(origin, isDirectory)) return 'rules';
+  #causeOf(rules: IgnoreRules, origin: string, isDirectory: boolean, root: string, depth?: number): Retained['cause'] {
+    if (rules.ignoredBy(origin, isDirectory, undefined, depth)) return 'rules';
     const outer: GitignoreLookup = (directory) =>
       isBelow(root, directory) ? this.gitignores.current(directory) : undefined;
     // Nobody else changes a watch's files, and it has no --confirm.
-    return !this.#space.hasMarker || rules.ignoredBy(origin, isDirectory, outer) ? 'gitignore' : 'uncovered';
+    return !this.#space.hasMarker || rules.ignoredBy(origin, isDirectory, outer, depth) ? 'gitignore' : 'uncovered';
   }
 
   /** Where the path was before each move of it or of an ancestor. */
@@ -250,14 +276,9 @@ export class Exclusions {
     return [...directoriesAbove(path), path].flatMap((level) =>
       (all.get(level) ?? [])
         .filter(({ order }) => order < before)
-        .map(({ from, order }) => ({ from: from + path.slice(level.length), root: from, order })),
+        .map((move) => ({ ...move, from: move.from + path.slice(level.length), root: move.from })),
     );
   }
-}
-
-/** Unlike a name that the group refuses, this can end without a rename. */
-function isUnreadable({ local }: Row): boolean {
-  return local?.kind === 'problem' && local.content !== 'INVALID_NAME';
 }
 
 /** Innermost first, with the root. */

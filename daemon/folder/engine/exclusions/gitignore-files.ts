@@ -10,6 +10,7 @@ import { GITIGNORE, GITIGNORE_BYTES_MAX, type GitignoreLookup, parseGitignore } 
 import type { FolderContext } from '../folder-context.ts';
 import { Debounce } from '../scan/debounce.ts';
 import { PathRecords } from '../store/path-records.ts';
+import type { UnreadPaths } from './unread-paths.ts';
 
 interface GitignoreFile {
   /** null: it is gone. */
@@ -79,20 +80,24 @@ export class GitignoreFiles {
     return true;
   }
 
-  /** A scan has found everything that the former patterns covered. */
-  dropChangesOfOthers(): boolean {
-    const count = this.#changed.size;
-    for (const directory of this.#changed) {
-      const { former, ...file } = this.records.all.get(directory)!;
-      if (!former!.isOwnChange) this.#store(directory, file);
+  /** A scan has found what the former patterns covered, except below the paths that it could not read. */
+  dropChangesOfOthers(unread: UnreadPaths): boolean {
+    const { all } = this.records;
+    const changed = [...this.#changed].filter((directory) => !all.get(directory)!.former!.isOwnChange);
+    if (changed.length === 0) return false;
+    const before = [...all.keys()].map((directory) => [directory, this.beforeOthers(directory)!] as const);
+    for (const directory of changed) {
+      const { stat, patterns } = all.get(directory)!;
+      unread.keep(directory, [before]);
+      this.#store(directory, { stat, patterns });
     }
-    return this.#changed.size < count;
+    return true;
   }
 
-  /** Forgets the files that are no longer on the disk, at or below a directory. */
-  prune(root: string): void {
+  /** Forgets the files that are no longer on the disk, at or below a directory. @param isMoving a rename of it is not scanned yet. */
+  prune(root: string, isMoving: (directory: string) => boolean): void {
     for (const [directory, { former }] of this.records.all) {
-      if (directory !== root && !isBelow(directory, root)) continue;
+      if ((directory !== root && !isBelow(directory, root)) || isMoving(directory)) continue;
       const { local } = this.#space.trees.get(join(directory, GITIGNORE));
       const isHidden = directory !== '' && this.#space.trees.get(directory).local?.kind !== 'directory';
       if (!local && (!former || isHidden)) this.#store(directory, NO_FILE);

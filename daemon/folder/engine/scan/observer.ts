@@ -10,6 +10,7 @@ import { MESSAGES } from '../../core/messages.ts';
 import { lastName } from '../../core/paths.ts';
 import { directoryEntry, errnoOf, fileEntry, hasStamp, linkEntry, type Stat } from '../../ports/disk.ts';
 import { isLitterRule, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
+import { hasLitterContent } from '../apply/litter.ts';
 import type { Workspace } from '../workspace.ts';
 import { bundleStamp } from './bundle-stamp.ts';
 import type { Debounce } from './debounce.ts';
@@ -64,7 +65,7 @@ function describe(parts: ObserverParts, row: Row, diskPath: string, stat: Stat):
       ...NO_LOCAL,
       kind: 'ignored',
       note: rule,
-      content: stat.kind === 'file' && isLitterRule(rule) ? LITTER : '',
+      content: stat.kind === 'file' && isLitterRule(rule) && hasLitterContent(parts.space, diskPath) ? LITTER : '',
     };
   if (hasStamp(row.local, stat)) return row.local!;
   const imported = confirmImported(parts.space, row.local, diskPath, stat);
