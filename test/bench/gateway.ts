@@ -2,7 +2,7 @@
 // and a large upload, with TLS between real programs on loopback. Needs curl and nginx.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { truncateSync, writeFileSync } from 'node:fs';
+import { mkdirSync, truncateSync, writeFileSync } from 'node:fs';
 import { devNull, loadavg } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -130,6 +130,7 @@ async function crowd(link: string): Promise<string> {
 
 try {
   await kim.ok('create_group', 'lab', '--team');
+  mkdirSync(kim.path('kept'));
   const { path } = kim.file('kept/large.bin', SIZE);
   await kim.ok('upload_file', path, 'lab');
   await kim.ok('keep', 'lab', kim.path('kept'));
