@@ -54,7 +54,7 @@ export function spaceHandlers(context: ControlContext): Pick<Handlers<ControlApi
       for (const path of paths) requireSynced(engine, path);
       const { missing } = totalsAt(engine, paths);
       const room = await roomAt(engine.record.path);
-      // The archive gives way to a download.
+      // The archive shrinks to let a download fit.
       if (room !== null && missing > room && missing > room + engine.view.archiveTotals().size) {
         throw new MtError(
           'DISK_FULL',

@@ -126,7 +126,7 @@ const pack: Target = {
   name: 'manifest pack',
   seed: (random) => packManifests(Array.from({ length: random(4) }, (_, i) => manifestOf(String(i)))).bytes,
   run: (bytes) => {
-    const total = [...unpackManifests(bytes)].reduce((sum, manifest) => sum + manifest.bytes.length, 0);
+    const total = unpackManifests(bytes).reduce((sum, manifest) => sum + manifest.length, 0);
     if (total > bytes.length) throw new Error('more than came');
   },
   allows: () => false,
