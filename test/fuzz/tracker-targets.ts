@@ -105,7 +105,7 @@ const tree = (() => {
     ann.remove('e'),
   ];
   const payload = payloadOfCommit(ann.params(steps, { hold: ['e'], release: ['c'], evict: [['d/b', 1]] }));
-  return { chunks: snapshotOf(world.state), entry: encodeCommand(world.next('ann', 'commit', payload)) };
+  return { image: snapshotOf(world.state), entry: encodeCommand(world.next('ann', 'commit', payload)) };
 })();
 
 /** Whatever decodes is applied: it may be refused, but must neither throw nor break the tree. */
@@ -114,10 +114,14 @@ const commit: Target = {
   seed: () => tree.entry,
   run: (bytes) => {
     const command = decodeCommand(bytes);
-    const state = restoreFrom(tree.chunks);
-    apply(state, state.index + 1, command);
-    checkTree(state);
-    restoreFrom(snapshotOf(state));
+    const state = restoreFrom(tree.image);
+    try {
+      apply(state, state.index + 1, command);
+      checkTree(state);
+      closeState(restoreFrom(snapshotOf(state)));
+    } finally {
+      closeState(state);
+    }
   },
   allows: (error) => (isDeclared(error) && !isMtError(error, 'INTEGRITY')) || error instanceof UnknownCommandError,
 };
@@ -137,6 +141,13 @@ const snapshotChunks = (() => {
   const world = new World().people('ann', 'bob').group('lab', 'ann', 'bob');
   world.share('ann', 'lab', 'f');
   world.beginDownload('bob', 'lab', 'f');
+  return releasedSnapshotOf(world.state);
+})();
+const treeChunks = (() => {
+  const world = World.ofToday(3).people('ann').group('g', 'ann');
+  const ann = new TestFolder(world, 'ann');
+  ann.commit(['d/a', 'c', '.gone'].map((path) => ann.put(path)));
+  ann.commit([ann.link('l', 'c'), ann.remove('.gone')]);
   return releasedSnapshotOf(world.state);
 })();
 
@@ -178,5 +189,5 @@ export const TRACKER_TARGETS: readonly Target[] = [
   commit,
   pack,
   snapshotTarget('snapshot', snapshotChunks),
-  snapshotTarget('snapshot with a tree', tree.chunks),
+  snapshotTarget('snapshot with a tree', treeChunks),
 ];
