@@ -145,9 +145,10 @@ test(
     };
     const first = {
       groups_per_user: 100,
-      files_per_user: 1_000_000,
-      metadata_per_user: 2 ** 30,
-      entries_total: 2_000_000,
+      files_per_user: 10_000_000,
+      metadata_per_user: 2 ** 34,
+      entries_total: 20_000_000,
+      history_per_group: 2 ** 32,
       registration: 'open',
     };
     // The first leader has just begun with the rules of this release.

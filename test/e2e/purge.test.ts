@@ -110,7 +110,7 @@ runSideBySide('purge', [
     name: 'a computer that was offline deletes its file, its archive and its cache, and keeps its own edit',
     async run(scene) {
       const [a, b] = await leak(scene, await scene.member('cat'));
-      a.write({ 'd/more': secretOf(scene, 3), 'd/edited': 'theirs', 'd/.DS_Store': 'ignored' });
+      a.write({ 'd/more': secretOf(scene, 3), 'd/edited': 'theirs', 'd/.edited.swp': 'ignored' });
       await settle(a, b);
       await b.member.mt('cat', b.group, 'keys', '--version', '1');
       await b.member.program.stop();
@@ -119,7 +119,7 @@ runSideBySide('purge', [
       assert.is((await removeAndPurge(a, 'd/')).files, 2);
       await b.member.start();
       await settle(b, a);
-      assert.equal([b.content(), a.read('d/.DS_Store')], [{ 'd/edited': 'mine', plan: 'stays' }, 'ignored']);
+      assert.equal([b.content(), a.read('d/.edited.swp')], [{ 'd/edited': 'mine', plan: 'stays' }, 'ignored']);
       for (const folder of [a, b]) await untilClean(folder);
     },
   },
