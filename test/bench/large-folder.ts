@@ -1,9 +1,11 @@
 // npm run bench:large -- [--files 1000000] [--idle 60] [--settle 100]: a folder of generated files of 0.1 to 4 KB, 20 files for every 3 directories, between two real
 // daemons and one tracker with its default limits. Meanwhile a third user lists groups ten times a second.
-import { existsSync, mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { execFile } from 'node:child_process';
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
+import { parseArgs, promisify } from 'node:util';
+import { PRIVATE_DIRECTORY } from '../../daemon/folder/rules/ignore.ts';
 import { until } from '../harness/until.ts';
 import { type Daemon, World } from '../harness/world.ts';
 import { median } from './side-by-side.ts';
@@ -19,6 +21,7 @@ const { values } = parseArgs({
 });
 const FILES = Number(values.files);
 const WAIT = { timeoutMs: 7_200_000, everyMs: 500 };
+const run = promisify(execFile);
 
 function pathOf(index: number): string {
   const directory = Math.floor(index * 0.15);
@@ -36,17 +39,33 @@ async function isUpToDate(daemon: Daemon): Promise<boolean> {
 
 const world = new World({ trackerCount: 1 });
 if (process.env.PROFILE) world.env.NODE_OPTIONS = `--cpu-prof --cpu-prof-dir=${process.env.PROFILE}`;
-const tracker = await world.startTracker(1);
+let tracker = await world.startTracker(1);
 const { ann, bob, carl } = await world.people('ann', 'bob', 'carl');
 const pids = (): number[] => [ann.program.pid, bob.program.pid, tracker.pid];
 const print = (name: string, figures: string): void => console.log(`| ${name} | ${figures} |`);
+const secondsSince = (beganMs: number): string => `${((performance.now() - beganMs) / 1000).toFixed(1)} s`;
+const costOf = (pid: number): string => `${cpuSeconds(pid)} CPU s, ${peakMiB(pid)} MiB`;
+
+function residentMiB(pid: number): number {
+  return Math.round(Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))![1]) / 1024);
+}
+
+function createFiles(): void {
+  let directory = '';
+  for (let index = 0; index < FILES; index++) {
+    const path = ann.path('Team', pathOf(index));
+    if (dirname(path) !== directory) mkdirSync(dirname(path), { recursive: true });
+    directory = dirname(path);
+    writeFileSync(path, contentOf(index));
+  }
+}
 
 /** Seconds, and the CPU seconds of the sender, the receiver and the tracker. */
 async function timed(work: () => Promise<unknown>): Promise<string> {
   const [beganMs, before] = [performance.now(), pids().map(cpuSeconds)];
   await work();
   const cpu = pids().map((pid, index) => (cpuSeconds(pid) - before[index]!).toFixed(2));
-  return `${((performance.now() - beganMs) / 1000).toFixed(1)} s, ${cpu.join(' + ')} CPU s`;
+  return `${secondsSince(beganMs)}, ${cpu.join(' + ')} CPU s`;
 }
 
 async function firstSync(): Promise<void> {
@@ -59,69 +78,99 @@ async function firstSync(): Promise<void> {
       latenciesMs.push(performance.now() - beganMs);
     }
   })();
+  const progress = setInterval(() => {
+    const packages = readdirSync(bob.path('Team')).length;
+    console.error(`${packages} top-level entries received, ${pids().map(cpuSeconds).join(' + ')} CPU s`);
+  }, 60_000).unref();
   const figures = await timed(async () => {
     for (const one of [ann, bob]) await one.ok('sync', 'team', one.path('Team'));
     // A status costs more while many files are pending, so the disk is polled first.
     let arrived = 0;
     const haveArrived = (): boolean => {
-      while (arrived < FILES && existsSync(bob.path(`Team/${pathOf(arrived)}`))) arrived += 1_000;
+      while (arrived < FILES && existsSync(bob.path(`Team/${pathOf(arrived)}`))) arrived += 100;
       return arrived >= FILES;
     };
     await until('the files have arrived', haveArrived, WAIT);
     for (const one of [ann, bob]) await until('the folder is up to date', () => isUpToDate(one), WAIT);
   });
   isSyncing = false;
+  clearInterval(progress);
   await probing;
   latenciesMs.sort((a, b) => a - b);
   print(`first sync of ${FILES} files`, figures);
   const [p99, longest] = [latenciesMs[Math.floor(latenciesMs.length * 0.99)]!, latenciesMs.at(-1)!];
   print("another user's command meanwhile", `p99 ${p99.toFixed(0)} ms, at most ${longest.toFixed(0)} ms`);
   print('log entries', String((await world.status(carl)).trackers[0]!.last_index));
+  print('resident memory at its end', `${pids().map(residentMiB).join(', ')} MiB`);
   print('peak memory', `${pids().map(peakMiB).join(', ')} MiB`);
 }
 
+/** Edits a file. @returns a function that waits until the other daemon has replaced its copy. */
+function edit(index: number, from: Daemon, to: Daemon): () => Promise<unknown> {
+  const [source, target] = [from, to].map((one) => one.path('Team', pathOf(index))) as [string, string];
+  const { ino } = statSync(target);
+  writeFileSync(source, `edited by ${from.name}`);
+  const hasArrived = (): boolean => (statSync(target, { throwIfNoEntry: false })?.ino ?? ino) !== ino;
+  return () => until('the edit has arrived', hasArrived, { ...WAIT, everyMs: 5 });
+}
+
 async function editSeconds(index: number): Promise<number> {
-  const [from, to] = [ann, bob].map((one) => one.path(`Team/${pathOf(index)}`)) as [string, string];
-  const { ino } = statSync(to);
   const beganMs = performance.now();
-  writeFileSync(from, 'edited');
-  await until('the edit has arrived', () => statSync(to).ino !== ino, { ...WAIT, everyMs: 5 });
+  await edit(index, ann, bob)();
   return (performance.now() - beganMs) / 1000;
+}
+
+async function restartTracker(): Promise<void> {
+  await tracker.stop();
+  const beganMs = performance.now();
+  tracker = await world.startTracker(1);
+  print('restart of the tracker, until it is ready', `${secondsSince(beganMs)}, ${costOf(tracker.pid)}`);
+}
+
+async function restartReceiver(): Promise<void> {
+  await bob.program.stop();
+  const arrival = edit(FILES - 2, ann, bob);
+  await ann.ok('wait', 'team');
+  const beganMs = performance.now();
+  await bob.start();
+  await arrival();
+  print("restart of the receiver, until a member's change has arrived", secondsSince(beganMs));
+  const editedMs = performance.now();
+  await edit(FILES - 3, bob, ann)();
+  print('an edit that the receiver makes next, until the sender has it', secondsSince(editedMs));
+  await until('the folder is up to date', () => isUpToDate(bob), WAIT);
+  print('restart of the receiver, until it is up to date', `${secondsSince(beganMs)}, ${costOf(bob.program.pid)}`);
+}
+
+/** @throws unless both folders have the same names and bytes. */
+async function compareFolders(): Promise<void> {
+  const beganMs = performance.now();
+  await run('diff', ['--recursive', '--brief', `--exclude=${PRIVATE_DIRECTORY}`, ann.path('Team'), bob.path('Team')]);
+  // Equal folders could both have lost a file.
+  for (let index = 0; index < FILES; index++) statSync(bob.path('Team', pathOf(index)));
+  print('contents of both folders', `equal, compared in ${secondsSince(beganMs)}`);
 }
 
 try {
   await ann.ok('create_group', 'team', '--team');
   await bob.ok('join_group', 'team');
   await ann.ok('accept_request', 'team', 'bob');
-  for (let index = 0; index < FILES; index++) {
-    const path = join(ann.path('made'), pathOf(index));
-    if (index === 0 || dirname(pathOf(index - 1)) !== dirname(pathOf(index)))
-      mkdirSync(dirname(path), { recursive: true });
-    writeFileSync(path, contentOf(index));
-  }
-  renameSync(ann.path('made'), ann.path('Team'));
+  createFiles();
   await sleep(2_000);
+  print('figures are of', 'the sender, the receiver, the tracker');
   await firstSync();
-  for (let index = 0; index < FILES; index++) {
-    if (readFileSync(bob.path(`Team/${pathOf(index)}`), 'utf8') !== contentOf(index))
-      throw new Error(`${pathOf(index)} differs`);
-  }
-  await sleep(Number(values.settle) * 1000);
-  print(`idle for ${values.idle} s`, await timed(() => sleep(Number(values.idle) * 1000)));
   const notes = await Promise.all([ann, bob].map(async (one) => (await one.ok('sync')).synced[0].notes));
   print('notes of the daemons', notes.flat().join(' ') || 'none');
   const edits = [await editSeconds(1), await editSeconds(FILES >> 1), await editSeconds(FILES - 1)];
   print('one small edit, with the debounce', `${median(edits).toFixed(2)} s`);
   if (process.env.PROFILE) console.error(pids().join(' '));
-  await bob.program.stop();
-  const stoppedMs = performance.now();
-  await bob.start();
-  await until('the folder is up to date', () => isUpToDate(bob).catch(() => false), WAIT);
-  const { pid } = bob.program;
-  const restart = `${((performance.now() - stoppedMs) / 1000).toFixed(1)} s, ${cpuSeconds(pid)} CPU s, ${peakMiB(pid)} MiB`;
-  print('restart of the receiver, until it is up to date', restart);
-  if (process.env.PROFILE) console.error(bob.program.pid);
+  await restartReceiver();
+  await restartTracker();
+  await Promise.all([compareFolders(), sleep(Number(values.settle) * 1000)]);
+  print(`idle for ${values.idle} s`, await timed(() => sleep(Number(values.idle) * 1000)));
+  if (process.env.PROFILE) console.error(pids().join(' '));
   for (const program of [ann.program, bob.program, tracker]) await program.stop();
+  if (process.env.MT_KEEP !== '1') await Promise.all([ann, bob].map((one) => run('rm', ['-r', one.path('Team')])));
 } finally {
   await world.close();
 }
