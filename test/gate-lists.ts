@@ -44,6 +44,7 @@ export const LONG = files(
   'daemon/data-plane-crowd',
   'daemon/download/lost-parts',
   'daemon/reader/reader',
+  'folder-sim/full-scan',
   'fuzz/fuzz',
   'gate',
   'keep-sim/keepers',

@@ -1,7 +1,7 @@
 // npm run bench:large -- [--files 1000000] [--idle 60] [--settle 100]: a folder of generated files of 0.1 to 4 KB, 20 files for every 3 directories, between two real
 // daemons and one tracker with its default limits. Meanwhile a third user lists groups ten times a second.
 import { execFile } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs, promisify } from 'node:util';
@@ -78,10 +78,12 @@ async function firstSync(): Promise<void> {
       latenciesMs.push(performance.now() - beganMs);
     }
   })();
-  const progress = setInterval(() => {
-    const packages = readdirSync(bob.path('Team')).length;
-    console.error(`${packages} top-level entries received, ${pids().map(cpuSeconds).join(' + ')} CPU s`);
-  }, 60_000).unref();
+  const showProgress = (): void => {
+    const samples = Array.from({ length: 100 }, (_, percent) => pathOf(Math.floor((FILES * percent) / 100)));
+    const percent = samples.filter((path) => existsSync(bob.path('Team', path))).length;
+    console.error(`${percent} % of the files have arrived, ${pids().map(cpuSeconds).join(' + ')} CPU s`);
+  };
+  const progress = setInterval(showProgress, 60_000).unref();
   const figures = await timed(async () => {
     for (const one of [ann, bob]) await one.ok('sync', 'team', one.path('Team'));
     // A status costs more while many files are pending, so the disk is polled first.
@@ -159,7 +161,7 @@ try {
   await sleep(2_000);
   print('figures are of', 'the sender, the receiver, the tracker');
   await firstSync();
-  const notes = await Promise.all([ann, bob].map(async (one) => (await one.ok('sync')).synced[0].notes));
+  const notes = await Promise.all([ann, bob].map(async (one) => (await one.ok('sync')).synced[0].notes ?? []));
   print('notes of the daemons', notes.flat().join(' ') || 'none');
   const edits = [await editSeconds(1), await editSeconds(FILES >> 1), await editSeconds(FILES - 1)];
   print('one small edit, with the debounce', `${median(edits).toFixed(2)} s`);

@@ -43,6 +43,8 @@ export class Computer {
   /** Its user has set `--archive-limit` at some time. */
   hasArchiveLimit = false;
   isRenumbered = false;
+  /** For its next start. */
+  scanStepEntries: number | undefined;
   /** How many small files it has asked its peers for. */
   requestedCount = 0;
   backup: Node | null = null;
@@ -60,6 +62,7 @@ export class Computer {
   ) {
     this.#sim = sim;
     this.name = name;
+    this.scanStepEntries = sim.scenario.scanStepEntries;
     const place = { path: '/folder', inode: 1n, groupMadeAt: null };
     this.record = { ...DEFAULT_SETTINGS, ...place, id: tokenOf(name), userId: name, groupId: 'g', mode };
     this.fs = new FileSystem(() => sim.tick(), disk);
@@ -127,6 +130,7 @@ export class Computer {
         log: { error, warn } as never,
         newToken: () => sim.newToken(),
         guardWeight: sim.scenario.guardWeight,
+        scanStepEntries: this.scanStepEntries,
         isHeldElsewhere: () => false,
         readElsewhere: () => null,
       },

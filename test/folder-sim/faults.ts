@@ -60,6 +60,7 @@ export const FAULTS = {
     return computer.diesIn;
   },
   start: (_, computer) => computer.start(),
+  rescan: (_, computer) => computer.command((engine) => engine.rescan()),
   powerCut: (sim, computer) => {
     computer.kill();
     computer.fs.handle = null;

@@ -26,6 +26,8 @@ export interface Scenario {
   readonly theme: string;
   /** With 50, the guard holds from two files on. */
   readonly guardWeight: number;
+  /** Without it, a full scan of these small folders takes one step. */
+  readonly scanStepEntries?: number;
   readonly disks: readonly { ignoresCase: boolean; hasHardLinks: boolean }[];
   readonly actions: readonly Action[];
 }
@@ -60,13 +62,20 @@ export const MOVES_FROM_SEED = 1_000_000;
 const MOVES = kinds('renameDirectory renameDirectory renameDirectory rotate rotate create mkdir browse network kill');
 const PLANTING = kinds('mkdir mkdir mkdir create create create create');
 
+/** From here on, a full scan reads one directory in each round, daemons restart often, and users work in a larger tree. */
+export const SCANS_FROM_SEED = 2_000_000;
+const SCANS = kinds('kill start start rescan rescan renameDirectory rotate rename edit edit create remove');
+
 export function scenarioOf(seed: number): Scenario {
   const scenario = themedScenarioOf(seed);
   if (seed < MOVES_FROM_SEED) return scenario;
   const prng = new Prng(~seed >>> 0);
-  const planting = [...PLANTING, 'rest' as const].map((kind) => ({ kind, computer: 0, seed: prng.uint32(), steps: 0 }));
-  const actions = scenario.actions.map((action) => (prng.chance(0.5) ? { ...action, kind: prng.pick(MOVES) } : action));
-  return { ...scenario, theme: `moves ${scenario.theme}`, actions: [...planting, ...actions] };
+  const isOfScans = seed >= SCANS_FROM_SEED;
+  const [tree, mixed] = isOfScans ? [[...PLANTING, ...PLANTING], SCANS] : [PLANTING, MOVES];
+  const planting = [...tree, 'rest' as const].map((kind) => ({ kind, computer: 0, seed: prng.uint32(), steps: 0 }));
+  const actions = scenario.actions.map((action) => (prng.chance(0.5) ? { ...action, kind: prng.pick(mixed) } : action));
+  const theme = `${isOfScans ? 'scans' : 'moves'} ${scenario.theme}`;
+  return { ...scenario, theme, actions: [...planting, ...actions], ...(isOfScans && { scanStepEntries: 1 }) };
 }
 
 function themedScenarioOf(seed: number): Scenario {

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { run } from './run.ts';
-import { MOVES_FROM_SEED, scenarioOf } from './scenario.ts';
+import { MOVES_FROM_SEED, SCANS_FROM_SEED, scenarioOf } from './scenario.ts';
 
 const test = suite('folder simulator');
 const SEEDS = 60;
@@ -18,6 +18,11 @@ for (let from = 1; from <= SEEDS; from += SEEDS_PER_TEST) {
 
 test('so do the first seeds that rename directories', async () => {
   for (let seed = MOVES_FROM_SEED; seed < MOVES_FROM_SEED + 10; seed++)
+    assert.is((await run(scenarioOf(seed))).violation, null, `npm run sim:folders -- --seed ${seed}`);
+});
+
+test('so do the first seeds that sync during a full scan', async () => {
+  for (let seed = SCANS_FROM_SEED; seed < SCANS_FROM_SEED + 10; seed++)
     assert.is((await run(scenarioOf(seed))).violation, null, `npm run sim:folders -- --seed ${seed}`);
 });
 

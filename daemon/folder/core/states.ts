@@ -18,7 +18,10 @@ export type RowState =
   | 'fetching'
   /** It is to leave this disk, and other daemons are being asked to confirm their copies. */
   | 'leaving'
-  /** Reconciled again after the scanner (`unsettled`) or any other row has made progress. `moving`: for the source of a move. */
+  /**
+   * Reconciled again after the scanner (`unsettled`) or any other row has made progress. `unsettled` rows include those that wait for the
+   * end of a full scan. `moving`: for the source of a move.
+   */
   | 'unsettled'
   | 'waiting'
   | 'moving'

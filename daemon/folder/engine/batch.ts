@@ -4,6 +4,7 @@ import { MtError } from '../../../codec/errors.ts';
 import { parentOf } from '../../../codec/group-path.ts';
 import type { PurgeItem } from '../../../codec/purge-rpc.ts';
 import { BATCH_ITEMS_MAX } from '../../../codec/tree-rpc.ts';
+import { formerRows, mayPrecedeScan } from '../core/during-scan.ts';
 import { type Base, hasContent, isDelayedEviction, isSame, lastingMarks, type Row } from '../core/entries.ts';
 import { baseAfterAsking, reconcile, unconfirmed } from '../core/reconcile.ts';
 import { isRemoval, type PublishStep, rest, type Step } from '../core/steps.ts';
@@ -39,7 +40,7 @@ class Batch {
     preconditions.reset();
     space.inUse.reset();
     const stepper = { reconcile: (path: string) => this.#reconcile(path), pause: () => this.#pause() };
-    if (this.#removals || !(await directoryMoves.run(stepper))) await this.#reconcileRows();
+    if (this.#removals || space.fullScan.isRunning || !(await directoryMoves.run(stepper))) await this.#reconcileRows();
     if (guard.admitsCommit()) await publisher.flush();
     else for (const { paths } of publisher.clear()) for (const path of paths) space.trees.setState(path, 'dirty');
     if (this.#asked.length > 0) await this.#ask();
@@ -62,8 +63,18 @@ class Batch {
     space.inUse.reset();
   }
 
+  /** During a full scan, a row waits for the next step to read its directories, or else for the scan's end. */
+  #awaitsScan(row: Row): boolean {
+    const { fullScan, trees } = this.#parts.space;
+    if ([row, ...formerRows(row, trees)].filter(({ path }) => fullScan.hurry(path)).length > 0) return true;
+    if (mayPrecedeScan(row, trees, (path) => fullScan.isReported(path))) return false;
+    trees.update(row.path, { state: 'unsettled' });
+    return true;
+  }
+
   #reconcile(path: string): void {
     const { space, fetcher } = this.#parts;
+    if (space.fullScan.isRunning && this.#awaitsScan(space.trees.get(path))) return;
     attempt(this.#parts, path, () => {
       for (let count = 0; count < STEPS_PER_ROW_MAX; count++) {
         const row = space.trees.get(path);

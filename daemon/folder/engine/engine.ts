@@ -193,6 +193,7 @@ export class Engine {
    */
   rescan(): Promise<number> {
     return this.#turns.change(() => {
+      if (this.#space.fullScan.isRunning) this.#parts.scanner.request('', true);
       this.#maintenance.hurry();
       this.#keeper.hurry();
       return this.#space.fullScanCount;
@@ -264,6 +265,8 @@ export class Engine {
   guard(action: 'on' | 'off' | 'confirm' | 'undo'): Promise<{ released: Hold | null; archived: string[] }> {
     const { guard } = this.#parts;
     return this.#turns.change(async () => {
+      const isAnswer = action === 'confirm' || action === 'undo';
+      if (isAnswer && this.#space.fullScan.isRunning) await this.#loop.scanPending();
       const { hold } = guard;
       if (action === 'on' || action === 'off') guard.turn(action === 'on');
       if (action === 'confirm' && hold) await guard.confirm();

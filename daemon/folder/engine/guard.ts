@@ -194,6 +194,8 @@ export class Guard {
     // Counting stops where the exact number no longer matters, so a small change in a large folder stays cheap.
     const files = (trees.fileCount(countMax * GUARD_SHARE_DIVISOR + 1) + recent.shrinkage) * weight;
     if (!isMass(countMax * weight, files)) return 'publish';
+    // The rest of the scan may show that missing files were renamed.
+    if (this.#space.fullScan.isRunning) return 'wait';
     const strays = new Strays(this.#space);
     const tally = { published: recent.files * weight, pending: 0, unsettled: 0, files };
     const offset = await this.#readOffsets();

@@ -1,5 +1,6 @@
 // One round of the engine: it proves the root, reads the change feed, scans what was requested, reconciles one batch of dirty rows and
-// applies its steps. It has no timer, and no two of its calls may overlap: turns.ts runs them one at a time.
+// applies its steps. A scan of the whole folder advances by one step in each round. The loop has no timer, and no two of its calls may
+// overlap: turns.ts runs them one at a time.
 
 import { isMtError } from '../../../codec/errors.ts';
 import type { Selection } from '../../../codec/folder-api.ts';
@@ -92,7 +93,8 @@ export class Loop {
       if (!this.space.db.progress.settings) return false;
       this.#updatePolicy();
       const { fullScanCount } = this.space;
-      await this.#scan();
+      // A first sync has no base to go by, and an ended folder takes no steps.
+      await this.#scan(this.space.db.progress.firstScan === null && this.space.isActive ? 'step' : 'all');
       const mayStep = isCurrent && !this.space.record.isPaused && this.space.db.progress.firstScan !== 'restored';
       const hasStepped = mayStep && (await this.#withTrackers(() => this.#step()));
       if (isCurrent && !mayStep && !this.space.purgeBacklog.isClean)
@@ -132,11 +134,11 @@ export class Loop {
     return mayRun && (await this.transact(() => this.#withTrackers(() => collectArchive(this.parts))));
   }
 
-  /** Scans what has been requested, so that a change of the selection knows what was there before it. Call it within `transact`. */
+  /** Scans what has been requested, so that a command knows what was there before it. Call it within `transact`. */
   async scanPending(): Promise<void> {
     if (this.#needsRestart || this.space.failure || this.space.record.movingFrom) return;
     await this.#enter();
-    if (!this.#needsRestart && this.#policyKey !== '') await this.#scan();
+    if (!this.#needsRestart && this.#policyKey !== '') await this.#scan('all');
   }
 
   /** Tries again the steps that failed for a reason of this kind. Call it within `transact`. */
@@ -326,13 +328,21 @@ export class Loop {
     }
   }
 
-  async #scan(): Promise<void> {
+  async #scan(extent: 'step' | 'all'): Promise<void> {
     const { scanner } = this.parts;
+    const { fullScan } = this.space;
     const { progress } = this.space.db;
     const { changeCount } = this.space.trees;
     this.parts.bundles.collect();
-    const isFull = await scanner.scan();
-    if (isFull) this.space.fullScanCount++;
+    const wasRunning = fullScan.isRunning;
+    await scanner.scan(extent);
+    const isFull = fullScan.isRunning && !fullScan.hasUnread;
+    if (isFull) {
+      fullScan.end();
+      this.space.fullScanCount++;
+    }
+    if (isFull && wasRunning) this.space.trees.wake(['unsettled', ...WAITING]);
+    if (fullScan.isRunning !== wasRunning) this.parts.guard.invalidate();
     if (!scanner.hasRequests) this.space.exclusions.onScanned(isFull);
     if (this.space.trees.changeCount !== changeCount) this.parts.guard.invalidate();
     const isCopying = progress.firstScan === 'restored' && scanner.debounce.isWaiting;
@@ -341,7 +351,7 @@ export class Loop {
 
   async #step(): Promise<void> {
     const { space } = this;
-    const { trees, db, contents } = space;
+    const { trees, contents } = space;
     const { fetcher } = this.parts;
     // The remote tree is durable before a step installs any of it, so that a crashed run's files can be recognised.
     if (trees.isRemoteChanged) await space.checkpoint();
@@ -358,20 +368,27 @@ export class Loop {
     if (!this.#committer.isFeedCurrent) return;
     // After the dirty rows, whose transfers have then ended.
     if (!trees.has('dirty') && !space.purgeBacklog.isClean) await deletePurged(this.parts);
-    // The first test is cheap. The second reads every row in progress, which may be the whole folder.
-    if (!trees.has('dirty') && !trees.isBehind() && !this.space.quota?.isBehind && space.purgeBacklog.isClean) {
-      db.progress.applied = db.progress.revision;
-      if (space.hasMarker) await fetcher.tidy();
-    } else if (space.hasMarker) await fetcher.tidySuperseded();
+    if (!space.fullScan.isRunning) await this.#noteApplied();
     const isDrained = !trees.has('dirty') && !trees.has('removing');
     if (isDrained) {
-      if (this.#wokenAt === trees.changeCount) this.parts.guard.releaseIfEmpty();
+      if (this.#wokenAt === trees.changeCount && !space.fullScan.isRunning) this.parts.guard.releaseIfEmpty();
       for (const hash of contents.abandoned)
         if (!this.parts.holdings.has(hash) && !trees.withholds(hash)) contents.delete(hash);
       contents.abandoned.clear();
       space.stale.clear();
     }
     if (isDrained && this.#wokenAt === trees.changeCount && this.#committer.hasUnreported) await this.#report();
+  }
+
+  /** Records the revision if the disk has all of it, and deletes the partial transfers that are no longer needed. */
+  async #noteApplied(): Promise<void> {
+    const { trees, db, quota, purgeBacklog, hasMarker } = this.space;
+    const { fetcher } = this.parts;
+    // The first test is cheap. The second reads every row in progress, which may be the whole folder.
+    if (!trees.has('dirty') && !trees.isBehind() && !quota?.isBehind && purgeBacklog.isClean) {
+      db.progress.applied = db.progress.revision;
+      if (hasMarker) await fetcher.tidy();
+    } else if (hasMarker) await fetcher.tidySuperseded();
   }
 
   async #report(): Promise<void> {

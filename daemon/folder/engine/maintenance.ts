@@ -37,6 +37,7 @@ export class Maintenance {
   #sourceRetriedAtMs = 0;
   #roundAtMs = 0;
   #scanAtMs = Number.POSITIVE_INFINITY;
+  #scanCount = 0;
   #collectAtMs: number;
   #collectedAtMs = 0;
   #collectCostMs = 0;
@@ -98,14 +99,16 @@ export class Maintenance {
   async round(isOnline: boolean): Promise<boolean> {
     const loop = this.#loop;
     const beganMs = this.#space.clock.monotonicMs();
-    const scanCount = this.#space.fullScanCount;
     const hasMore = await loop.round(isOnline, () => this.#before(beganMs));
     const nowMs = this.#space.clock.monotonicMs();
     this.#roundAtMs = nowMs;
     this.#problemCount = this.#space.trees.problemCount();
-    if (this.#space.fullScanCount !== scanCount && this.#scanAtMs !== 0) {
-      this.#scanAtMs = nowMs + Math.max(this.#scanIntervalMs(), (nowMs - beganMs) / SCAN_SHARE);
+    const { fullScan, fullScanCount } = this.#space;
+    if (fullScanCount !== this.#scanCount && this.#scanAtMs !== 0) {
+      const costMs = nowMs - Math.min(beganMs, fullScan.beganMs);
+      this.#scanAtMs = nowMs + Math.max(this.#scanIntervalMs(), costMs / SCAN_SHARE);
     }
+    this.#scanCount = fullScanCount;
     if (loop.parts.archive.addedCount !== this.#archivedCount) {
       this.#archivedCount = loop.parts.archive.addedCount;
       this.#collectSoon(COLLECT_MS);
@@ -148,7 +151,7 @@ export class Maintenance {
       if (kind === 'source') this.#sourceRetriedAtMs = nowMs;
       loop.retry(kind);
     }
-    const isScanDue = nowMs >= this.#scanAtMs;
+    const isScanDue = this.#scanAtMs === 0 || (nowMs >= this.#scanAtMs && !this.#space.fullScan.isRunning);
     if (isScanDue) {
       this.#scanAtMs = Number.POSITIVE_INFINITY;
       loop.parts.scanner.request('', true);

@@ -17,6 +17,7 @@ import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
 import { PurgeBacklog } from './archive/purge-backlog.ts';
 import { Exclusions } from './exclusions/exclusions.ts';
 import { InUse } from './in-use.ts';
+import { FullScan } from './scan/full-scan.ts';
 import { Marker } from './scan/marker.ts';
 import { ArchiveStore } from './store/archive-store.ts';
 import { Contents } from './store/contents.ts';
@@ -42,6 +43,7 @@ export class Workspace {
   readonly marker: Marker;
   readonly inUse: InUse;
   readonly exclusions: Exclusions;
+  readonly fullScan = new FullScan();
   readonly archiveDirectory: string;
   readonly stagingDirectory: string;
   /** Set by the engine before the first scan. */

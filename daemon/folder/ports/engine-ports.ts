@@ -53,4 +53,6 @@ export interface EnginePorts {
   readonly firstGroup?: GroupSettings | undefined;
   /** The simulator's folders are small, so the guard counts each of their files this many times. */
   readonly guardWeight?: number;
+  /** For the same reason, a step of a full scan may end after fewer entries. */
+  readonly scanStepEntries?: number | undefined;
 }

@@ -131,9 +131,9 @@ export class Edits {
     }
     const outcome = await this.#turns.change(async () => {
       const { scanner, preconditions } = this.#parts;
-      const scan = (): Promise<boolean> => {
+      const scan = (): Promise<void> => {
         for (const path of paths) scanner.request(path, true);
-        return scanner.scan();
+        return scanner.scan('none');
       };
       await scan();
       preconditions.reset();

@@ -33,6 +33,10 @@ export class Debounce {
     return this.#nextDueMs;
   }
 
+  get paths(): Iterable<string> {
+    return this.#pending.keys();
+  }
+
   /** Whether a path is still within its first 30 s of changing. */
   get isWaiting(): boolean {
     const nowMs = this.#clock.monotonicMs();

@@ -1,7 +1,8 @@
 // Keeps the local tree equal to the disk. Events and other parts of the engine request paths; `scan` reads them and marks the rows that
-// changed dirty. It changes nothing on the disk and publishes nothing.
+// changed dirty. A request for the whole folder is served in steps, one for each round. It changes nothing on the disk and publishes nothing.
 
 import { parentOf } from '../../../../codec/group-path.ts';
+import { ancestorsOf } from '../../core/ancestors.ts';
 import { isIdentical, isSame, type Local, type Marks, NO_LOCAL, type Row } from '../../core/entries.ts';
 import { isReplaced } from '../../core/moves.ts';
 import { join, lastName } from '../../core/paths.ts';
@@ -17,6 +18,8 @@ import { type ObserverParts, observe, unreadable } from './observer.ts';
 
 /** Changes between two checkpoints of a long scan, which bounds the database's log. */
 const CHANGES_PER_CHECKPOINT = 20_000;
+/** A step of a full scan ends with the directory that reaches this many entries: about 0.1 s on a local disk. */
+const STEP_ENTRIES = 2_000;
 
 export class Scanner {
   readonly debounce: Debounce;
@@ -28,6 +31,7 @@ export class Scanner {
   /** The directories that the current scan has listed to find single names. */
   readonly #listings = new Map<string, Map<string, string>>();
   #checkpointAt = 0;
+  #visitCount = 0;
 
   constructor(space: Workspace, hasher: Hasher, bundles: Bundles) {
     this.#bundles = bundles;
@@ -37,7 +41,7 @@ export class Scanner {
   }
 
   get hasRequests(): boolean {
-    return this.#requests.size > 0;
+    return this.#requests.size > 0 || this.#space.fullScan.isRunning;
   }
 
   /** @param path '' for the whole folder. */
@@ -49,26 +53,57 @@ export class Scanner {
   notify(diskPath: string, isDeep: boolean): void {
     const path = diskPath.normalize();
     this.request(path, isDeep);
+    this.#space.fullScan.report(path);
     if (path !== diskPath) this.request(join(parentOf(path), lastName(diskPath)));
   }
 
-  /** @returns whether it scanned the whole folder. */
-  async scan(): Promise<boolean> {
+  /** @param extent how much of a full scan it does. The caller ends that scan once nothing is unread. */
+  async scan(extent: 'none' | 'step' | 'all'): Promise<void> {
+    const { fullScan, clock, trees } = this.#space;
     for (const path of this.debounce.due()) this.request(path);
     this.#readGitignores();
     const requests = this.#requests;
     this.#requests = new Map();
-    this.#checkpointAt = this.#space.trees.changeCount + CHANGES_PER_CHECKPOINT;
+    this.#checkpointAt = trees.changeCount + CHANGES_PER_CHECKPOINT;
     try {
-      if (requests.has('')) await this.#scanRoot();
-      for (const path of requests.has('') ? [] : [...requests.keys()].sort()) {
+      const isBeginning = requests.delete('');
+      if (isBeginning) fullScan.begin(clock.monotonicMs(), [...requests.keys(), ...this.debounce.paths]);
+      if (extent !== 'none') await this.#continueFullScan(extent === 'all' || fullScan.isStarving);
+      if (isBeginning && !fullScan.hasUnread) return;
+      for (const path of [...requests.keys()].sort()) {
+        if (fullScan.hasUnread) await this.#readAbove(parentOf(path));
         await this.#scanPath(path, requests.get(path)!);
-        if (this.#space.clock.isSliceOver()) await this.#pause();
+        if (clock.isSliceOver()) await this.#pause();
       }
-      return requests.has('');
     } finally {
       this.#listings.clear();
     }
+  }
+
+  async #continueFullScan(isToEnd: boolean): Promise<void> {
+    const { fullScan, ports } = this.#space;
+    const endCount = this.#visitCount + (ports.scanStepEntries ?? STEP_ENTRIES);
+    for (const path of fullScan.takeUrgent()) await this.#readAbove(path);
+    while (fullScan.hasUnread && (isToEnd || this.#visitCount < endCount)) await this.#readUnread(fullScan.take());
+  }
+
+  /** Reads the directories at and above a path that the full scan has not reached, outermost first. */
+  async #readAbove(path: string): Promise<void> {
+    const { fullScan } = this.#space;
+    for (let next = fullScan.takeAbove(path); next !== null; next = fullScan.takeAbove(path))
+      await this.#readUnread(next);
+  }
+
+  async #readUnread(path: string): Promise<void> {
+    const { fullScan, trees, disk } = this.#space;
+    this.#visitCount++;
+    if (path === '') {
+      disk.watch('');
+      return fullScan.add(await this.#scanEntries('', disk.list('')));
+    }
+    // It may have gone since it was found. If it returns, all of it is scanned like a new directory.
+    const isThere = [...ancestorsOf(path, trees), trees.get(path)].every(({ local }) => local?.kind === 'directory');
+    if (isThere) fullScan.add(await this.#readDirectory(path));
   }
 
   /** Before any other path, which their rules may cover. */
@@ -81,11 +116,6 @@ export class Scanner {
       const isKnown = exclusions.gitignores.current(directory) !== undefined;
       if ((isScanned || isKnown) && exclusions.refresh(directory)) this.request(directory, true);
     }
-  }
-
-  async #scanRoot(): Promise<void> {
-    this.#space.disk.watch('');
-    await this.#scanEntries('', this.#space.disk.list(''));
   }
 
   async #scanPath(path: string, isDeep: boolean): Promise<void> {
@@ -120,6 +150,11 @@ export class Scanner {
   }
 
   async #scanDirectory(path: string): Promise<void> {
+    for (const directory of await this.#readDirectory(path)) await this.#scanDirectory(directory);
+  }
+
+  /** @returns its subdirectories, as does `#scanEntries`. */
+  async #readDirectory(path: string): Promise<string[]> {
     const { disk, trees } = this.#space;
     const diskPath = this.#space.diskPath(path);
     let names: string[];
@@ -130,29 +165,34 @@ export class Scanner {
     } catch (error) {
       const isGone = errnoOf(error) === 'ENOENT' || errnoOf(error) === 'ENOTDIR';
       if (isGone) this.request(path, true);
-      return this.#store(trees.get(path), isGone ? NO_LOCAL : unreadable(error), lastName(diskPath));
+      this.#store(trees.get(path), isGone ? NO_LOCAL : unreadable(error), lastName(diskPath));
+      return [];
     }
-    await this.#scanEntries(path, names);
+    return await this.#scanEntries(path, names);
   }
 
-  async #scanEntries(path: string, names: readonly string[]): Promise<void> {
-    const { trees, clock } = this.#space;
+  async #scanEntries(path: string, names: readonly string[]): Promise<string[]> {
+    const { trees, clock, fullScan } = this.#space;
+    // The entries of a new directory have no events of their own.
+    const isReported = path !== '' && fullScan.isReported(path) && !trees.get(path).base;
     const known = new Map(trees.children(path).map((row) => [lastName(row.path), row]));
     const directories: string[] = [];
     this.#space.exclusions.refresh(path);
     for (const [name, spelling] of resolveNames(names)) {
       const row = known.get(name) ?? trees.absent(join(path, name));
       known.delete(name);
+      if (isReported) fullScan.report(row.path);
       if (this.#visit(row, spelling, true)) directories.push(row.path);
       if (clock.isSliceOver()) await this.#pause();
     }
     for (const row of known.values()) this.#visit(row, undefined, true);
-    for (const directory of directories) await this.#scanDirectory(directory);
+    return directories;
   }
 
   /** Observes one path. @param spelling undefined: the directory has no such name. @returns whether its entries are to be scanned. */
   #visit(row: Row, spelling: string | undefined, isDeep: boolean): boolean {
     const space = this.#space;
+    this.#visitCount++;
     if (!space.isActive && !row.base) return false;
     const diskPath = join(space.diskPath(parentOf(row.path)), spelling ?? '');
     let local = spelling === undefined ? null : observe(this.#parts, row, diskPath);

@@ -1,0 +1,97 @@
+// The progress of a scan of the whole folder, which may take many rounds. The scanner reads the directories; core/during-scan.ts decides
+// which rows are reconciled meanwhile. Nothing of it is stored: a restart begins another scan.
+
+import { parentOf } from '../../../../codec/group-path.ts';
+
+/** A scan that had to begin again more often than this runs to its end in one step, so that it does end. */
+const RESTARTS_MAX = 3;
+
+export class FullScan {
+  /** From `begin` until `end`, even if every directory has been read. */
+  isRunning = false;
+  /** On the monotonic clock. */
+  beganMs = 0;
+  /** The directories that were found and not read yet. Nothing below them has been read either. */
+  readonly #unread = new Set<string>();
+  /** Their order, depth first, the next one last. Some may have been read out of turn. */
+  #stack: string[] = [];
+  /** Paths that are to be reconciled, so the directories at and above them are read first. */
+  readonly #urgent = new Set<string>();
+  /** The paths that are known to have changed while the daemon was watching. */
+  readonly #reported = new Set<string>();
+  #restartCount = 0;
+
+  get isStarving(): boolean {
+    return this.#restartCount > RESTARTS_MAX;
+  }
+
+  get hasUnread(): boolean {
+    return this.#unread.size > 0;
+  }
+
+  /** @param pending the paths whose changes were being scanned or debounced before. */
+  begin(nowMs: number, pending: Iterable<string>): void {
+    this.#restartCount = this.isRunning ? this.#restartCount + 1 : 0;
+    if (!this.isRunning) for (const path of pending) this.#reported.add(path);
+    this.isRunning = true;
+    this.beganMs = nowMs;
+    this.#unread.clear();
+    this.#stack = [];
+    this.add(['']);
+  }
+
+  end(): void {
+    this.isRunning = false;
+    this.#stack = [];
+    this.#urgent.clear();
+    this.#reported.clear();
+  }
+
+  add(directories: readonly string[]): void {
+    for (const directory of directories.toReversed()) {
+      this.#unread.add(directory);
+      this.#stack.push(directory);
+    }
+  }
+
+  /** Takes the next directory, if `hasUnread`. */
+  take(): string {
+    for (;;) {
+      const directory = this.#stack.pop()!;
+      if (this.#unread.delete(directory)) return directory;
+    }
+  }
+
+  /** Takes the unread directory at or above a path. */
+  takeAbove(path: string): string | null {
+    const directory = this.#unreadAbove(path);
+    if (directory !== null) this.#unread.delete(directory);
+    return directory;
+  }
+
+  /** @returns whether a directory at or above the path is unread. The next step reads it. */
+  hurry(path: string): boolean {
+    const isUnread = this.#unreadAbove(path) !== null;
+    if (isUnread) this.#urgent.add(path);
+    return isUnread;
+  }
+
+  takeUrgent(): string[] {
+    const paths = [...this.#urgent];
+    this.#urgent.clear();
+    return paths;
+  }
+
+  report(path: string): void {
+    if (this.isRunning) this.#reported.add(path);
+  }
+
+  isReported(path: string): boolean {
+    return this.#reported.has(path);
+  }
+
+  #unreadAbove(path: string): string | null {
+    if (this.#unread.has(path)) return path;
+    return path === '' || !this.hasUnread ? null : this.#unreadAbove(parentOf(path));
+  }
+}
