@@ -1,22 +1,37 @@
-// What a large group costs three real trackers, beside release 0.3.0 in the same run. Figures are of one tracker: the leader, or the one
-// that is restarted. Linux only.
+// What a large group costs real trackers, beside release 0.3.0 in the same run. Figures are of one tracker: the leader, or the one that is
+// restarted. Linux only.
 //
-//   npm run bench:trackers -- [--files 1000000] [--only today|0.3.0] [--profile DIR]
+//   npm run bench:trackers -- [--files 1000000] [--released-files 200000] [--only today|0.3.0] [--trackers 3] [--seconds N] [--profile DIR]
+//
+// `--trackers 1` reaches a large state soonest, because the tracker has a core to itself. `--seconds` ends the first sync early, and the
+// table says how many files it has reached.
 import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { PROGRAM, run, type TestClient, TestCluster, type TestTracker, until } from '../cluster/harness.ts';
-import { batchesOf, Publisher, pathOf, put } from '../cluster/publisher.ts';
+import { batchesOf, Publisher, put } from '../cluster/publisher.ts';
 import { unpackRelease } from '../harness/release.ts';
 import { printProfiles } from './profile.ts';
 
 const { values: flags } = parseArgs({
-  options: { files: { type: 'string', default: '1000000' }, only: { type: 'string' }, profile: { type: 'string' } },
+  options: {
+    files: { type: 'string', default: '1000000' },
+    'released-files': { type: 'string', default: '200000' },
+    only: { type: 'string' },
+    trackers: { type: 'string', default: '3' },
+    seconds: { type: 'string', default: 'Infinity' },
+    profile: { type: 'string' },
+  },
 });
-const FILES = Number(flags.files);
-const CATCH_UP_FILES = FILES / 5;
-const LISTED_FILES = FILES / 10;
+const TRACKERS = Number(flags.trackers);
+const CATCH_UP_FILES = 200_000;
+const LISTED_FILES = 100_000;
+const EXPIRED_VERSIONS = 20_000;
+/** The first sync reports its progress after this many files, and may end there. */
+const STRETCH_FILES = 100_000;
+/** Longer than the leader's pause between two steps of a job. */
+const QUIET_MS = 300;
 const MIB = 1024 * 1024;
 const WAIT = { timeoutMs: 3_600_000, everyMs: 100 };
 const TICKS_PER_S = 100;
@@ -35,38 +50,44 @@ function cpuSecondsOf(tracker: TestTracker): number {
   return (user! + system!) / TICKS_PER_S;
 }
 
+function sizeOf({ dataDir }: TestTracker, prefix: string): string {
+  const names = readdirSync(dataDir).filter((name) => name.startsWith(prefix));
+  return `${count(Math.round(names.reduce((sum, name) => sum + statSync(join(dataDir, name)).size, 0) / MIB))} MiB`;
+}
+
+const costOf = (cpuSeconds: number, bytes: number, files: number) =>
+  `${Math.round((cpuSeconds / files) * 1e6)} µs, ${count(Math.round(bytes / files))} bytes`;
+const photoAt = (index: number) => `photos/IMG_${index}.jpg`;
+
 class Run {
   readonly rows = new Map<string, string>();
   readonly #cluster: TestCluster;
   readonly #name: string;
+  readonly #files: number;
+  readonly #startedAtMs = performance.now();
   #ann!: TestClient;
   #leader!: TestTracker;
-  /** The follower that is wiped and restarted. */
+  /** The one that is wiped and restarted: a follower, if there is any. */
   #victim!: TestTracker;
 
-  constructor(cluster: TestCluster, name: string) {
+  constructor(cluster: TestCluster, name: string, files: number) {
     this.#cluster = cluster;
     this.#name = name;
+    this.#files = files;
   }
 
   async measure(): Promise<void> {
     await this.#start();
-    const folder = await this.#group('large');
-    await this.#firstSync(folder);
-    for await (const { path, revision: expect } of folder.changes()) {
-      if (path !== 'package-0') continue;
-      await this.#stall('a rename', () => folder.commit([{ op: 'move', path, expect, to: 'moved' }]));
-      break;
-    }
-    await this.#restart(`restart after kill -9, ${count(FILES)} files`);
-    this.#note('resident memory after it', memoryOf(this.#victim, 'VmRSS'));
+    const large = await this.#group('large');
+    await this.#firstSync(large);
+    await this.#rename(large);
     const flat = await this.#group('flat');
-    await this.#browse(flat);
-    if (this.#name === 'today') await this.#expire();
-    await this.#stall('the removal of the group', async () => {
-      await this.#admin('groups', 'remove', 'large').catch(console.error); // 0.3.0 may answer too late
-      await this.#untilQuiet();
-    });
+    const revisions = await this.#browse(flat);
+    if (this.#name === 'today') await this.#expire(flat, revisions);
+    // Unsaved commands make the restart replay a part of the log, as after any crash.
+    await (await this.#group('last')).publish(0, 2_000);
+    await this.#restart('restart after kill -9');
+    this.#note('resident memory after it', memoryOf(this.#victim, 'VmRSS'));
   }
 
   async #start(): Promise<void> {
@@ -75,36 +96,53 @@ class Run {
     for (const tracker of cluster.trackers) tracker.program = program;
     await cluster.start();
     await until('the rules are in force', () => cluster.trackers.some(({ stderr }) => /"version":[34]/.test(stderr)));
-    const most = String(10 * FILES);
+    const most = String(10 * this.#files);
     await this.#admin('limits', '--files-per-user', most, '--entries-total', most, '--metadata-per-user', '64G');
     this.#leader = cluster.tracker(await cluster.leader());
-    this.#victim = cluster.tracker((this.#leader.number % 3) + 1);
+    this.#victim = cluster.tracker((this.#leader.number % TRACKERS) + 1);
     this.#ann = (await (await cluster.client(this.#leader.number)).signUp('ann')).staysOnline();
   }
 
   async #firstSync(folder: Publisher): Promise<void> {
     const leader = this.#leader;
     const written = () => fieldOf(leader, 'io', 'write_bytes');
-    const sum = { cpuSeconds: 0, bytes: 0 };
-    const publish = async (from: number, to: number): Promise<void> => {
+    const sum = { files: 0, cpuSeconds: 0, bytes: 0 };
+    const tenth = Math.ceil(this.#files / 10);
+    const catchUp = TRACKERS > 1 ? Math.min(CATCH_UP_FILES, this.#files) : 0;
+    const endMs = performance.now() + 1000 * Number(flags.seconds);
+    let [tenthBytes, lastCost] = [0, ''];
+    while (sum.files < this.#files && performance.now() < endMs) {
+      const from = sum.files;
+      const to = Math.min(from + STRETCH_FILES, ...[tenth, catchUp, this.#files].filter((stop) => stop > from));
       const [cpuSeconds, bytes] = [cpuSecondsOf(leader), written()];
       await this.#stall('the first sync', () => folder.publish(from, to));
-      sum.cpuSeconds += cpuSecondsOf(leader) - cpuSeconds;
-      sum.bytes += written() - bytes;
-    };
-    await publish(0, FILES / 10);
-    const tenth = sum.bytes;
-    await publish(FILES / 10, CATCH_UP_FILES);
-    await this.#restart(`a wiped tracker catches up, ${count(CATCH_UP_FILES)} files`, true);
-    await publish(CATCH_UP_FILES, FILES);
-    this.#note('publishing a file', `${Math.round((sum.cpuSeconds / FILES) * 1e6)} µs`);
-    this.#note(
-      'disk writes, and their ratio to those for a tenth of the files',
-      `${Math.round(sum.bytes / MIB)} MiB, ${(sum.bytes / tenth).toFixed(1)}`,
-    );
-    this.#note('peak resident memory', memoryOf(leader, 'VmHWM'));
-    const sizes = readdirSync(leader.dataDir).map((name) => statSync(join(leader.dataDir, name)).size);
-    this.#note('data directory', `${Math.round(sizes.reduce((a, b) => a + b) / MIB)} MiB`);
+      const [spent, bytesAdded] = [cpuSecondsOf(leader) - cpuSeconds, written() - bytes];
+      Object.assign(sum, { files: to, cpuSeconds: sum.cpuSeconds + spent, bytes: sum.bytes + bytesAdded });
+      lastCost = costOf(spent, bytesAdded, to - from);
+      this.#say(`${count(to)} files; each of the last: ${lastCost}`);
+      if (to === tenth) tenthBytes = sum.bytes;
+      if (to !== catchUp) continue;
+      await this.#restart(`a wiped tracker catches up, ${count(catchUp)} files`, true);
+    }
+    this.#note('files', count(sum.files));
+    this.#note('publishing a file: CPU, disk writes', costOf(sum.cpuSeconds, sum.bytes, sum.files));
+    this.#note('the same, at the end', lastCost);
+    if (sum.files === this.#files)
+      this.#note('disk writes ÷ those for a tenth of the files', (sum.bytes / tenthBytes).toFixed(1));
+    this.#note('resident memory; its peak', `${memoryOf(leader, 'VmRSS')}; ${memoryOf(leader, 'VmHWM')}`);
+    this.#note('state on disk', this.#name === 'today' ? sizeOf(leader, 'state.sqlite') : '');
+    this.#note('data directory, with the log', sizeOf(leader, ''));
+  }
+
+  /** `package-0` has 17,500 files. */
+  async #rename(folder: Publisher): Promise<void> {
+    const path = 'package-0';
+    for await (const change of folder.changes()) {
+      if (change.path !== path) continue;
+      const move = { op: 'move', path, expect: change.revision, to: 'moved' } as const;
+      return this.#stall('a rename', () => folder.commit([move]));
+    }
+    throw new Error(`the feed lacks ${path}`);
   }
 
   async #restart(what: string, isWiped = false): Promise<void> {
@@ -112,15 +150,19 @@ class Run {
     await this.#untilQuiet();
     await victim.kill(flags.profile ? 'SIGTERM' : 'SIGKILL');
     if (isWiped) rmSync(victim.dataDir, { recursive: true });
+    const fromMs = performance.now();
     this.#cluster.spawn(victim.number);
-    await until(what, async () => victim.isReady && (await this.#isInStep()), WAIT);
-    this.#note(what, `${cpuSecondsOf(victim).toFixed(1)} CPU s`);
-    await this.#untilQuiet();
+    await until(what, async () => victim.isReady && (TRACKERS === 1 || (await this.#isInStep())), WAIT);
+    const seconds = (performance.now() - fromMs) / 1000;
+    this.#note(what, `${cpuSecondsOf(victim).toFixed(1)} CPU s, ${seconds.toFixed(1)} s`);
   }
 
-  async #browse(flat: Publisher): Promise<void> {
-    for (const batch of batchesOf(0, LISTED_FILES))
-      await flat.commit(batch.map((index) => put(`photos/IMG_${index}.jpg`, `photo ${index}`)));
+  /** @returns the revision of each batch of files. */
+  async #browse(flat: Publisher): Promise<number[]> {
+    const files = Math.min(LISTED_FILES, this.#files);
+    const revisions: number[] = [];
+    for (const batch of batchesOf(0, files))
+      revisions.push(await flat.commit(batch.map((index) => put(photoAt(index), `photo ${index}`))));
     await this.#untilQuiet();
     const listing = { scope: 'directory', text: 'photos', order: 'name', descending: false, after: null };
     const queries = {
@@ -141,25 +183,23 @@ class Run {
         while (from !== null);
         times.push(cpuMs() - before);
       }
-      this.#note(
-        `the page ${what} ${count(LISTED_FILES)} files`,
-        `${Math.round(times.sort((a, b) => a - b)[2]!)} CPU ms`,
-      );
+      this.#note(`the page ${what} ${count(files)} files`, `${Math.round(times.sort((a, b) => a - b)[2]!)} CPU ms`);
     }
+    return revisions;
   }
 
-  /** A lower quota makes the same job end a history as age does. */
-  async #expire(): Promise<void> {
-    const folder = await this.#group('edited');
-    for (const batch of batchesOf(0, LISTED_FILES)) {
-      const revision = await folder.commit(batch.map((index) => put(pathOf(index), `old ${index}`)));
-      await folder.commit(batch.map((index) => put(pathOf(index), `new ${index}`, revision)));
-    }
+  /** A lower quota ends a history by the same steps as age does. It acts on a group when that next changes, so the large one is spared. */
+  async #expire(flat: Publisher, revisions: readonly number[]): Promise<void> {
+    const versions = Math.min(EXPIRED_VERSIONS, this.#files);
+    for (const [at, batch] of [...batchesOf(0, versions)].entries())
+      await flat.commit(batch.map((index) => put(photoAt(index), `edited ${index}`, revisions[at])));
     await this.#admin('limits', '--history-per-group', '1M');
-    await this.#stall(`the expiry of ${count(LISTED_FILES)} versions`, async () => {
-      await folder.commit([put('last', 'last')]);
+    await this.#stall(`the expiry of ${count(versions)} versions`, async () => {
+      await flat.commit([put('last', 'last')]);
       await this.#untilQuiet();
     });
+    const { history_since } = await this.#ann.call('list_devices', { session: this.#ann.session, group_id: 'flat' });
+    if (!history_since) throw new Error('no history has expired');
   }
 
   async #group(group_id: string): Promise<Publisher> {
@@ -174,7 +214,7 @@ class Run {
 
   async #isInStep(): Promise<boolean> {
     const { trackers } = await this.#ann.call('tracker_status', {});
-    return trackers.length === 3 && trackers.every(({ role, lag }) => role !== 'learner' && lag === 0);
+    return trackers.length === TRACKERS && trackers.every(({ role, lag }) => role !== 'learner' && lag === 0);
   }
 
   /** Until the log has stopped growing. */
@@ -189,7 +229,7 @@ class Run {
         );
         return last === before && (await this.#isInStep());
       },
-      { ...WAIT, everyMs: 2_000 },
+      { ...WAIT, everyMs: QUIET_MS },
     );
   }
 
@@ -213,16 +253,20 @@ class Run {
 
   #note(what: string, figure: string): void {
     this.rows.set(what, figure);
-    console.error(`${this.#name}: ${what}: ${figure}`);
+    this.#say(`${what}: ${figure}`);
+  }
+
+  #say(text: string): void {
+    console.error(`${this.#name}, ${Math.round((performance.now() - this.#startedAtMs) / 1000)} s: ${text}`);
   }
 }
 
 const names = ['today', '0.3.0'].filter((name) => name === (flags.only ?? name));
 const runs: Run[] = [];
 for (const name of names) {
-  const cluster = await TestCluster.make(3);
+  const cluster = await TestCluster.make(TRACKERS);
   try {
-    runs.push(new Run(cluster, name));
+    runs.push(new Run(cluster, name, Number(name === 'today' ? flags.files : flags['released-files'])));
     await runs.at(-1)!.measure();
     if (flags.profile) await Promise.all(cluster.trackers.map((tracker) => tracker.kill('SIGTERM')));
   } finally {

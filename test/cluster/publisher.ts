@@ -1,5 +1,6 @@
 // A folder as real trackers see it, of this release or of 0.3.0: it commits generated files through a TestClient.
 import { createHash } from 'node:crypto';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { encodeManifest, manifestHash } from '../../codec/manifest.ts';
 import { BATCH_ITEMS_MAX, type Change, type CommitStep } from '../../codec/tree-rpc.ts';
 import type { TestClient } from './harness.ts';
@@ -60,7 +61,14 @@ export class Publisher {
 
   /** Publishes the files `pathOf(from)` to `pathOf(to - 1)`. The text of each is its number. */
   async publish(from: number, to: number): Promise<void> {
-    for (const batch of batchesOf(from, to)) await this.commit(batch.map((index) => put(pathOf(index), String(index))));
+    let sent: Promise<unknown> = Promise.resolve();
+    for (const batch of batchesOf(from, to)) {
+      const steps = batch.map((index) => put(pathOf(index), String(index))); // while the trackers work on the batch before
+      await sent;
+      sent = this.commit(steps);
+      await Promise.race([sent, nextTurn()]); // a request is written at the end of the turn
+    }
+    await sent;
   }
 
   /** The rows of the feed. */
