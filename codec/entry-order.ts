@@ -95,8 +95,9 @@ export class PageSelector<T> {
     this.#after = after && ranked(after, null);
   }
 
-  add(key: SortKey, item: T): void {
-    const entry = ranked(key, item);
+  /** @param leaf the path's last name, if the caller has it. */
+  add(key: SortKey, item: T, leaf?: string): void {
+    const entry = ranked(key, item, leaf);
     if (this.#after && this.#compare(entry, this.#after) <= 0) return;
     if (this.#last && this.#compare(entry, this.#last) > 0) this.#hasMore = true;
     else if (this.#best.push(entry) === 2 * ENTRIES_PER_PAGE) this.#trim();
@@ -127,8 +128,8 @@ export class PageSelector<T> {
   }
 }
 
-function ranked<T>(key: SortKey, item: T): Ranked<T> {
-  return { key, item, name: fold(key.path.slice(key.path.lastIndexOf('/') + 1)) };
+function ranked<T>(key: SortKey, item: T, leaf = key.path.slice(key.path.lastIndexOf('/') + 1)): Ranked<T> {
+  return { key, item, name: fold(leaf) };
 }
 
 /** Lower case, without accents. */

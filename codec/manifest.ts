@@ -8,7 +8,7 @@
 //
 // Version 2 is a directory's: u32 tree size between piece count and rows. Its content is the tree document (codec/tree.ts) of that
 // size, then the bytes of every file. A single file is always version 1, so that the same file has one manifest for ever.
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { MtError } from './errors.ts';
 import { PIECE_COUNT_MAX, PIECE_SIZE_MAX, PIECE_SIZE_MIN, TREE_BYTES_MAX, TREE_BYTES_MIN } from './limits.ts';
 
@@ -96,7 +96,7 @@ export function decodeManifest(input: Uint8Array): Manifest {
 
 /** SHA-256 of the encoded manifest: names the content. */
 export function manifestHash(encoded: Uint8Array): Uint8Array {
-  return createHash('sha256').update(encoded).digest();
+  return hash('sha256', encoded, 'buffer');
 }
 
 /** `treeSize` of a manifest that was checked before; null for a file's. */

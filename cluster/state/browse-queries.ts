@@ -20,8 +20,8 @@ import { directoryAt } from './tree.ts';
 import { syncedGroup } from './tree-queries.ts';
 import type { Actor } from './types.ts';
 
-/** What one call ranks, at about 30 ms; and the names that it searches, at about as much. */
-const RANKED_PER_CALL = 25_000;
+/** What one call ranks, at about 20 ms; and the names that it searches, at about as much. */
+export const RANKED_PER_CALL = 25_000;
 const SEARCHED_PER_CALL = 100_000;
 
 /** The value that `sortKeyOf` gives an entry, in SQL. */
@@ -32,7 +32,8 @@ const SORTED: Readonly<Record<EntryQuery['order'], string>> = {
   editor: 'iif(kind = 2, owner, published_by)',
 };
 
-type Candidate = readonly [name: string, isDirectory: number, value: number | string, dir?: number, revision?: number];
+type Value = number | string;
+type Candidate = readonly [name: string, isDirectory: number, value: Value, dir?: number, revision?: number];
 
 interface Range {
   readonly candidates: readonly Candidate[];
@@ -62,7 +63,7 @@ export function browse(
       const path = place.dir.prefix + place.leaf;
       if (matches && !matches(path)) continue;
       total++;
-      selector.add({ path, is_directory: isDirectory === 1, value }, place);
+      selector.add({ path, is_directory: isDirectory === 1, value }, place, place.leaf);
     }
     resume = range.resume;
   }
@@ -73,16 +74,16 @@ export function browse(
 
 function childrenOf(state: State, directory: Place['dir'] | undefined, { order }: EntryQuery, from: string): Range {
   if (directory === undefined) return { candidates: [], resume: null };
-  const sql = `SELECT name, kind = 1, ${SORTED[order]} FROM entries WHERE dir = ? AND stage = 0 AND name >= ? ORDER BY name ${LIMIT}`;
-  const first = from.startsWith(directory.prefix) ? from.slice(directory.prefix.length) : '';
-  const candidates = state.storage.query(
-    sql,
-    directory.id,
-    storedName(first),
-    RANKED_PER_CALL + 1,
-  ) as unknown as Candidate[];
-  const beyond = candidates.length > RANKED_PER_CALL ? candidates.pop() : undefined;
-  return { candidates, resume: beyond ? directory.prefix + nameOfStored(beyond[0]) : null };
+  // Each column comes as one JSON text, which costs half as much as an array for each row.
+  const sql = `SELECT max(name), json_group_array(name), json_group_array(is_directory), json_group_array(value)
+    FROM (SELECT name, kind = 1 AS is_directory, ${SORTED[order]} AS value FROM entries
+      WHERE dir = ? AND stage = 0 AND name >= ? ORDER BY name ${LIMIT})`;
+  const first = storedName(from.startsWith(directory.prefix) ? from.slice(directory.prefix.length) : '');
+  const [last, ...columns] = state.storage.query(sql, directory.id, first, RANKED_PER_CALL + 1)[0] as string[];
+  const [names, areDirectories, values] = columns.map((json) => JSON.parse(json)) as [string[], number[], Value[]];
+  const candidates = names.map((name, i): Candidate => [name, areDirectories[i]!, values[i]!]);
+  if (candidates.length <= RANKED_PER_CALL) return { candidates, resume: null };
+  return { candidates: candidates.filter(([name]) => name !== last), resume: directory.prefix + nameOfStored(last!) };
 }
 
 /** The entries whose last name may have one of the words. The feed's index has the names, so other rows are not read. */

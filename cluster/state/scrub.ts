@@ -1,7 +1,7 @@
 // Verifies every stored row, a few at a time, while commands go on between two steps. Reading a row checks its checksum anyway; the scrub
 // finds the damage in rows that nobody reads, rows that are missing, and indexes that no longer lead to a row.
 import type { State } from './state.ts';
-import type { EntryRow } from './tables/entry.ts';
+import type { Receipt } from './storage/table.ts';
 
 /** A manifest may have 400 KiB, so a step ends at the first few large ones. */
 const MANIFESTS_AT_ONCE = 32;
@@ -23,11 +23,20 @@ export class Scrub {
     for (const end = this.rowCount + rowCount; this.rowCount < end; ) {
       const table = storage.tables[this.#tableNumber];
       if (table === undefined) return false;
-      const rows = table.scrub(table.name === manifests.table.name ? MANIFESTS_AT_ONCE : rowCount);
-      if (table.name === entries.table.name) entries.verifyIndexed(rows as unknown as EntryRow[]);
+      let rows: readonly Receipt[];
+      let hasLarge = false;
+      if (table.name === manifests.table.name) {
+        const found = manifests.table.scrub(MANIFESTS_AT_ONCE, 'data');
+        hasLarge = found.some(({ data }) => data.length > LARGE_BYTES);
+        rows = found;
+      } else if (table.name === entries.table.name) {
+        const found = entries.table.scrub(rowCount, 'tree', 'hash', 'id', 'retired');
+        entries.verifyIndexed(found);
+        rows = found;
+      } else rows = table.scrub(rowCount);
       this.rowCount += rows.length;
       if (rows.length === 0) this.#tableNumber++;
-      if (rows.some((row) => 'data' in row && (row.data as Uint8Array).length > LARGE_BYTES)) break;
+      if (hasLarge) break;
     }
     return true;
   }

@@ -1,7 +1,7 @@
 // The trackers' directory listing and search, against a plain filter and sort.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { browse } from '../../cluster/state/browse-queries.ts';
+import { browse, RANKED_PER_CALL } from '../../cluster/state/browse-queries.ts';
 import { type EntryQuery, sortKeyOf } from '../../codec/entry-order.ts';
 import { TestFolder } from './folder.ts';
 import { World } from './world.ts';
@@ -45,6 +45,19 @@ test('a search ignores case and accents, and needs a word in the last name', () 
   assert.equal(list('search', 'GROSSE a/b'), ['a/b/Größe.txt']);
   assert.equal(list('search', 'etude'), ['Étude.md']);
   assert.equal(list('search', 'many'), ['many']);
+});
+
+test('a directory too large for one call is ranked in ranges, and each entry in exactly one', () => {
+  const large = World.ofToday().people('ann').group('g', 'ann');
+  const maker = new TestFolder(large, 'ann');
+  const paths = Array.from({ length: RANKED_PER_CALL + 2 }, (_, index) => `d/${100_000 + index}`);
+  for (let at = 0; at < paths.length; at += 1_000)
+    maker.commit(paths.slice(at, at + 1_000).map((path) => ({ op: 'mkdir', path, expect: 0 })));
+  const query = { group_id: 'g', scope: 'directory', text: 'd', order: 'name', descending: true, after: null } as const;
+  const first = browse(large.state, large.actor('ann'), { ...query, from: null });
+  const rest = browse(large.state, large.actor('ann'), { ...query, from: first.resume });
+  assert.equal([first.total, first.entries[0]!.path], [RANKED_PER_CALL, paths.at(-3)]);
+  assert.equal([rest.entries.map(({ path }) => path), rest.resume], [paths.slice(-2).reverse(), null]);
 });
 
 test('only members browse', () => assert.throws(() => list('directory', '', false, 'bob'), /member/));

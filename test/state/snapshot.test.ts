@@ -98,6 +98,22 @@ test('the scrub notices a missing row, and an index that lacks one', () => {
   }
 });
 
+test('a content is found, verified and deleted in either level of its index', () => {
+  for (const level of [0, 1]) {
+    const world = busy(5);
+    const { storage, entries, groups } = world.state;
+    storage.database.exec(`UPDATE contents SET level = ${level}`);
+    scrubAll(world.state);
+    const group = groups.get('g')!;
+    const { name, content } = entries.file(group, 'file 0 ')!;
+    const names = Array.from(entries.withContent(group, content.manifestHash), (file) => file.name);
+    assert.equal(names, [name]);
+    ok(world.runCluster('remove_group', { group_id: 'g' }));
+    world.finishJobs();
+    assert.is(storage.number('SELECT count(*) FROM contents'), 0);
+  }
+});
+
 test('a state of a newer program halts instead of being taken for damage', () => {
   const { state } = busy(1);
   state.version = 99;

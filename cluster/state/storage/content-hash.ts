@@ -12,8 +12,8 @@ export type Row = readonly (string | number | boolean | null)[];
 /** Checksums have 48 bits, so that SQLite stores one in six bytes and the sum of two is exact. */
 const CHECKSUM_RANGE = 2 ** 48;
 
-export function checksumOf(values: readonly unknown[]): number {
-  mix(values);
+export function checksumOf(values: readonly unknown[], start = 0, end = values.length): number {
+  mix(values, start, end);
   return (laneA >>> 0) * 0x1_0000 + (laneB >>> 16);
 }
 
@@ -29,32 +29,37 @@ export class ContentHash {
   b = 0;
 
   add(row: Row): void {
-    mix(row);
+    mix(row, 0, row.length);
     this.a = (this.a + laneA) | 0;
     this.b = (this.b + laneB) | 0;
   }
 
   subtract(row: Row): void {
-    mix(row);
+    mix(row, 0, row.length);
     this.a = (this.a - laneA) | 0;
     this.b = (this.b - laneB) | 0;
   }
 }
+
+/** V8 has many kinds of string, and `mix` sees them all, so it would look the method up again for every character. */
+const { charCodeAt } = String.prototype;
 
 // Results of `mix`: two module variables instead of an object a row.
 let laneA = 0;
 let laneB = 0;
 
 /** Multiply and xor by 32-bit primes, then Murmur3's finaliser; types and lengths are mixed in, so fields cannot run into each other. */
-function mix(row: readonly unknown[]): void {
+function mix(row: readonly unknown[], start: number, end: number): void {
   let a = 0x9e3779b9 | 0;
   let b = 0x85ebca6b | 0;
-  for (const field of row) {
+  for (let at = start; at < end; at++) {
+    const field = row[at];
     if (typeof field === 'string') {
+      const { length } = field;
       a = Math.imul(a ^ 1, 0x85ebca77);
-      b = Math.imul(b ^ field.length, 0xc2b2ae3d);
-      for (let i = 0; i < field.length; i++) {
-        const code = field.charCodeAt(i);
+      b = Math.imul(b ^ length, 0xc2b2ae3d);
+      for (let i = 0; i < length; i++) {
+        const code = charCodeAt.call(field, i);
         a = Math.imul(a ^ code, 0x9e3779b1);
         b = Math.imul(b ^ code, 0x5f356495);
       }
@@ -65,9 +70,10 @@ function mix(row: readonly unknown[]): void {
       a = Math.imul(Math.imul(a ^ 2, 0x9e3779b1) ^ low, 0x85ebca77) ^ high;
       b = Math.imul(Math.imul(b ^ high, 0x5f356495) ^ low, 0xc2b2ae3d);
     } else if (field instanceof Uint8Array) {
+      const { length } = field;
       a = Math.imul(a ^ 6, 0x85ebca77);
-      b = Math.imul(b ^ field.length, 0xc2b2ae3d);
-      for (let i = 0; i < field.length; i++) {
+      b = Math.imul(b ^ length, 0xc2b2ae3d);
+      for (let i = 0; i < length; i++) {
         a = Math.imul(a ^ field[i]!, 0x9e3779b1);
         b = Math.imul(b ^ field[i]!, 0x5f356495);
       }

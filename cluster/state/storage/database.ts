@@ -25,6 +25,7 @@ export class StateDamageError extends Error {
 /** Ends a query whose last parameter is a row count. SQLite would compile a plain `LIMIT ?` again for every value. */
 export const LIMIT = 'LIMIT ? + 0';
 
+const MAY_SORT_DIFFERENTLY = /[\udbff\ue000-\uffff]/;
 const SORTS_DIFFERENTLY = /[\ue000-\uffff]|\u{10ffff}/gu;
 const ESCAPE = '\u{10ffff}';
 const ESCAPED = /\u{10ffff}([\s\S])/gu;
@@ -34,6 +35,7 @@ const ESCAPED = /\u{10ffff}([\s\S])/gu;
  * where U+E000 to U+FFFF follow the supplementary planes. A prefix of U+10FFFF gives these characters that place.
  */
 export function storedName(name: string): string {
+  if (!MAY_SORT_DIFFERENTLY.test(name)) return name;
   return name.replace(SORTS_DIFFERENTLY, (character) => ESCAPE + (character === ESCAPE ? '!' : character));
 }
 

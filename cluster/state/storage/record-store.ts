@@ -91,7 +91,7 @@ export class RecordStore {
    */
   load(rankOf: (table: number) => number, load: (row: Row) => StateRecord): void {
     const rows: { row: Row; receipt: Receipt }[] = [];
-    for (let page = this.#table.scrub(1_000); page.length > 0; page = this.#table.scrub(1_000)) {
+    for (let page = this.#table.scrub(1_000, 'json'); page.length > 0; page = this.#table.scrub(1_000, 'json')) {
       for (const receipt of page) rows.push({ row: JSON.parse(receipt.json) as Row, receipt });
     }
     rows.sort((a, b) => rankOf(a.row[0] as number) - rankOf(b.row[0] as number));

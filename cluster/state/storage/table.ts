@@ -64,6 +64,8 @@ export class Table<S extends Schema = Schema> {
   /** Distinguishes equal rows of different tables. */
   readonly #seed: number;
   readonly #selected: string;
+  /** Rows are copies of it, because V8 makes a hash table of an object that gains many properties one by one. */
+  readonly #blank: Receipt & Fields;
   readonly #statements = new Map<string | number, Statement>();
 
   constructor(storage: Storage, schema: S) {
@@ -75,6 +77,8 @@ export class Table<S extends Schema = Schema> {
     this.#kinds = Object.values(columns);
     this.#replicatedCount = Object.keys(schema.columns).length;
     this.#seed = checksumOf([schema.name]);
+    const blank = [...this.#names, 'rowid', 'checksum', 'digest'].map((name) => [name, null]);
+    this.#blank = Object.fromEntries(blank);
     const selected = this.#names.map((name) => (columns[name] === 'hex' ? `lower(hex(${name}))` : name));
     this.#selected = [...selected, 'checksum', 'rowid'].join(', ');
   }
@@ -137,10 +141,7 @@ export class Table<S extends Schema = Schema> {
    * @param condition a constant: what follows WHERE. @throws StateDamageError
    */
   select(index: (keyof S['indexes'] & string) | null, condition: string, ...parameters: Parameter[]): Stored<S>[] {
-    const statement =
-      this.#statements.get(condition) ??
-      this.#prepare(condition, `SELECT ${this.#selected} FROM ${this.#from(index)} WHERE ${condition}`);
-    return statement.all(parameters).map((values) => this.#verified(values));
+    return this.#read(index, condition, parameters).map((values) => this.#rowOf(values));
   }
 
   /** As `select`, for the first row. The condition needs no LIMIT if only one row can match. */
@@ -150,11 +151,17 @@ export class Table<S extends Schema = Schema> {
 
   /**
    * Verifies the next rows, and that every index finds them.
-   * @returns the rows; none when the pass is complete. @throws StateDamageError
+   * @returns these columns of the rows; no rows when the pass is complete. @throws StateDamageError
    */
-  scrub(rowCount: number): Stored<S>[] {
+  scrub<C extends keyof RowOf<S> & string>(rowCount: number, ...columns: C[]): (Pick<RowOf<S>, C> & Receipt)[] {
     const scrubbed = this.#scrubbed;
-    const rows = this.select(null, `rowid > ? ORDER BY rowid ${LIMIT}`, scrubbed.rowid, rowCount);
+    const places = columns.map((name) => this.#names.indexOf(name));
+    const rows = this.#read(null, `rowid > ? ORDER BY rowid ${LIMIT}`, [scrubbed.rowid, rowCount]).map((values) => {
+      const row: Receipt & Fields = { rowid: 0, checksum: 0, digest: 0 };
+      this.#verify(row, values);
+      for (const i of places) row[this.#names[i]!] = fieldOf(this.#kinds[i]!, values[i]);
+      return row as Pick<RowOf<S>, C> & Receipt;
+    });
     if (rows.length === 0) {
       if (scrubbed.checksum !== this.checksum) throw new StateDamageError(`rows of the table ${this.name} are missing`);
       this.#scrubbed = { rowid: 0, checksum: 0 };
@@ -179,6 +186,13 @@ export class Table<S extends Schema = Schema> {
     return `SELECT 1 FROM ${this.name} AS a NOT INDEXED WHERE rowid > ? AND rowid <= ? AND ${condition} AND NOT EXISTS (${found})`;
   }
 
+  #read(index: string | null, condition: string, parameters: readonly Parameter[]): unknown[][] {
+    const statement =
+      this.#statements.get(condition) ??
+      this.#prepare(condition, `SELECT ${this.#selected} FROM ${this.#from(index)} WHERE ${condition}`);
+    return statement.all(parameters);
+  }
+
   #from(index: string | null): string {
     return index === null ? `${this.name} NOT INDEXED` : `${this.name} INDEXED BY ${this.name}_${index}`;
   }
@@ -196,20 +210,24 @@ export class Table<S extends Schema = Schema> {
 
   #sum(receipt: Receipt, values: readonly unknown[]): void {
     const [split, end] = [this.#replicatedCount, this.#names.length];
-    receipt.digest = split === 0 ? 0 : addChecksum(this.#seed, checksumOf(values.slice(0, split)));
-    receipt.checksum = addChecksum(receipt.digest, checksumOf(values.slice(split, end)));
+    receipt.digest = split === 0 ? 0 : addChecksum(this.#seed, checksumOf(values, 0, split));
+    receipt.checksum = addChecksum(receipt.digest, checksumOf(values, split, end));
   }
 
-  #verified(values: readonly unknown[]): Stored<S> {
+  /** Fills in the receipt of a row that was read. @throws StateDamageError */
+  #verify(receipt: Receipt, values: readonly unknown[]): void {
+    const { length } = this.#names;
+    receipt.rowid = values[length + 1] as number;
+    this.#sum(receipt, values);
+    if (receipt.checksum !== values[length])
+      throw new StateDamageError(`row ${receipt.rowid} of the table ${this.name}`);
+  }
+
+  #rowOf(values: readonly unknown[]): Stored<S> {
     const names = this.#names;
-    const row = { rowid: values[names.length + 1], checksum: 0, digest: 0 } as Receipt & Fields;
-    this.#sum(row, values);
-    if (row.checksum !== values[names.length]) throw new StateDamageError(`row ${row.rowid} of the table ${this.name}`);
-    for (let i = 0; i < names.length; i++) {
-      const kind = this.#kinds[i];
-      const value = values[i];
-      row[names[i]!] = kind === 'flag' ? value === 1 : kind === 'name' ? nameOfStored(value as string) : value;
-    }
+    const row = { ...this.#blank };
+    this.#verify(row, values);
+    for (let i = 0; i < names.length; i++) row[names[i]!] = fieldOf(this.#kinds[i]!, values[i]);
     return row as Stored<S>;
   }
 
@@ -232,6 +250,10 @@ export class Table<S extends Schema = Schema> {
     this.#statements.set(key, statement);
     return statement;
   }
+}
+
+function fieldOf(kind: Kind, stored: unknown): unknown {
+  return kind === 'flag' ? stored === 1 : kind === 'name' ? nameOfStored(stored as string) : stored;
 }
 
 function placeholderOf(kind: Kind): string {

@@ -15,7 +15,7 @@ export const CONTENT_INDEX = `CREATE TABLE contents (level INTEGER, prefix INTEG
 export const IN_CONTENT_INDEX =
   'rowid IN (SELECT entry FROM contents WHERE level IN (0, 1) AND prefix = ? AND rank > ? AND rank <= ?)';
 
-interface Indexed {
+export interface Indexed {
   readonly rowid: number;
   readonly tree: number;
   readonly hash: string;
@@ -50,11 +50,17 @@ export class ContentIndex {
   }
 
   delete(row: Indexed): void {
-    this.#storage.run(`DELETE FROM contents WHERE ${KEY}`, ...keyOf(row));
+    const key = keyOf(row);
+    for (const level of LEVELS) this.#storage.run(DELETE, level, ...key);
   }
 
-  has(row: Indexed): boolean {
-    return this.#storage.query(`SELECT 1 FROM contents WHERE ${KEY}`, ...keyOf(row)).length > 0;
+  hasAll(rows: readonly Indexed[]): boolean {
+    return this.#storage.query(MISSING, JSON.stringify(rows.map(keyOf))).length === 0;
+  }
+
+  /** The keys of a prefix, counted up to `limit`. */
+  count(prefix: number, limit: number): number {
+    return this.#storage.query(KEYS, prefix, prefix, limit).length;
   }
 
   /** The next distinct ranks of a prefix, in order. */
@@ -82,7 +88,14 @@ function keyOf(row: Indexed): [number, number, number] {
   return [prefixOf(row.tree, row.hash), rankOf(row), row.rowid];
 }
 
-const KEY = 'level IN (0, 1) AND prefix = ? AND rank = ? AND entry = ?';
+// For `level IN (0, 1)`, SQLite builds a temporary table at every call, which costs more than both lookups.
+const LEVELS = [1, 0];
+const DELETE = 'DELETE FROM contents WHERE level = ? AND prefix = ? AND rank = ? AND entry = ?';
+const isNotIn = (level: number): string => `NOT EXISTS (SELECT 1 FROM contents
+  WHERE level = ${level} AND prefix = value ->> 0 AND rank = value ->> 1 AND entry = value ->> 2)`;
+const MISSING = `SELECT 1 FROM jsonb_each(?) WHERE ${LEVELS.map(isNotIn).join(' AND ')}`;
+const KEYS = `SELECT 1 FROM contents WHERE level = 0 AND prefix = ?
+  UNION ALL SELECT 1 FROM contents WHERE level = 1 AND prefix = ? ${LIMIT}`;
 const RANGE = 'level = 0 AND prefix BETWEEN ? AND ?';
 const NTH_PREFIX = 'SELECT prefix FROM contents WHERE level = 0 AND prefix >= ? ORDER BY prefix LIMIT 1 OFFSET ? + 0';
 const RANKS = `SELECT rank FROM contents WHERE level = 0 AND prefix = ? AND rank > ?

@@ -322,6 +322,7 @@ export class Directories {
     }
     const fields = { id, tree, parent: parent.id, name, displaced: 0, moved: 0, depth: 0, bytes: 0, climb: 0 };
     const directory = this.#of(this.table.insert(fields));
+    this.#state.entries.noteEmpty(directory);
     this.vacate(directory);
     this.reshape(parent);
     return directory;

@@ -9,7 +9,7 @@ import type { State } from '../state.ts';
 import { LIMIT, type Parameter, StateDamageError, storedName } from '../storage/database.ts';
 import { paged } from '../storage/sequences.ts';
 import type { Table } from '../storage/table.ts';
-import { ContentIndex, IN_CONTENT_INDEX, prefixOf, rankOf } from './content-index.ts';
+import { ContentIndex, IN_CONTENT_INDEX, type Indexed, prefixOf, rankOf } from './content-index.ts';
 import type { Directory } from './directories.ts';
 import { ENTRIES, ENTRY_KINDS, type Entry, type EntryRow, entryOfRow, type File, rowOf } from './entry.ts';
 import type { TallyKind } from './tallies.ts';
@@ -46,6 +46,8 @@ export class Entries {
   readonly #places = new Map<number, Map<string, Rows>>();
   readonly #twins = new Map<string, Twins>();
   readonly #unwritten = new Set<Entry>();
+  /** Directories that have no rows but those in `#places`. */
+  readonly #fullyCached = new Set<number>();
 
   constructor(state: State) {
     this.#state = state;
@@ -61,6 +63,11 @@ export class Entries {
 
   ensurePlace(group: Group, path: string): Place {
     return { dir: this.#state.directories.ensure(group, parentOf(path)), leaf: leafOf(path) };
+  }
+
+  /** The directory was just created, so its places need no query. */
+  noteEmpty({ id }: Directory): void {
+    if (this.#state.isApplying) this.#fullyCached.add(id);
   }
 
   /** The entry or the tombstone. */
@@ -229,6 +236,7 @@ export class Entries {
   /** Forgets the objects, which nobody may use any more. */
   clearCache(): void {
     this.write();
+    if (this.#fullyCached.size > 0) this.#fullyCached.clear();
     if (this.#places.size + this.#byRowid.size + this.#twins.size === 0) return;
     this.#byRowid.clear();
     this.#places.clear();
@@ -236,8 +244,8 @@ export class Entries {
   }
 
   /** @throws StateDamageError unless the content index has the rows. */
-  verifyIndexed(rows: readonly EntryRow[]): void {
-    if (rows.some((row) => row.hash !== '' && !this.contents.has(row)))
+  verifyIndexed(rows: readonly Indexed[]): void {
+    if (!this.contents.hasAll(rows.filter(({ hash }) => hash !== '')))
       throw new StateDamageError('the content index lacks a row');
   }
 
@@ -301,7 +309,8 @@ export class Entries {
   #rowsAt({ dir, leaf }: Place): Rows {
     const cached = this.#places.get(dir.id)?.get(leaf);
     if (cached !== undefined) return cached;
-    const found = this.table.select('place', AT_PLACE, dir.id, storedName(leaf)).map((row) => this.#entryOf(row));
+    const stored = this.#fullyCached.has(dir.id) ? [] : this.table.select('place', AT_PLACE, dir.id, storedName(leaf));
+    const found = stored.map((row) => this.#entryOf(row));
     const isComplete = found.length <= FEW;
     const current = found[0]?.retired === 0 ? found.shift() : undefined;
     const rows = { current, versions: isComplete ? (found as File[]) : undefined };
@@ -314,8 +323,8 @@ export class Entries {
     const cached = this.#twins.get(hash);
     if (cached?.group === group) return cached;
     if (cached !== undefined) this.write();
-    const { isApplying, storage } = this.#state;
-    const count = storage.number(TWIN_COUNT, prefixOf(group.number, hash));
+    const { isApplying } = this.#state;
+    const count = this.contents.count(prefixOf(group.number, hash), FEW + 1);
     const isMany = count > FEW && !(isApplying && hasOldRules(this.#state));
     const files = isMany ? null : count === 0 ? [] : this.#selectTwins(group, hash, -1, Number.MAX_SAFE_INTEGER);
     if (isApplying) this.#twins.set(hash, { group, files });
@@ -356,4 +365,3 @@ function byRank(a: File, b: File): number {
 const AT_PLACE = `dir = ? AND stage IN (0, 1, 2) AND name = ? ORDER BY stage, name, retired LIMIT ${FEW + 1}`;
 const SUMMARY = 'SELECT count(*), coalesce(max(retired), 0) FROM entries WHERE dir = ? AND stage = 2 AND name = ?';
 const CHILD_COUNT = `SELECT count(*) FROM (SELECT 1 FROM entries WHERE dir = ? AND stage = 0 ${LIMIT})`;
-const TWIN_COUNT = `SELECT count(*) FROM (SELECT 1 FROM contents WHERE level IN (0, 1) AND prefix = ? LIMIT ${FEW + 1})`;
