@@ -98,8 +98,8 @@ function embed(statePath: string, path: string): void {
     const chunk = Buffer.alloc(IMAGE_CHUNK_BYTES);
     db.transaction(() => {
       for (let size = readSync(fd, chunk); size > 0; size = readSync(fd, chunk)) writer.add(chunk.subarray(0, size));
-      // The tracker may have cut its log between the two copies.
-      if (index < log.firstIndex() - 1) records.write('log_start', { purged_index: index, purged_term: term });
+      // The tracker may have cut its log between the two copies, or its log may begin at a snapshot that this one replaces.
+      records.write('log_start', { purged_index: index, purged_term: term });
       snapshots.complete(writer.finish());
     })();
   } finally {

@@ -169,12 +169,9 @@ export class Store {
     const { index } = snapshot.meta;
     try {
       this.transaction(() => {
-        const start = this.log.startWithin(
-          Math.max(index - kept.entries, this.log.firstIndex() - 1),
-          index,
-          kept.bytes,
-        );
-        if (start >= this.log.firstIndex()) this.log.startAfter(start, this.log.term(start)!, this.log.chainAt(start));
+        // Always at least one entry later: only the snapshot that is replaced here may have the chain hash of the old start.
+        const start = this.log.startWithin(Math.max(index - kept.entries, this.log.firstIndex()), index, kept.bytes);
+        this.log.startAfter(start, this.log.term(start)!, this.log.chainAt(start));
         this.snapshots.complete(snapshot);
       });
     } catch (error) {

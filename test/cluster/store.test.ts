@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import Database from 'better-sqlite3';
@@ -7,12 +7,15 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { sha256 } from '../../cluster/node/digest.ts';
 import type { Entry, Write } from '../../cluster/raft/types.ts';
+import { encodeCommand } from '../../cluster/state/commands.ts';
 import { attach, attachmentOf } from '../../cluster/store/attachments.ts';
+import { makeBackup } from '../../cluster/store/backup.ts';
 import { DamageError, isDamage } from '../../cluster/store/database.ts';
 import { openState } from '../../cluster/store/load-state.ts';
 import { markerAt } from '../../cluster/store/snapshot-forms.ts';
 import { STATE_FILE } from '../../cluster/store/state-file.ts';
 import { DATABASE_FILE, Store } from '../../cluster/store/store.ts';
+import { RULES_VERSION } from '../../codec/logged-commands.ts';
 import type { HistoryRow } from '../../codec/tracker-link.ts';
 
 const INCARNATION = '0123456789abcdef0123456789abcdef';
@@ -195,6 +198,44 @@ test('the log goes on after an installed snapshot, and history stays', ({ dir })
   }
   damage(dir, `UPDATE snapshot_chunks SET data = x'0011'`);
   assert.throws(() => [...store.snapshots.chunks(store.snapshots.newest())], /the snapshot at 10/);
+  store.close();
+});
+
+test('a log that begins at a received checkpoint opens from a backup, and after the next snapshot', ({ dir }) => {
+  const [leader, follower, copy] = ['leader', 'follower', 'copy'].map((name) => {
+    mkdirSync(join(dir, name));
+    return join(dir, name);
+  }) as [string, string, string];
+  const noops = (from: number, to: number) => range(from, to).map((noop): Entry => ({ ...noop, kind: 'noop' }));
+  const saved = (store: Store) => {
+    store.noteCommit(store.log.lastIndex());
+    const file = openState(store, sha256);
+    file.save(store.positionAt(file.state.index));
+    file.close();
+    return file.position!;
+  };
+  const actor = { fingerprint: null, session: null };
+  const payload = { version: RULES_VERSION };
+  const data = encodeCommand({ type: 'upgrade', clientId: null, seq: 0, acked: 0, actor, at: 0, payload });
+  const sender = new Store(leader, 1, INCARNATION);
+  commit(sender, write(1, [{ ...entry(1), data, sizeBytes: data.length }, ...noops(2, 10)]));
+  const checkpoint = markerAt(saved(sender));
+  sender.close();
+
+  const store = new Store(follower, 2, INCARNATION);
+  store.joinCluster(INCARNATION, null);
+  copyFileSync(join(leader, STATE_FILE), join(follower, STATE_FILE));
+  const install = write(1, noops(11, 15), { snapshot: checkpoint.meta, hardState: { term: 1, vote: null } });
+  store.commit({ writes: [install], received: () => checkpoint });
+  const position = saved(store);
+
+  makeBackup(follower, join(copy, DATABASE_FILE), 0, () => {});
+  const restored = new Store(copy, 2, INCARNATION);
+  assert.is(saved(restored).meta.index, 15);
+  restored.close();
+
+  store.completeSnapshot(markerAt(position), { entries: 100, bytes: 1e9 });
+  assert.is(saved(store).meta.index, 15);
   store.close();
 });
 
