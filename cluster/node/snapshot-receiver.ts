@@ -13,7 +13,7 @@ import { manifestsIn } from '../state/old-rules/snapshot-import.ts';
 import { Scrub } from '../state/scrub.ts';
 import { isDamage, isDiskFull } from '../store/database.ts';
 import { incomingStatePath } from '../store/load-state.ts';
-import { importSnapshot, markerAt, requireSaved } from '../store/snapshot-forms.ts';
+import { importSnapshot, markerAt, requireClosedWhole, requireSaved } from '../store/snapshot-forms.ts';
 import type { Snapshot } from '../store/snapshot-table.ts';
 import { removeStateFile, StateFile } from '../store/state-file.ts';
 import type { Store } from '../store/store.ts';
@@ -163,7 +163,7 @@ export class SnapshotReceiver {
   }
 
   #finish(receiving: Receiving, snapshot: Snapshot): ReceivedSnapshot {
-    receiving.file!.close();
+    requireClosedWhole(receiving.file!);
     syncDirectorySync(this.#store.dataDir);
     this.#receiving = null;
     this.#missedIndex = 0;

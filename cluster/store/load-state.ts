@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { Sha256 } from '../state/types.ts';
 import { DamageError } from './database.ts';
 import { applyRows, fitsLog, restoreSnapshot, verifyRows } from './replay.ts';
-import { requireSaved } from './snapshot-forms.ts';
+import { requireClosedWhole, requireSaved } from './snapshot-forms.ts';
 import { holdsState } from './snapshot-table.ts';
 import { removeStateFile, replaceStateFile, STATE_FILE, StateFile } from './state-file.ts';
 import type { Store } from './store.ts';
@@ -36,9 +36,8 @@ export function openState(store: Store, sha256: Sha256, onRebuild: () => void = 
     const received =
       snapshot.meta.index === 0 ? null : openFitting(store, incomingStatePath(store, snapshot.meta.index));
     if (received === null && log.lastIndex() > 0) onRebuild();
-    const ready = received ?? rebuild(store, sha256);
-    ready.close();
-    replaceStateFile(ready.path, path);
+    received?.close();
+    replaceStateFile(received?.path ?? rebuild(store, sha256), path);
     file = new StateFile(path);
   }
   try {
@@ -61,8 +60,8 @@ function openFitting(store: Store, path: string): StateFile | null {
   return null;
 }
 
-/** The state at the newest snapshot. @throws DamageError when the log does not have all that is needed. */
-function rebuild(store: Store, sha256: Sha256): StateFile {
+/** Builds the state at the newest snapshot. @returns its file. @throws DamageError when the log does not have all that is needed. */
+function rebuild(store: Store, sha256: Sha256): string {
   const { snapshots, history, log } = store;
   const path = incomingStatePath(store, 'new');
   const { index } = snapshots.newest().meta;
@@ -81,7 +80,8 @@ function rebuild(store: Store, sha256: Sha256): StateFile {
     if (file.state.index !== index) throw new DamageError(`log row ${file.state.index + 1} is missing`);
     if (file.state.manifests.areMissing()) throw new DamageError('a manifest is missing');
     requireSaved(file, store.positionAt(index));
-    return file;
+    requireClosedWhole(file);
+    return path;
   } catch (error) {
     file.close();
     removeStateFile(path);

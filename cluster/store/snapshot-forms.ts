@@ -99,10 +99,18 @@ export function* importSnapshot(
 
 /** @throws MtError DISK_FULL */
 export function requireSaved(file: StateFile, position: Position | null): void {
-  if (file.save(position)) return;
-  throw new MtError(
+  if (!file.save(position)) throw noRoomFor(file.path);
+}
+
+/** @throws MtError DISK_FULL */
+export function requireClosedWhole(file: StateFile): void {
+  if (!file.closeWhole()) throw noRoomFor(file.path);
+}
+
+function noRoomFor(path: string): MtError {
+  return new MtError(
     'DISK_FULL',
-    `The disk is full, so ${file.path} cannot be written`,
+    `The disk is full, so ${path} cannot be written`,
     'Free some space and try again. Nothing is lost.',
   );
 }

@@ -158,6 +158,16 @@ export class StateFile {
     this.#db.pragma('shrink_memory');
   }
 
+  /**
+   * Closes a saved state, so that its one file can be renamed. `close` alone leaves the WAL behind on a full disk, and does not tell.
+   * @returns false when the disk is full.
+   */
+  closeWhole(): boolean {
+    const isWhole = this.#checkpoint();
+    this.close();
+    return isWhole;
+  }
+
   /** What was not saved is lost. */
   close(): void {
     this.#db.close();
@@ -224,7 +234,7 @@ export function removeStateFile(path: string): void {
   for (const suffix of ['', '-wal', '-shm']) rmSync(path + suffix, { force: true });
 }
 
-/** Both files must be closed. */
+/** Both files must be closed, and `from` must have no WAL (`closeWhole`). */
 export function replaceStateFile(from: string, to: string): void {
   removeStateFile(to);
   syncDirectorySync(dirname(to));

@@ -1,12 +1,14 @@
 // Data that the released trackers wrote, with a snapshot and entries behind it: converted through crashes, and exchanged with those trackers.
 import { cpSync, readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { SNAPSHOTS_DEFAULT } from '../../cluster/node/settings.ts';
+import { STATE_FILE } from '../../cluster/store/state-file.ts';
 import { RULES_VERSION } from '../../codec/logged-commands.ts';
 import { unpackRelease } from '../harness/release.ts';
 import { testOrSkip } from '../harness/skip.ts';
-import { killedAt, whyNoTampering } from '../harness/syscalls.ts';
+import { fullDiskAt, killedAt, whyNoTampering } from '../harness/syscalls.ts';
 import { codeOf, PROGRAM, run, type TestClient, TestCluster, until } from './harness.ts';
 import { batchesOf, manifestOf, Publisher } from './publisher.ts';
 
@@ -76,7 +78,7 @@ for (const version of ['0.1.0', '0.2.0', '0.3.0']) {
   const hasTree = version === '0.3.0';
   testOrSkip(
     test,
-    `${version}: a crash at any step loses nothing, and the release then refuses the data`,
+    `${version}: a full disk or a crash at any step loses nothing, and the release then refuses the data`,
     whyNoTampering,
     () =>
       withRelease(version, 1, async (cluster, ann) => {
@@ -97,6 +99,15 @@ for (const version of ['0.1.0', '0.2.0', '0.3.0']) {
           );
           return tracker.isReady;
         };
+
+        // The new file's WAL has room, and the file itself gets only its first page.
+        assert.not.ok(await start(fullDiskAt(join(dataDir, `${STATE_FILE}.new`), 2)));
+        await tracker.exit;
+        assert.match(tracker.stderr, /The disk is full/, tracker.stderr);
+        assert.equal(
+          readdirSync(dataDir).filter((name) => /^damaged|^state/.test(name)),
+          [],
+        );
 
         // Each start meets what the crash before it has left.
         let crashCount = 0;

@@ -31,6 +31,12 @@ export async function tamper(pid: number, rule: string, path?: string): Promise<
   };
 }
 
+/** The words before a command that let its writes to one file find a full disk, from the `count`th on. */
+export function fullDiskAt(path: string, count: number): string[] {
+  const rules = ['status=none', 'trace=pwrite64', `inject=pwrite64:error=ENOSPC:when=${count}+`];
+  return ['strace', '-D', '-qq', '-P', path, ...rules.flatMap((rule) => ['-e', rule])];
+}
+
 /** The words before a command that kill it as it begins the `count`th of a system call. With -D, the command keeps the process id. */
 export function killedAt(call: string, count: number): string[] {
   return [
