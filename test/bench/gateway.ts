@@ -1,6 +1,6 @@
-// npm run bench:gateway -- [--mib 1024] [--rounds 3] [--seconds 20] [--upload-mib 5120]: a link's download beside nginx, a crowd of visitors,
-// and a large upload, with TLS between real programs on loopback. Needs curl and nginx.
-import { spawn } from 'node:child_process';
+// npm run bench:gateway -- [--only link,crowd,upload] [--mib 1024] [--rounds 3] [--seconds 30] [--upload-mib 5120]: a link's download
+// beside nginx, a crowd of visitors, and a large upload, with TLS between real programs on loopback. Needs curl and nginx.
+import { fork, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, truncateSync, writeFileSync } from 'node:fs';
 import { devNull, loadavg } from 'node:os';
@@ -15,16 +15,17 @@ import { cpuSeconds, peakMiB } from './transfer-scenarios.ts';
 
 const { values } = parseArgs({
   options: {
+    only: { type: 'string', default: 'link,crowd,upload' },
     mib: { type: 'string', default: '1024' },
     rounds: { type: 'string', default: '3' },
-    seconds: { type: 'string', default: '20' },
+    seconds: { type: 'string', default: '30' },
     'upload-mib': { type: 'string', default: '5120' },
   },
 });
 const SIZE = Number(values.mib) * MIB;
+const only = values.only.split(',');
 const VISITORS = 100;
 const SLOW_BYTES_PER_S = 10_000;
-const LISTING_PAUSE_MS = 50;
 
 const world = new World({ trackerCount: 1 });
 const print = (name: string, figures: string): void => console.log(`| ${name} | ${figures} |`);
@@ -81,26 +82,29 @@ async function download(path: string, link: string): Promise<void> {
   }
 }
 
-/** Prints the gateway's peak memory during `work`, and a member's listings meanwhile, each on a new TLS connection. */
+/** Prints the gateway's CPU time and peak memory during `work`, and a member's listings meanwhile. */
 async function whileListing(name: string, work: () => Promise<string>): Promise<void> {
   await restart();
-  const browser = await gateway.browserOf(kim);
-  await browser.list('lab');
-  const times: number[] = [];
-  let isOver = false;
-  const list = async () => {
-    while (!isOver) {
-      const beganMs = performance.now();
-      const { error } = await browser.list('lab');
-      if (error) throw new Error(`a listing failed: ${error.code}`);
-      times.push(performance.now() - beganMs);
-      await sleep(LISTING_PAUSE_MS);
-    }
+  const { url, pemFile, program } = gateway;
+  const { cookie } = await gateway.browserOf(kim);
+  const lister = fork(join(import.meta.dirname, 'gateway-lister.ts'));
+  const failed = once(lister, 'close').then(() => Promise.reject(new Error('The listings have failed')));
+  const ask = async (message: object) => {
+    lister.send(message);
+    return (await Promise.race([once(lister, 'message'), failed]))[0];
   };
-  const [figures] = await Promise.all([work().finally(() => (isOver = true)), list()]);
-  const p99 = times.toSorted((a, b) => a - b)[Math.ceil(times.length * 0.99) - 1]!;
-  const listings = `${times.length} listings: median ${median(times).toFixed(0)} ms, p99 ${p99.toFixed(0)} ms`;
-  print(name, `${figures}; ${peakMiB(gateway.program.pid)} MiB; ${listings}`);
+  try {
+    await ask({ url, pemFile, cookie, group_id: 'lab' });
+    const before = cpuSeconds(program.pid);
+    const figures = await Promise.race([work(), failed]);
+    const cpu = cpuSeconds(program.pid) - before;
+    const times = ((await ask({})) as number[]).toSorted((a, b) => a - b);
+    const [middle, p99, max] = [0.5, 0.99, 1].map((share) => times[Math.ceil(times.length * share) - 1]!.toFixed(0));
+    const listings = `${times.length} listings: median ${middle} ms, p99 ${p99} ms, longest ${max} ms`;
+    print(name, `${figures}, ${cpu.toFixed(1)} CPU s; ${peakMiB(program.pid)} MiB; ${listings}`);
+  } finally {
+    lister.kill();
+  }
 }
 
 /** Each visitor begins at another place of the file, and every second one reads slowly. */
@@ -128,6 +132,16 @@ async function crowd(link: string): Promise<string> {
   return `${got.filter(Boolean).length} served, ${rate.toFixed(0)} MB/s together`;
 }
 
+/** No computer is online to fetch it. */
+async function upload(inbox: string): Promise<void> {
+  await kim.program.stop();
+  const [zeros, size] = [kim.file('zeros.bin', 0).path, Number(values['upload-mib']) * MIB];
+  truncateSync(zeros, size);
+  await whileListing(`an upload of ${values['upload-mib']} MiB`, async () => {
+    return `${(size / 1e6 / (await curl('-T', zeros, `${inbox}/zeros.bin`))).toFixed(0)} MB/s`;
+  });
+}
+
 try {
   await kim.ok('create_group', 'lab', '--team');
   mkdirSync(kim.path('kept'));
@@ -137,15 +151,9 @@ try {
   await kim.ok('wait', 'lab');
   await gateway.start();
   const [link, inbox] = [await linkTo(lab, 'large.bin'), await linkTo(lab, '/', '--upload', '--max-size', '1T')];
-  await download(path, link.bytes);
-  await whileListing(`${VISITORS} visitors`, () => crowd(link.bytes));
-
-  await kim.program.stop();
-  const [zeros, uploadSize] = [kim.file('zeros.bin', 0).path, Number(values['upload-mib']) * MIB];
-  truncateSync(zeros, uploadSize);
-  await whileListing(`an upload of ${values['upload-mib']} MiB`, async () => {
-    return `${(uploadSize / 1e6 / (await curl('-T', zeros, `${inbox.bytes}/zeros.bin`))).toFixed(0)} MB/s`;
-  });
+  if (only.includes('link')) await download(path, link.bytes);
+  if (only.includes('crowd')) await whileListing(`${VISITORS} visitors`, () => crowd(link.bytes));
+  if (only.includes('upload')) await upload(inbox.bytes);
   console.log(`Load average: ${loadavg()[0]!.toFixed(1)}`);
 } finally {
   await world.close();
