@@ -6,6 +6,7 @@ import type { Writable } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import { type ErrorCode, MtError } from '../errors.ts';
 import { type ByteRange, type ByteSink, type FileNode, type FileTree, versionTagOf } from '../file-tree.ts';
+import { inOwnTurn } from '../turns.ts';
 
 /** TLS encrypts a whole write into new memory, which a slow client would hold for long. */
 const WRITE_SIZE_MAX = 256 * 1024;
@@ -61,7 +62,8 @@ export async function sendFile(request: IncomingMessage, response: ServerRespons
   const sink: ByteSink = async (bytes) => {
     begin();
     for (let at = 0; at < bytes.length; at += WRITE_SIZE_MAX) {
-      await write(response, bytes.subarray(at, at + WRITE_SIZE_MAX));
+      // While the kernel takes the bytes, Node completes one write after another within a single turn.
+      await inOwnTurn(() => write(response, bytes.subarray(at, at + WRITE_SIZE_MAX)));
     }
   };
   if (request.method !== 'HEAD' && length > 0) await file.read({ first, length }, sink, closeSignal(response));

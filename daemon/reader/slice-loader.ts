@@ -2,6 +2,7 @@
 // is hashed in the buffer that is passed on, so a file that changes underneath cannot alter it.
 import { MtError } from '../../codec/errors.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
+import { inOwnTurn } from '../../codec/turns.ts';
 import type { PieceFile } from '../disk/piece-file.ts';
 import type { Affinity, Sender } from './holders.ts';
 import type { OpenContent } from './open-content.ts';
@@ -60,12 +61,13 @@ export class SliceLoader {
     { slice, into, proof, demand }: { slice: Slice; into: Buffer; proof: PieceProof; demand: Demand },
     plan: ReadPlan,
   ): Promise<void> {
+    const matches = () => inOwnTurn(() => proof.matches(slice, into));
     for (const place of this.#placesOf(plan)) {
-      if ((await place(slice, into, demand)) && proof.matches(slice, into)) return;
+      if ((await place(slice, into, demand)) && (await matches())) return;
     }
     for (;;) {
       const sender = await this.#content.fetch({ slice, into, demand, patienceMs: plan.patienceMs });
-      if (proof.matches(slice, into)) break;
+      if (await matches()) break;
       this.#content.ban(sender);
     }
     if (plan.isCached(slice.index)) await this.#store(slice, into);
@@ -133,7 +135,7 @@ export class SliceLoader {
     };
     const stream = { ...slicesOfPiece(manifest, piece), sliceSize: sliceSizeOf(manifest), signal, load };
     return await PieceProof.of(manifest, piece, (add) =>
-      this.#memory.run({ ...stream, consume: async (_index, bytes) => add(bytes) }),
+      this.#memory.run({ ...stream, consume: (_index, bytes) => inOwnTurn(() => add(bytes)) }),
     ).catch((error: unknown) => (error instanceof NotThere ? null : Promise.reject(error)));
   }
 

@@ -1,13 +1,13 @@
 // The reads of a file manager (codec/browse-rpc.ts). The state decides; this file adds the data from heartbeats.
 
 import type { browseReads } from '../../../codec/browse-rpc.ts';
+import { inOwnTurn } from '../../../codec/turns.ts';
 import { browse } from '../../state/browse-queries.ts';
 import { directoryTotals } from '../../state/totals.ts';
 import { listDeleted } from '../../state/trash.ts';
 import { TREE_SINCE } from '../../state/tree-records.ts';
 import { requireRules } from './commands.ts';
 import type { HandlerTable, ServerContext } from './context.ts';
-import { inOwnTurn } from './turns.ts';
 
 async function read<R>(context: ServerContext, timeoutMs: number, query: () => R): Promise<R> {
   await context.engine.readBarrier(timeoutMs);

@@ -5,11 +5,11 @@ import { isMtError } from '../../../codec/errors.ts';
 import { PEERS_TOLD_MAX, SMALL_FILE_BYTES_MAX, TICKET_LIFE_MS } from '../../../codec/limits.ts';
 import type { PeerInfo } from '../../../codec/reach.ts';
 import { CLOCK_SKEW_MS, signBatchTicket } from '../../../codec/ticket.ts';
+import { inOwnTurn } from '../../../codec/turns.ts';
 import { requireGroup, requireMember, requireSession } from '../../state/guards.ts';
 import { type Located, locateFile, type OfContent } from '../../state/locating.ts';
 import type { Actor } from '../../state/types.ts';
 import type { Handler, ServerContext } from './context.ts';
-import { inOwnTurn } from './turns.ts';
 import { withReach } from './with-reach.ts';
 
 /** An item with this many sources in the answer brings no further peer into it. */

@@ -7,6 +7,7 @@ import { rowsThatFit } from '../../../codec/ids.ts';
 import { PARTIALS_MAX, SHORTFALLS_MAX, TICKET_LIFE_MS, TREE_PROTOCOL_MIN } from '../../../codec/limits.ts';
 import type { CallContext } from '../../../codec/rpc.ts';
 import { CLOCK_SKEW_MS, signTicket, type Ticket } from '../../../codec/ticket.ts';
+import { inOwnTurn } from '../../../codec/turns.ts';
 import { listComputers, listOnlyCopies } from '../../state/computer-queries.ts';
 import type { DamagedIn } from '../../state/copy-queries.ts';
 import { countCopies, listContents, listOnlyHere, overview } from '../../state/copy-queries.ts';
@@ -32,7 +33,6 @@ import type { Actor, Reader } from '../../state/types.ts';
 import { history, listVersions } from '../../state/version-queries.ts';
 import { browseHandlers } from './browse.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
-import { inOwnTurn } from './turns.ts';
 import { REACH_VERSION_MIN, withReach } from './with-reach.ts';
 
 type Read<P, R> = (

@@ -5,6 +5,7 @@ import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { PROOF_PROTOCOL } from '../../../codec/proof.ts';
 import type { CallContext } from '../../../codec/rpc.ts';
 import type { Commit } from '../../../codec/tree-rpc.ts';
+import { inOwnTurn } from '../../../codec/turns.ts';
 import { toHex } from '../../state/bytes.ts';
 import { needsProofRules, payloadOfCommit } from '../../state/commit-payload.ts';
 import { needsCopy } from '../../state/holding.ts';
@@ -17,7 +18,6 @@ import type { Actor } from '../../state/types.ts';
 import { packManifests } from '../../store/manifest-pack.ts';
 import { proposeAs, requireMember, requireRules } from './commands.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
-import { inOwnTurn } from './turns.ts';
 import { watchTree } from './watch-tree.ts';
 import { withReach } from './with-reach.ts';
 

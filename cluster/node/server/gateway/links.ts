@@ -4,6 +4,7 @@ import { MtError } from '../../../../codec/errors.ts';
 import { GATEWAY_SINCE, type LinkPass } from '../../../../codec/gateway-rpc.ts';
 import { hashLinkSecret, passwordProofOf } from '../../../../codec/link-secret.ts';
 import type { CallContext } from '../../../../codec/rpc.ts';
+import { inOwnTurn } from '../../../../codec/turns.ts';
 import { fromHex, toHex } from '../../../state/bytes.ts';
 import {
   findLinkEntry,
@@ -22,7 +23,6 @@ import { proposeAs, requireMember, requireRules } from '../commands.ts';
 import type { Caller, Handler, ServerContext } from '../context.ts';
 import { ticketFor } from '../reads.ts';
 import { reading } from '../tree.ts';
-import { inOwnTurn } from '../turns.ts';
 import { withReach } from '../with-reach.ts';
 
 const createLink: Handler<'create_link'> = async (context, caller, params, { timeoutMs }) => {

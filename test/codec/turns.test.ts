@@ -1,7 +1,7 @@
 // Slow reads that go on at the same moment: whatever else the tracker has to do comes in between.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { inOwnTurn } from '../../cluster/node/server/turns.ts';
+import { inOwnTurn } from '../../codec/turns.ts';
 
 const test = suite('turns of reads');
 const SLOW_MS = 10;

@@ -1,0 +1,24 @@
+// Spreads work that becomes ready at one moment over event loop turns, so that the process goes on answering.
+// At a tracker, reads that waited for the same ReadIndex round all resume in one turn. Some take 50 ms, and a leader that is silent for
+// 400 ms is replaced. At a gateway, a hundred downloads hash and encrypt, and a member's listing waits for several turns.
+import { setImmediate as nextTurn } from 'node:timers/promises';
+
+const TURN_MS_MAX = 5;
+
+/** When the work of this turn began, on the clock of performance.now(); null: there was none yet. */
+let beganMs: number | null = null;
+
+/**
+ * Runs `work` as soon as the turn has time for it. Nothing may be awaited between the check and the work, since all
+ * other callers check at the same moment.
+ */
+export async function inOwnTurn<R>(work: () => R): Promise<R> {
+  while (beganMs !== null && performance.now() - beganMs > TURN_MS_MAX) await nextTurn();
+  if (beganMs === null) {
+    beganMs = performance.now();
+    setImmediate(() => {
+      beganMs = null;
+    });
+  }
+  return work();
+}
