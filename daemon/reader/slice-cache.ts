@@ -19,6 +19,11 @@ const RESERVE_BYTES_MAX = 1024 * MIB;
 
 export type CachedContent = Pick<ContentRef, 'groupId' | 'hash'>;
 
+interface Write {
+  readonly size: number;
+  readonly done: Promise<void>;
+}
+
 export class SliceCache {
   readonly #directory: string;
   readonly #log: Logger;
@@ -29,9 +34,9 @@ export class SliceCache {
   /** The last write or deletion of each name that is still running. Operations on one name keep their order. */
   readonly #busy = new Map<string, Promise<void>>();
   /** Writes are admitted one at a time, so that two never count on the same free space. */
-  #admission: Promise<void> = Promise.resolve();
-  /** The sizes of the admitted writes that are still running, by name. */
-  readonly #writing = new Map<string, number>();
+  #admission: Promise<unknown> = Promise.resolve();
+  /** The admitted writes that are still running. */
+  readonly #writing = new Set<Write>();
 
   constructor({ directory, sizeBytesMax, log }: { directory: string; sizeBytesMax: number; log: Logger }) {
     this.#directory = directory;
@@ -72,10 +77,9 @@ export class SliceCache {
     try {
       await this.#inOrder(name, async () => {
         await evicted;
-        const admitted = this.#admission.then(() => this.#admit(name, bytes.length));
+        const admitted = this.#admission.then(() => this.#admit(name, bytes));
         this.#admission = admitted.catch(() => {});
-        await admitted;
-        await writeFile(join(this.#directory, name), bytes, { mode: 0o600 }).finally(() => this.#writing.delete(name));
+        await (await admitted).done;
       });
     } catch (error) {
       await this.#delete([name]);
@@ -132,18 +136,28 @@ export class SliceCache {
     return names;
   }
 
-  /** Evicts until the disk has room for this write above its reserve. @throws NodeJS.ErrnoException ENOSPC if nothing is left to evict. */
-  async #admit(name: string, size: number): Promise<void> {
+  /**
+   * Evicts until the disk has room for this write above its reserve, and begins it.
+   * @throws NodeJS.ErrnoException ENOSPC if nothing is left to evict.
+   */
+  async #admit(name: string, bytes: Buffer): Promise<Write> {
     for (;;) {
       const writing = [...this.#writing];
-      const lackingBytes = writing.reduce((sum, [, other]) => sum + other, size) - (await this.#spareBytes());
-      if (lackingBytes <= 0) return void this.#writing.set(name, size);
-      // A busy name may be waiting for its own admission.
+      const lackingBytes = writing.reduce((sum, { size }) => sum + size, bytes.length) - (await this.#spareBytes());
+      if (lackingBytes <= 0) return this.#write(name, bytes);
+      // A busy name may be waiting for a later admission, so this one must never wait for a busy name.
       const idle = this.#oldest(lackingBytes, (other) => !this.#busy.has(other));
       if (idle.length > 0) await this.#delete(idle);
-      else if (writing.length > 0) await this.#busy.get(writing[0]![0]);
+      else if (writing.length > 0) await writing[0]!.done.catch(() => {});
       else throw Object.assign(new Error('no room above the reserve'), { code: 'ENOSPC' });
     }
+  }
+
+  #write(name: string, bytes: Buffer): Write {
+    const written = writeFile(join(this.#directory, name), bytes, { mode: 0o600 });
+    const write: Write = { size: bytes.length, done: written.finally(() => this.#writing.delete(write)) };
+    this.#writing.add(write);
+    return write;
   }
 
   async #spareBytes(): Promise<number> {

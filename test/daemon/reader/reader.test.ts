@@ -460,4 +460,22 @@ testOrSkip(
   }),
 );
 
+testOrSkip(
+  test,
+  'a disk with room for one slice takes two sessions’ writes of the same slices',
+  mountRefusal(),
+  inScene(async (scene) => {
+    const disk = join(scene.world.dir, 'disk');
+    await withMount(disk, 'size=5632k', async () => {
+      scene.startReader(256 * MIB, join(disk, 'cache'));
+      const content = { groupId: GROUP, hash: 'a'.repeat(64) };
+      let settledCount = 0;
+      const count = () => settledCount++;
+      for (const index of [0, 1, 0, 1])
+        scene.reader.cache.put(content, index, BYTES.subarray(0, MIB)).then(count, count);
+      await until('no write waits for another for ever', () => settledCount === 4, { timeoutMs: 20_000 });
+    });
+  }),
+);
+
 test.run();
