@@ -22,7 +22,7 @@ export interface BundleIndex {
 
 export class Bundles {
   readonly #reader: Reader;
-  /** By manifest hash, least recently used first. */
+  /** By group and manifest hash, since anybody can publish a known manifest in another group. Least recently used first. */
   readonly #indexes = new Map<string, BundleIndex>();
 
   constructor(reader: Reader) {
@@ -33,15 +33,16 @@ export class Bundles {
   async indexOf(access: ReadAccess, ref: ContentRef, wait: Wait): Promise<BundleIndex> {
     // Also for an index that is at hand: this is the check that the session may read it.
     const { treeSize = 0, size } = await this.#reader.manifest(access, ref, wait);
-    let index = this.#indexes.get(ref.hash);
+    const key = `${ref.hash} ${ref.groupId}`;
+    let index = this.#indexes.get(key);
     if (!index) {
       const parts: Buffer[] = [];
       const keep = async (bytes: Uint8Array) => void parts.push(Buffer.from(bytes));
       await this.#reader.read(access, ref, { first: 0, length: treeSize }, keep, wait);
       index = indexOf(Buffer.concat(parts), size);
     }
-    this.#indexes.delete(ref.hash);
-    this.#indexes.set(ref.hash, index);
+    this.#indexes.delete(key);
+    this.#indexes.set(key, index);
     if (this.#indexes.size > INDEXES_MAX) this.#indexes.delete(this.#indexes.keys().next().value!);
     return index;
   }
