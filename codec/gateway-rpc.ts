@@ -221,7 +221,7 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
             pinned: v.boolean(),
             purged: v.boolean(),
             copies: countSchema,
-            /** Current files that the spool holds with this content. */
+            /** Current files that the gateway holds with this content. */
             paths: v.array(groupPathSchema),
           }),
         ),

@@ -365,6 +365,27 @@ test("a spool has none of its user's rights, and gives a content up only on proo
   );
 });
 
+test('a content stays in the spool until a computer has it under each of its names, whoever uploaded them', () => {
+  const { world } = team();
+  const uploaders = { one: 'bob', two: 'bob', three: 'bob', four: 'cat' };
+  for (const [name, user] of Object.entries(uploaders)) ok(upload(world, user, name, 'same'));
+  const [of, hash] = [{ ...G, user_id: 'cat' }, hashOf('same')];
+  const evict = () =>
+    world.run('gateway', 'release_spooled', {
+      ...{ ...of, release: [], hold: [], evict: [{ hash, others: 1, by: [0] }] },
+      proof: { asked_at: world.index, confirmers: [fingerprintOf('computer')] },
+    }).reply.result.kept;
+  ok(world.login('ann', 'computer'));
+  const fetch = (file_name: string) =>
+    ok(world.run('computer', 'record_share', { ...G, file_name, manifest_hash: hash }));
+  for (const name of ['four', 'one', 'two']) fetch(name);
+  assert.equal(evict(), [0]);
+  assert.is(checkSpooled(world.state, HOLDER.fingerprint, { ...of, hashes: [hash] }).contents[0]!.paths[0], 'three');
+  fetch('three');
+  assert.equal(evict(), []);
+  checkTree(world.state);
+});
+
 test("a retired spool's copies return with its user's next upload, and it can claim no others", () => {
   const { world, ann } = team();
   ok(upload(world, 'bob', 'up', 'up'));

@@ -12,6 +12,7 @@ import { locateHolders } from '../proof-queries.ts';
 import { checkPurged } from '../purge.ts';
 import { type Daemon, type Group, Session, type User } from '../records.ts';
 import type { State } from '../state.ts';
+import type { File } from '../tables/entry.ts';
 import type { Rules, Transaction } from '../transaction.ts';
 import { filesWith } from '../tree.ts';
 import { checkContents } from '../tree-queries.ts';
@@ -37,6 +38,7 @@ export const spoolRules = {
     const kept = evict.flatMap(({ hash, others, by = [] }, index) => {
       const confirmers = by.map((at) => proof.confirmers[at]);
       if (isInherited(daemon) && !holds(tx.state, group, daemon, toHex(hash))) return index;
+      if (currentAtKey(tx.state, group, daemon, toHex(hash)).some(isOnlySpooled)) return index;
       if (!isProven(tx.state, group, daemon, toHex(hash), others, { ...proof, confirmers })) return index;
       releaseAtKey(tx, group, daemon, toHex(hash));
       return [];
@@ -153,12 +155,28 @@ function holds(state: State, group: Group, daemon: Daemon, hash: string): boolea
   return [...filesWith(state, group, hash)].some(({ sharers }) => sharers.has(daemon));
 }
 
+/** The current files with this content that any spool at the daemon's key holds. */
+function currentAtKey(state: State, group: Group, { fingerprint }: Daemon, hash: string): File[] {
+  const isAtKey = (daemon: Daemon) => daemon.fingerprint === fingerprint && isSpool(daemon);
+  return [...filesWith(state, group, hash)].filter(
+    ({ retired, sharers }) => !retired && sharers.values().some(({ daemon }) => isAtKey(daemon)),
+  );
+}
+
+/** A computer without a folder serves a content only under the names that it fetched, so a copy under another name is not enough. */
+function isOnlySpooled({ sharers }: File): boolean {
+  return sharers.values().every(({ daemon, complete }) => !complete || isSpool(daemon));
+}
+
+function isSpool({ session }: Daemon): boolean {
+  return session?.gateway?.kind === 'spool';
+}
+
 /** The gateway may not have noticed a handover, so a content leaves the spools of all users at its key. */
 function releaseAtKey(tx: Transaction, group: Group, { fingerprint }: Daemon, hash: string): void {
   const sharers = [...filesWith(tx.state, group, hash)].flatMap((file) => file.sharers.values());
   for (const daemon of new Set(sharers.map((sharer) => sharer.daemon))) {
-    if (daemon.fingerprint === fingerprint && daemon.session?.gateway?.kind === 'spool')
-      release(tx, group, daemon, hash);
+    if (daemon.fingerprint === fingerprint && isSpool(daemon)) release(tx, group, daemon, hash);
   }
 }
 
@@ -171,7 +189,7 @@ export function requireSpool(state: State, fingerprint: string, { user_id, group
   return { daemon, group };
 }
 
-/** The result of `check_spooled`, without the ticket. It names no file but those that the spool holds. */
+/** The result of `check_spooled`, without the ticket. It names no file but those that the gateway holds. */
 export function checkSpooled(state: State, fingerprint: string, params: OfSpool & { hashes: readonly Uint8Array[] }) {
   const { daemon, group } = requireSpool(state, fingerprint, params);
   const actor = delegateOf(daemon.user, fingerprint);
@@ -184,7 +202,9 @@ export function checkSpooled(state: State, fingerprint: string, params: OfSpool 
   const isTold = params.hashes.map((hash) => !isInherited(daemon) || holds(state, group, daemon, toHex(hash)));
   const contents = params.hashes.map((hash, at) => {
     if (!isTold[at]) return { retired_at: 0, pinned: false, purged: verdicts[at]!.purged, copies: 0, paths: [] };
-    const held = [...filesWith(state, group, toHex(hash))].filter((file) => !file.retired && file.sharers.has(daemon));
+    const held = currentAtKey(state, group, daemon, toHex(hash));
+    // Those that keep the content in the spool come first, so that the gateway proposes no eviction that would be refused.
+    held.sort((a, b) => Number(isOnlySpooled(b)) - Number(isOnlySpooled(a)));
     const paths = held.slice(0, SPOOLED_PATHS_MAX).map(({ path }) => path);
     return {
       retired_at: retired_at[at] as number | null,
