@@ -1,5 +1,5 @@
 // What SECURITY.md promises of the gateway, by the numbers that it has there.
-import { readdirSync, readFileSync, rmSync } from 'node:fs';
+import { readdirSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { connect } from 'node:net';
 import { join } from 'node:path';
@@ -8,6 +8,8 @@ import { STRANGERS_PER_ADDRESS_MAX } from '../../daemon/gateway/http/limits.ts';
 import { sha1Of } from '../harness/files.ts';
 import { Folder, runSideBySide, type Scene, settle } from '../harness/folders.ts';
 import { basic, Gateway, LARGE, linkTo, MIB, replyTo, uploadPath, type Visitor } from '../harness/gateway.ts';
+import { Leecher } from '../harness/hostile-leecher.ts';
+import { Member } from '../harness/hostile-member.ts';
 import { tamper, whyNoTampering } from '../harness/syscalls.ts';
 import { until } from '../harness/until.ts';
 
@@ -64,6 +66,8 @@ runSideBySide('the promises of the gateway', [
         socket.write(head);
         return socket.once('close', () => clearInterval(timer));
       });
+      slow.push(socketOf(visitor));
+      slow.at(-1)!.write('GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n');
       assert.is(await visitor.status('/', { headers: { x: 'x'.repeat(17_000) } }), 431);
       const endless = visitor.begin('/api/login', { method: 'POST' });
       endless.write('x'.repeat(20_000));
@@ -134,6 +138,69 @@ runSideBySide('the promises of the gateway', [
     },
   },
   {
+    name: "4: a link's expiry ends its running downloads within 5 s",
+    async run(scene) {
+      const [gateway, { ann: a }] = await Promise.all([new Gateway(scene.world).start(), scene.lab(['ann'])]);
+      await a.upload(a.file('large.bin', LARGE).path);
+      const visitor = gateway.visitor();
+      let days = 1 / 86_400;
+      const { link, stalled } = await until('downloads begin before their link expires', async () => {
+        days *= 2;
+        const link = await linkTo(a, '/', '--days', days.toFixed(6));
+        const begun = [link.bytes, `${link.bytes}/large.bin`].map((path) => visitor.stall(path));
+        return await Promise.all(begun).then(
+          (stalled) => ({ link, stalled }),
+          () => null,
+        );
+      });
+      await until('it has expired', async () => (await visitor.status(link.page)) === 404, { everyMs: 200 });
+      await until('both have ended', async () => (await gateway.metric('downloads')) === 0, { timeoutMs: 5_000 });
+      assert.equal(await Promise.all(stalled.map(isCutShort)), [true, true]);
+    },
+  },
+  {
+    name: '1 and 4: the spool serves members only, whatever ticket a removed one still has',
+    async run(scene) {
+      const { world, group: group_id } = scene;
+      const [gateway, { ann: a }] = await Promise.all([new Gateway(world).start(), scene.lab(['ann'])]);
+      assert.is((await (await gateway.browserOf(scene.ann)).upload(group_id, 'plan.txt', 'plan')).status, 200);
+      const { name: user, address } = world.daemon(`eve-${group_id}`);
+      const eve = await Member.join({ tracker: world.trackerAddress(1), address, user, isNew: true });
+      await eve.joinGroup(group_id);
+      await a.ok('accept_request', user);
+      const { ticket, file, peers } = await eve.locate(group_id, 'plan.txt');
+      const hello = { group_id, file_name: 'plan.txt', manifest_hash: file.manifest_hash, ticket };
+      const dial = async () => {
+        const leecher = new Leecher({ to: peers[0]!.address, identity: eve.identity, hello, isIdle: true });
+        await until('she is answered', () => leecher.isIn || leecher.isClosed);
+        return leecher.isIn && leecher;
+      };
+      const waiting = await until('she is admitted', dial);
+      await a.ok('remove_member', user);
+      await until('her connection has ended', () => waiting.isClosed, { timeoutMs: 5_000 });
+      assert.not.ok(await dial());
+      eve.close();
+    },
+  },
+  {
+    name: "5: an upload whose file is missing takes nothing from another user's upload of the same bytes",
+    async run(scene) {
+      const starting = new Gateway(scene.world).start();
+      const [gateway, { ann: a }] = await Promise.all([starting, scene.lab(['ann', 'bob'])]);
+      const [ofAnn, ofBob] = [await gateway.browserOf(scene.ann), await gateway.browserOf(scene.bob)];
+      await ofBob.upload(a.group, 'lost.txt', 'same');
+      const spool = join(gateway.dataDir, 'spool');
+      const lost = readdirSync(spool).find((name) => name !== 'incoming')!;
+      await ofAnn.upload(a.group, 'deleted.txt', 'same');
+      await a.ok('remove_file', 'deleted.txt');
+      // As after a crash between the row and the rename, or a rescue.
+      rmSync(join(spool, lost));
+      await until('the gateway has noticed', async () => (await gateway.metric('spool_files')) === 1);
+      await a.ok('restore_file', 'deleted.txt');
+      assert.is((await ofAnn.send(downloadPath(a.group, 'deleted.txt'))).text, 'same');
+    },
+  },
+  {
     name: '5: an acknowledged upload survives kill -9 with no other computer online, and leaves only on proof',
     async run(scene) {
       const [gateway, carol] = await Promise.all([new Gateway(scene.world).start(), scene.member('carol')]);
@@ -147,6 +214,9 @@ runSideBySide('the promises of the gateway', [
       assert.is((await browser.upload(c.group, 'new/member.bin', readFileSync(source.path))).status, 200);
       assert.is((await gateway.visitor().put(`${link.bytes}/visitor.txt`, 'from outside')).status, 201);
       await gateway.program.kill();
+      // As under the systemd unit, where the data directory is a symbolic link.
+      renameSync(gateway.dataDir, `${gateway.dataDir}.private`);
+      symlinkSync(`${gateway.dataDir}.private`, gateway.dataDir);
       await gateway.start();
       assert.is((await browser.send(downloadPath(c.group, 'in/visitor.txt'))).text, 'from outside');
       assert.is(gateway.filesIn('spool').length, 2);

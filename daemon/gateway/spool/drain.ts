@@ -113,7 +113,9 @@ export class Drain {
       const proven = proof.isFresh() ? contents.filter(({ by, isHere }) => isHere && Array.isArray(by)) : [];
       const reasonOf = (content: (typeof contents)[number], isProven: boolean) =>
         content.isHere ? reasonToLeave({ ...content, isProven }, client.clock.surelyMs()) : 'missing';
-      const gone = contents.filter((content) => reasonOf(content, false) !== null);
+      // The trackers release a content from all spools of this gateway, and another user's upload may still have it.
+      const isWithOthers = (hash: string) => spool.withContent(of.group_id, hash).some((one) => spool.isPresent(one));
+      const gone = contents.filter((one) => (one.isHere ? reasonOf(one, false) !== null : !isWithOthers(one.hash)));
       const unlisted = contents.filter(
         (one) => one.isHere && one.retired_at === null && one.copies + one.paths.length === 0,
       );
@@ -123,13 +125,15 @@ export class Drain {
       for (const content of contents.filter((one) => one.isHere && isUnknown(one))) {
         for (const upload of content.uploads) this.#noteStranded(upload, 'NO_SUCH_FILE');
       }
-      if (proven.length + gone.length + unlisted.length === 0) return;
-      const { kept } = await client.command('release_spooled', {
-        ...{ ...of, proof: proof.commit },
+      const changes = {
         evict: proven.map(({ hash, by }) => ({ hash: bytesOf(hash), others: 1, by: by as number[] })),
         release: gone.map(({ hash }) => bytesOf(hash)),
         hold: unlisted.map(({ hash }) => bytesOf(hash)),
-      });
+      };
+      const hasChanges = Object.values(changes).some(({ length }) => length > 0);
+      const kept = hasChanges
+        ? (await client.command('release_spooled', { ...of, proof: proof.commit, ...changes })).kept
+        : [];
       for (const content of contents) {
         const at = proven.indexOf(content);
         const reason = reasonOf(content, at >= 0 && !kept.includes(at) && proof.isFresh());

@@ -4,7 +4,7 @@
 //
 // A start empties incoming/. A file outside it is deleted only by `destroy`, for a stated reason, and never because it has no row.
 import { randomBytes } from 'node:crypto';
-import { rmSync, statfsSync, statSync } from 'node:fs';
+import { realpathSync, rmSync, statfsSync, statSync } from 'node:fs';
 import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
@@ -73,12 +73,13 @@ export class Spool {
   constructor(parts: { db: Sqlite; directory: string; sizeBytesMax: number; log: Logger }) {
     const { db, directory } = parts;
     this.#db = db;
-    this.#directory = directory;
     this.#log = parts.log;
     this.sizeBytesMax = parts.sizeBytesMax;
     rmSync(join(directory, 'incoming'), { recursive: true, force: true });
     makePrivateDirectory(join(directory, 'incoming'));
     syncDirectorySync(join(directory, '..'));
+    // Files are served through no symbolic link, and systemd makes the state directory of a dynamic user one.
+    this.#directory = realpathSync.native(directory);
     const totals = db.prepare('SELECT count(*), total(max(size_bytes, ?)) FROM uploads').raw().get(FILE_BYTES_MIN);
     [this.fileCount, this.#storedBytes] = totals as [number, number];
     this.contents = this.#makeContents();
