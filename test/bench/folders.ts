@@ -1,7 +1,9 @@
-// npm run bench:folders -- [--files 20000] [--mib 64] [--rounds 5] [--idle 60] [--settle 100] [--alone]: a synced folder with mini-torrent and then with
-// Syncthing (`syncthing` in the PATH; --alone leaves it out). The tree is copies of this project's node_modules without files over 4 MiB.
+// npm run bench:folders -- [--files 5000] [--rounds 3] [--mib 0] [--idle 60] [--settle 100] [--alone]: a synced folder with mini-torrent and
+// with Syncthing (`syncthing` in the PATH; --alone leaves it out). The tree is copies of this project's node_modules without files over 4 MiB.
 // Each cell has the seconds until the other side has the change, and the CPU seconds of all processes, the tracker included, until they
-// are idle again. Rows that repeat show medians. --rewind measures a rewind of all files instead, beside their first sync.
+// are idle again. Every round starts new processes, and every figure is the median of the rounds. --mib adds edits of a file of that size.
+// --directory instead renames and deletes one directory that has all files, beside release 0.3.0 (--alone leaves that out).
+// --rewind instead measures one rewind of all files, beside their first sync.
 import {
   appendFileSync,
   existsSync,
@@ -22,19 +24,20 @@ import type { Relay } from '../harness/relay.ts';
 import { until } from '../harness/until.ts';
 import type { Daemon } from '../harness/world.ts';
 import { type Edit, editSmallFile, editsOfLargeFile, writeBeside } from './edits.ts';
-import { besideSyncthing, median, ourPair, syncthingPair } from './side-by-side.ts';
+import { median, ourPair, syncthingPair } from './side-by-side.ts';
 import { cpuSeconds, peakMiB } from './transfer-scenarios.ts';
 
 const MIB = 1024 * 1024;
 const { values } = parseArgs({
   options: {
-    files: { type: 'string', default: '20000' },
-    mib: { type: 'string', default: '64' },
-    rounds: { type: 'string', default: '5' },
+    files: { type: 'string', default: '5000' },
+    mib: { type: 'string', default: '0' },
+    rounds: { type: 'string', default: '3' },
     idle: { type: 'string', default: '60' },
     // Links between peers stay open for 90 s after a transfer.
     settle: { type: 'string', default: '100' },
     rewind: { type: 'boolean', default: false },
+    directory: { type: 'boolean', default: false },
     alone: { type: 'boolean', default: false },
   },
 });
@@ -43,7 +46,8 @@ const LARGE_SIZE = Number(values.mib) * MIB;
 const ROUNDS = Number(values.rounds);
 const IDLE_S = Number(values.idle);
 /** The directory that is renamed and deleted. */
-const PART_FILES = Math.min(2_800, FILES >> 1);
+const PART_FILES = values.directory ? FILES : Math.min(2_800, FILES >> 1);
+const COMPARED_RELEASE = '0.3.0';
 const WAIT = { timeoutMs: 3_600_000, everyMs: 10 };
 /** Less CPU than this in `QUIET_MS` counts as idle. */
 const QUIET_CPU_S = 0.15;
@@ -61,8 +65,8 @@ interface Side {
   close(): Promise<void>;
 }
 
-async function ourSide(): Promise<Side & { alice: Daemon }> {
-  const { world, alice, bob, tracker, relay, close } = await ourPair();
+async function ourSide(release?: string): Promise<Side & { alice: Daemon }> {
+  const { world, alice, bob, tracker, relay, close } = await ourPair(release);
   const carol = await (await world.daemon('carol').start()).enter();
   await alice.ok('create_group', 'team', '--team');
   for (const one of [bob, carol]) {
@@ -116,12 +120,16 @@ function makeTree(directory: string): string[] {
   });
 }
 
-interface Figures {
-  readonly seconds: number;
-  readonly cpu: number;
-  readonly mib: number;
-  readonly entries: number | null;
-}
+const FORMATS = {
+  seconds: (value: number) => `${value.toFixed(value < 10 ? 2 : 1)} s`,
+  cpu: (value: number) => `${value.toFixed(value < 10 ? 2 : 1)} CPU s`,
+  sentMiB: (value: number) => `${value.toFixed(2)} MiB sent`,
+  entries: (value: number) => `${value} log entries`,
+  residentMiB: (value: number) => `${value} MiB`,
+};
+type Figures = { readonly [Key in keyof typeof FORMATS]?: number };
+/** By the title of their row. */
+type Round = Record<string, Figures>;
 
 function cpuOf({ daemons, trackers }: Side): number {
   return [...daemons, ...trackers].reduce((sum, pid) => sum + cpuSeconds(pid), 0);
@@ -139,8 +147,8 @@ async function timed(side: Side, change: () => unknown, isThere: () => boolean):
   await until('the other side has it', isThere, WAIT);
   const seconds = (performance.now() - beganMs) / 1000;
   await untilIdle(side);
-  const figures = { seconds, cpu: cpuOf(side) - cpu, mib: (side.relay.bytes - bytes) / MIB };
-  return { ...figures, entries: entries === null ? null : (await side.logEntries())! - entries };
+  const figures = { seconds, cpu: cpuOf(side) - cpu, sentMiB: (side.relay.bytes - bytes) / MIB };
+  return entries === null ? figures : { ...figures, entries: (await side.logEntries())! - entries };
 }
 
 /** Whether all paths exist, at little cost for each poll. */
@@ -155,34 +163,18 @@ function hasAll(folder: () => string, paths: readonly string[]): () => boolean {
 /** Both products rename a new version over the old one when it is complete. */
 async function edit(side: Side, file: string, change: Edit['change']): Promise<Figures> {
   const [from, to] = side.folders.map((folder) => join(folder, file)) as [string, string];
-  const rounds: Figures[] = [];
-  for (let round = 0; round < ROUNDS; round++) {
-    const before = statSync(to).ino;
-    const written = writeBeside(join(side.folders[0]!, '../edited'), change(readFileSync(from), round));
-    const isThere = () => (statSync(to, { throwIfNoEntry: false })?.ino ?? before) !== before;
-    rounds.push(await timed(side, () => renameSync(written, from), isThere));
-    if (sha1Of(to) !== sha1Of(from)) throw new Error(`${file}: another content in ${to}`);
-  }
-  const middle = (key: 'seconds' | 'cpu' | 'mib') => median(rounds.map((figures) => figures[key]));
-  return { seconds: middle('seconds'), cpu: middle('cpu'), mib: middle('mib'), entries: null };
+  const before = statSync(to).ino;
+  const written = writeBeside(join(side.folders[0]!, '../edited'), change(readFileSync(from), 0));
+  const isThere = () => (statSync(to, { throwIfNoEntry: false })?.ino ?? before) !== before;
+  const figures = await timed(side, () => renameSync(written, from), isThere);
+  if (sha1Of(to) !== sha1Of(from)) throw new Error(`${file}: another content in ${to}`);
+  return figures;
 }
 
-function cell({ seconds, cpu, mib, entries }: Figures): string {
-  const log = entries === null ? '' : `, ${entries} log entries`;
-  return `${seconds.toFixed(seconds < 10 ? 2 : 1)} s, ${cpu.toFixed(cpu < 10 ? 2 : 1)} CPU s, ${mib.toFixed(2)} MiB${log}`;
+function cell(figures: Figures): string {
+  const keys = Object.keys(figures) as (keyof Figures)[];
+  return keys.map((key) => FORMATS[key](figures[key]!)).join(', ');
 }
-
-const LARGE_EDITS = editsOfLargeFile(LARGE_SIZE);
-const ROWS = [
-  `first sync of ${FILES} files, two members`,
-  `one small edit (with the ${DEBOUNCE_MS / 1000} s debounce)`,
-  `idle for ${IDLE_S} s, for each daemon`,
-  `rename a directory of ${PART_FILES} files`,
-  'delete it',
-  'a third member joins',
-  'peak memory of a daemon',
-  ...LARGE_EDITS.map(({ what }) => what),
-];
 
 async function firstSync(side: Side): Promise<{ paths: string[]; figures: Figures }> {
   const [from, to] = side.folders as [string, string];
@@ -231,49 +223,115 @@ async function measureRewind(): Promise<void> {
   }
 }
 
-async function measure(side: Side): Promise<string[]> {
+async function renameAndDelete(side: Side, paths: readonly string[]): Promise<Round> {
   const [from, to] = side.folders as [string, string];
-  const cells: string[] = [];
-  const record = (text: string) => console.error(`${ROWS[cells.push(text) - 1]}: ${text}`);
-  const { paths, figures } = await firstSync(side);
-  record(cell(figures));
-  const small = paths.findLast(
-    (path) => statSync(join(from, path)).size > 2_000 && statSync(join(from, path)).size < 20_000,
-  )!;
-  record(cell(await edit(side, small, editSmallFile)));
-
-  await sleep(Number(values.settle) * 1000);
-  const idleSince = side.daemons.map(cpuSeconds);
-  await sleep(IDLE_S * 1000);
-  record(`${Math.max(...side.daemons.map((pid, index) => cpuSeconds(pid) - idleSince[index]!)).toFixed(2)} CPU s`);
-
   const hasRenamed = hasAll(
     () => to,
     paths.slice(0, PART_FILES).map((path) => path.replace('part', 'renamed')),
   );
   const rename = () => renameSync(join(from, 'part'), join(from, 'renamed'));
-  record(cell(await timed(side, rename, () => hasRenamed() && !existsSync(join(to, 'part')))));
   const remove = () => rmSync(join(from, 'renamed'), { recursive: true });
-  record(cell(await timed(side, remove, () => !existsSync(join(to, 'renamed')))));
-  record(
-    cell(
-      await timed(
-        side,
-        side.join,
-        hasAll(() => side.folders[2]!, paths.slice(PART_FILES)),
-      ),
+  return {
+    [`rename a directory of ${PART_FILES} files`]: await timed(
+      side,
+      rename,
+      () => hasRenamed() && !existsSync(join(to, 'part')),
     ),
-  );
-  record(`${Math.max(...side.daemons.map(peakMiB))} MiB`);
+    'delete it': await timed(side, remove, () => !existsSync(join(to, 'renamed'))),
+  };
+}
 
-  if (LARGE_SIZE === 0) return cells;
+async function runRound(side: Side): Promise<Round> {
+  const from = side.folders[0]!;
+  const { paths, figures } = await firstSync(side);
+  const small = paths.findLast(
+    (path) => statSync(join(from, path)).size > 2_000 && statSync(join(from, path)).size < 20_000,
+  )!;
+  const hasJoined = hasAll(() => side.folders[2]!, paths.slice(PART_FILES));
+  const round: Round = {
+    [`first sync of ${FILES} files, two members`]: figures,
+    [`one small edit (with the ${DEBOUNCE_MS / 1000} s debounce)`]: await edit(side, small, editSmallFile),
+    ...(await renameAndDelete(side, paths)),
+    [`a third member joins, ${FILES - PART_FILES} files`]: await timed(side, side.join, hasJoined),
+    'peak memory of a daemon': { residentMiB: Math.max(...side.daemons.map(peakMiB)) },
+  };
+  if (LARGE_SIZE === 0) return round;
   makeFile(join(from, 'large'), LARGE_SIZE, 'folders');
   await until('the large file is there', () => side.folders.every((folder) => existsSync(join(folder, 'large'))), WAIT);
   await untilIdle(side);
-  for (const { change } of LARGE_EDITS) record(cell(await edit(side, 'large', change)));
-  return cells;
+  for (const { what, change } of editsOfLargeFile(LARGE_SIZE)) round[what] = await edit(side, 'large', change);
+  return round;
 }
 
-const rows = LARGE_SIZE === 0 ? ROWS.slice(0, -LARGE_EDITS.length) : ROWS;
+/** The processes of every round keep running, so that one idle period at the end serves all rounds. */
+async function measureBesideSyncthing(): Promise<void> {
+  const products = { 'mini-torrent': ourSide, ...(!values.alone && { Syncthing: syncthingSide }) };
+  const columns: Record<string, Round[]> = {};
+  const sides: Side[] = [];
+  let settled: Promise<void> | undefined;
+  try {
+    for (const [name, start] of Object.entries(products)) {
+      columns[name] = [];
+      for (let count = 0; count < ROUNDS; count++) {
+        sides.push(await start());
+        columns[name].push(logged(name, await runRound(sides.at(-1)!)));
+      }
+      settled ??= sleep(Number(values.settle) * 1000);
+    }
+    await settled;
+    const before = sides.map(({ daemons }) => daemons.map(cpuSeconds));
+    await sleep(IDLE_S * 1000);
+    for (const [index, round] of Object.values(columns).flat().entries()) {
+      const used = sides[index]!.daemons.map((pid, at) => cpuSeconds(pid) - before[index]![at]!);
+      round[`idle for ${IDLE_S} s, the busiest daemon`] = { cpu: Math.max(...used) };
+    }
+    printTable(columns);
+  } finally {
+    for (const side of sides) await side.close();
+  }
+}
+
+async function measureDirectory(): Promise<void> {
+  const releases = values.alone ? [undefined] : [undefined, COMPARED_RELEASE];
+  const columns: Record<string, Round[]> = {};
+  for (let count = 0; count < ROUNDS; count++) {
+    for (const release of releases) {
+      const name = release ?? 'mini-torrent';
+      const side = await ourSide(release);
+      try {
+        const { paths } = await firstSync(side);
+        columns[name] = [...(columns[name] ?? []), logged(name, await renameAndDelete(side, paths))];
+      } finally {
+        await side.close();
+      }
+    }
+  }
+  printTable(columns);
+}
+
+function logged(name: string, round: Round): Round {
+  for (const [row, figures] of Object.entries(round)) console.error(`${name}, ${row}: ${cell(figures)}`);
+  return round;
+}
+
+/** @param columns the rounds of one or two products, by name. */
+function printTable(columns: Record<string, Round[]>): void {
+  const [names, products] = [Object.keys(columns), Object.values(columns)];
+  console.log(`| median of ${ROUNDS} | ${names.join(' | ')} | CPU ratio |\n|---|${'---|'.repeat(names.length + 1)}`);
+  for (const row of Object.keys(products[0]![0]!)) {
+    const medians = products.map((rounds) => medianOf(rounds.map((round) => round[row]!)));
+    const [ours, theirs] = medians.map(({ cpu }) => cpu);
+    const ratio = ours !== undefined && theirs ? (ours / theirs).toFixed(2) : '';
+    console.log(`| ${row} | ${medians.map(cell).join(' | ')} | ${ratio} |`);
+  }
+}
+
+function medianOf(rounds: readonly Figures[]): Figures {
+  const keys = Object.keys(rounds[0]!) as (keyof Figures)[];
+  return Object.fromEntries(keys.map((key) => [key, median(rounds.map((figures) => figures[key]!))]));
+}
+
 if (values.rewind) await measureRewind();
-else await besideSyncthing(rows, { ours: ourSide, syncthing: values.alone ? undefined : syncthingSide }, measure);
+else if (values.directory) await measureDirectory();
+else await measureBesideSyncthing();
+process.exit(0);

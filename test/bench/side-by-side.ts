@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { freePorts } from '../harness/free-ports.ts';
 import type { Program } from '../harness/program.ts';
 import { Relay } from '../harness/relay.ts';
+import { unpackRelease } from '../harness/release.ts';
 import { type Daemon, World } from '../harness/world.ts';
 import { Syncthing } from './syncthing.ts';
 
@@ -18,9 +19,12 @@ interface Pair extends Closable {
   readonly relay: Relay;
 }
 
-/** Two members of the group `lab`, and their tracker. */
-export async function ourPair(): Promise<Pair & { world: World; alice: Daemon; bob: Daemon; tracker: Program }> {
+/** Two members of the group `lab`, and their tracker. @param release whose programs run instead of today's. */
+export async function ourPair(
+  release?: string,
+): Promise<Pair & { world: World; alice: Daemon; bob: Daemon; tracker: Program }> {
   const world = new World({ trackerCount: 1, startsMt: true });
+  if (release) world.bins = unpackRelease(release, world.dir);
   const tracker = await world.startTracker(1);
   const [alice, bob] = [world.daemon('alice'), world.daemon('bob')];
   const [port] = await freePorts(1);
