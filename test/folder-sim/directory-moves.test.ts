@@ -4,6 +4,7 @@ import * as assert from 'uvu/assert';
 import { parentOf } from '../../codec/group-path.ts';
 import { Prng } from '../sim/prng.ts';
 import { type Desk, type Script, scripted } from './script.ts';
+import { SimDisk } from './sim-disk.ts';
 import { IGNORED_NAME } from './users.ts';
 
 const test = suite('directory moves');
@@ -175,6 +176,30 @@ play('a file leaves the selected directory that its user has renamed', 'put p/a;
   await meet(script, 'online', 'mv q/b z/b', '');
   assert.is(listing(script.bob), 'q/a');
 });
+
+const NESTED = Array.from({ length: 20 }, (_, index) => `p/v/f${index}`);
+
+play(
+  'events below a deleted directory cost no stat each',
+  NESTED.map((path) => `put ${path}`).join('; '),
+  async ({ sim, ann, bob }) => {
+    const { stat } = SimDisk.prototype;
+    const missed: string[] = [];
+    SimDisk.prototype.stat = function (path) {
+      const found = stat.call(this, path);
+      if (!found && NESTED.includes(path)) missed.push(path);
+      return found;
+    };
+    try {
+      ann.computer.fs.remove('p');
+      for (const path of ['p', ...NESTED]) ann.computer.engine!.onDiskEvent(path, false);
+      await sim.rest();
+    } finally {
+      SimDisk.prototype.stat = stat;
+    }
+    assert.equal([missed, listing(bob), bob.archived().length], [[], '', NESTED.length]);
+  },
+);
 
 const SELECTIONS = [
   [{ only: ['p'] }, 'mv p q', '', { only: ['q'] }, 'q/a q/v/b q/v/c'],

@@ -312,7 +312,7 @@ export class RealDisk implements Disk {
       if (errnoOf(error) !== 'EXDEV' || !fs.lstatSync(source).isFile()) throw error;
       moveAcross(source, target);
     }
-    if (!from.startsWith(`${PRIVATE_DIRECTORY}/`)) this.#leaveDirectories();
+    if (![from, to].some((path) => path.startsWith(`${PRIVATE_DIRECTORY}/`))) this.#leaveDirectories();
   }
 
   copy(from: string, to: string): void {
@@ -409,7 +409,7 @@ export class RealDisk implements Disk {
     return this.#handles;
   }
 
-  /** A rename may have moved a directory that a descent holds open. */
+  /** A rename may have moved a directory that a descent holds open. One into the archive has left the descent at its source's parent. */
   #leaveDirectories(): void {
     this.#handles?.first.close();
   }

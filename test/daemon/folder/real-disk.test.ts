@@ -111,4 +111,19 @@ testOrSkip(
   }),
 );
 
+test(
+  'a renamed directory is not reached under its old name',
+  onDisk(async (disk, at) => {
+    fs.mkdirSync(at('.mt-kept'));
+    for (const [from, to] of [
+      ['d', 'e'],
+      ['e', '.mt-kept/e'],
+    ]) {
+      assert.ok(disk.stat(`${from}/f`));
+      disk.rename(from, to);
+      assert.equal([disk.stat(`${from}/f`), disk.stat(`${to}/f`)?.size], [null, 4]);
+    }
+  }),
+);
+
 test.run();

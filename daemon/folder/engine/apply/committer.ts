@@ -59,9 +59,8 @@ export class Committer {
     if (this.isReportDue) return true;
     const [first] = contents.claims(1);
     if (first === undefined || !this.#mayClaim()) return false;
-    if (this.#holds(first)) return true;
-    const { held, released } = this.#claims();
-    return held.length + released.length > 0;
+    if (this.#holds(first) || this.#mayRelease()) return true;
+    return this.#claims().held.length > 0;
   }
 
   /** Sends a batch, and with it some claims. @throws MtError; then `settle` must run before the next commit. */
@@ -131,23 +130,27 @@ export class Committer {
     return result;
   }
 
-  /**
-   * The claims for one commit, whose releases all have one reason (core/copies.ts). Nothing is released while a row that may have the
-   * content is still to be scanned, judged or published.
-   */
+  /** The claims for one commit, whose releases all have one reason (core/copies.ts). */
   #claims(): { held: string[]; released: string[]; isWithheld: boolean } {
     const { contents, trees, db } = this.#space;
-    const { isWithdrawn, firstScan, isCorrectingClaims } = db.progress;
     const claims = this.#mayClaim() ? contents.claims(BATCH_ITEMS_MAX) : [];
-    const kindOf = (hash: string) => (this.#holds(hash) ? 'held' : trees.withholds(hash) ? 'withheld' : 'gone');
-    const { held = [], withheld = [], gone = [] } = Object.groupBy(claims, kindOf);
-    const released = gone.length > 0 ? gone : withheld;
-    const mayRelease = released.length > 0 && firstScan === null && !UNJUDGED.some((state) => trees.has(state));
-    return {
-      held,
-      released: mayRelease || isWithdrawn ? released : [],
-      isWithheld: mayRelease && (released === withheld || isCorrectingClaims === true),
-    };
+    const { held = [], lacking = [] } = Object.groupBy(claims, (hash) => (this.#holds(hash) ? 'held' : 'lacking'));
+    if (lacking.length === 0 || !this.#mayRelease()) return { held, released: [], isWithheld: false };
+    const { withheld = [], gone = [] } = Object.groupBy(lacking, (hash) =>
+      trees.withholds(hash) ? 'withheld' : 'gone',
+    );
+    const isWithheld = this.#isJudged() && (gone.length === 0 || db.progress.isCorrectingClaims === true);
+    return { held, released: gone.length > 0 ? gone : withheld, isWithheld };
+  }
+
+  #mayRelease(): boolean {
+    return this.#space.db.progress.isWithdrawn === true || this.#isJudged();
+  }
+
+  /** Nothing is released while a row that may have the content is still to be scanned, judged or published. */
+  #isJudged(): boolean {
+    const { trees, db } = this.#space;
+    return db.progress.firstScan === null && !UNJUDGED.some((state) => trees.has(state));
   }
 
   /** A folder that has failed knows nothing new about its files. */

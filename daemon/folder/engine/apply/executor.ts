@@ -261,7 +261,7 @@ export class Executor {
     else this.#parts.archive.take(row, evictedAs === undefined ? undefined : 'evicted', evictedAs);
     if (kind === 'directory' || kind === 'bundle') {
       disk.unwatch(diskPath, kind === 'bundle');
-      this.#parts.preconditions.reset();
+      this.#parts.preconditions.onDirectoryRemoved(row.path);
     }
     this.#onEntryChanged(row.path);
     trees.update(row.path, { base: null, local: null, marks: {}, problem: null, state: 'dirty' });

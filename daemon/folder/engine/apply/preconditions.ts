@@ -20,10 +20,16 @@ export class Preconditions {
     this.#space = space;
   }
 
-  /** After a pause, or a step that renamed or removed a directory. */
+  /** After a pause, or a step that renamed a directory. */
   reset(): void {
     this.#checked.clear();
     this.#listings.clear();
+  }
+
+  /** The engine has removed an empty directory or a bundle, so no other checked directory is affected. */
+  onDirectoryRemoved(path: string): void {
+    this.#checked.delete(path);
+    this.#listings.delete(path);
   }
 
   /** The engine has created, renamed or removed an entry of this directory. */

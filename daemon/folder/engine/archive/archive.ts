@@ -1,7 +1,7 @@
 // The archive in `.mt-kept/<group>/`: every file that a pull replaces or removes moves here. A file that turns out to differ from the version
 // it was taken for, because a program still had it open or wrote through mmap, returns to the folder as a conflict copy.
 
-import { randomBytes } from 'node:crypto';
+import { randomUUID } from 'node:crypto';
 import { parentOf } from '../../../../codec/group-path.ts';
 import { conflictName } from '../../core/conflict-name.ts';
 import { type Local, NO_LOCAL, type Row } from '../../core/entries.ts';
@@ -219,7 +219,7 @@ export class Archive {
         }
       }
       if (!local) this.#giveBack(file);
-      else archived.put({ ...file, local, isVerified: true });
+      else archived.setVerified(file, local);
       if (local && file.fate === 'evicted') this.#onEvictedVerified(local.content);
       return true;
     } catch (error) {
@@ -261,5 +261,6 @@ export function freeConflictName(space: Workspace, path: string, userId?: string
 }
 
 export function newName({ content }: Local): string {
-  return `${content}-${randomBytes(4).toString('hex')}`;
+  // Unlike `randomBytes`, this draws from a buffer.
+  return `${content}-${randomUUID().slice(0, 8)}`;
 }

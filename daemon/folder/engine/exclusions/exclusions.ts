@@ -273,8 +273,10 @@ export class Exclusions {
   #formerPaths(path: string, before = Number.POSITIVE_INFINITY): (Move & { readonly root: string })[] {
     const { all } = this.#moves;
     if (all.size === 0) return [];
-    return [...directoriesAbove(path), path].flatMap((level) =>
-      (all.get(level) ?? [])
+    const targets = [...directoriesAbove(path), path].filter((level) => all.has(level));
+    return targets.flatMap((level) =>
+      all
+        .get(level)!
         .filter(({ order }) => order < before)
         .map((move) => ({ ...move, from: move.from + path.slice(level.length), root: move.from })),
     );
@@ -283,5 +285,7 @@ export class Exclusions {
 
 /** Innermost first, with the root. */
 function directoriesAbove(path: string): string[] {
-  return path === '' ? [] : [parentOf(path), ...directoriesAbove(parentOf(path))];
+  const directories: string[] = [];
+  for (let level = path; level !== ''; directories.push(level)) level = parentOf(level);
+  return directories;
 }

@@ -30,6 +30,8 @@ export class Scanner {
   #requests = new Map<string, boolean>();
   /** The directories that the current scan has listed to find single names. */
   readonly #listings = new Map<string, Map<string, string>>();
+  /** The paths that the current scan has read in place of a requested path below them. */
+  readonly #scannedAncestors = new Set<string>();
   #checkpointAt = 0;
   #visitCount = 0;
 
@@ -77,6 +79,7 @@ export class Scanner {
       }
     } finally {
       this.#listings.clear();
+      this.#scannedAncestors.clear();
     }
   }
 
@@ -121,11 +124,13 @@ export class Scanner {
   async #scanPath(path: string, isDeep: boolean): Promise<void> {
     const { trees } = this.#space;
     const parent = parentOf(path);
-    const above = parent === '' ? 'directory' : trees.get(parent).local?.kind;
-    if (above !== 'directory') {
+    // Such an ancestor is scanned instead, once for all paths below it. If it has become a directory, all its entries are read.
+    const above = ancestorsOf(path, trees).find(({ local }) => local?.kind !== 'directory');
+    if (above) {
       this.debounce.forget(path);
-      if (above !== 'ignored') await this.#scanPath(parent, false);
-      return;
+      if (above.local?.kind === 'ignored' || this.#scannedAncestors.has(above.path)) return;
+      this.#scannedAncestors.add(above.path);
+      return await this.#scanPath(above.path, false);
     }
     let spelling: string | undefined;
     try {

@@ -28,6 +28,7 @@ export class ArchiveStore {
   readonly #contents: Contents;
   readonly #statements = new Map<string, Statement<unknown[]>>();
   readonly #put: Statement<unknown[]>;
+  readonly #setVerified: Statement<unknown[]>;
   readonly #setOrphan: Statement<unknown[]>;
   readonly #delete: Statement<unknown[]>;
 
@@ -36,6 +37,7 @@ export class ArchiveStore {
     this.#contents = contents;
     this.#put = db.sql.prepare(`INSERT INTO archive VALUES (?, ?, ?, ?, ?, ?, ?, NULL) ON CONFLICT (name) DO UPDATE
        SET local = excluded.local, archived_at = excluded.archived_at, verified = excluded.verified, fate = excluded.fate`);
+    this.#setVerified = db.sql.prepare('UPDATE archive SET local = ?, verified = 1 WHERE name = ?');
     this.#setOrphan = db.sql.prepare('UPDATE archive SET orphan = ? WHERE name = ? AND orphan IS NOT ?');
     this.#delete = db.sql.prepare('DELETE FROM archive WHERE name = ?');
   }
@@ -43,6 +45,12 @@ export class ArchiveStore {
   put({ name, path, local, archivedAtMs, isVerified, fate }: Archived): void {
     this.#db.begin();
     this.#put.run(name, path, local.content, JSON.stringify(packLocal(local)), archivedAtMs, Number(isVerified), fate);
+  }
+
+  /** @param local its stamp when it was hashed. */
+  setVerified({ name }: Archived, local: Local): void {
+    this.#db.begin();
+    this.#setVerified.run(JSON.stringify(packLocal(local)), name);
   }
 
   /** Records whether the trackers cannot restore it. */
@@ -68,11 +76,12 @@ export class ArchiveStore {
 
   /** The latest files that were at a path. */
   from(path: string): Archived[] {
-    return this.#select('path = ? ORDER BY rowid DESC LIMIT 8', path);
+    // Without the `+`, SQLite prepares the statement again for each path.
+    return this.#select('path = +? ORDER BY rowid DESC LIMIT 8', path);
   }
 
   unverified(limit: number): Archived[] {
-    return this.#select('verified = 0 LIMIT ?', limit);
+    return this.#select('verified = 0 LIMIT ? + 0', limit);
   }
 
   since(atMs: number, limit: number): Archived[] {

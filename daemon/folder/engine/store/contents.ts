@@ -37,7 +37,7 @@ export class Contents {
     this.#setClaimed = sql.prepare('UPDATE manifests SET claimed = ? WHERE hash = ?');
     this.#isClaimed = sql.prepare('SELECT claimed FROM manifests WHERE hash = ?').pluck();
     this.#claim = sql.prepare('INSERT OR IGNORE INTO claims VALUES (?)');
-    this.#claims = sql.prepare('SELECT hash FROM claims LIMIT ?').pluck();
+    this.#claims = sql.prepare('SELECT hash FROM claims LIMIT ? + 0').pluck();
     this.#unclaim = sql.prepare('DELETE FROM claims WHERE hash = ?');
   }
 

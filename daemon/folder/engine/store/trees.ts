@@ -121,7 +121,8 @@ export class Trees implements TreeView {
 
   /** The first rows in a state other than `synced`; with `DESC`, children come before their parents. */
   inState(state: RowState, limit: number, order: 'ASC' | 'DESC' = 'ASC'): Row[] {
-    const where = `state = ? AND state <> 'synced' ORDER BY parent ${order}, name ${order} LIMIT ?`;
+    // Without the two `+`, SQLite prepares the statement again at every call.
+    const where = `state = +? AND state <> 'synced' ORDER BY parent ${order}, name ${order} LIMIT ? + 0`;
     return this.#select(where, state, limit).map((row) => this.#remember(row));
   }
 
