@@ -6,6 +6,7 @@ import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs, promisify } from 'node:util';
 import { PRIVATE_DIRECTORY } from '../../daemon/folder/rules/ignore.ts';
+import { describe } from '../harness/mt.ts';
 import { until } from '../harness/until.ts';
 import { type Daemon, World } from '../harness/world.ts';
 import { median } from './side-by-side.ts';
@@ -33,8 +34,8 @@ function contentOf(index: number): string {
 }
 
 async function isUpToDate(daemon: Daemon): Promise<boolean> {
-  const { synced } = await daemon.ok('sync');
-  return synced[0].status === 'up_to_date';
+  const answer = await daemon.ok('sync').catch((error) => console.error(error.message));
+  return answer?.synced[0].status === 'up_to_date';
 }
 
 const world = new World({ trackerCount: 1 });
@@ -71,10 +72,11 @@ async function timed(work: () => Promise<unknown>): Promise<string> {
 async function firstSync(): Promise<void> {
   const latenciesMs: number[] = [];
   let isSyncing = true;
+  let failedCount = 0;
   const probing = (async () => {
     for (; isSyncing; await sleep(100)) {
       const beganMs = performance.now();
-      await carl.ok('list_groups');
+      await carl.ok('list_groups').catch(() => failedCount++);
       latenciesMs.push(performance.now() - beganMs);
     }
   })();
@@ -85,7 +87,11 @@ async function firstSync(): Promise<void> {
   };
   const progress = setInterval(showProgress, 60_000).unref();
   const figures = await timed(async () => {
-    for (const one of [ann, bob]) await one.ok('sync', 'team', one.path('Team'));
+    for (const one of [ann, bob]) {
+      // With --quiet, the command does not count the files first.
+      const result = await one.mt('sync', 'team', one.path('Team'), '--quiet');
+      if (result.code !== 0) throw new Error(`mt sync: ${describe(result)}`);
+    }
     // A status costs more while many files are pending, so the disk is polled first.
     let arrived = 0;
     const haveArrived = (): boolean => {
@@ -101,7 +107,10 @@ async function firstSync(): Promise<void> {
   latenciesMs.sort((a, b) => a - b);
   print(`first sync of ${FILES} files`, figures);
   const [p99, longest] = [latenciesMs[Math.floor(latenciesMs.length * 0.99)]!, latenciesMs.at(-1)!];
-  print("another user's command meanwhile", `p99 ${p99.toFixed(0)} ms, at most ${longest.toFixed(0)} ms`);
+  print(
+    "another user's command meanwhile",
+    `p99 ${p99.toFixed(0)} ms, at most ${longest.toFixed(0)} ms, ${failedCount} failed`,
+  );
   print('log entries', String((await world.status(carl)).trackers[0]!.last_index));
   print('resident memory at its end', `${pids().map(residentMiB).join(', ')} MiB`);
   print('peak memory', `${pids().map(peakMiB).join(', ')} MiB`);
@@ -132,7 +141,9 @@ async function restartTracker(): Promise<void> {
 async function restartReceiver(): Promise<void> {
   await bob.program.stop();
   const arrival = edit(FILES - 2, ann, bob);
-  await ann.ok('wait', 'team');
+  // `mt wait` would scan the sender's whole folder.
+  await sleep(1_000);
+  await until('the edit is published', () => isUpToDate(ann), WAIT);
   const beganMs = performance.now();
   await bob.start();
   await arrival();

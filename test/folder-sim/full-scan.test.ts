@@ -16,10 +16,13 @@ const files = (directory: string, count: number, text = directory): Record<strin
 function play(name: string, content: Record<string, string>, body: (script: Script) => Promise<void>): void {
   const stopped = async (script: Script) => {
     const { sim, ann, bob } = script;
-    for (let index = 0; index < 80; index++) ann.computer.fs.add(`m${index}`, ann.computer.fs.newNode('directory', ''));
+    for (let index = 0; index < 40; index++) ann.computer.fs.add(`m${index}`, ann.computer.fs.newNode('directory', ''));
     bob.computer.command((engine) => engine.guard('on'));
     await sim.rest();
     bob.computer.kill();
+    // The simulated disk lists names in the order of their creation.
+    bob.computer.fs.rename('z', 'last');
+    bob.computer.fs.rename('last', 'z');
     bob.computer.scanStepEntries = 1;
     sim.lines.length = 0;
     await body(script);
@@ -131,10 +134,10 @@ play("a member's edit meets changes that are not scanned yet", files('z', 3), as
   await sim.rest();
   bob.write({ 'z/0': 'bob' });
   bob.computer.fs.remove('z/1');
-  bob.computer.fs.rename('z/2', 'm79/moved');
+  bob.computer.fs.rename('z/2', 'm39/moved');
   await scan(script);
   assert.equal(
-    ['z/0', 'z/1', 'z/2', 'm79/moved'].map((path) => textAt(bob, path)),
+    ['z/0', 'z/1', 'z/2', 'm39/moved'].map((path) => textAt(bob, path)),
     ['ann 0', 'ann 1', undefined, 'ann 2'],
   );
   assert.ok(Object.values(bob.content()).includes('bob'));
