@@ -141,6 +141,7 @@ export class Driver {
    * until a save has succeeded. @returns false then.
    */
   saveState(): boolean {
+    if (this.#stopped) return false; // after a failure, a command may be half applied
     const { index } = this.state;
     const startedAtMs = performance.now();
     const isSaved = this.#file.position?.meta.index === index || this.#file.save(this.#store.positionAt(index));

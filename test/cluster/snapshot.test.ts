@@ -160,4 +160,22 @@ test('a restart goes on from the snapshot and the entries behind it', async () =
   }
 });
 
+test('a stop saves no state in which a command has failed halfway', async () => {
+  const fatal: unknown[] = [];
+  const settings = { everyEntries: 50, entriesKept: 5 };
+  // The supervisor too lets a tracker finish a planned stop that an error interrupts.
+  const cluster = await LocalCluster.start(1, settings, { onFatal: (error) => fatal.push(error) });
+  try {
+    const actor = { fingerprint: null, session: null };
+    const command = { type: 'upgrade', clientId: null, seq: 0, acked: 0, actor, payload: { version: 99 } } as const;
+    void cluster.trackers.get(1)!.engine!.propose(command, { timeoutMs: 20_000 });
+    await until('it has failed', () => fatal.length > 0);
+    await cluster.stopOne(1);
+    const outcome = await cluster.startOne(1).then(() => 'it has skipped the command', String);
+    assert.match(outcome, 'Version 99');
+  } finally {
+    await cluster.stop();
+  }
+});
+
 test.run();
