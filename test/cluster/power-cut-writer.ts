@@ -79,8 +79,7 @@ const acts: (() => void)[] = [
   },
   function makeSnapshot() {
     decided = random.int(decided, store.log.lastIndex());
-    // As trackers do: fewer entries are kept behind a snapshot than lie between two.
-    if (decided <= store.snapshots.newest().meta.index + ENTRIES_KEPT) return;
+    if (decided <= store.snapshots.newest().meta.index) return;
     const snapshot = snapshotAt(decided, store.log.chainAt(decided), store.log.term(decided)!);
     store.completeSnapshot(snapshot, { entries: ENTRIES_KEPT, bytes: 1e9 });
   },
