@@ -161,6 +161,57 @@ play("a member's rename of a directory takes an unscanned file along", {}, async
   assert.equal([textAt(bob, 'z'), textAt(bob, 'y/new'), bob.archived()], [undefined, 'new', []]);
 });
 
+play("a member's rename of a file leaves it in place while its destination waits", {}, async (script) => {
+  const { sim, ann, bob } = script;
+  ann.computer.fs.rename('z', 'y');
+  await sim.rest();
+  ann.computer.fs.rename('a/file', 'y/moved');
+  await sim.rest();
+  await scan(script, () => assert.is(textAt(bob, 'a/file') ?? textAt(bob, 'y/moved'), 'a'));
+  assert.equal(bob.archived(), []);
+});
+
+play('a deletion from before the start is published although a selection comes first', {}, async (script) => {
+  const { ann, bob } = script;
+  bob.computer.fs.remove('z/file');
+  let isSelected = false;
+  await scan(script, () => {
+    isSelected ||=
+      bob.computer.running!.disk.watched.has('a') &&
+      bob.computer.configure({ selection: { only: [], skip: ['z'] } }, true);
+  });
+  assert.is(textAt(ann, 'z/file'), undefined);
+  await bob.configure({ selection: { only: [], skip: [] } });
+});
+
+play('a command that refreshes the root sees a change that no event reported', {}, async (script) => {
+  const { sim, bob } = script;
+  await scan(script);
+  bob.write({ 'z/new': 'new' });
+  bob.computer.running!.events.length = 0;
+  let isSeen = false;
+  bob.computer.command(async (engine) => {
+    await engine.refresh('');
+    await engine.afterQueued();
+    isSeen = engine.view.rows.get('z/new').local !== null;
+  });
+  await sim.rest();
+  assert.ok(isSeen);
+});
+
+play('the time between the steps of a scan does not put off the next scan', {}, async (script) => {
+  const { sim, bob, daysPass } = script;
+  bob.computer.start();
+  const { view } = bob.computer.engine!;
+  view.clock.isSliceOver = () => false;
+  await scan(script, () => {
+    sim.nowMs += 60_000;
+  });
+  const count = view.fullScanCount;
+  await daysPass(0.1);
+  assert.is(view.fullScanCount, count + 1);
+});
+
 play('a .gitignore that is not read yet protects its file', {}, async (script) => {
   const { sim, ann, bob } = script;
   sim.trackers.setRules([GITIGNORE_DIRECTIVE], []);

@@ -66,9 +66,13 @@ class Batch {
   /** During a full scan, a row waits for the next step to read its directories, or else for the scan's end. */
   #awaitsScan(row: Row): boolean {
     const { fullScan, trees } = this.#parts.space;
-    if ([row, ...formerRows(row, trees)].filter(({ path }) => fullScan.hurry(path)).length > 0) return true;
+    const sources = formerRows(row, trees);
+    if ([row, ...sources].filter(({ path }) => fullScan.hurry(path)).length > 0) return true;
     if (mayPrecedeScan(row, trees, (path) => fullScan.isReported(path))) return false;
     trees.update(row.path, { state: 'unsettled' });
+    // The source of the group's move waits too, or its file would be removed before it can be renamed.
+    for (const { path, state } of sources)
+      if (state === 'dirty' || state === 'removing') trees.update(path, { state: 'unsettled' });
     return true;
   }
 

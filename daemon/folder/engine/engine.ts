@@ -165,7 +165,8 @@ export class Engine {
     await this.#move.stop();
     try {
       await this.#turns.change(async () => {
-        if (record.selection !== before.record.selection && !isNamed) await this.#loop.scanPending();
+        const mustScan = !isNamed || this.#space.fullScan.isRunning;
+        if (record.selection !== before.record.selection && mustScan) await this.#loop.scanPending();
         // A selection that the caller has left alone may have followed a move meanwhile.
         if (!isDeepStrictEqual(record.selection, before.record.selection)) this.#loop.select(record.selection);
         this.#loop.configure(settings);
@@ -200,10 +201,12 @@ export class Engine {
     });
   }
 
-  /** Scans one path with its descendants, and reads the change feed, in the next round. */
+  /** Scans one path with its descendants, and reads the change feed, by the end of the next round. */
   refresh(path: string): Promise<void> {
-    return this.#turns.change(() => {
+    return this.#turns.change(async () => {
       this.#parts.scanner.request(path, true);
+      // A round would read only one step of the whole folder.
+      if (path === '') await this.#loop.scanPending();
       this.#parts.committer.isFeedCurrent = false;
     });
   }

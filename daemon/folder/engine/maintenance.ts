@@ -105,7 +105,7 @@ export class Maintenance {
     this.#problemCount = this.#space.trees.problemCount();
     const { fullScan, fullScanCount } = this.#space;
     if (fullScanCount !== this.#scanCount && this.#scanAtMs !== 0) {
-      const costMs = nowMs - Math.min(beganMs, fullScan.beganMs);
+      const costMs = Math.max(nowMs - beganMs, fullScan.costMs);
       this.#scanAtMs = nowMs + Math.max(this.#scanIntervalMs(), costMs / SCAN_SHARE);
     }
     this.#scanCount = fullScanCount;

@@ -9,8 +9,8 @@ const RESTARTS_MAX = 3;
 export class FullScan {
   /** From `begin` until `end`, even if every directory has been read. */
   isRunning = false;
-  /** On the monotonic clock. */
-  beganMs = 0;
+  /** The time that its steps have taken, without the syncing and waiting between them. */
+  costMs = 0;
   /** The directories that were found and not read yet. Nothing below them has been read either. */
   readonly #unread = new Set<string>();
   /** Their order, depth first, the next one last. Some may have been read out of turn. */
@@ -30,11 +30,11 @@ export class FullScan {
   }
 
   /** @param pending the paths whose changes were being scanned or debounced before. */
-  begin(nowMs: number, pending: Iterable<string>): void {
+  begin(pending: Iterable<string>): void {
     this.#restartCount = this.isRunning ? this.#restartCount + 1 : 0;
     if (!this.isRunning) for (const path of pending) this.#reported.add(path);
     this.isRunning = true;
-    this.beganMs = nowMs;
+    this.costMs = 0;
     this.#unread.clear();
     this.#stack = [];
     this.add(['']);

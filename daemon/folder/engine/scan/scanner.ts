@@ -69,7 +69,7 @@ export class Scanner {
     this.#checkpointAt = trees.changeCount + CHANGES_PER_CHECKPOINT;
     try {
       const isBeginning = requests.delete('');
-      if (isBeginning) fullScan.begin(clock.monotonicMs(), [...requests.keys(), ...this.debounce.paths]);
+      if (isBeginning) fullScan.begin([...requests.keys(), ...this.debounce.paths]);
       if (extent !== 'none') await this.#continueFullScan(extent === 'all' || fullScan.isStarving);
       if (isBeginning && !fullScan.hasUnread) return;
       for (const path of [...requests.keys()].sort()) {
@@ -84,10 +84,12 @@ export class Scanner {
   }
 
   async #continueFullScan(isToEnd: boolean): Promise<void> {
-    const { fullScan, ports } = this.#space;
+    const { fullScan, ports, clock } = this.#space;
+    const beganMs = clock.monotonicMs();
     const endCount = this.#visitCount + (ports.scanStepEntries ?? STEP_ENTRIES);
     for (const path of fullScan.takeUrgent()) await this.#readAbove(path);
     while (fullScan.hasUnread && (isToEnd || this.#visitCount < endCount)) await this.#readUnread(fullScan.take());
+    fullScan.costMs += clock.monotonicMs() - beganMs;
   }
 
   /** Reads the directories at and above a path that the full scan has not reached, outermost first. */
