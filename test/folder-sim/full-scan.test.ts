@@ -174,11 +174,10 @@ play("a member's rename of a file leaves it in place while its destination waits
 play('a deletion from before the start is published although a selection comes first', {}, async (script) => {
   const { ann, bob } = script;
   bob.computer.fs.remove('z/file');
-  let isSelected = false;
   await scan(script, () => {
-    isSelected ||=
-      bob.computer.running!.disk.watched.has('a') &&
-      bob.computer.configure({ selection: { only: [], skip: ['z'] } }, true);
+    const { computer } = bob;
+    if (computer.running!.disk.watched.has('a') && computer.selection.skip.length === 0)
+      computer.configure({ selection: { only: [], skip: ['z'] } }, true);
   });
   assert.is(textAt(ann, 'z/file'), undefined);
   await bob.configure({ selection: { only: [], skip: [] } });
