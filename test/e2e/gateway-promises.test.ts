@@ -164,22 +164,27 @@ runSideBySide('the promises of the gateway', [
       const { world, group: group_id } = scene;
       const [gateway, { ann: a }] = await Promise.all([new Gateway(world).start(), scene.lab(['ann'])]);
       assert.is((await (await gateway.browserOf(scene.ann)).upload(group_id, 'plan.txt', 'plan')).status, 200);
-      const { name: user, address } = world.daemon(`eve-${group_id}`);
-      const eve = await Member.join({ tracker: world.trackerAddress(1), address, user, isNew: true });
-      await eve.joinGroup(group_id);
-      await a.ok('accept_request', user);
-      const { ticket, file, peers } = await eve.locate(group_id, 'plan.txt');
-      const hello = { group_id, file_name: 'plan.txt', manifest_hash: file.manifest_hash, ticket };
-      const dial = async () => {
-        const leecher = new Leecher({ to: peers[0]!.address, identity: eve.identity, hello, isIdle: true });
-        await until('she is answered', () => leecher.isIn || leecher.isClosed);
-        return leecher.isIn && leecher;
+      const enter = async (name: string) => {
+        const { name: user, address } = world.daemon(`${name}-${group_id}`);
+        const member = await Member.join({ tracker: world.trackerAddress(1), address, user, isNew: true });
+        await member.joinGroup(group_id);
+        await a.ok('accept_request', user);
+        const { ticket, file, peers } = await member.locate(group_id, 'plan.txt');
+        member.close();
+        const hello = { group_id, file_name: 'plan.txt', manifest_hash: file.manifest_hash, ticket };
+        const dial = async () => {
+          const leecher = new Leecher({ to: peers[0]!.address, identity: member.identity, hello, isIdle: true });
+          await until('the gateway answers', () => leecher.isIn || leecher.isClosed);
+          return leecher.isIn && leecher;
+        };
+        return { dial, remove: () => a.ok('remove_member', user) };
       };
-      const waiting = await until('she is admitted', dial);
-      await a.ok('remove_member', user);
+      const [late, connected] = await Promise.all([enter('eve'), enter('fay')]);
+      const waiting = await until('a member is admitted', connected.dial);
+      await late.remove();
+      assert.not.ok(await late.dial());
+      await connected.remove();
       await until('her connection has ended', () => waiting.isClosed, { timeoutMs: 5_000 });
-      assert.not.ok(await dial());
-      eve.close();
     },
   },
   {
