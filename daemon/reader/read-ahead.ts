@@ -9,7 +9,7 @@ const AHEAD_BYTES_MAX = 32 * MIB;
 const WINDOW_BYTES_FIRST = MIB;
 /** 160 MB/s at a round trip of 100 ms. */
 const WINDOW_BYTES_MAX = 16 * MIB;
-/** A consumer that takes this long for one slice gains nothing from read-ahead, and loses it when another read needs the memory. */
+/** A consumer that takes this long for one slice gains nothing from read-ahead, and loses it when a faster read needs the memory. */
 const SLOW_CONSUMER_MS = 1_000;
 /** Idle buffers are reused, which saves the page faults of new ones, and released when no read has ended for this long. */
 const IDLE_MS = 5_000;
@@ -40,6 +40,8 @@ interface Window {
   sizeBytes: number;
   /** By performance.now(); Infinity while the consumer waits for a slice. */
   consumingSinceMs: number;
+  /** Its consumer was slow with the last slice. */
+  isSlow: boolean;
 }
 
 export class ReadAhead {
@@ -68,7 +70,13 @@ export class ReadAhead {
   /** @throws the signal's reason at once, or what `load` or `consume` throws. */
   async run(stream: SliceStream): Promise<void> {
     const { first, last, sliceSize, signal } = stream;
-    const window: Window = { sliceSize, ahead: [], sizeBytes: WINDOW_BYTES_FIRST, consumingSinceMs: Infinity };
+    const window: Window = {
+      sliceSize,
+      ahead: [],
+      sizeBytes: WINDOW_BYTES_FIRST,
+      consumingSinceMs: Infinity,
+      isSlow: false,
+    };
     const { ahead } = window;
     this.#windows.add(window);
     try {
@@ -85,6 +93,7 @@ export class ReadAhead {
         window.consumingSinceMs = performance.now();
         // After a failure a socket may still be sending the buffer, so only success gives it back.
         await unlessAborted(stream.consume(index, bytes), signal);
+        window.isSlow = performance.now() - window.consumingSinceMs > SLOW_CONSUMER_MS;
         window.consumingSinceMs = Infinity;
         this.give(bytes);
       }
@@ -96,12 +105,13 @@ export class ReadAhead {
   }
 
   /** Takes the budget for one more slice of this window. */
-  #reserve({ ahead, sliceSize, sizeBytes }: Window): boolean {
+  #reserve({ ahead, sliceSize, sizeBytes, isSlow }: Window): boolean {
     if (ahead.length * sliceSize >= sizeBytes) return false;
     const isFull = () => this.#aheadBytes + sliceSize > AHEAD_BYTES_MAX;
     const slowSinceMs = performance.now() - SLOW_CONSUMER_MS;
     for (const other of this.#windows) {
-      if (!isFull()) break;
+      // Slow reads that displaced each other would load most slices several times.
+      if (isSlow || !isFull()) break;
       if (other.consumingSinceMs < slowSinceMs) this.#shed(other);
     }
     if (isFull()) return false;

@@ -57,6 +57,32 @@ test('a hundred reads share 32 MiB of read-ahead, and a new read takes it from t
   assert.ok(total() <= 16);
 });
 
+test('slow consumers do not take read-ahead from each other, so a crowd of them loads each slice once', async () => {
+  const [memory, { now }] = [new ReadAhead(), performance];
+  const { signal } = new AbortController();
+  let [nowMs, loadCount] = [0, 0];
+  const consuming: (() => void)[] = [];
+  const load = async () => {
+    loadCount++;
+    return memory.take(MIB, MIB);
+  };
+  const consume = () => new Promise<void>((resolve) => consuming.push(resolve));
+  performance.now = () => nowMs;
+  try {
+    const stream = { first: 0, last: 9, sliceSize: MIB, signal, load, consume };
+    const reads = Array.from({ length: 100 }, () => memory.run(stream));
+    await nextTurn();
+    for (nowMs = 2_000; consuming.length > 0; nowMs += 100) {
+      consuming.shift()!();
+      await nextTurn();
+    }
+    await Promise.all(reads);
+  } finally {
+    performance.now = now;
+  }
+  assert.is(loadCount, 1_000);
+});
+
 test('an aborted read ends at once, and the buffer that its consumer still holds is never reused', async () => {
   const memory = new ReadAhead();
   const read = start(memory);
