@@ -110,11 +110,14 @@ export function write(response: Writable, bytes: Uint8Array | string): Promise<v
     // Node drops the callback of a write to a socket that is already destroyed.
     const onClose = () => reject(clientGone());
     response.once('close', onClose);
+    // Otherwise Node encrypts and sends in the next tick, after all writers have found time left in the turn.
+    response.cork();
     response.write(bytes, (error) => {
       response.off('close', onClose);
       if (error) onClose();
       else resolve();
     });
+    response.uncork();
   });
 }
 

@@ -12,6 +12,14 @@ const MIB = 2 ** 20;
 /** Sends `mib` slices to a client whose socket is `write`. */
 function send(mib: number, write: (bytes: Buffer, encoding: string, done: () => void) => void) {
   const response = Object.assign(new Writable({ write }), { writeHead: () => {} });
+  // As Node's ServerResponse, which defers the socket's work to the next tick unless its caller has corked it.
+  response.write = (...args) => {
+    if (!response.writableCorked) {
+      response.cork();
+      process.nextTick(() => response.uncork());
+    }
+    return Writable.prototype.write.apply(response, args);
+  };
   const state = { response, sliceCount: 0 };
   const read = async (_range, sink) => {
     while (state.sliceCount++ < mib) await sink(Buffer.alloc(MIB));
