@@ -52,6 +52,7 @@ const WAIT = { timeoutMs: 3_600_000, everyMs: 10 };
 /** Less CPU than this in `QUIET_MS` counts as idle. */
 const QUIET_CPU_S = 0.15;
 const QUIET_MS = 3_000;
+const QUIET_SAMPLES = 12;
 
 interface Side {
   readonly folders: string[];
@@ -136,8 +137,11 @@ function cpuOf({ daemons, trackers }: Side): number {
 }
 
 async function untilIdle(side: Side): Promise<void> {
-  for (let before = Number.NEGATIVE_INFINITY; cpuOf(side) - before > QUIET_CPU_S; await sleep(QUIET_MS))
-    before = cpuOf(side);
+  const samples = [cpuOf(side)];
+  while (samples.length <= QUIET_SAMPLES || samples.at(-1)! - samples.at(-1 - QUIET_SAMPLES)! > QUIET_CPU_S) {
+    await sleep(QUIET_MS / QUIET_SAMPLES);
+    samples.push(cpuOf(side));
+  }
 }
 
 async function timed(side: Side, change: () => unknown, isThere: () => boolean): Promise<Figures> {
