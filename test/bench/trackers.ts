@@ -115,10 +115,10 @@ class Run {
       const from = sum.files;
       const to = Math.min(from + STRETCH_FILES, ...[tenth, catchUp, this.#files].filter((stop) => stop > from));
       const [cpuSeconds, bytes] = [cpuSecondsOf(leader), written()];
-      await this.#stall('the first sync', () => folder.publish(from, to));
+      const stall = await this.#stall('the first sync', () => folder.publish(from, to));
       const [spent, bytesAdded] = [cpuSecondsOf(leader) - cpuSeconds, written() - bytes];
       Object.assign(sum, { files: to, cpuSeconds: sum.cpuSeconds + spent, bytes: sum.bytes + bytesAdded });
-      lastCost = costOf(spent, bytesAdded, to - from);
+      lastCost = `${costOf(spent, bytesAdded, to - from)}; longest stall ${stall}`;
       this.#say(`${count(to)} files; each of the last: ${lastCost}`);
       if (to === tenth) tenthBytes = sum.bytes;
       if (to !== catchUp) continue;
@@ -126,7 +126,7 @@ class Run {
     }
     this.#note('files', count(sum.files));
     this.#note('publishing a file: CPU, disk writes', costOf(sum.cpuSeconds, sum.bytes, sum.files));
-    this.#note('the same, at the end', lastCost);
+    this.#note(`the same, for the last ${count(STRETCH_FILES)} at most`, lastCost);
     if (sum.files === this.#files)
       this.#note('disk writes ÷ those for a tenth of the files', (sum.bytes / tenthBytes).toFixed(1));
     this.#note('resident memory; its peak', `${memoryOf(leader, 'VmRSS')}; ${memoryOf(leader, 'VmHWM')}`);
@@ -140,7 +140,7 @@ class Run {
     for await (const change of folder.changes()) {
       if (change.path !== path) continue;
       const move = { op: 'move', path, expect: change.revision, to: 'moved' } as const;
-      return this.#stall('a rename', () => folder.commit([move]));
+      return void (await this.#stall('a rename', () => folder.commit([move])));
     }
     throw new Error(`the feed lacks ${path}`);
   }
@@ -233,7 +233,8 @@ class Run {
     );
   }
 
-  async #stall(during: string, work: () => Promise<unknown>): Promise<void> {
+  /** Notes the longest stall of all calls with this name. @returns that of this call. */
+  async #stall(during: string, work: () => Promise<unknown>): Promise<string> {
     const leader = this.#leader;
     const longest = async (): Promise<{ cpuMs: number; wallMs: number }> => {
       leader.stdout = '';
@@ -245,10 +246,9 @@ class Run {
     const { cpuMs, wallMs } = await longest();
     const what = `longest stall during ${during}`;
     const [cpuBefore = 0, wallBefore = 0] = this.rows.get(what)?.match(/\d+/g)?.map(Number) ?? [];
-    this.#note(
-      what,
-      `${Math.round(Math.max(cpuMs, cpuBefore))} CPU ms, ${Math.round(Math.max(wallMs, wallBefore))} ms`,
-    );
+    const shown = (cpu: number, wall: number) => `${Math.round(cpu)} CPU ms, ${Math.round(wall)} ms`;
+    this.#note(what, shown(Math.max(cpuMs, cpuBefore), Math.max(wallMs, wallBefore)));
+    return shown(cpuMs, wallMs);
   }
 
   #note(what: string, figure: string): void {

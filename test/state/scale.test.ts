@@ -32,6 +32,8 @@ function heapBytes(): number {
 
 class Meter implements StateDatabase {
   rows = 0;
+  /** The SQL of every query that has run. */
+  readonly queries = new Set<string>();
   /** The plans that read a whole table or sort a result, by their SQL. */
   readonly scans = new Map<string, string>();
   readonly #db: Database.Database;
@@ -57,6 +59,7 @@ class Meter implements StateDatabase {
       },
       all: (parameters: Parameters<typeof statement.all>[0]) => {
         const rows = statement.all(parameters);
+        this.queries.add(sql);
         this.rows += Math.max(1, rows.length);
         return rows;
       },
@@ -151,6 +154,21 @@ test('an edit, a rename of everything, a page and totals cost a few rows', () =>
     listFiles(...asBob, { group_id: 'g', after: 'p/flat/file-3', limit: 50 }),
   );
   assert.equal([...meter.scans], []);
+});
+
+test('a new directory does not read its siblings, though one that leaves does', () => {
+  const { meter, world, alice } = large();
+  const readsSiblings = (steps: CommitStep[]): boolean => {
+    meter.queries.clear();
+    alice.commit(steps);
+    const isRead = [...meter.queries].some((sql) => sql.includes('max(depth'));
+    checkTree(world.state);
+    return isRead;
+  };
+  assert.not(readsSiblings([put('a/b/file', 'first')]));
+  assert.not(readsSiblings([put('a/löng/deeper/file', 'second')]));
+  alice.pull();
+  assert.ok(readsSiblings([alice.move('a/löng', 'c')]));
 });
 
 test('a leave, the end of a history and the removal of a group are done in bounded steps', () => {

@@ -4,6 +4,7 @@ import { receives } from '../../cluster/state/folders.ts';
 import { entrySizeOf, metadataSizeOf } from '../../cluster/state/limits.ts';
 import { COUNTED, type Group } from '../../cluster/state/records.ts';
 import type { State } from '../../cluster/state/state.ts';
+import { storedName } from '../../cluster/state/storage/database.ts';
 import type { Directory } from '../../cluster/state/tables/directories.ts';
 import type { Entry } from '../../cluster/state/tables/entry.ts';
 import { versionsAt } from '../../cluster/state/versions.ts';
@@ -143,6 +144,8 @@ function checkDirectory(
     `"${directory.prefix}" is in use`,
   );
   assert.equal(directory.row.depth, Math.max(...below.map(({ level }) => level - directory.level)));
+  const lengthOf = ({ prefix }: Directory) => Buffer.byteLength(storedName(prefix));
+  assert.equal(directory.row.bytes, Math.max(...below.map(lengthOf)) - lengthOf(directory));
   assert.equal(
     directory.row.climb,
     Math.max(0, ...inside.map(({ row, dir }) => row!.climb - (dir.level - directory.level))),

@@ -4,6 +4,7 @@
  *
  * The top of a group has the group's number and no row. Groups have odd numbers, and directories even ones.
  */
+import { utf8Size } from '../bytes.ts';
 import { hasOldRules } from '../limits.ts';
 import type { Group } from '../records.ts';
 import type { State } from '../state.ts';
@@ -157,6 +158,7 @@ export class Directories {
   /** Of this command: those that lost a row, and those whose `depth`, `bytes` or `climb` may have changed. */
   readonly #vacated = new Set<Directory>();
   readonly #reshaped = new Set<Directory>();
+  readonly #created: Directory[] = [];
 
   constructor(state: State) {
     this.#state = state;
@@ -290,6 +292,8 @@ export class Directories {
       this.#reshaped.delete(directory);
       if (directory.row !== null && this.#measure(directory)) this.reshape(directory.parent!);
     }
+    for (const directory of this.#created) if (directory.row !== null) this.#raiseAncestors(directory);
+    this.#created.length = 0;
   }
 
   /** Only between commands and reads: a directory must not be cached with a parent that is not. */
@@ -311,6 +315,18 @@ export class Directories {
     return true;
   }
 
+  /** A new directory can only raise the figures above it, so its siblings, of which there may be millions, are not read. */
+  #raiseAncestors({ row, parent }: Directory): void {
+    const above = parent!.row;
+    if (above === null) return;
+    const depth = Math.max(above.depth, row!.depth + 1);
+    const bytes = Math.max(above.bytes, row!.bytes + 1 + utf8Size(storedName(row!.name)));
+    const climb = Math.max(above.climb, row!.climb - 1);
+    if (above.depth === depth && above.bytes === bytes && above.climb === climb) return;
+    this.#change(parent!, { depth, bytes, climb });
+    this.#raiseAncestors(parent!);
+  }
+
   #create(parent: Directory, name: string): Directory {
     const tree = parent.group.number;
     let id: number;
@@ -324,7 +340,7 @@ export class Directories {
     const directory = this.#of(this.table.insert(fields));
     this.#state.entries.noteEmpty(directory);
     this.vacate(directory);
-    this.reshape(parent);
+    this.#created.push(directory);
     return directory;
   }
 
