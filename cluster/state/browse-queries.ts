@@ -36,7 +36,7 @@ type Value = number | string;
 type Candidate = readonly [name: string, isDirectory: number, value: Value, dir?: number, revision?: number];
 
 interface Range {
-  readonly candidates: readonly Candidate[];
+  readonly candidates: Candidate[];
   readonly resume: string | null;
 }
 
@@ -58,6 +58,8 @@ export function browse(
     const listed = query.scope === 'directory' ? state.directories.find(group, query.text) : undefined;
     const matches = query.scope === 'search' ? matcherOf(query) : null;
     const range = matches ? search(state, group, query, from) : childrenOf(state, listed, query, from ?? '');
+    // The selector sorts least when the best come first, and the candidates are roughly in ascending order.
+    if (query.descending) range.candidates.reverse();
     for (const [name, isDirectory, value, id] of range.candidates) {
       const place = { dir: listed ?? state.directories.get(id!), leaf: nameOfStored(name) };
       const path = place.dir.prefix + place.leaf;

@@ -169,6 +169,7 @@ class Run {
       lists: listing,
       sorts: { ...listing, order: 'changed', descending: true },
       searches: { ...listing, scope: 'search', text: 'img_12' },
+      'searches, and finds all of': { ...listing, scope: 'search', text: 'img' },
     };
     const cpuMs = () => Number(fileOf(this.#leader, 'schedstat').split(' ')[0]) / 1e6;
     for (const [what, query] of Object.entries(queries)) {

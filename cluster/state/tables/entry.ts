@@ -61,7 +61,8 @@ export const ENTRIES = {
   },
   local: { manifest: 'count', tree_size: 'count' },
   indexes: {
-    place: 'dir, stage, name, retired',
+    /** The first four columns are unique. With the others, a listing is sorted without reading the rows. */
+    place: 'dir, stage, name, retired, kind, size, mtime, published_at',
     feed: 'tree, revision, dir, name WHERE retired = 0',
     id: 'tree, id WHERE stage = 0',
     sharers: 'sharers, dir, name, retired WHERE sharers > 0',
