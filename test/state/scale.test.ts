@@ -5,6 +5,7 @@ import { runInNewContext } from 'node:vm';
 import Database from 'better-sqlite3';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { apply } from '../../cluster/state/apply.ts';
 import { createState, loadState } from '../../cluster/state/open.ts';
 import { listFiles } from '../../cluster/state/queries.ts';
 import type { Database as StateDatabase } from '../../cluster/state/storage/database.ts';
@@ -15,7 +16,7 @@ import { RULES_VERSION } from '../../codec/logged-commands.ts';
 import type { CommitStep } from '../../codec/tree-rpc.ts';
 import { MTIME_MS, manifestOf, TestFolder } from './folder.ts';
 import { checkTree } from './tree-invariants.ts';
-import { ok, World } from './world.ts';
+import { contentOf, ok, World } from './world.ts';
 
 const FILES = 6_000;
 const BATCH = 500;
@@ -169,6 +170,18 @@ test('a new directory does not read its siblings, though one that leaves does', 
   assert.not(readsSiblings([put('a/löng/deeper/file', 'second')]));
   alice.pull();
   assert.ok(readsSiblings([alice.move('a/löng', 'c')]));
+});
+
+test('large manifests bring the next save nearer, so unsaved pages are bounded in bytes', () => {
+  const { world } = large();
+  const unsavedAfter = (name: string, bytes: number): number => {
+    world.state.save();
+    const command = world.next('alice', 'share_file', { group_id: 'g', file_name: name, ...contentOf(name) });
+    ok(apply(world.state, ++world.index, command, () => new Uint8Array(bytes)));
+    return world.state.unsavedCount;
+  };
+  assert.ok(unsavedAfter('small', 100) < SMALL_ROWS_MAX);
+  assert.ok(unsavedAfter('large', 400_000) > 700);
 });
 
 test('a leave, the end of a history and the removal of a group are done in bounded steps', () => {

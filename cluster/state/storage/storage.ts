@@ -18,7 +18,7 @@ interface Head<T> {
 export class Storage {
   readonly database: Database;
   readonly tables: Table[] = [];
-  /** Rows inserted or deleted since the head was written. An update counts as both. */
+  /** Rows inserted or deleted since the head was written. An update counts as both, and a large manifest as several. */
   writeCount = 0;
   readonly #statements = new Map<string, Statement>();
 

@@ -17,6 +17,9 @@ const MANIFESTS = {
   indexes: {},
 } as const;
 
+/** A large manifest counts as many rows toward the next save, because unsaved pages stay in memory and a save blocks the tracker. */
+const BYTES_PER_WRITE = 512;
+
 /** The manifests that came with a command, by their hash in hex. */
 export type ManifestSource = (hash: string) => Uint8Array | null;
 export const noManifests: ManifestSource = () => null;
@@ -50,6 +53,7 @@ export class Manifests {
   attach(file: Entry, twin: Entry | undefined): void {
     const data = twin ? null : this.source(file.content.manifestHash);
     file.manifest = data ? this.table.insert({ data }).rowid : (twin?.manifest ?? 0);
+    if (data) this.#state.storage.writeCount += Math.floor(data.length / BYTES_PER_WRITE);
     file.treeSize = data ? treeSizeIn(data) : (twin?.treeSize ?? null);
   }
 
