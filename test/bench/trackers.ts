@@ -9,6 +9,7 @@ import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { transformSync } from 'esbuild';
 import { PROGRAM, run, type TestClient, TestCluster, type TestTracker, until } from '../cluster/harness.ts';
 import { batchesOf, Publisher, put } from '../cluster/publisher.ts';
 import { unpackRelease } from '../harness/release.ts';
@@ -38,7 +39,9 @@ const TICKS_PER_S = 100;
 const count = (value: number) => value.toLocaleString('en-US');
 
 const profiling = flags.profile ? ` --cpu-prof --cpu-prof-dir=${flags.profile}` : '';
-process.env.MT_NODE_ARGS = `--import=${join(import.meta.dirname, 'stall-probe.ts')}${profiling}`;
+// As JavaScript, because Node's type stripper would add to each tracker's memory and restart time.
+const probe = transformSync(readFileSync(join(import.meta.dirname, 'stall-probe.ts')), { loader: 'ts' }).code;
+process.env.MT_NODE_ARGS = `--import=data:text/javascript,${encodeURIComponent(probe)}${profiling}`;
 
 const fileOf = ({ process }: TestTracker, name: string) => readFileSync(`/proc/${process!.pid}/${name}`, 'utf8');
 const fieldOf = (tracker: TestTracker, file: string, name: string) =>
