@@ -48,6 +48,8 @@ const IDLE_S = Number(values.idle);
 /** The directory that is renamed and deleted. */
 const PART_FILES = values.directory ? FILES : Math.min(2_800, FILES >> 1);
 const COMPARED_RELEASE = '0.3.0';
+/** An archive is collected 10 s after it has grown. Without this wait, only a slow deletion would count that work. */
+const COLLECTION_MS = 10_000;
 const WAIT = { timeoutMs: 3_600_000, everyMs: 10 };
 /** Less CPU than this in `QUIET_MS` counts as idle. */
 const QUIET_CPU_S = 0.15;
@@ -144,12 +146,14 @@ async function untilIdle(side: Side): Promise<void> {
   }
 }
 
-async function timed(side: Side, change: () => unknown, isThere: () => boolean): Promise<Figures> {
+/** @param countedMs CPU time is counted for at least this long after the change has arrived. */
+async function timed(side: Side, change: () => unknown, isThere: () => boolean, countedMs = 0): Promise<Figures> {
   const entries = await side.logEntries();
   const [beganMs, cpu, bytes] = [performance.now(), cpuOf(side), side.relay.bytes];
   await change();
   await until('the other side has it', isThere, WAIT);
   const seconds = (performance.now() - beganMs) / 1000;
+  await sleep(countedMs);
   await untilIdle(side);
   const figures = { seconds, cpu: cpuOf(side) - cpu, sentMiB: (side.relay.bytes - bytes) / MIB };
   return entries === null ? figures : { ...figures, entries: (await side.logEntries())! - entries };
@@ -241,7 +245,7 @@ async function renameAndDelete(side: Side, paths: readonly string[]): Promise<Ro
       rename,
       () => hasRenamed() && !existsSync(join(to, 'part')),
     ),
-    'delete it': await timed(side, remove, () => !existsSync(join(to, 'renamed'))),
+    'delete it': await timed(side, remove, () => !existsSync(join(to, 'renamed')), COLLECTION_MS),
   };
 }
 
