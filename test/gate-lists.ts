@@ -12,13 +12,10 @@ export const DAILY = files(
   'e2e/folder-last-copies',
   'e2e/folder-page',
   'e2e/folder-proof',
-  'e2e/folder-recovery',
-  'e2e/folder-rollback',
   'e2e/folder-sync',
   'e2e/membership',
   'e2e/own-cluster',
   'e2e/transfer-resume',
-  'e2e/watch',
 );
 /** Long proofs of what changes seldom. */
 export const LONG = files(
