@@ -1,16 +1,18 @@
-// npm run bench:wan [-- --only one-20,four-20,…,thin] [--rounds 1] [--rate MB/S] [--loss PERCENT] [--ours] [--release 0.3.0]
+// npm run bench:wan [-- --only one-20,four-20,…,thin] [--rounds 3] [--rate MB/S] [--loss PERCENT] [--ours] [--release 0.3.0]
 // One person's file on its way to others over lines as people have them, beside libtorrent in the same hosts: time ÷ the least that the
-// lines allow, and how often the seeder's line carried the file. Needs root, `ip` and a C compiler; nothing leaves the network it makes.
+// lines allow, and how often the seeder's line carried the file; medians. --release adds a column for that release.
+// Needs root, `ip` and a C compiler; nothing leaves the network it makes.
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { WideNetwork } from '../harness/wide-network.ts';
+import { median } from './side-by-side.ts';
 import { MIB } from './transfer-scenarios.ts';
 import { libtorrentRefusal, type Moved, moveByLibtorrent, moveByOurs, SEEDER, type WanCase } from './wan-swarms.ts';
 
 const { values } = parseArgs({
   options: {
     only: { type: 'string', default: '' },
-    rounds: { type: 'string', default: '1' },
+    rounds: { type: 'string', default: '3' },
     rate: { type: 'string', default: '10' },
     loss: { type: 'string', default: '0' },
     release: { type: 'string' },
@@ -59,41 +61,50 @@ function busyAndIdle(): { busy: number; idle: number } {
   return { busy: user + nice + system + rest.reduce((sum, part) => sum + part, 0), idle: idle + wait };
 }
 
-async function cellOf(bound: number, move: () => Promise<Moved>): Promise<string> {
+interface Measured extends Moved {
+  /** The part of the time during which the processors were busy. */
+  readonly busyShare: number;
+}
+
+async function measure(move: () => Promise<Moved>): Promise<Measured> {
   const before = busyAndIdle();
-  const { seconds, copies, lost } = await move();
+  const moved = await move();
   const after = busyAndIdle();
   const busy = after.busy - before.busy;
-  const share = Math.round((100 * busy) / (busy + after.idle - before.idle));
-  const time = seconds === null ? 'not done' : (seconds / bound).toFixed(2);
-  return `${time} (${copies.toFixed(2)}×, ${Math.round(100 * lost)} %, ${share} %)`;
+  return { ...moved, busyShare: busy / (busy + after.idle - before.idle) };
+}
+
+function cellOf(bound: number, runs: readonly Measured[]): string {
+  const seconds = median(runs.map((run) => run.seconds ?? Number.POSITIVE_INFINITY));
+  const time = Number.isFinite(seconds) ? (seconds / bound).toFixed(2) : 'not done';
+  const percent = (figure: 'lost' | 'busyShare') => Math.round(100 * median(runs.map((run) => run[figure])));
+  return `${time} (${median(runs.map((run) => run.copies)).toFixed(2)}×, ${percent('lost')} %, ${percent('busyShare')} %)`;
 }
 
 const refusal = values.ours ? 'libtorrent is left out, as wished.' : libtorrentRefusal();
 if (refusal) console.log(refusal);
+const contenders = new Map<string, typeof moveByLibtorrent>([['mini-torrent', moveByOurs]]);
+if (values.release) contenders.set(values.release, (...args) => moveByOurs(...args, values.release));
+if (!refusal) contenders.set('libtorrent', moveByLibtorrent);
 console.log(
   'time ÷ bound (how often the seeder’s line carried the file, its lost packets, busy processors: above 90 % they may be the limit)',
 );
 const row = (...cells: readonly (string | number)[]) =>
   console.log(cells.map((cell) => String(cell).padEnd(27)).join(''));
-row('case', 'at most', values.release ?? 'mini-torrent', 'libtorrent');
+row('case', 'at most', ...contenders.keys());
 for (const name of values.only ? values.only.split(',') : Object.keys(CASES)) {
   const wan = CASES[name];
   if (!wan) throw new Error(`no case ${name}; there are: ${Object.keys(CASES).join(', ')}`);
   const bound = leastSeconds(wan);
   const timeoutMs = BOUNDS_MAX * bound * 1000;
+  const columns = [...contenders.values()].map((move) => ({ move, runs: [] as Measured[] }));
   for (let round = 0; round < Number(values.rounds); round++) {
     const network = await WideNetwork.open(SEEDER + wan.leechers);
     try {
-      const ours = await cellOf(bound, () => moveByOurs(network, wan, timeoutMs, values.release));
-      row(
-        name,
-        wan.ratioMax,
-        ours,
-        refusal ? '' : await cellOf(bound, () => moveByLibtorrent(network, wan, timeoutMs)),
-      );
+      for (const { move, runs } of columns) runs.push(await measure(() => move(network, wan, timeoutMs)));
     } finally {
       network.close();
     }
   }
+  row(name, wan.ratioMax, ...columns.map(({ runs }) => cellOf(bound, runs)));
 }
