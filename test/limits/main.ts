@@ -1,5 +1,5 @@
 // npm run test:limits: the crowds of SECURITY.md at their full size. Takes some minutes; prints a table; exit 1 when a promise broke.
-// `-- --only TEXT` runs the scenes whose name has it.
+// `-- --only TEXT` runs the scenes whose name has it, such as `tracker` or `daemon`.
 import { parseArgs } from 'node:util';
 import { inWorld } from '../harness/world.ts';
 import type { CrowdOptions, CrowdReport } from './crowd.ts';
@@ -32,7 +32,7 @@ const show = (outcome: Outcome) => {
   console.log(JSON.stringify(outcome));
 };
 for (const [options, gathered] of SCENES) {
-  if (!`${options.count} ${options.mode}`.includes(values.only)) continue;
+  if (!`${options.count} ${options.mode} at a tracker`.includes(values.only)) continue;
   await inWorld(async (world) => {
     await world.startTracker(1);
     await world.allowManyGroups();
