@@ -24,7 +24,7 @@ import { helpText, subcommandHelp, VERSION } from './usage.ts';
 
 /** After this long, the process exits without finishing a clean stop. */
 const STOP_MS_MAX = 5_000;
-const HEAP_CHECK_MS = 1_000;
+const HEAP_CHECK_MS = 100;
 
 async function main(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<void> {
   const [first, ...rest] = argv;
