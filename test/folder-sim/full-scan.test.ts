@@ -211,6 +211,16 @@ play('the time between the steps of a scan does not put off the next scan', {}, 
   assert.is(view.fullScanCount, count + 1);
 });
 
+play('a file that is deleted unnoticed is forgotten with its directory', { 'z/other': 'other' }, async (script) => {
+  const { sim, ann, bob } = script;
+  await scan(script);
+  bob.computer.fs.remove('z/file');
+  bob.computer.running!.events.length = 0;
+  bob.computer.running!.disk.watched.delete('z');
+  ann.computer.fs.remove('z');
+  await sim.rest();
+});
+
 play('a .gitignore that is not read yet protects its file', {}, async (script) => {
   const { sim, ann, bob } = script;
   sim.trackers.setRules([GITIGNORE_DIRECTIVE], []);

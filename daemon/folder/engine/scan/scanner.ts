@@ -130,6 +130,9 @@ export class Scanner {
     const above = ancestorsOf(path, trees).find(({ local }) => local?.kind !== 'directory');
     if (above) {
       this.debounce.forget(path);
+      // The engine may have removed the directory before it had noticed that this entry was gone.
+      if (!above.local || above.local.kind === 'file' || above.local.kind === 'link')
+        this.#store(trees.get(path), null, undefined);
       if (above.local?.kind === 'ignored' || this.#scannedAncestors.has(above.path)) return;
       this.#scannedAncestors.add(above.path);
       return await this.#scanPath(above.path, false);
