@@ -25,11 +25,11 @@ export const GROUPS_PER_USER_AT_FIRST = 100_000;
 export const FILES_PER_USER_DEFAULT = 100_000;
 /** Bytes that a user's files take at the trackers, earlier versions and removed ones too: some 5 TB in files of 1 GB, or 400,000 small ones. */
 export const METADATA_PER_USER_DEFAULT = 256 * 1024 * 1024;
-/** The limits of a new cluster: 10,000,000 files with their directories, and 50 TB. */
-export const FILES_PER_USER_NEW = 10_000_000;
+/** The limits of a new cluster: 4,000,000 files with their directories, and 50 TB. */
+export const FILES_PER_USER_NEW = 4_000_000;
 export const METADATA_PER_USER_NEW = 16 * GIB;
-/** Its files, directories and links over all accounts: about 700 bytes of disk each. */
-export const ENTRIES_TOTAL_NEW = 20_000_000;
+/** Its files, directories and links over all accounts: about 750 bytes of disk each. */
+export const ENTRIES_TOTAL_NEW = 5_000_000;
 /** Of a user's metadata, what each file takes besides its pieces: name, hashes, who shares it … */
 export const FILE_METADATA_BYTES = 512;
 /** … and for each piece: SHA-1 and SHA-256. */

@@ -145,9 +145,9 @@ test(
     };
     const first = {
       groups_per_user: 100,
-      files_per_user: 10_000_000,
+      files_per_user: 4_000_000,
       metadata_per_user: 2 ** 34,
-      entries_total: 20_000_000,
+      entries_total: 5_000_000,
       history_per_group: 2 ** 32,
       registration: 'open',
     };

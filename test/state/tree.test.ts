@@ -162,7 +162,7 @@ test('only a new cluster gets the higher limits', () => {
   ];
   assert.equal(limitsOf(used), [100_000, 2 ** 28, 0]);
   assert.equal(limitsOf(World.ofToday(3)), [1_000_000, 2 ** 30, 2_000_000]);
-  assert.equal(limitsOf(World.ofToday()), [10_000_000, 16 * 2 ** 30, 20_000_000]);
+  assert.equal(limitsOf(World.ofToday()), [4_000_000, 16 * 2 ** 30, 5_000_000]);
 });
 
 test('a step that names its parent does not bring back a directory that has moved', () => {
