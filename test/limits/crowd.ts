@@ -227,7 +227,8 @@ function knock(socket: TLSSocket, identity: TlsIdentity, inside: () => void): vo
       epoch: 1_000,
       file_name: file,
       manifest_hash: manifestHash,
-      not_before: now - 1_000,
+      // Newer than the daemon's login. The daemon would ask the trackers about an older ticket, and they do not know this user.
+      not_before: now,
       expires_at: now + 600_000,
     },
     createPrivateKey(readFileSync(clusterKey, 'utf8')),
