@@ -16,8 +16,6 @@ import type { Entry, Index, LogReader, SnapshotMeta, Term } from './types.ts';
 
 /** What an entry costs in memory beside its data, roughly. */
 const ENTRY_OVERHEAD_BYTES = 128;
-/** The dead front of the cache array is cut off when it is this long and half of the array. */
-const DEAD_FRONT_MAX = 1024;
 
 /** Marks where a write ended, to be handed back when it is durable. */
 export interface WriteMark {
@@ -189,7 +187,8 @@ export class RaftLog {
       this.#head++;
       this.#cacheFirst++;
     }
-    if (this.#head >= DEAD_FRONT_MAX && this.#head * 2 >= this.#cache.length) {
+    // The unused positions still reference their entries, each of which may have a megabyte.
+    if (this.#head * 2 > this.#cache.length) {
       this.#cache = this.#cache.slice(this.#head);
       this.#head = 0;
     }
