@@ -1,9 +1,14 @@
 /** Scenarios 11 to 16, 18 and 39: what may be in the log, and what counts as committed. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { InvariantError } from '../../cluster/raft/invariant.ts';
+import { RaftLog } from '../../cluster/raft/log.ts';
 import type { Append, Message } from '../../cluster/raft/messages.ts';
 import type { Entry } from '../../cluster/raft/types.ts';
+import { MemoryStore } from './memory-store.ts';
 import { TEST_CONFIG, TestCluster } from './test-cluster.ts';
 
 const test = suite('raft log');
@@ -341,6 +346,23 @@ test('a restart reads nothing of a long log, and old entries come from the reade
   c.run(60);
   assert.is(c.node(3).state.length, 300, 'node 3 catches up from the log');
   assert.equal(c.node(3).state, c.node(2).state);
+});
+
+test('entries that have left the cache are freed', async () => {
+  const log = new RaftLog(new MemoryStore({ voters: [], learners: [] }), 4_000);
+  const references = Array.from({ length: 200 }, (_, at) => {
+    const one = { ...entry(at + 1, 1), data: new Uint8Array(1_000) };
+    log.append(one);
+    log.takeUnwritten();
+    log.persisted(log.mark());
+    return new WeakRef(one);
+  });
+  await nextTurn(); // a WeakRef keeps its target until the turn ends
+  setFlagsFromString('--expose-gc');
+  runInNewContext('gc')();
+  const kept = references.filter((reference) => reference.deref()).length;
+  assert.ok(kept <= 8, `${kept} entries are kept for a cache of 3`);
+  assert.is(log.entries(200, 201, 1)[0]!.index, 200);
 });
 
 test.run();
