@@ -120,10 +120,12 @@ class Wait {
         throw new MtError('NEEDS_ATTENTION', `Another computer cannot go on (${namesOf(blocked)})`, advice);
       }
       if (answer instanceof MtError && !isTemporary(answer)) throw answer;
-      this.#awaitsOffline = behind.some(({ online }) => !online);
-      if (devices)
+      // The timeout cancels a running request, and is then explained by the previous answer.
+      if (devices) {
+        this.#awaitsOffline = behind.some(({ online }) => !online);
         this.#behind =
           behind.length > 0 ? `behind: ${namesOf(behind)}` : `no computer of ${userId} syncs or keeps the group`;
+      }
       await this.#next(this.#engine, () => this.#behind);
     }
   }

@@ -1,0 +1,40 @@
+// What `mt wait` says when its time is up, with the real engine in the simulated world.
+import { mock } from 'node:test';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { MtError } from '../../codec/errors.ts';
+import { waitForFolders } from '../../daemon/folder/service/wait.ts';
+import { scripted } from './script.ts';
+
+const test = suite('wait');
+test.after.each(() => mock.restoreAll());
+
+test(
+  'a timeout during a request to the trackers still names the offline computer',
+  scripted({ plan: 'first' }, async ({ sim, ann, bob }) => {
+    bob.computer.kill();
+    ann.write({ plan: 'second' });
+    await sim.rest();
+    const timeout = new AbortController();
+    mock.method(AbortSignal, 'timeout', () => timeout.signal);
+    let count = 0;
+    const listDevices = async () => {
+      if (++count === 5) timeout.abort();
+      if (timeout.signal.aborted) throw new MtError('CANCELLED', 'The request was cancelled');
+      const answer = sim.trackers.devices('ann');
+      return { ...answer, devices: answer.devices.map((one) => ({ ...one, online: one.is_caller === true })) };
+    };
+    const request = { userId: null, everyone: true, timeoutMs: 1, signal: new AbortController().signal, listDevices };
+    const outcome = waitForFolders([ann.computer.engine!], request).catch((error) => error);
+    for (let round = 0; round < 10; round++) {
+      await sim.drain();
+      sim.nowMs += 1_000;
+    }
+    const { code, message, suggestion } = await outcome;
+    assert.is(code, 'TIMEOUT');
+    assert.match(message, /behind: bob.*offline/);
+    assert.match(suggestion, '--forget');
+  }),
+);
+
+test.run();
