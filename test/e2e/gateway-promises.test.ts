@@ -233,6 +233,7 @@ runSideBySide('the promises of the gateway', [
   },
   {
     name: "5: an upload arrives, and a purge reaches one, after the link's maker has left",
+    hasOwnCluster: true,
     async run(scene) {
       const [gateway, carol, dave] = await Promise.all([
         new Gateway(scene.world).start(),
@@ -524,6 +525,7 @@ runSideBySide('the promises of the gateway', [
   },
   {
     name: 'a purge ends the links to a path, and empties the cache and the spool',
+    hasOwnCluster: true,
     async run(scene) {
       const [gateway, { carol: c }] = await Promise.all([new Gateway(scene.world).start(), scene.lab(['carol'])]);
       const [visitor, browser] = [gateway.visitor(), await gateway.browserOf(c.member)];

@@ -266,6 +266,8 @@ export interface FolderCase {
   readonly name: string;
   /** Why it cannot run on this machine. */
   readonly skip?: string | null;
+  /** For a case that affects every group of its cluster, as a purge empties the cache of every gateway. */
+  readonly hasOwnCluster?: boolean;
   readonly run: (scene: Scene) => Promise<void>;
 }
 
@@ -274,25 +276,30 @@ export function runSideBySide(title: string, all: readonly FolderCase[]): void {
   const cases = all.filter(({ name }) => name.includes(process.env.CASE ?? ''));
   const failures = new Map<FolderCase, unknown>();
   const test = suite(title);
-  test.before(async () => {
+  const runInOneCluster = async (some: readonly FolderCase[]) => {
+    if (some.length === 0) return;
     const world = new World({ trackerCount: 1 });
     try {
       await world.startTrackers();
       const people = await world.people('ann', 'bob');
-      const queue = cases.entries();
+      const queue = some.values();
       const work = async () => {
-        for (const [index, one] of queue) {
-          if (one.skip) continue;
-          const startedAt = performance.now();
-          await one.run(new Scene(world, `g${index}`, people)).catch((error) => failures.set(one, error));
-          console.log(`g${index} took ${((performance.now() - startedAt) / 1_000).toFixed(1)} s: ${one.name}`);
+        for (const one of queue) {
+          const [group, startedAt] = [`g${cases.indexOf(one)}`, performance.now()];
+          await one.run(new Scene(world, group, people)).catch((error) => failures.set(one, error));
+          console.log(`${group} took ${((performance.now() - startedAt) / 1_000).toFixed(1)} s: ${one.name}`);
         }
       };
       await Promise.all(Array.from({ length: CASES_AT_ONCE }, work));
-      if (failures.size > 0) console.error(`\n${world.logs()}\n`);
+      if (some.some((one) => failures.has(one))) console.error(`\n${world.logs()}\n`);
     } finally {
       await world.close();
     }
+  };
+  test.before(async () => {
+    const runnable = cases.filter(({ skip }) => !skip);
+    await runInOneCluster(runnable.filter(({ hasOwnCluster }) => !hasOwnCluster));
+    await Promise.all(runnable.filter(({ hasOwnCluster }) => hasOwnCluster).map((one) => runInOneCluster([one])));
   });
   for (const one of cases) {
     testOrSkip(test, one.name, one.skip ?? null, () => {
