@@ -98,7 +98,10 @@ export function expireGroup(state: State, group: Group, job: Job): boolean {
   return forgetHistory(state, group, job, false);
 }
 
-/** The job of a group that is over its quota: ends its history one log index at a time. */
+/**
+ * The job of a group that is over its quota: ends its history from the old end, one log index at a time. Only pinned rows are passed over, so
+ * whatever is kept is newer than whatever was dropped, and `historyStartOf` describes all of it.
+ */
 export function shrinkToQuota(state: State, group: Group, job: Job): boolean {
   while (state.budget > 0) {
     if (job.until === 0) {
@@ -108,11 +111,20 @@ export function shrinkToQuota(state: State, group: Group, job: Job): boolean {
     }
     if (!forgetHistory(state, group, job, true)) return false;
     state.records.update(group.counts);
-    group.counts.trimmedTo = Math.max(group.counts.trimmedTo, job.until);
+    // Versions may still be retired at this index, and `retired` may run ahead of the log.
+    group.counts.trimmedTo = Math.max(group.counts.trimmedTo, Math.min(job.until, state.index - 1));
     job.until = 0;
     state.budget -= 4;
   }
   return false;
+}
+
+/** Called when spans were unpinned: the versions that the quota has passed over may now be the oldest that it can end. */
+export function rewindQuota(state: State, { number, counts }: Group): void {
+  state.records.update(counts);
+  counts.trimmedTo = 0;
+  const key = { kind: 'quota', tree: number, subject: '' } as const;
+  if (state.jobs.byKey.has(key)) startJob(state, key);
 }
 
 /** The least log index at which the quota can end something. */
@@ -170,9 +182,7 @@ function forgetHistory(state: State, group: Group, job: Job, isForced: boolean):
       (file) => {
         job.setPosition([file.retired, file.dir.id, file.leaf]);
         const wasHeld = file.completeCount > 0;
-        // A deleted file has no other version to fall back on, so deleted files may take half of the quota.
-        const isSpared = file.removed && 2 * counts.trashBytes <= state.policy.historyPerGroup;
-        if (!wasHeld || (isForced && !isSpared)) forgetVersion(state, file);
+        if (!wasHeld || isForced) forgetVersion(state, file);
         if (wasHeld && file.isDeleted) forgotten(file.retiredAt);
       },
     ) &&

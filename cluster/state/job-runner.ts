@@ -1,7 +1,7 @@
 // Runs jobs (jobs.ts) within the budget of one command.
 
 import { erase } from './dissolving.ts';
-import { expireGroup, isDayOver, passDay, shrinkToQuota, sweep } from './expiry.ts';
+import { expireGroup, isDayOver, passDay, rewindQuota, shrinkToQuota, sweep } from './expiry.ts';
 import { isExpiryDue } from './gateway/links.ts';
 import { addJob, type Job, type JobKey, removeJob } from './jobs.ts';
 import { bequeath, settleOrphans } from './leaving.ts';
@@ -31,7 +31,12 @@ const STEPS: Readonly<Record<JobKey['kind'], Step>> = {
   sweep: ({ state }, job) => sweep(state, job),
   expire: ofGroup(expireGroup),
   quota: ofGroup(shrinkToQuota),
-  unpin: ofGroup(unpin),
+  unpin: ofGroup((state, group, job) => {
+    const { pinnedSpans } = group.counts;
+    const isDone = unpin(state, group, job);
+    if (group.counts.pinnedSpans < pinnedSpans) rewindQuota(state, group);
+    return isDone;
+  }),
   thin: ofGroup(thin),
 };
 

@@ -150,7 +150,6 @@ export const COUNTED = [
   'tombstones',
   'versions',
   'versionBytes',
-  'trashBytes',
   'spans',
   'pinnedSpans',
   'events',
@@ -165,8 +164,6 @@ export class Counts implements Record<Counted, number> {
   tombstones = 0;
   versions = 0;
   versionBytes = 0;
-  /** The part of that for the last versions of deleted files. */
-  trashBytes = 0;
   spans = 0;
   pinnedSpans = 0;
   events = 0;
@@ -178,7 +175,7 @@ export class GroupCounts extends Counts implements StateRecord {
   readonly group: Group;
   /** Unix ms of the latest change that expiry has taken from the group's history; 0 if there is none. */
   forgottenAt = 0;
-  /** The log index through which the group's quota has removed all that it could. */
+  /** The log index through which the group's quota has removed all but the pinned versions. */
   trimmedTo = 0;
 
   constructor(group: Group) {

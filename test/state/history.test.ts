@@ -4,11 +4,14 @@ import * as assert from 'uvu/assert';
 import { burstsOf, describeBurst } from '../../cli/render/bursts.ts';
 import { historyBytesOf } from '../../cluster/state/expiry.ts';
 import { NAMED_FETCHES_MAX } from '../../cluster/state/limits.ts';
+import type { State } from '../../cluster/state/state.ts';
 import { resolveMoment } from '../../cluster/state/timeline-queries.ts';
 import { listDevices } from '../../cluster/state/tree-queries.ts';
 import { history } from '../../cluster/state/version-queries.ts';
 import { HISTORY_LATEST_EVENTS, HISTORY_START } from '../../codec/file-reads.ts';
 import { BATCH_ITEMS_MAX } from '../../codec/tree-rpc.ts';
+import { SEED } from '../harness/seed.ts';
+import { Prng } from '../sim/prng.ts';
 import { hashOf, manifestOf, TestFolder } from './folder.ts';
 import { rewindIn } from './group-trackers.ts';
 import { eventsIn, retiredOf } from './rows.ts';
@@ -111,31 +114,71 @@ test("no activity in another group shortens it, even by the same user and beyond
   assert.is(await rewindTo(first), '50 restored, 0 unavailable');
 });
 
-test('beyond its quota, a group loses its oldest history first, and keeps deleted files up to half of it', async () => {
+test('beyond its quota, a group loses its oldest history first', async () => {
   const quota = 1 << 17;
   const { world, alice, since, rewindTo } = setUp({ history_per_group: quota });
-  const group = () => world.state.groups.get('g')!;
-  const trash = () => retiredOf(world.state).filter(({ removed }) => removed).length;
-  const saveAndRemove = (count: number, prefix: string) => {
-    save(alice, count, 'deleted', prefix);
-    alice.commit(Array.from({ length: count }, (_, i) => alice.remove(`${prefix}${i}`)));
-    world.finishJobs();
-  };
-  saveAndRemove(20, 'deleted ');
   const revisions = Array.from({ length: 20 }, (_, round) => {
     world.passHours(1);
     return save(alice, 20, `round ${round}`);
   });
   world.finishJobs();
-  assert.ok(historyBytesOf(group()) <= quota && historyBytesOf(group()) > quota / 2);
+  const bytes = historyBytesOf(world.state.groups.get('g')!);
+  assert.ok(bytes <= quota && bytes > quota / 2);
   assert.ok(since()! < world.at - 3_600_000);
-  assert.is(trash(), 20);
   assert.is(await rewindTo(revisions[0]!), `r${revisions[0]} is before the retained history of g`);
   assert.is(await rewindTo(revisions[18]!), '20 restored, 0 unavailable');
-
-  for (let round = 0; round < 20; round++) saveAndRemove(20, `round ${round} `);
-  assert.ok(historyBytesOf(group()) <= quota && trash() > 20 && trash() < 400, `${trash()} deleted files`);
   checkTree(world.state);
+});
+
+/** The rows of a history that no snapshot pins, by a key that a row keeps for life. */
+function unpinnedHistoryOf(state: State): Map<string, { index: number; atMs: number }> {
+  const group = state.groups.get('g')!;
+  const rows = new Map<string, { index: number; atMs: number }>();
+  for (const { dir, leaf, content, retired, retiredAt } of retiredOf(state)) {
+    if (state.spans.isPinned(group, content.manifestHash)) continue;
+    rows.set(`version ${dir.id}/${leaf} ${retired}`, { index: retired, atMs: retiredAt });
+  }
+  for (const { dir, name, ended, end_at } of state.spans.table.select(null, 'pinned = 0'))
+    rows.set(`span ${dir}/${name} ${ended}`, { index: ended, atMs: end_at });
+  for (const { log_index, position, at } of eventsIn(state))
+    rows.set(`event ${log_index}.${position}`, { index: log_index, atMs: at });
+  return rows;
+}
+
+test('whatever the quota drops is older than all that it keeps, and than the reported beginning', () => {
+  for (let seed = SEED * 1_000; seed < SEED * 1_000 + Number(process.env.SEEDS ?? 2); seed++) {
+    const random = new Prng(seed);
+    const quota = 1 << 16;
+    const { world, alice, since } = setUp({ history_per_group: quota });
+    const group = world.state.groups.get('g')!;
+    let [hasSnapshot, droppedCount] = [false, 0];
+    for (let step = 0; step < 100; step++) {
+      world.at += 1_000;
+      alice.pull();
+      const paths = [...new Set(Array.from({ length: random.int(1, 12) }, () => `f${random.int(1, 40)}`))];
+      const listed = paths.filter((path) => alice.tree.has(path));
+      const choice = random.int(0, 9);
+      if (choice === 0) {
+        ok(world.run('alice', hasSnapshot ? 'remove_snapshot' : 'create_snapshot', { ...G, name: 's' }));
+        hasSnapshot = !hasSnapshot;
+      } else if (choice < 4) alice.commit(listed.map((path) => alice.remove(path)));
+      else alice.commit(paths.map((path) => alice.putAsPulled(path, `${step} ${path}`)));
+
+      const before = unpinnedHistoryOf(world.state);
+      world.finishJobs();
+      const kept = unpinnedHistoryOf(world.state);
+      const oldestKept = Math.min(...[...kept.values()].map(({ index }) => index));
+      for (const [key, { index, atMs }] of before) {
+        if (kept.has(key)) continue;
+        droppedCount++;
+        assert.ok(index < oldestKept, `seed ${seed}, step ${step}: ${key} went before a row of index ${oldestKept}`);
+        assert.ok(atMs <= since()!, `seed ${seed}, step ${step}: ${key} is after the reported beginning`);
+      }
+      assert.ok(historyBytesOf(group) <= quota || kept.size === 0, `seed ${seed}, step ${step}: over the quota`);
+    }
+    assert.ok(droppedCount > 300, `seed ${seed} dropped ${droppedCount} rows`);
+    checkTree(world.state);
+  }
 });
 
 test('all events are kept, and a reader that names no start gets the latest', () => {

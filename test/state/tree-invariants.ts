@@ -70,7 +70,6 @@ function checkGroup(state: State, group: Group): Entry[] {
     tombstones: rows.length - entries.length - versions.length,
     versions: versions.length,
     versionBytes: sum(versions.map(bytesOf)),
-    trashBytes: sum(versions.filter(({ removed }) => removed).map(bytesOf)),
     spans: spans.filter(({ pinned }) => !pinned).length,
     pinnedSpans: spans.filter(({ pinned }) => pinned).length,
     events: events.length,

@@ -178,7 +178,7 @@ export class Entries {
 
   update(entry: Entry, change: EntryChange): void {
     const isMoved = 'dir' in change || 'retired' in change;
-    const isCounted = isMoved || 'publisher' in change || 'target' in change || 'id' in change || 'removed' in change;
+    const isCounted = isMoved || 'publisher' in change || 'target' in change || 'id' in change;
     const isShared = 'retired' in change || 'sharers' in change;
     if (isMoved) this.#take(entry);
     if (isCounted) this.#count(entry, -1);
@@ -282,7 +282,6 @@ export class Entries {
     if (retired > 0) {
       state.count(group, 'versions', by);
       state.count(group, 'versionBytes', bytes);
-      if (entry.removed) state.count(group, 'trashBytes', bytes);
     } else {
       if (kind === 'file') state.count(group, 'files', by);
       if (entry.id > 0) state.count(group, 'entries', by);
