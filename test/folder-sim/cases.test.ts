@@ -239,4 +239,36 @@ play('proof is not used after the computer was frozen for an hour', { f: 'text' 
   assert.equal(ann.content(), { f: 'text' });
 });
 
+play("a keeper's directory yields to a file once nothing in it is in the way", { 'd/f': 'old' }, async (script) => {
+  const { sim, ann, bob } = script;
+  await bob.configure({ mode: 'receive' });
+  bob.write({ 'd/own': 'own' });
+  bob.computer.fs.modify(bob.computer.fs.find('d/f')!, { isUnreadable: true });
+  await sim.rest();
+  ann.computer.fs.remove('d');
+  ann.write({ d: 'file' });
+  await sim.rest();
+  assert.is(bob.status().status, 'attention');
+  bob.computer.fs.modify(bob.computer.fs.find('d/f')!, { isUnreadable: false });
+  bob.computer.fs.remove('d/own');
+  await sim.rest();
+  assert.equal(bob.content(), { d: 'file' });
+});
+
+play("a watch publishes a directory's files once the group's file has left its name", {}, async (script) => {
+  const { sim, ann, bob } = script;
+  await bob.configure({ mode: 'send' });
+  bob.write({ 'd/f': 'first' });
+  await sim.rest();
+  ann.computer.fs.remove('d');
+  ann.write({ d: 'file' });
+  await sim.rest();
+  bob.write({ 'd/g': 'second' });
+  await sim.rest();
+  assert.equal(ann.content(), { d: 'file' });
+  ann.computer.fs.remove('d');
+  await sim.rest();
+  assert.is(ann.content()['d/g'], 'second');
+});
+
 test.run();

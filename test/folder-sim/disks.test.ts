@@ -128,4 +128,18 @@ play('a deletion syncs below a real U+FFFD', { 'a\ufffd/f': 'one', 'a\ufffd/g\uf
   assert.equal(Object.keys(bob.content()), ['a\ufffd']);
 });
 
+play("a lock does not protect another file that answers to the locked file's name", { PLAN: 'one' }, async (script) => {
+  const { sim, bob } = script;
+  bob.computer.fs.ignoresCase = true;
+  sim.trackers.world.run('ann', 'lock', { group_id: 'g', path: 'PLAN', life_ms: 1e9, automatic: false });
+  sim.trackers.onChanged();
+  await sim.rest();
+  assert.ok(bob.computer.fs.find('PLAN')!.isReadOnly);
+  bob.computer.fs.remove('PLAN');
+  bob.write({ plan: 'twin' });
+  await sim.rest();
+  assert.equal(troubled(bob), ['PLAN']);
+  assert.not(bob.computer.fs.find('plan')!.isReadOnly);
+});
+
 test.run();

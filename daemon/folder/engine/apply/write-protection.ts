@@ -1,8 +1,11 @@
 // Makes the files that other members have locked read-only, and writable again afterwards. Each file is recorded durably before its write
 // bits are cleared, and forgotten only after they are back, so a crash leaves no file read-only.
+import { parentOf } from '../../../../codec/group-path.ts';
 import { isErrno } from '../../../system/disk-error.ts';
 import { isIdentical } from '../../core/entries.ts';
+import { lastName } from '../../core/paths.ts';
 import { fileEntry, hasStamp, type Stat } from '../../ports/disk.ts';
+import { needsListing } from '../scan/names.ts';
 import type { ProtectedFile } from '../store/folder-db.ts';
 import type { Workspace } from '../workspace.ts';
 
@@ -120,9 +123,14 @@ export class WriteProtection {
 
   /** null: no file is there. undefined: the disk does not tell. */
   #stat(path: string): Stat | null | undefined {
+    const { disk } = this.#space;
     try {
-      const stat = this.#space.disk.stat(this.#space.diskPath(path));
-      return stat?.kind === 'file' ? stat : null;
+      const diskPath = this.#space.diskPath(path);
+      const stat = disk.stat(diskPath);
+      if (stat?.kind !== 'file') return null;
+      // On a disk that ignores case, another file may answer to the name.
+      const [directory, name] = [parentOf(diskPath), lastName(diskPath)];
+      return !needsListing(disk, directory, name) || disk.list(directory).includes(name) ? stat : null;
     } catch (error) {
       if (!isErrno(error)) throw error;
       return undefined;

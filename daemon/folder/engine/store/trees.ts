@@ -1,6 +1,7 @@
 // The base, local and remote trees of a folder in SQLite. Rows are ordered by directory, then name, so a parent comes before its children.
 
 import type { Statement } from 'better-sqlite3';
+import { parentOf } from '../../../../codec/group-path.ts';
 import { heldBy, withheldBy } from '../../core/copies.ts';
 import { emptyRow, hasContent, isIdentical, isSame, type Local, type Row, type TreeView } from '../../core/entries.ts';
 import type { RowState } from '../../core/states.ts';
@@ -39,6 +40,8 @@ export class Trees implements TreeView {
   /** Rows that were read after `wake` had changed them. */
   readonly #woken = new WeakSet<Row>();
   #arrivals: Set<string> | null = null;
+  /** No directory at or above this path has a problem to decide again. */
+  #reviewedDirectory = '';
   #cache = new Map<string, Row>();
   #olderCache = new Map<string, Row>();
 
@@ -294,6 +297,7 @@ export class Trees implements TreeView {
   onRollback(): void {
     this.#writer.clear();
     this.#arrivals = null;
+    this.#reviewedDirectory = '';
     this.#forgetCache();
     this.isBaseChanged = false;
   }
@@ -318,7 +322,23 @@ export class Trees implements TreeView {
     if (isDirectory && !row.base && (isChanged || before.base)) this.#arrivals?.add(row.path);
     const wasUnpublished = hasContent(before.local) && !isSame(before.local, before.base?.local);
     if (wasUnpublished && !isSame(before.local, row.local)) this.#contents.abandon(before.local!.content);
+    if (row.state === 'problem') this.#reviewedDirectory = '';
+    if (isChanged || before.base !== row.base) this.#wakeDependents(before, row);
     return row;
+  }
+
+  /** A directory's clash with the group's file depends on the entries below it, and their problems may depend on that file. */
+  #wakeDependents(before: Row, { path, local, remote }: Row): void {
+    const wake = (other: Row): void => {
+      const isClash = other.state === 'problem' && other.problem?.code === 'FILE_EXISTS' && !other.problem.retry;
+      if (isClash) this.setState(other.path, 'dirty');
+    };
+    if (local?.kind === 'directory' && before.remote?.kind !== remote?.kind && before.remote?.kind !== 'directory')
+      for (const other of before.remote ? this.below(path) : []) wake(other);
+    const parent = parentOf(path);
+    if (parent === this.#reviewedDirectory) return;
+    for (let above = parent; above !== ''; above = parentOf(above)) wake(this.get(above));
+    this.#reviewedDirectory = parent;
   }
 
   #claim(before: Row, row: Row): void {
