@@ -184,14 +184,11 @@ export const changeSchema = v.strictObject({
   publisher: v.pipe(v.string(), v.maxLength(64)),
   /** Who holds the file's lock. */
   locked_by: v.optional(idSchema),
-  /** With `by_id`: the id of the directory that it is in; 0 at the top. */
-  parent: v.optional(countSchema),
-  /** With `by_id`: the revision at which this directory last moved. A step expects the highest of its entry's `revision` and all `moved` above it. */
-  moved: v.optional(countSchema),
-  /** With `by_id`: a path that the entry has left, in place of a row of kind `removed` for that. */
-  from: v.optional(groupPathSchema),
 });
 export type Change = v.InferOutput<typeof changeSchema>;
+
+const directoryMoveSchema = v.strictObject({ from: groupPathSchema, to: groupPathSchema, revision: countSchema });
+export type DirectoryMove = v.InferOutput<typeof directoryMoveSchema>;
 
 export const ignoreRulesSchema = v.pipe(
   v.array(v.pipe(v.string(), v.minLength(1), v.maxLength(IGNORE_RULE_LENGTH_MAX))),
@@ -239,11 +236,8 @@ export const treeReads = {
       ...ofGroup,
       since: countSchema,
       after: v.nullable(v.string()),
-      /**
-       * Rules 4: the reader follows entries by id. What is in a directory gets no rows when that moves or is removed. A row replaces whatever
-       * had its parent and name, and a row of kind `removed` has the id of what left, or 0.
-       */
-      by_id: v.optional(v.boolean()),
+      /** Since protocol 5: the reader has exactly the tree at `since`, so it can take a `move` in place of rows for a directory's entries. */
+      whole_move: v.optional(v.boolean()),
       cursor: v.optional(cursorSchema),
     }),
     result: v.strictObject({
@@ -262,6 +256,11 @@ export const treeReads = {
       joined: countSchema,
       /** Only on the first page. */
       settings: v.nullable(groupSettingsSchema),
+      /**
+       * Only with `whole_move`, and on a page that is the first and the last. Before `changes` apply, every entry below `from` moves below
+       * `to`, and gets at least this revision. A reader that has entries below `to` asks again without `whole_move`.
+       */
+      move: v.optional(directoryMoveSchema),
       changes: v.array(changeSchema),
       next: v.nullable(v.string()),
     }),

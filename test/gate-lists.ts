@@ -41,6 +41,7 @@ export const LONG = files(
   'daemon/data-plane-crowd',
   'daemon/download/lost-parts',
   'daemon/reader/reader',
+  'folder-sim/deferred-move',
   'folder-sim/full-scan',
   'fuzz/fuzz',
   'gate',

@@ -2,7 +2,7 @@
  * The change feed (`changes` in codec/tree-rpc.ts). Every row gives the present state of a path, so a row too many does no harm, and the
  * feed only has to name each path that has changed at some point after its last change.
  *
- * The move of a directory is stored as one row. For a reader that knows only paths, it is expanded here, after the other rows of its
+ * The move of a directory is stored as one row. Unless the reader can take it whole, it is expanded here, after the other rows of its
  * revision: a removal for each path that the directory had just before, then a row for each entry that it has now. Rows of an earlier
  * revision in that directory are left to the expansion.
  */
@@ -10,7 +10,7 @@
 import * as v from 'valibot';
 import { pathProblem } from '../../codec/group-path.ts';
 import { countSchema } from '../../codec/ids.ts';
-import type { Change } from '../../codec/tree-rpc.ts';
+import type { Change, DirectoryMove } from '../../codec/tree-rpc.ts';
 import { lockOf } from './access.ts';
 import { fromHex } from './bytes.ts';
 import { compareText } from './ordered.ts';
@@ -20,7 +20,6 @@ import { LIMIT, storedName } from './storage/database.ts';
 import { paged } from './storage/sequences.ts';
 import type { Directory, Move } from './tables/directories.ts';
 import type { Entry } from './tables/entry.ts';
-import { directoryAt, placeOfDirectory } from './tree.ts';
 
 /** With the longest ignore rules (192 KiB), a page still fits a frame. */
 const PAGE_BYTES_MAX = 272 * 1024;
@@ -34,8 +33,13 @@ const CURSOR_MARK = '/\x01';
 export interface FeedRequest {
   readonly since: number;
   readonly after: string | null;
-  /** The reader follows entries by their ids. */
-  readonly by_id?: boolean | undefined;
+  readonly whole_move?: boolean | undefined;
+}
+
+interface Page {
+  readonly changes: Change[];
+  readonly next: string | null;
+  readonly move?: DirectoryMove | undefined;
 }
 
 const positionSchema = v.strictObject({
@@ -52,12 +56,28 @@ type Position = v.InferOutput<typeof positionSchema> & { readonly revision: numb
 /** A row that was read, and what it adds to the feed. */
 type Item = readonly [Position, Change | null];
 
-export function feedPage(state: State, group: Group, request: FeedRequest, rowsMax = Number.POSITIVE_INFINITY) {
+export function feedPage(state: State, group: Group, request: FeedRequest, rowsMax = Number.POSITIVE_INFINITY): Page {
   const start = positionOf(group, request);
+  const move = request.whole_move && request.after === null ? onlyMoveAfter(state, group, start.floor) : undefined;
+  // On a single page, so that no reader is ever between the move and the rows that go with it.
+  const page = move && pageFrom(state, group, { ...start, floor: move.revision }, rowsMax);
+  return page?.next === null ? { ...page, move } : pageFrom(state, group, start, rowsMax);
+}
+
+function onlyMoveAfter(state: State, { number, counts }: Group, since: number): DirectoryMove | undefined {
+  const moves = counts.moves === 0 ? [] : state.directories.moves.select('age', MOVES, number, since, 0, since, 2);
+  if (moves.length !== 1) return undefined;
+  const { dir, revision } = moves[0]!;
+  const moved = state.directories.get(dir);
+  const [from, to] = [prefixBefore(state, moved, revision).slice(0, -1), moved.prefix.slice(0, -1)];
+  return pathProblem(from) === null && pathProblem(to) === null ? { from, to, revision } : undefined;
+}
+
+function pageFrom(state: State, group: Group, start: Position, rowsMax: number): Page {
   const changes: Change[] = [];
   let [bytes, next]: [number, string | null] = [0, null];
   let last = start;
-  for (const [position, change] of request.by_id ? itemsById(state, group, start) : itemsByPath(state, group, start)) {
+  for (const [position, change] of itemsFrom(state, group, start)) {
     bytes += change ? CHANGE_BYTES_MAX + 3 * (change.path.length + change.target.length) : SKIPPED_BYTES;
     if (bytes > PAGE_BYTES_MAX || changes.length === rowsMax) {
       const { revision, ...rest } = last;
@@ -68,7 +88,7 @@ export function feedPage(state: State, group: Group, request: FeedRequest, rowsM
     last = position;
   }
   changes.sort((a, b) => a.revision - b.revision || compareText(a.path, b.path));
-  return { changes: request.by_id ? withMovesJoined(changes) : changes, next };
+  return { changes, next };
 }
 
 function positionOf({ tree }: Group, { since, after }: FeedRequest): Position {
@@ -97,7 +117,7 @@ function* rowsFrom(state: State, { number }: Group, start: Position): Generator<
   }
 }
 
-function* itemsByPath(state: State, group: Group, start: Position): Generator<Item> {
+function* itemsFrom(state: State, group: Group, start: Position): Generator<Item> {
   const { floor, phase, revision, dirs } = start;
   const moves = paged<Move>((last, limit) => {
     const key = last ? [last.revision, last.dir + 1] : [revision, phase === 'rows' ? 0 : dirs[0]!];
@@ -214,30 +234,6 @@ function prefixBefore(state: State, dir: Directory, revision: number): string {
 function removalOf(state: State, group: Group, path: string, revision: number): Change | null {
   if (pathProblem(path) !== null || state.entries.at(group, path) !== undefined) return null;
   return { ...REMOVAL, path, revision };
-}
-
-/** One row for each place that has changed, and none for what is in a directory that moved or was removed. */
-function* itemsById(state: State, group: Group, start: Position): Generator<Item> {
-  const parents = new Map<number, number | undefined>([[group.number, 0]]);
-  for (const [position, entry] of rowsFrom(state, group, start)) {
-    const { dir, id, revision, kind, path } = entry;
-    if (!parents.has(dir.id))
-      parents.set(dir.id, dir.isDisplaced ? undefined : state.entries.live(placeOfDirectory(dir))?.id);
-    const parent = parents.get(dir.id);
-    const moved = kind === 'directory' && group.counts.moves > 0 ? directoryAt(state, entry)?.row?.moved : 0;
-    const isTold = parent !== undefined && (kind !== 'removed' || pathProblem(path) === null);
-    yield [position, isTold ? { ...changeOf(entry), id, revision, parent, ...(moved ? { moved } : {}) } : null];
-  }
-}
-
-/** An entry that has moved is one row, if the tombstone of its old place is on the same page. */
-function withMovesJoined(changes: readonly Change[]): Change[] {
-  const present = new Map(changes.filter(({ kind }) => kind !== 'removed').map((change) => [change.id, change]));
-  return changes.filter(({ kind, id, path }) => {
-    const entry = kind === 'removed' ? present.get(id) : undefined;
-    if (entry !== undefined) entry.from ??= path;
-    return entry === undefined;
-  });
 }
 
 const REMOVAL: Change = {

@@ -9,7 +9,7 @@ import { historyStartOf } from './expiry.ts';
 import type { FeedRequest } from './feed.ts';
 import { feedPage } from './feed.ts';
 import { isFolderMissing, receives } from './folders.ts';
-import { needsNewerTrackers, requireMember, requireSession, requireTreeRules } from './guards.ts';
+import { requireMember, requireSession, requireTreeRules } from './guards.ts';
 import { hasOldRules } from './limits.ts';
 import { hasPast, NO_CONTENT } from './past-contents.ts';
 import type { Scope } from './path-history.ts';
@@ -34,7 +34,6 @@ export function changes(
   const { daemon } = requireSession(state, actor);
   const { role, joined: memberSince } = requireMember(group, daemon);
   const joined = Math.max(memberSince, group.retirements?.get(keyOfDaemon(daemon))?.index ?? 0);
-  if (request.by_id && hasOldRules(state)) throw needsNewerTrackers('Following entries by id');
   const rights = { ...(role === 'reader' && { reader: true }), ...(role === 'admin' && { admin: true }) };
   const settings = request.after === null ? { ...settingsOf(group), ...rights } : null;
   return {

@@ -1,42 +1,15 @@
 // Scripted cases of the real engine: what follows a renamed directory, and how a rename meets a concurrent change.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { parentOf } from '../../codec/group-path.ts';
 import { Prng } from '../sim/prng.ts';
-import { type Desk, type Script, scripted } from './script.ts';
+import { type Script, scripted } from './script.ts';
+import { listing, sh } from './shell.ts';
 import { SimDisk } from './sim-disk.ts';
 import { IGNORED_NAME } from './users.ts';
 
 const test = suite('directory moves');
 /** Each case runs under this many schedules: `SCHEDULES=20` tries more, and `CASE=text` only some cases. */
 const SCHEDULES = Number(process.env.SCHEDULES ?? 1);
-
-/** Runs shell-like commands: `mv a b`, `mkdir a`, `rm a`, and `put a`, whose text is its path. Parents are created. */
-function sh(desk: Desk, commands: string): void {
-  const { fs } = desk.computer;
-  const mkdir = (path: string) => {
-    if (path === '' || fs.find(path)) return;
-    mkdir(parentOf(path));
-    fs.add(path, fs.newNode('directory', ''));
-  };
-  for (const command of commands.split('; ')) {
-    const [verb, path, to] = command.split(' ') as [string, string, string?];
-    mkdir(parentOf(to ?? path));
-    if (verb === 'mv') fs.rename(path, to!);
-    else if (verb === 'mkdir') mkdir(path);
-    else if (verb === 'rm') fs.remove(path);
-    else desk.write({ [path]: `${desk.computer.name} ${path}` });
-  }
-  fs.flushNames();
-}
-
-/** Files, and empty directories with a closing slash. */
-function listing(desk: Desk): string {
-  const paths = Object.keys(desk.content());
-  const leaves = paths.filter((path) => !paths.some((other) => other.startsWith(`${path}/`)));
-  const shown = leaves.map((path) => (desk.computer.fs.find(path)!.kind === 'directory' ? `${path}/` : path));
-  return shown.sort().join(' ').replaceAll(IGNORED_NAME, '#');
-}
 
 function play(name: string, start: string, body: (script: Script) => Promise<void>): void {
   if (!name.includes(process.env.CASE ?? '')) return;

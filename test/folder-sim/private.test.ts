@@ -128,6 +128,19 @@ play('it stays ignored if its directory cannot be read for a while after the ren
   assert.equal(published(script), ['web/sub/page']);
 });
 
+play("so it does after another member's rename", SITE, async (script) => {
+  const { sim, ann, bob } = script;
+  const { fs } = bob.computer;
+  await withSecret(script, 'local', RULE);
+  // No event tells of it, so the scan after the rename is the first to find it unreadable.
+  fs.find('site/sub')!.isUnreadable = true;
+  ann.computer.fs.rename('site', 'web');
+  await sim.rest();
+  fs.modify(fs.find('web/sub')!, { isUnreadable: false });
+  await sim.rest();
+  assert.equal(published(script), ['web/sub/page']);
+});
+
 play("the daemon's data stays in its place when the directory around it is renamed", SITE, async (script) => {
   const { sim, ann, bob } = script;
   bob.computer.command((engine) => engine.configure({ record: engine.record, nested: [], data: ['site/data'] }, false));

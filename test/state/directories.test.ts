@@ -15,17 +15,19 @@ function setUp() {
   return { world, alice: new TestFolder(world, 'alice'), bob: new TestFolder(world, 'bob') };
 }
 
-test('a move is one row for a reader by id, and a removal and a row for each entry for a reader by path', () => {
+test('a move is told whole on request, and otherwise as a removal and a row for each entry', () => {
   const { world, alice, bob } = setUp();
   const { revision: since } = alice.commit([alice.put('p/a'), alice.put('p/sub/b'), alice.mkdir('to')]);
   bob.pull();
-  const [id, parent] = [alice.at('p')!.id, alice.at('to')!.id];
   const { revision } = alice.commit([alice.move('p', 'to/q')]);
-  const byId = changes(world.state, world.actor('bob'), { ...G, since, after: null, by_id: true }).changes;
+  const read = (rowsMax?: number) =>
+    changes(world.state, world.actor('bob'), { ...G, since, after: null, whole_move: true }, rowsMax);
+  assert.equal(read().move, { from: 'p', to: 'to/q', revision });
   assert.equal(
-    byId.map((row) => [row.path, row.from, row.id, row.parent, row.moved]),
-    [['to/q', 'p', id, parent, revision]],
+    read().changes.map(({ path, kind }) => `${path} ${kind}`),
+    ['p removed', 'to/q directory'],
   );
+  assert.is(read(1).move, undefined, 'not if the answer has a second page');
   assert.equal(
     bob
       .pull()

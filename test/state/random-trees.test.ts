@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
 import { listContents, listOnlyHere, overview } from '../../cluster/state/copy-queries.ts';
+import { isBarred } from '../../cluster/state/guards.ts';
 import { pathsOf, stateAt, wholeTree } from '../../cluster/state/path-history.ts';
 import { scrubAll } from '../../cluster/state/scrub.ts';
 import { totalsOf } from '../../cluster/state/totals.ts';
@@ -41,8 +42,10 @@ function forRandomLogs(commandCount: number, begin: (log: RandomLog) => (isLast:
 
 /** Of any member who is logged in. */
 function readerOf({ world }: RandomLog) {
-  const { members } = world.state.groups.get('g')!;
-  const session = [...world.state.sessions.values()].find(({ daemon }) => members.has(daemon.user.id));
+  const group = world.state.groups.get('g')!;
+  const session = [...world.state.sessions.values()].find(
+    ({ daemon }) => group.members.has(daemon.user.id) && !isBarred(group, daemon),
+  );
   return session && { fingerprint: session.daemon.fingerprint, session: session.id };
 }
 
@@ -106,52 +109,36 @@ test('a reader by path ends with the tree, whatever moves between its pages', ()
   });
 });
 
-test('a reader by id ends with the tree too', () => {
+test('a reader that takes whole moves ends with the tree too', () => {
+  let takenCount = 0;
   forRandomLogs(200, (log) => {
-    const rows = new Map<number, Change>();
-    const placeOf = ({ parent, path }: Change) => `${parent}/${path.split('/').at(-1)}`;
-    let [since, after]: [number, string | null] = [0, null];
-    return (isLast) => {
+    const readers = [1, 0.5, 0.2].map((pace) => ({ pace, tree: new Map<string, Change>(), since: 0 }));
+    return () => {
       const actor = readerOf(log);
-      // The older commands let a file have descendants, whose parent then changes its id.
-      const entries = log.entries('g');
-      if (entries.some(({ kind, path }) => kind === 'file' && entries.some((other) => isBelow(other.path, path))))
-        [since, after] = [-1, null];
-      else if (since < 0) [since, after] = [0, null];
-      while (actor && since >= 0 && log.world.state.version >= 4 && (isLast || log.random.chance(0.4))) {
-        if (since === 0 && after === null) rows.clear();
-        const page = changes(log.world.state, actor, { ...G, since, after, by_id: true }, log.random.int(1, 4));
-        for (const change of page.changes) {
-          for (const [id, row] of rows) if (placeOf(row) === placeOf(change)) rows.delete(id);
-          if (change.kind !== 'removed') rows.set(change.id, change);
+      for (const reader of actor ? readers.filter(({ pace }) => log.random.chance(pace)) : []) {
+        const { tree, since } = reader;
+        const read = (whole_move: boolean) =>
+          changes(log.world.state, actor!, { ...G, since, after: null, whole_move });
+        const below = (directory: string) => [...tree.values()].filter(({ path }) => isBelow(path, directory));
+        let page = read(true);
+        if (page.move && below(page.move.to).length > 0) page = read(false);
+        const { move } = page;
+        for (const row of move ? below(move.from) : []) {
+          const path = move!.to + row.path.slice(move!.from.length);
+          tree.delete(row.path);
+          tree.set(path, { ...row, path, revision: Math.max(row.revision, move!.revision) });
+          takenCount++;
         }
-        after = page.next;
-        if (after !== null) continue;
-        since = page.revision;
-        const located = (row: Change): (Change & { floor: number }) | undefined => {
-          if (row.parent === 0) return { ...row, path: row.path.split('/').at(-1)!, floor: row.moved ?? 0 };
-          const parent = rows.has(row.parent!) ? located(rows.get(row.parent!)!) : undefined;
-          const path = `${parent?.path}/${row.path.split('/').at(-1)}`;
-          return (
-            parent && {
-              ...row,
-              path,
-              revision: Math.max(row.revision, parent.floor),
-              floor: Math.max(row.moved ?? 0, parent.floor),
-            }
-          );
-        };
-        assert.deepEqual(
-          [...rows.values()]
-            .flatMap((row) => located(row) ?? [])
-            .map(lineOf)
-            .sort(),
-          treeOf(log),
-        );
-        break;
+        for (const change of page.changes) {
+          if (change.kind === 'removed') tree.delete(change.path);
+          else tree.set(change.path, change);
+        }
+        reader.since = page.revision;
+        assert.deepEqual([...tree.values()].map(lineOf).sort(), treeOf(log));
       }
     };
   });
+  assert.ok(takenCount > 0);
 });
 
 test('the tree of every earlier revision is known, in the order of its paths', () => {

@@ -138,14 +138,16 @@ test('an edit, a rename of everything, a page and totals cost a few rows', () =>
   publish(0, FILES);
   bob.pull();
   const asBob = [world.state, world.actor('bob')] as const;
-  const feed = () => changes(...asBob, { group_id: 'g', since: bob.since, after: null, by_id: true }).changes;
+  const feed = () => changes(...asBob, { group_id: 'g', since: bob.since, after: null, whole_move: true }).changes;
   const [edit, move] = [bob.put(pathOf(0), 'edited'), bob.move('project', 'p')];
   bounded('an edit', SMALL_ROWS_MAX, () => alice.commit([edit]));
   bounded('a rename', SMALL_ROWS_MAX, () => alice.commit([move]));
   bounded('the feed', SMALL_ROWS_MAX, () =>
     assert.equal(
-      feed().map(({ path }) => path),
-      ['p/flat/file-0', 'p'],
+      feed()
+        .map(({ path }) => path)
+        .sort(),
+      ['p', 'p/flat/file-0', 'project'],
     ),
   );
   bounded('totals', SMALL_ROWS_MAX, () =>

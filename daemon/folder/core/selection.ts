@@ -13,6 +13,12 @@ export function isSelected(path: string, { only, skip, pinned = [] }: Selection)
   return Math.max(depthIn(only), depthIn(pinned), only.length === 0 ? 0 : -1) > depthIn(skip);
 }
 
+/** Whether everything that may be below a path is selected. It may answer false for a pinned path. */
+export function isSelectedWhole(path: string, { only, skip }: Selection): boolean {
+  const covers = (entry: string): boolean => entry === path || isBelow(path, entry);
+  return (only.length === 0 || only.some(covers)) && !skip.some((entry) => covers(entry) || isBelow(entry, path));
+}
+
 /** The selection with this path ('' for the top) and everything below it added. Every other file stays as it is. */
 export function withSelected(before: Selection, path: string): Selection {
   if (path === '') return EVERYTHING;

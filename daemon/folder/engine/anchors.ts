@@ -2,8 +2,10 @@
 // has been read to its end. Both are part of the folder's progress, so a crash never separates the selection from the tree.
 
 import { isDeepStrictEqual } from 'node:util';
-import type { Change } from '../../../codec/tree-rpc.ts';
+import { isBelow } from '../../../codec/group-path.ts';
+import type { Change, DirectoryMove } from '../../../codec/tree-rpc.ts';
 import { anchorPathsOf, followed } from '../core/followed-selection.ts';
+import { rowPathOf } from './deferred-move.ts';
 import type { Workspace } from './workspace.ts';
 
 /** Call it before the remote tree changes. Anchors that are set already stay. */
@@ -16,7 +18,9 @@ export function anchorSelection({ db, trees, record }: Workspace): void {
   );
 }
 
-export function moveAnchors({ db }: Workspace, changes: readonly Change[]): void {
+export function moveAnchors({ db }: Workspace, changes: readonly Change[], move?: DirectoryMove): void {
+  for (const anchor of Object.values(db.progress.anchors ?? {}))
+    if (move && isBelow(anchor.to, move.from)) anchor.to = move.to + anchor.to.slice(move.from.length);
   for (const { id, path } of changes) {
     const anchor = db.progress.anchors?.[id];
     if (anchor) anchor.to = path;
@@ -24,10 +28,11 @@ export function moveAnchors({ db }: Workspace, changes: readonly Change[]): void
 }
 
 /** The remote tree is complete again. A deleted entry anchors nothing: its path stays in its directory. */
-export function followAnchors({ db, trees, record }: Workspace): void {
+export function followAnchors(space: Workspace): void {
+  const { db, trees, record } = space;
   const anchors = Object.entries(db.progress.anchors ?? {});
   delete db.progress.anchors;
-  const present = anchors.filter(([id, { to }]) => trees.get(to).remote?.id === Number(id));
+  const present = anchors.filter(([id, { to }]) => trees.get(rowPathOf(space, to)).remote?.id === Number(id));
   const selection = followed(record.selection, new Map(present.map(([, { from, to }]) => [from, to])));
   if (!isDeepStrictEqual(selection, record.selection)) db.progress.selection = selection;
 }

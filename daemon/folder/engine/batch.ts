@@ -40,7 +40,10 @@ class Batch {
     preconditions.reset();
     space.inUse.reset();
     const stepper = { reconcile: (path: string) => this.#reconcile(path), pause: () => this.#pause() };
-    if (this.#removals || space.fullScan.isRunning || !(await directoryMoves.run(stepper))) await this.#reconcileRows();
+    const { deferredMove } = space.db.progress;
+    if (deferredMove) directoryMoves.runDeferred(deferredMove, stepper);
+    else if (this.#removals || space.fullScan.isRunning || !(await directoryMoves.run(stepper)))
+      await this.#reconcileRows();
     if (guard.admitsCommit()) await publisher.flush();
     else for (const { paths } of publisher.clear()) for (const path of paths) space.trees.setState(path, 'dirty');
     if (this.#asked.length > 0) await this.#ask();
@@ -136,10 +139,11 @@ class Batch {
   }
 
   #publish(row: Row, step: PublishStep): void {
-    const { space, guard, publisher } = this.#parts;
+    const { space, guard, publisher, scanner } = this.#parts;
     if (!row.remote && step.op !== 'move' && this.#awaitsRules(row)) return;
-    const state =
-      step.op === 'remove' && !row.local && this.#strays.has(row.base!.local) ? 'waiting' : guard.blocks(step);
+    const mayBeRenamed =
+      step.op === 'remove' && !row.local && (scanner.hasUnreadRename || this.#strays.has(row.base!.local));
+    const state = mayBeRenamed ? 'waiting' : guard.blocks(step);
     if (state) space.trees.update(row.path, { state, problem: null });
     else publisher.add(row, step);
     if (space.trees.get(row.path).state === 'publishing') guard.onPublishing(row, step);

@@ -9,6 +9,7 @@ import { hasLeftDisk, remoteMove } from '../core/moves.ts';
 import { reconcile } from '../core/reconcile.ts';
 import { WAITING } from '../core/states.ts';
 import type { Guard } from './guard.ts';
+import type { DeferredMove } from './store/folder-db.ts';
 import type { Workspace } from './workspace.ts';
 
 export interface Stepper {
@@ -49,6 +50,17 @@ export class DirectoryMoves {
     if (outcome === 'queued') return true;
     for (const path of trees.arrivals) if (!later.has(path)) trees.arrivals.delete(path);
     return false;
+  }
+
+  /** Renames the directory of the deferred move, or queues that move, unless the reconciler decides on another step. */
+  runDeferred({ side, from, to }: DeferredMove, stepper: Stepper): void {
+    const { trees, policy } = this.#space;
+    const row = trees.get(to);
+    if (row.base || row.state !== 'dirty') return;
+    const step =
+      side === 'disk' ? reconcile(row, trees, policy) : row.remote && remoteMove(row, row.remote, trees, policy);
+    if (step?.op === 'move' && step.from === from) this.#step(row, stepper);
+    if (step?.op === 'rename' && step.from === from) this.#followGroup(row, stepper);
   }
 
   /** Parents first. @param later collects the paths with that outcome, and those below them. */

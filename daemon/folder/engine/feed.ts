@@ -1,20 +1,24 @@
 // Keeps the remote tree equal to the group's tree, from the trackers' change feed.
 
-import type { Change } from '../../../codec/tree-rpc.ts';
+import { isBelow } from '../../../codec/group-path.ts';
+import type { Change, DirectoryMove } from '../../../codec/tree-rpc.ts';
 import { hexOf } from '../../system/hex.ts';
-import { isIdentical, isSame, type Remote, type Row } from '../core/entries.ts';
+import { isSame, type Remote } from '../core/entries.ts';
 import { unconfirmed } from '../core/reconcile.ts';
 import { GroupReplaced } from '../rules/failures.ts';
 import { anchorSelection, followAnchors, moveAnchors } from './anchors.ts';
+import { completeInGroup, expand, rowPathOf } from './deferred-move.ts';
+import { setRemote } from './remote-tree.ts';
+import type { Scanner } from './scan/scanner.ts';
 import type { Workspace } from './workspace.ts';
 
-/** Superseded entries that a row remembers until it is reconciled: the oldest ones, and the latest. */
-const INCOMING_MAX = 4;
 const PAGES_PER_CHECKPOINT = 20;
 
 /** Reads the feed to its end. The reconciler must not run before this has succeeded once after every commit. */
-export async function readFeed(space: Workspace): Promise<void> {
+export async function readFeed(space: Workspace, scanner: Scanner): Promise<void> {
   const { db, trackers } = space;
+  if (db.progress.deferredMove?.side === 'group') await expand(space, scanner);
+  let wantsWholeMove = mayTakeWholeMove(space);
   let since = db.progress.revision;
   let after: string | null = null;
   /** Removals after this revision are needed. */
@@ -22,12 +26,23 @@ export async function readFeed(space: Workspace): Promise<void> {
   for (let pageCount = 1; ; pageCount++) {
     space.disk.release();
     const { epoch, joined, cursor, isForgotten: hasLostCommits } = db.progress;
-    const page = await trackers.changes({ since, after, ...(cursor && { cursor }) });
+    const page = await trackers.changes({
+      since,
+      after,
+      ...(cursor && { cursor }),
+      ...(wantsWholeMove && { whole_move: true }),
+    });
+    wantsWholeMove = false;
     const madeAt = db.progress.settings?.created_at ?? space.record.groupMadeAt;
     if (page.settings && madeAt !== null && page.settings.created_at !== madeAt) throw new GroupReplaced(space.groupId);
     // Older trackers know no cursor, and are noticed only until they have passed the revision.
     const isOtherLog = page.epoch !== epoch || page.forked === true || page.revision < since || hasLostCommits === true;
     const isForgotten = epoch !== null && (isOtherLog || page.joined !== joined);
+    const move = isForgotten || page.horizon > needed ? undefined : page.move;
+    if (move) anchorSelection(space);
+    const isMoveTaken = move && (completeInGroup(space, move) || deferMove(space, move, page.changes));
+    if (!isMoveTaken && db.progress.deferredMove) await expand(space, scanner);
+    if (move && !isMoveTaken) continue;
     if (isForgotten) await distrustGroup(space, isOtherLog);
     const next = page.revision_at === undefined ? undefined : { revision: page.revision, at: page.revision_at };
     Object.assign(db.progress, { epoch: page.epoch, joined: page.joined, cursor: next, purged: page.purged });
@@ -43,12 +58,13 @@ export async function readFeed(space: Workspace): Promise<void> {
       await forgetRemote(space);
     }
     db.progress.settings = page.settings ?? db.progress.settings;
-    for (const change of page.changes) setRemote(space, space.trees.get(change.path), remoteOf(change));
-    recordLocks(space, page.changes);
-    moveAnchors(space, page.changes);
+    delete db.progress.isRemoteExact;
+    for (const change of page.changes) setRemote(space, rowPathOf(space, change.path), remoteOf(change));
+    recordLocks(space, page.changes, move);
+    moveAnchors(space, page.changes, move);
     after = page.next;
     if (after === null) {
-      Object.assign(db.progress, { revision: page.revision, revisionAtMs: page.revision_at });
+      Object.assign(db.progress, { revision: page.revision, revisionAtMs: page.revision_at, isRemoteExact: true });
       if (db.progress.anchors) followAnchors(space);
       return;
     }
@@ -56,8 +72,27 @@ export async function readFeed(space: Workspace): Promise<void> {
   }
 }
 
-function recordLocks({ db }: Workspace, changes: readonly Change[]): void {
+/** A whole move is of use only to a folder that may rename the directory in this round. */
+function mayTakeWholeMove({ db, record, fullScan, isDetached }: Workspace): boolean {
+  const { isRemoteExact, cursor, revision, intent, firstScan } = db.progress;
+  if (!isRemoteExact || !cursor || revision === 0 || intent || firstScan) return false;
+  return record.isActive && record.mode === 'two-way' && !record.isPaused && !fullScan.isRunning && !isDetached;
+}
+
+/** @returns whether the group's move has become the deferred one. The rows below its old path must all belong to it. */
+function deferMove({ db, trees }: Workspace, move: DirectoryMove, changes: readonly Change[]): boolean {
+  const { state, local, remote } = trees.get(move.from);
+  if (db.progress.deferredMove || state !== 'synced' || local?.kind !== 'directory') return false;
+  const isSameDirectory = changes.some(({ path, id }) => path === move.to && id === remote?.id);
+  if (!isSameDirectory || trees.hasBelow(move.to) || changes.some(({ path }) => isBelow(path, move.from))) return false;
+  db.progress.deferredMove = { ...move, side: 'group' };
+  return true;
+}
+
+function recordLocks({ db }: Workspace, changes: readonly Change[], move?: DirectoryMove): void {
   const locks = db.progress.locks ?? {};
+  for (const [id, { path, holder }] of Object.entries(locks))
+    if (move && isBelow(path, move.from)) locks[Number(id)] = { path: move.to + path.slice(move.from.length), holder };
   const idAt = new Map(Object.entries(locks).map(([id, { path }]) => [path, Number(id)]));
   for (const { path, id, locked_by: holder } of changes) {
     // After a move the lock may have its new path already.
@@ -75,20 +110,11 @@ function remoteOf(change: Change): Remote | null {
   return { kind, content, revision, id, began, version, size, mtimeMs: change.mtime_ms, executable, publisher };
 }
 
-function setRemote({ trees }: Workspace, row: Row, remote: Remote | null): void {
-  if (isIdentical(row.remote, remote)) return;
-  const isUnapplied = row.remote !== null && !isSame(row.remote, row.base?.remote) && row.state !== 'unselected';
-  const incoming = isUnapplied
-    ? [...(row.marks.incoming ?? []).slice(0, INCOMING_MAX - 1), row.remote!]
-    : row.marks.incoming;
-  trees.update(row.path, { remote, marks: { ...row.marks, incoming }, state: 'dirty' });
-}
-
 /** Before the whole tree is loaded again. The base stays trusted. */
 async function forgetRemote(space: Workspace): Promise<void> {
   space.db.progress.locks = {};
   for (const row of space.trees.below('')) {
-    setRemote(space, row, null);
+    setRemote(space, row.path, null);
     if (space.clock.isSliceOver()) await space.pause();
   }
 }

@@ -77,11 +77,9 @@ export class InUse {
     const databases = [...this.#sidecars].flatMap((path) =>
       isBelow(path, directory) ? path.replace(SIDECAR, '') : [],
     );
-    // An idle connection has no sidecar. The row of an ignored file has size 0.
-    for (const { path, local } of this.#space.trees.below(directory))
-      if ((local?.kind === 'file' || local?.kind === 'ignored') && local.size % PAGE_BYTES_MIN === 0)
-        databases.push(path);
-    return databases.some((path) => this.#databaseObstacle(this.#space.diskPath(path), 'replace'));
+    // An idle connection has no sidecar.
+    const candidates = databases.concat(this.#space.trees.pathsOfSizeMultiple(directory, PAGE_BYTES_MIN));
+    return candidates.some((path) => this.#databaseObstacle(this.#space.diskPath(path), 'replace'));
   }
 
   /** The scanner has seen an ignored entry, or found it gone. That may change what its database or document waits for. */

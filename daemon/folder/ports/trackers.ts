@@ -28,6 +28,7 @@ export interface FolderTrackers {
     since: number;
     after: string | null;
     cursor?: Cursor;
+    whole_move?: boolean;
   }): Promise<Result<typeof treeReads, 'changes'>>;
   commit(commit: Omit<Commit, 'group_id'>): Promise<CommitResult>;
   checkPast(

@@ -122,10 +122,10 @@ function trackersOf(client: TrackerClient, group_id: string, signal: AbortSignal
   return {
     epoch: () => client.tracker?.clusterId ?? null,
     listVersions: () => listVersions(client, group_id, signal),
-    changes: ({ cursor, ...position }) => {
-      // Trackers that went back to a backup of an older release refuse the field.
+    changes: ({ since, after, ...newer }) => {
+      // Trackers that went back to a backup of an older release refuse the other fields.
       const isKnown = (client.link?.version ?? PROOF_PROTOCOL) >= PROOF_PROTOCOL;
-      return client.read('changes', { group_id, ...position, ...(isKnown && cursor && { cursor }) }, call);
+      return client.read('changes', { group_id, since, after, ...(isKnown && newer) }, call);
     },
     commit: (commit) => client.command('commit', { group_id, ...commit }, call),
     checkPast: async (items) => (await client.read('check_past', { group_id, items }, call)).past,

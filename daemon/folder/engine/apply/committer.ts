@@ -180,6 +180,12 @@ export class Committer {
     const isFeedOlder = db.progress.revision < revision;
     if (isFeedOlder && effects.length > 0) anchorSelection(this.#space);
     for (const effect of effects) {
+      const deferred = db.progress.deferredMove;
+      if (deferred?.side === 'disk' && 'from' in effect && effect.from === deferred.from) {
+        deferred.isCommitted = true;
+        continue;
+      }
+      if (isFeedOlder) delete db.progress.isRemoteExact;
       if ('from' in effect) {
         rebase(trees, effect.from, effect.path, isFeedOlder);
         continue;

@@ -9,6 +9,7 @@ import { lastName } from '../../core/paths.ts';
 import type { Displace, LocalStep } from '../../core/steps.ts';
 import { directoryEntry, errnoOf, fileEntry, linkEntry, StaleScan, type Stat } from '../../ports/disk.ts';
 import { type Archive, freeConflictName } from '../archive/archive.ts';
+import { completeOnDisk } from '../deferred-move.ts';
 import { bundleStamp } from '../scan/bundle-stamp.ts';
 import { spellTarget } from '../scan/names.ts';
 import type { Scanner } from '../scan/scanner.ts';
@@ -240,6 +241,7 @@ export class Executor {
     const from = this.#space.diskPath(source.path);
     this.#parts.names.rename(from, this.#space.diskPath(path));
     this.#onEntryChanged(source.path);
+    completeOnDisk(this.#space, source.path, path);
     moveLocal(trees, source.path, path, (base) => (keepsBase ? base : null));
     this.#onEntryChanged(path);
     if (source.local!.kind === 'file') {

@@ -26,20 +26,20 @@ export function rebase(trees: Trees, from: string, to: string, clearsRemote = fa
 
 /** After a rename on the disk. @param keep the base of each entry at its new path; null for a conflict copy, which is new to the group. */
 export function moveLocal(trees: Trees, from: string, to: string, keep: (base: Base | null) => Base | null): void {
-  for (const row of subtree(trees, from)) {
-    const { local, base, marks } = row;
-    // A deletion below a conflict copy is still to be published at its old path.
-    if (!local && !keep(base)) continue;
-    const spelling = row.path === from ? undefined : marks.spelling;
-    const moved = { ...marks, spelling, incoming: undefined };
-    const arrived = { local, base: keep(base), marks: moved, state: 'dirty' } as const;
-    trees.move(
-      row.path,
-      { local: null, base: null, marks: {}, state: 'dirty' },
-      to + row.path.slice(from.length),
-      arrived,
-    );
-  }
+  for (const row of subtree(trees, from)) moveRow(trees, row, from, to, keep(row.base));
+}
+
+/** As `moveLocal` with the bases, but without the directory's own row. */
+export function moveLocalBelow(trees: Trees, from: string, to: string): void {
+  for (const row of trees.below(from)) moveRow(trees, row, from, to, row.base);
+}
+
+function moveRow(trees: Trees, { path, local, marks }: Row, from: string, to: string, base: Base | null): void {
+  // A deletion below a conflict copy is still to be published at its old path.
+  if (!local && !base) return;
+  const spelling = path === from ? undefined : marks.spelling;
+  const arrived = { local, base, marks: { ...marks, spelling, incoming: undefined }, state: 'dirty' } as const;
+  trees.move(path, { local: null, base: null, marks: {}, state: 'dirty' }, to + path.slice(from.length), arrived);
 }
 
 function* subtree(trees: Trees, path: string): Generator<Row> {

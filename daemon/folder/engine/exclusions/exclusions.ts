@@ -188,8 +188,11 @@ export class Exclusions {
     // An ended folder does not look at ignored entries.
     if (!isActive) return;
     const unread = this.#moves.all.size > 0 ? trees.withProblem().filter(isUnreadable) : [];
+    // What this scan could not read has no problem until it is reconciled.
     const isRead = (to: string): boolean =>
-      trees.get(to).local?.kind !== 'unsettled' && !unread.some(({ path }) => path === to || isBelow(path, to));
+      trees.get(to).local?.kind !== 'unsettled' &&
+      !unread.some(({ path }) => path === to || isBelow(path, to)) &&
+      ![trees.get(to), ...trees.unscannedBelow(to)].some(isUnreadable);
     const finished = [...this.#moves.all].filter(([to]) => isRead(to));
     const sources = new Set(finished.flatMap(([, moves]) => moves.map(({ from }) => from)));
     for (const [to] of finished) this.#moves.delete(to);

@@ -22,6 +22,12 @@ export interface Intent {
   readonly effects: readonly Effect[];
 }
 
+/** See deferred-move.ts. `side`: where the directory has moved already. */
+export type DeferredMove = { readonly from: string; readonly to: string } & (
+  | { readonly side: 'group'; readonly revision: number }
+  | { readonly side: 'disk'; isCommitted: boolean }
+);
+
 /** Where the background scrub is. Times are Unix ms. */
 export interface ScrubCursor {
   /** Of the current pass, or else of the latest one. The interval counts from here. */
@@ -68,6 +74,9 @@ export interface Progress {
   revision: number;
   /** Unix ms at which the trackers made the latest revision that was read completely. Trackers before log rules 4 do not say. */
   revisionAtMs?: number | undefined;
+  /** The remote tree has nothing of a later revision: no page of the feed, and no effect of a commit. */
+  isRemoteExact?: true;
+  deferredMove?: DeferredMove;
   settings: GroupSettings | null;
   /** As in `folderReportSchema`. */
   token: number;

@@ -34,6 +34,9 @@ const INACTIVE: ReadonlySet<RowState> = new Set(['synced', 'ignored', 'unselecte
 type LocalTuple = [Local['kind'], string, string, number, string, string, number, string, string?];
 type RemoteTuple = [Remote['kind'], string, number, number, number, number, number, number | null, number, string];
 
+/** The JSON path of the remote entry's revision in the column `base`. */
+export const BASE_REVISION = '$[1][2]';
+
 export function packLocal(l: Local): LocalTuple {
   return [l.kind, l.content, l.inode, l.size, l.mtime, l.ctime, Number(l.executable), l.note, l.birth];
 }

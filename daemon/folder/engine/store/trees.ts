@@ -8,7 +8,16 @@ import type { RowState } from '../../core/states.ts';
 import { isLegalChange, UNPUBLISHED } from '../../core/states.ts';
 import type { Contents } from './contents.ts';
 import type { FolderDb } from './folder-db.ts';
-import { contentKey, decodeRow, inodeKey, isStored, keyOf, READ_COLUMNS, type Stored } from './row-codec.ts';
+import {
+  BASE_REVISION,
+  contentKey,
+  decodeRow,
+  inodeKey,
+  isStored,
+  keyOf,
+  READ_COLUMNS,
+  type Stored,
+} from './row-codec.ts';
 import { RowWriter } from './row-writer.ts';
 import { CHANGED_HERE } from './schema.ts';
 
@@ -21,6 +30,8 @@ const SHARED = `base IS NOT NULL AND (size IS NOT NULL OR (state = 'dirty' AND h
   AND (marks IS NULL OR marks ->> 'stopped' IS NULL)`;
 const PATH = `CASE parent WHEN '' THEN name ELSE parent || '/' || name END`;
 const IS_UNPUBLISHED = `state <> 'synced' AND state IN (${UNPUBLISHED.map((state) => `'${state}'`)})`;
+/** '0' follows '/'. */
+const IS_BELOW = `(parent = @path OR (parent >= @path || '/' AND parent < @path || '0'))`;
 const DECIDED: ReadonlySet<RowState> = new Set(['problem', 'ignored', 'unselected', 'deferred']);
 
 type RowChange = Partial<Omit<Row, 'path'>>;
@@ -80,6 +91,25 @@ export class Trees implements TreeView {
 
   hasChildren(path: string): boolean {
     return this.#prepare('SELECT 1 FROM entries WHERE parent = ? LIMIT 1').get(path) !== undefined;
+  }
+
+  /** Unlike `hasChildren`, it also finds a row whose parent has none. */
+  hasBelow(path: string): boolean {
+    return this.#prepare(`SELECT 1 FROM entries WHERE ${IS_BELOW} LIMIT 1`).get({ path }) !== undefined;
+  }
+
+  /** The rows below a path whose local entry is a problem. */
+  unscannedBelow(path: string): Row[] {
+    return this.#select(`${IS_BELOW} AND nullif(local, '=') ->> 0 = 'problem'`, { path });
+  }
+
+  /** The local files below a directory whose size is a multiple of `bytes`, and the ignored entries, whose size is not known. */
+  pathsOfSizeMultiple(directory: string, bytes: number): string[] {
+    const field = (index: number): string => `iif(local = '=', base ->> '$[0][${index}]', local ->> ${index})`;
+    const where = `${IS_BELOW} AND ${field(3)} % @bytes = 0 AND ${field(0)} IN ('file', 'ignored')`;
+    return this.#prepare(`SELECT ${PATH} FROM entries WHERE ${where}`)
+      .pluck()
+      .all({ path: directory, bytes }) as string[];
   }
 
   withInode(inode: string): Row[] {
@@ -188,6 +218,25 @@ export class Trees implements TreeView {
     if (held !== null && heldBy(arrived) === held && heldBy(target) === null && this.#contents.isClaimed(held)) return;
     this.#claim(target, arrived);
     this.#claim(source, left);
+  }
+
+  /**
+   * Moves the synced files and directories below `from`, as far as they have no marks, to `to`, which has no rows below it. They stay
+   * synced, and their contents claimed. @param revision the least that their remote entries get.
+   */
+  moveSynced(from: string, to: string, revision: number): { path: string; isDirectory: boolean }[] {
+    const move = this.#prepare(
+      `UPDATE entries SET parent = @to || substr(parent, length(@path) + 1),
+         base = json_set(base, '${BASE_REVISION}', max(base ->> '${BASE_REVISION}', CAST(@revision AS INTEGER)))
+       WHERE ${IS_BELOW} AND state = 'synced' AND local = '=' AND remote = '=' AND marks IS NULL AND problem IS NULL
+         AND base ->> '$[0][0]' IN ('file', 'directory') RETURNING ${PATH}, size IS NULL`,
+    );
+    this.#db.begin();
+    this.#forgetCache();
+    this.isBaseChanged = true;
+    this.changeCount++;
+    const moved = move.raw().all({ path: from, to, revision }) as [string, number][];
+    return moved.map(([path, isDirectory]) => ({ path, isDirectory: isDirectory === 1 }));
   }
 
   /** For a row that exists and stays in progress. */
@@ -372,7 +421,7 @@ export class Trees implements TreeView {
       statement = this.#db.sql.prepare(`SELECT ${READ_COLUMNS} FROM entries WHERE ${where}`).raw();
       this.#statements.set(where, statement);
     }
-    return (statement.all(values) as Stored[]).map((stored) => this.#decode(stored));
+    return (statement.all(...values) as Stored[]).map((stored) => this.#decode(stored));
   }
 
   #decode(stored: Stored): Row {

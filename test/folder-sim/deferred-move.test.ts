@@ -1,0 +1,191 @@
+// Scripted cases of the real engine: a directory's rename as one step, what it costs, and what may happen between its parts.
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { GITIGNORE_DIRECTIVE } from '../../codec/tree-rpc.ts';
+import { RowWriter } from '../../daemon/folder/engine/store/row-writer.ts';
+import { Prng } from '../sim/prng.ts';
+import { type Script, scripted } from './script.ts';
+import { listing, sh } from './shell.ts';
+
+const test = suite('deferred move');
+/** `SEED=n` draws another schedule, and `CASE=text` runs only some cases. */
+const SEED = Number(process.env.SEED ?? 1);
+
+function play(name: string, body: () => Promise<void>): void {
+  if (name.includes(process.env.CASE ?? '')) test(name, body);
+}
+
+function from(start: string, body: (script: Script) => Promise<void>): Promise<void> {
+  return scripted({}, async (script) => {
+    sh(script.ann, start);
+    await script.sim.rest();
+    script.sim.prng = new Prng(SEED);
+    await body(script);
+  })();
+}
+
+/** How many changes of single rows both daemons make. A row of the feed is one too. */
+async function rowChangesOf({ sim, ann }: Script, commands: string): Promise<number> {
+  const { put } = RowWriter.prototype;
+  let count = 0;
+  RowWriter.prototype.put = function (...args) {
+    count++;
+    put.apply(this, args);
+  };
+  try {
+    sh(ann, commands);
+    await sim.rest();
+  } finally {
+    RowWriter.prototype.put = put;
+  }
+  return count;
+}
+
+const files = (count: number) => Array.from({ length: count }, (_, i) => `put p/d${i % (count / 5)}/f${i}`).join('; ');
+
+for (const commands of ['mv p q', 'mv p z/y/q', 'mv p q; put q/d0/f0; put q/new']) {
+  play(`${commands} changes no more rows for 100 files than for 10`, async () => {
+    for (const count of [10, 100]) {
+      await from(`${files(count)}; mkdir z`, async (script) => {
+        const changeCount = await rowChangesOf(script, commands);
+        assert.ok(changeCount < 80, `${changeCount} changes for ${count} files`);
+        assert.equal(script.bob.content(), script.ann.content());
+      });
+    }
+  });
+}
+
+play('the moved rows expect the revision of the move, and locks follow', () =>
+  from('put p/a; put p/s/b; put p/c', async ({ sim, ann, bob }) => {
+    sim.trackers.world.run('ann', 'lock', { group_id: 'g', path: 'p/c', life_ms: 1e9, automatic: false });
+    sim.trackers.onChanged();
+    await sim.rest();
+    sh(ann, 'mv p q');
+    await sim.rest();
+    sh(ann, 'rm q/a');
+    sh(bob, 'put q/s/b');
+    await sim.rest();
+    assert.equal([listing(bob), ann.content()['q/s/b']], ['q/c q/s/b', 'bob q/s/b']);
+    assert.not.match(sim.lines.join('\n'), 'stale');
+    assert.ok(bob.computer.fs.find('q/c')!.isReadOnly);
+  }),
+);
+
+play('the rules and the selection of the new place apply', () =>
+  from('put p/a; put p/b; put p/c', async ({ sim, ann, bob }) => {
+    await bob.configure({ localRules: ['q/a'], selection: { only: [], skip: ['q/b'] } });
+    sh(ann, 'mv p q');
+    await sim.rest();
+    assert.equal([listing(bob), bob.computer.engine!.view.rows.get('q/a').state], ['q/a q/c', 'ignored']);
+  }),
+);
+
+play('what the user moves to a deselected place stays', () =>
+  from('put p/a; put z/b', async ({ sim, ann }) => {
+    await ann.configure({ selection: { only: [], skip: ['z/q/a'] } });
+    sh(ann, 'mv p z/q');
+    await sim.rest();
+    assert.is(listing(ann), 'z/b z/q/a');
+  }),
+);
+
+play('an ignored file stays private if another member empties the .gitignore during the debounce', () =>
+  from('put p/a', async ({ sim, ann, bob }) => {
+    sim.trackers.setRules([GITIGNORE_DIRECTIVE, '!.gitignore'], []);
+    bob.write({ '.gitignore': 'secret\n' });
+    await sim.rest();
+    sh(ann, 'put p/secret');
+    await sim.rest();
+    bob.computer.isOnline = false;
+    bob.write({ '.gitignore': 'other\n' });
+    await sim.rest();
+    sh(ann, 'mv p q');
+    bob.computer.isOnline = true;
+    bob.computer.engine!.onGap();
+    for (let count = 0; count < 8; count++) {
+      await sim.drain();
+      sim.nowMs += 200;
+    }
+    assert.is(ann.content()['.gitignore'], 'other\n');
+    await sim.rest();
+    assert.is(sim.trackers.entryAt('q/secret'), undefined);
+  }),
+);
+
+/** Changes with each part of the rename, on either computer. */
+function phaseOf({ sim, ann, bob }: Script): string {
+  const rows = [ann, bob].flatMap(({ computer }) =>
+    ['p', 'q'].map((path) => {
+      const { state, base, local, remote } = computer.engine!.view.rows.get(path);
+      return [state, base !== null, local?.kind, remote !== null];
+    }),
+  );
+  return JSON.stringify([rows, sim.trackers.revision]);
+}
+
+/** Runs commands in which `@` is the directory's present name on that computer. */
+const by = (name: 'ann' | 'bob', commands: string) => (script: Script) =>
+  sh(script[name], commands.replaceAll('@', script[name].computer.fs.find('q') ? 'q' : 'p'));
+const kill = (name: 'ann' | 'bob') => (script: Script) => script[name].computer.kill();
+const disconnect = (name: 'ann' | 'bob') => (script: Script) => {
+  script[name].computer.isOnline = false;
+};
+
+const UNCHANGED = 'q/a q/s/b z/c';
+const INTERRUPTIONS: [name: string, act: (script: Script) => void, listing: string, texts?: Record<string, string>][] =
+  [
+    ['Ann edits', by('ann', 'put @/s/b; put @/s/new'), 'q/a q/s/b q/s/new z/c', { 'q/s/b': 'ann q/s/b' }],
+    ['Ann deletes', by('ann', 'rm @/s'), 'q/a z/c'],
+    ['Ann moves files in and out', by('ann', 'mv z/c @/c; mv @/a a'), 'a q/c q/s/b z/'],
+    ['Ann renames it again', by('ann', 'mv @ r'), 'r/a r/s/b z/c'],
+    ['Ann takes it back', by('ann', 'mv @ p'), 'p/a p/s/b z/c'],
+    ['Ann uses the old name', by('ann', 'put p/a'), `p/a ${UNCHANGED}`],
+    ['Bob deletes and adds', by('bob', 'rm @/a; put @/s/new'), 'q/s/b q/s/new z/c'],
+    [
+      'Bob edits',
+      (script) => script.bob.write({ [script.bob.computer.fs.find('q') ? 'q/a' : 'p/a']: 'edit' }),
+      UNCHANGED,
+      { 'q/a': 'edit' },
+    ],
+    ['Ann dies', kill('ann'), UNCHANGED],
+    ['Bob dies', kill('bob'), UNCHANGED],
+    ['Ann goes offline', disconnect('ann'), UNCHANGED],
+    [
+      'Bob dies, and Ann takes it back',
+      (script) => {
+        kill('bob')(script);
+        by('ann', 'mv @ p')(script);
+      },
+      'p/a p/s/b z/c',
+    ],
+  ];
+
+for (const [name, act, expected, texts = {}] of INTERRUPTIONS) {
+  play(`${name} in any phase of the rename`, async () => {
+    for (let phase = 1, hasActed = true; hasActed; phase++) {
+      await from('put p/a; put p/s/b; put z/c', async (script) => {
+        const { sim, ann, bob } = script;
+        const seen = new Set<string>();
+        const { id } = sim.trackers.tree().find(({ path }) => path === 'z/c')!;
+        const interrupt = () => {
+          if (seen.add(phaseOf(script)).size < phase) return;
+          sim.onStep.delete(interrupt);
+          act(script);
+        };
+        sh(ann, 'mv p q');
+        sim.onStep.add(interrupt);
+        await sim.rest();
+        hasActed = !sim.onStep.delete(interrupt);
+        if (!hasActed) return assert.ok(phase > 8, `${phase} phases`);
+        await sim.settle();
+        assert.equal([listing(ann), bob.content()], [expected, { ...ann.content(), ...texts }], `phase ${phase}`);
+        assert.equal([ann.status().status, bob.status().status], ['up_to_date', 'up_to_date']);
+        assert.ok(sim.trackers.tree().some((entry) => entry.id === id));
+        // Nothing was deleted and fetched again.
+        assert.is(ann.computer.requestedCount > 0, /Bob (edits|deletes)/.test(name), `phase ${phase}`);
+      });
+    }
+  });
+}
+
+test.run();
