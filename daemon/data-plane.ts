@@ -236,14 +236,15 @@ class PeerDataPlane implements DataPlane {
 
   onFileRemoved({ groupId, fileName }: FileRef): void {
     this.#serving.stop({ groupId, fileName });
-    const error = new MtError('NO_SUCH_FILE', `"${fileName}" was removed from group ${groupId}; ${ONCE_BACK}`);
+    const error = (): MtError =>
+      new MtError('NO_SUCH_FILE', `"${fileName}" was removed from group ${groupId}; ${ONCE_BACK}`);
     this.#manager.withdraw({ groupId, fileName }, error);
   }
 
   onGroupLeft(groupId: string): void {
     this.#serving.stop({ groupId, fileName: null });
     const error = new MtError('NOT_MEMBER', `You are no longer a member of group ${groupId}; ${ONCE_BACK}`);
-    this.#manager.withdraw({ groupId, fileName: null }, error);
+    this.#manager.withdraw({ groupId, fileName: null }, () => error);
     this.#staged.stopGroup(groupId, error);
   }
 

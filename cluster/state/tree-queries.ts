@@ -93,38 +93,32 @@ export function checkContents(
   shortfallOf = noShortfall,
 ) {
   const group = syncedGroup(state, actor, params.group_id);
-  const retiredAt = (hash: string) => {
-    let latest = 0;
+  const standingOf = (hash: string) => {
+    const standing = { retiredAt: 0 as number | null, isHeld: false, isPresent: false };
     for (const file of filesWith(state, group, hash)) {
-      if (file.retired === 0) return null;
-      latest = Math.max(latest, file.retiredAt, file.publishedAt, 1);
+      standing.retiredAt =
+        file.retired === 0 || standing.retiredAt === null
+          ? null
+          : Math.max(standing.retiredAt, file.retiredAt, file.publishedAt, 1);
+      standing.isHeld ||= file.completeCount > 0;
+      standing.isPresent ||= file.sharers
+        .values()
+        .some(
+          (share) => share.complete && leftOf(file, share, shortfallOf) !== 0 && !isFolderMissing(share.daemon, group),
+        );
+      if (standing.retiredAt === null && standing.isPresent) break;
     }
-    return latest;
+    return standing;
   };
   const hashes = params.hashes.map(toHex);
-  const known = new Map([...new Set(hashes)].map((hash) => [hash, retiredAt(hash)]));
-  const held = new Set([...known.keys()].filter((hash) => isHeld(state, group, hash)));
-  const isMissing = (hash: string): boolean => {
-    for (const file of filesWith(state, group, hash)) {
-      for (const share of file.sharers.values()) {
-        if (share.complete && leftOf(file, share, shortfallOf) !== 0 && !isFolderMissing(share.daemon, group))
-          return false;
-      }
-    }
-    return true;
-  };
-  const missing = new Set([...held].filter(isMissing));
+  const known = new Map([...new Set(hashes)].map((hash) => [hash, standingOf(hash)]));
+  const standings = hashes.map((hash) => known.get(hash)!);
   return {
-    missing: hashes.map((hash) => missing.has(hash)),
-    retired_at: hashes.map((hash) => known.get(hash) as number | null),
-    lost: hashes.map((hash) => !held.has(hash)),
+    missing: standings.map(({ isHeld, isPresent }) => isHeld && !isPresent),
+    retired_at: standings.map(({ retiredAt }) => retiredAt),
+    lost: standings.map(({ isHeld }) => !isHeld),
     pinned: hashes.map((hash) => state.spans.isPinned(group, hash)),
   };
-}
-
-function isHeld(state: State, group: Group, hash: string): boolean {
-  for (const { completeCount } of filesWith(state, group, hash)) if (completeCount > 0) return true;
-  return false;
 }
 
 /** Every daemon with a receiving folder is a keeper, so the keepers are the devices. @param nowMs when those online were last seen. */

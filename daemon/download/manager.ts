@@ -127,11 +127,11 @@ export class DownloadManager implements Managed {
   }
 
   /** Pauses the downloads of this file, or of the whole group (null), until it is available again. */
-  withdraw(which: { groupId: string; fileName: string | null }, error: MtError): void {
+  withdraw(which: { groupId: string; fileName: string | null }, error: () => MtError): void {
     for (const download of this.#ofUser()) {
       const { groupId, fileName } = download.record;
       if (groupId === which.groupId && (which.fileName === null || fileName === which.fileName))
-        download.withdraw(error);
+        download.withdraw(error());
     }
   }
 

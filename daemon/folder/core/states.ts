@@ -1,6 +1,7 @@
 // The states of a row, and their legal changes.
 //
 //   any state ──▶ dirty ──▶ removing        a scan, the feed, a command or a retry; then the reconciler
+//   any state ──▶ removing                  a scan or the feed finds an unchanged entry gone
 //   dirty, removing ──▶ any state           the reconciler's step
 //   any state ──▶ publishing                as the source of a move
 //   queued, queued-large ──▶ fetching ──▶ problem
@@ -48,6 +49,7 @@ export function isLegalChange(from: RowState, to: RowState): boolean {
   return (
     from === to ||
     to === 'dirty' ||
+    to === 'removing' ||
     to === 'publishing' ||
     from === 'dirty' ||
     from === 'removing' ||

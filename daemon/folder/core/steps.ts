@@ -1,6 +1,6 @@
 // What the reconciler decides for one path, and the policy that it decides by.
 
-import type { Base, Problem, Remote, Row } from './entries.ts';
+import { type Base, isIdentical, type Problem, type Remote, type Row } from './entries.ts';
 import type { RowState } from './states.ts';
 
 export type Mode = 'two-way' | 'send' | 'receive';
@@ -73,4 +73,11 @@ export function problem(code: string, message: string): Step {
 export function isRemoval(step: Step, { path, base, local, remote }: Row): boolean {
   if (step.op !== 'pull') return step.op === 'remove' || step.op === 'delete';
   return step.path === path && local !== null && base !== null && base.remote.id !== 0 && base.remote.id !== remote?.id;
+}
+
+/** The state for a row whose entry the disk or the group has lost. One that is unchanged on the other side need not be reconciled twice. */
+export function stateAfterLoss({ base, local, remote }: Pick<Row, 'base' | 'local' | 'remote'>): 'dirty' | 'removing' {
+  if (!base) return 'dirty';
+  const isUnchanged = local ? !remote && isIdentical(local, base.local) : isIdentical(remote, base.remote);
+  return isUnchanged ? 'removing' : 'dirty';
 }

@@ -35,8 +35,8 @@ export { type FolderStatus, rowOf } from './status.ts';
 export type { OfficeDocument, ScrubCursor } from './store/folder-db.ts';
 export { type FolderView, readRows } from './view.ts';
 
-/** Events that arrive within this time are scanned together. */
-const COALESCE_MS = 20;
+/** The pause before a round that finds out what has taken the root's place. */
+const ROOT_CHANGED_MS = 200;
 
 export class Engine {
   readonly view: FolderView;
@@ -117,7 +117,7 @@ export class Engine {
     this.#parts.scanner.notify(diskPath, isDeep);
     this.#maintenance.onEvent(diskPath);
     // A folder that has failed waits for its tick, since each attempt starts with a full scan.
-    if (!this.#space.failure) this.#turns.wakeAt(this.#space.clock.monotonicMs() + COALESCE_MS);
+    if (!this.#space.failure) this.#turns.wakeAt(this.#parts.scanner.bursts.dueMs);
   }
 
   /** An event of `watch_tree`. */
@@ -313,9 +313,8 @@ export class Engine {
       // After a failure, another round tells the trackers that it is over.
       if ((await this.#maintenance.round(epoch !== null)) || space.failure) this.wake();
       space.failure = null;
-      this.#turns.wakeAt(
-        Math.min(this.#parts.scanner.debounce.nextDueMs, space.exclusions.gitignores.debounce.nextDueMs),
-      );
+      const { bursts, debounce } = this.#parts.scanner;
+      this.#turns.wakeAt(Math.min(bursts.dueMs, debounce.nextDueMs, space.exclusions.gitignores.debounce.nextDueMs));
       this.#keeper.afterRound();
       this.onRound();
     } catch (error) {
@@ -330,7 +329,7 @@ export class Engine {
     const space = this.#space;
     if (this.signal.aborted) return;
     // The next round finds out what is there now.
-    if (error instanceof RootChanged) return this.#turns.wakeAt(space.clock.monotonicMs() + 10 * COALESCE_MS);
+    if (error instanceof RootChanged) return this.#turns.wakeAt(space.clock.monotonicMs() + ROOT_CHANGED_MS);
     this.#isCloned = error instanceof FolderCloned;
     const failure = explainFailure(error, space.record);
     const about = { group: space.groupId, directory: space.record.path };

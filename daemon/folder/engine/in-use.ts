@@ -16,6 +16,10 @@ const JOURNAL_HEADER_BYTES = 28;
 /** Every page size is a multiple of it. */
 const PAGE_BYTES_MIN = 512;
 const SIDECAR = /-(?:journal|wal)$/;
+/** Every name of a sidecar or a lock file, also as a disk that ignores case may list it. */
+const COMPANION = /-(?:journal|wal|shm)$|^\.~lock\.|^~\$/i;
+/** A larger directory takes longer to list after each pause than its files take to be probed one by one. */
+const LISTED_NAMES_MAX = 4_000;
 
 /** `replace`: another version takes its name, or it is renamed or removed. `evict`: it leaves this computer. */
 export type Action = 'publish' | 'replace' | 'evict';
@@ -26,6 +30,10 @@ export class InUse {
   readonly #sidecars = new Set<string>();
   /** undefined: not read since `reset`. Reading them takes milliseconds. */
   #handles: OpenHandles | null | undefined;
+  /** The directory that was last listed since `reset`, and whether it has neither a sidecar nor a lock file. */
+  #listed: { readonly directory: string; readonly isPlain: boolean } | null = null;
+  /** The last directory that had too many names. */
+  #large: string | null = null;
 
   constructor(space: FolderContext) {
     this.#space = space;
@@ -34,6 +42,7 @@ export class InUse {
   /** After a pause. */
   reset(): void {
     this.#handles = undefined;
+    this.#listed = null;
   }
 
   /** How another program has a file open, or any file of a bundle. null also where the system does not show that. */
@@ -57,6 +66,27 @@ export class InUse {
     const lockFile = this.#lockFileOfUnedited(diskPath.normalize());
     if (action === 'replace') return lockFile && MESSAGES.documentOpen(lastName(lockFile));
     return lockFile || this.handleOf(diskPath) === 'write' ? MESSAGES.inUse : null;
+  }
+
+  /**
+   * As `obstacle` for `replace`. If the group has removed the file's whole directory, one listing stands for the six names that would be
+   * probed beside each file. The caller checks the stamp afterwards, and with it the size.
+   */
+  obstacleToReplacing({ path, local }: Row): string | null {
+    const [space, parent] = [this.#space, parentOf(path)];
+    const mayBeDatabase = local!.size > 0 && local!.size % PAGE_BYTES_MIN === 0;
+    const isLeaving = parent !== '' && space.trees.get(parent).remote === null;
+    if (!mayBeDatabase && isLeaving && this.#isPlain(space.diskPath(parent))) return null;
+    return this.obstacle(space.diskPath(path), 'replace');
+  }
+
+  #isPlain(directory: string): boolean {
+    if (this.#listed?.directory !== directory) {
+      const names = directory === this.#large ? null : this.#orNull(() => this.#space.disk.list(directory));
+      if (names && names.length > LISTED_NAMES_MAX) this.#large = directory;
+      this.#listed = { directory, isPlain: names !== null && !names.some((name) => COMPANION.test(name)) };
+    }
+    return this.#listed.isPlain;
   }
 
   /** Why no file may arrive at a free name: SQLite would apply another database's journal to it. */

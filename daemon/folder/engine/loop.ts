@@ -108,7 +108,7 @@ export class Loop {
       if (isMtError(this.space.trackerError, 'NOT_MEMBER', 'NO_SUCH_GROUP')) this.space.db.progress.locks = {};
       await this.parts.protection.update(this.space.fullScanCount !== fullScanCount);
       const isUnverified = this.space.hasMarker && (await this.parts.archive.verify());
-      return isUnverified || this.parts.scanner.hasRequests || (hasStepped && this.#hasWork());
+      return isUnverified || this.parts.scanner.isDue || (hasStepped && this.#hasWork());
     });
   }
 

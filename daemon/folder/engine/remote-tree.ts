@@ -1,6 +1,7 @@
 // Writes an entry of the group's tree into its row.
 
 import { isIdentical, isSame, type Remote } from '../core/entries.ts';
+import { stateAfterLoss } from '../core/steps.ts';
 import type { Workspace } from './workspace.ts';
 
 /** Superseded entries that a row remembers until it is reconciled: the oldest ones, and the latest. */
@@ -13,5 +14,6 @@ export function setRemote({ trees }: Workspace, path: string, remote: Remote | n
   const incoming = isUnapplied
     ? [...(row.marks.incoming ?? []).slice(0, INCOMING_MAX - 1), row.remote!]
     : row.marks.incoming;
-  trees.update(path, { remote, marks: { ...row.marks, incoming }, state: 'dirty' });
+  const state = remote ? 'dirty' : stateAfterLoss({ ...row, remote });
+  trees.update(path, { remote, marks: { ...row.marks, incoming }, state });
 }

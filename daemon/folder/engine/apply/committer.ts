@@ -22,6 +22,16 @@ export interface Batch extends Pick<Commit, 'steps' | 'evict' | 'proof'> {
 type Body = Pick<Commit, 'steps' | 'evict' | 'proof' | 'hold' | 'release' | 'ignored'>;
 type Report = Pick<Commit['folder'], 'mode' | 'applied' | 'state' | 'versions'>;
 
+interface Claims {
+  readonly held: readonly string[];
+  readonly released: readonly string[];
+  readonly isWithheld: boolean;
+  /** No row and no archived file has a released content. */
+  readonly isGone: boolean;
+}
+
+const NO_CLAIMS: Claims = { held: [], released: [], isWithheld: false, isGone: false };
+
 /** A folder that has reported `up_to_date` reports nothing else for a change that takes less than this. */
 const BRIEF_MS = 5_000;
 
@@ -67,7 +77,9 @@ export class Committer {
   async send(batch: Batch): Promise<CommitResult> {
     const space = this.#space;
     const { db, contents, trees } = space;
-    const { held, released, isWithheld } = this.#claims();
+    // In the middle of a large deletion nearly all claims are releases, which have to wait for its end.
+    const isDeleting = batch.steps.length > 0 && batch.steps.every(({ op }) => op === 'remove');
+    const { held, released, isWithheld, isGone } = isDeleting ? NO_CLAIMS : this.#claims();
     const next = db.progress.token + 2 * space.ports.newToken();
     db.progress.intent = { next, effects: batch.effects };
     // A backup from before this commit must not pass for the state after it. Advancing the marker also proves the root once more.
@@ -82,7 +94,8 @@ export class Committer {
       db.progress.reported = reportKey(report);
       for (const [index, hash] of [...held, ...released].entries()) {
         contents.unclaim(hash);
-        if (!this.#holdings.has(hash) && !trees.withholds(hash)) contents.delete(hash);
+        if ((isGone && index >= held.length) || (!this.#holdings.has(hash) && !trees.withholds(hash)))
+          contents.delete(hash);
         else if (!contents.setClaimed(hash, index < held.length)) this.#rehash(hash);
       }
       if (!db.progress.hasStaleClaims && contents.claims(1).length === 0) delete db.progress.isCorrectingClaims;
@@ -131,16 +144,17 @@ export class Committer {
   }
 
   /** The claims for one commit, whose releases all have one reason (core/copies.ts). */
-  #claims(): { held: string[]; released: string[]; isWithheld: boolean } {
+  #claims(): Claims {
     const { contents, trees, db } = this.#space;
     const claims = this.#mayClaim() ? contents.claims(BATCH_ITEMS_MAX) : [];
     const { held = [], lacking = [] } = Object.groupBy(claims, (hash) => (this.#holds(hash) ? 'held' : 'lacking'));
-    if (lacking.length === 0 || !this.#mayRelease()) return { held, released: [], isWithheld: false };
+    if (lacking.length === 0 || !this.#mayRelease()) return { ...NO_CLAIMS, held };
     const { withheld = [], gone = [] } = Object.groupBy(lacking, (hash) =>
       trees.withholds(hash) ? 'withheld' : 'gone',
     );
     const isWithheld = this.#isJudged() && (gone.length === 0 || db.progress.isCorrectingClaims === true);
-    return { held, released: gone.length > 0 ? gone : withheld, isWithheld };
+    const isGone = gone.length > 0 && !db.progress.isWithdrawn;
+    return { held, released: gone.length > 0 ? gone : withheld, isWithheld, isGone };
   }
 
   #mayRelease(): boolean {

@@ -61,10 +61,7 @@ export class Executor {
   }
 
   #delete(row: Row, evictedAs?: string): void {
-    this.#writable(row, (fresh) => {
-      this.#requireReplaceable(fresh);
-      this.#remove(fresh, evictedAs);
-    });
+    this.#writable(row, (fresh) => this.#remove(fresh, this.#requireReplaceable(fresh), evictedAs));
   }
 
   /** Lifting a lock's write protection gives the row a new stamp. */
@@ -91,7 +88,7 @@ export class Executor {
     if (isUpdate && displace === 'archive') {
       this.#replace(row, staged!);
     } else {
-      if (row.local && displace === 'archive') this.#remove(row);
+      if (row.local && displace === 'archive') this.#remove(row, before);
       else if (row.local) this.#makeConflictCopy(row, displace === 'unshared');
       this.#create(path, staged);
     }
@@ -254,19 +251,22 @@ export class Executor {
     }
   }
 
-  #remove(row: Row, evictedAs?: string): void {
+  /** @param stat from the check of the precondition. */
+  #remove(row: Row, stat: Stat | null, evictedAs?: string): void {
     const { disk, trees } = this.#space;
     const diskPath = this.#space.diskPath(row.path);
     const { kind } = row.local!;
     if (kind === 'directory') this.#removeDirectory(row.path, diskPath);
     else if (kind === 'link') disk.unlink(diskPath);
-    else this.#parts.archive.take(row, evictedAs === undefined ? undefined : 'evicted', evictedAs);
+    else this.#parts.archive.take(row, stat, evictedAs === undefined ? undefined : 'evicted', evictedAs);
     if (kind === 'directory' || kind === 'bundle') {
       disk.unwatch(diskPath, kind === 'bundle');
       this.#parts.preconditions.onDirectoryRemoved(row.path);
     }
     this.#onEntryChanged(row.path);
-    trees.update(row.path, { base: null, local: null, marks: {}, problem: null, state: 'dirty' });
+    const removed = { base: null, local: null, marks: {}, problem: null, state: 'dirty' } as const;
+    if (evictedAs === undefined && hasContent(row.local)) trees.updateKeeping(row.path, removed, row.local!.content);
+    else trees.update(row.path, removed);
   }
 
   #removeDirectory(path: string, diskPath: string): void {
@@ -279,8 +279,7 @@ export class Executor {
   }
 
   #requireReplaceable(row: Row): Stat | null {
-    const obstacle =
-      row.local?.kind === 'file' && this.#space.inUse.obstacle(this.#space.diskPath(row.path), 'replace');
+    const obstacle = row.local?.kind === 'file' && this.#space.inUse.obstacleToReplacing(row);
     const stat = this.#parts.preconditions.require(row);
     if (obstacle) throw new MtError('OVERLOADED', obstacle);
     return stat;

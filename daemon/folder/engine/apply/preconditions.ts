@@ -1,6 +1,6 @@
 // Checks, immediately before a step, that the disk is still as the reconciler saw it.
 
-import { parentOf } from '../../../../codec/group-path.ts';
+import { isBelow, parentOf } from '../../../../codec/group-path.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
 import type { Row } from '../../core/entries.ts';
 import { lastName } from '../../core/paths.ts';
@@ -13,6 +13,8 @@ export class Preconditions {
   readonly #space: Workspace;
   /** Directories that were found unchanged since the engine last paused. */
   readonly #checked = new Set<string>();
+  /** The last directory that was found missing since then, as the scan had found it. */
+  #missing: string | null = null;
   /** The names in directories that had to be listed since then. */
   readonly #listings = new Map<string, Map<string, string>>();
 
@@ -23,6 +25,7 @@ export class Preconditions {
   /** After a pause, or a step that renamed a directory. */
   reset(): void {
     this.#checked.clear();
+    this.#missing = null;
     this.#listings.clear();
   }
 
@@ -35,6 +38,7 @@ export class Preconditions {
   /** The engine has created, renamed or removed an entry of this directory. */
   onEntriesChanged(directory: string): void {
     this.#listings.delete(directory);
+    this.#missing = null;
   }
 
   /** @returns what is there; null for a row without a local entry. @throws StaleScan */
@@ -55,9 +59,11 @@ export class Preconditions {
   /** @returns false if an ancestor is missing, as the scan found it. */
   #requireAncestors(path: string): boolean {
     if (this.#checked.has(parentOf(path))) return true;
+    if (this.#missing !== null && isBelow(path, this.#missing)) return false;
     for (const ancestor of ancestorsOf(path, this.#space.trees)) {
       if (this.#checked.has(ancestor.path)) continue;
       this.require(ancestor);
+      if (!ancestor.local) this.#missing = ancestor.path;
       if (ancestor.local?.kind !== 'directory') return false;
       this.#checked.add(ancestor.path);
     }

@@ -45,11 +45,11 @@ export class Archive {
     return join(this.#space.archiveDirectory, name);
   }
 
-  /** Moves the row's file or bundle into the archive. */
-  take(row: Row, fate?: ArchiveFate, name = newName(row.local!)): void {
+  /** Moves the row's file or bundle into the archive. @param stat of it, taken just now. */
+  take(row: Row, stat: Stat | null, fate?: ArchiveFate, name = newName(row.local!)): void {
     const { disk } = this.#space;
     const [diskPath, archived] = [this.#space.diskPath(row.path), this.diskPathOf({ name })];
-    if (this.#hasOtherNames(diskPath)) {
+    if (hasOtherNames(stat)) {
       disk.copy(diskPath, archived);
       disk.unlink(diskPath);
     } else disk.rename(diskPath, archived);
@@ -64,8 +64,9 @@ export class Archive {
   #unlinkMembers(root: string, bundle: Local): Local {
     const { disk } = this.#space;
     const linkedIn = (path: string): string[] => {
-      if (disk.stat(path)?.kind === 'directory') return disk.list(path).flatMap((name) => linkedIn(join(path, name)));
-      return this.#hasOtherNames(path) ? [path] : [];
+      const stat = disk.stat(path);
+      if (stat?.kind === 'directory') return disk.list(path).flatMap((name) => linkedIn(join(path, name)));
+      return hasOtherNames(stat) ? [path] : [];
     };
     const linked = linkedIn(root);
     if (linked.length === 0 || bundleStamp(disk, root) !== bundle.mtime) return bundle;
@@ -83,9 +84,10 @@ export class Archive {
     const diskPath = this.#space.diskPath(row.path);
     const name = newName(row.local!);
     const archived = this.diskPathOf({ name });
-    if (this.#hasOtherNames(diskPath)) disk.copy(diskPath, archived);
+    const stat = disk.stat(diskPath);
+    if (hasOtherNames(stat)) disk.copy(diskPath, archived);
     else if (!disk.hardLink(diskPath, archived)) {
-      this.take(row);
+      this.take(row, stat);
       disk.rename(successor, diskPath);
       return;
     }
@@ -169,12 +171,6 @@ export class Archive {
     return linkCount > 1 && trees.withInode(inode).some(isAt);
   }
 
-  /** Such a file is archived as a copy, or an edit under its other name would change the archived version. */
-  #hasOtherNames(diskPath: string): boolean {
-    const stat = this.#space.disk.stat(diskPath);
-    return stat?.kind === 'file' && stat.linkCount > 1;
-  }
-
   #add(name: string, { path, local, marks }: Pick<Row, 'path' | 'local' | 'marks'>, fate?: ArchiveFate): void {
     const space = this.#space;
     this.addedCount++;
@@ -250,6 +246,11 @@ export class Archive {
     this.returned.add(path);
     if (this.returned.size > POLLED_MAX) this.returned.delete(this.returned.values().next().value!);
   }
+}
+
+/** Such a file is archived as a copy, or an edit under its other name would change the archived version. */
+function hasOtherNames(stat: Stat | null): boolean {
+  return stat?.kind === 'file' && stat.linkCount > 1;
 }
 
 /** A conflict name that neither the disk nor the group has. */

@@ -32,7 +32,7 @@ export async function collectArchive(parts: Parts): Promise<void> {
     ? all.filter(({ retiredAtMs, file }) => retiredAtMs === 0 || (retiredAtMs === null && file.fate === 'evicted'))
     : all;
   const judged = own.map((one) => ({ ...one, isKeptVersion: kept.has(one), isThinned: thinned.has(one) }));
-  const staying = judged.filter((one) => !destroyer.wouldDestroy(one.file, one));
+  const staying = judged.filter((one) => !destroyer.wouldDestroy(one.file, one, nowMs));
   const over = new Set(quota ? [] : chooseOverLimit(parts, staying, nowMs));
   await evictor.evict(judged.map((one) => ({ file: one.file, standing: { ...one, isOverLimit: over.has(one) } })));
   const isBeingHashed = ({ file }: Candidate): boolean => !file.isVerified && hasher.has(archive.diskPathOf(file));

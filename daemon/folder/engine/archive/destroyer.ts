@@ -16,9 +16,9 @@ export class Destroyer {
     this.#archive = archive;
   }
 
-  /** The reason that would hold if the file is unchanged and closed. It asks neither the disk nor anybody else. */
-  wouldDestroy(file: Archived, standing: Standing): DestroyReason | null {
-    return destroyReason({ ...file, ...standing, handle: null }, this.#space.clock.surelyMs());
+  /** The reason that would hold if the file is unchanged and closed. It asks neither the disk nor anybody else. @param nowMs `clock.surelyMs()` */
+  wouldDestroy(file: Archived, standing: Standing, nowMs: number): DestroyReason | null {
+    return destroyReason({ ...file, ...standing, handle: null }, nowMs);
   }
 
   /** Call `space.inUse.reset` after a pause. @returns null if the file stays. */
@@ -32,7 +32,8 @@ export class Destroyer {
       const isVerified = file.isVerified && this.#archive.check([file]);
       const reason = destroyReason({ ...file, ...standing, isVerified, handle }, clock.surelyMs());
       if (reason === null) return null;
-      disk.removeTree(diskPath);
+      if (file.local.kind === 'file') disk.unlink(diskPath);
+      else disk.removeTree(diskPath);
       archived.delete(file);
       if (reason === 'over the limit')
         db.progress.undoSinceMs = Math.max(db.progress.undoSinceMs ?? 0, Math.ceil(file.archivedAtMs));

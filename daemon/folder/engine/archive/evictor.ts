@@ -87,11 +87,13 @@ export class Evictor {
   async evict(evictions: readonly ArchiveEviction[]): Promise<void> {
     const { destroyer } = this.#parts;
     for (const hash of this.#refusedAtMs.keys()) if (!this.isRefused(hash)) this.#refusedAtMs.delete(hash);
+    const nowMs = this.#space.clock.surelyMs();
     const unneeded: ArchiveEviction[] = [];
     for (const eviction of evictions) {
       const { file, standing } = eviction;
-      if (destroyer.wouldDestroy(file, standing)) unneeded.push(eviction);
-      else if (destroyer.wouldDestroy(file, { ...standing, isProven: true })) this.#queue.set(file.name, eviction);
+      if (destroyer.wouldDestroy(file, standing, nowMs)) unneeded.push(eviction);
+      else if (destroyer.wouldDestroy(file, { ...standing, isProven: true }, nowMs))
+        this.#queue.set(file.name, eviction);
     }
     for (let start = 0; start < unneeded.length; start += BATCH_ITEMS_MAX) {
       const batch = this.#withoutWriters(unneeded.slice(start, start + BATCH_ITEMS_MAX));

@@ -183,9 +183,9 @@ function replace(parts: Parts, from: string, path: string): void {
 
 function discard({ space, preconditions, archive }: Parts, row: Row): void {
   if (!hasContent(row.local) && row.local?.kind !== 'link') throw new StaleScan(row.path);
-  preconditions.require(row);
+  const stat = preconditions.require(row);
   if (row.local!.kind === 'link') space.disk.unlink(space.diskPath(row.path));
-  else archive.take(row, isSame(row.local, row.base?.local) ? 'retired' : 'unreceived');
+  else archive.take(row, stat, isSame(row.local, row.base?.local) ? 'retired' : 'unreceived');
 }
 
 function removeIfEmpty({ space }: Parts, path: string): void {

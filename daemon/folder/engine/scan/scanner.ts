@@ -7,10 +7,12 @@ import { isIdentical, isSame, type Local, type Marks, NO_LOCAL, type Row } from 
 import { isReplaced } from '../../core/moves.ts';
 import { join, lastName } from '../../core/paths.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
+import { stateAfterLoss } from '../../core/steps.ts';
 import { errnoOf } from '../../ports/disk.ts';
 import { GITIGNORE } from '../../rules/gitignore.ts';
 import type { Workspace } from '../workspace.ts';
 import type { Bundles } from './bundles.ts';
+import { Bursts } from './bursts.ts';
 import { Debounce } from './debounce.ts';
 import type { Hasher } from './hasher.ts';
 import { needsListing, resolveNames } from './names.ts';
@@ -24,6 +26,7 @@ const STEP_ENTRIES = 2_000;
 
 export class Scanner {
   readonly debounce: Debounce;
+  readonly bursts = new Bursts();
   readonly #space: Workspace;
   readonly #bundles: Bundles;
   readonly #parts: ObserverParts;
@@ -36,6 +39,8 @@ export class Scanner {
   readonly #listings = new Map<string, Map<string, string>>();
   /** The paths that the current scan has read in place of a requested path below them. */
   readonly #scannedAncestors = new Set<string>();
+  /** A part of the engine has made one of the requests, and not only the watcher. */
+  #isUrgent = false;
   #checkpointAt = 0;
   #visitCount = 0;
 
@@ -56,17 +61,28 @@ export class Scanner {
     return this.#renames.unread.size > 0;
   }
 
+  /** Whether a scan is to follow at once. The watcher's events wait for `bursts.dueMs`. */
+  get isDue(): boolean {
+    return this.#isUrgent || this.#space.fullScan.isRunning;
+  }
+
   /** @param path '' for the whole folder. */
   request(path: string, isDeep = false): void {
+    this.#isUrgent = true;
+    this.#add(path, isDeep);
+  }
+
+  #add(path: string, isDeep: boolean): void {
     this.#requests.set(path, isDeep || (this.#requests.get(path) ?? false));
   }
 
   /** A watcher's event. */
   notify(diskPath: string, isDeep: boolean): void {
     const path = diskPath.normalize();
-    this.request(path, isDeep);
+    this.bursts.onEvent(this.#space.clock.monotonicMs());
+    this.#add(path, isDeep);
     this.#space.fullScan.report(path);
-    if (path !== diskPath) this.request(join(parentOf(path), lastName(diskPath)));
+    if (path !== diskPath) this.#add(join(parentOf(path), lastName(diskPath)), false);
   }
 
   /**
@@ -76,9 +92,14 @@ export class Scanner {
   async scan(extent: 'none' | 'step' | 'all', mayDefer = false): Promise<void> {
     const { fullScan, clock, trees } = this.#space;
     for (const path of this.debounce.due()) this.request(path);
+    const mayWait =
+      extent === 'step' && !this.isDue && this.#space.exclusions.gitignores.debounce.nextDueMs > clock.monotonicMs();
+    if (mayWait && this.bursts.isCollecting(clock.monotonicMs())) return;
+    this.bursts.onScan();
     this.#readGitignores();
     const requests = this.#requests;
     this.#requests = new Map();
+    this.#isUrgent = false;
     this.#checkpointAt = trees.changeCount + CHANGES_PER_CHECKPOINT;
     try {
       const isBeginning = requests.delete('');
@@ -304,7 +325,7 @@ export class Scanner {
           ...(!row.base && this.#space.db.progress.firstScan !== null && { preexisting: true }),
         }
       : marksOfMissing(row);
-    trees.update(row.path, { local, marks, state: 'dirty' });
+    trees.update(row.path, { local, marks, state: local ? 'dirty' : stateAfterLoss({ ...row, local }) });
   }
 
   /**
@@ -367,7 +388,8 @@ export class Scanner {
           : local?.kind === 'ignored'
             ? child.base && unconfirmed(child.base)
             : child.base;
-      trees.update(child.path, { base, local: null, marks: marksOfMissing({ ...child, base }), state: 'dirty' });
+      const missing = { ...child, base, local: null };
+      trees.update(child.path, { base, local: null, marks: marksOfMissing(missing), state: stateAfterLoss(missing) });
     }
   }
 

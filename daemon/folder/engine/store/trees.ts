@@ -210,6 +210,13 @@ export class Trees implements TreeView {
     return this.get(path);
   }
 
+  /** As `update`, for a row whose content stays in the archive. If the trackers count that copy already, they are told nothing. */
+  updateKeeping(path: string, change: RowChange, hash: string): void {
+    const before = this.get(path);
+    const row = this.#change(before, change);
+    if (heldBy(before) !== hash || !this.#contents.isClaimed(hash)) this.#claim(before, row);
+  }
+
   /** Changes the source and the target of a move. A moved entry keeps its holders at the trackers, so claimed content needs no new claim. */
   move(from: string, atSource: RowChange, to: string, atTarget: RowChange): void {
     const [source, target] = [this.get(from), this.get(to)];

@@ -1,0 +1,35 @@
+// Decides when a watcher's events are scanned. The longer a burst of events lasts, the more of them one scan takes, so that `rm -r` is seen
+// as a few missing directories instead of file by file. It only delays.
+
+import { DEBOUNCE_MS } from './debounce.ts';
+
+/** Events that arrive within this time are scanned together. */
+const COALESCE_MS = 20;
+/** From this many events without a pause, they are a burst. */
+const BURST_EVENTS = 50;
+const PAUSE_MS = 200;
+/** Less than the debounce, which counts from a file's ctime, so that no edit is published later. */
+const BURST_COALESCE_MS = DEBOUNCE_MS / 4;
+
+/** All times are on the monotonic clock. */
+export class Bursts {
+  /** When the events since the last scan are to be scanned. */
+  dueMs = Number.POSITIVE_INFINITY;
+  #eventCount = 0;
+  #lastEventMs = Number.NEGATIVE_INFINITY;
+
+  onEvent(nowMs: number): void {
+    this.#eventCount = nowMs - this.#lastEventMs > PAUSE_MS ? 1 : this.#eventCount + 1;
+    this.#lastEventMs = nowMs;
+    this.dueMs = Math.min(this.dueMs, nowMs + (this.#eventCount < BURST_EVENTS ? COALESCE_MS : BURST_COALESCE_MS));
+  }
+
+  /** Whether a round that has other work is to leave the events alone. */
+  isCollecting(nowMs: number): boolean {
+    return this.#eventCount >= BURST_EVENTS && nowMs < this.dueMs;
+  }
+
+  onScan(): void {
+    this.dueMs = Number.POSITIVE_INFINITY;
+  }
+}
