@@ -77,7 +77,8 @@ export async function startGateway(args: GatewayArguments, log: Logger): Promise
   await peers.open();
   const presence = new Presence({ client, peers, log });
   const drain = new Drain({ spool, client, peers, presence, log });
-  const reader = new Reader(new SliceCache({ directory: files.cache, sizeBytesMax: args.cacheBytes, log }));
+  const cache = new SliceCache({ directory: files.cache, sizeBytesMax: args.cacheBytes, log, isOptional: true });
+  const reader = new Reader(cache);
   const downloads = new Downloads(reader, new Bundles(reader));
   const browsers = new Browsers({ client, trackers, peers, log });
   const links = new Links({ client, peers, log });
@@ -88,7 +89,7 @@ export async function startGateway(args: GatewayArguments, log: Logger): Promise
   server.serve(makeRouter({ url, browsers, links, downloads, spool, peers, presence, client, log }));
 
   const closing = new AbortController();
-  void emptyAfterPurges(reader.cache, presence, closing.signal);
+  void emptyAfterPurges(cache, presence, closing.signal);
   const announcing = announce(url, args, presence, closing.signal).then(
     (isKnown) => isKnown && log.info({ url }, 'links lead here'),
   );

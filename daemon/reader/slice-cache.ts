@@ -16,6 +16,7 @@ export const CACHE_BYTES_DEFAULT = 1024 * MIB;
 /** The cache leaves 1 % of its disk free, within these bounds, so that it never starves the database beside it. */
 const RESERVE_BYTES_MIN = 4 * MIB;
 const RESERVE_BYTES_MAX = 1024 * MIB;
+const WARNING_INTERVAL_MS = 3_600_000;
 
 export type CachedContent = Pick<ContentRef, 'groupId' | 'hash'>;
 
@@ -24,9 +25,19 @@ interface Write {
   readonly done: Promise<void>;
 }
 
+export interface SliceCacheOptions {
+  readonly directory: string;
+  readonly sizeBytesMax: number;
+  readonly log: Logger;
+  /** A failed write is logged instead of failing the read. For the gateway, whose visitors cannot free its disk. */
+  readonly isOptional?: boolean;
+}
+
 export class SliceCache {
   readonly #directory: string;
   readonly #log: Logger;
+  readonly #isOptional: boolean;
+  #warnedAtMs = Number.NEGATIVE_INFINITY;
   #sizeBytesMax: number;
   /** What each file counts, by its name, least recently used first. Read from the disk at first use. */
   #known: Map<string, number> | null = null;
@@ -38,8 +49,9 @@ export class SliceCache {
   /** The admitted writes that are still running. */
   readonly #writing = new Set<Write>();
 
-  constructor({ directory, sizeBytesMax, log }: { directory: string; sizeBytesMax: number; log: Logger }) {
+  constructor({ directory, sizeBytesMax, log, isOptional = false }: SliceCacheOptions) {
     this.#directory = directory;
+    this.#isOptional = isOptional;
     this.#sizeBytesMax = sizeBytesMax;
     this.#log = log;
   }
@@ -83,6 +95,7 @@ export class SliceCache {
       });
     } catch (error) {
       await this.#delete([name]);
+      if (this.#isOptional) return this.#warn(error);
       throw isDiskFull(error) ? this.#diskFull() : stateError(`The cache ${this.#directory} cannot be written`, error);
     }
   }
@@ -185,6 +198,12 @@ export class SliceCache {
     const settled: Promise<void> = done.then(onSettled, onSettled);
     this.#busy.set(name, settled);
     return done;
+  }
+
+  #warn(error: unknown): void {
+    if (performance.now() - this.#warnedAtMs < WARNING_INTERVAL_MS) return;
+    this.#warnedAtMs = performance.now();
+    this.#log.warn({ err: error, directory: this.#directory }, 'the cache cannot be written, so pieces are not cached');
   }
 
   #diskFull(): MtError {

@@ -10,6 +10,7 @@ import { Folder, runSideBySide, type Scene, settle } from '../harness/folders.ts
 import { basic, Gateway, LARGE, linkTo, MIB, replyTo, uploadPath, type Visitor } from '../harness/gateway.ts';
 import { Leecher } from '../harness/hostile-leecher.ts';
 import { Member } from '../harness/hostile-member.ts';
+import { mountRefusal, withMount } from '../harness/mount.ts';
 import { tamper, whyNoTampering } from '../harness/syscalls.ts';
 import { until } from '../harness/until.ts';
 
@@ -521,6 +522,22 @@ runSideBySide('the promises of the gateway', [
       await carol.ok('logout');
       await carol.ok('login', carol.name, `pw-${carol.name}`);
       assert.is(await proxied.status('/', { headers: { 'x-forwarded-proto': 'http' } }), 403);
+    },
+  },
+  {
+    name: 'downloads continue when the disk of the cache is full',
+    skip: mountRefusal(),
+    async run(scene) {
+      const [gateway, { ann: a }] = await Promise.all([new Gateway(scene.world).start(), scene.lab(['ann'])]);
+      const { path } = a.file('three.bin', 3 * MIB);
+      await a.upload(path);
+      const [link, saved] = [await linkTo(a, 'three.bin'), a.member.path(`saved-${a.group}`)];
+      await withMount(join(gateway.dataDir, 'cache'), 'size=64k', async () => {
+        assert.is((await gateway.visitor().curl('-fo', saved, link.bytes)).code, 0);
+      });
+      assert.is(sha1Of(saved), sha1Of(path));
+      await until('it has warned', () => gateway.program.stderr.includes('the cache cannot be written'));
+      assert.is(gateway.program.stderr.split('the cache cannot be written').length, 2);
     },
   },
   {
