@@ -67,10 +67,19 @@ export function matcherOf({ scope, text }: Pick<EntryQuery, 'scope' | 'text'>): 
   if (scope === 'directory') return (path) => isBelow(path, text) && parentOf(path).length === text.length;
   const words = wordsOf(text);
   return (path) => {
-    const folded = fold(path);
-    if (!words.every((word) => folded.includes(word))) return false;
-    const start = folded.lastIndexOf('/') + 1;
-    return words.some((word) => folded.includes(word, start));
+    const start = path.lastIndexOf('/') + 1;
+    return nameMatcherOf(words, path.slice(0, start))(path.slice(start));
+  };
+}
+
+/** The same search for the names in one directory. @param prefix its path, with the last slash. */
+export function nameMatcherOf(words: readonly string[], prefix: string): (leaf: string) => boolean {
+  const folded = fold(prefix);
+  const missing = words.filter((word) => !folded.includes(word));
+  return (leaf) => {
+    const name = fold(leaf);
+    const has = (word: string): boolean => name.includes(word);
+    return missing.length > 0 ? missing.every(has) : words.some(has);
   };
 }
 

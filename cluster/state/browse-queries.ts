@@ -3,16 +3,17 @@
 import type { ListedEntry } from '../../codec/browse-rpc.ts';
 import {
   type EntryQuery,
-  matcherOf,
+  nameMatcherOf,
   PageSelector,
   type Sortable,
   sortKeyOf,
   wordsOf,
 } from '../../codec/entry-order.ts';
+import { compareText } from './ordered.ts';
 import { copiesOf, noShortfall, type OfGroup, type ShortfallOf, seedersOnline } from './queries.ts';
 import type { Group } from './records.ts';
 import type { State } from './state.ts';
-import { LIMIT, nameOfStored, storedName } from './storage/database.ts';
+import { LIMIT, nameOfStored, type Parameter, storedName } from './storage/database.ts';
 import type { Place } from './tables/entries.ts';
 import type { Entry, File } from './tables/entry.ts';
 import { totalsOf } from './totals.ts';
@@ -32,11 +33,17 @@ const SORTED: Readonly<Record<EntryQuery['order'], string>> = {
   editor: 'iif(kind = 2, owner, published_by)',
 };
 
-type Value = number | string;
-type Candidate = readonly [name: string, isDirectory: number, value: Value, dir?: number, revision?: number];
+const RANKED = ['name', 'is_directory', 'value'];
 
+type Value = number | string;
+
+/** The candidates of one call, by column. */
 interface Range {
-  readonly candidates: Candidate[];
+  /** As they are stored. */
+  readonly names: string[];
+  readonly areDirectories: number[];
+  readonly values: Value[];
+  readonly dirs: number[];
   readonly resume: string | null;
 }
 
@@ -55,17 +62,26 @@ export function browse(
     total = Number(entry !== undefined);
     if (entry) selector.add(sortKeyOf(columnsOf(entry), query.order), entry);
   } else {
-    const listed = query.scope === 'directory' ? state.directories.find(group, query.text) : undefined;
-    const matches = query.scope === 'search' ? matcherOf(query) : null;
-    const range = matches ? search(state, group, query, from) : childrenOf(state, listed, query, from ?? '');
-    // The selector sorts least when the best come first, and the candidates are roughly in ascending order.
-    if (query.descending) range.candidates.reverse();
-    for (const [name, isDirectory, value, id] of range.candidates) {
-      const place = { dir: listed ?? state.directories.get(id!), leaf: nameOfStored(name) };
-      const path = place.dir.prefix + place.leaf;
-      if (matches && !matches(path)) continue;
+    const isSearch = query.scope === 'search';
+    const range = isSearch
+      ? search(state, group, query, from)
+      : childrenOf(state, state.directories.find(group, query.text), query, from ?? '');
+    const { names, areDirectories, values, dirs } = range;
+    const words = isSearch ? wordsOf(query.text) : null;
+    let dir: Place['dir'] | undefined;
+    let matches: ((leaf: string) => boolean) | null = null;
+    for (let step = 0; step < names.length; step++) {
+      // The selector sorts least when the best come first, and the candidates are roughly in ascending order.
+      const i = query.descending ? names.length - 1 - step : step;
+      if (dir === undefined || dir.id !== dirs[i]) {
+        dir = state.directories.get(dirs[i]!);
+        matches = words && nameMatcherOf(words, dir.prefix);
+      }
+      const leaf = nameOfStored(names[i]!);
+      if (matches && !matches(leaf)) continue;
       total++;
-      selector.add({ path, is_directory: isDirectory === 1, value }, place, place.leaf);
+      const key = { path: dir.prefix + leaf, is_directory: areDirectories[i] === 1, value: values[i]! };
+      selector.add(key, { dir, leaf }, leaf);
     }
     resume = range.resume;
   }
@@ -74,18 +90,39 @@ export function browse(
   return { entries: entries.map((entry) => describe(state, entry, shortfallOf)), has_more: hasMore, total, resume };
 }
 
+/** Selects each column as one JSON text, which costs half as much as an array for each row. @param rows a subquery with these columns. */
+function selectColumns(
+  state: State,
+  columns: readonly string[],
+  rows: string,
+  ...parameters: Parameter[]
+): unknown[][] {
+  const sql = `SELECT ${columns.map((name) => `json_group_array(${name})`).join(', ')} FROM (${rows})`;
+  return state.storage.query(sql, ...parameters)[0]!.map((json) => JSON.parse(json as string) as unknown[]);
+}
+
+/** Takes the greatest row out of the columns, which SQLite returns in no promised order. */
+function takeLast(columns: readonly unknown[][], compare: (i: number, j: number) => number): unknown[] {
+  let last = columns[0]!.length - 1;
+  for (let i = last - 1; i >= 0; i--) if (compare(i, last) > 0) last = i;
+  return columns.map((column) => column.splice(last, 1)[0]);
+}
+
+function compareStored(a: string, b: string): number {
+  return compareText(nameOfStored(a), nameOfStored(b));
+}
+
 function childrenOf(state: State, directory: Place['dir'] | undefined, { order }: EntryQuery, from: string): Range {
-  if (directory === undefined) return { candidates: [], resume: null };
-  // Each column comes as one JSON text, which costs half as much as an array for each row.
-  const sql = `SELECT max(name), json_group_array(name), json_group_array(is_directory), json_group_array(value)
-    FROM (SELECT name, kind = 1 AS is_directory, ${SORTED[order]} AS value FROM entries
-      WHERE dir = ? AND stage = 0 AND name >= ? ORDER BY name ${LIMIT})`;
+  if (directory === undefined) return { names: [], areDirectories: [], values: [], dirs: [], resume: null };
+  const rows = `SELECT name, kind = 1 AS is_directory, ${SORTED[order]} AS value FROM entries
+    WHERE dir = ? AND stage = 0 AND name >= ? ORDER BY name ${LIMIT}`;
   const first = storedName(from.startsWith(directory.prefix) ? from.slice(directory.prefix.length) : '');
-  const [last, ...columns] = state.storage.query(sql, directory.id, first, RANKED_PER_CALL + 1)[0] as string[];
-  const [names, areDirectories, values] = columns.map((json) => JSON.parse(json)) as [string[], number[], Value[]];
-  const candidates = names.map((name, i): Candidate => [name, areDirectories[i]!, values[i]!]);
-  if (candidates.length <= RANKED_PER_CALL) return { candidates, resume: null };
-  return { candidates: candidates.filter(([name]) => name !== last), resume: directory.prefix + nameOfStored(last!) };
+  const columns = selectColumns(state, RANKED, rows, directory.id, first, RANKED_PER_CALL + 1);
+  const [names, areDirectories, values] = columns as [string[], number[], Value[]];
+  const [beyond] =
+    names.length > RANKED_PER_CALL ? takeLast(columns, (i, j) => compareStored(names[i]!, names[j]!)) : [];
+  const resume = beyond === undefined ? null : directory.prefix + nameOfStored(beyond as string);
+  return { names, areDirectories, values, dirs: names.map(() => directory.id), resume };
 }
 
 /** The entries whose last name may have one of the words. The feed's index has the names, so other rows are not read. */
@@ -104,19 +141,17 @@ function search(state: State, { number }: Group, { text, order }: EntryQuery, fr
   const patterns = wordsOf(text).map((word) => `%${word.replace(/[%_\\]/g, '\\$&')}%`);
   // LIKE ignores the case of ASCII letters only, so every other name is a candidate.
   const mayMatch = [...patterns.map(() => "name LIKE ? ESCAPE '\\'"), 'octet_length(name) > length(name)'].join(' OR ');
-  const sql = `SELECT name, kind = 1, ${SORTED[order]}, dir, revision ${range} AND (revision, dir, name) < (?, ?, ?)
-    AND (${mayMatch}) AND stage = 0 ${sorted} ${LIMIT}`;
+  const rows = `SELECT name, kind = 1 AS is_directory, ${SORTED[order]} AS value, dir, revision ${range}
+    AND (revision, dir, name) < (?, ?, ?) AND (${mayMatch}) AND stage = 0 ${sorted} ${LIMIT}`;
   const last = (end ?? [Number.MAX_SAFE_INTEGER, 0, '']) as [number, number, string];
-  const candidates = storage.query(
-    sql,
-    number,
-    ...first,
-    ...last,
-    ...patterns,
-    RANKED_PER_CALL + 1,
-  ) as unknown as Candidate[];
-  const beyond = candidates.length > RANKED_PER_CALL ? candidates.pop() : undefined;
-  return { candidates, resume: (beyond ? [beyond[4], beyond[3], beyond[0]] : end)?.join('/') ?? null };
+  const parameters = [number, ...first, ...last, ...patterns, RANKED_PER_CALL + 1];
+  const columns = selectColumns(state, [...RANKED, 'dir', 'revision'], rows, ...parameters);
+  const [names, areDirectories, values, dirs, revisions] = columns as [string[], number[], Value[], number[], number[]];
+  const byPosition = (i: number, j: number): number =>
+    revisions[i]! - revisions[j]! || dirs[i]! - dirs[j]! || compareStored(names[i]!, names[j]!);
+  const beyond = names.length > RANKED_PER_CALL ? takeLast(columns, byPosition) : undefined;
+  const resume = (beyond ? [beyond[4], beyond[3], beyond[0]] : end)?.join('/') ?? null;
+  return { names, areDirectories, values, dirs, resume };
 }
 
 function columnsOf({ path, kind, content, mtime, publishedAt, by, publisher }: Entry): Sortable {

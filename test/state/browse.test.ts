@@ -58,6 +58,11 @@ test('a directory too large for one call is ranked in ranges, and each entry in 
   const rest = browse(large.state, large.actor('ann'), { ...query, from: first.resume });
   assert.equal([first.total, first.entries[0]!.path], [RANKED_PER_CALL, paths.at(-3)]);
   assert.equal([rest.entries.map(({ path }) => path), rest.resume], [paths.slice(-2).reverse(), null]);
+
+  const search = { ...query, scope: 'search', text: '1' } as const;
+  const found = browse(large.state, large.actor('ann'), { ...search, from: null });
+  const foundLater = browse(large.state, large.actor('ann'), { ...search, from: found.resume });
+  assert.equal([found.total, found.entries, foundLater.entries], [RANKED_PER_CALL, first.entries, rest.entries]);
 });
 
 test('only members browse', () => assert.throws(() => list('directory', '', false, 'bob'), /member/));
