@@ -51,20 +51,24 @@ export class Checkpointer {
 
   /** Called at every tick. */
   poll(): void {
-    const { state, stateFile, isDiskFull: noRoom, appliedBytes } = this.#driver;
-    const nowMs = performance.now();
-    if (noRoom || nowMs < this.#retryAtMs) return;
-    const unsaved = state.index - (stateFile.position?.meta.index ?? 0);
-    if (unsaved === 0) this.#cleanAtMs = nowMs;
-    const entries = state.index - this.#store.snapshots.newest().meta.index;
-    const isFar = entries >= this.#settings.everyEntries || appliedBytes - this.#bytesAtSnapshot >= this.#logBytesMax;
-    if (isFar && entries > 0 && !hasOldRules(state) && !stateFile.isFrozen) this.#takeSnapshot();
-    else if (unsaved >= this.#settings.everyEntries || nowMs - this.#cleanAtMs > UNSAVED_MS_MAX)
-      this.#driver.saveState();
+    if (this.#dueWork()) this.#driver.inOwnTurn(() => this.#dueWork()?.());
   }
 
   stop(): void {
     this.#isStopped = true;
+  }
+
+  #dueWork(): (() => void) | null {
+    const { state, stateFile, isDiskFull: noRoom, appliedBytes } = this.#driver;
+    const nowMs = performance.now();
+    if (noRoom || nowMs < this.#retryAtMs) return null;
+    const unsaved = state.index - (stateFile.position?.meta.index ?? 0);
+    if (unsaved === 0) this.#cleanAtMs = nowMs;
+    const entries = state.index - this.#store.snapshots.newest().meta.index;
+    const isFar = entries >= this.#settings.everyEntries || appliedBytes - this.#bytesAtSnapshot >= this.#logBytesMax;
+    if (isFar && entries > 0 && !hasOldRules(state) && !stateFile.isFrozen) return () => this.#takeSnapshot();
+    const isSaveDue = unsaved >= this.#settings.everyEntries || nowMs - this.#cleanAtMs > UNSAVED_MS_MAX;
+    return isSaveDue ? () => this.#driver.saveState() : null;
   }
 
   #takeSnapshot(): void {

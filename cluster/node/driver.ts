@@ -72,6 +72,7 @@ export class Driver {
   /** Null unless the state could not be saved for lack of room. Else when to try again. */
   #saveAgainAtMs: number | null = null;
   #appliedAtMs = 0;
+  #chore: (() => void) | null = null;
   /** The bytes of the entries applied since the start. */
   appliedBytes = 0;
 
@@ -171,6 +172,12 @@ export class Driver {
     this.wake();
   }
 
+  /** Runs slow work instead of the next turn's step, so that its stall is not added to that of a large command. It replaces any that waits. */
+  inOwnTurn(chore: () => void): void {
+    this.#chore = chore;
+    this.wake();
+  }
+
   /** Schedules a step for the host's pending work, after all I/O of this event loop turn. */
   wake(): void {
     if (this.#scheduled || this.#stopped) return;
@@ -196,8 +203,10 @@ export class Driver {
 
   #turn(): void {
     // In a turn of its own, so that the answers and the messages of the last one have left.
-    if (this.#file.isSaveDue && !this.#diskFull) {
-      this.saveState();
+    const chore = this.#chore ?? (this.#file.isSaveDue && !this.#diskFull ? () => this.saveState() : null);
+    if (chore) {
+      this.#chore = null;
+      chore();
       return this.wake();
     }
     const collected = this.#host.collect();

@@ -13,8 +13,8 @@ import { StateDamageError } from '../state/storage/database.ts';
 
 export type Db = Database.Database;
 
-/** 16 MiB of WAL between checkpoints: a checkpoint's own fsyncs would otherwise come every few hundred commands. */
-const WAL_AUTOCHECKPOINT_PAGES = 4_096;
+/** 4 MiB of WAL between checkpoints: some 200 transactions share a checkpoint's own fsyncs, and copying it stalls the tracker for about 10 ms. */
+const WAL_AUTOCHECKPOINT_PAGES = 1_024;
 /** The log is written and read in order, so a larger cache changes no figure but the memory. */
 const CACHE_KIB = 8 * 1024;
 const SYNCHRONOUS_FULL = 2;

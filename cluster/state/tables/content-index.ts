@@ -6,6 +6,8 @@ import type { Storage } from '../storage/storage.ts';
 
 /** About 350 pages. */
 const RECENT_MAX = 65_536;
+/** Each deletion changes a page of its own, which counts as this many rows toward the next save. */
+const WRITES_PER_DELETION = 8;
 /** Sorts the earlier versions of a content behind its current ones. */
 const RETIRED_RANK = 2 ** 46;
 
@@ -52,6 +54,7 @@ export class ContentIndex {
   delete(row: Indexed): void {
     const key = keyOf(row);
     for (const level of LEVELS) this.#storage.run(DELETE, level, ...key);
+    this.#storage.writeCount += WRITES_PER_DELETION;
   }
 
   hasAll(rows: readonly Indexed[]): boolean {

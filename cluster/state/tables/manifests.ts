@@ -18,7 +18,7 @@ const MANIFESTS = {
 } as const;
 
 /** A large manifest counts as many rows toward the next save, because unsaved pages stay in memory and a save blocks the tracker. */
-const BYTES_PER_WRITE = 512;
+const BYTES_PER_WRITE = 128;
 
 /** The manifests that came with a command, by their hash in hex. */
 export type ManifestSource = (hash: string) => Uint8Array | null;
