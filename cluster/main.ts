@@ -12,7 +12,7 @@ import { parseTrackerArguments, type TrackerArguments } from './arguments.ts';
 import { startAtLogin, stopAtLogin } from './at-login.ts';
 import { fingerprintsOfPem, loadClusterKey, readKeyFile, sharesKey } from './cluster-key.ts';
 import { lockDataDir } from './data-dir.ts';
-import { limitHeapGrowth } from './heap.ts';
+import { holdYoungGeneration, limitHeapGrowth } from './heap.ts';
 import { readLastStart, recordStart } from './last-start.ts';
 import { monitorTracker } from './metrics.ts';
 import { everywhere, foundOwnCluster, whatNext } from './own-cluster.ts';
@@ -84,7 +84,7 @@ async function runTracker(args: TrackerArguments): Promise<void> {
   };
   process.on('uncaughtException', fatal);
   process.on('unhandledRejection', fatal);
-  setInterval(limitHeapGrowth, HEAP_CHECK_MS).unref();
+  holdYoungGeneration();
   const { addresses } = info;
   const onRemoved = () => {
     log.warn('this tracker was removed from its cluster: it stops');
@@ -101,6 +101,7 @@ async function runTracker(args: TrackerArguments): Promise<void> {
   });
   onReloadSignal(() => reload(log));
   const tracker = await supervisor.start();
+  setInterval(limitHeapGrowth, HEAP_CHECK_MS).unref();
   if (relay) {
     offerTrackerRelay(relay, { number: args.number, bound: tracker.address, addresses }).catch(fatal);
     log.info({ port: relay.address.port }, 'the relay listens; members must be able to reach this TCP port');

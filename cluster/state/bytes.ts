@@ -32,3 +32,8 @@ export function utf8Size(text: string): number {
 export function invariant(condition: boolean, what: string): asserts condition {
   if (!condition) throw new Error(`state machine: ${what}`);
 }
+
+/** A decoded string is a slice of its command's text. Kept as a key, it would retain all of that, and V8 compares slices slowly. */
+export function copyOfText(text: string): string {
+  return JSON.parse(JSON.stringify(text)) as string;
+}

@@ -3,13 +3,13 @@
 import type { Linked } from './recency.ts';
 import { TABLE } from './records.ts';
 import type { Row } from './storage/content-hash.ts';
-import type { StateRecord } from './storage/record-store.ts';
+import { StateRecord } from './storage/record-store.ts';
 
 /** How the reply to a refused commit begins. Its refusals have messages, as errors do. */
 const REFUSED_COMMIT = '{"ok":true,"result":{"outcome":"refused"';
 
 /** An exactly-once client: the replies that it has not acknowledged yet. */
-export class Client implements StateRecord, Linked<Client> {
+export class Client extends StateRecord implements Linked<Client> {
   readonly id: string;
   readonly fingerprint: string;
   /** Replies below it have arrived and are forgotten. */
@@ -24,6 +24,7 @@ export class Client implements StateRecord, Linked<Client> {
   newer: Client | null = null;
 
   constructor(id: string, fingerprint: string, usedIndex: number, usedAt: number) {
+    super();
     this.id = id;
     this.fingerprint = fingerprint;
     this.usedIndex = usedIndex;
@@ -35,13 +36,14 @@ export class Client implements StateRecord, Linked<Client> {
   }
 }
 
-export class StoredReply implements StateRecord {
+export class StoredReply extends StateRecord {
   readonly client: Client;
   readonly seq: number;
   /** The Reply as JSON: small, flat, and given back as it was. */
   readonly json: string;
 
   constructor(client: Client, seq: number, json: string) {
+    super();
     this.client = client;
     this.seq = seq;
     this.json = json;
@@ -52,7 +54,7 @@ export class StoredReply implements StateRecord {
   }
 
   /** Without what an error or a refusal says: programs of two releases may word it in two ways, and have one state all the same. */
-  hashedRow(): Row {
+  override hashedRow(): Row {
     const { client, seq, json } = this;
     if (json.startsWith(REFUSED_COMMIT)) return [TABLE.reply, client.id, seq, REFUSED_COMMIT];
     const end = json.startsWith('{"ok":false') ? json.indexOf(',"message"') : -1;
@@ -63,7 +65,7 @@ export class StoredReply implements StateRecord {
 /** Strangers' failures at an account or at a name that no user has, those of a known device, and those from an address: attempts.ts. */
 export const FAILURE_KINDS = ['user', 'address', 'nobody', 'device'] as const;
 
-export class Failures implements StateRecord, Linked<Failures> {
+export class Failures extends StateRecord implements Linked<Failures> {
   readonly kind: (typeof FAILURE_KINDS)[number];
   readonly key: string;
   count: number;
@@ -75,6 +77,7 @@ export class Failures implements StateRecord, Linked<Failures> {
   newer: Failures | null = null;
 
   constructor(kind: Failures['kind'], key: string, lastAt: number, lastIndex: number) {
+    super();
     this.kind = kind;
     this.key = key;
     this.count = 0;

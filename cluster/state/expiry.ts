@@ -7,18 +7,19 @@ import { type Group, TABLE } from './records.ts';
 import type { State } from './state.ts';
 import type { Row } from './storage/content-hash.ts';
 import { LIMIT, storedName } from './storage/database.ts';
-import type { StateRecord } from './storage/record-store.ts';
+import { StateRecord } from './storage/record-store.ts';
 import type { File } from './tables/entry.ts';
 import { changeTree } from './tree.ts';
 import { forgetVersion } from './versions.ts';
 
 /** Where the log stood on one day. When that is 30 days ago, the history before it ends. */
-export class Day implements StateRecord {
+export class Day extends StateRecord {
   readonly index: number;
   /** `State.elapsed` at that index. */
   readonly elapsed: number;
 
   constructor(index: number, elapsed: number) {
+    super();
     this.index = index;
     this.elapsed = elapsed;
   }

@@ -1,6 +1,7 @@
 // Groups: creating them, asking to join, accepting, leaving. When a membership ends, the member's shares in this group end too.
 
 import { MtError } from '../../codec/errors.ts';
+import { copyOfText } from './bytes.ts';
 import { dissolve } from './dissolving.ts';
 import { handOverSpools } from './gateway/spools.ts';
 import {
@@ -45,7 +46,7 @@ export const groupRules = {
       );
     }
     const number = hasOldRules(state) ? oldGroupNumber(state, group_id, tx.now) : 2 * tx.index + 1;
-    const group = new Group({ id: group_id, number, createdAt: tx.now, epoch: tx.index }, user);
+    const group = new Group({ id: copyOfText(group_id), number, createdAt: tx.now, epoch: tx.index }, user);
     group.everyoneEdits = team === true;
     state.addGroup(group);
     if (team) changeTree(state, treeOf(state, group), { team, revision: tx.index });

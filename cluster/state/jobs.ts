@@ -5,7 +5,7 @@ import { type Compare, compareText, Ordered } from './ordered.ts';
 import { TABLE } from './records.ts';
 import type { State } from './state.ts';
 import type { Row } from './storage/content-hash.ts';
-import type { StateRecord } from './storage/record-store.ts';
+import { StateRecord } from './storage/record-store.ts';
 
 export const JOB_KINDS = ['orphans', 'bequeath', 'erase', 'sweep', 'expire', 'quota', 'unpin', 'thin'] as const;
 
@@ -18,7 +18,7 @@ export interface JobKey {
   readonly subject: string;
 }
 
-export class Job implements StateRecord, JobKey {
+export class Job extends StateRecord implements JobKey {
   readonly kind: JobKey['kind'];
   readonly tree: number;
   readonly subject: string;
@@ -32,6 +32,7 @@ export class Job implements StateRecord, JobKey {
   turn = 0;
 
   constructor({ kind, tree, subject }: JobKey) {
+    super();
     this.kind = kind;
     this.tree = tree;
     this.subject = subject;

@@ -4,7 +4,7 @@ import { type Compare, compareText, Ordered } from './ordered.ts';
 import { type Daemon, type DaemonKey, type Group, TABLE, type User } from './records.ts';
 import type { State } from './state.ts';
 import type { Row } from './storage/content-hash.ts';
-import type { StateRecord } from './storage/record-store.ts';
+import { StateRecord } from './storage/record-store.ts';
 
 interface KeeperKey {
   readonly group: { readonly id: string };
@@ -15,11 +15,12 @@ const byGroupAndDaemon: Compare<Keeper, KeeperKey> = ({ group, daemon }, key) =>
   compareText(daemon.user.id, key.daemon.user.id) ||
   compareText(daemon.fingerprint, key.daemon.fingerprint);
 
-export class Keeper implements StateRecord, KeeperKey {
+export class Keeper extends StateRecord implements KeeperKey {
   readonly group: Group;
   readonly daemon: Daemon;
 
   constructor(group: Group, daemon: Daemon) {
+    super();
     this.group = group;
     this.daemon = daemon;
   }

@@ -23,9 +23,9 @@ export function loadState(database: Database): State {
   Object.assign(state, head);
   state.directories.lastNumber = lastDirectory;
   const found = new Found(state);
-  const ranks = new Map(RECORD_LOADERS.map(({ table }, rank) => [table, rank]));
-  const rankOf = (table: number): number => ranks.get(table) ?? RECORD_LOADERS.length;
-  state.records.load(rankOf, (row) => loadRow(found, RECORD_LOADERS[rankOf(row[0] as number)], row));
+  const loaders = new Map(RECORD_LOADERS.map((loader) => [loader.table, loader]));
+  state.records.load([...loaders.keys()], (row) => loadRow(found, loaders.get(row[0] as number), row));
+  state.orderGroups();
   state.changedGroups.clear();
   state.clientsByUse.sort((a, b) => a.usedIndex - b.usedIndex);
   for (const kind of FAILURE_KINDS) state.failuresByTime[kind].sort((a, b) => a.lastIndex - b.lastIndex);

@@ -3,10 +3,10 @@
 import { HISTORY_PER_GROUP_DEFAULT, METADATA_PER_USER_DEFAULT } from './limits.ts';
 import { TABLE } from './records.ts';
 import type { Row } from './storage/content-hash.ts';
-import type { StateRecord } from './storage/record-store.ts';
+import { StateRecord } from './storage/record-store.ts';
 
 /** What operators have set besides the limits in the state's head. There is one at most. */
-export class Policy implements StateRecord {
+export class Policy extends StateRecord {
   readonly metadataPerUser: number;
   /** Accounts are made with an invitation only. */
   readonly byInvitation: boolean;
@@ -21,6 +21,7 @@ export class Policy implements StateRecord {
     entriesTotal = 0,
     historyPerGroup = HISTORY_PER_GROUP_DEFAULT,
   ) {
+    super();
     this.metadataPerUser = metadataPerUser;
     this.byInvitation = byInvitation;
     this.entriesTotal = entriesTotal;

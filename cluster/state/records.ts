@@ -11,7 +11,7 @@
 import type { GatewaySession } from './gateway/records.ts';
 import { type Compare, compareText, Ordered } from './ordered.ts';
 import type { Row } from './storage/content-hash.ts';
-import type { StateRecord } from './storage/record-store.ts';
+import { StateRecord } from './storage/record-store.ts';
 import type { Folder, Tree } from './tree-records.ts';
 
 /** The kinds of records, by the first number of each row. Never reuse a number: old-rules/snapshot-import.ts has those that are missing here. */
@@ -77,7 +77,7 @@ export const NO_REQUESTS = new Ordered<Request, string>(byRequest);
 const NO_FOLDERS: readonly Folder[] = [];
 export const requestList = () => new Ordered<Request, string>(byRequest);
 
-export class User implements StateRecord {
+export class User extends StateRecord {
   readonly id: string;
   readonly createdAt: number;
   password: StoredPassword;
@@ -99,6 +99,7 @@ export class User implements StateRecord {
   onlineCount = 0;
 
   constructor(id: string, createdAt: number, password: StoredPassword) {
+    super();
     this.id = id;
     this.createdAt = createdAt;
     this.password = password;
@@ -111,7 +112,7 @@ export class User implements StateRecord {
   }
 }
 
-export class Group implements StateRecord {
+export class Group extends StateRecord {
   readonly id: string;
   /** Names it in the tables. A later group of the same name has another one. */
   readonly number: number;
@@ -131,6 +132,7 @@ export class Group implements StateRecord {
   readonly counts: GroupCounts = new GroupCounts(this);
 
   constructor({ id, number, createdAt, epoch }: Pick<Group, 'id' | 'number' | 'createdAt' | 'epoch'>, owner: User) {
+    super();
     this.id = id;
     this.number = number;
     this.createdAt = createdAt;
@@ -158,7 +160,12 @@ export const COUNTED = [
 ] as const;
 export type Counted = (typeof COUNTED)[number];
 
-export class Counts implements Record<Counted, number> {
+type Counts = Record<Counted, number>;
+
+export const noCounts = (): Counts => Object.fromEntries(COUNTED.map((name) => [name, 0])) as Counts;
+
+export class GroupCounts extends StateRecord implements Counts {
+  readonly group: Group;
   files = 0;
   entries = 0;
   tombstones = 0;
@@ -169,10 +176,6 @@ export class Counts implements Record<Counted, number> {
   events = 0;
   fetches = 0;
   moves = 0;
-}
-
-export class GroupCounts extends Counts implements StateRecord {
-  readonly group: Group;
   /** Unix ms of the latest change that expiry has taken from the group's history; 0 if there is none. */
   forgottenAt = 0;
   /** The log index through which the group's quota has removed all but the pinned versions. */
@@ -183,7 +186,7 @@ export class GroupCounts extends Counts implements StateRecord {
     this.group = group;
   }
 
-  get isBlank(): boolean {
+  override get isBlank(): boolean {
     return this.forgottenAt + this.trimmedTo === 0 && COUNTED.every((name) => this[name] === 0);
   }
 
@@ -195,7 +198,7 @@ export class GroupCounts extends Counts implements StateRecord {
 /** `reader` since rules 3, `admin` since rules 4. The owner's role is `member`. */
 export type Role = 'admin' | 'member' | 'reader';
 
-export class Member implements StateRecord {
+export class Member extends StateRecord {
   readonly group: Group;
   readonly user: User;
   /** Log index of joining: the smallest is the longest-standing member. */
@@ -203,6 +206,7 @@ export class Member implements StateRecord {
   role: Role;
 
   constructor(group: Group, user: User, joined: number, role: Role = 'member') {
+    super();
     this.role = role;
     this.group = group;
     this.user = user;
@@ -221,13 +225,14 @@ export class Member implements StateRecord {
   }
 }
 
-export class Request implements StateRecord {
+export class Request extends StateRecord {
   readonly group: Group;
   readonly user: User;
   /** Unix ms. */
   readonly at: number;
 
   constructor(group: Group, user: User, at: number) {
+    super();
     this.group = group;
     this.user = user;
     this.at = at;
@@ -256,7 +261,7 @@ export interface Attributes {
   readonly hidden: boolean;
 }
 
-export class Invitation implements StateRecord {
+export class Invitation extends StateRecord {
   readonly id: string;
   readonly maker: User;
   /** Null: into the network only. */
@@ -271,6 +276,7 @@ export class Invitation implements StateRecord {
   readonly exclusions = new Map<string, Exclusion>();
 
   constructor(id: string, maker: User, group: Group | null, secretHash: string, usesLeft: number, endsAt: number) {
+    super();
     this.id = id;
     this.maker = maker;
     this.group = group;
@@ -287,11 +293,12 @@ export class Invitation implements StateRecord {
 }
 
 /** Since rules 4: the user was removed from the group, or given a role, after the invitation was made. It no longer admits that user. */
-export class Exclusion implements StateRecord {
+export class Exclusion extends StateRecord {
   readonly invitation: Invitation;
   readonly userId: string;
 
   constructor(invitation: Invitation, userId: string) {
+    super();
     this.invitation = invitation;
     this.userId = userId;
   }
@@ -302,7 +309,7 @@ export class Exclusion implements StateRecord {
 }
 
 /** One daemon key under one user. */
-export class Daemon implements StateRecord, DaemonKey {
+export class Daemon extends StateRecord implements DaemonKey {
   readonly user: User;
   readonly fingerprint: string;
   session: Session | null = null;
@@ -316,12 +323,13 @@ export class Daemon implements StateRecord, DaemonKey {
   seenAt = 0;
 
   constructor(user: User, fingerprint: string) {
+    super();
     this.user = user;
     this.fingerprint = fingerprint;
   }
 
   /** The records that name it bring it back. */
-  get isBlank(): boolean {
+  override get isBlank(): boolean {
     return this.shareCount + this.seenAt === 0 && this.name === '';
   }
 
@@ -332,7 +340,7 @@ export class Daemon implements StateRecord, DaemonKey {
 }
 
 /** Since rules 4: a computer was retired from a group (computers.ts). It outlasts the membership, so that a return lifts no bar. */
-export class Retirement implements StateRecord {
+export class Retirement extends StateRecord {
   readonly group: Group;
   /** `keyOfDaemon` */
   readonly key: string;
@@ -342,6 +350,7 @@ export class Retirement implements StateRecord {
   readonly session: string;
 
   constructor(group: Group, key: string, index: number, session: string) {
+    super();
     this.group = group;
     this.key = key;
     this.index = index;
@@ -354,12 +363,13 @@ export class Retirement implements StateRecord {
 }
 
 /** That a daemon was logged in as this user: it is no stranger to the account (attempts.ts). */
-export class Device implements StateRecord {
+export class Device extends StateRecord {
   readonly daemon: Daemon;
   /** Log index of the last login. */
   usedIndex: number;
 
   constructor(daemon: Daemon, usedIndex: number) {
+    super();
     this.daemon = daemon;
     this.usedIndex = usedIndex;
   }
@@ -369,7 +379,7 @@ export class Device implements StateRecord {
   }
 }
 
-export class Session implements StateRecord {
+export class Session extends StateRecord {
   readonly id: string;
   readonly daemon: Daemon;
   /** Unix ms of the login. */
@@ -383,6 +393,7 @@ export class Session implements StateRecord {
   gateway: GatewaySession | null = null;
 
   constructor(id: string, daemon: Daemon, since: number, host: string, port: number, epoch: number) {
+    super();
     this.id = id;
     this.daemon = daemon;
     this.since = since;

@@ -18,7 +18,6 @@ import type { Counted } from './records.ts';
 import {
   byGroup,
   COUNTED,
-  Counts,
   Daemon,
   type Device,
   type Exclusion,
@@ -26,6 +25,7 @@ import {
   type Invitation,
   type Member,
   NO_REQUESTS,
+  noCounts,
   type Request,
   requestList,
   type Session,
@@ -77,7 +77,7 @@ export class State extends Callers {
   readonly groupsInOrder = new Ordered<Group, string>(byGroup);
   readonly groupsByNumber = new Map<number, Group>();
   /** Over all groups. */
-  readonly totals = new Counts();
+  readonly totals = noCounts();
   readonly keepers = new Keepers();
   readonly locks = new Ordered<Lock, Lock>(byLockEnd);
   readonly jobs = new Jobs();
@@ -124,6 +124,7 @@ export class State extends Callers {
     const result = work();
     this.tidy();
     this.changedGroups.clear();
+    this.records.limitUnsaved();
     this.manifests.source = noManifests;
     this.isApplying = false;
     this.directories.limitCache();
@@ -245,10 +246,15 @@ export class State extends Callers {
 
   addGroup(group: Group): void {
     this.groups.set(group.id, group);
-    this.groupsInOrder.insert(group.id, group);
+    if (!this.records.isLoading) this.groupsInOrder.insert(group.id, group);
     this.groupsByNumber.set(group.number, group);
     group.owner.ownedGroups++;
     this.records.insert(group);
+  }
+
+  /** After loading. One sort costs a fraction of finding each group's place. */
+  orderGroups(): void {
+    for (const id of [...this.groups.keys()].sort()) this.groupsInOrder.insert(id, this.groups.get(id)!);
   }
 
   /** Members and requests must have gone before. Its rows in the tables are left to the caller. */

@@ -121,11 +121,8 @@ export const RECORD_LOADERS: readonly Loader[] = [
   loader(
     TABLE.daemon,
     ['text', 'text', 'count', 'text', 'count'],
-    (found, [, user, fingerprint, shareCount, name = '', seenAt = 0]) => {
-      const daemon = found.daemon(user, fingerprint);
-      found.state.records.update(daemon);
-      return Object.assign(daemon, { shareCount, name, seenAt });
-    },
+    (found, [, user, fingerprint, shareCount, name = '', seenAt = 0]) =>
+      Object.assign(found.daemon(user, fingerprint), { shareCount, name, seenAt }),
     3,
   ),
   loader(

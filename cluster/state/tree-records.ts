@@ -9,7 +9,7 @@ import type { FolderMode, FolderState } from '../../codec/tree-rpc.ts';
 import { type Compare, compareText } from './ordered.ts';
 import { type Daemon, type Group, TABLE, type User } from './records.ts';
 import type { Row } from './storage/content-hash.ts';
-import type { StateRecord } from './storage/record-store.ts';
+import { StateRecord } from './storage/record-store.ts';
 import type { Stamp } from './tables/entry.ts';
 
 /** The log rules that brought trees. */
@@ -18,7 +18,7 @@ export const TREE_SINCE = 3;
 export const PROOF_SINCE = 4;
 
 /** A group gets its tree with its first change under rules 3. */
-export class Tree implements StateRecord {
+export class Tree extends StateRecord {
   readonly group: Group;
   /** Log index of the latest change of an entry or of the group's settings. */
   revision = 0;
@@ -39,6 +39,7 @@ export class Tree implements StateRecord {
   readonly snapshots: TreeSnapshot[] = [];
 
   constructor(group: Group) {
+    super();
     this.group = group;
   }
 
@@ -50,7 +51,7 @@ export class Tree implements StateRecord {
 }
 
 /** One member's exclusive right to change a file (locks.ts). */
-export class Lock implements StateRecord {
+export class Lock extends StateRecord {
   readonly tree: Tree;
   /** The id of the file's entry. */
   readonly entry: number;
@@ -62,6 +63,7 @@ export class Lock implements StateRecord {
   readonly automatic: boolean;
 
   constructor(tree: Tree, entry: number, terms: Pick<Lock, 'user' | 'since' | 'endsAt' | 'automatic'>) {
+    super();
     this.tree = tree;
     this.entry = entry;
     this.user = terms.user;
@@ -79,13 +81,14 @@ export const byLockEnd: Compare<Lock, Lock> = (lock, key) =>
   lock.endsAt - key.endsAt || compareText(lock.tree.group.id, key.tree.group.id) || lock.entry - key.entry;
 
 /** A named revision. */
-export class TreeSnapshot implements StateRecord {
+export class TreeSnapshot extends StateRecord {
   readonly tree: Tree;
   readonly name: string;
   readonly revision: number;
   readonly stamp: Stamp;
 
   constructor(tree: Tree, name: string, revision: number, stamp: Stamp) {
+    super();
     this.tree = tree;
     this.name = name;
     this.revision = revision;
@@ -97,12 +100,13 @@ export class TreeSnapshot implements StateRecord {
   }
 }
 
-export class IgnoreRule implements StateRecord {
+export class IgnoreRule extends StateRecord {
   readonly tree: Tree;
   readonly position: number;
   readonly pattern: string;
 
   constructor(tree: Tree, position: number, pattern: string) {
+    super();
     this.tree = tree;
     this.position = position;
     this.pattern = pattern;
@@ -125,7 +129,7 @@ export const byFolder: Compare<Folder, FolderKey> = ({ group, daemon, id }, key)
   compareText(id, key.id);
 
 /** See `folderReportSchema` in codec/tree-rpc.ts. */
-export class Folder implements StateRecord, FolderKey {
+export class Folder extends StateRecord implements FolderKey {
   readonly group: Group;
   readonly daemon: Daemon;
   readonly id: string;
@@ -145,6 +149,7 @@ export class Folder implements StateRecord, FolderKey {
   evictedAt = 0;
 
   constructor(group: Group, daemon: Daemon, id: string) {
+    super();
     this.group = group;
     this.daemon = daemon;
     this.id = id;

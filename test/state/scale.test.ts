@@ -16,7 +16,7 @@ import { RULES_VERSION } from '../../codec/logged-commands.ts';
 import type { CommitStep } from '../../codec/tree-rpc.ts';
 import { MTIME_MS, manifestOf, TestFolder } from './folder.ts';
 import { checkTree } from './tree-invariants.ts';
-import { contentOf, ok, World } from './world.ts';
+import { contentOf, hashHex, ok, World } from './world.ts';
 
 const FILES = 6_000;
 const BATCH = 500;
@@ -126,7 +126,9 @@ test('the heap and a restart do not grow with the files', () => {
     publish(i * FILES, count);
     world.state.save();
     const copy = new Meter(meter.image());
-    return { heap: heapBytes(), restart: copy.rowsOf(() => loadState(copy)) };
+    // The heap is measured without the directory cache, which has its own limit, and with the code that a load compiles.
+    world.state.directories.clearCache();
+    return { restart: copy.rowsOf(() => loadState(copy)), heap: heapBytes() };
   });
   assert.is(sizes[1]!.restart, sizes[0]!.restart);
   const bytesPerFile = (sizes[1]!.heap - sizes[0]!.heap) / (3 * FILES);
@@ -184,6 +186,25 @@ test('large manifests bring the next save nearer, so unsaved pages are bounded i
   };
   assert.ok(unsavedAfter('small', 100) < SMALL_ROWS_MAX);
   assert.ok(unsavedAfter('large', 400_000) > 700);
+});
+
+test('many new records are written between commands, so a save has few left, and they load as they were', () => {
+  const { meter, world } = large();
+  ok(world.runCluster('set_limits', { groups_per_user: 10_000, files_per_user: 1 }));
+  const ids = Array.from({ length: 4_000 }, (_, i) => `g${(i * 7_919) % 4_000}`);
+  for (const group_id of ids) ok(world.commitUnlogged(world.next('alice', 'create_group', { group_id })));
+  for (const group_id of ids.splice(0, 50)) ok(world.run('alice', 'leave_group', { group_id }));
+  const saved = meter.rowsOf(() => world.state.save());
+  assert.ok(saved < 4_500, `the save wrote ${saved} of 8,000 records`);
+  const loaded = loadState(new Meter(meter.image()));
+  assert.is(hashHex(loaded), hashHex(world.state));
+  assert.is(
+    loaded.groupsInOrder
+      .items()
+      .map(({ id }) => id)
+      .join(),
+    ['g', ...ids].sort().join(),
+  );
 });
 
 test('a leave, the end of a history and the removal of a group are done in bounded steps', () => {

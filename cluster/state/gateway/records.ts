@@ -3,7 +3,7 @@ import type { LinkMakers, LinkMode } from '../../../codec/link-api.ts';
 import { type Compare, compareText, Ordered } from '../ordered.ts';
 import { type Group, type Session, type StoredPassword, TABLE, type User } from '../records.ts';
 import type { Row } from '../storage/content-hash.ts';
-import type { RecordStore, StateRecord } from '../storage/record-store.ts';
+import { type RecordStore, StateRecord } from '../storage/record-store.ts';
 import type { Entry } from '../tables/entry.ts';
 
 export const GATEWAY_SESSION_KINDS = ['browser', 'webdav', 'spool'] as const;
@@ -40,13 +40,14 @@ export interface LinkTerms {
   readonly password: StoredPassword | null;
 }
 
-export class Link implements StateRecord {
+export class Link extends StateRecord {
   readonly terms: LinkTerms;
   /** What has arrived through an upload link. */
   files = 0;
   bytes = 0;
 
   constructor(terms: LinkTerms) {
+    super();
     this.terms = terms;
   }
 
@@ -62,11 +63,12 @@ export class Link implements StateRecord {
 }
 
 /** Who may make links in a group, if that is not every member. */
-export class LinkPolicy implements StateRecord {
+export class LinkPolicy extends StateRecord {
   readonly groupId: string;
   readonly makers: LinkMakers;
 
   constructor(groupId: string, makers: LinkMakers) {
+    super();
     this.groupId = groupId;
     this.makers = makers;
   }
@@ -77,10 +79,11 @@ export class LinkPolicy implements StateRecord {
 }
 
 /** Where links lead. There is one at most. */
-export class GatewayUrl implements StateRecord {
+export class GatewayUrl extends StateRecord {
   readonly url: string;
 
   constructor(url: string) {
+    super();
     this.url = url;
   }
 
@@ -90,10 +93,11 @@ export class GatewayUrl implements StateRecord {
 }
 
 /** The log index at which content was last purged, or a group ended. A gateway empties its cache when it changes. There is one at most. */
-export class LastPurge implements StateRecord {
+export class LastPurge extends StateRecord {
   readonly index: number;
 
   constructor(index: number) {
+    super();
     this.index = index;
   }
 

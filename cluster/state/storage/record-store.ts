@@ -1,17 +1,42 @@
 // Stores the records that also stay in memory: accounts, groups, sessions and whatever else does not grow with the number of files. A change
-// only marks its record. Marked records are hashed when a digest is needed and written when the state is saved, so a record that changes a
-// thousand times, or a reply that is acknowledged at once, costs SQLite one write or none.
+// only marks its record. Marked records are hashed when a digest is needed and written when the state is saved or many are marked, so a
+// record that changes a thousand times, or a reply that is acknowledged at once, costs SQLite one write or none.
 import { ContentHash, type Row } from './content-hash.ts';
+import { StateDamageError } from './database.ts';
 import type { Storage } from './storage.ts';
 import type { Receipt, Table } from './table.ts';
 
-export interface StateRecord {
-  row(): Row;
-  /** What counts toward the digest, if not the whole row. */
-  hashedRow?(): Row;
+export abstract class StateRecord {
+  // Two fields instead of an object, because a cluster may have a million records.
+  #rowid = 0;
+  #checksum = 0;
+
+  abstract row(): Row;
+
+  /** What counts toward the digest. */
+  hashedRow(): Row {
+    return this.row();
+  }
+
   /** True while it holds nothing that is worth a row. */
-  readonly isBlank?: boolean;
+  get isBlank(): boolean {
+    return false;
+  }
+
+  /** Of its saved row; null if it has none. Only the store uses it. */
+  get receipt(): Receipt | null {
+    return this.#rowid === 0 ? null : { rowid: this.#rowid, checksum: this.#checksum, digest: 0 };
+  }
+
+  set receipt(receipt: Receipt | null) {
+    this.#rowid = receipt?.rowid ?? 0;
+    this.#checksum = receipt?.checksum ?? 0;
+  }
 }
+
+/** Writing this many takes about 15 ms. With fewer, a busy client's record would be written again and again. */
+const UNSAVED_MAX = 4_096;
+const WRITTEN_AT_ONCE = 256;
 
 const RECORDS = {
   name: 'records',
@@ -30,11 +55,16 @@ export class RecordStore {
   readonly #unhashed = new Set<StateRecord>();
   /** In the order of their creation, which the rowids preserve. */
   readonly #unsaved = new Set<StateRecord>();
-  readonly #receipts = new Map<StateRecord, Receipt>();
   #deleted: Receipt[] = [];
+  #isLoading = false;
 
   constructor(storage: Storage) {
     this.#table = storage.table(RECORDS);
+  }
+
+  /** Meanwhile no change is tracked, so a loader must change no stored field of another record. */
+  get isLoading(): boolean {
+    return this.#isLoading;
   }
 
   /** Rows that the next `save` writes. */
@@ -43,67 +73,90 @@ export class RecordStore {
   }
 
   get hash(): Readonly<ContentHash> {
-    for (const record of this.#unhashed) if (!record.isBlank) this.#hash.add(hashedRowOf(record));
+    for (const record of this.#unhashed) if (!record.isBlank) this.#hash.add(record.hashedRow());
     this.#unhashed.clear();
     return this.#hash;
   }
 
   insert(record: StateRecord): void {
+    if (this.#isLoading) return;
     this.#unhashed.add(record);
     this.#unsaved.add(record);
   }
 
   /** Must be called before the record changes, in the same command. */
   update(record: StateRecord): void {
-    if (!this.#unhashed.has(record) && !record.isBlank) this.#hash.subtract(hashedRowOf(record));
+    if (this.#isLoading) return;
+    if (!this.#unhashed.has(record) && !record.isBlank) this.#hash.subtract(record.hashedRow());
     this.insert(record);
   }
 
   delete(record: StateRecord): void {
-    if (!this.#unhashed.delete(record) && !record.isBlank) this.#hash.subtract(hashedRowOf(record));
+    if (!this.#unhashed.delete(record) && !record.isBlank) this.#hash.subtract(record.hashedRow());
     this.#unsaved.delete(record);
-    const receipt = this.#receipts.get(record);
-    if (receipt === undefined) return;
-    this.#receipts.delete(record);
+    const { receipt } = record;
+    if (receipt === null) return;
+    record.receipt = null;
     this.#deleted.push(receipt);
   }
 
   save(): void {
+    this.#write(this.#unsaved.size);
+  }
+
+  /** After a command: writes the records that were marked first, if many are. A save then has few left, and stalls nobody. */
+  limitUnsaved(): void {
+    if (this.unsavedCount > UNSAVED_MAX) this.#write(WRITTEN_AT_ONCE);
+  }
+
+  /** Writes the deletions, and this many records. */
+  #write(count: number): void {
     for (const receipt of this.#deleted) this.#table.delete(receipt);
+    this.#deleted = [];
+    let left = count;
     for (const record of this.#unsaved) {
-      const before = this.#receipts.get(record);
+      if (left-- === 0) return;
+      this.#unsaved.delete(record);
+      const before = record.receipt;
       if (record.isBlank) {
         if (before) this.#table.delete(before);
-        this.#receipts.delete(record);
+        record.receipt = null;
         continue;
       }
       const row = { json: JSON.stringify(record.row()) };
-      const stored = before ? this.#table.update({ ...before, json: '' }, row) : this.#table.insert(row);
-      this.#bind(record, stored);
+      record.receipt = before ? this.#table.update({ ...before, json: '' }, row) : this.#table.insert(row);
     }
-    this.#deleted = [];
-    this.#unsaved.clear();
   }
 
   /**
-   * Reads every record, ordered by `rankOf` its table and then by age.
+   * Reads every record, ordered as its table is in `tables` and then by age.
    * @param load adds the row's record to the state. @throws StateDamageError
    */
-  load(rankOf: (table: number) => number, load: (row: Row) => StateRecord): void {
-    const rows: { row: Row; receipt: Receipt }[] = [];
+  load(tables: readonly number[], load: (row: Row) => StateRecord): void {
+    // Rows wait as text in flat lists, which take a quarter of the memory of parsed ones.
+    const waiting = new Map(tables.map((table) => [table, noRows()]));
     for (let page = this.#table.scrub(1_000, 'json'); page.length > 0; page = this.#table.scrub(1_000, 'json')) {
-      for (const receipt of page) rows.push({ row: JSON.parse(receipt.json) as Row, receipt });
+      for (const { json, rowid, checksum } of page) {
+        const rows = waiting.get(Number.parseInt(json.slice(1, 5), 10));
+        if (rows === undefined) throw new StateDamageError('the stored state (a row of an unknown table)');
+        rows.texts.push(json);
+        rows.rowids.push(rowid);
+        rows.checksums.push(checksum);
+      }
     }
-    rows.sort((a, b) => rankOf(a.row[0] as number) - rankOf(b.row[0] as number));
-    for (const { row, receipt } of rows) this.#bind(load(row), receipt);
-    this.#unsaved.clear();
-  }
-
-  #bind(record: StateRecord, { rowid, checksum, digest }: Receipt): void {
-    this.#receipts.set(record, { rowid, checksum, digest });
+    this.#isLoading = true;
+    for (const [table, { texts, rowids, checksums }] of waiting) {
+      waiting.delete(table);
+      for (let i = 0; i < texts.length; i++) {
+        const record = load(JSON.parse(texts[i]!) as Row);
+        record.receipt = { rowid: rowids[i]!, checksum: checksums[i]!, digest: 0 };
+        if (!record.isBlank) this.#hash.add(record.hashedRow());
+      }
+    }
+    this.#isLoading = false;
   }
 }
 
-function hashedRowOf(record: StateRecord): Row {
-  return record.hashedRow?.() ?? record.row();
+function noRows(): { texts: string[]; rowids: number[]; checksums: number[] } {
+  return { texts: [], rowids: [], checksums: [] };
 }
