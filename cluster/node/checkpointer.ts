@@ -12,7 +12,7 @@ import type { Driver } from './driver.ts';
 import { SNAPSHOT_CHUNK_PAUSE_MS, type SnapshotSettings } from './settings.ts';
 
 const MIB = 1024 * 1024;
-/** A quiet tracker saves this long after a change. */
+/** A change is saved after this long at the latest. */
 const UNSAVED_MS_MAX = 30_000;
 /**
  * Replaying a byte of the log costs as much as receiving this many bytes of a checkpoint. A follower that is further behind gets the
@@ -35,7 +35,9 @@ export class Checkpointer {
   /** The bytes of entries since the last snapshot, and the log's size then, as `Driver.appliedBytes` counts. */
   #bytesAtSnapshot: number;
   #logBytesMax = LOG_BYTES_MIN;
+  /** When the state was last seen to be saved, and at which index. */
   #cleanAtMs = performance.now();
+  #savedIndex = 0;
   #retryAtMs = 0;
   #isStopped = false;
 
@@ -62,8 +64,11 @@ export class Checkpointer {
     const { state, stateFile, isDiskFull: noRoom, appliedBytes } = this.#driver;
     const nowMs = performance.now();
     if (noRoom || nowMs < this.#retryAtMs) return null;
-    const unsaved = state.index - (stateFile.position?.meta.index ?? 0);
-    if (unsaved === 0) this.#cleanAtMs = nowMs;
+    const savedIndex = stateFile.position?.meta.index ?? 0;
+    const unsaved = state.index - savedIndex;
+    // A busy tracker has applied more by the tick after a save, so it is never seen with nothing unsaved.
+    if (unsaved === 0 || savedIndex !== this.#savedIndex) this.#cleanAtMs = nowMs;
+    this.#savedIndex = savedIndex;
     const entries = state.index - this.#store.snapshots.newest().meta.index;
     const isFar = entries >= this.#settings.everyEntries || appliedBytes - this.#bytesAtSnapshot >= this.#logBytesMax;
     if (isFar && entries > 0 && !hasOldRules(state) && !stateFile.isFrozen) return () => this.#takeSnapshot();
