@@ -5,6 +5,7 @@
 // after a crash, the move is expanded: every row below it becomes what a scan or the feed would have made of it.
 
 import { isBelow } from '../../../codec/group-path.ts';
+import { isSelectedWhole } from '../core/selection.ts';
 import { moveLocalBelow, rebase } from './apply/rebase.ts';
 import { setRemote } from './remote-tree.ts';
 import type { Scanner } from './scan/scanner.ts';
@@ -40,11 +41,12 @@ export function completeInGroup(space: Workspace, told: GroupMove): boolean {
 
 /** The local entries are the last known ones, so the caller has `to` scanned before any of them is reconciled. */
 function complete(space: Workspace, move: GroupMove): void {
-  const { db, trees, policy } = space;
+  const { db, trees, policy, record } = space;
   const { from, to, revision } = move;
   delete db.progress.deferredMove;
-  for (const { path, isDirectory } of trees.moveSynced(from, to, revision))
-    if (!policy.isSelected(path) || policy.ignoredBy(path, isDirectory)) trees.setState(path, 'dirty');
+  trees.moveSynced(from, to, revision);
+  if (!isSelectedWhole(to, record.selection))
+    for (const { path } of trees.below(to)) if (!policy.isSelected(path)) trees.setState(path, 'dirty');
   for (const { path } of trees.below(from)) moveRemote(space, path, move);
   moveLocalBelow(trees, from, to);
 }

@@ -117,6 +117,10 @@ export class Exclusions {
 
   /** The scanner has found an ignored entry. @param isSynced the group has it as it is. */
   onIgnored(path: string, isDirectory: boolean, isSynced: boolean): void {
+    const { trees } = this.#space;
+    // A deferred move leaves the rows of unchanged entries synced, whatever the rules say of their new paths.
+    const { state, base } = trees.get(path);
+    if (state === 'synced' && base && this.#formerPaths(path).length > 0) trees.setState(path, 'dirty');
     const retained = this.#retained.all.get(path);
     const inherited = this.#inherited(this.#rules, path, isDirectory);
     if (retained?.cause !== 'uncovered' && (retained || !inherited)) return;
@@ -249,8 +253,8 @@ export class Exclusions {
   ): Retained | null {
     const { gitignores } = this;
     for (const { from: origin, root, order, wasIgnored } of this.#formerPaths(path, before)) {
-      const below = origin.split('/').length - root.split('/').length;
-      const depth = wasIgnored ? Math.min(below, depthMax ?? below) : depthMax;
+      const below = wasIgnored ? origin.split('/').length - root.split('/').length : null;
+      const depth = below === null ? depthMax : Math.min(below, depthMax ?? below);
       const rule = rules.ignoredBy(origin, isDirectory, gitignores.current, depth);
       const found = rule
         ? { rule, origin, isDirectory, depth, cause: this.#causeOf(rules, origin, isDirectory, root, depth) }
@@ -276,13 +280,14 @@ export class Exclusions {
   #formerPaths(path: string, before = Number.POSITIVE_INFINITY): (Move & { readonly root: string })[] {
     const { all } = this.#moves;
     if (all.size === 0) return [];
-    const targets = [...directoriesAbove(path), path].filter((level) => all.has(level));
-    return targets.flatMap((level) =>
-      all
-        .get(level)!
-        .filter(({ order }) => order < before)
-        .map((move) => ({ ...move, from: move.from + path.slice(level.length), root: move.from })),
-    );
+    const formers: (Move & { readonly root: string })[] = [];
+    const add = (level: string): void => {
+      for (const { from: root, order, wasIgnored = false } of all.get(level) ?? [])
+        if (order < before) formers.push({ from: root + path.slice(level.length), root, order, wasIgnored });
+    };
+    directoriesAbove(path).forEach(add);
+    add(path);
+    return formers;
   }
 }
 

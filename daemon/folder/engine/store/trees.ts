@@ -231,19 +231,18 @@ export class Trees implements TreeView {
    * Moves the synced files and directories below `from`, as far as they have no marks, to `to`, which has no rows below it. They stay
    * synced, and their contents claimed. @param revision the least that their remote entries get.
    */
-  moveSynced(from: string, to: string, revision: number): { path: string; isDirectory: boolean }[] {
+  moveSynced(from: string, to: string, revision: number): void {
     const move = this.#prepare(
       `UPDATE entries SET parent = @to || substr(parent, length(@path) + 1),
          base = json_set(base, '${BASE_REVISION}', max(base ->> '${BASE_REVISION}', CAST(@revision AS INTEGER)))
        WHERE ${IS_BELOW} AND state = 'synced' AND local = '=' AND remote = '=' AND marks IS NULL AND problem IS NULL
-         AND base ->> '$[0][0]' IN ('file', 'directory') RETURNING ${PATH}, size IS NULL`,
+         AND base ->> '$[0][0]' IN ('file', 'directory')`,
     );
     this.#db.begin();
     this.#forgetCache();
     this.isBaseChanged = true;
     this.changeCount++;
-    const moved = move.raw().all({ path: from, to, revision }) as [string, number][];
-    return moved.map(([path, isDirectory]) => ({ path, isDirectory: isDirectory === 1 }));
+    move.run({ path: from, to, revision });
   }
 
   /** For a row that exists and stays in progress. */
