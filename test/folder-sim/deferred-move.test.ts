@@ -112,6 +112,44 @@ play('an ignored file stays private if another member empties the .gitignore dur
   }),
 );
 
+/** Lets that time pass in small steps, so that no debounce ends early. */
+async function during({ sim }: Script, ms: number, act = () => {}): Promise<void> {
+  for (const endMs = sim.nowMs + ms; sim.nowMs < endMs; sim.nowMs += 100) {
+    act();
+    await sim.drain();
+  }
+}
+
+play('a file that is written all the time does not delay the rename', () =>
+  from('put p/a; put p/s/log', async (script) => {
+    const { computer } = script.ann;
+    sh(script.ann, 'mv p q');
+    await during(script, 3_000, () => {
+      sh(script.ann, 'put q/s/log');
+      for (const path of computer.running!.events.splice(0)) computer.engine!.onDiskEvent(path, false);
+    });
+    assert.is(listing(script.bob), 'q/a q/s/log');
+  }),
+);
+
+play('a missing file is not deleted while it may be in a renamed directory that is unread', () =>
+  from('put p/a; put c', async (script) => {
+    const { sim, ann } = script;
+    const { id } = sim.trackers.entryAt('c')!;
+    ann.computer.isOnline = false;
+    sh(ann, 'mv c p/c');
+    ann.computer.running!.events.splice(0, Number.POSITIVE_INFINITY, 'c');
+    await sim.rest();
+    sh(ann, 'mv p q');
+    await during(script, 500);
+    ann.computer.isOnline = true;
+    ann.computer.engine!.onGap();
+    await during(script, 500);
+    await sim.rest();
+    assert.is(sim.trackers.entryAt('q/c')!.id, id);
+  }),
+);
+
 /** Changes with each part of the rename, on either computer. */
 function phaseOf({ sim, ann, bob }: Script): string {
   const rows = [ann, bob].flatMap(({ computer }) =>

@@ -291,8 +291,9 @@ export class Scanner {
     if (local?.kind === 'ignored' && !row.base && this.#isInIgnored(row)) local = null;
     if (local?.kind === 'directory' && this.#holdsRename(row, local)) local = { ...NO_LOCAL, inode: local.inode };
     const isVanishing = this.#isVanishing(row, local);
-    const isQuiet = isVanishing && this.debounce.missing(row.path) === 'quiet';
+    // The old path of an unread rename stays unsettled until `#resolveRenames`, but is debounced only once.
     const rename = this.#renames.unread.get(row.path);
+    const isQuiet = isVanishing && ((!local && rename?.isQuiet) || this.debounce.missing(row.path) === 'quiet');
     if (rename) rename.isQuiet = isQuiet && local === null;
     if ((isVanishing && !isQuiet) || rename?.isQuiet) {
       local = NO_LOCAL;
