@@ -129,7 +129,7 @@ export class Group extends StateRecord {
   tree: Tree | null = null;
   /** By `keyOfDaemon`; null while there is none. */
   retirements: Map<string, Retirement> | null = null;
-  readonly counts: GroupCounts = new GroupCounts(this);
+  #counts: GroupCounts | null = null;
 
   constructor({ id, number, createdAt, epoch }: Pick<Group, 'id' | 'number' | 'createdAt' | 'epoch'>, owner: User) {
     super();
@@ -138,6 +138,12 @@ export class Group extends StateRecord {
     this.createdAt = createdAt;
     this.owner = owner;
     this.epoch = epoch;
+  }
+
+  /** Made when they are first needed, because they would be a quarter of an empty group's memory. */
+  get counts(): GroupCounts {
+    this.#counts ??= new GroupCounts(this);
+    return this.#counts;
   }
 
   row(): Row {

@@ -37,6 +37,8 @@ export abstract class StateRecord {
 /** Writing this many takes about 15 ms. With fewer, a busy client's record would be written again and again. */
 const UNSAVED_MAX = 4_096;
 const WRITTEN_AT_ONCE = 256;
+/** A load reads, and parses, this many rows with one call. */
+const PAGE_ROWS = 1_000;
 
 const RECORDS = {
   name: 'records',
@@ -135,7 +137,11 @@ export class RecordStore {
   load(tables: readonly number[], load: (row: Row) => StateRecord): void {
     // Rows wait as text in flat lists, which take a quarter of the memory of parsed ones.
     const waiting = new Map(tables.map((table) => [table, noRows()]));
-    for (let page = this.#table.scrub(1_000, 'json'); page.length > 0; page = this.#table.scrub(1_000, 'json')) {
+    for (
+      let page = this.#table.scrub(PAGE_ROWS, 'json');
+      page.length > 0;
+      page = this.#table.scrub(PAGE_ROWS, 'json')
+    ) {
       for (const { json, rowid, checksum } of page) {
         const rows = waiting.get(Number.parseInt(json.slice(1, 5), 10));
         if (rows === undefined) throw new StateDamageError('the stored state (a row of an unknown table)');
@@ -147,8 +153,10 @@ export class RecordStore {
     this.#isLoading = true;
     for (const [table, { texts, rowids, checksums }] of waiting) {
       waiting.delete(table);
+      let rows: Row[] = [];
       for (let i = 0; i < texts.length; i++) {
-        const record = load(JSON.parse(texts[i]!) as Row);
+        if (i % PAGE_ROWS === 0) rows = JSON.parse(`[${texts.slice(i, i + PAGE_ROWS).join()}]`) as Row[];
+        const record = load(rows[i % PAGE_ROWS]!);
         record.receipt = { rowid: rowids[i]!, checksum: checksums[i]!, digest: 0 };
         if (!record.isBlank) this.#hash.add(record.hashedRow());
       }
