@@ -15,7 +15,7 @@ import type { Group } from './records.ts';
 import type { State } from './state.ts';
 import { LIMIT, nameOfStored, type Parameter, storedName } from './storage/database.ts';
 import type { Place } from './tables/entries.ts';
-import type { Entry, File } from './tables/entry.ts';
+import { ENTRY_KINDS, type Entry, type File } from './tables/entry.ts';
 import { totalsOf } from './totals.ts';
 import { directoryAt } from './tree.ts';
 import { syncedGroup } from './tree-queries.ts';
@@ -33,6 +33,7 @@ const SORTED: Readonly<Record<EntryQuery['order'], string>> = {
   editor: 'iif(kind = 2, owner, published_by)',
 };
 
+const REMOVED = ENTRY_KINDS.indexOf('removed');
 const RANKED = ['name', 'is_directory', 'value'];
 
 type Value = number | string;
@@ -142,7 +143,7 @@ function search(state: State, { number }: Group, { text, order }: EntryQuery, fr
   // LIKE ignores the case of ASCII letters only, so every other name is a candidate.
   const mayMatch = [...patterns.map(() => "name LIKE ? ESCAPE '\\'"), 'octet_length(name) > length(name)'].join(' OR ');
   const rows = `SELECT name, kind = 1 AS is_directory, ${SORTED[order]} AS value, dir, revision ${range}
-    AND (revision, dir, name) < (?, ?, ?) AND (${mayMatch}) AND stage = 0 ${sorted} ${LIMIT}`;
+    AND (revision, dir, name) < (?, ?, ?) AND (${mayMatch}) AND kind <> ${REMOVED} ${sorted} ${LIMIT}`;
   const last = (end ?? [Number.MAX_SAFE_INTEGER, 0, '']) as [number, number, string];
   const parameters = [number, ...first, ...last, ...patterns, RANKED_PER_CALL + 1];
   const columns = selectColumns(state, [...RANKED, 'dir', 'revision'], rows, ...parameters);

@@ -47,6 +47,13 @@ test('a search ignores case and accents, and needs a word in the last name', () 
   assert.equal(list('search', 'many'), ['many']);
 });
 
+test('a search does not count what was removed', () => {
+  folder.commit([folder.put('gone 1'), folder.put('gone 2')]);
+  folder.commit([folder.remove('gone 1')]);
+  const query = { group_id: 'g', scope: 'search', text: 'gone', order: 'name', descending: false } as const;
+  assert.is(browse(world.state, world.actor('ann'), { ...query, from: null, after: null }).total, 1);
+});
+
 test('a directory too large for one call is ranked in ranges, and each entry in exactly one', () => {
   const large = World.ofToday().people('ann').group('g', 'ann');
   const maker = new TestFolder(large, 'ann');

@@ -63,7 +63,8 @@ export const ENTRIES = {
   indexes: {
     /** The first four columns are unique. With the others, a listing is sorted without reading the rows. */
     place: 'dir, stage, name, retired, kind, size, mtime, published_at',
-    feed: 'tree, revision, dir, name WHERE retired = 0',
+    /** With `kind`, a search that is sorted by name reads no row. */
+    feed: 'tree, revision, dir, name, kind WHERE retired = 0',
     id: 'tree, id WHERE stage = 0',
     sharers: 'sharers, dir, name, retired WHERE sharers > 0',
     tombstones: 'tree, revision, dir, name WHERE stage = 1',
