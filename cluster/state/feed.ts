@@ -132,7 +132,7 @@ function* itemsFrom(state: State, group: Group, start: Position): Generator<Item
     const { dir, kind, path } = entry;
     if (dir.lastMove > Math.max(entry.revision, floor)) yield [position, null];
     else if (kind !== 'removed' || (dir.lastMove === 0 && !dir.isDisplaced)) yield [position, changeOf(entry)];
-    else yield [position, removalOf(state, group, path, entry.pathRevision)];
+    else yield [position, removalOf(state, group, path, entry.pathRevision, entry)];
   }
   for (; move.done !== true; move = moves.next()) yield* expand(state, move.value, start);
 }
@@ -230,10 +230,12 @@ function prefixBefore(state: State, dir: Directory, revision: number): string {
   return `${prefixBefore(state, state.directories.get(parent), revision)}${name}/`;
 }
 
-/** Null if the path exists, and so has a row of its own; or if it never could. */
-function removalOf(state: State, group: Group, path: string, revision: number): Change | null {
-  if (pathProblem(path) !== null || state.entries.at(group, path) !== undefined) return null;
-  return { ...REMOVAL, path, revision };
+/** Null if the path exists, and so has a row of its own; or if it never could. @param tombstone saves a query if the path still leads to it. */
+function removalOf(state: State, group: Group, path: string, revision: number, tombstone?: Entry): Change | null {
+  if (pathProblem(path) !== null) return null;
+  const place = state.entries.place(group, path);
+  const isVacant = place?.dir.id === tombstone?.dir.id && place?.leaf === tombstone?.leaf;
+  return isVacant || state.entries.live(place) === undefined ? { ...REMOVAL, path, revision } : null;
 }
 
 const REMOVAL: Change = {
