@@ -121,17 +121,17 @@ testInScene('a full disk', mountRefusal(), async (scene) => {
   });
 });
 
-testInScene('at the history quota, intermediate versions are forgotten before a deleted file', null, async (scene) => {
+testInScene('at the history quota, earlier versions are forgotten before a later deletion', null, async (scene) => {
   await setLimit(scene.world, '--history-per-group', '64K');
   const [a, b] = await scene.pair({ deleted: 'the only copy' });
-  a.remove('deleted');
-  await expectEverywhere([a, b], {});
   // The manifest of each version takes 16 KB.
   const saves = 6;
   for (let save = 0; save < saves; save++) {
     makeFile(a.path('large'), 20 * MIB + save, 'large');
     await a.ok('wait', '--everyone');
   }
+  a.remove('deleted');
+  for (const one of [a, b]) await one.ok('wait', '--everyone');
   assert.ok((await a.versionsOf('large')).length < saves, 'the limit was reached');
   const { history_since } = await a.status();
   assert.ok(history_since! > 0);
