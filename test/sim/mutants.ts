@@ -175,8 +175,8 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'a record that has changed is not saved again',
     file: 'cluster/state/storage/record-store.ts',
-    find: 'this.#hash.subtract(hashedRowOf(record));\n    this.insert(record);',
-    replace: 'this.#hash.subtract(hashedRowOf(record));\n    this.#unhashed.add(record);',
+    find: 'this.#hash.subtract(record.hashedRow());\n    this.insert(record);',
+    replace: 'this.#hash.subtract(record.hashedRow());\n    this.#unhashed.add(record);',
   },
   {
     name: 'a conversion loses the sharers of a version',
