@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { encodeManifest, manifestHash } from '../../codec/manifest.ts';
-import { BATCH_ITEMS_MAX, type Change, type CommitStep } from '../../codec/tree-rpc.ts';
+import { type Change, COMMIT_STEPS_USUAL, type CommitStep } from '../../codec/tree-rpc.ts';
 import type { TestClient } from './harness.ts';
 
 const FILES_PER_DIRECTORY = 7;
@@ -86,7 +86,7 @@ export class Publisher {
   }
 }
 
-export function* batchesOf(from: number, to: number, size = BATCH_ITEMS_MAX): Generator<number[]> {
+export function* batchesOf(from: number, to: number, size = COMMIT_STEPS_USUAL): Generator<number[]> {
   for (let first = from; first < to; first += size)
     yield Array.from({ length: Math.min(size, to - first) }, (_, offset) => first + offset);
 }

@@ -2,8 +2,8 @@
 import { MtError } from '../../../../codec/errors.ts';
 import { parentOf } from '../../../../codec/group-path.ts';
 import {
-  BATCH_ITEMS_MAX,
   COMMIT_BYTES_MAX,
+  COMMIT_STEPS_USUAL,
   type CommitStep,
   type Refusal,
   stepBytes,
@@ -62,7 +62,7 @@ export class Publisher {
       this.#queue.push({ paths: queued.paths, effect: null, step: removal });
     }
     this.#queue.push(queued);
-    this.isFull ||= this.#queue.length >= BATCH_ITEMS_MAX - 1;
+    this.isFull ||= this.#queue.length >= COMMIT_STEPS_USUAL;
     for (const path of queued.paths) {
       trees.setState(path, 'publishing');
       this.#space.relyOn(this.#space.diskPath(path), trees.get(path).local?.kind === 'file');
