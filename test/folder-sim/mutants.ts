@@ -108,7 +108,7 @@ const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a listed holder counts as proof',
-    start: 724,
+    start: 868,
     file: `${FOLDER}/engine/holdings.ts`,
     find: 'return copies.map(\n      ({ hash, path }) => !evicting',
     replace: 'return copies.map(\n      ({ hash, path }) => true || !evicting',
