@@ -2,7 +2,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { GITIGNORE_DIRECTIVE } from '../../codec/tree-rpc.ts';
+import type { Engine } from '../../daemon/folder/engine/engine.ts';
 import { RowWriter } from '../../daemon/folder/engine/store/row-writer.ts';
+import { syncFile } from '../../daemon/folder/locks/sync-file.ts';
 import { Prng } from '../sim/prng.ts';
 import { type Script, scripted } from './script.ts';
 import { listing, sh } from './shell.ts';
@@ -147,6 +149,71 @@ play('a missing file is not deleted while it may be in a renamed directory that 
     await during(script, 500);
     await sim.rest();
     assert.is(sim.trackers.entryAt('q/c')!.id, id);
+  }),
+);
+
+/** Runs a command on Ann's computer, with no more time passing than it takes. */
+async function command(script: Script, work: (engine: Engine) => Promise<unknown>): Promise<void> {
+  const outcome = work(script.ann.computer.engine!);
+  let isDone = false;
+  const end = () => {
+    isDone = true;
+  };
+  outcome.then(end, end);
+  while (!isDone) await during(script, 100);
+  await outcome;
+}
+
+const RENAMES: Record<string, (script: Script) => Promise<void>> = {
+  'the file manager': (script) => command(script, ({ edits }) => edits.move('p', 'q')),
+  'another program': (script) => {
+    sh(script.ann, 'mv p q');
+    return during(script, 300);
+  },
+};
+for (const [who, rename] of Object.entries(RENAMES)) {
+  play(`the file manager works in a directory that ${who} has just renamed`, () =>
+    from('put p/a; put p/s/b', async (script) => {
+      await rename(script);
+      await command(script, ({ edits }) => edits.delete('q/a'));
+      assert.is(listing(script.ann), 'q/s/b');
+      await command(script, ({ edits }) => edits.makeDirectory('q/new'));
+      await script.sim.rest();
+      assert.is(listing(script.bob), 'q/new/ q/s/b');
+    }),
+  );
+}
+
+play('the file manager lists a directory that it has just renamed', () =>
+  from('put p/a', async (script) => {
+    await RENAMES['the file manager']!(script);
+    assert.is(script.ann.computer.engine!.view.rows.get('q/a').local?.kind, 'file');
+  }),
+);
+
+play('a lock waits for a file whose directory was just renamed', () =>
+  from('put p/a', async (script) => {
+    await RENAMES['another program']!(script);
+    await command(script, async (engine) => {
+      assert.ok(await syncFile(engine, 'q/a', 'current', new AbortController().signal));
+      assert.ok(script.sim.trackers.entryAt('q/a'));
+    });
+  }),
+);
+
+play('an upload sees the files of a directory that was just renamed', () =>
+  from('put p/s/b', async (script) => {
+    await RENAMES['another program']!(script);
+    await command(script, (engine) => engine.share('q/s'));
+    assert.is(script.ann.computer.engine!.view.rows.get('q/s/b').local?.kind, 'file');
+  }),
+);
+
+play('a directory that is deselected just after its rename leaves the disk', () =>
+  from('put p/a; put p/s/b', async (script) => {
+    await RENAMES['another program']!(script);
+    await script.ann.configure({ selection: { only: [], skip: ['q/s'] } });
+    assert.equal([listing(script.ann), listing(script.bob)], ['q/a', 'q/a q/s/b']);
   }),
 );
 

@@ -31,7 +31,7 @@ export class Scanner {
   readonly #bundles: Bundles;
   readonly #parts: ObserverParts;
   readonly #renames: Renames;
-  /** Set while the renames that cannot be deferred are read. */
+  /** Until the end of this or the next scan, no renamed directory stays unread. */
   #readsRenames = false;
   /** By path: whether everything below it is to be scanned too. */
   #requests = new Map<string, boolean>();
@@ -72,6 +72,12 @@ export class Scanner {
     this.#add(path, isDeep);
   }
 
+  /** A deep request for a command, which needs the rows at their present paths. */
+  refresh(path: string): void {
+    this.#readsRenames = true;
+    this.request(path, true);
+  }
+
   #add(path: string, isDeep: boolean): void {
     this.#requests.set(path, isDeep || (this.#requests.get(path) ?? false));
   }
@@ -86,7 +92,8 @@ export class Scanner {
   }
 
   /**
-   * @param extent how much of a full scan it does. The caller ends that scan once nothing is unread.
+   * @param extent how much of a full scan it does. The caller ends that scan once nothing is unread. Only a `step` leaves a renamed
+   * directory unread.
    * @param mayDefer whether a rename may become the deferred move.
    */
   async scan(extent: 'none' | 'step' | 'all', mayDefer = false): Promise<void> {
@@ -96,6 +103,7 @@ export class Scanner {
       extent === 'step' && !this.isDue && this.#space.exclusions.gitignores.debounce.nextDueMs > clock.monotonicMs();
     if (mayWait && this.bursts.isCollecting(clock.monotonicMs())) return;
     this.bursts.onScan();
+    this.#readsRenames ||= extent !== 'step';
     this.#readGitignores();
     const requests = this.#requests;
     this.#requests = new Map();
@@ -112,7 +120,7 @@ export class Scanner {
         await this.#scanPath(path, requests.get(path)!);
         if (clock.isSliceOver()) await this.#pause();
       }
-      if (this.hasUnreadRename) await this.#resolveRenames(mayDefer);
+      if (this.hasUnreadRename) await this.#resolveRenames(mayDefer && !this.#readsRenames);
     } finally {
       this.#readsRenames = false;
       this.#listings.clear();
@@ -124,12 +132,13 @@ export class Scanner {
   async #resolveRenames(mayDefer: boolean): Promise<void> {
     const { trees, db, clock } = this.#space;
     const { unread } = this.#renames;
+    const mayWait = !this.#readsRenames;
     this.#readsRenames = true;
     for (const [from, rename] of unread) {
       if (trees.get(from).local?.kind === 'directory') await this.#scanPath(from, false);
       const source = trees.get(from);
       const isMissing = isIdentical(source.local, NO_LOCAL);
-      if (isMissing && this.debounce.has(from)) continue;
+      if (mayWait && isMissing && this.debounce.has(from)) continue;
       const isGone = isMissing && rename.isQuiet;
       if (isGone && mayDefer && db.progress.deferredMove) {
         this.request(rename.to);
