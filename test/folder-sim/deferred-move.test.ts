@@ -122,6 +122,35 @@ async function during({ sim }: Script, ms: number, act = () => {}): Promise<void
   }
 }
 
+play('an ignored file that is deleted just after the rename is still ignored when it returns', () =>
+  from('put p/a', async (script) => {
+    const { sim, ann, bob } = script;
+    await ann.configure({ localRules: ['/p/env'] });
+    sh(ann, 'put p/env');
+    await sim.rest();
+    sh(ann, 'mv p q');
+    await during(script, 500);
+    sh(ann, 'rm q/env');
+    await sim.rest();
+    sh(ann, 'put q/env');
+    await sim.rest();
+    assert.is(listing(bob), 'q/a');
+  }),
+);
+
+play('ignored files whose rules move along leave the rename one step', () =>
+  from(files(50), async (script) => {
+    const { sim, ann } = script;
+    sim.trackers.setRules([GITIGNORE_DIRECTIVE, '!.gitignore', '*.log'], []);
+    ann.write({ 'p/.gitignore': '/env\n' });
+    await sim.rest();
+    sh(ann, 'put p/env; put p/a.log');
+    await sim.rest();
+    const changeCount = await rowChangesOf(script, 'mv p q');
+    assert.ok(changeCount < 80, `${changeCount} changes`);
+  }),
+);
+
 play('a file that is written all the time does not delay the rename', () =>
   from('put p/a; put p/s/log', async (script) => {
     const { computer } = script.ann;

@@ -27,14 +27,15 @@ export class Renames {
 
   /** The old path of a directory that the scanner has found at this row, if it may move in one step. */
   sourceOf(row: Row, found: Local): string | undefined {
-    const { trees, db, fullScan, record } = this.#space;
+    const { trees, db, exclusions, fullScan, record } = this.#space;
     if (row.base || row.remote || row.local?.kind === 'directory' || fullScan.isRunning) return undefined;
     // Only trackers that give a cursor tell of a move as a whole.
     const isPossible = record.isActive && record.mode === 'two-way' && db.progress.cursor && !db.progress.firstScan;
     // What the user moves to a deselected place stays there, which is a mark in each row.
     if (!isPossible || !isSelectedWhole(row.path, record.selection)) return undefined;
     const source = trees.withInode(found.inode).find((other) => this.#hasLeft(other, found));
-    return source && !isBelow(row.path, source.path) && !trees.hasBelow(row.path) ? source.path : undefined;
+    if (!source || isBelow(row.path, source.path) || trees.hasBelow(row.path)) return undefined;
+    return exclusions.wouldUncover(source.path, row.path) ? undefined : source.path;
   }
 
   /** Whether the rename can be published before every other step. The scanner's last sight of it is checked again by the publisher. */
