@@ -239,6 +239,12 @@ play('proof is not used after the computer was frozen for an hour', { f: 'text' 
   assert.equal(ann.content(), { f: 'text' });
 });
 
+play('a file that was ignored after it had synced is no proof', { f: 'text' }, async ({ ann, bob }) => {
+  await bob.configure({ localRules: ['f'] });
+  await ann.configure({ selection: { only: [], skip: ['f'] } });
+  assert.equal(ann.content(), { f: 'text' });
+});
+
 play("a keeper's directory yields to a file once nothing in it is in the way", { 'd/f': 'old' }, async (script) => {
   const { sim, ann, bob } = script;
   await bob.configure({ mode: 'receive' });

@@ -62,7 +62,10 @@ export class Holdings {
   #witnesses(hash: string, path: string | null): Pick<Holding, 'diskPath' | 'local'>[] {
     const space = this.#space;
     const rows = path === null ? space.trees.holding(hash) : [space.trees.get(path)];
-    const isWitness = (row: Row): boolean => heldBy(row) === hash && isIntact(row) && row.marks.rule === undefined;
+    // A new rule marks a synced row only once its file changes.
+    const isIgnored = (row: Row): boolean =>
+      row.marks.rule !== undefined || space.policy.ignoredBy(row.path, row.local!.kind === 'bundle') !== null;
+    const isWitness = (row: Row): boolean => heldBy(row) === hash && isIntact(row) && !isIgnored(row);
     const files = space.archived.withContent(hash).filter(({ isVerified }) => isVerified);
     return [
       ...rows.filter(isWitness).map((row) => ({ diskPath: space.diskPath(row.path), local: row.local! })),
