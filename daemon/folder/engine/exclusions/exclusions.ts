@@ -132,9 +132,9 @@ export class Exclusions {
   /** The scanner has found an ignored entry. @param isSynced the group has it as it is. */
   onIgnored(path: string, isDirectory: boolean, isSynced: boolean): void {
     const { trees } = this.#space;
-    // A deferred move leaves the rows of unchanged entries synced, whatever the rules say of their new paths.
+    // After a new rule or a deferred move, the row of an unchanged entry is still synced.
     const { state, base } = trees.get(path);
-    if (state === 'synced' && base && this.#formerPaths(path).length > 0) trees.setState(path, 'dirty');
+    if (state === 'synced' && base) trees.setState(path, 'dirty');
     const retained = this.#retained.all.get(path);
     const inherited = this.#inherited(this.#rules, path, isDirectory);
     if (retained?.cause !== 'uncovered' && (retained || !inherited)) return;
