@@ -138,6 +138,30 @@ play('an ignored file that is deleted just after the rename is still ignored whe
   }),
 );
 
+for (const gapMs of [0, 500, 5_000])
+  play(`files that a later rule ignores stay in the group if they are deleted ${gapMs} ms after the rename`, () =>
+    from('put p/a; put p/s/b', async (script) => {
+      const { sim, ann, bob } = script;
+      await ann.configure({ localRules: ['/p/s'] });
+      sh(ann, 'mv p q');
+      await during(script, gapMs);
+      sh(ann, 'rm q/s');
+      await sim.rest();
+      assert.is(listing(bob), 'q/a q/s/b');
+    }),
+  );
+
+play("a file that was created in a deselected directory stays after another member's rename", () =>
+  from('put p/a; put p/s/b', async ({ sim, ann, bob }) => {
+    await bob.configure({ selection: { only: [], skip: ['p/s'] } });
+    sh(bob, 'put p/s/mine');
+    await sim.rest();
+    sh(ann, 'mv p q');
+    await sim.rest();
+    assert.is(listing(bob), 'q/a q/s/mine');
+  }),
+);
+
 play('ignored files whose rules move along leave the rename one step', () =>
   from(files(50), async (script) => {
     const { sim, ann } = script;

@@ -45,6 +45,11 @@ export function hasLeftDisk(row: Row): boolean {
   return row.base?.local.kind === 'directory' && (row.local?.kind !== 'directory' || isReplaced(row));
 }
 
+/** Whether the group no longer has the base's entry at this path. */
+export function hasLeftGroup({ base, remote }: Row): boolean {
+  return base !== null && base.remote.id !== remote?.id;
+}
+
 /** A file may have been edited too. The move then gives it its base, against which the edit is published as the next version. */
 function wasEntry({ base }: Row, local: Local): boolean {
   return (

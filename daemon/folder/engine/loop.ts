@@ -4,9 +4,10 @@
 
 import { isMtError } from '../../../codec/errors.ts';
 import type { Selection } from '../../../codec/folder-api.ts';
-import { isMissingMount } from '../core/ancestors.ts';
+import { ancestorsOf, isMissingMount } from '../core/ancestors.ts';
 import type { Problem, Row } from '../core/entries.ts';
 import { MESSAGES } from '../core/messages.ts';
+import { hasLeftGroup } from '../core/moves.ts';
 import { unconfirmed } from '../core/reconcile.ts';
 import { isSelected } from '../core/selection.ts';
 import { RESTING, UNDER_WAY, WAITING } from '../core/states.ts';
@@ -329,8 +330,10 @@ export class Loop {
     for (const row of trees.below('')) {
       const { path, state, marks } = row;
       if (state === 'synced' && policy.want(row) === 'evict') trees.setState(path, 'dirty');
-      // The selection has followed the user's rename, so these files are not in a deselected place after all.
-      if (marks.deselected === 'stays' && policy.isSelected(path))
+      if (marks.deselected !== 'stays' || !policy.isSelected(path)) continue;
+      // The selection has followed a rename. After the user's, the file is not in a deselected place after all. After the group's, the
+      // row is still at its old path.
+      if (![row, ...ancestorsOf(path, trees)].some(hasLeftGroup))
         trees.update(path, { marks: { ...marks, deselected: undefined } });
     }
   }
