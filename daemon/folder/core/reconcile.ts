@@ -260,10 +260,17 @@ function sendOnly(situation: Situation, isLocalChanged: boolean, isRemoteChanged
   const { base, local, remote } = situation.row;
   if (!local) return rest(base ? 'synced' : 'unselected');
   if (situation.row.marks.corrupt) return problem('INTEGRITY', MESSAGES.corrupt);
+  // New attributes of a replaced version are dropped. They would otherwise be published whenever that version is restored.
+  if (base && remote && !isLocalChanged && local.kind === 'file' && !hasAttributesOf(base.local, local))
+    return { op: 'record', base: { local, remote: base.remote } };
   if (!isLocalChanged)
     return remote || !hasContent(local) ? rest('synced') : problem('NO_SUCH_SHARE', MESSAGES.removed);
   if (!remote || !isRemoteChanged) return changedHere(situation, local);
   return base ? problem('VERSION_CONFLICT', MESSAGES.replaced) : problem('FILE_EXISTS', MESSAGES.nameTaken);
+}
+
+function hasAttributesOf(known: Local, local: Local): boolean {
+  return known.executable === local.executable && mtimeMsOf(known) === mtimeMsOf(local);
 }
 
 function receiveOnly({ row }: Situation): Step {

@@ -192,6 +192,8 @@ table('send', { mode: 'send' }, [
   ['-', '-', 'v1', 'unselected'],
   ['v1', 'v1', 'v2', 'synced'],
   ['v1', 'v1', 'v1+x', 'record'],
+  ['v1', 'v1+x', 'v2', 'record'],
+  ['v1', 'v1@2', 'v2', 'record'],
   ['v1', 'v1', '-', 'NO_SUCH_SHARE'],
   ['v1', 'v2', '-', 'put'],
   ['v1', 'v2', 'v3', 'VERSION_CONFLICT'],
