@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { hashOf } from './ledger.ts';
-import { removePath } from './people.ts';
+import { logIn, removePath, retire } from './people.ts';
 import { type Script, scripted } from './script.ts';
 
 const test = suite('folder recovery');
@@ -127,5 +127,21 @@ play(
     for (const desk of [ann, bob]) assert.equal(desk.content(), { x: '', 'x/a': 'a', 'x/b': 'b' });
   },
 );
+
+play("a retired computer's rename onto a path that once had the same content is no old copy", {}, async (script) => {
+  const { sim, ann, bob } = script;
+  ann.write({ plan: 'first' });
+  await sim.rest();
+  ann.computer.fs.rename('plan', 'draft');
+  await sim.rest();
+  ann.write({ plan: 'second' });
+  await sim.rest();
+  assert.ok(retire(sim, bob.computer));
+  await sim.rest();
+  bob.computer.fs.rename('draft', 'plan');
+  assert.ok(logIn(sim, bob.computer));
+  await sim.rest();
+  for (const desk of [ann, bob]) assert.equal(desk.content(), { plan: 'first' });
+});
 
 test.run();

@@ -50,6 +50,17 @@ export function hasLeftGroup({ base, remote }: Row): boolean {
   return base !== null && base.remote.id !== remote?.id;
 }
 
+/** Whether the user has moved this file here from a path where the group still has it. It is no old copy then, whatever this path once had. */
+export function isCurrentElsewhere({ path, local }: Row, view: TreeView): boolean {
+  const isSource = (other: Row): boolean =>
+    other.path !== path &&
+    other.base !== null &&
+    other.local?.inode !== local!.inode &&
+    isSameFile(other.base.local, local!) &&
+    isSame(other.remote, local);
+  return local?.kind === 'file' && view.withInode(local.inode).some(isSource);
+}
+
 /** A file may have been edited too. The move then gives it its base, against which the edit is published as the next version. */
 function wasEntry({ base }: Row, local: Local): boolean {
   return (

@@ -6,6 +6,7 @@ import type { PurgeItem } from '../../../codec/purge-rpc.ts';
 import { BATCH_ITEMS_MAX } from '../../../codec/tree-rpc.ts';
 import { formerRows, mayPrecedeScan } from '../core/during-scan.ts';
 import { type Base, hasContent, isDelayedEviction, isSame, lastingMarks, type Row } from '../core/entries.ts';
+import { isCurrentElsewhere } from '../core/moves.ts';
 import { baseAfterAsking, reconcile, unconfirmed } from '../core/reconcile.ts';
 import { isRemoval, type PublishStep, rest, type Step } from '../core/steps.ts';
 import { StaleScan } from '../ports/disk.ts';
@@ -211,8 +212,9 @@ class Batch {
     if (space.policy.mode === 'send' && space.db.progress.purged !== undefined) await this.#keepOnlyPurged(items, past);
     for (const [index, { path }] of this.#asked.entries()) {
       const row = space.trees.get(path);
-      const outdated = past[index] ? true : undefined;
       if (!row.local) continue;
+      past[index] &&= !isCurrentElsewhere(row, space.trees);
+      const outdated = past[index] ? true : undefined;
       if (outdated) space.relyOn(space.diskPath(path), row.local.kind === 'file');
       const marks = { ...row.marks, unverified: undefined, listedAtMs: undefined, outdated } as const;
       space.trees.update(path, { base: baseAfterAsking(row, past[index]!), marks, state: 'dirty' });
