@@ -213,10 +213,13 @@ export class Loop {
     const { trees, db } = this.space;
     const before = this.space.record.selection;
     db.progress.selection = after;
-    for (const { path, base, local, marks } of trees.below('')) {
+    const isMissing = ({ local }: Row): boolean => !local || (local.kind === 'unsettled' && local.inode === '');
+    for (const row of trees.below('')) {
+      const { path, base, local, marks } = row;
       const isSelectedNow = isSelected(path, after);
       if (!isSelectedNow && !isSelected(path, before)) continue;
-      const isDeleted = base && (!local || (local.kind === 'unsettled' && local.inode === ''));
+      // While a missing directory is debounced, the rows below it keep their last known entries.
+      const isDeleted = base && [row, ...ancestorsOf(path, trees)].some(isMissing);
       const deselected = isSelectedNow
         ? undefined
         : isDeleted
