@@ -1,8 +1,10 @@
 // Scripted cases of the real engine in the simulated world: what the archive keeps, and when a copy counts as gone.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { Prng } from '../sim/prng.ts';
 import { takeSnapshot } from './rewinds.ts';
 import { type Script, scripted } from './script.ts';
+import { listing, sh } from './shell.ts';
 
 const test = suite('folder cases');
 
@@ -275,6 +277,34 @@ play("a watch publishes a directory's files once the group's file has left its n
   ann.computer.fs.remove('d');
   await sim.rest();
   assert.is(ann.content()['d/g'], 'second');
+});
+
+play(
+  'a directory that is deleted just before it is deselected is deleted in the group',
+  {},
+  async ({ sim, ann, bob }) => {
+    sh(ann, 'put c; put d/b; put d/s/x');
+    await sim.rest();
+    sh(ann, 'rm d');
+    await sim.drain();
+    await ann.configure({ selection: { only: ['c'], skip: [] } });
+    assert.is(listing(bob), 'c');
+  },
+);
+
+test('a commit may be refused for a limit at one step, and as stale at a later one', async () => {
+  const lines: string[] = [];
+  for (let seed = 1; seed <= 8; seed++)
+    await scripted({ z: 'old' }, async ({ sim, ann, bob }) => {
+      sim.prng = new Prng(seed);
+      sim.trackers.limitEntries(1);
+      ann.write({ z: 'from ann' });
+      bob.write({ a: 'new', z: 'from bob' });
+      await sim.rest();
+      assert.is(bob.status().failure ?? null, null);
+      lines.push(...sim.lines);
+    })();
+  assert.ok(lines.some((line) => /"limit".*"stale"/.test(line)));
 });
 
 test.run();

@@ -171,8 +171,8 @@ export class Publisher {
     } else if (refused.step.op === 'move' && reason !== 'stale') {
       trees.update(path, { marks: { ...trees.get(path).marks, unmovable: true } });
     } else if (reason === 'stale' || reason === 'locked') {
-      // The feed that follows brings the change that made it stale, and wakes the row.
-      trees.update(path, { state: 'waiting' });
+      // The feed that follows brings the change that made it stale, and wakes the row. An earlier step's limit may have refused it already.
+      if (trees.get(path).state !== 'problem') trees.update(path, { state: 'waiting' });
     } else {
       // A limit refuses the rest of the batch too, and finding that out step by step would cost a commit for each.
       const all = reason === 'limit' ? queue.slice(index).filter(({ step }) => step.op === refused.step.op) : [refused];
