@@ -100,7 +100,7 @@ export function expireGroup(state: State, group: Group, job: Job): boolean {
 }
 
 /**
- * The job of a group that is over its quota: ends its history from the old end, one log index at a time. Only pinned rows are passed over, so
+ * The job of a group that is over its quota: ends its history from the old end, one log index at a time. Only pinned rows are skipped, so
  * whatever is kept is newer than whatever was dropped, and `historyStartOf` describes all of it.
  */
 export function shrinkToQuota(state: State, group: Group, job: Job): boolean {
@@ -120,7 +120,7 @@ export function shrinkToQuota(state: State, group: Group, job: Job): boolean {
   return false;
 }
 
-/** Called when spans were unpinned: the versions that the quota has passed over may now be the oldest that it can end. */
+/** Called when spans were unpinned: the versions that the quota has skipped may now be the oldest that it can end. */
 export function rewindQuota(state: State, { number, counts }: Group): void {
   state.records.update(counts);
   counts.trimmedTo = 0;

@@ -160,7 +160,7 @@ export const LIMITS: Readonly<Record<string, readonly Row[]>> = {
     [
       'the same in bytes, for each group',
       size(state.HISTORY_PER_GROUP_DEFAULT),
-      `\`--history-per-group\`. A version counts as in the metadata quota, and each change and event ${state.HISTORY_ROW_BYTES} bytes. Beyond it, history is cut from its old end, deleted files included, and only what a snapshot contains is passed over`,
+      `\`--history-per-group\`. A version counts as in the metadata quota, and each change and event ${state.HISTORY_ROW_BYTES} bytes. Beyond it, history is cut from its old end, deleted files included, and only what a snapshot contains is skipped`,
     ],
   ],
   Accounts: [
