@@ -2,7 +2,7 @@
 // a new file is a new command. Loading is lazy: a run pays for one command only.
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { MtCommandClass, Subject } from './base-command.ts';
+import type { MtCommandClass, Subject } from './common/base-command.ts';
 
 /** The command files, which esbuild.config.ts writes into the bundle. When run from source, the directory is read. */
 declare const COMMAND_FILES: readonly string[] | undefined;

@@ -5,15 +5,15 @@ import type { Interfaces } from '@oclif/core';
 import type { Command } from '@oclif/core/command';
 import { CommandHelp } from '@oclif/core/help';
 import type { ErrorCode } from '../codec/errors.ts';
-import { BaseCommand, type MtCommandClass } from './base-command.ts';
+import { VERSION } from './client/version.ts';
 import { commandNamed, commandsByTask, EVERYDAY_COMMANDS, loadCommand, summaryOf } from './command-table.ts';
+import { BaseCommand, type MtCommandClass } from './common/base-command.ts';
+import { byExit } from './common/error-sets.ts';
 import { errorHelp, isErrorCode } from './error-guide.ts';
-import { byExit } from './error-sets.ts';
 import { oclifConfig } from './oclif-config.ts';
 import { columnsOf, print } from './render/screen.ts';
 import { wrap } from './render/text.ts';
 import { unknownCommand } from './unknown-command.ts';
-import { VERSION } from './version.ts';
 
 const SECTIONS = ['USAGE', 'DESCRIPTION', 'ARGUMENTS', 'FLAGS', 'ALIASES', 'EXAMPLES'];
 const NAME_COLUMNS = 20;

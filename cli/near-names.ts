@@ -1,10 +1,10 @@
 // Suggests the name that was probably meant when a group, file or user does not exist. The names come from the lists that completion
 // uses.
 import { type ErrorCode, MtError } from '../codec/errors.ts';
-import type { MtCommandClass } from './base-command.ts';
-import { didYouMean } from './did-you-mean.ts';
+import { candidatesFor, type Lists, positionals } from './candidates.ts';
+import type { MtCommandClass } from './common/base-command.ts';
+import { didYouMean } from './input/did-you-mean.ts';
 import { quoted } from './render/quoted.ts';
-import { candidatesFor, type Lists, positionals } from './shell/candidates.ts';
 
 /** Which argument each error is about. */
 const ARGUMENT_OF: Partial<Record<ErrorCode, string>> = {

@@ -1,7 +1,7 @@
 // oclif's Config without its discovery: commands come from the command table, so no manifest, no plugin and no
 // package.json is looked for on disk. Parsing, command classes and help stay oclif's own.
 import { Config } from '@oclif/core/config';
-import { VERSION } from './version.ts';
+import { VERSION } from './client/version.ts';
 
 let made: Config | null = null;
 

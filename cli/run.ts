@@ -2,6 +2,7 @@
 // never ends the process, and never throws for a mistake of a user or the daemon.
 import { CLIError } from '@oclif/core/errors';
 import { isMtError, type MtError, toMtError } from '../codec/errors.ts';
+import { VERSION } from './client/version.ts';
 import { commandNamed, loadCommand } from './command-table.ts';
 import type { Line } from './near-names.ts';
 import { oclifConfig } from './oclif-config.ts';
@@ -10,7 +11,6 @@ import { withSlashes } from './render/paths.ts';
 import { print } from './render/screen.ts';
 import { unknownCommand } from './unknown-command.ts';
 import { usageError } from './usage-error.ts';
-import { VERSION } from './version.ts';
 
 const HELP_FLAGS = ['--help', '-h'];
 
@@ -65,7 +65,7 @@ async function dispatch(words: readonly string[], signal: AbortSignal): Promise<
 }
 
 async function withNearName(error: MtError, line: Line, socket: string): Promise<MtError> {
-  const [near, { daemonLists }] = await Promise.all([import('./near-names.ts'), import('./shell/daemon-lists.ts')]);
+  const [near, { daemonLists }] = await Promise.all([import('./near-names.ts'), import('./daemon-lists.ts')]);
   return near.withNearName(error, line, () => daemonLists(socket));
 }
 

@@ -2,7 +2,7 @@
 import { MtError } from '../codec/errors.ts';
 import { printable } from '../codec/ids.ts';
 import { COMMAND_NAMES } from './command-table.ts';
-import { didYouMean } from './did-you-mean.ts';
+import { didYouMean } from './input/did-you-mean.ts';
 import { LIKELY_WORDS } from './likely-words.ts';
 
 /** @param before what was typed before it, such as `help `. @returns USAGE for a word that is no command, with the one it probably was. */

@@ -2,8 +2,8 @@
 import type { CLIError } from '@oclif/core/errors';
 import { MtError } from '../codec/errors.ts';
 import { printable } from '../codec/ids.ts';
-import { BaseCommand, type MtCommandClass } from './base-command.ts';
-import { didYouMean } from './did-you-mean.ts';
+import { BaseCommand, type MtCommandClass } from './common/base-command.ts';
+import { didYouMean } from './input/did-you-mean.ts';
 
 /** Fields by which oclif's parse errors differ: missing arguments are objects, surplus ones strings, unknown flags `flags`. */
 interface ParseErrorFields {

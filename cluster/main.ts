@@ -8,18 +8,18 @@ import { notifySystemd } from '../codec/service/notify.ts';
 import { isForeground } from '../codec/system/processes.ts';
 import { onReloadSignal, onStopSignal } from '../codec/system/signals.ts';
 import { SUBCOMMANDS } from './admin/table.ts';
-import { parseTrackerArguments, type TrackerArguments } from './arguments.ts';
-import { startAtLogin, stopAtLogin } from './at-login.ts';
-import { fingerprintsOfPem, loadClusterKey, readKeyFile, sharesKey } from './cluster-key.ts';
-import { lockDataDir } from './data-dir.ts';
-import { holdYoungGeneration, limitHeapGrowth } from './heap.ts';
-import { readLastStart, recordStart } from './last-start.ts';
 import { monitorTracker } from './metrics.ts';
-import { everywhere, foundOwnCluster, whatNext } from './own-cluster.ts';
+import { parseTrackerArguments, type TrackerArguments } from './process/arguments.ts';
+import { startAtLogin, stopAtLogin } from './process/at-login.ts';
+import { fingerprintsOfPem, loadClusterKey, readKeyFile, sharesKey } from './process/cluster-key.ts';
+import { lockDataDir } from './process/data-dir.ts';
+import { holdYoungGeneration, limitHeapGrowth } from './process/heap.ts';
+import { readLastStart, recordStart } from './process/last-start.ts';
+import { everywhere, foundOwnCluster, whatNext } from './process/own-cluster.ts';
+import { readTrackerInfo } from './process/tracker-info-file.ts';
 import { offerTrackerRelay, startTrackerRelay } from './relay/start.ts';
-import { UnknownCommandError } from './state/commands.ts';
+import { UnknownCommandError } from './state/log/commands.ts';
 import { Supervisor } from './supervisor.ts';
-import { readTrackerInfo } from './tracker-info-file.ts';
 import { helpText, subcommandHelp, VERSION } from './usage.ts';
 
 /** After this long, the process exits without finishing a clean stop. */

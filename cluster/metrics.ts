@@ -2,8 +2,8 @@
 // user or a group.
 import { createMetrics, type Metrics, single } from '../codec/service/gauges.ts';
 import { type Monitor, startMonitor } from '../codec/service/monitor.ts';
-import type { EngineStatus } from './node/engine.ts';
-import { copyNumbers } from './state/copy-queries.ts';
+import type { EngineStatus } from './node/replication/engine.ts';
+import { copyNumbers } from './state/queries/copy-queries.ts';
 import type { Supervisor } from './supervisor.ts';
 import { VERSION } from './usage.ts';
 

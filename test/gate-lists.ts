@@ -6,16 +6,16 @@ const files = (...names: string[]): ReadonlySet<string> =>
 
 /** End-to-end tests that run every day: what protects people's data, then what they do most. All others are long ones: CI runs them too. */
 export const DAILY = files(
-  'e2e/flow',
-  'e2e/folder-bases',
-  'e2e/folder-guard',
-  'e2e/folder-last-copies',
-  'e2e/folder-page',
-  'e2e/folder-proof',
-  'e2e/folder-sync',
-  'e2e/membership',
-  'e2e/own-cluster',
-  'e2e/transfer-resume',
+  'e2e/shares/flow',
+  'e2e/folders/folder-bases',
+  'e2e/folders/folder-guard',
+  'e2e/folders/folder-last-copies',
+  'e2e/folders/folder-page',
+  'e2e/folders/folder-proof',
+  'e2e/folders/folder-sync',
+  'e2e/cluster/membership',
+  'e2e/cluster/own-cluster',
+  'e2e/transfers/transfer-resume',
 );
 /** Long proofs of what changes seldom. */
 export const LONG = files(
@@ -59,15 +59,15 @@ export function isLong(file: string): boolean {
 /** What they promise are times of real programs, some within a tenth: a neighbour on the same cores would be measured with them. */
 export const ALONE = files(
   'cluster/planned-stop',
-  'e2e/gateway-promises',
-  'e2e/limits',
-  'e2e/no-quorum',
-  'e2e/thrown-out',
-  'e2e/transfer-limits',
-  'e2e/transfer-presence',
-  'e2e/transfer-sharing',
+  'e2e/gateway/gateway-promises',
+  'e2e/security/limits',
+  'e2e/cluster/no-quorum',
+  'e2e/security/thrown-out',
+  'e2e/transfers/transfer-limits',
+  'e2e/transfers/transfer-presence',
+  'e2e/transfers/transfer-sharing',
 );
 /** Begun first, so that none of them is left alone at the end. */
-export const LONGEST = files('e2e/leader-loss', 'e2e/flow', 'e2e/demo', 'e2e/exit-table');
+export const LONGEST = files('e2e/cluster/leader-loss', 'e2e/shares/flow', 'e2e/programs/demo', 'e2e/cli/exit-table');
 /** Costs nothing but time, for it waits out a default that cannot be made shorter: runs beside all others from the start. */
-export const WAITS = files('e2e/no-source', 'e2e/keeper-loss');
+export const WAITS = files('e2e/transfers/no-source', 'e2e/keep-watch/keeper-loss');

@@ -1,7 +1,7 @@
 import { requireId } from '../../codec/ids.ts';
-import { groupArg, userArg } from '../arguments.ts';
-import { BaseCommand } from '../base-command.ts';
-import { CHANGE_ERRORS } from '../error-sets.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { groupArg, userArg } from '../input/arguments.ts';
 
 export default class AcceptRequest extends BaseCommand {
   static override description = 'Accepts a request to join a group. The owner and admins can do this.';

@@ -1,8 +1,8 @@
 import * as Args from '@oclif/core/args';
 import { requireId } from '../../codec/ids.ts';
-import { groupArg } from '../arguments.ts';
-import { BaseCommand } from '../base-command.ts';
-import { CHANGE_ERRORS } from '../error-sets.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { groupArg } from '../input/arguments.ts';
 
 const [EVERYONE, PUBLISHERS] = ['everyone', 'publishers'] as const;
 

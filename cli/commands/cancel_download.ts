@@ -1,7 +1,7 @@
 import { requireId } from '../../codec/ids.ts';
-import { groupArg, pathArg } from '../arguments.ts';
-import { BaseCommand } from '../base-command.ts';
-import { DAEMON_ERRORS } from '../error-sets.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { DAEMON_ERRORS } from '../common/error-sets.ts';
+import { groupArg, pathArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
 export default class CancelDownload extends BaseCommand {

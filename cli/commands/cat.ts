@@ -1,10 +1,10 @@
 import * as Flags from '@oclif/core/flags';
+import type { ByteSink } from '../../codec/content/file-tree.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import type { ByteSink } from '../../codec/file-tree.ts';
 import { requireId } from '../../codec/ids.ts';
-import { groupArg, pathArg } from '../arguments.ts';
-import { BaseCommand } from '../base-command.ts';
-import { DaemonClient } from '../daemon-client.ts';
+import { DaemonClient } from '../client/daemon-client.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { groupArg, pathArg } from '../input/arguments.ts';
 import { applyTreeFlags, atFlag, cacheFlag, TREE_ERRORS } from '../read/options.ts';
 import { parseRange, rangeIn } from '../read/range.ts';
 import { RemoteTree } from '../read/remote-tree.ts';

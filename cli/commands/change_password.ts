@@ -1,11 +1,11 @@
 import * as Flags from '@oclif/core/flags';
-import type { ComputerRow } from '../../codec/computer-api.ts';
-import { BaseCommand } from '../base-command.ts';
-import { CHANGE_ERRORS } from '../error-sets.ts';
-import { readPasswordChange, tryPassword } from '../passwords.ts';
+import type { ComputerRow } from '../../codec/control/computer-api.ts';
+import { unanswered } from '../client/unanswered.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { readPasswordChange, tryPassword } from '../input/passwords.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { formatTime, plural } from '../render/units.ts';
-import { unanswered } from '../unanswered.ts';
 
 export default class ChangePassword extends BaseCommand {
   static override description = `Changes your password.

@@ -1,10 +1,10 @@
 import * as Args from '@oclif/core/args';
 import { requireId } from '../../codec/ids.ts';
-import { groupArg, userArg } from '../arguments.ts';
-import { BaseCommand } from '../base-command.ts';
-import { CHANGE_ERRORS } from '../error-sets.ts';
-import { openInvitationsWarning } from '../open-invitations.ts';
-import { unanswered } from '../unanswered.ts';
+import { unanswered } from '../client/unanswered.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { openInvitationsWarning } from '../common/open-invitations.ts';
+import { groupArg, userArg } from '../input/arguments.ts';
 
 export default class ChangeRole extends BaseCommand {
   static override description =

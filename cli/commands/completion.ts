@@ -1,8 +1,8 @@
 import * as Args from '@oclif/core/args';
 import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
-import { BaseCommand } from '../base-command.ts';
-import { socketPath } from '../socket-path.ts';
+import { socketPath } from '../client/socket-path.ts';
+import { BaseCommand } from '../common/base-command.ts';
 
 export default class Completion extends BaseCommand {
   static override description =
@@ -25,9 +25,9 @@ export default class Completion extends BaseCommand {
     const { args, flags } = await this.parseLine(Completion);
     if (args.shell === 'candidates' || args.shell === 'bash-line') {
       const [{ candidatesFor }, { bashReplies }, { daemonLists }] = await Promise.all([
-        import('../shell/candidates.ts'),
+        import('../candidates.ts'),
         import('../shell/bash-replies.ts'),
-        import('../shell/daemon-lists.ts'),
+        import('../daemon-lists.ts'),
       ]);
       const words = args.words ?? [];
       const lists = daemonLists(socketPath(flags.socket, process.env));

@@ -1,11 +1,11 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import type { ComputerRow } from '../../codec/computer-api.ts';
+import type { ComputerRow } from '../../codec/control/computer-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { printable, requireId } from '../../codec/ids.ts';
-import { BaseCommand } from '../base-command.ts';
-import { CHANGE_ERRORS } from '../error-sets.ts';
-import { onlyCopiesLines } from '../only-copies.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { onlyCopiesLines } from '../common/only-copies.ts';
 import { nameOf, presenceOf, untilReturn } from '../render/computers.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { table } from '../render/table.ts';

@@ -2,9 +2,9 @@ import * as Flags from '@oclif/core/flags';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { TEAMS_SINCE } from '../../codec/limits.ts';
-import { explicitGroupArg } from '../arguments.ts';
-import { BaseCommand } from '../base-command.ts';
-import { CHANGE_ERRORS } from '../error-sets.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { explicitGroupArg } from '../input/arguments.ts';
 
 export default class CreateGroup extends BaseCommand {
   static override description = `Creates a group. You become its owner and its first member.

@@ -1,9 +1,9 @@
 import * as Flags from '@oclif/core/flags';
 import { requireId } from '../../codec/ids.ts';
-import { passwordArg, userArg } from '../arguments.ts';
-import { BaseCommand } from '../base-command.ts';
-import { CHANGE_ERRORS } from '../error-sets.ts';
-import { readPassword } from '../passwords.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { passwordArg, userArg } from '../input/arguments.ts';
+import { readPassword } from '../input/passwords.ts';
 
 export default class CreateUser extends BaseCommand {
   static override description = `Creates an account. Afterwards, log in with mt login.

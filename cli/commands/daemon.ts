@@ -2,14 +2,14 @@ import { existsSync } from 'node:fs';
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import { startAtLogin, startsAtLogin, stopAtLogin } from '../at-login.ts';
-import { BaseCommand } from '../base-command.ts';
-import { ControlClient } from '../control-client.ts';
-import { endOldDaemon, startDaemon } from '../daemon-process.ts';
-import { DAEMON_ERRORS } from '../error-sets.ts';
+import { ControlClient } from '../client/control-client.ts';
+import { endOldDaemon, startDaemon } from '../client/daemon-process.ts';
+import { socketPath } from '../client/socket-path.ts';
+import { startAtLogin, startsAtLogin, stopAtLogin } from '../common/at-login.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { DAEMON_ERRORS } from '../common/error-sets.ts';
 import { facts } from '../render/table.ts';
 import { formatDuration } from '../render/units.ts';
-import { socketPath } from '../socket-path.ts';
 
 export default class Daemon extends BaseCommand {
   static override description = `Starts or stops the daemon in the background, or shows its state.

@@ -1,16 +1,16 @@
 import { EXIT_OF, isMtError, type MtError } from '../../codec/errors.ts';
-import { BaseCommand } from '../base-command.ts';
+import { withoutSyncedFiles } from '../client/folders.ts';
+import { socketPath } from '../client/socket-path.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { DAEMON_ERRORS } from '../common/error-sets.ts';
 import * as checks from '../doctor/checks.ts';
 import { checkFolders } from '../doctor/folders.ts';
 import { checkGateway } from '../doctor/gateway.ts';
-import { DAEMON_ERRORS } from '../error-sets.ts';
-import { withoutSyncedFiles } from '../folders.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { paint } from '../render/paint.ts';
 import { columnsOf } from '../render/screen.ts';
 import { wrap } from '../render/text.ts';
 import { plural } from '../render/units.ts';
-import { socketPath } from '../socket-path.ts';
 
 /** The column at which a finding's text begins, after its level and name. */
 const TEXT_COLUMN = 23;

@@ -1,10 +1,10 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { requireId } from '../../codec/ids.ts';
-import { groupArg } from '../arguments.ts';
-import { BaseCommand } from '../base-command.ts';
-import { READ_ERRORS } from '../error-sets.ts';
-import { requireSnapshotName } from '../moment.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { READ_ERRORS } from '../common/error-sets.ts';
+import { groupArg } from '../input/arguments.ts';
+import { requireSnapshotName } from '../input/moment.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { formatSize, plural } from '../render/units.ts';
 

@@ -1,8 +1,8 @@
 import { requireId } from '../../codec/ids.ts';
-import { withNearPath } from '../near-paths.ts';
+import { SelectionCommand } from '../common/selection-command.ts';
+import { withNearPath } from '../input/near-paths.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { freedText } from '../render/freed.ts';
-import { SelectionCommand } from '../selection-command.ts';
 
 export default class Free extends SelectionCommand {
   static override description = `Frees the space of files or directories on this computer. They stay in the group.

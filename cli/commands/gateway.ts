@@ -1,7 +1,7 @@
 import * as Flags from '@oclif/core/flags';
+import { GATEWAY_OPTIONS } from '../../codec/control/gateway-options.ts';
 import { MtError } from '../../codec/errors.ts';
-import { GATEWAY_OPTIONS } from '../../codec/gateway-options.ts';
-import { BaseCommand } from '../base-command.ts';
+import { BaseCommand } from '../common/base-command.ts';
 
 /** Only describes the command. The launchers start daemon/gateway/main.ts for it. */
 export default class Gateway extends BaseCommand {

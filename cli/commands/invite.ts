@@ -3,8 +3,8 @@ import * as Flags from '@oclif/core/flags';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from '../../codec/limits.ts';
-import { BaseCommand } from '../base-command.ts';
-import { CHANGE_ERRORS } from '../error-sets.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { CHANGE_ERRORS } from '../common/error-sets.ts';
 import { qrCodeOf } from '../render/qr-code.ts';
 import { formatTime, parseNumber, plural } from '../render/units.ts';
 

@@ -1,16 +1,16 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import * as v from 'valibot';
+import { decodeInvitation, encodeInvitation, INVITATION_TEXT_LENGTH_MAX } from '../../codec/auth/invitation.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { idSchema, requireId, similarUserExists } from '../../codec/ids.ts';
-import { decodeInvitation, encodeInvitation, INVITATION_TEXT_LENGTH_MAX } from '../../codec/invitation.ts';
 import { shellWord } from '../../codec/system/shell-word.ts';
-import { passwordArg } from '../arguments.ts';
-import { offerAtLogin } from '../at-login.ts';
-import { BaseCommand } from '../base-command.ts';
-import { joinCodeWords } from '../code-words.ts';
-import { CHANGE_ERRORS } from '../error-sets.ts';
-import { type Cluster, ownCluster, shouldMove, startElsewhere, startFor } from '../joining.ts';
+import { type Cluster, ownCluster, shouldMove, startElsewhere, startFor } from '../client/joining.ts';
+import { offerAtLogin } from '../common/at-login.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { passwordArg } from '../input/arguments.ts';
+import { joinCodeWords } from '../input/code-words.ts';
 import {
   askHidden,
   askLine,
@@ -21,7 +21,7 @@ import {
   readStdin,
   requireTerminal,
   tryPassword,
-} from '../passwords.ts';
+} from '../input/passwords.ts';
 
 export default class Join extends BaseCommand {
   static override description =

@@ -2,10 +2,10 @@ import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
 import { MtError } from '../../codec/errors.ts';
 import { printable, requireId } from '../../codec/ids.ts';
-import { parseSize } from '../../codec/typed-size.ts';
-import { groupArg } from '../arguments.ts';
-import { BaseCommand } from '../base-command.ts';
-import { DIRECTORY_ERRORS } from '../error-sets.ts';
+import { parseSize } from '../../codec/text/typed-size.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { DIRECTORY_ERRORS } from '../common/error-sets.ts';
+import { groupArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { formatSize } from '../render/units.ts';
 

@@ -1,7 +1,7 @@
 import { requireId } from '../../codec/ids.ts';
-import { explicitGroupArg } from '../arguments.ts';
-import { BaseCommand } from '../base-command.ts';
-import { CHANGE_ERRORS } from '../error-sets.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { explicitGroupArg } from '../input/arguments.ts';
 
 export default class LeaveGroup extends BaseCommand {
   static override description = `Leaves a group, or withdraws your request to join it. Your shares in this group end.

@@ -1,7 +1,7 @@
 import * as Flags from '@oclif/core/flags';
-import { parseRate } from '../../codec/typed-size.ts';
-import { BaseCommand } from '../base-command.ts';
-import { DAEMON_ERRORS } from '../error-sets.ts';
+import { parseRate } from '../../codec/text/typed-size.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { DAEMON_ERRORS } from '../common/error-sets.ts';
 import { formatLimit } from '../render/units.ts';
 
 export default class Limits extends BaseCommand {

@@ -10,12 +10,12 @@ import {
   LINK_UPLOAD_FILES_MAX,
   RETIRED_MS,
 } from '../../codec/limits.ts';
-import { type LinkMakers, type LinkRow, linkIdSchema, linkMakersSchema } from '../../codec/link-api.ts';
-import { parseSize } from '../../codec/typed-size.ts';
-import { groupArg, optionalPathArg } from '../arguments.ts';
-import { BaseCommand } from '../base-command.ts';
-import { CHANGE_ERRORS } from '../error-sets.ts';
-import { readPassword } from '../passwords.ts';
+import { parseSize } from '../../codec/text/typed-size.ts';
+import { type LinkMakers, type LinkRow, linkIdSchema, linkMakersSchema } from '../../codec/tracker/link-api.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { groupArg, optionalPathArg } from '../input/arguments.ts';
+import { readPassword } from '../input/passwords.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { describeLink, MAKERS } from '../render/links.ts';
 import { qrCodeOf } from '../render/qr-code.ts';

@@ -1,12 +1,12 @@
 import * as Flags from '@oclif/core/flags';
-import { PACKED_SINCE } from '../../codec/columns.ts';
-import { type FilesPage, filesIn, pageOf } from '../../codec/control-versions.ts';
+import { type FilesPage, filesIn, pageOf } from '../../codec/control/control-versions.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
 import { requireId } from '../../codec/ids.ts';
-import { groupArg } from '../arguments.ts';
-import { BaseCommand } from '../base-command.ts';
-import { READ_ERRORS } from '../error-sets.ts';
-import { withGroupPath } from '../group-paths.ts';
+import { PACKED_SINCE } from '../../codec/wire/columns.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { READ_ERRORS } from '../common/error-sets.ts';
+import { groupArg } from '../input/arguments.ts';
+import { withGroupPath } from '../input/group-paths.ts';
 import { Listing } from '../render/table.ts';
 import { formatSize, formatTime, shortHash } from '../render/units.ts';
 

@@ -1,6 +1,6 @@
 import * as Args from '@oclif/core/args';
-import { BaseCommand } from '../base-command.ts';
-import { READ_ERRORS } from '../error-sets.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { READ_ERRORS } from '../common/error-sets.ts';
 import { table } from '../render/table.ts';
 
 export default class ListGroups extends BaseCommand {

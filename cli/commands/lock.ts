@@ -1,9 +1,9 @@
 import * as Flags from '@oclif/core/flags';
 import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
-import { HOUR_MS, LOCK_HOURS_DEFAULT, LOCK_HOURS_MAX } from '../../codec/lock-api.ts';
-import { LOCK_ERRORS } from '../error-sets.ts';
-import { LockCommand, lockArgs } from '../lock-command.ts';
+import { HOUR_MS, LOCK_HOURS_DEFAULT, LOCK_HOURS_MAX } from '../../codec/tracker/lock-api.ts';
+import { LOCK_ERRORS } from '../common/error-sets.ts';
+import { LockCommand, lockArgs } from '../common/lock-command.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { formatTime } from '../render/units.ts';
 

@@ -1,9 +1,9 @@
 import * as Flags from '@oclif/core/flags';
 import { requireId } from '../../codec/ids.ts';
-import { passwordArg, userArg } from '../arguments.ts';
-import { BaseCommand } from '../base-command.ts';
-import { CHANGE_ERRORS } from '../error-sets.ts';
-import { readPassword, tryPassword } from '../passwords.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { passwordArg, userArg } from '../input/arguments.ts';
+import { readPassword, tryPassword } from '../input/passwords.ts';
 import { waitingRequests } from '../render/units.ts';
 
 export default class Login extends BaseCommand {

@@ -1,5 +1,5 @@
-import { BaseCommand } from '../base-command.ts';
-import { CHANGE_ERRORS } from '../error-sets.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { CHANGE_ERRORS } from '../common/error-sets.ts';
 
 export default class Logout extends BaseCommand {
   static override description = `Logs out on this computer.

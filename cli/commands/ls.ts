@@ -1,11 +1,11 @@
 import * as Args from '@oclif/core/args';
+import type { ListCursor } from '../../codec/content/file-tree.ts';
+import type { SizeRow } from '../../codec/control/space-api.ts';
 import { MtError } from '../../codec/errors.ts';
-import type { ListCursor } from '../../codec/file-tree.ts';
 import { requireId } from '../../codec/ids.ts';
-import type { SizeRow } from '../../codec/space-api.ts';
-import { optionalPathArg } from '../arguments.ts';
-import { BaseCommand } from '../base-command.ts';
-import { withNearPath } from '../near-paths.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { optionalPathArg } from '../input/arguments.ts';
+import { withNearPath } from '../input/near-paths.ts';
 import { formatSize } from '../render/numbers.ts';
 import { lastNameOf } from '../render/paths.ts';
 import { table } from '../render/table.ts';

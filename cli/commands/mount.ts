@@ -1,11 +1,11 @@
 import * as Args from '@oclif/core/args';
+import type { FileTree } from '../../codec/content/file-tree.ts';
 import { MtError } from '../../codec/errors.ts';
-import type { FileTree } from '../../codec/file-tree.ts';
 import { printable, requireId } from '../../codec/ids.ts';
 import { WEBDAV_CLIENT as client, type Mount as Drive } from '../../codec/system/webdav-client.ts';
-import { groupArg } from '../arguments.ts';
-import { BaseCommand } from '../base-command.ts';
-import { DaemonClient } from '../daemon-client.ts';
+import { DaemonClient } from '../client/daemon-client.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { groupArg } from '../input/arguments.ts';
 import type { LoopbackServer } from '../read/loopback-server.ts';
 import { type MountPoint, OWN_SOURCE, prepareMountPoint } from '../read/mount-point.ts';
 import { applyTreeFlags, atFlag, cacheFlag, TREE_ERRORS } from '../read/options.ts';

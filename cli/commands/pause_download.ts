@@ -1,8 +1,8 @@
 import { requireId } from '../../codec/ids.ts';
 import { fileArgument } from '../../codec/system/shell-word.ts';
-import { groupArg, pathArg } from '../arguments.ts';
-import { BaseCommand } from '../base-command.ts';
-import { DAEMON_ERRORS } from '../error-sets.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { DAEMON_ERRORS } from '../common/error-sets.ts';
+import { groupArg, pathArg } from '../input/arguments.ts';
 
 export default class PauseDownload extends BaseCommand {
   static override description = 'Pauses a download. Nothing is lost: mt resume_download continues where it stopped.';

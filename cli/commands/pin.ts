@@ -1,8 +1,8 @@
 import * as Flags from '@oclif/core/flags';
 import { requireId } from '../../codec/ids.ts';
-import { withNearPath } from '../near-paths.ts';
+import { SelectionCommand } from '../common/selection-command.ts';
+import { withNearPath } from '../input/near-paths.ts';
 import { formatSize, plural } from '../render/numbers.ts';
-import { SelectionCommand } from '../selection-command.ts';
 
 export default class Pin extends SelectionCommand {
   static override description = `Keeps files or directories on this computer.

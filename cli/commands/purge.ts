@@ -1,10 +1,10 @@
 import * as Flags from '@oclif/core/flags';
+import type { Purged } from '../../codec/control/purge-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
-import type { Purged } from '../../codec/purge-api.ts';
-import { explicitGroupArg, pathArg } from '../arguments.ts';
-import { BaseCommand } from '../base-command.ts';
-import { CHANGE_ERRORS } from '../error-sets.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { explicitGroupArg, pathArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { showsWhole } from '../render/screen.ts';
 import { plural } from '../render/units.ts';

@@ -1,8 +1,8 @@
 import * as Args from '@oclif/core/args';
 import { requireId } from '../../codec/ids.ts';
-import { groupArg, pathArg } from '../arguments.ts';
-import { BaseCommand } from '../base-command.ts';
-import { DAEMON_ERRORS } from '../error-sets.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { DAEMON_ERRORS } from '../common/error-sets.ts';
+import { groupArg, pathArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
 export default class Relocate extends BaseCommand {

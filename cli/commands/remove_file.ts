@@ -1,10 +1,10 @@
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { fileArgument } from '../../codec/system/shell-word.ts';
-import { explicitGroupArg, pathArg } from '../arguments.ts';
-import { BaseCommand } from '../base-command.ts';
-import { CHANGE_ERRORS } from '../error-sets.ts';
-import { unlessTooOld } from '../folders.ts';
+import { unlessTooOld } from '../client/folders.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { explicitGroupArg, pathArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { plural } from '../render/units.ts';
 

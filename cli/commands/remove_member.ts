@@ -1,9 +1,9 @@
 import { requireId } from '../../codec/ids.ts';
-import { explicitGroupArg, userArg } from '../arguments.ts';
-import { BaseCommand } from '../base-command.ts';
-import { CHANGE_ERRORS } from '../error-sets.ts';
-import { openInvitationsWarning } from '../open-invitations.ts';
-import { unanswered } from '../unanswered.ts';
+import { unanswered } from '../client/unanswered.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { openInvitationsWarning } from '../common/open-invitations.ts';
+import { explicitGroupArg, userArg } from '../input/arguments.ts';
 
 export default class RemoveMember extends BaseCommand {
   static override description =

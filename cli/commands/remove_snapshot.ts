@@ -1,9 +1,9 @@
 import * as Args from '@oclif/core/args';
 import { requireId } from '../../codec/ids.ts';
-import { explicitGroupArg } from '../arguments.ts';
-import { BaseCommand } from '../base-command.ts';
-import { CHANGE_ERRORS } from '../error-sets.ts';
-import { requireSnapshotName } from '../moment.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { explicitGroupArg } from '../input/arguments.ts';
+import { requireSnapshotName } from '../input/moment.ts';
 
 export default class RemoveSnapshot extends BaseCommand {
   static override description =

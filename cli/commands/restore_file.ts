@@ -2,10 +2,10 @@ import * as Flags from '@oclif/core/flags';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { fileNameOfPath, isBelow, pathOfFileName } from '../../codec/group-path.ts';
 import { requireId } from '../../codec/ids.ts';
-import { groupArg, pathArg } from '../arguments.ts';
-import { BaseCommand } from '../base-command.ts';
-import { CHANGE_ERRORS } from '../error-sets.ts';
-import { unlessTooOld } from '../folders.ts';
+import { unlessTooOld } from '../client/folders.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { groupArg, pathArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { parseVersion, plural } from '../render/units.ts';
 

@@ -1,10 +1,10 @@
 import * as Args from '@oclif/core/args';
 import * as v from 'valibot';
+import { invitationIdSchema } from '../../codec/auth/invitation.ts';
 import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
-import { invitationIdSchema } from '../../codec/invitation.ts';
-import { BaseCommand } from '../base-command.ts';
-import { CHANGE_ERRORS } from '../error-sets.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { CHANGE_ERRORS } from '../common/error-sets.ts';
 
 export default class RevokeInvitation extends BaseCommand {
   static override description =

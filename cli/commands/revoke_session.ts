@@ -2,9 +2,9 @@ import * as Args from '@oclif/core/args';
 import * as v from 'valibot';
 import { MtError } from '../../codec/errors.ts';
 import { tokenSchema } from '../../codec/ids.ts';
-import { BaseCommand } from '../base-command.ts';
-import { CHANGE_ERRORS } from '../error-sets.ts';
-import { onlyCopiesLines } from '../only-copies.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { onlyCopiesLines } from '../common/only-copies.ts';
 
 export default class RevokeSession extends BaseCommand {
   static override description =

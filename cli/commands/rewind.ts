@@ -1,12 +1,12 @@
 import * as Flags from '@oclif/core/flags';
+import type { Rewound } from '../../codec/control/rewind-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
-import type { Rewound } from '../../codec/rewind-api.ts';
-import type { Moment } from '../../codec/rewind-rpc.ts';
-import { groupArg, optionalPathArg } from '../arguments.ts';
-import { BaseCommand } from '../base-command.ts';
-import { CHANGE_ERRORS } from '../error-sets.ts';
-import { readMoment } from '../moment.ts';
+import type { Moment } from '../../codec/tracker/rewind-rpc.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { groupArg, optionalPathArg } from '../input/arguments.ts';
+import { readMoment } from '../input/moment.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { formatTime, historyStartText, plural } from '../render/units.ts';
 

@@ -1,7 +1,7 @@
-import { BaseCommand } from '../base-command.ts';
+import { socketPath } from '../client/socket-path.ts';
+import { BaseCommand } from '../common/base-command.ts';
 import { onlyHere, waitingRequests } from '../render/units.ts';
 import { hasFlag } from '../run.ts';
-import { socketPath } from '../socket-path.ts';
 
 export default class Shell extends BaseCommand {
   static override description =
@@ -20,7 +20,7 @@ A q at the end of a line only ends it, unless the command needs it as an argumen
     for (const name of ['json', 'quiet', 'no-input'] as const) if (flags[name]) inherited.push([`--${name}`]);
     const [{ runShell }, { daemonLists }] = await Promise.all([
       import('../shell/prompt.ts'),
-      import('../shell/daemon-lists.ts'),
+      import('../daemon-lists.ts'),
     ]);
     if (process.stdin.isTTY && !flags.quiet) await this.#greet();
     const lists = daemonLists(socketPath(flags.socket, process.env));

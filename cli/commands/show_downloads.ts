@@ -1,8 +1,8 @@
 import * as Flags from '@oclif/core/flags';
 import { MtError } from '../../codec/errors.ts';
-import { BaseCommand } from '../base-command.ts';
-import { DAEMON_ERRORS } from '../error-sets.ts';
-import { withPath } from '../group-paths.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { DAEMON_ERRORS } from '../common/error-sets.ts';
+import { withPath } from '../input/group-paths.ts';
 import { downloadLine } from '../render/downloads.ts';
 import { columnsOf } from '../render/screen.ts';
 

@@ -1,8 +1,8 @@
-import type { ControlApi } from '../../codec/control-api.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
-import type { Result } from '../../codec/rpc.ts';
-import { BaseCommand } from '../base-command.ts';
-import { DAEMON_ERRORS } from '../error-sets.ts';
+import type { Result } from '../../codec/wire/rpc.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { DAEMON_ERRORS } from '../common/error-sets.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { table } from '../render/table.ts';
 import { formatSize } from '../render/units.ts';

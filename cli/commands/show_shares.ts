@@ -1,9 +1,9 @@
 import * as Flags from '@oclif/core/flags';
 import { pathOfFileName } from '../../codec/group-path.ts';
-import { BaseCommand } from '../base-command.ts';
-import { READ_ERRORS } from '../error-sets.ts';
-import { withoutSyncedFiles } from '../folders.ts';
-import { withGroupPath } from '../group-paths.ts';
+import { withoutSyncedFiles } from '../client/folders.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { READ_ERRORS } from '../common/error-sets.ts';
+import { withGroupPath } from '../input/group-paths.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { withSlashes } from '../render/paths.ts';
 import { table } from '../render/table.ts';

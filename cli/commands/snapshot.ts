@@ -1,10 +1,10 @@
 import * as Args from '@oclif/core/args';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
-import { groupArg } from '../arguments.ts';
-import { BaseCommand } from '../base-command.ts';
-import { CHANGE_ERRORS } from '../error-sets.ts';
-import { REVISION_OR_AGE, requireSnapshotName } from '../moment.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { groupArg } from '../input/arguments.ts';
+import { REVISION_OR_AGE, requireSnapshotName } from '../input/moment.ts';
 import { formatSize, plural } from '../render/units.ts';
 
 export default class Snapshot extends BaseCommand {

@@ -1,12 +1,12 @@
-import type { ControlApi } from '../../codec/control-api.ts';
-import type { Result } from '../../codec/rpc.ts';
-import { BaseCommand } from '../base-command.ts';
-import { DAEMON_ERRORS } from '../error-sets.ts';
-import { foldersIfKnown } from '../folders.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import type { Result } from '../../codec/wire/rpc.ts';
+import { foldersIfKnown } from '../client/folders.ts';
+import { VERSION } from '../client/version.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { DAEMON_ERRORS } from '../common/error-sets.ts';
 import { folderFacts } from '../render/folders.ts';
 import { facts } from '../render/table.ts';
 import { formatDuration, formatRate, onlyHere, routerSays, waitingRequests, waitingUpdates } from '../render/units.ts';
-import { VERSION } from '../version.ts';
 
 type Answer = Result<ControlApi, 'status'>;
 

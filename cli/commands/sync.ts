@@ -1,18 +1,19 @@
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
+import { type FolderRow, SELECTED_PATHS_MAX, type Selection } from '../../codec/control/folder-api.ts';
+import type { FirstSync } from '../../codec/control/preview-api.ts';
+import type { FirstFetch } from '../../codec/control/space-api.ts';
 import { MtError } from '../../codec/errors.ts';
-import { type FolderRow, SELECTED_PATHS_MAX, type Selection } from '../../codec/folder-api.ts';
 import { requireId } from '../../codec/ids.ts';
-import type { FirstSync } from '../../codec/preview-api.ts';
-import type { FirstFetch } from '../../codec/space-api.ts';
-import { meansNoLimit, parseSize } from '../../codec/typed-size.ts';
-import { requireNotEverything } from '../arguments.ts';
-import { offerAtLogin } from '../at-login.ts';
-import { BaseCommand } from '../base-command.ts';
-import { DIRECTORY_ERRORS } from '../error-sets.ts';
-import { copiesOf, unlessTooOld } from '../folders.ts';
-import { readGroupPath } from '../group-paths.ts';
-import { askLine } from '../passwords.ts';
+import { meansNoLimit, parseSize } from '../../codec/text/typed-size.ts';
+import { copiesOf, unlessTooOld } from '../client/folders.ts';
+import { unanswered } from '../client/unanswered.ts';
+import { offerAtLogin } from '../common/at-login.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { DIRECTORY_ERRORS } from '../common/error-sets.ts';
+import { requireNotEverything } from '../input/arguments.ts';
+import { readGroupPath } from '../input/group-paths.ts';
+import { askLine } from '../input/passwords.ts';
 import { archiveLimitWarnings } from '../render/archive-limit.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { firstFetchText, firstSyncWarnings, gitignoreOffer, offerText } from '../render/first-sync.ts';
@@ -20,7 +21,6 @@ import { folderDetails, folderList, selectionText } from '../render/folders.ts';
 import { guardReport } from '../render/guard.ts';
 import { formatSize } from '../render/numbers.ts';
 import { quoted } from '../render/quoted.ts';
-import { unanswered } from '../unanswered.ts';
 
 interface SelectionFlags {
   readonly only?: string[] | undefined;

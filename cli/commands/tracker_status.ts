@@ -1,5 +1,5 @@
-import { BaseCommand } from '../base-command.ts';
-import { DAEMON_ERRORS } from '../error-sets.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { DAEMON_ERRORS } from '../common/error-sets.ts';
 import { table } from '../render/table.ts';
 
 export default class TrackerStatus extends BaseCommand {

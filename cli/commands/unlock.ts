@@ -1,6 +1,6 @@
 import * as Flags from '@oclif/core/flags';
-import { LOCK_ERRORS } from '../error-sets.ts';
-import { LockCommand, lockArgs } from '../lock-command.ts';
+import { LOCK_ERRORS } from '../common/error-sets.ts';
+import { LockCommand, lockArgs } from '../common/lock-command.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
 export default class Unlock extends LockCommand {

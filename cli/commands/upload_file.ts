@@ -1,14 +1,14 @@
 import { basename } from 'node:path';
 import * as Args from '@oclif/core/args';
 import * as Flags from '@oclif/core/flags';
-import type { ControlApi, Copies } from '../../codec/control-api.ts';
+import type { ControlApi, Copies } from '../../codec/control/control-api.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
 import { requireFileName, requireId } from '../../codec/ids.ts';
-import type { Result } from '../../codec/rpc.ts';
-import { explicitGroupArg, requireOrder } from '../arguments.ts';
-import { BaseCommand } from '../base-command.ts';
-import { CHANGE_ERRORS } from '../error-sets.ts';
+import type { Result } from '../../codec/wire/rpc.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { explicitGroupArg, requireOrder } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 import { formatSize, parseCount, shortHash, whoHasIt } from '../render/units.ts';
 

@@ -1,9 +1,9 @@
 import * as Flags from '@oclif/core/flags';
 import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
-import { groupArg } from '../arguments.ts';
-import { BaseCommand } from '../base-command.ts';
-import { READ_ERRORS } from '../error-sets.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { READ_ERRORS } from '../common/error-sets.ts';
+import { groupArg } from '../input/arguments.ts';
 import { hasFlag } from '../run.ts';
 
 export default class Wait extends BaseCommand {

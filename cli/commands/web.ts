@@ -7,9 +7,9 @@ import { IS_SINGLE } from '../../codec/system/own-files.ts';
 import { stateDir } from '../../codec/system/places.ts';
 import { makePrivateDirectory } from '../../codec/system/private.ts';
 import { enterDirectory } from '../../codec/system/working-directory.ts';
-import { BaseCommand } from '../base-command.ts';
-import { DAEMON_ERRORS } from '../error-sets.ts';
-import { socketPath } from '../socket-path.ts';
+import { socketPath } from '../client/socket-path.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { DAEMON_ERRORS } from '../common/error-sets.ts';
 import type { RunningPage } from '../web/server.ts';
 
 export default class Web extends BaseCommand {
@@ -62,7 +62,7 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
   /** What the menu entry and a double-click run. */
   async #launch(inBrowser: boolean): Promise<void> {
     const { linkTo, readKept, startWithDaemon } = await import('../web/always.ts');
-    const { startDaemon } = await import('../daemon-process.ts');
+    const { startDaemon } = await import('../client/daemon-process.ts');
     const socket = socketPath(this.globals.socket, process.env);
     // It may be running already, or not be set up yet. The page shows which, and how to go on.
     await startDaemon(['--socket', socket]).catch(() => {});
@@ -88,7 +88,7 @@ The page runs on this computer, until you press Ctrl-C. Only the address that th
   ): Promise<RunningPage> {
     const { keep, newKey, readKept } = await import('../web/always.ts');
     const { startPage } = await import('../web/server.ts');
-    const { DaemonClient } = await import('../daemon-client.ts');
+    const { DaemonClient } = await import('../client/daemon-client.ts');
     const socket = socketPath(this.globals.socket, process.env);
     const kept = flags.always ? readKept(socket) : null;
     const daemon = new DaemonClient(socket, this.timeoutMs);

@@ -1,5 +1,5 @@
-import { BaseCommand } from '../base-command.ts';
-import { DAEMON_ERRORS } from '../error-sets.ts';
+import { BaseCommand } from '../common/base-command.ts';
+import { DAEMON_ERRORS } from '../common/error-sets.ts';
 
 export default class Whoami extends BaseCommand {
   static override description = 'Prints your user name. If nobody is logged in, it prints nothing to stdout.';

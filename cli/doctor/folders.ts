@@ -1,7 +1,7 @@
 // The folder check of `mt doctor`: one finding for each folder, from the status that `mt sync` shows.
-import type { FolderRow } from '../../codec/folder-api.ts';
-import { holdAdvice } from '../../codec/hold-text.ts';
-import { type Ask, copiesOf, foldersIfKnown } from '../folders.ts';
+import type { FolderRow } from '../../codec/control/folder-api.ts';
+import { holdAdvice } from '../../codec/control/hold-text.ts';
+import { type Ask, copiesOf, foldersIfKnown } from '../client/folders.ts';
 import { copyAdvice, copyWarnings } from '../render/copies.ts';
 import { detailsCommand, statusSummary, troubleText } from '../render/folder-status.ts';
 import { bad, type Finding, good, warn } from './checks.ts';

@@ -5,7 +5,7 @@ import { get as getPlain, type IncomingMessage } from 'node:http';
 import { get as getSecure } from 'node:https';
 import { TLSSocket } from 'node:tls';
 import { isMtError } from '../../codec/errors.ts';
-import type { Ask } from '../folders.ts';
+import type { Ask } from '../client/folders.ts';
 import { type Finding, good, warn } from './checks.ts';
 
 const CHECK = 'gateway';

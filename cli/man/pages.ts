@@ -1,11 +1,11 @@
 // Manual pages, made from the definitions that `mt help` reads: mt(1), one a command, mt-errors(7); and those of the two daemons from
 // their own --help. Text in, roff out (groff_man(7)): no file is touched here.
 import { type ErrorCode, EXIT_OF } from '../../codec/errors.ts';
-import { BaseCommand, type MtCommandClass } from '../base-command.ts';
+import { VERSION } from '../client/version.ts';
 import { COMMAND_NAMES, commandsByTask, loadCommand, summaryOf } from '../command-table.ts';
+import { BaseCommand, type MtCommandClass } from '../common/base-command.ts';
+import { byExit } from '../common/error-sets.ts';
 import { ERROR_GUIDE } from '../error-guide.ts';
-import { byExit } from '../error-sets.ts';
-import { VERSION } from '../version.ts';
 
 export interface Page {
   /** Such as mt-login.1. */

@@ -1,11 +1,11 @@
-// A control connection for one `read_file` (codec/read-api.ts). It hands the payload of `bytes` frames to a sink straight from one reused
+// A control connection for one `read_file` (codec/control/read-api.ts). It hands the payload of `bytes` frames to a sink straight from one reused
 // buffer, and reads no further until the sink has taken it. All other frames pass through to the RPC layer.
 import { Duplex } from 'node:stream';
-import type { ByteSink } from '../../codec/file-tree.ts';
-import { readFrameHeader } from '../../codec/frames.ts';
-import { BYTES_FRAME } from '../../codec/read-api.ts';
+import type { ByteSink } from '../../codec/content/file-tree.ts';
+import { BYTES_FRAME } from '../../codec/control/read-api.ts';
 import type { Pipe } from '../../codec/system/pipes.ts';
-import { connectOwn } from '../own-socket.ts';
+import { readFrameHeader } from '../../codec/wire/frames.ts';
+import { connectOwn } from '../client/own-socket.ts';
 
 /** About what a Unix socket holds. */
 const BUFFER_SIZE = 256 * 1024;

@@ -1,11 +1,11 @@
 // Checks and prepares the place where a group is mounted.
 import { mkdirSync, readdirSync, readlinkSync, realpathSync, rmdirSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
+import type { FolderRoot } from '../../codec/control/folder-api.ts';
 import { MtError } from '../../codec/errors.ts';
-import type { FolderRoot } from '../../codec/folder-api.ts';
 import { isRunning } from '../../codec/system/processes.ts';
 import type { WebDavClient } from '../../codec/system/webdav-client.ts';
-import { foldersAround } from '../group-paths.ts';
+import { foldersAround } from '../input/group-paths.ts';
 
 const LINKS_MAX = 40;
 

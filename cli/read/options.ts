@@ -1,9 +1,9 @@
 // The options that `mt cat` and `mt mount` share.
 import * as Flags from '@oclif/core/flags';
-import { parseSize } from '../../codec/typed-size.ts';
-import { READ_ERRORS } from '../error-sets.ts';
-import type { Ask } from '../folders.ts';
-import { readMoment } from '../moment.ts';
+import { parseSize } from '../../codec/text/typed-size.ts';
+import type { Ask } from '../client/folders.ts';
+import { READ_ERRORS } from '../common/error-sets.ts';
+import { readMoment } from '../input/moment.ts';
 
 export const atFlag = Flags.string({
   description: 'As it was then: a snapshot, a revision (r8123), an age (2h) or a local date and time',

@@ -1,7 +1,15 @@
 // The tree as rclone must see it. rclone reads an open file with many requests, each by its path and with no validator, and takes its size from
 // an earlier listing. So a path here means the version that was last listed, and a listing keeps that version while a program has it open.
-import type { ByteRange, ByteSink, FileNode, FileTree, ListCursor, TreeNode, TreePage } from '../../codec/file-tree.ts';
-import { pagesOf, versionTagOf } from '../../codec/file-tree.ts';
+import type {
+  ByteRange,
+  ByteSink,
+  FileNode,
+  FileTree,
+  ListCursor,
+  TreeNode,
+  TreePage,
+} from '../../codec/content/file-tree.ts';
+import { pagesOf, versionTagOf } from '../../codec/content/file-tree.ts';
 import { parentOf } from '../../codec/group-path.ts';
 
 /**

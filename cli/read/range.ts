@@ -1,6 +1,7 @@
 // The `--range` of `mt cat`: inclusive, as in HTTP.
+
+import type { ByteRange, FileNode } from '../../codec/content/file-tree.ts';
 import { MtError } from '../../codec/errors.ts';
-import type { ByteRange, FileNode } from '../../codec/file-tree.ts';
 import { printable } from '../../codec/ids.ts';
 
 /** Without `first`, `last` is the number of bytes at the end. */

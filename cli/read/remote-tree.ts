@@ -1,7 +1,15 @@
-// A group's `FileTree` (codec/file-tree.ts) as the daemon serves it over the control socket (codec/read-api.ts).
-import type { ByteRange, ByteSink, FileNode, FileTree, ListCursor, TreeNode, TreePage } from '../../codec/file-tree.ts';
-import { ControlClient } from '../control-client.ts';
-import type { DaemonClient } from '../daemon-client.ts';
+// A group's `FileTree` (codec/content/file-tree.ts) as the daemon serves it over the control socket (codec/control/read-api.ts).
+import type {
+  ByteRange,
+  ByteSink,
+  FileNode,
+  FileTree,
+  ListCursor,
+  TreeNode,
+  TreePage,
+} from '../../codec/content/file-tree.ts';
+import { ControlClient } from '../client/control-client.ts';
+import type { DaemonClient } from '../client/daemon-client.ts';
 import { connectForBytes } from './bytes-connection.ts';
 
 export class RemoteTree implements FileTree {

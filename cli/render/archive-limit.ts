@@ -1,6 +1,6 @@
 // What a new limit for a folder's archive will delete, in words, for the question of `mt sync --archive-limit`.
-import type { ControlApi } from '../../codec/control-api.ts';
-import type { Result } from '../../codec/rpc.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import type { Result } from '../../codec/wire/rpc.ts';
 import { formatSize, plural } from './numbers.ts';
 
 /** A smaller limit keeps next to nothing. More likely it lacks its unit, or 0 was meant as no limit. */

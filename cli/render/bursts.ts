@@ -1,5 +1,5 @@
 // Groups a group's history into bursts that people can read, for `mt history` and the page. It is pure.
-import type { HistoryType } from '../../codec/file-reads.ts';
+import type { HistoryType } from '../../codec/tracker/file-reads.ts';
 import { parentOf, pathOf as pathOfFileName } from './paths.ts';
 
 /** A longer pause ends a burst. */

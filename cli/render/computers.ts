@@ -1,7 +1,7 @@
 // Sentences about computers, for the commands and the page.
-import type { ComputerRow } from '../../codec/computer-api.ts';
-import type { OnlyCopy } from '../../codec/computer-rpc.ts';
-import { SPOOL_NAME } from '../../codec/link-api.ts';
+import type { ComputerRow } from '../../codec/control/computer-api.ts';
+import type { OnlyCopy } from '../../codec/tracker/computer-rpc.ts';
+import { SPOOL_NAME } from '../../codec/tracker/link-api.ts';
 import { plural } from './numbers.ts';
 
 export function nameOf({ name, computer_id }: Pick<ComputerRow, 'name' | 'computer_id'>): string {

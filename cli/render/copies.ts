@@ -1,5 +1,5 @@
 // The warning about files with fewer than two copies, for `mt sync`, `mt doctor` and the page.
-import type { CopyCounts } from '../../codec/browse-rpc.ts';
+import type { CopyCounts } from '../../codec/tracker/browse-rpc.ts';
 import { formatSize, plural } from './numbers.ts';
 
 const HOLDERS_NAMED_MAX = 3;

@@ -1,5 +1,5 @@
 // Downloads as lines: `[D] [group] file  42% 18.1 MB/s 4 peers`, the form that scripts rely on, and the reason when one stalls.
-import type { DownloadRow } from '../../codec/control-api.ts';
+import type { DownloadRow } from '../../codec/control/control-api.ts';
 import { escapeForTerminal } from './escape.ts';
 import { pathOf, withSlashes } from './paths.ts';
 import { cut, widthOf, wrap } from './text.ts';

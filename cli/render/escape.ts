@@ -1,6 +1,6 @@
 // Makes untrusted text safe for a terminal: control and bidi characters become `?`. Unlike `printable` in codec/ids.ts,
 // it does not truncate, which would spoil a path or a message.
-import { maskBidi } from '../../codec/bidi.ts';
+import { maskBidi } from '../../codec/text/bidi.ts';
 
 // C0, DEL, C1.
 // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what it replaces

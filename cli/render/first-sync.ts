@@ -1,6 +1,6 @@
 // What the first sync of a directory will do, in words, for the question that `mt sync` and the page ask.
-import type { FirstSync } from '../../codec/preview-api.ts';
-import type { FirstFetch } from '../../codec/space-api.ts';
+import type { FirstSync } from '../../codec/control/preview-api.ts';
+import type { FirstFetch } from '../../codec/control/space-api.ts';
 import { formatSize, plural } from './numbers.ts';
 
 /** One sentence for each consequence. Empty if there is nothing to ask about. */

@@ -1,5 +1,5 @@
 // A folder's status in words, for `mt sync`, `mt status`, `mt doctor` and the page.
-import type { FolderRow } from '../../codec/folder-api.ts';
+import type { FolderRow } from '../../codec/control/folder-api.ts';
 import { plural } from './numbers.ts';
 import { withSlashes } from './paths.ts';
 

@@ -1,10 +1,10 @@
 // The text output of `mt sync`, and the folder lines of `mt status`.
 
-import type { CopyCounts } from '../../codec/browse-rpc.ts';
-import type { ControlApi } from '../../codec/control-api.ts';
-import { type FolderRow, NO_PATH, type Selection } from '../../codec/folder-api.ts';
-import { holdAdvice } from '../../codec/hold-text.ts';
-import type { Result } from '../../codec/rpc.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import { type FolderRow, NO_PATH, type Selection } from '../../codec/control/folder-api.ts';
+import { holdAdvice } from '../../codec/control/hold-text.ts';
+import type { CopyCounts } from '../../codec/tracker/browse-rpc.ts';
+import type { Result } from '../../codec/wire/rpc.ts';
 import { copyAdvice, copyWarnings } from './copies.ts';
 import { escapeForTerminal } from './escape.ts';
 import { DEVICE_REASONS, detailsCommand, STATUS_NAMES, statusSummary, troubleText } from './folder-status.ts';

@@ -1,5 +1,5 @@
 // The answer of `mt free`, and of "Free up space" on the page.
-import type { Freed } from '../../codec/space-api.ts';
+import type { Freed } from '../../codec/control/space-api.ts';
 import { formatSize, plural } from './numbers.ts';
 
 /** For each reason. `--json` names all. */

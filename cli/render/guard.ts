@@ -1,7 +1,7 @@
 // The text output of `mt sync --guard`, `--confirm` and `--undo`.
-import type { ControlApi } from '../../codec/control-api.ts';
-import { heldChanges } from '../../codec/hold-text.ts';
-import type { Result } from '../../codec/rpc.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import { heldChanges } from '../../codec/control/hold-text.ts';
+import type { Result } from '../../codec/wire/rpc.ts';
 import { escapeForTerminal } from './escape.ts';
 import { plural } from './numbers.ts';
 

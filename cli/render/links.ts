@@ -1,5 +1,5 @@
 // Words about links, for `mt link` and the page. It is pure.
-import type { LinkMakers, LinkRow } from '../../codec/link-api.ts';
+import type { LinkMakers, LinkRow } from '../../codec/tracker/link-api.ts';
 import { formatSize } from './numbers.ts';
 
 export const MAKERS: Readonly<Record<LinkMakers, string>> = {

@@ -1,5 +1,5 @@
 // The table of a group's locks.
-import type { LockRow } from '../../codec/lock-api.ts';
+import type { LockRow } from '../../codec/tracker/lock-api.ts';
 import { table } from './table.ts';
 import { formatTime } from './units.ts';
 

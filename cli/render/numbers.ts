@@ -1,5 +1,5 @@
 // Numbers as people read them, for the terminal and for the page: sizes, rates, durations, percentages.
-import { formatSize } from '../../codec/size-text.ts';
+import { formatSize } from '../../codec/text/size-text.ts';
 
 export { formatSize };
 

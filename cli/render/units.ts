@@ -1,9 +1,9 @@
 // Formats and parses the terminal's units, beyond the plain numbers of numbers.ts. Steps are powers of two both ways,
 // so that `mt limits --up 20M` is shown as 20.0 MB/s.
-import type { ControlApi, Copies } from '../../codec/control-api.ts';
+import type { ControlApi, Copies } from '../../codec/control/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
-import type { Result } from '../../codec/rpc.ts';
+import type { Result } from '../../codec/wire/rpc.ts';
 import { escapeForTerminal } from './escape.ts';
 import { formatRate, plural } from './numbers.ts';
 import { pathOf } from './paths.ts';

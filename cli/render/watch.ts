@@ -1,7 +1,7 @@
 // `show_downloads --watch`: the downloads as a table that stays on screen, redrawn in place.
 // Off a terminal or with NO_COLOR nothing is animated: it prints the plain lines again when they changed.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { DownloadRow } from '../../codec/control-api.ts';
+import type { DownloadRow } from '../../codec/control/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { downloadLine } from './downloads.ts';
 import { escapeForTerminal } from './escape.ts';

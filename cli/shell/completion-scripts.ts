@@ -1,9 +1,10 @@
 // Writes the completion scripts for bash, zsh and fish. Commands and flags are part of the script. For groups, files and users it runs
 // `mt completion` again.
-import type { MtCommandClass } from '../base-command.ts';
-import { BaseCommand } from '../base-command.ts';
+
+import { flagsOf } from '../candidates.ts';
 import { COMMAND_NAMES, loadCommand, summaryOf } from '../command-table.ts';
-import { flagsOf } from './candidates.ts';
+import type { MtCommandClass } from '../common/base-command.ts';
+import { BaseCommand } from '../common/base-command.ts';
 
 interface Entry {
   name: string;

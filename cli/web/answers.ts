@@ -1,4 +1,4 @@
-// The types of what the page's server reports about this computer, beside the daemon's answers (codec/control-api.ts).
+// The types of what the page's server reports about this computer, beside the daemon's answers (codec/control/control-api.ts).
 export interface Computer {
   readonly version: string;
   readonly home: string;

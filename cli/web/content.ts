@@ -2,13 +2,13 @@
 import { constants, type Stats } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import * as v from 'valibot';
-import type { EntryRow } from '../../codec/browse-api.ts';
+import type { EntryRow } from '../../codec/control/browse-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { beginsLikeProgram, isOpenable } from '../../codec/http/file-types.ts';
 import type { Servable } from '../../codec/http/send-file.ts';
 import { idSchema } from '../../codec/ids.ts';
 import { openFile } from '../../codec/system/open-file.ts';
-import type { DaemonClient } from '../daemon-client.ts';
+import type { DaemonClient } from '../client/daemon-client.ts';
 
 const READ_SIZE = 256 * 1024;
 

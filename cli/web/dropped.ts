@@ -9,7 +9,7 @@ import { pipeline } from 'node:stream/promises';
 import * as v from 'valibot';
 import { MtError } from '../../codec/errors.ts';
 import { fileNameSchema, idSchema, isValidFileName } from '../../codec/ids.ts';
-import type { DaemonClient } from '../daemon-client.ts';
+import type { DaemonClient } from '../client/daemon-client.ts';
 
 const HOME_FOLDER = 'mini-torrent';
 const INCOMING = '.incoming-';

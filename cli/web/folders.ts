@@ -5,7 +5,7 @@ import { basename, dirname, join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
 import { downloadsDir, homeDir } from '../../codec/system/places.ts';
 import { resolveTypedPath } from '../../codec/system/typed-path.ts';
-import { VERSION } from '../version.ts';
+import { VERSION } from '../client/version.ts';
 import type { Computer, Folder, FolderEntry, FolderSize } from './answers.ts';
 
 /** The most rows that are listed. The rest is only counted. */

@@ -1,10 +1,10 @@
 // Desktop notifications for a new conflict copy, a held change and a join request. The page's server sends them while it runs in the
 // background. Their text has no file name, because other members choose those and a lock screen may show it.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { FolderRow } from '../../codec/folder-api.ts';
-import { describeHold } from '../../codec/hold-text.ts';
+import type { FolderRow } from '../../codec/control/folder-api.ts';
+import { describeHold } from '../../codec/control/hold-text.ts';
 import { notify } from '../../codec/system/desktop.ts';
-import type { DaemonClient } from '../daemon-client.ts';
+import type { DaemonClient } from '../client/daemon-client.ts';
 
 const POLL_MS = 10_000;
 

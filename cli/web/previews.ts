@@ -6,7 +6,7 @@ import { MtError, toMtError } from '../../codec/errors.ts';
 import { mediaTypeOf, PREVIEW_SANDBOX, previewKindOf } from '../../codec/http/file-types.ts';
 import { mayHaveScripts } from '../../codec/http/pdf-scripts.ts';
 import { type Servable, sendError, sendFile, servableOf } from '../../codec/http/send-file.ts';
-import type { DaemonClient } from '../daemon-client.ts';
+import type { DaemonClient } from '../client/daemon-client.ts';
 import { RemoteTree } from '../read/remote-tree.ts';
 import { findEntry, servableOnDisk } from './content.ts';
 

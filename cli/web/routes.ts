@@ -3,15 +3,15 @@
 // {"error"}.
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import * as v from 'valibot';
-import { controlApi } from '../../codec/control-api.ts';
+import { decodeInvitation } from '../../codec/auth/invitation.ts';
+import { controlApi } from '../../codec/control/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
-import { decodeInvitation } from '../../codec/invitation.ts';
 import { revealFile } from '../../codec/system/open-file.ts';
-import { startAtLogin } from '../at-login.ts';
-import type { ControlMethod } from '../control-client.ts';
-import type { DaemonClient } from '../daemon-client.ts';
-import { startDaemon } from '../daemon-process.ts';
-import { shouldMove, startElsewhere, startFor } from '../joining.ts';
+import type { ControlMethod } from '../client/control-client.ts';
+import type { DaemonClient } from '../client/daemon-client.ts';
+import { startDaemon } from '../client/daemon-process.ts';
+import { shouldMove, startElsewhere, startFor } from '../client/joining.ts';
+import { startAtLogin } from '../common/at-login.ts';
 import { locate, openDocument } from './content.ts';
 import { addReceived, discard, receivePart, shareReceived } from './dropped.ts';
 import { aboutComputer, listFolder, measureFolder } from './folders.ts';

@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { MtError, toMtError } from '../../codec/errors.ts';
 import { readOwnFile } from '../../codec/system/own-files.ts';
-import type { DaemonClient } from '../daemon-client.ts';
+import type { DaemonClient } from '../client/daemon-client.ts';
 import { newKey, urlOf } from './always.ts';
 import { OneTimeLinks } from './links.ts';
 import { Previews } from './previews.ts';

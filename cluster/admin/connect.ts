@@ -1,19 +1,19 @@
 // Connects a subcommand to a running cluster. It dials the trackers of the tracker file in turn with a certificate
 // signed by the cluster key, and uses the first that answers.
 import { existsSync } from 'node:fs';
-import { ADMIN_NUMBER, type AdminApi, adminApi } from '../../codec/admin-api.ts';
+import type { TrackerInfo } from '../../codec/auth/tracker-info.ts';
+import { ADMIN_NUMBER, type AdminApi, adminApi } from '../../codec/cluster/admin-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { formatAddress } from '../../codec/ids.ts';
 import { PAGE_ITEMS_MAX } from '../../codec/limits.ts';
-import { RpcConnection } from '../../codec/rpc.ts';
 import { ownTrackerDir, ownTrackerInfo } from '../../codec/system/places.ts';
 import { resolveTypedPath } from '../../codec/system/typed-path.ts';
-import type { TrackerInfo } from '../../codec/tracker-info.ts';
-import { trackerHelloSchema } from '../../codec/tracker-rpc.ts';
-import { openClusterKey } from '../cluster-key.ts';
-import { dial, makeIdentity } from '../node/tls.ts';
-import { clusterKeyPath } from '../paths.ts';
-import { readTrackerInfo } from '../tracker-info-file.ts';
+import { trackerHelloSchema } from '../../codec/tracker/tracker-rpc.ts';
+import { RpcConnection } from '../../codec/wire/rpc.ts';
+import { dial, makeIdentity } from '../node/transport/tls.ts';
+import { openClusterKey } from '../process/cluster-key.ts';
+import { clusterKeyPath } from '../process/paths.ts';
+import { readTrackerInfo } from '../process/tracker-info-file.ts';
 
 /** From the first dial to the last answer. A membership change may wait for another one. */
 export const ADMIN_MS = 15_000;

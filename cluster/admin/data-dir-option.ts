@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
 import { ownTrackerDir } from '../../codec/system/places.ts';
 import { resolveTypedPath } from '../../codec/system/typed-path.ts';
-import { parseNumber } from '../arguments.ts';
-import { defaultDataDir } from '../paths.ts';
+import { parseNumber } from '../process/arguments.ts';
+import { defaultDataDir } from '../process/paths.ts';
 import { DATABASE_FILE } from '../store/store.ts';
 
 /** Default directories are looked for under these numbers. */

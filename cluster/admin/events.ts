@@ -1,12 +1,12 @@
 // mt-trackerd events: shows who did what and when, from the log of a data directory. It works while the tracker runs. Events contain no
 // secrets.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { escapeBidi } from '../../codec/bidi.ts';
-import { parseIndex, parseOptions, usage } from '../arguments.ts';
-import { sha256 } from '../node/digest.ts';
-import { type MemberStanding, rosterOf } from '../node/roster.ts';
+import { escapeBidi } from '../../codec/text/bidi.ts';
+import { sha256 } from '../node/base/digest.ts';
+import { type MemberStanding, rosterOf } from '../node/replication/roster.ts';
+import { parseIndex, parseOptions, usage } from '../process/arguments.ts';
 import { decodeMembership } from '../raft/membership.ts';
-import type { StateEvent } from '../state/types.ts';
+import type { StateEvent } from '../state/log/types.ts';
 import { KIND_NAME } from '../store/checksum.ts';
 import { DamageError } from '../store/database.ts';
 import type { EntryRow } from '../store/event-log.ts';

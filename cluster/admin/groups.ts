@@ -1,6 +1,6 @@
 // mt-trackerd groups: lists all groups, or removes one. It needs the cluster key.
 import { requireId } from '../../codec/ids.ts';
-import { parseOptions, usage } from '../arguments.ts';
+import { parseOptions, usage } from '../process/arguments.ts';
 import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, listAll, withCluster } from './connect.ts';
 import { inColumns } from './in-columns.ts';
 import type { Subcommand } from './subcommand.ts';

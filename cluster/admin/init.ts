@@ -1,9 +1,10 @@
 // mt-trackerd init: makes the cluster key, and shows the line that the tracker info files need to recognise it.
+
+import { fingerprintOf, parseClusterKeyPem } from '../../codec/auth/identity.ts';
 import { MtError } from '../../codec/errors.ts';
-import { fingerprintOf, parseClusterKeyPem } from '../../codec/identity.ts';
-import { parseOptions, usage } from '../arguments.ts';
-import { makeClusterKey, readKeyFile } from '../cluster-key.ts';
-import { clusterKeyPath } from '../paths.ts';
+import { parseOptions, usage } from '../process/arguments.ts';
+import { makeClusterKey, readKeyFile } from '../process/cluster-key.ts';
+import { clusterKeyPath } from '../process/paths.ts';
 import type { Subcommand } from './subcommand.ts';
 
 export const init: Subcommand = {

@@ -1,11 +1,12 @@
 // mt-trackerd limits: shows or sets the per-user quotas and the registration policy. They are stored in the log, so all
 // trackers agree.
-import { METADATA_PER_USER_MIN } from '../../codec/admin-api.ts';
+
+import { parseGatewayUrl } from '../../codec/auth/link-secret.ts';
+import { METADATA_PER_USER_MIN } from '../../codec/cluster/admin-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
-import { parseGatewayUrl } from '../../codec/link-secret.ts';
-import { parseSize } from '../../codec/typed-size.ts';
-import { parseOptions, usage } from '../arguments.ts';
+import { parseSize } from '../../codec/text/typed-size.ts';
+import { parseOptions, usage } from '../process/arguments.ts';
 import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, withCluster } from './connect.ts';
 import type { Subcommand } from './subcommand.ts';
 

@@ -1,10 +1,11 @@
 // mt-trackerd members: lists, adds and removes the trackers of a cluster. It works from any computer that has the cluster key.
-import type { AdminAction } from '../../codec/admin-api.ts';
+
+import { parseAddress } from '../../codec/auth/tracker-info.ts';
+import type { AdminAction } from '../../codec/cluster/admin-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { formatAddress, printable } from '../../codec/ids.ts';
-import { parseAddress } from '../../codec/tracker-info.ts';
-import type { TrackerStatus } from '../../codec/tracker-rpc.ts';
-import { parseNumber, parseOptions, usage } from '../arguments.ts';
+import type { TrackerStatus } from '../../codec/tracker/tracker-rpc.ts';
+import { parseNumber, parseOptions, usage } from '../process/arguments.ts';
 import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, withCluster } from './connect.ts';
 import type { Subcommand } from './subcommand.ts';
 

@@ -1,21 +1,21 @@
 // mt-trackerd recover: makes a new cluster from the data of one tracker, after a cluster lost most of its trackers for good. It explains
 // the consequences and asks before it changes anything.
 import { createInterface } from 'node:readline/promises';
+import type { TrackerInfo } from '../../codec/auth/tracker-info.ts';
 import { MtError } from '../../codec/errors.ts';
 import { formatAddress } from '../../codec/ids.ts';
 import { shellWord } from '../../codec/system/shell-word.ts';
 import { resolveTypedPath } from '../../codec/system/typed-path.ts';
-import type { TrackerInfo } from '../../codec/tracker-info.ts';
-import { parseNumber, parseOptions, usage } from '../arguments.ts';
-import { lockDataDir } from '../data-dir.ts';
-import { currentMembers, type RosterEntry, rosterOf } from '../node/roster.ts';
-import { randomToken } from '../node/server/tokens.ts';
-import { defaultDataDir } from '../paths.ts';
+import { randomToken } from '../node/base/tokens.ts';
+import { currentMembers, type RosterEntry, rosterOf } from '../node/replication/roster.ts';
+import { parseNumber, parseOptions, usage } from '../process/arguments.ts';
+import { lockDataDir } from '../process/data-dir.ts';
+import { defaultDataDir } from '../process/paths.ts';
+import { readTrackerInfo } from '../process/tracker-info-file.ts';
 import { decodeMembership } from '../raft/membership.ts';
 import type { Membership, NodeInfo } from '../raft/types.ts';
 import type { Archive } from '../store/archive.ts';
 import { foundNewCluster, type NewCluster } from '../store/recover.ts';
-import { readTrackerInfo } from '../tracker-info-file.ts';
 import type { Subcommand } from './subcommand.ts';
 import { verifyArchive } from './verify.ts';
 import { withArchive } from './with-archive.ts';

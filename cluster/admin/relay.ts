@@ -1,15 +1,15 @@
+import { parseAddress } from '../../codec/auth/tracker-info.ts';
 import { formatAddress, printable } from '../../codec/ids.ts';
 import { createLog } from '../../codec/service/log.ts';
 import { onStopSignal } from '../../codec/system/signals.ts';
 import { resolveTypedPath } from '../../codec/system/typed-path.ts';
-import { parseAddress } from '../../codec/tracker-info.ts';
-import { parseRate } from '../../codec/typed-size.ts';
-import { parseOptions, usage } from '../arguments.ts';
-import { openClusterKey } from '../cluster-key.ts';
-import { clusterKeyPath } from '../paths.ts';
+import { parseRate } from '../../codec/text/typed-size.ts';
+import { parseOptions, usage } from '../process/arguments.ts';
+import { openClusterKey } from '../process/cluster-key.ts';
+import { clusterKeyPath } from '../process/paths.ts';
+import { readTrackerInfo } from '../process/tracker-info-file.ts';
 import { Rates } from '../relay/rates.ts';
 import { byNumber, startRelay } from '../relay/start.ts';
-import { readTrackerInfo } from '../tracker-info-file.ts';
 import type { Subcommand } from './subcommand.ts';
 
 const OPTIONS = {

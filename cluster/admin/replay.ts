@@ -1,12 +1,12 @@
 // mt-trackerd replay: shows the users, groups, members and files as they were after any entry of the log. It shows no secrets.
 
-import { maskBidi } from '../../codec/bidi.ts';
 import { MtError } from '../../codec/errors.ts';
-import { parseIndex, parseOptions, usage } from '../arguments.ts';
-import { sha256 } from '../node/digest.ts';
-import { filesOf } from '../state/queries.ts';
-import type { Group } from '../state/records.ts';
-import { type State, stateHash } from '../state/state.ts';
+import { maskBidi } from '../../codec/text/bidi.ts';
+import { sha256 } from '../node/base/digest.ts';
+import { parseIndex, parseOptions, usage } from '../process/arguments.ts';
+import type { Group } from '../state/model/records.ts';
+import { type State, stateHash } from '../state/model/state.ts';
+import { filesOf } from '../state/queries/queries.ts';
 import type { Archive } from '../store/archive.ts';
 import { replay } from '../store/replay.ts';
 import { chooseDataDir } from './data-dir-option.ts';

@@ -2,22 +2,28 @@
 // as by `recover`. One of several only gets the data and joins the others, since a second cluster beside them would diverge.
 import { chmodSync, copyFileSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import type { TrackerInfo } from '../../codec/auth/tracker-info.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { syncDirectorySync, syncFileSync } from '../../codec/system/durable.ts';
 import { fileError } from '../../codec/system/file-error.ts';
 import { shellWord } from '../../codec/system/shell-word.ts';
 import { resolveTypedPath } from '../../codec/system/typed-path.ts';
-import type { TrackerInfo } from '../../codec/tracker-info.ts';
-import { parseOptions, parseTrackerArguments, type TrackerArguments, usage } from '../arguments.ts';
-import { fingerprintsOfPem, readKeyFile, requireKeyOutside, sharesKey, writeClusterKey } from '../cluster-key.ts';
-import { lockDataDir } from '../data-dir.ts';
-import { hasData, recordStart } from '../last-start.ts';
-import { currentMembers, rosterOf } from '../node/roster.ts';
-import { writeOwnInfo } from '../own-cluster.ts';
+import { currentMembers, rosterOf } from '../node/replication/roster.ts';
+import { parseOptions, parseTrackerArguments, type TrackerArguments, usage } from '../process/arguments.ts';
+import {
+  fingerprintsOfPem,
+  readKeyFile,
+  requireKeyOutside,
+  sharesKey,
+  writeClusterKey,
+} from '../process/cluster-key.ts';
+import { lockDataDir } from '../process/data-dir.ts';
+import { hasData, recordStart } from '../process/last-start.ts';
+import { writeOwnInfo } from '../process/own-cluster.ts';
+import { readTrackerInfo } from '../process/tracker-info-file.ts';
 import { foundNewCluster, type NewCluster } from '../store/recover.ts';
 import { DATABASE_FILE } from '../store/store.ts';
-import { readTrackerInfo } from '../tracker-info-file.ts';
 import { type BackupInfo, readBackupInfo, writeBackupInfo } from './backup-info.ts';
 import { type Found, inspect, plan } from './recover.ts';
 import type { Subcommand } from './subcommand.ts';

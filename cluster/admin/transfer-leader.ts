@@ -1,5 +1,5 @@
 // mt-trackerd transfer-leader: lets another tracker lead, for example before maintenance.
-import { parseNumber, parseOptions, usage } from '../arguments.ts';
+import { parseNumber, parseOptions, usage } from '../process/arguments.ts';
 import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, withCluster } from './connect.ts';
 import type { Subcommand } from './subcommand.ts';
 

@@ -2,8 +2,8 @@
 import { randomBytes } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import { requireId, requirePassword } from '../../codec/ids.ts';
-import { decodePassword } from '../../codec/typed-text.ts';
-import { parseOptions, usage } from '../arguments.ts';
+import { decodePassword } from '../../codec/text/typed-text.ts';
+import { parseOptions, usage } from '../process/arguments.ts';
 import { ADMIN_MS, CLUSTER_OPTIONS, CLUSTER_USAGE, listAll, withCluster } from './connect.ts';
 import { inColumns } from './in-columns.ts';
 import type { Subcommand } from './subcommand.ts';

@@ -1,13 +1,13 @@
 // mt-trackerd verify: checks a data directory: every checksum, the hash chain, every manifest and every row of the state. It also applies
 // the log again and compares the result with the state. It only reads, and works while the tracker runs.
 
-import { parseOptions, usage } from '../arguments.ts';
-import { sha256 } from '../node/digest.ts';
+import { sha256 } from '../node/base/digest.ts';
+import { parseOptions, usage } from '../process/arguments.ts';
+import type { EntryRow } from '../state/model/entry.ts';
+import { type State, stateHash } from '../state/model/state.ts';
 import { scrubAll } from '../state/scrub.ts';
-import { type State, stateHash } from '../state/state.ts';
 import { LIMIT } from '../state/storage/database.ts';
 import { paged } from '../state/storage/sequences.ts';
-import type { EntryRow } from '../state/tables/entry.ts';
 import type { Archive } from '../store/archive.ts';
 import { DamageError } from '../store/database.ts';
 import { replay, replayLatest } from '../store/replay.ts';

@@ -1,13 +1,13 @@
-// Serves `mt-trackerd <subcommand>` on the tracker's port (codec/admin-api.ts). Only connections with a certificate signed by the
+// Serves `mt-trackerd <subcommand>` on the tracker's port (codec/cluster/admin-api.ts). Only connections with a certificate signed by the
 // cluster key get here.
 import type { TLSSocket } from 'node:tls';
-import { type AdminApi, adminApi, adminHelloSchema } from '../../codec/admin-api.ts';
+import { type AdminApi, adminApi, adminHelloSchema } from '../../codec/cluster/admin-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { plainHost } from '../../codec/ids.ts';
-import { RpcConnection } from '../../codec/rpc.ts';
-import type { TrackerHello } from '../../codec/tracker-rpc.ts';
+import type { TrackerHello } from '../../codec/tracker/tracker-rpc.ts';
+import { RpcConnection } from '../../codec/wire/rpc.ts';
 import type { Member } from './member.ts';
-import { operatorHandlers } from './operator-server.ts';
+import { operatorHandlers } from './server/operator-server.ts';
 
 type AdminConnection = RpcConnection<Record<never, never>, AdminApi, typeof adminHelloSchema>;
 

@@ -1,16 +1,17 @@
-// Serves the calls of other trackers (codec/tracker-link.ts). They hold the cluster key, so this tracker believes them. But it refuses
+// Serves the calls of other trackers (codec/cluster/tracker-link.ts). They hold the cluster key, so this tracker believes them. But it refuses
 // trackers of other clusters and those that are not members yet.
+
+import type { LinkApi, TrackerAt } from '../../codec/cluster/tracker-link.ts';
 import { MtError } from '../../codec/errors.ts';
-import { RULES_VERSION } from '../../codec/logged-commands.ts';
-import type { Handlers } from '../../codec/rpc.ts';
-import type { LinkApi, TrackerAt } from '../../codec/tracker-link.ts';
-import type { TrackerHello } from '../../codec/tracker-rpc.ts';
+import { RULES_VERSION } from '../../codec/tracker/logged-commands.ts';
+import type { TrackerHello } from '../../codec/tracker/tracker-rpc.ts';
+import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { History } from '../store/history.ts';
 import type { ManifestTable } from '../store/manifest-table.ts';
-import { ownRow, type StatusRow, waitingRow } from './cluster-status.ts';
-import type { ReceivedSnapshot } from './driver.ts';
-import type { Formation } from './formation.ts';
 import type { Member } from './member.ts';
+import { ownRow, type StatusRow, waitingRow } from './membership/cluster-status.ts';
+import type { Formation } from './membership/formation.ts';
+import type { ReceivedSnapshot } from './replication/driver.ts';
 
 export interface LinkServerContext {
   readonly own: () => TrackerHello;

@@ -2,44 +2,48 @@
 // and the servers' dependencies. It exists once the tracker belongs to a cluster.
 
 import type { Logger } from 'pino';
+import {
+  LEASES_PER_REPORT_MAX,
+  PROGRESS_PER_REPORT_MAX,
+  REACHES_PER_REPORT_MAX,
+} from '../../codec/cluster/tracker-link.ts';
 import type { Address } from '../../codec/ids.ts';
 import { LEASE_REPORT_MS } from '../../codec/limits.ts';
-import { LEASES_PER_REPORT_MAX, PROGRESS_PER_REPORT_MAX, REACHES_PER_REPORT_MAX } from '../../codec/tracker-link.ts';
 import type { InstallSnapshot } from '../raft/messages.ts';
 import type { Membership, NodeId, RoleChange } from '../raft/types.ts';
-import { isWorkDue } from '../state/job-runner.ts';
+import type { Payloads } from '../state/log/payloads.ts';
 import { onlineSessions } from '../state/lookups.ts';
-import type { Payloads } from '../state/payloads.ts';
+import { isWorkDue } from '../state/rules/cluster/job-runner.ts';
 import type { StateFile } from '../store/state-file.ts';
 import type { Store } from '../store/store.ts';
-import { Administrator } from './administrator.ts';
-import { Calls } from './calls.ts';
-import { Checkpointer } from './checkpointer.ts';
-import { clockOf, clusterStatus, otherClocks, ownRow } from './cluster-status.ts';
-import { HistoryKeeper } from './history-keeper.ts';
-import { type DownloadProgress, Leases } from './leases.ts';
-import type { Links } from './links.ts';
-import { LogClock } from './log-clock.ts';
-import { MedianClock } from './median-clock.ts';
-import { Passwords } from './passwords.ts';
-import { RaftEngine } from './raft-engine.ts';
-import { Reaches } from './reaches.ts';
-import { Reconciler } from './reconciler.ts';
-import { Relays } from './relays.ts';
-import { currentMembers } from './roster.ts';
-import { Scrubber } from './scrubber.ts';
+import { COMMAND_MS_DEFAULT, type SnapshotSettings } from './base/settings.ts';
+import { Checkpointer } from './maintenance/checkpointer.ts';
+import { HistoryKeeper } from './maintenance/history-keeper.ts';
+import { Scrubber } from './maintenance/scrubber.ts';
+import { SnapshotReceiver } from './maintenance/snapshot-receiver.ts';
+import { SnapshotSender } from './maintenance/snapshot-sender.ts';
+import { StateCheck } from './maintenance/state-check.ts';
+import { Administrator } from './membership/administrator.ts';
+import { clockOf, clusterStatus, otherClocks, ownRow } from './membership/cluster-status.ts';
+import { LogClock } from './membership/log-clock.ts';
+import { MedianClock } from './membership/median-clock.ts';
+import { Reconciler } from './membership/reconciler.ts';
+import { Upgrade } from './membership/upgrade.ts';
+import { Calls } from './presence/calls.ts';
+import { type DownloadProgress, Leases } from './presence/leases.ts';
+import { Reaches } from './presence/reaches.ts';
+import { Relays } from './presence/relays.ts';
+import { RaftEngine } from './replication/raft-engine.ts';
+import { currentMembers } from './replication/roster.ts';
 import { AddressBudgets } from './server/address-budgets.ts';
 import type { ServerContext } from './server/context.ts';
 import { KeptGroups } from './server/kept-groups.ts';
+import { Passwords } from './server/passwords.ts';
 import { PeerReports } from './server/peer-reports.ts';
 import { WatchHub } from './server/watch-hub.ts';
 import { TreeWatches } from './server/watch-tree.ts';
-import { COMMAND_MS_DEFAULT, type SnapshotSettings } from './settings.ts';
-import { SnapshotReceiver } from './snapshot-receiver.ts';
-import { SnapshotSender } from './snapshot-sender.ts';
-import { StateCheck } from './state-check.ts';
-import type { ClusterKey } from './tls.ts';
-import { Upgrade } from './upgrade.ts';
+import type { Links } from './transport/links.ts';
+import type { ClusterKey } from './transport/tls.ts';
 
 /** A planned stop waits this long for another leader, and for answers under way. */
 const HAND_OVER_MS = 500;

@@ -1,29 +1,29 @@
 // One tracker. It wires together the store, links, engine and servers, and runs their life cycle: listening, forming or
 // joining a cluster, serving, stopping.
 import type { Logger } from 'pino';
-import { ADMIN_NUMBER } from '../../codec/admin-api.ts';
-import type { TlsIdentity } from '../../codec/identity.ts';
+import type { TlsIdentity } from '../../codec/auth/identity.ts';
+import { ADMIN_NUMBER } from '../../codec/cluster/admin-api.ts';
+import type { Founder, LinkApi, TrackerAt } from '../../codec/cluster/tracker-link.ts';
 import type { Address } from '../../codec/ids.ts';
-import type { Handlers } from '../../codec/rpc.ts';
 import type { AdmissionLimits } from '../../codec/service/admission.ts';
-import type { Founder, LinkApi, TrackerAt } from '../../codec/tracker-link.ts';
-import type { TrackerHello } from '../../codec/tracker-rpc.ts';
+import type { TrackerHello } from '../../codec/tracker/tracker-rpc.ts';
+import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { Membership } from '../raft/types.ts';
 import { isBrokenDisk, isDamage } from '../store/database.ts';
 import { openState } from '../store/load-state.ts';
 import { Store } from '../store/store.ts';
 import { AdminServer } from './admin-server.ts';
-import { sha256 } from './digest.ts';
-import { Formation } from './formation.ts';
+import { sha256 } from './base/digest.ts';
+import { CONNECTIONS_DEFAULT, SNAPSHOTS_DEFAULT, type SnapshotSettings } from './base/settings.ts';
+import { randomToken } from './base/tokens.ts';
 import { makeLinkHandlers } from './link-server.ts';
-import { Links } from './links.ts';
 import { Member } from './member.ts';
-import type { RaftEngine } from './raft-engine.ts';
-import { rosterOf } from './roster.ts';
+import { Formation } from './membership/formation.ts';
+import type { RaftEngine } from './replication/raft-engine.ts';
+import { rosterOf } from './replication/roster.ts';
 import { DaemonServer } from './server/daemon-server.ts';
-import { randomToken } from './server/tokens.ts';
-import { CONNECTIONS_DEFAULT, SNAPSHOTS_DEFAULT, type SnapshotSettings } from './settings.ts';
-import { type ClusterKey, type Listener, listen, makeIdentity } from './tls.ts';
+import { Links } from './transport/links.ts';
+import { type ClusterKey, type Listener, listen, makeIdentity } from './transport/tls.ts';
 
 /** With fewer, the failure of one tracker stops all. */
 const VOTERS_MIN = 3;

@@ -33,7 +33,7 @@
  * - The log may be purged through an index that a durable snapshot covers, never further. Leave some entries behind it,
  *   and what a running stream's receiver will need next, or a slow one will need snapshot after snapshot.
  * - Ticks come from a monotonic clock. After a pause, input the messages that piled up before the ticks, and few ticks.
- * - Messages come from authenticated connections (`from` is who it says), checked by codec/raft-messages.ts, with the id of
+ * - Messages come from authenticated connections (`from` is who it says), checked by codec/cluster/raft-messages.ts, with the id of
  *   this node as `to`. They may be lost, repeated and reordered.
  * - An exception out of `step` means a broken promise. Stop the process; do not step again.
  */

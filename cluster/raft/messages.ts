@@ -1,5 +1,5 @@
 /**
- * What consensus nodes say to each other. Owns the message shapes; never a wire format (codec/raft-messages.ts checks and
+ * What consensus nodes say to each other. Owns the message shapes; never a wire format (codec/cluster/raft-messages.ts checks and
  * encodes them) nor a rule (election.ts, replication.ts, reads.ts, snapshot.ts, transfer.ts).
  *
  * Every message is a plain object with `from`, `to` and the sender's `term` (a pre-vote request and its grant carry the

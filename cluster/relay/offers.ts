@@ -1,14 +1,14 @@
 // Registers a relay with every tracker of the tracker file, and renews the registration while it runs.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
-import { ADMIN_NUMBER, adminApi } from '../../codec/admin-api.ts';
+import { ADMIN_NUMBER, adminApi } from '../../codec/cluster/admin-api.ts';
 import { toMtError } from '../../codec/errors.ts';
 import type { Address } from '../../codec/ids.ts';
-import { RpcConnection } from '../../codec/rpc.ts';
 import type { ClusterClock } from '../../codec/service/cluster-clock.ts';
-import { trackerHelloSchema } from '../../codec/tracker-rpc.ts';
-import { OFFER_MS } from '../node/relays.ts';
-import { type ClusterKey, dial, makeIdentity } from '../node/tls.ts';
+import { trackerHelloSchema } from '../../codec/tracker/tracker-rpc.ts';
+import { RpcConnection } from '../../codec/wire/rpc.ts';
+import { OFFER_MS } from '../node/presence/relays.ts';
+import { type ClusterKey, dial, makeIdentity } from '../node/transport/tls.ts';
 
 export interface OfferOptions {
   /** By their numbers. */

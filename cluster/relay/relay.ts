@@ -1,11 +1,11 @@
 // The relay: forwards bytes between two daemons that cannot reach each other. It knows only the cluster's public key.
-// The pass that both present authorises them (codec/relay.ts), and their traffic is end-to-end TLS.
+// The pass that both present authorises them (codec/auth/relay.ts), and their traffic is end-to-end TLS.
 import { type KeyObject, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { openPass, readRelayFrame, writeRelayFrame } from '../../codec/auth/relay.ts';
 import { MtError, toMtError } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
-import { openPass, readRelayFrame, writeRelayFrame } from '../../codec/relay.ts';
 import { Admission, type AdmissionLimits } from '../../codec/service/admission.ts';
 import type { ClusterClock } from '../../codec/service/cluster-clock.ts';
 import type { Rates } from './rates.ts';

@@ -3,7 +3,7 @@ import type { Logger } from 'pino';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import type { Address } from '../../codec/ids.ts';
 import { ClusterClock } from '../../codec/service/cluster-clock.ts';
-import type { ClusterKey } from '../node/tls.ts';
+import type { ClusterKey } from '../node/transport/tls.ts';
 import { offerRelay } from './offers.ts';
 import { Rates } from './rates.ts';
 import { Relay } from './relay.ts';

@@ -4,37 +4,37 @@
  */
 
 import { MtError } from '../../codec/errors.ts';
-import { requireAccess } from './access.ts';
-import { accountRules } from './accounts.ts';
-import { invariant } from './bytes.ts';
-import { admit, forgetIdleClients, registerClient, remember } from './clients.ts';
-import { passTime } from './clock.ts';
-import { clusterRules } from './cluster.ts';
-import { commitRules } from './commit.ts';
-import { computerRules } from './computers.ts';
-import { enforceHistoryQuotas } from './expiry.ts';
-import { fileRules } from './files.ts';
-import { editRules } from './gateway/edits.ts';
-import { endDanglingLinks, endForfeitedLinks, linkRules } from './gateway/links.ts';
-import { spoolRules } from './gateway/spools.ts';
-import { groupRules } from './groups.ts';
-import { findSession } from './guards.ts';
-import { rememberEvents } from './history.ts';
-import { ignoreRules } from './ignore-rules.ts';
-import { invitationRules } from './invitations.ts';
-import { runJobs } from './job-runner.ts';
-import { keeperRules } from './keeping.ts';
-import { lockRules } from './locks.ts';
-import { operatorRules } from './operators.ts';
-import { purgeRules } from './purge.ts';
-import { removalRules } from './remove-directory.ts';
-import { revertRules } from './revert.ts';
-import { roleRules } from './roles.ts';
-import type { State } from './state.ts';
-import { noManifests } from './tables/manifests.ts';
-import { type Rules, Transaction } from './transaction.ts';
-import { snapshotRules } from './tree-snapshots.ts';
-import type { Applied, Command, CommandType, Reply, ResultOf } from './types.ts';
+import { requireAccess } from './access/access.ts';
+import { admit, forgetIdleClients, registerClient, remember } from './access/clients.ts';
+import { findSession } from './access/guards.ts';
+import { type Rules, Transaction } from './access/transaction.ts';
+import { invariant } from './base/bytes.ts';
+import type { Applied, Command, CommandType, Reply, ResultOf } from './log/types.ts';
+import { passTime } from './model/clock.ts';
+import { noManifests } from './model/manifests.ts';
+import type { State } from './model/state.ts';
+import { accountRules } from './rules/accounts/accounts.ts';
+import { invitationRules } from './rules/accounts/invitations.ts';
+import { clusterRules } from './rules/cluster/cluster.ts';
+import { runJobs } from './rules/cluster/job-runner.ts';
+import { operatorRules } from './rules/cluster/operators.ts';
+import { commitRules } from './rules/files/commit.ts';
+import { fileRules } from './rules/files/files.ts';
+import { keeperRules } from './rules/files/keeping.ts';
+import { lockRules } from './rules/files/locks.ts';
+import { removalRules } from './rules/files/remove-directory.ts';
+import { revertRules } from './rules/files/revert.ts';
+import { snapshotRules } from './rules/files/tree-snapshots.ts';
+import { editRules } from './rules/gateway/edits.ts';
+import { endDanglingLinks, endForfeitedLinks, linkRules } from './rules/gateway/links.ts';
+import { spoolRules } from './rules/gateway/spools.ts';
+import { computerRules } from './rules/groups/computers.ts';
+import { groupRules } from './rules/groups/groups.ts';
+import { rememberEvents } from './rules/groups/history.ts';
+import { ignoreRules } from './rules/groups/ignore-rules.ts';
+import { purgeRules } from './rules/groups/purge.ts';
+import { roleRules } from './rules/groups/roles.ts';
+import { enforceHistoryQuotas } from './tree/expiry.ts';
 
 const RULES: Rules = {
   ...accountRules,

@@ -2,18 +2,18 @@
 // in queries.ts, which also checks who may see them.
 
 import type { Address } from '../../codec/ids.ts';
-import type { PeerInfo } from '../../codec/reach.ts';
-import { addressOf } from './accounts.ts';
-import { fromHex } from './bytes.ts';
-import type { Link } from './gateway/records.ts';
-import { findSession, isBarred, requireSession } from './guards.ts';
-import { peerInfo, type ShortfallOf } from './queries.ts';
-import type { State } from './state.ts';
-import type { File } from './tables/entry.ts';
-import type { Actor, PasswordHash } from './types.ts';
+import type { PeerInfo } from '../../codec/tracker/reach.ts';
+import { findSession, isBarred, requireSession } from './access/guards.ts';
+import { fromHex } from './base/bytes.ts';
+import type { Actor, PasswordHash } from './log/types.ts';
+import type { File } from './model/entry.ts';
+import type { Link } from './model/gateway-records.ts';
+import type { State } from './model/state.ts';
+import { peerInfo, type ShortfallOf } from './queries/queries.ts';
+import { addressOf } from './rules/accounts/accounts.ts';
 
-export { isKnownDevice, loginWaitMs, tooManyAttempts } from './attempts.ts';
-export { elapsedAfter } from './clock.ts';
+export { isKnownDevice, loginWaitMs, tooManyAttempts } from './access/attempts.ts';
+export { elapsedAfter } from './model/clock.ts';
 
 /** What a password is verified against; pass `version` on as password_version. Null for an unknown user. */
 export function credentials(state: State, userId: string): (PasswordHash & { readonly version: number }) | null {

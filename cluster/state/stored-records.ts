@@ -1,18 +1,14 @@
 // Reads each record's `row()` back. A new kind of record needs one loader here, after the loaders of the records that it names.
 
 import * as v from 'valibot';
-import { linkMakersSchema, linkModeSchema } from '../../codec/link-api.ts';
-import { folderModeSchema, folderStateSchema } from '../../codec/tree-rpc.ts';
-import { Client, FAILURE_KINDS, Failures, StoredReply } from './caller-records.ts';
-import { addRetirement } from './computers.ts';
-import { addDay, Day } from './expiry.ts';
-import { addFolder } from './folders.ts';
-import { GATEWAY_SESSION_KINDS, GatewayUrl, LastPurge, Link, LinkPolicy } from './gateway/records.ts';
-import { addIgnoreRule } from './ignore-rules.ts';
-import { addJob, JOB_KINDS, Job } from './jobs.ts';
-import { addKeeper, Keeper } from './keepers.ts';
-import { addLock } from './locks.ts';
-import { Policy } from './policy.ts';
+import { linkMakersSchema, linkModeSchema } from '../../codec/tracker/link-api.ts';
+import { folderModeSchema, folderStateSchema } from '../../codec/tracker/tree-rpc.ts';
+import { Client, FAILURE_KINDS, Failures, StoredReply } from './model/caller-records.ts';
+import { oldGroupNumber } from './model/directories.ts';
+import { GATEWAY_SESSION_KINDS, GatewayUrl, LastPurge, Link, LinkPolicy } from './model/gateway-records.ts';
+import { addJob, JOB_KINDS, Job } from './model/jobs.ts';
+import { addKeeper, Keeper } from './model/keepers.ts';
+import { Policy } from './model/policy.ts';
 import {
   COUNTED,
   type Daemon,
@@ -26,14 +22,18 @@ import {
   Session,
   TABLE,
   User,
-} from './records.ts';
-import type { State } from './state.ts';
+} from './model/records.ts';
+import type { State } from './model/state.ts';
+import { Folder, IgnoreRule, Lock, Tree, TreeSnapshot } from './model/tree-records.ts';
+import { addLock } from './rules/files/locks.ts';
+import { addSnapshot } from './rules/files/tree-snapshots.ts';
+import { addRetirement } from './rules/groups/computers.ts';
+import { addIgnoreRule } from './rules/groups/ignore-rules.ts';
 import { StateDamageError } from './storage/database.ts';
 import type { StateRecord } from './storage/record-store.ts';
-import { oldGroupNumber } from './tables/directories.ts';
-import { addTree } from './tree.ts';
-import { Folder, IgnoreRule, Lock, Tree, TreeSnapshot } from './tree-records.ts';
-import { addSnapshot } from './tree-snapshots.ts';
+import { addDay, Day } from './tree/expiry.ts';
+import { addFolder } from './tree/folders.ts';
+import { addTree } from './tree/tree.ts';
 
 type Kind = 'text' | 'count' | 'flag';
 interface Values {

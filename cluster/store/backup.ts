@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import Database from 'better-sqlite3';
 import { MtError } from '../../codec/errors.ts';
 import { syncDirectorySync, syncFileSync } from '../../codec/system/durable.ts';
-import { hasOldRules } from '../state/limits.ts';
+import { hasOldRules } from '../state/base/limits.ts';
 import { DamageError, openReadOnly } from './database.ts';
 import { markedCommit } from './durable-mark.ts';
 import { EventLog } from './event-log.ts';

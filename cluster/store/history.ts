@@ -3,7 +3,7 @@
 // count once the hash chain through them ends in the one that is here.
 
 import type { Statement } from 'better-sqlite3';
-import type { HistoryRow } from '../../codec/tracker-link.ts';
+import type { HistoryRow } from '../../codec/cluster/tracker-link.ts';
 import { CHAIN_START, checksumRow, type RowContent, sumRow } from './checksum.ts';
 import type { Db } from './database.ts';
 import { contentOf, type EntryRow, type EventLog } from './event-log.ts';

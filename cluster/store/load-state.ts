@@ -3,7 +3,7 @@
 // the log's database changes meanwhile, so a crash only repeats the work.
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Sha256 } from '../state/types.ts';
+import type { Sha256 } from '../state/log/types.ts';
 import { DamageError } from './database.ts';
 import { applyRows, fitsLog, restoreSnapshot, verifyRows } from './replay.ts';
 import { requireClosedWhole, requireSaved } from './snapshot-forms.ts';

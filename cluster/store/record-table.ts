@@ -2,8 +2,8 @@
 import { crc32 } from 'node:zlib';
 import type { Statement } from 'better-sqlite3';
 import * as v from 'valibot';
-import { decodeCbor, encodeCbor } from '../../codec/cbor.ts';
 import { countSchema, tokenSchema } from '../../codec/ids.ts';
+import { decodeCbor, encodeCbor } from '../../codec/wire/cbor.ts';
 import { DamageError, type Db, isBlob } from './database.ts';
 
 export const memberSchema = v.strictObject({

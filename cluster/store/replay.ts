@@ -2,11 +2,11 @@
 // for verifying.
 
 import { advance, apply } from '../state/apply.ts';
-import { toHex } from '../state/bytes.ts';
-import { decodeCommand } from '../state/commands.ts';
-import type { State } from '../state/state.ts';
-import type { ManifestSource } from '../state/tables/manifests.ts';
-import type { Applied, Command, Sha256 } from '../state/types.ts';
+import { toHex } from '../state/base/bytes.ts';
+import { decodeCommand } from '../state/log/commands.ts';
+import type { Applied, Command, Sha256 } from '../state/log/types.ts';
+import type { ManifestSource } from '../state/model/manifests.ts';
+import type { State } from '../state/model/state.ts';
 import type { Archive } from './archive.ts';
 import { CHAIN_START, chainRow, KIND_NAME } from './checksum.ts';
 import { DamageError } from './database.ts';

@@ -17,13 +17,13 @@ CREATE INDEX IF NOT EXISTS config_entries ON entries (log_index) WHERE kind = 2;
 -- The manifest, or the pack of manifests, that came with an entry. It stays as long as the entry does.
 CREATE TABLE IF NOT EXISTS attachments (
   log_index INTEGER PRIMARY KEY,       -- its entry, whose manifest_hash is the SHA-256 of data
-  data      BLOB NOT NULL              -- codec/manifest.ts or manifest-pack.ts
+  data      BLOB NOT NULL              -- codec/content/manifest.ts or manifest-pack.ts
 ) STRICT;
 
 -- The same under log rules 1 to 3, as the releases of those rules store it: by content, and each manifest of a pack too.
 CREATE TABLE IF NOT EXISTS manifests (
   hash BLOB PRIMARY KEY,               -- SHA-256 of data
-  data BLOB NOT NULL                   -- codec/manifest.ts
+  data BLOB NOT NULL                   -- codec/content/manifest.ts
 ) STRICT;
 
 -- The applied state through log_index, in chunks (snapshot-forms.ts); the newest complete one counts.

@@ -9,12 +9,12 @@
  */
 import { createHash } from 'node:crypto';
 import { closeSync, fsyncSync, openSync, writeFileSync } from 'node:fs';
-import { encodeCbor } from '../../codec/cbor.ts';
 import { MtError } from '../../codec/errors.ts';
+import { encodeCbor } from '../../codec/wire/cbor.ts';
+import type { Sha256 } from '../state/log/types.ts';
 import { SnapshotImport } from '../state/old-rules/snapshot-import.ts';
 import { StateDamageError } from '../state/storage/database.ts';
 import { STATE_FORMAT } from '../state/storage/storage.ts';
-import type { Sha256 } from '../state/types.ts';
 import { DamageError } from './database.ts';
 import type { ManifestTable } from './manifest-table.ts';
 import { hashOfChunks, type Snapshot, type SnapshotTable } from './snapshot-table.ts';

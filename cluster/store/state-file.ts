@@ -5,13 +5,13 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import * as v from 'valibot';
-import { decodeCbor, encodeCbor } from '../../codec/cbor.ts';
+import { snapshotMetaSchema } from '../../codec/cluster/raft-messages.ts';
 import { sha256Schema } from '../../codec/ids.ts';
-import { snapshotMetaSchema } from '../../codec/raft-messages.ts';
 import { FULL_SYNC, syncDirectorySync } from '../../codec/system/durable.ts';
+import { decodeCbor, encodeCbor } from '../../codec/wire/cbor.ts';
 import type { SnapshotMeta } from '../raft/types.ts';
+import type { State } from '../state/model/state.ts';
 import { createState, loadState } from '../state/open.ts';
-import type { State } from '../state/state.ts';
 import { type Database, StateDamageError } from '../state/storage/database.ts';
 import { connect, type Db, isBlob, isDamage, isDiskFull, openReadOnly } from './database.ts';
 

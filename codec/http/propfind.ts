@@ -1,8 +1,8 @@
 // The XML of PROPFIND (RFC 4918 §9.1): which properties a request asks for, and the answer for one file or directory.
 import { parser } from 'sax';
+import { type TreeNode, versionTagOf } from '../content/file-tree.ts';
 import { MtError } from '../errors.ts';
-import { type TreeNode, versionTagOf } from '../file-tree.ts';
-import { decodeText } from '../typed-text.ts';
+import { decodeText } from '../text/typed-text.ts';
 import { httpDate } from './send-file.ts';
 
 const DAV = 'DAV:';

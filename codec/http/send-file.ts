@@ -4,8 +4,8 @@ import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:
 import type { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
 import { TLSSocket } from 'node:tls';
+import { type ByteRange, type ByteSink, type FileNode, type FileTree, versionTagOf } from '../content/file-tree.ts';
 import { type ErrorCode, MtError } from '../errors.ts';
-import { type ByteRange, type ByteSink, type FileNode, type FileTree, versionTagOf } from '../file-tree.ts';
 import { inOwnTurn } from '../turns.ts';
 
 /** TLS encrypts a whole write into new memory, which a slow client would hold for long. */

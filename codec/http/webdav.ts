@@ -1,8 +1,8 @@
 // A read-only WebDAV server (RFC 4918, class 1) over a `FileTree`. It answers one request that the caller has authorised. Listening,
 // authentication and limits on connections are the caller's.
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { type FileTree, pagesOf, type TreeNode } from '../content/file-tree.ts';
 import { MtError, toMtError } from '../errors.ts';
-import { type FileTree, pagesOf, type TreeNode } from '../file-tree.ts';
 import { isValidFileName } from '../ids.ts';
 import { TREE_PATH_BYTES_MAX } from '../limits.ts';
 import {

@@ -6,8 +6,8 @@
 // memory for each file, its CRC. Libraries keep a whole record for each, and need a copy of every byte to pass it through a stream.
 import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
+import { type ByteSink, type FileTree, pagesOf, type TreeNode, versionTagOf } from '../content/file-tree.ts';
 import { MtError } from '../errors.ts';
-import { type ByteSink, type FileTree, pagesOf, type TreeNode, versionTagOf } from '../file-tree.ts';
 import type { Servable } from './send-file.ts';
 
 /** Links can multiply a tree without end, and nothing is sent while it is measured. */

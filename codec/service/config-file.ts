@@ -7,7 +7,7 @@ import { MtError } from '../errors.ts';
 import { printable } from '../ids.ts';
 import { configDir } from '../system/places.ts';
 import { resolveTypedPath } from '../system/typed-path.ts';
-import { decodeText, LINE_BREAK } from '../typed-text.ts';
+import { decodeText, LINE_BREAK } from '../text/typed-text.ts';
 
 /** A hand-written file has a few lines. */
 const FILE_BYTES_MAX = 64 * 1024;

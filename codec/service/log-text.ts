@@ -1,6 +1,6 @@
 // Formats a log line for a terminal: `19:40:07 warning: the disk is full  path=/data`. Other outputs get the JSON.
 import pc from 'picocolors';
-import { maskBidi } from '../bidi.ts';
+import { maskBidi } from '../text/bidi.ts';
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: what peers named must not command the terminal
 const CONTROL = /[\u0000-\u001f\u007f-\u009f]/g;

@@ -1,6 +1,6 @@
 // Shell quoting for this system, for commands in messages and for the lines of `mt shell`. Other members choose the
 // names in those commands, so no shell into which a command is pasted may evaluate any part of a name.
-import { escapeBidi } from '../bidi.ts';
+import { escapeBidi } from '../text/bidi.ts';
 import { SYSTEM } from './kind.ts';
 
 /** The escape character. Windows has none, since a backslash is its path separator. */

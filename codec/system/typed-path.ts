@@ -3,8 +3,8 @@
 import { existsSync } from 'node:fs';
 import { basename, isAbsolute, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { withoutMark } from '../typed-text.ts';
-import { warnOnStderr } from '../warning.ts';
+import { withoutMark } from '../text/typed-text.ts';
+import { warnOnStderr } from '../text/warning.ts';
 
 import { SYSTEM } from './kind.ts';
 import { homeDir } from './places.ts';

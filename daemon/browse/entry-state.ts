@@ -1,17 +1,17 @@
 // The state that a listing shows for one entry: whether this computer has it, and whether it syncs.
 
-import type { EntryRow } from '../../codec/browse-api.ts';
-import type { ListedEntry } from '../../codec/browse-rpc.ts';
+import type { EntryRow } from '../../codec/control/browse-api.ts';
 import { fileNameOfPath, isBelow } from '../../codec/group-path.ts';
-import { originalOf } from '../folder/core/conflict-name.ts';
+import type { ListedEntry } from '../../codec/tracker/browse-rpc.ts';
 import type { Row } from '../folder/core/entries.ts';
 import { isSelected } from '../folder/core/selection.ts';
 import { PENDING } from '../folder/core/states.ts';
 import { sentenceOf } from '../folder/rules/failures.ts';
+import { isOutdated, placeOf } from '../folder/service/files.ts';
 import type { Folder } from '../folder/service/folder.ts';
 import type { Folders } from '../folder/service/folders.ts';
-import { isOutdated, placeOf } from '../folder/shares/files.ts';
 import type { Shares } from '../shares/registry.ts';
+import { originalOf } from '../system/conflict-name.ts';
 
 export interface Holders {
   readonly folders: Folders;

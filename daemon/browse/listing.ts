@@ -1,13 +1,13 @@
 // One page of a directory or a search. The trackers supply the group's entries, and the synced folder adds what is only on this computer
 // and the state of each row. Without trackers the folder supplies everything.
 
-import type { EntryRow } from '../../codec/browse-api.ts';
-import type { ListedEntry } from '../../codec/browse-rpc.ts';
-import type { ControlApi } from '../../codec/control-api.ts';
+import type { EntryRow } from '../../codec/control/browse-api.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
 import { type EntryQuery, matcherOf, PageSelector, sortKeyOf } from '../../codec/entry-order.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import type { Result } from '../../codec/rpc.ts';
-import type { TrackerApi } from '../../codec/tracker-rpc.ts';
+import type { ListedEntry } from '../../codec/tracker/browse-rpc.ts';
+import type { TrackerApi } from '../../codec/tracker/tracker-rpc.ts';
+import type { Result } from '../../codec/wire/rpc.ts';
 import { mtimeMsOf, type Row } from '../folder/core/entries.ts';
 import { isTemporary } from '../folder/rules/failures.ts';
 import { PRIVATE_DIRECTORY } from '../folder/rules/ignore.ts';

@@ -1,5 +1,5 @@
 // The trash view: what was deleted in a group. The entries of a deleted directory are merged into one row.
-import type { TrashRow } from '../../codec/browse-api.ts';
+import type { TrashRow } from '../../codec/control/browse-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { type Deleted, listDeleted, type RestoreTrackers, restore } from '../rewind/restore.ts';
 

@@ -1,7 +1,7 @@
 // Control methods about accounts and sessions.
-import type { ControlApi } from '../../codec/control-api.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
 import { formatAddress } from '../../codec/ids.ts';
-import type { Handlers } from '../../codec/rpc.ts';
+import type { Handlers } from '../../codec/wire/rpc.ts';
 import { type ControlContext, waitOf } from './context.ts';
 import { requestsFor } from './status.ts';
 

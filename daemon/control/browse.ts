@@ -1,9 +1,9 @@
 // Control methods of the page's file manager. daemon/browse/ and the folder's engine do the work.
-import type { browseApi } from '../../codec/browse-api.ts';
-import type { ControlApi } from '../../codec/control-api.ts';
+import type { browseApi } from '../../codec/control/browse-api.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
-import type { Handlers } from '../../codec/rpc.ts';
+import type { Handlers } from '../../codec/wire/rpc.ts';
 import { listEntries } from '../browse/listing.ts';
 import { groupDeletions, restoreRow } from '../browse/trash.ts';
 import type { Engine } from '../folder/engine/engine.ts';

@@ -1,7 +1,7 @@
 // Control methods that forward a command to the trackers unchanged.
-import type { ControlApi } from '../../codec/control-api.ts';
-import { userCommands } from '../../codec/logged-commands.ts';
-import type { Handlers } from '../../codec/rpc.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import { userCommands } from '../../codec/tracker/logged-commands.ts';
+import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { CommandParams } from '../trackers/client.ts';
 import { type ControlContext, waitOf } from './context.ts';
 

@@ -1,10 +1,10 @@
 // Control methods about computers: listing them, and retiring one.
 import { createHash } from 'node:crypto';
-import { COMPUTER_ID_LENGTH, type ComputerRow, type computerApi } from '../../codec/computer-api.ts';
-import type { OnlyCopy, TrackedComputer } from '../../codec/computer-rpc.ts';
-import type { ControlApi } from '../../codec/control-api.ts';
+import { COMPUTER_ID_LENGTH, type ComputerRow, type computerApi } from '../../codec/control/computer-api.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import type { Handlers } from '../../codec/rpc.ts';
+import type { OnlyCopy, TrackedComputer } from '../../codec/tracker/computer-rpc.ts';
+import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import { waitOf } from './context.ts';
 

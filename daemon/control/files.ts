@@ -1,10 +1,10 @@
 // Control methods about the files of groups.
 
-import { type Columns, pack, type Row } from '../../codec/columns.ts';
-import type { ControlApi } from '../../codec/control-api.ts';
-import { type FilesPage, filesIn } from '../../codec/control-versions.ts';
-import { HISTORY_LATEST_EVENTS, listedFile } from '../../codec/file-reads.ts';
-import type { Handlers, Result } from '../../codec/rpc.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import { type FilesPage, filesIn } from '../../codec/control/control-versions.ts';
+import { HISTORY_LATEST_EVENTS, listedFile } from '../../codec/tracker/file-reads.ts';
+import { type Columns, pack, type Row } from '../../codec/wire/columns.ts';
+import type { Handlers, Result } from '../../codec/wire/rpc.ts';
 import { uploadFile } from '../folder/service/upload.ts';
 import { collectAfter } from '../system/garbage.ts';
 import { hexOf } from '../system/hex.ts';

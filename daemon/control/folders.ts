@@ -1,8 +1,8 @@
 // Control methods about synced folders.
 
-import type { ControlApi } from '../../codec/control-api.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
-import type { Handlers } from '../../codec/rpc.ts';
+import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { FolderStatus } from '../folder/engine/engine.ts';
 import { rowOf } from '../folder/engine/engine.ts';
 import type { Devices } from '../folder/ports/trackers.ts';

@@ -1,6 +1,6 @@
 // Control methods that list groups, their members and their requests.
-import type { ControlApi } from '../../codec/control-api.ts';
-import type { Handlers } from '../../codec/rpc.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import type { Handlers } from '../../codec/wire/rpc.ts';
 import { type ControlContext, waitOf } from './context.ts';
 
 /** In the order of the listing. */

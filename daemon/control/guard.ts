@@ -1,8 +1,8 @@
 // The control method `guard`: turns a folder's guard against mass changes on or off, and confirms or undoes the changes
 // that it holds back.
-import type { ControlApi } from '../../codec/control-api.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
-import type { Handlers } from '../../codec/rpc.ts';
+import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { Folder } from '../folder/service/folder.ts';
 import type { ControlContext } from './context.ts';
 

@@ -2,16 +2,16 @@
 
 import { lstat, realpath } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, join } from 'node:path';
-import type { ControlApi } from '../../codec/control-api.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { printable } from '../../codec/ids.ts';
-import type { Handlers, Result } from '../../codec/rpc.ts';
 import {
   GITIGNORE_DIRECTIVE,
   type GroupSettings,
   IGNORE_RULE_LENGTH_MAX,
   IGNORE_RULES_MAX,
-} from '../../codec/tree-rpc.ts';
+} from '../../codec/tracker/tree-rpc.ts';
+import type { Handlers, Result } from '../../codec/wire/rpc.ts';
 import { MESSAGES } from '../folder/core/messages.ts';
 import { pathWithin } from '../folder/disk/root.ts';
 import { isTemporary } from '../folder/rules/failures.ts';

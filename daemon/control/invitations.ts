@@ -1,20 +1,20 @@
 // Control methods about invitations. The daemon generates the secret and puts it into the code. The trackers get only
 // its hash until the invitation is used.
 import { join } from 'node:path';
-import type { ControlApi } from '../../codec/control-api.ts';
-import { MtError } from '../../codec/errors.ts';
-import { fingerprintOf } from '../../codec/identity.ts';
-import { type Address, formatAddress } from '../../codec/ids.ts';
+import { fingerprintOf } from '../../codec/auth/identity.ts';
 import {
   decodeInvitation,
   encodeInvitation,
   generateInvitation,
   hashSecret,
   type Invitation,
-} from '../../codec/invitation.ts';
-import type { Handlers } from '../../codec/rpc.ts';
+} from '../../codec/auth/invitation.ts';
+import { isLoopback } from '../../codec/auth/tracker-info.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import { MtError } from '../../codec/errors.ts';
+import { type Address, formatAddress } from '../../codec/ids.ts';
 import { shellWord } from '../../codec/system/shell-word.ts';
-import { isLoopback } from '../../codec/tracker-info.ts';
+import type { Handlers } from '../../codec/wire/rpc.ts';
 import { dialTracker } from '../trackers/dial-tracker.ts';
 import { type ControlContext, waitOf } from './context.ts';
 

@@ -1,8 +1,8 @@
 // Control methods of `mt keep`: receive-only folders.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ControlApi } from '../../codec/control-api.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
-import type { Handlers } from '../../codec/rpc.ts';
+import type { Handlers } from '../../codec/wire/rpc.ts';
 import { type ControlContext, waitOf } from './context.ts';
 import { currentStatus } from './folders.ts';
 

@@ -1,8 +1,9 @@
 // Control methods about links. The secret is drawn here, and the trackers get only its hash until the link is opened.
-import type { ControlApi } from '../../codec/control-api.ts';
-import { fingerprintOf } from '../../codec/identity.ts';
-import { generateLinkSecret, hashLinkSecret, linkKeyOf, linkUrlsOf } from '../../codec/link-secret.ts';
-import type { Handlers } from '../../codec/rpc.ts';
+
+import { fingerprintOf } from '../../codec/auth/identity.ts';
+import { generateLinkSecret, hashLinkSecret, linkKeyOf, linkUrlsOf } from '../../codec/auth/link-secret.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import type { Handlers } from '../../codec/wire/rpc.ts';
 import { type ControlContext, waitOf } from './context.ts';
 
 export function linkHandlers({

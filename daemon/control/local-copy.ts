@@ -1,6 +1,6 @@
 // Where this daemon has a file of a group: in a folder, or as a single share.
 import type { FileRef } from '../../codec/ids.ts';
-import { isOutdated, placeOf } from '../folder/shares/files.ts';
+import { isOutdated, placeOf } from '../folder/service/files.ts';
 import type { ControlContext } from './context.ts';
 
 type Stores = Pick<ControlContext, 'folders' | 'shares'>;

@@ -1,7 +1,7 @@
 // Control methods about file locks.
-import type { ControlApi } from '../../codec/control-api.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import type { Handlers } from '../../codec/rpc.ts';
+import type { Handlers } from '../../codec/wire/rpc.ts';
 import { publishFile, syncFile } from '../folder/locks/sync-file.ts';
 import { type ControlContext, waitOf } from './context.ts';
 

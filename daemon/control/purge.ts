@@ -1,9 +1,9 @@
 // Control methods that take many log entries: removing a directory, and purging. A second run continues an interrupted one.
-import type { ControlApi } from '../../codec/control-api.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import type { Purged, purgeApi } from '../../codec/control/purge-api.ts';
 import { MtError, toMtError } from '../../codec/errors.ts';
-import type { Purged, purgeApi } from '../../codec/purge-api.ts';
-import type { Handlers, Result } from '../../codec/rpc.ts';
-import type { TrackerApi } from '../../codec/tracker-rpc.ts';
+import type { TrackerApi } from '../../codec/tracker/tracker-rpc.ts';
+import type { Handlers, Result } from '../../codec/wire/rpc.ts';
 import type { CallSettings, TrackerClient } from '../trackers/client.ts';
 import { waitOf } from './context.ts';
 

@@ -1,10 +1,10 @@
-// Control methods for reading without syncing (codec/read-api.ts). daemon/reader/ does the work.
+// Control methods for reading without syncing (codec/control/read-api.ts). daemon/reader/ does the work.
 import type { Socket } from 'node:net';
-import type { ControlApi } from '../../codec/control-api.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import { BYTES_FRAME, type readApi } from '../../codec/control/read-api.ts';
 import { MtError } from '../../codec/errors.ts';
-import { encodeFrameHeader } from '../../codec/frames.ts';
-import { BYTES_FRAME, type readApi } from '../../codec/read-api.ts';
-import type { Handlers } from '../../codec/rpc.ts';
+import { encodeFrameHeader } from '../../codec/wire/frames.ts';
+import type { Handlers } from '../../codec/wire/rpc.ts';
 import { COMMAND_MS_DEFAULT } from '../trackers/client.ts';
 import { type ControlContext, waitOf } from './context.ts';
 

@@ -1,11 +1,11 @@
 // Control methods about rewinds and named snapshots. They need no folder on this computer.
 
-import type { ControlApi } from '../../codec/control-api.ts';
+import { encodeManifest, manifestHash } from '../../codec/content/manifest.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import type { rewindApi } from '../../codec/control/rewind-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import { encodeManifest, manifestHash } from '../../codec/manifest.ts';
-import type { rewindApi } from '../../codec/rewind-api.ts';
-import type { SnapshotEntry, SnapshotRow } from '../../codec/rewind-rpc.ts';
-import type { Handlers } from '../../codec/rpc.ts';
+import type { SnapshotEntry, SnapshotRow } from '../../codec/tracker/rewind-rpc.ts';
+import type { Handlers } from '../../codec/wire/rpc.ts';
 import { type Deleted, restoreDirectory } from '../rewind/restore.ts';
 import { rewind } from '../rewind/rewind.ts';
 import { trackersOfGroup } from '../rewind/trackers.ts';

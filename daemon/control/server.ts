@@ -1,13 +1,13 @@
-// The control server: serves codec/control-api.ts to `mt` on a private socket (listen.ts), with the handlers in this
+// The control server: serves codec/control/control-api.ts to `mt` on a private socket (listen.ts), with the handlers in this
 // directory. It never listens on TCP.
 
 import { createServer, type Server, type Socket } from 'node:net';
 import type { Logger } from 'pino';
-import { type ControlApi, controlApi, controlHelloSchema } from '../../codec/control-api.ts';
+import { type ControlApi, controlApi, controlHelloSchema } from '../../codec/control/control-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { CONTROL_PAYLOAD_BYTES_MAX } from '../../codec/limits.ts';
-import { type Handlers, RpcConnection } from '../../codec/rpc.ts';
 import { type Pipe, proofOf } from '../../codec/system/pipes.ts';
+import { type Handlers, RpcConnection } from '../../codec/wire/rpc.ts';
 import { isDiskFull, stateError } from '../system/disk-error.ts';
 import { accountHandlers } from './accounts.ts';
 import { outliveLogout } from './after-logout.ts';

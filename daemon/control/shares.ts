@@ -1,10 +1,10 @@
 // Control methods about this daemon's shares: their integrity, and their copies elsewhere.
-import type { ControlApi, Copies } from '../../codec/control-api.ts';
+import type { ControlApi, Copies } from '../../codec/control/control-api.ts';
 import { fileNameOfPath, pathOfFileName } from '../../codec/group-path.ts';
 import type { FileRef } from '../../codec/ids.ts';
-import type { Handlers } from '../../codec/rpc.ts';
+import type { Handlers } from '../../codec/wire/rpc.ts';
 import { hashBytesOf } from '../folder/ports/trackers.ts';
-import { versionOf } from '../folder/shares/files.ts';
+import { versionOf } from '../folder/service/files.ts';
 import { waitForCopies } from '../shares/copies.ts';
 import { notSharedHere } from '../shares/errors.ts';
 import { listShares } from '../shares/listing.ts';

@@ -1,10 +1,10 @@
-// Control methods for a group that is larger than the disk (codec/space-api.ts). daemon/space/ does the work.
-import type { ControlApi } from '../../codec/control-api.ts';
+// Control methods for a group that is larger than the disk (codec/control/space-api.ts). daemon/space/ does the work.
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import type { spaceApi } from '../../codec/control/space-api.ts';
 import { MtError } from '../../codec/errors.ts';
 import { isBelow, parentOf } from '../../codec/group-path.ts';
-import type { Handlers } from '../../codec/rpc.ts';
-import { formatSize } from '../../codec/size-text.ts';
-import type { spaceApi } from '../../codec/space-api.ts';
+import { formatSize } from '../../codec/text/size-text.ts';
+import type { Handlers } from '../../codec/wire/rpc.ts';
 import { EVERYTHING, withDeselected, withSelected } from '../folder/core/selection.ts';
 import type { Engine } from '../folder/engine/engine.ts';
 import { PRIVATE_DIRECTORY } from '../folder/rules/ignore.ts';

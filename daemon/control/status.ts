@@ -1,9 +1,9 @@
 // Control methods about the state of this daemon, its tracker and the cluster.
-import type { ControlApi } from '../../codec/control-api.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { formatAddress } from '../../codec/ids.ts';
-import type { Handlers } from '../../codec/rpc.ts';
-import type { TrackerStatus } from '../../codec/tracker-rpc.ts';
+import type { TrackerStatus } from '../../codec/tracker/tracker-rpc.ts';
+import type { Handlers } from '../../codec/wire/rpc.ts';
 import { OnlyHere } from '../shares/copies.ts';
 import { COMMAND_MS_DEFAULT } from '../trackers/client.ts';
 import { type ControlContext, waitOf } from './context.ts';

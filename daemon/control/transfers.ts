@@ -1,7 +1,7 @@
 // Control methods about downloads and limits. The data plane does the work. Limits that a user sets are remembered for the next start,
 // where flags and the configuration file take precedence.
-import type { ControlApi } from '../../codec/control-api.ts';
-import type { Handlers } from '../../codec/rpc.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import type { Handlers } from '../../codec/wire/rpc.ts';
 import type { SettingsStore } from '../store/settings-store.ts';
 import type { TransferLimits } from '../transfer/ports.ts';
 import { type ControlContext, fileOf } from './context.ts';

@@ -1,9 +1,9 @@
 // Control methods about a group's tree, directories and links included. `list_tree` and `download_subdirectory` need no folder.
-import type { browseApi } from '../../codec/browse-api.ts';
-import type { ControlApi } from '../../codec/control-api.ts';
+import type { browseApi } from '../../codec/control/browse-api.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { parentOf } from '../../codec/group-path.ts';
-import type { Handlers, Params, Result } from '../../codec/rpc.ts';
+import type { Handlers, Params, Result } from '../../codec/wire/rpc.ts';
 import { downloadSubdirectory, type SubdirectoryPorts } from '../subtree/download-subdirectory.ts';
 import { fileError, isErrno } from '../system/disk-error.ts';
 import type { CallSettings } from '../trackers/client.ts';

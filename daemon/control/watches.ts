@@ -1,6 +1,6 @@
 // Control methods of `mt watch`: send-only folders.
-import type { ControlApi } from '../../codec/control-api.ts';
-import type { Handlers } from '../../codec/rpc.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import type { Handlers } from '../../codec/wire/rpc.ts';
 import { sentenceOf } from '../folder/rules/failures.ts';
 import { type ControlContext, waitOf } from './context.ts';
 import { currentStatus } from './folders.ts';

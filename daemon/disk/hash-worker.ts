@@ -1,7 +1,7 @@
 // The worker thread that hashes data in shared memory, without copying it. Jobs arrive in file order.
 import { createHash, type Hash, hash } from 'node:crypto';
 import { parentPort } from 'node:worker_threads';
-import { ROW_SIZE, SHA1_SIZE } from '../../codec/manifest.ts';
+import { ROW_SIZE, SHA1_SIZE } from '../../codec/content/manifest.ts';
 import { yieldToMain } from '../../codec/system/processes.ts';
 import type { HashJob } from './hash-pool.ts';
 

@@ -5,9 +5,9 @@
 //                      └──▶ the least busy thread: SHA-1 and SHA-256 of the pieces in it        slot free when both are done
 import { hash } from 'node:crypto';
 import * as fastq from 'fastq';
+import { type Manifest, ROW_SIZE } from '../../codec/content/manifest.ts';
 import { MtError } from '../../codec/errors.ts';
 import { PIECE_SIZE_MIN } from '../../codec/limits.ts';
-import { type Manifest, ROW_SIZE } from '../../codec/manifest.ts';
 import { pieceSizeFor } from '../pieces/geometry.ts';
 import type { HashPool, HashThread } from './hash-pool.ts';
 

@@ -9,9 +9,9 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { RUN_PIECES_MAX } from '../../codec/limits.ts';
 import { JobThread } from '../system/job-thread.ts';
-import type { Slot, SlotPool } from '../transfer/slots.ts';
 import { NOT_BLOCKING, type PieceIo } from './piece-io.ts';
 import { type HashAlgorithm, type PieceAnswer, type PieceJob, PieceJobs } from './piece-jobs.ts';
+import type { Slot, SlotPool } from './slots.ts';
 
 const MIB = 1024 * 1024;
 const WITHOUT_THREAD_BYTES_MAX = 256 * MIB;

@@ -3,8 +3,8 @@
 import assert from 'node:assert';
 import { type BigIntStats, constants } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
+import { type Manifest, pieceSha256 } from '../../codec/content/manifest.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import { type Manifest, pieceSha256 } from '../../codec/manifest.ts';
 import { attributesOf, type FileAttributes } from '../system/attributes.ts';
 import { DirectoryHandle, openInPlace } from '../system/directory-handle.ts';
 import { fileError } from '../system/disk-error.ts';

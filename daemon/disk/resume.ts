@@ -18,7 +18,7 @@
 // stable ones.
 import { constants, readFileSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
-import type { Manifest } from '../../codec/manifest.ts';
+import type { Manifest } from '../../codec/content/manifest.ts';
 import { bootId } from '../../codec/system/boot.ts';
 
 const MAGIC = Buffer.from('MTRM');

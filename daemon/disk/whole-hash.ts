@@ -3,10 +3,10 @@
 //
 //   pieces   # # # # . # # .        next = 4: pieces 5 and 6 wait on the disk until 4 is verified
 import assert from 'node:assert';
-import type { Slot } from '../transfer/slots.ts';
 import type { Follower, PieceDisk } from './piece-disk.ts';
 import type { PieceFile } from './piece-file.ts';
 import { ReadHasher } from './referenced-content.ts';
+import type { Slot } from './slots.ts';
 
 /** The most bytes read back in one job. */
 const READ_BACK_SIZE_MAX = 8 * 1024 * 1024;

@@ -5,27 +5,27 @@
 //
 // A halt caused by the disk, or by the file's removal from its group, is retried automatically. A user's pause is not.
 import { rm } from 'node:fs/promises';
-import type { DownloadRow } from '../../codec/control-api.ts';
+import type { Manifest } from '../../codec/content/manifest.ts';
+import type { DownloadRow } from '../../codec/control/control-api.ts';
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
-import type { Manifest } from '../../codec/manifest.ts';
 import type { PieceFile } from '../disk/piece-file.ts';
+import type { DownloadContext } from '../fetch/context.ts';
+import { findCopy } from '../fetch/delta/delta-transfer.ts';
+import { removePart } from '../fetch/directory.ts';
+import { askAgain, type Reason, reasonOf } from '../fetch/reasons.ts';
+import { downloadRow } from '../fetch/row.ts';
+import { OpenDownload } from '../fetch/swarm/open-download.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
 import { fileError, isErrno } from '../system/disk-error.ts';
 import type { LocatedFile } from '../transfer/ports.ts';
-import type { DownloadContext } from './context.ts';
-import { findCopy } from './delta/delta-transfer.ts';
 import { findSpaceProblem } from './destination.ts';
-import { removePart } from './directory.ts';
 import { flushLate, flushNow } from './durability.ts';
 import { finishWhole, giveFinalName, hadFinalName, shareOf } from './finish.ts';
 import { discardStaging, referencedContentOf, roomToFinish } from './finish-tree.ts';
 import { beginNewer, newerVersion } from './newer-version.ts';
-import { OpenDownload } from './open-download.ts';
 import { Waiters } from './outcome.ts';
-import { askAgain, type Reason, reasonOf } from './reasons.ts';
 import { putBack } from './replace.ts';
 import { LONG_PAUSE_MS_MAX, Retry } from './retry.ts';
-import { downloadRow } from './row.ts';
 import { DownloadState } from './state.ts';
 
 export class Download {

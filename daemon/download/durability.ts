@@ -4,16 +4,16 @@ import { constants } from 'node:fs';
 import { lstat, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
-import type { Manifest } from '../../codec/manifest.ts';
+import type { Manifest } from '../../codec/content/manifest.ts';
 import { bootId } from '../../codec/system/boot.ts';
 import { FOR_SYNC } from '../../codec/system/durable.ts';
 import type { PieceFile } from '../disk/piece-file.ts';
 import { readTreeIndex } from '../disk/tree/tree-index.ts';
+import type { DownloadContext } from '../fetch/context.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
 import type { ServableShare } from '../store/share-store.ts';
 import { exists } from '../system/exists.ts';
 import type { SharePort } from '../transfer/ports.ts';
-import type { DownloadContext } from './context.ts';
 import { flushFile, isInPlace, recheck } from './finish.ts';
 import { flushTree, isDirectory } from './finish-tree.ts';
 

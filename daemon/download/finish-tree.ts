@@ -5,11 +5,11 @@
 import { constants, lstat, rename, rm } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import type { Logger } from 'pino';
+import { decodeManifest } from '../../codec/content/manifest.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import { decodeManifest } from '../../codec/manifest.ts';
 import { syncDirectory } from '../../codec/system/durable.ts';
+import type { BasisFiles } from '../disk/make-entries.ts';
 import type { ReferencedContent } from '../disk/referenced-content.ts';
-import type { BasisFiles } from '../disk/tree/make-entries.ts';
 import { readTreeIndex } from '../disk/tree/tree-index.ts';
 import { TreeSource } from '../disk/tree/tree-source.ts';
 import {
@@ -24,13 +24,13 @@ import {
   syncTree,
   type Unpacked,
   unpackTree,
-} from '../disk/tree/unpack.ts';
+} from '../disk/unpack.ts';
+import type { BasisReferences } from '../fetch/delta/basis-references.ts';
+import { inPlaceOf, removePart, wasReplaced } from '../fetch/directory.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
 import type { ServableShare } from '../store/share-store.ts';
 import { DirectoryHandle } from '../system/directory-handle.ts';
-import type { BasisReferences } from './delta/basis-references.ts';
 import { findSpaceProblem } from './destination.ts';
-import { inPlaceOf, removePart, wasReplaced } from './directory.ts';
 import { requireNames } from './names.ts';
 import { isContent } from './old-content.ts';
 import { tidyUp } from './replace.ts';

@@ -11,14 +11,16 @@ import { moveIntoPlace } from '../disk/into-place.ts';
 import type { PieceDisk } from '../disk/piece-disk.ts';
 import type { PieceFile, PieceFileContent } from '../disk/piece-file.ts';
 import { BasisChanged } from '../disk/referenced-content.ts';
-import { requireFree, type Unpacked } from '../disk/tree/unpack.ts';
+import { requireFree, type Unpacked } from '../disk/unpack.ts';
+import type { DownloadContext } from '../fetch/context.ts';
+import { inPlaceOf, removePart, wasReplaced } from '../fetch/directory.ts';
+import { checkPieces, openPartFile } from '../fetch/part-file.ts';
+import type { OpenDownload } from '../fetch/swarm/open-download.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
 import type { ServableShare } from '../store/share-store.ts';
 import { fileError } from '../system/disk-error.ts';
 import { exists } from '../system/exists.ts';
 import type { SharePort } from '../transfer/ports.ts';
-import type { DownloadContext } from './context.ts';
-import { inPlaceOf, removePart, wasReplaced } from './directory.ts';
 import {
   flushTree,
   giveTreeFinalName,
@@ -31,8 +33,6 @@ import {
 } from './finish-tree.ts';
 import { earlierAt } from './newer-version.ts';
 import { ctimeOf, hasOwnContent } from './old-content.ts';
-import type { OpenDownload } from './open-download.ts';
-import { checkPieces, openPartFile } from './part-file.ts';
 import { type Earlier, mayReplace, takePlace, tidyUp } from './replace.ts';
 import type { DownloadState } from './state.ts';
 

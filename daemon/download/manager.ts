@@ -2,13 +2,17 @@
 
 import { rm, unlink } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
-import type { DownloadRow } from '../../codec/control-api.ts';
+import { decodeManifest } from '../../codec/content/manifest.ts';
+import type { DownloadRow } from '../../codec/control/control-api.ts';
 import { MtError, notLoggedIn } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
-import { decodeManifest } from '../../codec/manifest.ts';
 import { verifiedBytes } from '../disk/resume.ts';
 import { compareShare } from '../disk/tree/tree-index.ts';
-import { requireFree } from '../disk/tree/unpack.ts';
+import { requireFree } from '../disk/unpack.ts';
+import type { DownloadContext } from '../fetch/context.ts';
+import { chooseVersion, locate } from '../fetch/locating.ts';
+import { noSourceError } from '../fetch/reasons.ts';
+import type { PieceMap } from '../fetch/swarm/piece-map.ts';
 import { every, type Ticker } from '../system/ticks.ts';
 import type {
   DownloadAnswer,
@@ -19,15 +23,11 @@ import type {
   VersionStanding,
 } from '../transfer/ports.ts';
 import { answerOf, beingDownloaded, storedError } from './answers.ts';
-import type { DownloadContext } from './context.ts';
 import { type Destination, type EarlierCopy, leadsTo, makePart, resolveDestination } from './destination.ts';
 import { Download } from './download.ts';
-import { chooseVersion, locate } from './locating.ts';
 import { requireNames } from './names.ts';
 import { isEnding, isReplaced } from './newer-version.ts';
 import type { Outcome } from './outcome.ts';
-import type { PieceMap } from './piece-map.ts';
-import { noSourceError } from './reasons.ts';
 
 const PROGRESS_MS = 200;
 /** After this long without a source, the caller gets an error. The download continues. */

@@ -3,10 +3,10 @@
 
 import { createHash } from 'node:crypto';
 import { lstat } from 'node:fs/promises';
-import { decodeManifest, type Manifest, pieceSha256 } from '../../codec/manifest.ts';
+import { decodeManifest, type Manifest, pieceSha256 } from '../../codec/content/manifest.ts';
+import { Basis } from '../fetch/delta/basis.ts';
 import type { ServableShare } from '../store/share-store.ts';
 import { forEachConcurrently } from '../system/concurrently.ts';
-import { Basis } from './delta/basis.ts';
 
 const READ_SIZE = 1024 * 1024;
 /** One piece is read while another is hashed. */

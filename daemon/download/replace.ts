@@ -7,13 +7,13 @@ import { basename, dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { FILE_NAME_BYTES_MAX } from '../../codec/limits.ts';
-import { removeStaging } from '../disk/tree/unpack.ts';
+import { removeStaging } from '../disk/unpack.ts';
+import { inPlaceOf, wasReplaced } from '../fetch/directory.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
 import type { DirectoryHandle } from '../system/directory-handle.ts';
 import { fileError } from '../system/disk-error.ts';
 import { exists } from '../system/exists.ts';
 import { findOpenDirectory } from '../system/other-users.ts';
-import { inPlaceOf, wasReplaced } from './directory.ts';
 
 /**
  * Marks a directory for deletion. Another user with write access to the parent could rename one of our directories into

@@ -1,7 +1,7 @@
 // The persistent record of one download and its state transitions. download.ts decides when they happen.
 import type { Logger } from 'pino';
+import { decodeManifest, type Manifest } from '../../codec/content/manifest.ts';
 import type { MtError } from '../../codec/errors.ts';
-import { decodeManifest, type Manifest } from '../../codec/manifest.ts';
 import { bootId } from '../../codec/system/boot.ts';
 import type { PieceFile } from '../disk/piece-file.ts';
 import type { DownloadChange, DownloadRecord, DownloadStore, NewContent } from '../store/download-store.ts';

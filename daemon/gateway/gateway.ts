@@ -5,10 +5,10 @@
 //     └─────▶ spool/ ◀── peers/ ◀── members   uploads, until another computer has them
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
+import { isLoopback } from '../../codec/auth/tracker-info.ts';
+import { GATEWAY_PEER_PORT_DEFAULT, GATEWAY_PORT_DEFAULT } from '../../codec/control/gateway-options.ts';
 import { toMtError } from '../../codec/errors.ts';
-import { GATEWAY_PEER_PORT_DEFAULT, GATEWAY_PORT_DEFAULT } from '../../codec/gateway-options.ts';
 import { formatAddress } from '../../codec/ids.ts';
-import { isLoopback } from '../../codec/tracker-info.ts';
 import { loadIdentity } from '../process/data-dir.ts';
 import { readTrackerInfo } from '../process/tracker-info-file.ts';
 import { Bundles } from '../reader/bundles.ts';

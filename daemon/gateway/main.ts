@@ -6,9 +6,9 @@ import { onReloadSignal, onStopSignal } from '../../codec/system/signals.ts';
 import packageJson from '../../package.json' with { type: 'json' };
 import { keepHeapSmall } from '../system/garbage.ts';
 import { startGateway } from './gateway.ts';
+import { monitorGateway } from './metrics.ts';
 import { type GatewayArguments, parseArguments } from './process/arguments.ts';
 import { setAtLogin } from './process/at-login.ts';
-import { monitorGateway } from './process/metrics.ts';
 
 /** A hanging disk must not block the exit. */
 const STOP_MS_MAX = 5_000;

@@ -2,7 +2,6 @@
 // frame reader's buffers (`onread`), which Node allows only on outgoing connections.
 import type { SecureContext, TLSSocket } from 'node:tls';
 import { MtError } from '../../codec/errors.ts';
-import { agreeOnVersion, OWN_VERSIONS } from '../../codec/hello.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import {
   decodePeerFrame,
@@ -10,14 +9,15 @@ import {
   encodePeerHello,
   peerPayloadMax,
   welcomeSchema,
-} from '../../codec/peer-messages.ts';
-import { addressesOf, type PeerInfo } from '../../codec/reach.ts';
+} from '../../codec/peer/peer-messages.ts';
 import { explainSilence } from '../../codec/service/large-packets.ts';
+import { addressesOf, type PeerInfo } from '../../codec/tracker/reach.ts';
+import { agreeOnVersion, OWN_VERSIONS } from '../../codec/wire/hello.ts';
 import { fingerprintOfPeer } from './auth/tls.ts';
-import { LinkReader } from './link-reader.ts';
+import { LinkReader } from './link/link-reader.ts';
+import { PeerLink } from './link/peer-link.ts';
 import { NO_RELAY, type ReversalRequester } from './nat/reversal-requester.ts';
 import { FAR_MS, ParallelStreams } from './parallel-streams.ts';
-import { PeerLink } from './peer-link.ts';
 
 /**
  * The timeout for TCP and TLS, and again for the welcome. A call has its own, which starts when it leaves the queue.

@@ -3,9 +3,8 @@
 import { once } from 'node:events';
 import type { AddressInfo, Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket, type TlsOptions } from 'node:tls';
+import type { Ticket } from '../../codec/auth/ticket.ts';
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
-import { FrameParser } from '../../codec/frames.ts';
-import { agreeOnVersion, OWN_VERSIONS } from '../../codec/hello.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { HANDSHAKE_MS_MAX, PROTOCOL_VERSION_MIN } from '../../codec/limits.ts';
 import {
@@ -17,14 +16,15 @@ import {
   peerPayloadMax,
   type WantHello,
   wantHelloSchema,
-} from '../../codec/peer-messages.ts';
+} from '../../codec/peer/peer-messages.ts';
 import { Admission, type AdmissionLimits } from '../../codec/service/admission.ts';
-import type { Ticket } from '../../codec/ticket.ts';
+import { FrameParser } from '../../codec/wire/frames.ts';
+import { agreeOnVersion, OWN_VERSIONS } from '../../codec/wire/hello.ts';
 import type { FileAttributes } from '../system/attributes.ts';
 import { PEER_CONNECTIONS_DEFAULT } from '../system/listen-defaults.ts';
 import { fingerprintOfPeer } from './auth/tls.ts';
+import { PeerLink } from './link/peer-link.ts';
 import type { ReversalRequester } from './nat/reversal-requester.ts';
-import { PeerLink } from './peer-link.ts';
 
 /** How long a socket stays open to deliver a refusal. */
 const REFUSAL_LINGER_MS = 1_000;

@@ -3,10 +3,10 @@
 import { randomInt } from 'node:crypto';
 import type { SecureContext, TLSSocket } from 'node:tls';
 import type { Address } from '../../codec/ids.ts';
-import { encodeJoin } from '../../codec/peer-messages.ts';
+import { encodeJoin } from '../../codec/peer/peer-messages.ts';
 import { fingerprintOfPeer } from './auth/tls.ts';
-import { LinkReader } from './link-reader.ts';
-import type { PeerLink } from './peer-link.ts';
+import { LinkReader } from './link/link-reader.ts';
+import type { PeerLink } from './link/peer-link.ts';
 
 /** Below this round trip, one connection is as fast. */
 export const FAR_MS = 80;

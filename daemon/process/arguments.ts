@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { parseAddress } from '../../codec/auth/tracker-info.ts';
 import { MtError } from '../../codec/errors.ts';
 import { type Address, printable } from '../../codec/ids.ts';
 import { type AdmissionLimits, readConnectionLimits } from '../../codec/service/admission.ts';
@@ -9,8 +10,7 @@ import { type LogLevel, parseLogLevel } from '../../codec/service/log.ts';
 import { parsePort } from '../../codec/service/monitor.ts';
 import { type FlagValues, loadSettings, printConfig, type Settings } from '../../codec/service/settings.ts';
 import { defaultPeerDir, defaultSocket, knownTrackers, requireSocketPath } from '../../codec/system/places.ts';
-import { parseAddress } from '../../codec/tracker-info.ts';
-import { joinUnits, parseRate } from '../../codec/typed-size.ts';
+import { joinUnits, parseRate } from '../../codec/text/typed-size.ts';
 import { PEER_CONNECTIONS_DEFAULT, PORT_DEFAULT } from '../system/listen-defaults.ts';
 import { type LastStart, readLastStart } from './last-start.ts';
 
@@ -172,7 +172,7 @@ function placesOf(positionals: readonly string[]): FlagValues {
 
 /**
  * If no tracker is configured, falls back to the last start's arguments, then to the invitation being joined
- * (cli/joining.ts), then to a tracker of this user.
+ * (cli/client/joining.ts), then to a tracker of this user.
  */
 function loadWithLastStart(flags: FlagValues, env: NodeJS.ProcessEnv): Settings<keyof typeof OPTIONS> {
   const request = { program: 'mt-peerd', table: OPTIONS, flags, env };

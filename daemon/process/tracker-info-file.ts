@@ -1,8 +1,8 @@
 // Reads the tracker info file.
 import { readFileSync } from 'node:fs';
+import { parseTrackerInfo, type TrackerInfo } from '../../codec/auth/tracker-info.ts';
 import { MtError } from '../../codec/errors.ts';
-import { parseTrackerInfo, type TrackerInfo } from '../../codec/tracker-info.ts';
-import { decodeText } from '../../codec/typed-text.ts';
+import { decodeText } from '../../codec/text/typed-text.ts';
 
 /** @throws MtError INVALID_TRACKER_INFO */
 export function readTrackerInfo(path: string): TrackerInfo {

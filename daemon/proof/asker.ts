@@ -1,11 +1,11 @@
 // The asking side of fresh proof: opens a link to one holder, sends it the copies in frames, and closes the link again.
 
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
-import { CONFIRM_BYTES_MAX, CONFIRM_ITEM_BYTES } from '../../codec/proof.ts';
-import type { FetchContext } from '../download/context.ts';
+import { CONFIRM_BYTES_MAX, CONFIRM_ITEM_BYTES } from '../../codec/tracker/proof.ts';
+import type { FetchContext } from '../fetch/context.ts';
 import { dial } from '../peer/dial.ts';
-import type { Detail } from '../peer/link-messages.ts';
-import type { LinkOwner, PeerLink } from '../peer/peer-link.ts';
+import type { Detail } from '../peer/link/link-messages.ts';
+import type { LinkOwner, PeerLink } from '../peer/link/peer-link.ts';
 import type { Copy, Holder, ProofPorts } from './gather.ts';
 
 /** For one frame. The holder checks a few hundred files, or walks a bundle. */

@@ -1,9 +1,9 @@
-// Gathers fresh proof (codec/proof.ts): asks the listed holders, in batches, to check their copies. It deletes nothing. The caller sends
+// Gathers fresh proof (codec/tracker/proof.ts): asks the listed holders, in batches, to check their copies. It deletes nothing. The caller sends
 // the result with a commit, and may delete a content once the log has accepted its eviction.
 
-import type { Result } from '../../codec/rpc.ts';
-import type { TrackerApi } from '../../codec/tracker-rpc.ts';
-import type { Commit } from '../../codec/tree-rpc.ts';
+import type { TrackerApi } from '../../codec/tracker/tracker-rpc.ts';
+import type { Commit } from '../../codec/tracker/tree-rpc.ts';
+import type { Result } from '../../codec/wire/rpc.ts';
 
 export type Holder = Result<TrackerApi, 'locate_holders'>['holders'][number];
 

@@ -1,7 +1,7 @@
 // Connects the gathering of fresh proof to the trackers and the data plane.
 
 import { isMtError } from '../../codec/errors.ts';
-import { PROOF_PROTOCOL } from '../../codec/proof.ts';
+import { PROOF_PROTOCOL } from '../../codec/tracker/proof.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import type { ProofTransfers } from '../transfer/folder-ports.ts';
 import type { ProofPorts } from './gather.ts';

@@ -1,8 +1,9 @@
 // The insides of bundles (directories that were shared as one content). The trackers know no names in a bundle, so its tree document is read
 // from the start of its content.
+
+import { decodeTree, type TreeEntry } from '../../codec/content/tree.ts';
 import { MtError } from '../../codec/errors.ts';
 import { parentOf } from '../../codec/group-path.ts';
-import { decodeTree, type TreeEntry } from '../../codec/tree.ts';
 import type { ContentRef, ReadAccess, Wait } from './ports.ts';
 import type { Reader } from './reader.ts';
 

@@ -1,11 +1,19 @@
-// A group at one revision, or as it is at each call, as a `FileTree` (codec/file-tree.ts). A bundle is a directory. A link is what it leads to,
+// A group at one revision, or as it is at each call, as a `FileTree` (codec/content/file-tree.ts). A bundle is a directory. A link is what it leads to,
 // and does not exist if it dangles, leaves the root, or leads to a directory that contains it, since a tree with a cycle has no end.
 import { posix } from 'node:path';
+import type {
+  ByteRange,
+  ByteSink,
+  FileNode,
+  FileTree,
+  ListCursor,
+  TreeNode,
+  TreePage,
+} from '../../codec/content/file-tree.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import type { ByteRange, ByteSink, FileNode, FileTree, ListCursor, TreeNode, TreePage } from '../../codec/file-tree.ts';
 import { fileNameOfPath, isBelow, parentOf, pathProblem } from '../../codec/group-path.ts';
 import { printable } from '../../codec/ids.ts';
-import type { PathRow } from '../../codec/path-rpc.ts';
+import type { PathRow } from '../../codec/tracker/path-rpc.ts';
 import { forEachConcurrently } from '../system/concurrently.ts';
 import { hexOf } from '../system/hex.ts';
 import type { BundleEntry, Bundles } from './bundles.ts';

@@ -1,11 +1,11 @@
-// One link over which a holder sends requested slices (`parts` in codec/peer-messages.ts). It answers in order, so anything but the next
+// One link over which a holder sends requested slices (`parts` in codec/peer/peer-messages.ts). It answers in order, so anything but the next
 // bytes of the oldest request ends the link.
-import { DELTA_PIECE_SIZE_MAX } from '../../codec/chunk-signatures.ts';
+import { DELTA_PIECE_SIZE_MAX } from '../../codec/content/chunk-signatures.ts';
+import type { Manifest } from '../../codec/content/manifest.ts';
 import { MtError } from '../../codec/errors.ts';
-import type { Manifest } from '../../codec/manifest.ts';
-import type { DownloadBudget } from '../peer/download-budget.ts';
-import type { BlockHeader } from '../peer/frame-reader.ts';
-import type { LinkOwner, PeerLink } from '../peer/peer-link.ts';
+import type { DownloadBudget } from '../peer/link/download-budget.ts';
+import type { BlockHeader } from '../peer/link/frame-reader.ts';
+import type { LinkOwner, PeerLink } from '../peer/link/peer-link.ts';
 import { WAITING_MAX } from '../peer/swarm/delta-server.ts';
 import type { SwarmResources } from '../peer/swarm/resources.ts';
 import { Bitfield } from '../pieces/bitfield.ts';

@@ -1,11 +1,12 @@
 // Fetches unverified slices of one content from its holders. Each slice comes from the one holder that is expected to deliver it first, so a
-// wrong slice has one culprit. A holder that fails or falls far behind is replaced. download/sources.ts finds and dials them.
+// wrong slice has one culprit. A holder that fails or falls far behind is replaced. fetch/sources.ts finds and dials them.
+
+import type { Manifest } from '../../codec/content/manifest.ts';
 import { MtError } from '../../codec/errors.ts';
-import type { Manifest } from '../../codec/manifest.ts';
-import type { FetchContext } from '../download/context.ts';
-import { Sources } from '../download/sources.ts';
-import { DownloadBudget } from '../peer/download-budget.ts';
-import type { PeerLink } from '../peer/peer-link.ts';
+import type { FetchContext } from '../fetch/context.ts';
+import { Sources } from '../fetch/sources.ts';
+import { DownloadBudget } from '../peer/link/download-budget.ts';
+import type { PeerLink } from '../peer/link/peer-link.ts';
 import { Bitfield } from '../pieces/bitfield.ts';
 import type { LocatedFile } from '../transfer/ports.ts';
 import { HolderLink, type SliceRequest, Speed } from './holder-link.ts';

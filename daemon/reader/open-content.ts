@@ -1,8 +1,9 @@
 // One session's access to one content: its manifest, its links to the holders, and the periodic check that the session may still read it.
 // Consecutive range requests share it.
+
+import type { Manifest } from '../../codec/content/manifest.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { TICKET_LIFE_MS } from '../../codec/limits.ts';
-import type { Manifest } from '../../codec/manifest.ts';
 import { isRetryable } from '../trackers/errors.ts';
 import type { LocatedFile } from '../transfer/ports.ts';
 import type { Bans } from './bans.ts';

@@ -1,7 +1,7 @@
 // What the reader needs from the process around it. Everything that depends on who reads is in `ReadAccess`, so that one reader, with one
 // cache and one memory budget, can serve many sessions.
-import type { Holder, PathRow } from '../../codec/path-rpc.ts';
-import type { FetchContext } from '../download/context.ts';
+import type { Holder, PathRow } from '../../codec/tracker/path-rpc.ts';
+import type { FetchContext } from '../fetch/context.ts';
 import type { VersionRef } from '../transfer/ports.ts';
 
 export interface Wait {
@@ -17,7 +17,7 @@ export interface GroupPath {
   readonly revision: number | null;
 }
 
-/** The reads of codec/path-rpc.ts. */
+/** The reads of codec/tracker/path-rpc.ts. */
 export interface PathPort {
   findEntry(at: GroupPath, wait: Wait): Promise<{ revision: number; entry: PathRow | null }>;
   listDirectory(at: GroupPath, from: string | null, wait: Wait): Promise<{ entries: PathRow[]; next: string | null }>;

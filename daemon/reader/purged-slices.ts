@@ -1,6 +1,6 @@
 // Empties the cache of purged contents. It drops every content that the trackers no longer know, since nobody could read that one anyway.
 import { MtError } from '../../codec/errors.ts';
-import { BATCH_ITEMS_MAX } from '../../codec/tree-rpc.ts';
+import { BATCH_ITEMS_MAX } from '../../codec/tracker/tree-rpc.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 import type { Reader } from './reader.ts';
 

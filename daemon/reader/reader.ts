@@ -2,11 +2,12 @@
 // and previews all read through it. Every read asks the trackers first, so nobody gets cached bytes without being allowed to have them now.
 //
 //   read ──▶ read-ahead ──▶ slice-loader ──▶ local copy, else slice-cache, else open-content ──▶ holders ──▶ holder-link
+
+import type { ByteRange, ByteSink } from '../../codec/content/file-tree.ts';
+import { decodeManifest, type Manifest } from '../../codec/content/manifest.ts';
 import { MtError } from '../../codec/errors.ts';
-import type { ByteRange, ByteSink } from '../../codec/file-tree.ts';
-import { decodeManifest, type Manifest } from '../../codec/manifest.ts';
-import { locate } from '../download/locating.ts';
-import { LocalContents } from '../peer/local-contents.ts';
+import { LocalContents } from '../copies/local-contents.ts';
+import { locate } from '../fetch/locating.ts';
 import { hexOf } from '../system/hex.ts';
 import { Bans } from './bans.ts';
 import { OpenContent } from './open-content.ts';
@@ -45,7 +46,7 @@ export class Reader {
     this.cache = cache;
   }
 
-  /** As `FileTree.read` (codec/file-tree.ts), for a range of a content. */
+  /** As `FileTree.read` (codec/content/file-tree.ts), for a range of a content. */
   read(access: ReadAccess, ref: ContentRef, range: ByteRange, sink: ByteSink, wait: Wait): Promise<void> {
     return this.#using(access, ref, wait, async (opened) => {
       if (range.first + range.length > opened.content.manifest.size) {

@@ -1,6 +1,6 @@
 // The unit of reading, and how it is verified. A slice is a piece, or one MiB of a larger piece, so memory does not depend on the piece size.
 import { createHash, type Hash } from 'node:crypto';
-import { type Manifest, pieceSha256 } from '../../codec/manifest.ts';
+import { type Manifest, pieceSha256 } from '../../codec/content/manifest.ts';
 
 export const SLICE_SIZE_MAX = 1024 * 1024;
 

@@ -1,7 +1,7 @@
 // Explains why no holder delivered a content, and names who has it.
 import { MtError } from '../../codec/errors.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
-import type { Holder } from '../../codec/path-rpc.ts';
+import type { Holder } from '../../codec/tracker/path-rpc.ts';
 import type { Unavailable } from './holders.ts';
 
 const NAMED_MAX = 5;

@@ -1,7 +1,8 @@
 // Restores what was deleted at or below a path, for `mt restore_file` of a directory and for the page's Trash. The trackers know by entry id
 // what was deleted and what only moved, and each entry comes back through the same reverts as in a rewind.
-import type { DeletedEntry, DeletedFile } from '../../codec/browse-rpc.ts';
+
 import { isMtError, MtError } from '../../codec/errors.ts';
+import type { DeletedEntry, DeletedFile } from '../../codec/tracker/browse-rpc.ts';
 import { forEachConcurrently } from '../system/concurrently.ts';
 import { type Reverter, sendReverts } from './reverts.ts';
 

@@ -1,6 +1,6 @@
 // Sends reverts to the trackers in batches. A rewind and a restore from the trash both change the group's tree this way.
-import { REVERTS_MAX, type Revert } from '../../codec/rewind-rpc.ts';
-import { COMMIT_BYTES_MAX } from '../../codec/tree-rpc.ts';
+import { REVERTS_MAX, type Revert } from '../../codec/tracker/rewind-rpc.ts';
+import { COMMIT_BYTES_MAX } from '../../codec/tracker/tree-rpc.ts';
 
 /** A revert costs a tracker twice as much as a commit's step, and a command is applied in one turn. */
 const REVERTS_AT_ONCE = REVERTS_MAX / 2;

@@ -1,8 +1,9 @@
 // Runs a rewind: reads the differences, plans, and sends the reverts in batches. It touches no disk, since folders follow the group's tree.
 // It keeps no state either: a second run finds the differences that are left.
+
+import type { Rewound } from '../../codec/control/rewind-api.ts';
 import { MtError } from '../../codec/errors.ts';
-import type { Rewound } from '../../codec/rewind-api.ts';
-import type { Difference, Moment } from '../../codec/rewind-rpc.ts';
+import type { Difference, Moment } from '../../codec/tracker/rewind-rpc.ts';
 import {
   directoryMovesOf,
   type PlannedRevert,

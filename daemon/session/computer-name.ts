@@ -1,7 +1,7 @@
 // The name by which people know this computer, in `mt computers` and in a folder's status.
 import { hostname } from 'node:os';
 import { isMtError } from '../../codec/errors.ts';
-import { PROOF_PROTOCOL } from '../../codec/proof.ts';
+import { PROOF_PROTOCOL } from '../../codec/tracker/proof.ts';
 import type { SettingsStore, StoredSession } from '../store/settings-store.ts';
 import type { TrackerClient } from '../trackers/client.ts';
 

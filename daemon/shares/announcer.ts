@@ -3,8 +3,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as fastq from 'fastq';
 import type { Logger } from 'pino';
+import { decodeManifest, type Manifest } from '../../codec/content/manifest.ts';
 import { isMtError, toMtError } from '../../codec/errors.ts';
-import { decodeManifest, type Manifest } from '../../codec/manifest.ts';
 import type { EarlierCopy } from '../store/earlier-store.ts';
 import type { StoredSession } from '../store/settings-store.ts';
 import type { ShareRecord } from '../store/share-store.ts';

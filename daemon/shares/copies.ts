@@ -2,8 +2,8 @@
 // only here.
 import { isMtError, MtError } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
-import type { Result } from '../../codec/rpc.ts';
-import type { TrackerApi } from '../../codec/tracker-rpc.ts';
+import type { TrackerApi } from '../../codec/tracker/tracker-rpc.ts';
+import type { Result } from '../../codec/wire/rpc.ts';
 import type { CallSettings, TrackerClient } from '../trackers/client.ts';
 
 type Copies = Result<TrackerApi, 'count_copies'>;

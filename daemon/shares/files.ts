@@ -1,9 +1,10 @@
 // Tracks the state of each share's file (intact, missing, changed or corrupt) and describes it to the user. It reads
 // only metadata; integrity/scrubber.ts reads the content.
-import type { ShareRow } from '../../codec/control-api.ts';
+
+import { decodeManifest } from '../../codec/content/manifest.ts';
+import type { ShareRow } from '../../codec/control/control-api.ts';
 import type { FileRef } from '../../codec/ids.ts';
 import { SHORTFALLS_MAX } from '../../codec/limits.ts';
-import { decodeManifest } from '../../codec/manifest.ts';
 import { fileArgument, shellWord } from '../../codec/system/shell-word.ts';
 import { compareShare } from '../disk/tree/tree-index.ts';
 import { Bitfield } from '../pieces/bitfield.ts';

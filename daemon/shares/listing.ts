@@ -1,7 +1,7 @@
 // Builds the rows of `mt show_shares`: each share with the current state of its file.
-import type { ShareRow } from '../../codec/control-api.ts';
+import type { ShareRow } from '../../codec/control/control-api.ts';
 import type { ShareRecord } from '../store/share-store.ts';
-import { statUnchanged } from './integrity/bulk-stat.ts';
+import { statUnchanged } from './bulk-stat.ts';
 import type { Shares } from './registry.ts';
 
 /** As in the periodic check, since other work waits for the same thread. */

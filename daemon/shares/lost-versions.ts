@@ -3,10 +3,10 @@
 // local files.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
+import { decodeManifest } from '../../codec/content/manifest.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
 import type { FileRef } from '../../codec/ids.ts';
-import { decodeManifest } from '../../codec/manifest.ts';
 import type { SettingsStore } from '../store/settings-store.ts';
 import { sameBytes } from '../system/same-bytes.ts';
 import type { TrackerClient } from '../trackers/client.ts';

@@ -1,12 +1,12 @@
 // `mt upload_file`: validates the path, hashes the file or directory, and registers the share. The content stays on
 // this computer.
 import { basename } from 'node:path';
+import { decodeManifest, encodeManifest, type Manifest, manifestHash } from '../../codec/content/manifest.ts';
 import { isMtError, MtError, notLoggedIn } from '../../codec/errors.ts';
 import { type FileRef, requireFileName } from '../../codec/ids.ts';
 import { PIECE_SIZE_MIN } from '../../codec/limits.ts';
-import { decodeManifest, encodeManifest, type Manifest, manifestHash } from '../../codec/manifest.ts';
 import { shellWord } from '../../codec/system/shell-word.ts';
-import type { FileInfo } from '../../codec/tracker-rpc.ts';
+import type { FileInfo } from '../../codec/tracker/tracker-rpc.ts';
 import type { FileHasher } from '../disk/hash.ts';
 import { compareShare } from '../disk/tree/tree-index.ts';
 import type { LocalVersion, ServableShare, ShareRecord } from '../store/share-store.ts';
@@ -14,7 +14,7 @@ import { sameFile } from '../system/file-identity.ts';
 import { sameBytes } from '../system/same-bytes.ts';
 import { COMMAND_MS_DEFAULT, type TrackerClient } from '../trackers/client.ts';
 import { groupMadeAt } from '../trackers/group-identity.ts';
-import { findHiddenEdit } from './integrity/hidden-edits.ts';
+import { findHiddenEdit } from './hidden-edits.ts';
 import type { Shares } from './registry.ts';
 import { openUpload, type UploadSource } from './upload-source.ts';
 

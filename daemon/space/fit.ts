@@ -1,9 +1,9 @@
 // Whether a group fits on a disk, and a selection that does. It reads the trackers' totals of a few directories, and no file's row.
 import { lstat, readdir, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import type { Selection } from '../../codec/folder-api.ts';
+import type { Selection } from '../../codec/control/folder-api.ts';
+import type { FirstFetch } from '../../codec/control/space-api.ts';
 import { isBelow } from '../../codec/group-path.ts';
-import type { FirstFetch } from '../../codec/space-api.ts';
 import { freeBytes } from '../../codec/system/disks.ts';
 import { reserveOf } from '../folder/core/retention.ts';
 import { isSelected, withDeselected } from '../folder/core/selection.ts';

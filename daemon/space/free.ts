@@ -1,7 +1,8 @@
 // `mt free`: reports what became of the files at paths that were taken from the selection. It removes nothing itself. The engine evicts
 // them on fresh proof, like any deselected file, and goes on trying after the answer.
+
+import type { Freed } from '../../codec/control/space-api.ts';
 import { parentOf } from '../../codec/group-path.ts';
-import type { Freed } from '../../codec/space-api.ts';
 import { hasContent, type Row } from '../folder/core/entries.ts';
 import { isSelected } from '../folder/core/selection.ts';
 import { IN_PROGRESS, PENDING } from '../folder/core/states.ts';

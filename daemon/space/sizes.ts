@@ -1,10 +1,11 @@
 // `mt ls <group> <path>`: one directory with the trackers' totals and copies, and what this computer has of each entry.
+
+import type { FileTree, ListCursor } from '../../codec/content/file-tree.ts';
+import type { SizeRow } from '../../codec/control/space-api.ts';
 import { MtError } from '../../codec/errors.ts';
-import type { FileTree, ListCursor } from '../../codec/file-tree.ts';
 import { fileNameOfPath, isBelow, parentOf, pathOfFileName } from '../../codec/group-path.ts';
 import { printable } from '../../codec/ids.ts';
-import type { PathRow } from '../../codec/path-rpc.ts';
-import type { SizeRow } from '../../codec/space-api.ts';
+import type { PathRow } from '../../codec/tracker/path-rpc.ts';
 import type { Holders } from '../browse/entry-state.ts';
 import { hasContent, isSame } from '../folder/core/entries.ts';
 import type { CallSettings, TrackerClient } from '../trackers/client.ts';

@@ -17,7 +17,7 @@ CREATE TABLE shares (
   size_bytes    INTEGER NOT NULL, -- of the whole file
   mtime_ns      TEXT NOT NULL,    -- decimal Unix ns
   manifest_hash BLOB NOT NULL,    -- SHA-256
-  manifest      BLOB NOT NULL,    -- codec/manifest.ts
+  manifest      BLOB NOT NULL,    -- codec/content/manifest.ts
   published     INTEGER NOT NULL, -- 1: the trackers acknowledged it once, so that the group knows the file
   announced     TEXT,             -- the session under which the trackers know this daemon as a seeder; null: none
   added_at      INTEGER NOT NULL, -- Unix ms
@@ -47,7 +47,7 @@ CREATE TABLE downloads (
   peer          TEXT,             -- only from this user's daemons; null: from all
   publisher     TEXT NOT NULL,    -- user who shared this content first: named when its whole SHA-1 is wrong
   manifest_hash BLOB NOT NULL,    -- SHA-256
-  manifest      BLOB NOT NULL,    -- codec/manifest.ts; empty once settled: the share has it
+  manifest      BLOB NOT NULL,    -- codec/content/manifest.ts; empty once settled: the share has it
   size_bytes    INTEGER NOT NULL, -- of the whole file
   state         TEXT NOT NULL,    -- downloading, finishing, complete, failed or paused
   reason_code   TEXT,             -- why it failed or was paused by itself; null: neither

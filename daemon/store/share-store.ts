@@ -9,7 +9,7 @@ export interface ServableShare {
   readonly fileName: string;
   /** Absolute. */
   readonly path: string;
-  /** Encoded manifest (codec/manifest.ts) and its SHA-256. */
+  /** Encoded manifest (codec/content/manifest.ts) and its SHA-256. */
   readonly manifest: Uint8Array;
   readonly manifestHash: Uint8Array;
   /** The file's identity at hashing time. It is no longer served once that differs. */

@@ -54,7 +54,7 @@ const MIGRATIONS: readonly string[] = [
      size_bytes    INTEGER NOT NULL, -- of the whole content
      mtime_ns      TEXT NOT NULL,    -- decimal Unix ns
      tree          BLOB,             -- of a directory: tree/tree-index.ts
-     manifest      BLOB NOT NULL,    -- codec/manifest.ts
+     manifest      BLOB NOT NULL,    -- codec/content/manifest.ts
      added_at      INTEGER NOT NULL, -- Unix ms
      PRIMARY KEY (user_id, group_id, file_name, manifest_hash)
    ) STRICT;`,

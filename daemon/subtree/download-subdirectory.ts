@@ -4,10 +4,10 @@
 import { lstat, mkdir, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import * as fastq from 'fastq';
-import type { ControlApi } from '../../codec/control-api.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
-import type { Params, Result } from '../../codec/rpc.ts';
+import type { Params, Result } from '../../codec/wire/rpc.ts';
 import { fixedRuleOf } from '../folder/rules/ignore.ts';
 import { inTheWay, makeDirectory, type SubtreeEntry, screen, writeSubtree } from './write-subtree.ts';
 

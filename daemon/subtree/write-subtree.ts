@@ -5,8 +5,8 @@ import { chmod, lstat, mkdir, readlink, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
 import { isInsideLink, parentOf } from '../../codec/group-path.ts';
-import { portableTarget } from '../../codec/system/links.ts';
 import { isRefusedName } from '../../codec/system/names.ts';
+import { portableTarget } from '../../codec/system/symlinks.ts';
 import { fixedRuleOf } from '../folder/rules/ignore.ts';
 
 export interface SubtreeEntry {

@@ -1,6 +1,6 @@
 // Lists this machine's current IP addresses.
 import { networkInterfaces } from 'node:os';
-import { isLoopback } from '../../codec/tracker-info.ts';
+import { isLoopback } from '../../codec/auth/tracker-info.ts';
 
 /**
  * The addresses that other machines may reach, IPv4 first: all but loopback and link-local ones. The loopback interface

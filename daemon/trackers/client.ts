@@ -5,13 +5,13 @@
 //   reached, but nobody could take it      → NO_QUORUM
 //   it may have been taken, no answer came → OUTCOME_UNKNOWN
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { TlsIdentity } from '../../codec/auth/identity.ts';
 import { isMtError, MtError, noQuorum, notLoggedIn } from '../../codec/errors.ts';
-import type { TlsIdentity } from '../../codec/identity.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { PAGE_ITEMS_MAX } from '../../codec/limits.ts';
-import type { EventOf, Params, Result } from '../../codec/rpc.ts';
 import { ClusterClock } from '../../codec/service/cluster-clock.ts';
-import type { RequestId, TrackerApi } from '../../codec/tracker-rpc.ts';
+import type { RequestId, TrackerApi } from '../../codec/tracker/tracker-rpc.ts';
+import type { EventOf, Params, Result } from '../../codec/wire/rpc.ts';
 import type { SettingsStore } from '../store/settings-store.ts';
 import { type Attempts, verdictOf } from './attempts.ts';
 import { TrackerConnector } from './connector.ts';

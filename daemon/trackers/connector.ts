@@ -1,8 +1,8 @@
 // Maintains a connection to one working tracker. It chooses at random to spread the load, fails over as soon as the
 // connection breaks, and backs off while none answers.
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { TlsIdentity } from '../../codec/auth/identity.ts';
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
-import type { TlsIdentity } from '../../codec/identity.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
 import { LARGE_LOST } from '../../codec/service/large-packets.ts';
 import { dialTracker, type TrackerLink } from './dial-tracker.ts';

@@ -3,13 +3,13 @@
 import { randomInt } from 'node:crypto';
 import { isIP } from 'node:net';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
+import type { TlsIdentity } from '../../codec/auth/identity.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import type { TlsIdentity } from '../../codec/identity.ts';
 import { type Address, formatAddress, plainHost } from '../../codec/ids.ts';
 import { PROTOCOL_VERSION_MAX, TEAMS_SINCE } from '../../codec/limits.ts';
-import { RpcConnection } from '../../codec/rpc.ts';
 import { explainSilence } from '../../codec/service/large-packets.ts';
-import { type TrackerHello, trackerApi, trackerHelloSchema } from '../../codec/tracker-rpc.ts';
+import { type TrackerHello, trackerApi, trackerHelloSchema } from '../../codec/tracker/tracker-rpc.ts';
+import { RpcConnection } from '../../codec/wire/rpc.ts';
 import type { ClusterTrust } from './trust.ts';
 
 /** A tracker that is frozen or cut off is noticed after this much silence, so that waiting commands move on. */

@@ -1,10 +1,10 @@
 // Requests and decodes paged tracker listings. Trackers that support it send long ones in columns.
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type * as v from 'valibot';
-import { type Columns, PACKED_SINCE, type Row, toColumns, toRows } from '../../codec/columns.ts';
 import { TREE_PROTOCOL_MIN } from '../../codec/limits.ts';
-import type { Params } from '../../codec/rpc.ts';
-import { type TrackerApi, trackerApi } from '../../codec/tracker-rpc.ts';
+import { type TrackerApi, trackerApi } from '../../codec/tracker/tracker-rpc.ts';
+import { type Columns, PACKED_SINCE, type Row, toColumns, toRows } from '../../codec/wire/columns.ts';
+import type { Params } from '../../codec/wire/rpc.ts';
 
 /** A read's parameters, without those that the client adds. */
 export type ReadParams<M extends keyof TrackerApi> = Omit<

@@ -1,8 +1,8 @@
 // Checks whether the peer port is reachable: a tracker dials it periodically and after each address change. Peers skip
 // straight to connection reversal when it is closed.
 import type { Address } from '../../codec/ids.ts';
-import type { Result } from '../../codec/rpc.ts';
-import type { TrackerApi } from '../../codec/tracker-rpc.ts';
+import type { TrackerApi } from '../../codec/tracker/tracker-rpc.ts';
+import type { Result } from '../../codec/wire/rpc.ts';
 import type { CallSettings, TrackerClient } from './client.ts';
 
 /** A probe's result stays valid for a while. A probe that could not run is repeated sooner. */

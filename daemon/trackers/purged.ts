@@ -1,5 +1,5 @@
 // Asks the trackers which contents were purged.
-import { PURGE_CHECKS_MAX, type PurgeItem, type PurgeVerdict } from '../../codec/purge-rpc.ts';
+import { PURGE_CHECKS_MAX, type PurgeItem, type PurgeVerdict } from '../../codec/tracker/purge-rpc.ts';
 import type { CallSettings, TrackerClient } from './client.ts';
 
 /** @returns a verdict for each item. @throws MtError */

@@ -1,7 +1,7 @@
 // Numbers the commands of one client session for exactly-once delivery. It also acknowledges replies, so that the
 // trackers can discard them.
 import assert from 'node:assert';
-import type { RequestId } from '../../codec/tracker-rpc.ts';
+import type { RequestId } from '../../codec/tracker/tracker-rpc.ts';
 
 export class RequestIds {
   readonly #clientId: string;

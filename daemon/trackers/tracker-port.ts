@@ -1,9 +1,9 @@
 // Implements the data plane's `TrackerPort` (transfer/ports.ts) with the tracker client and the current session.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
+import type { Manifest } from '../../codec/content/manifest.ts';
 import { isMtError, toMtError } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
-import type { Manifest } from '../../codec/manifest.ts';
 import type { TrackerPort, VersionRef } from '../transfer/ports.ts';
 import type { CallSettings, TrackerClient } from './client.ts';
 

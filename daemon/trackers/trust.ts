@@ -2,10 +2,10 @@
 // the user's consent beyond loopback). In a key rotation, the old key vouches for the new one. This file opens no
 // connection.
 import { createPublicKey, type KeyObject, type X509Certificate } from 'node:crypto';
+import { fingerprintOf, verifyTrackerChain } from '../../codec/auth/identity.ts';
+import { isLoopback } from '../../codec/auth/tracker-info.ts';
 import { MtError } from '../../codec/errors.ts';
-import { fingerprintOf, verifyTrackerChain } from '../../codec/identity.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
-import { isLoopback } from '../../codec/tracker-info.ts';
 import type { SettingsStore } from '../store/settings-store.ts';
 
 export class ClusterTrust {

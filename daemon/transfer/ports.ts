@@ -2,12 +2,12 @@
 // `DataPlanePorts` lists everything that the data plane needs; daemon.ts provides it.
 
 import type { KeyObject } from 'node:crypto';
-import type { ControlApi, DownloadRow } from '../../codec/control-api.ts';
+import type { Manifest } from '../../codec/content/manifest.ts';
+import type { ControlApi, DownloadRow } from '../../codec/control/control-api.ts';
 import type { Address, FileRef } from '../../codec/ids.ts';
-import type { Manifest } from '../../codec/manifest.ts';
-import type { PeerCall } from '../../codec/reach.ts';
-import type { EventOf, Params, Result } from '../../codec/rpc.ts';
-import type { TrackerApi } from '../../codec/tracker-rpc.ts';
+import type { PeerCall } from '../../codec/tracker/reach.ts';
+import type { TrackerApi } from '../../codec/tracker/tracker-rpc.ts';
+import type { EventOf, Params, Result } from '../../codec/wire/rpc.ts';
 import type { PieceFile } from '../disk/piece-file.ts';
 import type { BanReason } from '../pieces/types.ts';
 import type { ServableShare } from '../store/share-store.ts';

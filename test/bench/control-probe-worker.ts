@@ -4,7 +4,7 @@ import { readlinkSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import { basename } from 'node:path';
 import { parentPort, workerData } from 'node:worker_threads';
-import { ControlClient } from '../../cli/control-client.ts';
+import { ControlClient } from '../../cli/client/control-client.ts';
 import { pause } from './closed-loop.ts';
 
 /** Often enough for a 99th percentile of some hundred answers, rare enough to leave the cores to those who are measured. */

@@ -2,8 +2,8 @@
 // request on an open control connection: like the other products, running daemons are told to begin, and no process is started.
 import { existsSync, linkSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ControlApi } from '../../codec/control-api.ts';
-import type { Result } from '../../codec/rpc.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import type { Result } from '../../codec/wire/rpc.ts';
 import { makeFile } from '../harness/files.ts';
 import { Meter } from '../harness/meter.ts';
 import { unpackRelease } from '../harness/release.ts';

@@ -7,7 +7,7 @@ import { readdir } from 'node:fs/promises';
 import { get } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { encodeManifest } from '../../codec/manifest.ts';
+import { encodeManifest } from '../../codec/content/manifest.ts';
 import { manifestOf } from '../harness/files.ts';
 import { Member } from '../harness/hostile-member.ts';
 import { childrenOf, run, startMount, withDrive } from '../harness/mounts.ts';

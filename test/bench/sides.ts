@@ -2,8 +2,8 @@
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { makeDaemonIdentity } from '../../codec/identity.ts';
-import type { TrackerStatus } from '../../codec/tracker-rpc.ts';
+import { makeDaemonIdentity } from '../../codec/auth/identity.ts';
+import type { TrackerStatus } from '../../codec/tracker/tracker-rpc.ts';
 import { until } from '../harness/until.ts';
 import { World } from '../harness/world.ts';
 import { type LoadResult, type LoopOptions, pause, STARTED } from './closed-loop.ts';

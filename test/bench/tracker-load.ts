@@ -3,11 +3,11 @@
 // Started with one JSON argument; prints one JSON line.
 import { createHash, randomBytes } from 'node:crypto';
 import { connect, type TLSSocket } from 'node:tls';
-import { makeDaemonIdentity, type TlsIdentity } from '../../codec/identity.ts';
+import { makeDaemonIdentity, type TlsIdentity } from '../../codec/auth/identity.ts';
+import { encodeManifest } from '../../codec/content/manifest.ts';
 import type { Address } from '../../codec/ids.ts';
-import { encodeManifest } from '../../codec/manifest.ts';
-import { RpcConnection } from '../../codec/rpc.ts';
-import { type TrackerApi, trackerApi, trackerHelloSchema } from '../../codec/tracker-rpc.ts';
+import { type TrackerApi, trackerApi, trackerHelloSchema } from '../../codec/tracker/tracker-rpc.ts';
+import { RpcConnection } from '../../codec/wire/rpc.ts';
 import { closedLoop, type LoopOptions } from './closed-loop.ts';
 
 export type LoadOperation = 'create_group' | 'share_file' | 'read';

@@ -1,8 +1,8 @@
 // Every command: the request that reaches the daemon, the answer in both forms, stdout and stderr apart.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { VERSION } from '../../cli/client/version.ts';
 import { COMMAND_NAMES } from '../../cli/command-table.ts';
-import { VERSION } from '../../cli/version.ts';
 import { ControlServer } from './control-server.ts';
 import { mt, mtHere } from './run-mt.ts';
 

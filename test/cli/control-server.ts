@@ -4,11 +4,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { VERSION } from '../../cli/version.ts';
-import { type ControlApi, controlApi, controlHelloSchema } from '../../codec/control-api.ts';
+import { VERSION } from '../../cli/client/version.ts';
+import { type ControlApi, controlApi, controlHelloSchema } from '../../codec/control/control-api.ts';
 import { type ErrorCode, MtError } from '../../codec/errors.ts';
 import { CONTROL_PAYLOAD_BYTES_MAX } from '../../codec/limits.ts';
-import { type Handlers, RpcConnection } from '../../codec/rpc.ts';
+import { type Handlers, RpcConnection } from '../../codec/wire/rpc.ts';
 
 export interface RecordedCall {
   method: string;

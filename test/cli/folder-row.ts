@@ -1,5 +1,5 @@
 // A row of list_folders, for tests that play the daemon.
-import type { FolderRow } from '../../codec/folder-api.ts';
+import type { FolderRow } from '../../codec/control/folder-api.ts';
 
 export function folderRow(differences: Partial<FolderRow> = {}): FolderRow {
   const counts = { missing: 0, pending: 0, conflicts: 0, ignored: 0 };

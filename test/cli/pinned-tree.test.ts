@@ -1,4 +1,4 @@
-// What rclone is told about a directory that changes. test/e2e/mount.test.ts has the real rclone.
+// What rclone is told about a directory that changes. test/e2e/transfers/mount.test.ts has the real rclone.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { PinnedTree } from '../../cli/read/pinned-tree.ts';

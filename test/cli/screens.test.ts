@@ -3,7 +3,7 @@ import stringWidth from 'string-width';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { cut, widthOf, wrap } from '../../cli/render/text.ts';
-import type { DownloadRow } from '../../codec/control-api.ts';
+import type { DownloadRow } from '../../codec/control/control-api.ts';
 import { ControlServer } from './control-server.ts';
 import { mt, RunningMt } from './run-mt.ts';
 

@@ -4,7 +4,7 @@ import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Lists } from '../../cli/shell/candidates.ts';
+import type { Lists } from '../../cli/candidates.ts';
 import { fromClassicForm, withoutTrailingQ } from '../../cli/shell/classic-forms.ts';
 import { withoutPassword } from '../../cli/shell/history.ts';
 import { completeLine } from '../../cli/shell/prompt.ts';

@@ -1,7 +1,7 @@
 // What moves on a terminal, and that nothing moves off one, with NO_COLOR, or with --json.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { DownloadRow } from '../../codec/control-api.ts';
+import type { DownloadRow } from '../../codec/control/control-api.ts';
 import { until } from '../harness/until.ts';
 import { ControlServer } from './control-server.ts';
 import { mt, RunningMt } from './run-mt.ts';

@@ -2,7 +2,7 @@
 
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { didYouMean, editDistance } from '../../cli/did-you-mean.ts';
+import { didYouMean, editDistance } from '../../cli/input/did-you-mean.ts';
 import { downloadLine } from '../../cli/render/downloads.ts';
 import {
   formatDuration,
@@ -14,7 +14,7 @@ import {
   timeLeftMs,
 } from '../../cli/render/units.ts';
 import { isMtError } from '../../codec/errors.ts';
-import { parseSize } from '../../codec/typed-size.ts';
+import { parseSize } from '../../codec/text/typed-size.ts';
 import { fc } from '../harness/fast-check.ts';
 
 const test = suite('units');

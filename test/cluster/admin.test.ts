@@ -6,7 +6,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { openArchive } from '../../cluster/store/archive.ts';
 import { DATABASE_FILE } from '../../cluster/store/store.ts';
-import { encodeManifest } from '../../codec/manifest.ts';
+import { encodeManifest } from '../../codec/content/manifest.ts';
 import { type Ended, run, TestCluster, until } from './harness.ts';
 import { LocalCluster, manifestsIn } from './in-process.ts';
 

@@ -1,9 +1,9 @@
 // Calls between two trackers, without a network: a daemon that changed its network is called where it is now.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Calls } from '../../cluster/node/calls.ts';
-import type { Links } from '../../cluster/node/links.ts';
-import type { PeerCall } from '../../codec/reach.ts';
+import { Calls } from '../../cluster/node/presence/calls.ts';
+import type { Links } from '../../cluster/node/transport/links.ts';
+import type { PeerCall } from '../../codec/tracker/reach.ts';
 import { until } from '../harness/until.ts';
 
 const test = suite('calls between trackers');

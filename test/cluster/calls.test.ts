@@ -1,9 +1,9 @@
 // Which of a caller's addresses a connection reversal request passes on to the called daemon.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Calls } from '../../cluster/node/calls.ts';
-import type { Link } from '../../cluster/node/link.ts';
-import type { PeerCall } from '../../codec/reach.ts';
+import { Calls } from '../../cluster/node/presence/calls.ts';
+import type { Link } from '../../cluster/node/transport/link.ts';
+import type { PeerCall } from '../../codec/tracker/reach.ts';
 
 const test = suite('calls');
 const [THIS_TRACKER, OTHER_TRACKER, STRANGER] = ['192.0.2.1', '192.0.2.2', '192.0.2.99'];

@@ -6,11 +6,11 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { pino } from 'pino';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Checkpointer } from '../../cluster/node/checkpointer.ts';
-import { sha256 } from '../../cluster/node/digest.ts';
-import { Links } from '../../cluster/node/links.ts';
-import { RaftEngine } from '../../cluster/node/raft-engine.ts';
-import { SNAPSHOTS_DEFAULT } from '../../cluster/node/settings.ts';
+import { sha256 } from '../../cluster/node/base/digest.ts';
+import { SNAPSHOTS_DEFAULT } from '../../cluster/node/base/settings.ts';
+import { Checkpointer } from '../../cluster/node/maintenance/checkpointer.ts';
+import { RaftEngine } from '../../cluster/node/replication/raft-engine.ts';
+import { Links } from '../../cluster/node/transport/links.ts';
 import { openState } from '../../cluster/store/load-state.ts';
 import { Store } from '../../cluster/store/store.ts';
 

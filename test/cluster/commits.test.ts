@@ -1,7 +1,7 @@
 // Commands that arrive together cost one sync of the disk, not one each.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { randomToken } from '../../cluster/node/server/tokens.ts';
+import { randomToken } from '../../cluster/node/base/tokens.ts';
 import { LocalCluster } from './in-process.ts';
 
 const test = suite('commits');

@@ -5,8 +5,8 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { STATE_FILE } from '../../cluster/store/state-file.ts';
 import { DATABASE_FILE, Store } from '../../cluster/store/store.ts';
-import { encodeCbor } from '../../codec/cbor.ts';
-import { encodeManifest } from '../../codec/manifest.ts';
+import { encodeManifest } from '../../codec/content/manifest.ts';
+import { encodeCbor } from '../../codec/wire/cbor.ts';
 import { type TestClient, TestCluster, until } from './harness.ts';
 
 const test = suite<{ cluster: TestCluster; ann: TestClient }>('damaged disks of real trackers');

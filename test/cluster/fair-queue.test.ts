@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { FairQueue } from '../../cluster/node/fair-queue.ts';
+import { FairQueue } from '../../cluster/node/server/fair-queue.ts';
 import { isMtError } from '../../codec/errors.ts';
 
 const test = suite('fair queue');

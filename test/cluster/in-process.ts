@@ -4,13 +4,18 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pino } from 'pino';
-import { sha256 } from '../../cluster/node/digest.ts';
-import type { SnapshotSettings } from '../../cluster/node/settings.ts';
-import { clusterKeyOf } from '../../cluster/node/tls.ts';
+import { sha256 } from '../../cluster/node/base/digest.ts';
+import type { SnapshotSettings } from '../../cluster/node/base/settings.ts';
 import { Tracker, type TrackerConfig } from '../../cluster/node/tracker.ts';
+import { clusterKeyOf } from '../../cluster/node/transport/tls.ts';
 import { openArchive } from '../../cluster/store/archive.ts';
 import { replayLatest } from '../../cluster/store/replay.ts';
-import { makeClusterKeyPem, makeDaemonIdentity, parseClusterKeyPem, type TlsIdentity } from '../../codec/identity.ts';
+import {
+  makeClusterKeyPem,
+  makeDaemonIdentity,
+  parseClusterKeyPem,
+  type TlsIdentity,
+} from '../../codec/auth/identity.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { TestClient } from './harness.ts';
 

@@ -2,7 +2,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KeptGroups } from '../../cluster/node/server/kept-groups.ts';
-import type { Applied } from '../../cluster/state/types.ts';
+import type { Applied } from '../../cluster/state/log/types.ts';
 import { FILES_NAMED_MAX } from '../../codec/limits.ts';
 import { fingerprintOf, ok, World } from '../state/world.ts';
 import { until } from './harness.ts';

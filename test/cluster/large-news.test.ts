@@ -1,9 +1,9 @@
 // News of one turn that are larger than a frame: told in parts, and no reason for a tracker to end.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { encodeManifest } from '../../codec/manifest.ts';
-import type { EventOf } from '../../codec/rpc.ts';
-import type { TrackerApi } from '../../codec/tracker-rpc.ts';
+import { encodeManifest } from '../../codec/content/manifest.ts';
+import type { TrackerApi } from '../../codec/tracker/tracker-rpc.ts';
+import type { EventOf } from '../../codec/wire/rpc.ts';
 import { TestCluster, until } from './harness.ts';
 
 const FILES = 2_500;

@@ -1,10 +1,10 @@
 // What heartbeats tell beside "I live": how much of a file a daemon can give, to this tracker and on to the others.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Leases } from '../../cluster/node/leases.ts';
-import { encodeCbor } from '../../codec/cbor.ts';
+import { Leases } from '../../cluster/node/presence/leases.ts';
+import { LEASES_PER_REPORT_MAX, PROGRESS_PER_REPORT_MAX } from '../../codec/cluster/tracker-link.ts';
 import { FILE_NAME_BYTES_MAX, ID_LENGTH_MAX, RPC_PAYLOAD_BYTES_MAX } from '../../codec/limits.ts';
-import { LEASES_PER_REPORT_MAX, PROGRESS_PER_REPORT_MAX } from '../../codec/tracker-link.ts';
+import { encodeCbor } from '../../codec/wire/cbor.ts';
 
 const test = suite('leases');
 const file = (name: string, pieces: number) => ({ group_id: 'g', file_name: name, pieces });

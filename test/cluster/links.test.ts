@@ -3,10 +3,10 @@ import { mock } from 'node:test';
 import { pino } from 'pino';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Links, type LinksHost } from '../../cluster/node/links.ts';
-import { CONNECTIONS_DEFAULT } from '../../cluster/node/settings.ts';
-import { clusterKeyOf, type Listener, listen, makeIdentity } from '../../cluster/node/tls.ts';
-import { makeClusterKeyPem, parseClusterKeyPem } from '../../codec/identity.ts';
+import { CONNECTIONS_DEFAULT } from '../../cluster/node/base/settings.ts';
+import { Links, type LinksHost } from '../../cluster/node/transport/links.ts';
+import { clusterKeyOf, type Listener, listen, makeIdentity } from '../../cluster/node/transport/tls.ts';
+import { makeClusterKeyPem, parseClusterKeyPem } from '../../codec/auth/identity.ts';
 import { freePorts } from '../harness/free-ports.ts';
 
 const test = suite('links');

@@ -1,7 +1,7 @@
 // A tracker whose clock is wrong: it goes by that of the others, and says so.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { aheadOfMedian, MedianClock } from '../../cluster/node/median-clock.ts';
+import { aheadOfMedian, MedianClock } from '../../cluster/node/membership/median-clock.ts';
 
 const test = suite('median clock');
 const HOUR_MS = 3_600_000;

@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { makeDaemonIdentity } from '../../codec/identity.ts';
+import { makeDaemonIdentity } from '../../codec/auth/identity.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { type Ended, run, TestClient, TestCluster, TestTracker, until } from './harness.ts';
 import { Load } from './load.ts';

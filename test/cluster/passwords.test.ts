@@ -1,7 +1,7 @@
 // The trackers' password checks, when clients repeat their calls.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Passwords } from '../../cluster/node/passwords.ts';
+import { Passwords } from '../../cluster/node/server/passwords.ts';
 
 const test = suite('cluster/node passwords');
 

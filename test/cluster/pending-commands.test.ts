@@ -2,12 +2,12 @@
 // a log by then and the leader writes its time into them.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Outgoing, PendingCommands } from '../../cluster/node/pending-commands.ts';
-import { ReadBarriers } from '../../cluster/node/read-barriers.ts';
+import { type Outgoing, PendingCommands } from '../../cluster/node/replication/pending-commands.ts';
+import { ReadBarriers } from '../../cluster/node/replication/read-barriers.ts';
 import { attachmentOf } from '../../cluster/store/attachments.ts';
+import { decodeOutcomes, encodeOutcomes, type Outcome } from '../../codec/cluster/tracker-link.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { PROTOCOL_VERSION_MAX, RAFT_PAYLOAD_BYTES_MAX } from '../../codec/limits.ts';
-import { decodeOutcomes, encodeOutcomes, type Outcome } from '../../codec/tracker-link.ts';
 
 const test = suite('pending commands');
 const COMMAND = Uint8Array.of(1, 2, 3);

@@ -1,7 +1,7 @@
 // Appends and applies commands, saves the state, freezes it and cuts the log, at random. After each act it says how far the log is durable.
 // Runs under strace: power-cut.test.ts.    node power-cut-state-writer.ts DIR SEED
 import { join } from 'node:path';
-import { encodeCommand } from '../../cluster/state/commands.ts';
+import { encodeCommand } from '../../cluster/state/log/commands.ts';
 import { applyRows } from '../../cluster/store/replay.ts';
 import { markerAt } from '../../cluster/store/snapshot-forms.ts';
 import { type Image, STATE_FILE, StateFile } from '../../cluster/store/state-file.ts';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { sha256 } from '../../cluster/node/digest.ts';
+import { sha256 } from '../../cluster/node/base/digest.ts';
 import { scrubAll } from '../../cluster/state/scrub.ts';
 import { openState } from '../../cluster/store/load-state.ts';
 import { verifyRows } from '../../cluster/store/replay.ts';

@@ -1,8 +1,8 @@
 // A folder as real trackers see it, of this release or of 0.3.0: it commits generated files through a TestClient.
 import { createHash } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { encodeManifest, manifestHash } from '../../codec/manifest.ts';
-import { type Change, COMMIT_STEPS_USUAL, type CommitStep } from '../../codec/tree-rpc.ts';
+import { encodeManifest, manifestHash } from '../../codec/content/manifest.ts';
+import { type Change, COMMIT_STEPS_USUAL, type CommitStep } from '../../codec/tracker/tree-rpc.ts';
 import type { TestClient } from './harness.ts';
 
 const FILES_PER_DIRECTORY = 7;

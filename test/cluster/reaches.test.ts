@@ -1,10 +1,10 @@
 // How daemons can be reached: told by heartbeats, passed on to the other trackers when it changes and now and then.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Reaches } from '../../cluster/node/reaches.ts';
-import { encodeCbor } from '../../codec/cbor.ts';
+import { Reaches } from '../../cluster/node/presence/reaches.ts';
+import { REACHES_PER_REPORT_MAX } from '../../codec/cluster/tracker-link.ts';
 import { OTHER_ADDRESSES_MAX, RPC_PAYLOAD_BYTES_MAX } from '../../codec/limits.ts';
-import { REACHES_PER_REPORT_MAX } from '../../codec/tracker-link.ts';
+import { encodeCbor } from '../../codec/wire/cbor.ts';
 
 const test = suite('reaches');
 const reach = (...hosts: string[]) => ({ addresses: hosts.map((host) => ({ host, port: 7 })) });

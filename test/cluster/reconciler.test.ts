@@ -2,7 +2,7 @@
 import pino from 'pino';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Reconciler, type ReconcilerOptions } from '../../cluster/node/reconciler.ts';
+import { Reconciler, type ReconcilerOptions } from '../../cluster/node/membership/reconciler.ts';
 import { MtError } from '../../codec/errors.ts';
 
 const test = suite('reconciler');

@@ -5,9 +5,9 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Rates } from '../../cluster/relay/rates.ts';
 import { Relay } from '../../cluster/relay/relay.ts';
-import { fingerprintOf } from '../../codec/identity.ts';
+import { fingerprintOf } from '../../codec/auth/identity.ts';
+import { PASS_LIFE_MS, proveFor, readRelayFrame, signPass, writeRelayFrame } from '../../codec/auth/relay.ts';
 import type { Address } from '../../codec/ids.ts';
-import { PASS_LIFE_MS, proveFor, readRelayFrame, signPass, writeRelayFrame } from '../../codec/relay.ts';
 import { ClusterClock } from '../../codec/service/cluster-clock.ts';
 
 const test = suite('relay');

@@ -3,11 +3,11 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { parseClusterKeyPem } from '../../codec/identity.ts';
-import { encodeManifest, manifestHash } from '../../codec/manifest.ts';
-import type { EventOf } from '../../codec/rpc.ts';
-import { openBatchTicket, openTicket } from '../../codec/ticket.ts';
-import type { TrackerApi } from '../../codec/tracker-rpc.ts';
+import { parseClusterKeyPem } from '../../codec/auth/identity.ts';
+import { openBatchTicket, openTicket } from '../../codec/auth/ticket.ts';
+import { encodeManifest, manifestHash } from '../../codec/content/manifest.ts';
+import type { TrackerApi } from '../../codec/tracker/tracker-rpc.ts';
+import type { EventOf } from '../../codec/wire/rpc.ts';
 import { codeOf, type TestClient, TestCluster, until } from './harness.ts';
 
 const cluster = await TestCluster.make(3);

@@ -6,7 +6,7 @@ import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { openArchive } from '../../cluster/store/archive.ts';
 import { STATE_FILE } from '../../cluster/store/state-file.ts';
-import { encodeManifest } from '../../codec/manifest.ts';
+import { encodeManifest } from '../../codec/content/manifest.ts';
 import { until } from './harness.ts';
 import { LocalCluster, manifestsIn } from './in-process.ts';
 

@@ -5,11 +5,11 @@ import { Writable } from 'node:stream';
 import { pino } from 'pino';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Links } from '../../cluster/node/links.ts';
-import { StateCheck } from '../../cluster/node/state-check.ts';
-import { clusterKeyOf } from '../../cluster/node/tls.ts';
+import { StateCheck } from '../../cluster/node/maintenance/state-check.ts';
+import { Links } from '../../cluster/node/transport/links.ts';
+import { clusterKeyOf } from '../../cluster/node/transport/tls.ts';
 import { Supervisor } from '../../cluster/supervisor.ts';
-import { makeClusterKeyPem, makeDaemonIdentity, parseClusterKeyPem } from '../../codec/identity.ts';
+import { makeClusterKeyPem, makeDaemonIdentity, parseClusterKeyPem } from '../../codec/auth/identity.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { TestClient, until } from './harness.ts';
 

@@ -2,10 +2,10 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { fileNameOfPath } from '../../codec/group-path.ts';
-import { OWN_VERSIONS } from '../../codec/hello.ts';
-import type { EventOf } from '../../codec/rpc.ts';
-import type { TrackerApi } from '../../codec/tracker-rpc.ts';
-import { BATCH_ITEMS_MAX, type Change, type CommitStep } from '../../codec/tree-rpc.ts';
+import type { TrackerApi } from '../../codec/tracker/tracker-rpc.ts';
+import { BATCH_ITEMS_MAX, type Change, type CommitStep } from '../../codec/tracker/tree-rpc.ts';
+import { OWN_VERSIONS } from '../../codec/wire/hello.ts';
+import type { EventOf } from '../../codec/wire/rpc.ts';
 import { hashOf, manifestOf } from '../state/folder.ts';
 import { hashHex, tokenOf } from '../state/world.ts';
 import { codeOf, type TestClient, until } from './harness.ts';

@@ -5,8 +5,8 @@ import type { ServerContext } from '../../cluster/node/server/context.ts';
 import { watchFile } from '../../cluster/node/server/watch-file.ts';
 import type { FileWatcher } from '../../cluster/node/server/watch-hub.ts';
 import { PEERS_TOLD_MAX } from '../../codec/limits.ts';
-import type { CallContext, EventOf } from '../../codec/rpc.ts';
-import type { TrackerApi } from '../../codec/tracker-rpc.ts';
+import type { TrackerApi } from '../../codec/tracker/tracker-rpc.ts';
+import type { CallContext, EventOf } from '../../codec/wire/rpc.ts';
 import { fingerprintOf, ok, World } from '../state/world.ts';
 
 type News = EventOf<TrackerApi, 'watch_file'>;

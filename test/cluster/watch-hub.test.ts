@@ -1,10 +1,10 @@
 // Routing of news to streams: what one command makes many streams name is bounded, and a crowd of streams is told in turns of the loop.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Engine } from '../../cluster/node/engine.ts';
+import { DELIVERY_MS_MAX, EVENT_ROWS_MAX } from '../../cluster/node/base/settings.ts';
+import type { Engine } from '../../cluster/node/replication/engine.ts';
 import { WatchHub } from '../../cluster/node/server/watch-hub.ts';
-import { DELIVERY_MS_MAX, EVENT_ROWS_MAX } from '../../cluster/node/settings.ts';
-import type { Applied, StateEvent } from '../../cluster/state/types.ts';
+import type { Applied, StateEvent } from '../../cluster/state/log/types.ts';
 import { until } from './harness.ts';
 
 const test = suite('watch hub');

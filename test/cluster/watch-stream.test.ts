@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import type { ServerContext } from '../../cluster/node/server/context.ts';
 import { runStream } from '../../cluster/node/server/watch-stream.ts';
 import { MtError } from '../../codec/errors.ts';
-import type { CallContext } from '../../codec/rpc.ts';
+import type { CallContext } from '../../codec/wire/rpc.ts';
 
 const test = suite('watch stream');
 

@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type ByteRow, decodeRows, encodeRows } from '../../codec/byte-rows.ts';
 import { MtError } from '../../codec/errors.ts';
+import { type ByteRow, decodeRows, encodeRows } from '../../codec/wire/byte-rows.ts';
 import { fc } from '../harness/fast-check.ts';
 
 const ROWS_MAX = 100;

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import * as v from 'valibot';
-import { checkSchema, decodeCbor, encodeCbor } from '../../codec/cbor.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { countSchema } from '../../codec/ids.ts';
 import { CBOR_DEPTH_MAX, CBOR_ITEMS_MAX } from '../../codec/limits.ts';
+import { checkSchema, decodeCbor, encodeCbor } from '../../codec/wire/cbor.ts';
 import { fc } from '../harness/fast-check.ts';
 
 const any = v.unknown();

@@ -9,7 +9,7 @@ import {
   findChunk,
   isChunk,
   SIGNATURES_SIZE_MAX,
-} from '../../codec/chunk-signatures.ts';
+} from '../../codec/content/chunk-signatures.ts';
 
 const KIB = 1024;
 const test = suite('chunk signatures');

@@ -2,10 +2,10 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import * as v from 'valibot';
-import { decodeCbor, encodeCbor } from '../../codec/cbor.ts';
-import { columnsSchema, pack, toColumns, toRows } from '../../codec/columns.ts';
 import { sha1Schema } from '../../codec/ids.ts';
-import { lenient } from '../../codec/lenient.ts';
+import { decodeCbor, encodeCbor } from '../../codec/wire/cbor.ts';
+import { columnsSchema, pack, toColumns, toRows } from '../../codec/wire/columns.ts';
+import { lenient } from '../../codec/wire/lenient.ts';
 
 const test = suite('columns');
 const row = {

@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { FairCalls } from '../../codec/fair-calls.ts';
 import { CALL_COUNTS_MS, CALLS_AT_WORK_ALL_MAX, LARGE_CALLS_AT_WORK_BYTES_MAX } from '../../codec/limits.ts';
+import { FairCalls } from '../../codec/wire/fair-calls.ts';
 import { until } from '../harness/until.ts';
 
 const test = suite('fair calls');

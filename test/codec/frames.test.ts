@@ -1,8 +1,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isMtError } from '../../codec/errors.ts';
-import { encodeFrame, encodeFrameHeader, FrameParser, readFrameHeader } from '../../codec/frames.ts';
 import { FRAME_TYPE_BYTES_MAX } from '../../codec/limits.ts';
+import { encodeFrame, encodeFrameHeader, FrameParser, readFrameHeader } from '../../codec/wire/frames.ts';
 import { fc } from '../harness/fast-check.ts';
 
 const MAX = 1 << 20;

@@ -3,7 +3,6 @@ import { type AddressInfo, connect as netConnect } from 'node:net';
 import { connect, createServer } from 'node:tls';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isMtError } from '../../codec/errors.ts';
 import {
   fingerprintOf,
   isCurrent,
@@ -14,7 +13,8 @@ import {
   roleOf,
   type TlsIdentity,
   verifyTrackerChain,
-} from '../../codec/identity.ts';
+} from '../../codec/auth/identity.ts';
+import { isMtError } from '../../codec/errors.ts';
 
 const NOW = Date.now();
 const YEAR_MS = 365 * 24 * 3_600_000;

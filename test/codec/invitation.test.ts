@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { decodeInvitation, encodeInvitation, hashSecret, type Invitation } from '../../codec/auth/invitation.ts';
 import { isMtError } from '../../codec/errors.ts';
-import { decodeInvitation, encodeInvitation, hashSecret, type Invitation } from '../../codec/invitation.ts';
 import { fc } from '../harness/fast-check.ts';
 
 const test = suite('invitation');

@@ -2,12 +2,12 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import * as v from 'valibot';
-import { adminApi } from '../../codec/admin-api.ts';
-import { controlApi } from '../../codec/control-api.ts';
-import { lenient } from '../../codec/lenient.ts';
-import type { Method, Schema } from '../../codec/rpc-types.ts';
-import { linkApi } from '../../codec/tracker-link.ts';
-import { trackerApi } from '../../codec/tracker-rpc.ts';
+import { adminApi } from '../../codec/cluster/admin-api.ts';
+import { linkApi } from '../../codec/cluster/tracker-link.ts';
+import { controlApi } from '../../codec/control/control-api.ts';
+import { trackerApi } from '../../codec/tracker/tracker-rpc.ts';
+import { lenient } from '../../codec/wire/lenient.ts';
+import type { Method, Schema } from '../../codec/wire/rpc-types.ts';
 
 const test = suite('lenient');
 

@@ -1,8 +1,14 @@
 // A link's secret and addresses, and the gateway's address as operators type it.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { fingerprintOf } from '../../codec/identity.ts';
-import { hashLinkSecret, linkKeyOf, linkUrlsOf, parseGatewayUrl, parseLinkSecret } from '../../codec/link-secret.ts';
+import { fingerprintOf } from '../../codec/auth/identity.ts';
+import {
+  hashLinkSecret,
+  linkKeyOf,
+  linkUrlsOf,
+  parseGatewayUrl,
+  parseLinkSecret,
+} from '../../codec/auth/link-secret.ts';
 
 const test = suite('codec link-secret');
 

@@ -1,6 +1,13 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import {
+  decodeManifest,
+  encodeManifest,
+  type Manifest,
+  manifestHash,
+  pieceSha256,
+} from '../../codec/content/manifest.ts';
 import { isMtError } from '../../codec/errors.ts';
 import {
   MANIFEST_BYTES_MAX,
@@ -9,7 +16,6 @@ import {
   PIECE_SIZE_MIN,
   TREE_BYTES_MAX,
 } from '../../codec/limits.ts';
-import { decodeManifest, encodeManifest, type Manifest, manifestHash, pieceSha256 } from '../../codec/manifest.ts';
 import { fc } from '../harness/fast-check.ts';
 
 const ROW = 52;

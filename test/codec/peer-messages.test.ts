@@ -2,9 +2,7 @@
 
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { encodeCbor } from '../../codec/cbor.ts';
 import { isMtError } from '../../codec/errors.ts';
-import { readFrameHeader } from '../../codec/frames.ts';
 import { BLOCK_SIZE, RUN_PIECES_MAX } from '../../codec/limits.ts';
 import {
   BLOCK_FRAME_HEADER_SIZE,
@@ -18,7 +16,9 @@ import {
   readBlockHeader,
   wantHelloSchema,
   writeBlockFrameHeader,
-} from '../../codec/peer-messages.ts';
+} from '../../codec/peer/peer-messages.ts';
+import { encodeCbor } from '../../codec/wire/cbor.ts';
+import { readFrameHeader } from '../../codec/wire/frames.ts';
 import { fc } from '../harness/fast-check.ts';
 
 const test = suite('peer messages');

@@ -3,9 +3,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import * as v from 'valibot';
-import { decodeCbor, encodeCbor } from '../../codec/cbor.ts';
-import { decodePeerFrame, type PeerFrameType } from '../../codec/peer-messages.ts';
-import { decodePlain, encodePlainInto, type Plain, plainSizeMax } from '../../codec/plain-cbor.ts';
+import { decodePeerFrame, type PeerFrameType } from '../../codec/peer/peer-messages.ts';
+import { decodeCbor, encodeCbor } from '../../codec/wire/cbor.ts';
+import { decodePlain, encodePlainInto, type Plain, plainSizeMax } from '../../codec/wire/plain-cbor.ts';
 import { fc } from '../harness/fast-check.ts';
 
 const test = suite('plain-cbor');

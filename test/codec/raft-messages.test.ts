@@ -1,10 +1,10 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { APPEND_ENTRIES_MAX } from '../../cluster/raft/replication.ts';
-import { encodeCbor } from '../../codec/cbor.ts';
+import { decodeRaftMessage, encodeRaftMessage, type RaftMessageWire } from '../../codec/cluster/raft-messages.ts';
 import { MtError } from '../../codec/errors.ts';
 import { RAFT_APPEND_ENTRIES_MAX } from '../../codec/limits.ts';
-import { decodeRaftMessage, encodeRaftMessage, type RaftMessageWire } from '../../codec/raft-messages.ts';
+import { encodeCbor } from '../../codec/wire/cbor.ts';
 import { fc } from '../harness/fast-check.ts';
 
 const test = suite('codec raft-messages');

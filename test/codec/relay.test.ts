@@ -3,10 +3,10 @@ import { generateKeyPairSync, type KeyObject, randomBytes } from 'node:crypto';
 import { PassThrough } from 'node:stream';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { fingerprintOf } from '../../codec/auth/identity.ts';
+import { openPass, PASS_LIFE_MS, proveFor, readRelayFrame, signPass, writeRelayFrame } from '../../codec/auth/relay.ts';
+import { CLOCK_SKEW_MS } from '../../codec/auth/ticket.ts';
 import { isMtError } from '../../codec/errors.ts';
-import { fingerprintOf } from '../../codec/identity.ts';
-import { openPass, PASS_LIFE_MS, proveFor, readRelayFrame, signPass, writeRelayFrame } from '../../codec/relay.ts';
-import { CLOCK_SKEW_MS } from '../../codec/ticket.ts';
 
 const test = suite('relay');
 const key = () => generateKeyPairSync('ed25519').privateKey;

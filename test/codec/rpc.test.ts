@@ -3,12 +3,12 @@ import { type Duplex, duplexPair } from 'node:stream';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import * as v from 'valibot';
-import { decodeCbor, encodeCbor } from '../../codec/cbor.ts';
 import { type ErrorCode, isMtError, MtError } from '../../codec/errors.ts';
-import { encodeFrame, encodeFrameHeader, FrameParser } from '../../codec/frames.ts';
 import { RPC_IN_FLIGHT_MAX, RPC_PAYLOAD_BYTES_MAX, RPC_STREAMS_MAX, RPC_UNSENT_BYTES_MAX } from '../../codec/limits.ts';
-import { type Api, type Handlers, RpcConnection } from '../../codec/rpc.ts';
-import { encodeRpcError } from '../../codec/rpc-wire.ts';
+import { decodeCbor, encodeCbor } from '../../codec/wire/cbor.ts';
+import { encodeFrame, encodeFrameHeader, FrameParser } from '../../codec/wire/frames.ts';
+import { type Api, type Handlers, RpcConnection } from '../../codec/wire/rpc.ts';
+import { encodeRpcError } from '../../codec/wire/rpc-wire.ts';
 import { until } from '../harness/until.ts';
 
 const api = {

@@ -1,10 +1,10 @@
 import { createPublicKey, generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { encodeCbor } from '../../codec/cbor.ts';
+import { CLOCK_SKEW_MS, openTicket, signTicket, TICKET_BYTES_MAX, type Ticket } from '../../codec/auth/ticket.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { TICKET_LIFE_MS } from '../../codec/limits.ts';
-import { CLOCK_SKEW_MS, openTicket, signTicket, TICKET_BYTES_MAX, type Ticket } from '../../codec/ticket.ts';
+import { encodeCbor } from '../../codec/wire/cbor.ts';
 import { fc } from '../harness/fast-check.ts';
 
 const NOW = 1_800_000_000_000;

@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { isLoopback, parseAddress, parseTrackerInfo } from '../../codec/auth/tracker-info.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { formatAddress } from '../../codec/ids.ts';
-import { isLoopback, parseAddress, parseTrackerInfo } from '../../codec/tracker-info.ts';
 import { fc } from '../harness/fast-check.ts';
 
 const KEY = 'ab'.repeat(32);

@@ -1,9 +1,9 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { decodeTree, encodeTree, type TreeEntry } from '../../codec/content/tree.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { isValidFileName } from '../../codec/ids.ts';
 import { TREE_BYTES_MIN, TREE_DEPTH_MAX, TREE_ENTRIES_MAX } from '../../codec/limits.ts';
-import { decodeTree, encodeTree, type TreeEntry } from '../../codec/tree.ts';
 import { fc } from '../harness/fast-check.ts';
 
 const test = suite('tree');

@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isMtError } from '../../codec/errors.ts';
-import { joinUnits, parseRate, parseSize } from '../../codec/typed-size.ts';
+import { joinUnits, parseRate, parseSize } from '../../codec/text/typed-size.ts';
 
 const test = suite('typed size');
 const [K, M, G] = [2 ** 10, 2 ** 20, 2 ** 30];

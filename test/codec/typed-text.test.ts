@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { decodeLines, decodeText } from '../../codec/typed-text.ts';
+import { decodeLines, decodeText } from '../../codec/text/typed-text.ts';
 import { ENCODINGS } from '../harness/encodings.ts';
 
 const test = suite('typed text');

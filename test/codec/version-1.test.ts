@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { forVersion1 } from '../../codec/version-1.ts';
+import { forVersion1 } from '../../codec/wire/version-1.ts';
 
 const test = suite('codec version 1');
 

@@ -7,10 +7,10 @@ import { chmodSync, chownSync, mkdirSync, mkdtempSync, readFileSync, rmSync, wri
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { GenericContainer, Network, type StartedNetwork, type StartedTestContainer, Wait } from 'testcontainers';
-import { ControlClient, type ControlMethod } from '../../cli/control-client.ts';
-import type { ControlApi } from '../../codec/control-api.ts';
-import type { Params, Result } from '../../codec/rpc-types.ts';
-import type { TrackerStatus } from '../../codec/tracker-rpc.ts';
+import { ControlClient, type ControlMethod } from '../../cli/client/control-client.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import type { TrackerStatus } from '../../codec/tracker/tracker-rpc.ts';
+import type { Params, Result } from '../../codec/wire/rpc-types.ts';
 import { BINS } from '../harness/program.ts';
 import { until } from '../harness/until.ts';
 import { dockerode, IMAGE } from './engine.ts';

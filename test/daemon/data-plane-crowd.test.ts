@@ -4,11 +4,11 @@ import { randomBytes } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { makeDaemonIdentity } from '../../codec/identity.ts';
+import { makeDaemonIdentity } from '../../codec/auth/identity.ts';
 import { peerTlsOptions } from '../../daemon/peer/auth/tls.ts';
 import { dial } from '../../daemon/peer/dial.ts';
-import type { BlockHeader } from '../../daemon/peer/frame-reader.ts';
-import type { LinkOwner, PeerLink } from '../../daemon/peer/peer-link.ts';
+import type { BlockHeader } from '../../daemon/peer/link/frame-reader.ts';
+import type { LinkOwner, PeerLink } from '../../daemon/peer/link/peer-link.ts';
 import { until } from '../harness/until.ts';
 import { GROUP, type TestDaemon, World } from './data-plane-world.ts';
 

@@ -4,13 +4,13 @@ import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { contentsDigest } from '../../codec/batch.ts';
+import { makeDaemonIdentity, type TlsIdentity } from '../../codec/auth/identity.ts';
+import { CLOCK_SKEW_MS, type Grant, signBatchTicket, signTicket } from '../../codec/auth/ticket.ts';
+import { encodeManifest, type Manifest, manifestHash } from '../../codec/content/manifest.ts';
 import { MtError } from '../../codec/errors.ts';
-import { makeDaemonIdentity, type TlsIdentity } from '../../codec/identity.ts';
 import type { Address, FileRef } from '../../codec/ids.ts';
-import { encodeManifest, type Manifest, manifestHash } from '../../codec/manifest.ts';
-import type { PeerInfo } from '../../codec/reach.ts';
-import { CLOCK_SKEW_MS, type Grant, signBatchTicket, signTicket } from '../../codec/ticket.ts';
+import { contentsDigest } from '../../codec/tracker/batch.ts';
+import type { PeerInfo } from '../../codec/tracker/reach.ts';
 import { Bitfield } from '../../daemon/pieces/bitfield.ts';
 import { sameBytes } from '../../daemon/system/same-bytes.ts';
 import type {

@@ -2,11 +2,11 @@
 import { createPrivateKey } from 'node:crypto';
 import type { AddressInfo } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
+import { makeClusterKeyPem, makeTrackerIdentity } from '../../codec/auth/identity.ts';
 import { MtError } from '../../codec/errors.ts';
-import { makeClusterKeyPem, makeTrackerIdentity } from '../../codec/identity.ts';
 import type { Address } from '../../codec/ids.ts';
-import { type Handlers, RpcConnection } from '../../codec/rpc.ts';
-import { daemonHelloSchema, type RequestId, type TrackerApi, trackerApi } from '../../codec/tracker-rpc.ts';
+import { daemonHelloSchema, type RequestId, type TrackerApi, trackerApi } from '../../codec/tracker/tracker-rpc.ts';
+import { type Handlers, RpcConnection } from '../../codec/wire/rpc.ts';
 
 type Connection = RpcConnection<Record<never, never>, TrackerApi, typeof daemonHelloSchema>;
 

@@ -1,7 +1,7 @@
 // What a synced folder offers to the data plane, over real files: a table of contents that tests fill.
 import { lstatSync, mkdirSync, realpathSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { encodeManifest, type Manifest, manifestHash } from '../../codec/manifest.ts';
+import { encodeManifest, type Manifest, manifestHash } from '../../codec/content/manifest.ts';
 import type { ServableShare } from '../../daemon/store/share-store.ts';
 import { identityOf } from '../../daemon/system/file-identity.ts';
 import type { ContentFile, FolderContents } from '../../daemon/transfer/folder-ports.ts';

@@ -3,7 +3,7 @@ import { lstatSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import pino from 'pino';
-import { encodeManifest, manifestHash } from '../../codec/manifest.ts';
+import { encodeManifest, manifestHash } from '../../codec/content/manifest.ts';
 import { Shares } from '../../daemon/shares/registry.ts';
 import { type ServableShare, type ShareRecord, ShareStore } from '../../daemon/store/share-store.ts';
 import { openStore, type Sqlite } from '../../daemon/store/store.ts';

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { commandsByTask, summaryOf } from '../../cli/command-table.ts';
+import { byExit } from '../../cli/common/error-sets.ts';
 import { ERROR_GUIDE } from '../../cli/error-guide.ts';
-import { byExit } from '../../cli/error-sets.ts';
 import { type ErrorCode, EXIT_OF } from '../../codec/errors.ts';
 import { IgnoreRules } from '../../daemon/folder/rules/ignore.ts';
 import { PROJECT } from '../harness/program.ts';

@@ -1,15 +1,20 @@
 // The rows of docs/limits.md: every limit that a user can meet, with the number taken from the constant that enforces it.
 
-import * as tracker from '../../cluster/node/settings.ts';
-import * as state from '../../cluster/state/limits.ts';
-import { LOCKS_PER_GROUP_MAX } from '../../cluster/state/locks.ts';
-import { SNAPSHOTS_PER_GROUP_MAX } from '../../cluster/state/tree-snapshots.ts';
-import { GUARD_FILES_MIN, GUARD_SHARE_DIVISOR, GUARD_WINDOW_MS, SELECTED_PATHS_MAX } from '../../codec/folder-api.ts';
+import * as tracker from '../../cluster/node/base/settings.ts';
+import * as state from '../../cluster/state/base/limits.ts';
+import { LOCKS_PER_GROUP_MAX } from '../../cluster/state/rules/files/locks.ts';
+import { SNAPSHOTS_PER_GROUP_MAX } from '../../cluster/state/rules/files/tree-snapshots.ts';
+import {
+  GUARD_FILES_MIN,
+  GUARD_SHARE_DIVISOR,
+  GUARD_WINDOW_MS,
+  SELECTED_PATHS_MAX,
+} from '../../codec/control/folder-api.ts';
 import * as codec from '../../codec/limits.ts';
-import { LOCK_HOURS_DEFAULT, LOCK_HOURS_MAX } from '../../codec/lock-api.ts';
-import { IGNORE_RULE_LENGTH_MAX, IGNORE_RULES_MAX } from '../../codec/tree-rpc.ts';
+import { LOCK_HOURS_DEFAULT, LOCK_HOURS_MAX } from '../../codec/tracker/lock-api.ts';
+import { IGNORE_RULE_LENGTH_MAX, IGNORE_RULES_MAX } from '../../codec/tracker/tree-rpc.ts';
 import { ARCHIVE_SHARE_DEFAULT } from '../../daemon/folder/core/retention.ts';
-import { DEBOUNCE_MS } from '../../daemon/folder/engine/scan/debounce.ts';
+import { DEBOUNCE_MS } from '../../daemon/folder/engine/workspace/debounce.ts';
 import { FOLDERS_MAX } from '../../daemon/folder/service/modes.ts';
 import * as gateway from '../../daemon/gateway/http/limits.ts';
 import { FILE_SIZE_MAX } from '../../daemon/pieces/geometry.ts';

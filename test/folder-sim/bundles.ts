@@ -1,6 +1,6 @@
 // Directories that the owner uploads as one item, from outside any folder.
-import { encodeManifest, manifestHash } from '../../codec/manifest.ts';
-import { encodeTree } from '../../codec/tree.ts';
+import { encodeManifest, manifestHash } from '../../codec/content/manifest.ts';
+import { encodeTree } from '../../codec/content/tree.ts';
 import { encodeTreeIndex } from '../../daemon/disk/tree/tree-index.ts';
 import { sha256 } from '../state/world.ts';
 import type { FileSystem } from './file-system.ts';

@@ -1,7 +1,7 @@
 // Scripted cases of the real engine: a directory's rename as one step, what it costs, and what may happen between its parts.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { GITIGNORE_DIRECTIVE } from '../../codec/tree-rpc.ts';
+import { GITIGNORE_DIRECTIVE } from '../../codec/tracker/tree-rpc.ts';
 import type { Engine } from '../../daemon/folder/engine/engine.ts';
 import { RowWriter } from '../../daemon/folder/engine/store/row-writer.ts';
 import { syncFile } from '../../daemon/folder/locks/sync-file.ts';

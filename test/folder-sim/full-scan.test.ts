@@ -1,7 +1,7 @@
 // Scripted cases of the real engine: what syncs while a full scan is running, and what waits for its end.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { GITIGNORE_DIRECTIVE } from '../../codec/tree-rpc.ts';
+import { GITIGNORE_DIRECTIVE } from '../../codec/tracker/tree-rpc.ts';
 import { hashOf } from './ledger.ts';
 import { type Desk, type Script, scripted } from './script.ts';
 

@@ -40,11 +40,11 @@ const MUTANTS: readonly Mutant[] = [
   {
     name: 'a missing marker is not noticed',
     start: 1,
-    file: `${FOLDER}/engine/scan/marker.ts`,
+    file: `${FOLDER}/engine/workspace/marker.ts`,
     find: "return 'missing';",
     replace: "return 'same';",
     also: {
-      file: `${FOLDER}/engine/scan/marker.ts`,
+      file: `${FOLDER}/engine/workspace/marker.ts`,
       find: 'await this.#write(generation + 1);',
       replace: 'await this.create(generation + 1);',
     },
@@ -52,7 +52,7 @@ const MUTANTS: readonly Mutant[] = [
   {
     name: 'a restored backup is not noticed',
     start: 193,
-    file: `${FOLDER}/engine/scan/marker.ts`,
+    file: `${FOLDER}/engine/workspace/marker.ts`,
     find: "? 'same' : 'other'",
     replace: "? 'same' : 'same'",
   },
@@ -66,7 +66,7 @@ const MUTANTS: readonly Mutant[] = [
   {
     name: 'a file is published before it is durable',
     start: 34,
-    file: `${FOLDER}/engine/workspace.ts`,
+    file: `${FOLDER}/engine/workspace/workspace.ts`,
     find: 'if (isFileContent) this.#unflushedFiles.add(diskPath);',
     replace: '',
   },
@@ -80,7 +80,7 @@ const MUTANTS: readonly Mutant[] = [
   {
     name: 'the base is stored before the names are durable',
     start: 59,
-    file: `${FOLDER}/engine/workspace.ts`,
+    file: `${FOLDER}/engine/workspace/workspace.ts`,
     find: 'await disk.flush(this.#unflushedFiles, this.#unflushedDirectories);',
     replace: 'await disk.flush(this.#unflushedFiles, []);',
   },
@@ -109,14 +109,14 @@ const MUTANTS: readonly Mutant[] = [
   {
     name: 'a listed holder counts as proof',
     start: 868,
-    file: `${FOLDER}/engine/holdings.ts`,
+    file: `${FOLDER}/engine/workspace/holdings.ts`,
     find: 'return copies.map(\n      ({ hash, path }) => !evicting',
     replace: 'return copies.map(\n      ({ hash, path }) => true || !evicting',
   },
   {
     name: 'a file is evicted under its writer',
     start: 2578,
-    file: `${FOLDER}/engine/archive/evictor.ts`,
+    file: `${FOLDER}/engine/apply/evictor.ts`,
     find: "if (obstacle) this.#keep(row, 'IN_USE', obstacle);",
     replace: '',
     also: { file: `${FOLDER}/core/retention.ts`, find: " || file.handle === 'write'", replace: '' },
@@ -139,14 +139,14 @@ const MUTANTS: readonly Mutant[] = [
   {
     name: 'a rename to a refused name is a deletion',
     start: 2420,
-    file: `${FOLDER}/engine/batch.ts`,
+    file: `${FOLDER}/engine/round/batch.ts`,
     find: 'this.#strays.has(row.base!.local)',
     replace: 'false',
   },
   {
     name: 'neither check of the guard sees overwrites',
     start: 42,
-    file: `${FOLDER}/engine/guard.ts`,
+    file: `${FOLDER}/engine/round/guard.ts`,
     find: 'if (queued.size === 0) return true;',
     replace: 'return true;',
     also: {
@@ -158,7 +158,7 @@ const MUTANTS: readonly Mutant[] = [
   {
     name: 'the others do not see a pause',
     start: 424,
-    file: `${FOLDER}/engine/own-state.ts`,
+    file: `${FOLDER}/engine/workspace/own-state.ts`,
     find: "if (record.isPaused) return 'paused';",
     replace: "if (record.isPaused && !trees) return 'paused';",
     also: {
@@ -170,14 +170,14 @@ const MUTANTS: readonly Mutant[] = [
   {
     name: 'a tracker that went back in time is not noticed',
     start: 446,
-    file: `${FOLDER}/engine/feed.ts`,
+    file: `${FOLDER}/engine/round/feed.ts`,
     find: 'page.forked === true || page.revision < since || hasLostCommits === true',
     replace: 'false',
   },
   {
     name: 'an ignored file loses its base',
     start: 558,
-    file: `${FOLDER}/engine/batch.ts`,
+    file: `${FOLDER}/engine/round/batch.ts`,
     find: 'row.base && (row.local || row.remote) ? unconfirmed(row.base) : null',
     replace: 'null',
   },

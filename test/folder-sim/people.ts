@@ -1,6 +1,7 @@
 // What the owner does on a bad day: retiring a computer, and removing and purging a path. With their oracles.
+
+import { pastMarkOf } from '../../cluster/state/base/past-contents.ts';
 import { mayUse } from '../../cluster/state/lookups.ts';
-import { pastMarkOf } from '../../cluster/state/past-contents.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import { fingerprintOf, ok } from '../state/world.ts';
 import type { Computer } from './computer.ts';

@@ -1,7 +1,7 @@
 // Scripted cases of the real engine in the simulated world: what was ignored stays ignored, and what is in use is left alone.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { GITIGNORE_DIRECTIVE } from '../../codec/tree-rpc.ts';
+import { GITIGNORE_DIRECTIVE } from '../../codec/tracker/tree-rpc.ts';
 import { LITTER_TEXT } from './ledger.ts';
 import { type Desk, type Script, scripted } from './script.ts';
 

@@ -1,7 +1,7 @@
 // Scripted cases of purging, with the real engine in the simulated world.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { noManifests } from '../../cluster/state/tables/manifests.ts';
+import { noManifests } from '../../cluster/state/model/manifests.ts';
 import { removePath } from './people.ts';
 import { type Script, scripted } from './script.ts';
 

@@ -1,8 +1,8 @@
 // Checks rewinds and snapshots against the trees that the simulator recorded after every commit.
-import { listDifferences, resolveMoment } from '../../cluster/state/timeline-queries.ts';
-import { checkContents } from '../../cluster/state/tree-queries.ts';
+import { listDifferences, resolveMoment } from '../../cluster/state/queries/timeline-queries.ts';
+import { checkContents } from '../../cluster/state/queries/tree-queries.ts';
 import { MtError } from '../../codec/errors.ts';
-import type { Change } from '../../codec/tree-rpc.ts';
+import type { Change } from '../../codec/tracker/tree-rpc.ts';
 import { type RewindTrackers, rewind } from '../../daemon/rewind/rewind.ts';
 import { ok } from '../state/world.ts';
 import { isInBundle } from './bundles.ts';

@@ -1,16 +1,16 @@
 // The real tracker state behind a network that loses requests and answers, and delivers requests late.
 
-import { type LoggedStep, payloadOfCommit } from '../../cluster/state/commit-payload.ts';
-import { listContents } from '../../cluster/state/copy-queries.ts';
-import { locateHolders } from '../../cluster/state/proof-queries.ts';
-import { checkPurged } from '../../cluster/state/purge.ts';
-import type { State } from '../../cluster/state/state.ts';
-import { noManifests } from '../../cluster/state/tables/manifests.ts';
-import { changes, checkContents, checkPast, listDevices } from '../../cluster/state/tree-queries.ts';
-import type { Payloads } from '../../cluster/state/types.ts';
-import { allWith, forgetVersion } from '../../cluster/state/versions.ts';
+import { type LoggedStep, payloadOfCommit } from '../../cluster/state/log/commit-payload.ts';
+import type { Payloads } from '../../cluster/state/log/types.ts';
+import { noManifests } from '../../cluster/state/model/manifests.ts';
+import type { State } from '../../cluster/state/model/state.ts';
+import { listContents } from '../../cluster/state/queries/copy-queries.ts';
+import { locateHolders } from '../../cluster/state/queries/proof-queries.ts';
+import { changes, checkContents, checkPast, listDevices } from '../../cluster/state/queries/tree-queries.ts';
+import { checkPurged } from '../../cluster/state/rules/groups/purge.ts';
+import { allWith, forgetVersion } from '../../cluster/state/tree/versions.ts';
 import { MtError } from '../../codec/errors.ts';
-import type { Change, Commit, CommitResult } from '../../codec/tree-rpc.ts';
+import type { Change, Commit, CommitResult } from '../../codec/tracker/tree-rpc.ts';
 import { isMass } from '../../daemon/folder/core/guard.ts';
 import type { Devices, FolderTrackers, Listed } from '../../daemon/folder/ports/trackers.ts';
 import { listedOf } from '../../daemon/folder/service/version-listing.ts';

@@ -1,7 +1,5 @@
 // What one daemon reads from another: every control frame, and the stream of frames and blocks of a dialler.
 import { randomBytes } from 'node:crypto';
-import { encodeCbor } from '../../codec/cbor.ts';
-import { encodeFrame } from '../../codec/frames.ts';
 import {
   decodePeerFrame,
   decodePeerHello,
@@ -11,8 +9,10 @@ import {
   type PeerFrameType,
   peerPayloadMax,
   welcomeSchema,
-} from '../../codec/peer-messages.ts';
-import { FrameReader } from '../../daemon/peer/frame-reader.ts';
+} from '../../codec/peer/peer-messages.ts';
+import { encodeCbor } from '../../codec/wire/cbor.ts';
+import { encodeFrame } from '../../codec/wire/frames.ts';
+import { FrameReader } from '../../daemon/peer/link/frame-reader.ts';
 import type { Random } from './sample.ts';
 import { isDeclared, type Target } from './target.ts';
 

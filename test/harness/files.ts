@@ -1,7 +1,7 @@
 // Files with known content: made from a seed, so that a test can say which, and never held in memory as a whole.
 import { createCipheriv, createHash } from 'node:crypto';
 import { closeSync, openSync, readSync, writeSync } from 'node:fs';
-import type { Manifest } from '../../codec/manifest.ts';
+import type { Manifest } from '../../codec/content/manifest.ts';
 import { pieceSizeFor } from '../../daemon/pieces/geometry.ts';
 
 const CHUNK_SIZE = 1 << 20;

@@ -13,8 +13,8 @@ import {
 import { dirname, join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ControlApi } from '../../codec/control-api.ts';
-import type { Result } from '../../codec/rpc.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import type { Result } from '../../codec/wire/rpc.ts';
 import { makeFile } from './files.ts';
 import type { Bins } from './program.ts';
 import { testOrSkip } from './skip.ts';

@@ -1,9 +1,8 @@
 // A dialler that says what it likes to a daemon's listener and counts what comes out. It asks for pieces as an honest one would, so
 // that a wrong admission shows as bytes of content.
 import type { TLSSocket } from 'node:tls';
+import type { TlsIdentity } from '../../codec/auth/identity.ts';
 import { type ErrorWire, MtError } from '../../codec/errors.ts';
-import { FrameParser } from '../../codec/frames.ts';
-import type { TlsIdentity } from '../../codec/identity.ts';
 import type { Address } from '../../codec/ids.ts';
 import { BLOCK_SIZE } from '../../codec/limits.ts';
 import {
@@ -14,7 +13,8 @@ import {
   isPeerFrameType,
   peerPayloadMax,
   type WantHello,
-} from '../../codec/peer-messages.ts';
+} from '../../codec/peer/peer-messages.ts';
+import { FrameParser } from '../../codec/wire/frames.ts';
 import { connectTls } from './hostile-member.ts';
 
 export type LeecherHello = Omit<WantHello, 'versions' | 'manifest_hash' | 'ticket'> & {

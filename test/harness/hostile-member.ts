@@ -1,12 +1,12 @@
 // A user without a daemon: a real key, a real session at a tracker, and every request one likes to make. What the hostile kit is
 // built on, from codec/ alone, so that no daemon code can get in its way.
 import { type TLSSocket, connect as tlsConnect } from 'node:tls';
-import { makeDaemonIdentity, type TlsIdentity } from '../../codec/identity.ts';
+import { makeDaemonIdentity, type TlsIdentity } from '../../codec/auth/identity.ts';
+import { encodeManifest, type Manifest } from '../../codec/content/manifest.ts';
 import type { Address } from '../../codec/ids.ts';
 import { HEARTBEAT_MS } from '../../codec/limits.ts';
-import { encodeManifest, type Manifest } from '../../codec/manifest.ts';
-import { RpcConnection } from '../../codec/rpc.ts';
-import { type TrackerApi, trackerApi, trackerHelloSchema } from '../../codec/tracker-rpc.ts';
+import { type TrackerApi, trackerApi, trackerHelloSchema } from '../../codec/tracker/tracker-rpc.ts';
+import { RpcConnection } from '../../codec/wire/rpc.ts';
 
 export type TrackerConnection = RpcConnection<TrackerApi, Record<string, never>, typeof trackerHelloSchema>;
 

@@ -1,10 +1,9 @@
 // A peer that is a real member with a real key, speaks the real protocol, and lies: it announces what it likes, alters the bytes
 // of the blocks it serves, or serves nothing at all. Built on codec/ alone, so that no daemon code can get in its way.
 import { createServer, type Server, type TLSSocket } from 'node:tls';
-import { FrameParser } from '../../codec/frames.ts';
+import type { Manifest } from '../../codec/content/manifest.ts';
 import type { Address } from '../../codec/ids.ts';
 import { BLOCK_SIZE } from '../../codec/limits.ts';
-import type { Manifest } from '../../codec/manifest.ts';
 import {
   BLOCK_FRAME_HEADER_SIZE,
   decodePeerFrame,
@@ -13,7 +12,8 @@ import {
   type PeerFrameType,
   peerPayloadMax,
   writeBlockFrameHeader,
-} from '../../codec/peer-messages.ts';
+} from '../../codec/peer/peer-messages.ts';
+import { FrameParser } from '../../codec/wire/frames.ts';
 import { Member } from './hostile-member.ts';
 
 /**

@@ -1,8 +1,8 @@
 // What tests ask of keepers and their directories.
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import type { ControlApi } from '../../codec/control-api.ts';
-import type { Result } from '../../codec/rpc.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import type { Result } from '../../codec/wire/rpc.ts';
 import { Folder } from './folders.ts';
 import { until } from './until.ts';
 import type { Daemon } from './world.ts';

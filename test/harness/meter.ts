@@ -1,9 +1,9 @@
 // Watches a real daemon through its control socket, on one connection: `mt` takes longer to start than some of what is measured.
 import { connect } from 'node:net';
-import { VERSION } from '../../cli/version.ts';
-import { type ControlApi, controlApi, controlHelloSchema, type DownloadRow } from '../../codec/control-api.ts';
+import { VERSION } from '../../cli/client/version.ts';
+import { type ControlApi, controlApi, controlHelloSchema, type DownloadRow } from '../../codec/control/control-api.ts';
 import { CONTROL_PAYLOAD_BYTES_MAX } from '../../codec/limits.ts';
-import { type Params, type Result, RpcConnection } from '../../codec/rpc.ts';
+import { type Params, type Result, RpcConnection } from '../../codec/wire/rpc.ts';
 import { until } from './until.ts';
 import type { Daemon } from './world.ts';
 

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type ErrorCode, EXIT_OF } from '../../codec/errors.ts';
 import { type Address, formatAddress } from '../../codec/ids.ts';
-import type { TrackerStatus } from '../../codec/tracker-rpc.ts';
+import type { TrackerStatus } from '../../codec/tracker/tracker-rpc.ts';
 import { makeFile } from './files.ts';
 import { describe, type MtResult, MtShells, parseError, resultOf } from './mt.ts';
 import { BINS, type Bins, inNetns, Program } from './program.ts';

@@ -1,5 +1,5 @@
 // A keeper of the simulation: the real plan on a listing that is a moment old, a disk that is a number, and transfers that take a while.
-import { listContents } from '../../cluster/state/copy-queries.ts';
+import { listContents } from '../../cluster/state/queries/copy-queries.ts';
 import { type Content, type KeepOptions, planKeep } from '../../daemon/folder/core/keeper-plan.ts';
 import { costOf, peakOf } from '../../daemon/folder/core/room.ts';
 import type { World } from '../state/world.ts';

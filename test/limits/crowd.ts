@@ -18,13 +18,13 @@ import { createPrivateKey, randomBytes, randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { type Socket, connect as tcpConnect } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { encodeCbor } from '../../codec/cbor.ts';
-import { encodeFrame, encodeFrameHeader, FrameParser } from '../../codec/frames.ts';
-import { makeDaemonIdentity, type TlsIdentity } from '../../codec/identity.ts';
+import { makeDaemonIdentity, type TlsIdentity } from '../../codec/auth/identity.ts';
+import { signTicket } from '../../codec/auth/ticket.ts';
 import type { Address } from '../../codec/ids.ts';
 import { PIECE_COUNT_MAX } from '../../codec/limits.ts';
-import { decodePeerFrame, encodePeerFrame, encodePeerHello } from '../../codec/peer-messages.ts';
-import { signTicket } from '../../codec/ticket.ts';
+import { decodePeerFrame, encodePeerFrame, encodePeerHello } from '../../codec/peer/peer-messages.ts';
+import { encodeCbor } from '../../codec/wire/cbor.ts';
+import { encodeFrame, encodeFrameHeader, FrameParser } from '../../codec/wire/frames.ts';
 import { connectTls, Member } from '../harness/hostile-member.ts';
 
 export type Mode =

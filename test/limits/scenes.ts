@@ -4,7 +4,7 @@ import { randomInt } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { encodeManifest, manifestHash } from '../../codec/manifest.ts';
+import { encodeManifest, manifestHash } from '../../codec/content/manifest.ts';
 import { manifestOf, sha1Of } from '../harness/files.ts';
 import { Member } from '../harness/hostile-member.ts';
 import { PROJECT, type Program } from '../harness/program.ts';

@@ -5,12 +5,12 @@
 import { createHash } from 'node:crypto';
 import type { Entry } from '../../cluster/raft/types.ts';
 import { advance, apply } from '../../cluster/state/apply.ts';
-import { decodeCommand, encodeCommand } from '../../cluster/state/commands.ts';
-import { hasOldRules } from '../../cluster/state/limits.ts';
-import { listGroups } from '../../cluster/state/queries.ts';
-import { type State, stateHash } from '../../cluster/state/state.ts';
-import type { Command, Reply } from '../../cluster/state/types.ts';
-import { history } from '../../cluster/state/version-queries.ts';
+import { hasOldRules } from '../../cluster/state/base/limits.ts';
+import { decodeCommand, encodeCommand } from '../../cluster/state/log/commands.ts';
+import type { Command, Reply } from '../../cluster/state/log/types.ts';
+import { type State, stateHash } from '../../cluster/state/model/state.ts';
+import { listGroups } from '../../cluster/state/queries/queries.ts';
+import { history } from '../../cluster/state/queries/version-queries.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { converted, releasedSnapshotOf } from '../state/released-form.ts';
 import { emptyState, restoreFrom, snapshotOf } from '../state/world.ts';

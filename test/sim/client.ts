@@ -1,13 +1,13 @@
 // A simulated user: sends real commands, retries with the same request id wherever a leader may be, and writes down what it
 // saw. What it could not learn stays unknown for ever.
 import { createHash } from 'node:crypto';
-import { fromHex } from '../../cluster/state/bytes.ts';
-import { encodeCommand, stampCommand } from '../../cluster/state/commands.ts';
+import { fromHex } from '../../cluster/state/base/bytes.ts';
+import { encodeCommand, stampCommand } from '../../cluster/state/log/commands.ts';
+import type { Command, Reply } from '../../cluster/state/log/types.ts';
 import { credentials } from '../../cluster/state/lookups.ts';
-import type { Command, Reply } from '../../cluster/state/types.ts';
-import { versionsOf } from '../../cluster/state/versions.ts';
+import { versionsOf } from '../../cluster/state/tree/versions.ts';
 import { INVITATION_LIFE_MS_MAX } from '../../codec/limits.ts';
-import { RULES_VERSION } from '../../codec/logged-commands.ts';
+import { RULES_VERSION } from '../../codec/tracker/logged-commands.ts';
 import { type GroupOutput, INVITATION_USES, type SimInput } from './groups-model.ts';
 import type { Operation } from './linearizability.ts';
 import type { SimNode } from './node.ts';

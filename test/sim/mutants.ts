@@ -186,13 +186,13 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'the number of a group depends on when its tracker converted',
-    file: 'cluster/state/tables/directories.ts',
+    file: 'cluster/state/model/directories.ts',
     find: 'derivedNumber(id, createdAt) + 1',
     replace: 'derivedNumber(id, createdAt, groupsByNumber.size) + 1',
   },
   {
     name: 'an unknown command is skipped instead of halting the node',
-    file: 'cluster/state/commands.ts',
+    file: 'cluster/state/log/commands.ts',
     find: 'if (!isCommandType(type)) throw',
     replace: `if (!isCommandType(type)) {
     const actor = { fingerprint: null, session: null };

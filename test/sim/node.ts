@@ -4,7 +4,7 @@ import { createRaft } from '../../cluster/raft/core.ts';
 import { decodeMembership } from '../../cluster/raft/membership.ts';
 import type { InstallSnapshot, Message } from '../../cluster/raft/messages.ts';
 import type { Entry, Index, Input, Membership, NodeId, Output, Raft, Write } from '../../cluster/raft/types.ts';
-import { UnknownCommandError } from '../../cluster/state/commands.ts';
+import { UnknownCommandError } from '../../cluster/state/log/commands.ts';
 import { App, type Program } from './app.ts';
 import { DamagedRow, SimDisk, type StoredSnapshot } from './disk.ts';
 import type { Prng } from './prng.ts';

@@ -1,7 +1,7 @@
 // What a simulated tracker says to the cluster around it, and to whoever asked it something.
 import type { InstallSnapshot, Message } from '../../cluster/raft/messages.ts';
 import type { Entry, Output } from '../../cluster/raft/types.ts';
-import type { Reply } from '../../cluster/state/types.ts';
+import type { Reply } from '../../cluster/state/log/types.ts';
 import type { StoredSnapshot } from './disk.ts';
 import type { SimNode } from './node.ts';
 

@@ -14,7 +14,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import type { TrackerStatus } from '../../codec/tracker-rpc.ts';
+import type { TrackerStatus } from '../../codec/tracker/tracker-rpc.ts';
 import { pause } from '../bench/closed-loop.ts';
 import type { World } from '../harness/world.ts';
 import type { Prng } from '../sim/prng.ts';

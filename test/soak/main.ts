@@ -6,8 +6,8 @@
 // tracker shows is compared with what the clients saw. Exits 1 on any loss, and when the healed cluster does not come together.
 // With --plant a loss is made on purpose at the end: the soak must fail, and name it.
 import { parseArgs } from 'node:util';
-import { makeDaemonIdentity } from '../../codec/identity.ts';
-import type { TrackerStatus } from '../../codec/tracker-rpc.ts';
+import { makeDaemonIdentity } from '../../codec/auth/identity.ts';
+import type { TrackerStatus } from '../../codec/tracker/tracker-rpc.ts';
 import { enter } from '../bench/tracker-load.ts';
 import { until } from '../harness/until.ts';
 import { World } from '../harness/world.ts';

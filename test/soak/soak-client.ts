@@ -1,10 +1,11 @@
 // One user of a soak: sends commands to whichever tracker it reaches, repeats them under their request id until it has an answer or
 // gives up, and writes down what it saw. It never uses a request id or a unique name for anything else.
+
+import { makeDaemonIdentity, type TlsIdentity } from '../../codec/auth/identity.ts';
 import { isMtError, MtError } from '../../codec/errors.ts';
-import { makeDaemonIdentity, type TlsIdentity } from '../../codec/identity.ts';
 import type { Address } from '../../codec/ids.ts';
-import type { RpcConnection } from '../../codec/rpc.ts';
-import type { TrackerApi } from '../../codec/tracker-rpc.ts';
+import type { TrackerApi } from '../../codec/tracker/tracker-rpc.ts';
+import type { RpcConnection } from '../../codec/wire/rpc.ts';
 import { pause } from '../bench/closed-loop.ts';
 import { dial } from '../bench/tracker-load.ts';
 import type { GroupInput } from '../sim/groups-model.ts';

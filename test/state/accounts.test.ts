@@ -1,8 +1,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { locateFile } from '../../cluster/state/locating.ts';
 import { credentials, onlineSessions, sessionInfo } from '../../cluster/state/lookups.ts';
-import { listMembers, listSessions } from '../../cluster/state/queries.ts';
+import { locateFile } from '../../cluster/state/queries/locating.ts';
+import { listMembers, listSessions } from '../../cluster/state/queries/queries.ts';
 import { ALL, contentOf, fingerprintOf, ok, passwordOf, REMOTE, refused, tokenOf, told, World } from './world.ts';
 
 const test = suite('cluster/state accounts');

@@ -1,10 +1,10 @@
 // Admins, and removals that hold against earlier invitations. properties.test.ts compares both with a model under random commands.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { overview } from '../../cluster/state/copy-queries.ts';
-import { listInvitations, listOwnRequests } from '../../cluster/state/queries.ts';
-import { changes } from '../../cluster/state/tree-queries.ts';
-import { HOUR_MS } from '../../codec/lock-api.ts';
+import { overview } from '../../cluster/state/queries/copy-queries.ts';
+import { listInvitations, listOwnRequests } from '../../cluster/state/queries/queries.ts';
+import { changes } from '../../cluster/state/queries/tree-queries.ts';
+import { HOUR_MS } from '../../codec/tracker/lock-api.ts';
 import { TestFolder } from './folder.ts';
 import { ALL, ok, refused, secretHashOf, World } from './world.ts';
 

@@ -5,9 +5,9 @@ import {
   FAILURE_ENTRIES_MAX,
   FAILURES_FORGOTTEN_MS,
   LOGIN_WAIT_MAX_MS,
-} from '../../cluster/state/limits.ts';
+} from '../../cluster/state/base/limits.ts';
 import { elapsedAfter, isKnownDevice, loginWaitMs } from '../../cluster/state/lookups.ts';
-import { listInvitations } from '../../cluster/state/queries.ts';
+import { listInvitations } from '../../cluster/state/queries/queries.ts';
 import {
   fingerprintOf,
   hashHex,

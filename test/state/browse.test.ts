@@ -1,7 +1,7 @@
 // The trackers' directory listing and search, against a plain filter and sort.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { browse, RANKED_PER_CALL } from '../../cluster/state/browse-queries.ts';
+import { browse, RANKED_PER_CALL } from '../../cluster/state/queries/browse-queries.ts';
 import { type EntryQuery, sortKeyOf } from '../../codec/entry-order.ts';
 import { TestFolder } from './folder.ts';
 import { World } from './world.ts';

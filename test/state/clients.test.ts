@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { CLIENT_IDLE_MS, CLIENTS_MAX, REPLIES_MAX, REPLIES_PER_CLIENT_MAX } from '../../cluster/state/limits.ts';
+import { CLIENT_IDLE_MS, CLIENTS_MAX, REPLIES_MAX, REPLIES_PER_CLIENT_MAX } from '../../cluster/state/base/limits.ts';
 import { fingerprintOf, hashHex, ok, passwordOf, refused, restoreFrom, snapshotOf, tokenOf, World } from './world.ts';
 
 const test = suite('cluster/state clients');

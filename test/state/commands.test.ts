@@ -7,11 +7,11 @@ import {
   encodeCommand,
   stampCommand,
   UnknownCommandError,
-} from '../../cluster/state/commands.ts';
-import type { Command } from '../../cluster/state/types.ts';
-import { encodeCbor } from '../../codec/cbor.ts';
+} from '../../cluster/state/log/commands.ts';
+import type { Command } from '../../cluster/state/log/types.ts';
 import { isMtError } from '../../codec/errors.ts';
-import { RULES_VERSION } from '../../codec/logged-commands.ts';
+import { RULES_VERSION } from '../../codec/tracker/logged-commands.ts';
+import { encodeCbor } from '../../codec/wire/cbor.ts';
 import { fc } from '../harness/fast-check.ts';
 import { EXAMPLES } from './examples.ts';
 import { emptyState, fingerprintOf, START_MS, tokenOf, World } from './world.ts';

@@ -1,12 +1,12 @@
 // Retiring a computer, and listing computers.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { listComputers, listOnlyCopies } from '../../cluster/state/computer-queries.ts';
-import { RETIREMENTS_PER_GROUP_MAX } from '../../cluster/state/limits.ts';
-import { locateFile } from '../../cluster/state/locating.ts';
+import { RETIREMENTS_PER_GROUP_MAX } from '../../cluster/state/base/limits.ts';
 import { standingOfHolder } from '../../cluster/state/lookups.ts';
-import { listInvitations, listOwnRequests } from '../../cluster/state/queries.ts';
-import { changes, listDevices } from '../../cluster/state/tree-queries.ts';
+import { listComputers, listOnlyCopies } from '../../cluster/state/queries/computer-queries.ts';
+import { locateFile } from '../../cluster/state/queries/locating.ts';
+import { listInvitations, listOwnRequests } from '../../cluster/state/queries/queries.ts';
+import { changes, listDevices } from '../../cluster/state/queries/tree-queries.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { TestFolder } from './folder.ts';
 import { RandomLog } from './random-log.ts';

@@ -1,8 +1,8 @@
 // Directories under rules 4: a move is judged without reading the files in it, and totals need no file either.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { directoryTotals } from '../../cluster/state/totals.ts';
-import { changes } from '../../cluster/state/tree-queries.ts';
+import { directoryTotals } from '../../cluster/state/queries/totals.ts';
+import { changes } from '../../cluster/state/queries/tree-queries.ts';
 import { TREE_PATH_BYTES_MAX } from '../../codec/limits.ts';
 import { TestFolder } from './folder.ts';
 import { contentOf, ok, World } from './world.ts';

@@ -1,5 +1,5 @@
 // One command of every type, in an order in which most of them succeed: for round trips and for the golden file.
-import type { Command, CommandType, Payloads } from '../../cluster/state/types.ts';
+import type { Command, CommandType, Payloads } from '../../cluster/state/log/types.ts';
 import { contentOf, fingerprintOf, passwordOf, START_MS, tokenOf } from './world.ts';
 
 const CLIENT = tokenOf('client');

@@ -1,8 +1,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { findFile, locateFile } from '../../cluster/state/locating.ts';
 import { peerOf } from '../../cluster/state/lookups.ts';
-import { listSeeders } from '../../cluster/state/queries.ts';
+import { findFile, locateFile } from '../../cluster/state/queries/locating.ts';
+import { listSeeders } from '../../cluster/state/queries/queries.ts';
 import { PEERS_TOLD_MAX } from '../../codec/limits.ts';
 import { contentsOf, shareCountOf } from './rows.ts';
 import { ALL, contentOf, fingerprintOf, ok, refused, told, World } from './world.ts';

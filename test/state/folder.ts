@@ -1,10 +1,10 @@
 // A synced folder as the trackers see it: makes steps against the revisions that the change feed shows, and commits them to a World.
-import { payloadOfCommit } from '../../cluster/state/commit-payload.ts';
-import { changes, checkPast } from '../../cluster/state/tree-queries.ts';
-import { listVersions } from '../../cluster/state/version-queries.ts';
+import { payloadOfCommit } from '../../cluster/state/log/commit-payload.ts';
+import { changes, checkPast } from '../../cluster/state/queries/tree-queries.ts';
+import { listVersions } from '../../cluster/state/queries/version-queries.ts';
+import { encodeManifest } from '../../codec/content/manifest.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
-import { encodeManifest } from '../../codec/manifest.ts';
-import type { Change, Commit, CommitResult, CommitStep, FolderMode } from '../../codec/tree-rpc.ts';
+import type { Change, Commit, CommitResult, CommitStep, FolderMode } from '../../codec/tracker/tree-rpc.ts';
 import { contentOf, ok, sha256, tokenOf, type World } from './world.ts';
 
 export const MTIME_MS = 1_600_000_000_000;

@@ -2,8 +2,11 @@
 import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { loginWaitMs } from '../../cluster/state/attempts.ts';
-import { toHex } from '../../cluster/state/bytes.ts';
+import { loginWaitMs } from '../../cluster/state/access/attempts.ts';
+import { toHex } from '../../cluster/state/base/bytes.ts';
+import { SESSIONS_PER_USER_MAX } from '../../cluster/state/base/limits.ts';
+import type { Payloads } from '../../cluster/state/log/types.ts';
+import { sessionInfo, standingOfHolder } from '../../cluster/state/lookups.ts';
 import {
   findLinkEntry,
   linkContent,
@@ -11,15 +14,12 @@ import {
   listLinks,
   requireLink,
   viewOf,
-} from '../../cluster/state/gateway/link-queries.ts';
-import { checkSpooled, mayReachMembers } from '../../cluster/state/gateway/spools.ts';
-import { isWorkDue } from '../../cluster/state/job-runner.ts';
-import { SESSIONS_PER_USER_MAX } from '../../cluster/state/limits.ts';
-import { locateFile } from '../../cluster/state/locating.ts';
-import { sessionInfo, standingOfHolder } from '../../cluster/state/lookups.ts';
-import { listMembers } from '../../cluster/state/queries.ts';
-import type { Payloads } from '../../cluster/state/types.ts';
-import { history } from '../../cluster/state/version-queries.ts';
+} from '../../cluster/state/queries/link-queries.ts';
+import { locateFile } from '../../cluster/state/queries/locating.ts';
+import { listMembers } from '../../cluster/state/queries/queries.ts';
+import { history } from '../../cluster/state/queries/version-queries.ts';
+import { isWorkDue } from '../../cluster/state/rules/cluster/job-runner.ts';
+import { checkSpooled, mayReachMembers } from '../../cluster/state/rules/gateway/spools.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import { BROWSERS_PER_USER_MAX } from '../../codec/limits.ts';

@@ -1,9 +1,9 @@
 // The daemon's rewind and restore, against a World.
-import { listDifferences, resolveMoment } from '../../cluster/state/timeline-queries.ts';
-import { listDeleted } from '../../cluster/state/trash.ts';
+import { listDifferences, resolveMoment } from '../../cluster/state/queries/timeline-queries.ts';
+import { listDeleted } from '../../cluster/state/queries/trash.ts';
 import { MtError } from '../../codec/errors.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
-import type { Revert } from '../../codec/rewind-rpc.ts';
+import type { Revert } from '../../codec/tracker/rewind-rpc.ts';
 import type { RestoreTrackers } from '../../daemon/rewind/restore.ts';
 import { type RewindRequest, type RewindTrackers, rewind } from '../../daemon/rewind/rewind.ts';
 import { ok, type World } from './world.ts';

@@ -1,8 +1,8 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { Payloads } from '../../cluster/state/log/types.ts';
 import { groupsOf } from '../../cluster/state/lookups.ts';
-import { listFiles, listGroups, listMembers, listRequests } from '../../cluster/state/queries.ts';
-import type { Payloads } from '../../cluster/state/types.ts';
+import { listFiles, listGroups, listMembers, listRequests } from '../../cluster/state/queries/queries.ts';
 import type { ErrorCode } from '../../codec/errors.ts';
 import { shareCountOf } from './rows.ts';
 import { ALL, ok, refused, told, World } from './world.ts';

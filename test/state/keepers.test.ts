@@ -1,13 +1,13 @@
 // Keepers of groups: who they are, which copies they may give up, and what they and the owners of files are told.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { countCopies, listContents, listOnlyHere, overview } from '../../cluster/state/copy-queries.ts';
-import { KEPT_FACTOR } from '../../cluster/state/limits.ts';
-import { locateFile } from '../../cluster/state/locating.ts';
-import type { PageParams } from '../../cluster/state/queries.ts';
-import { history } from '../../cluster/state/version-queries.ts';
+import { KEPT_FACTOR } from '../../cluster/state/base/limits.ts';
+import { countCopies, listContents, listOnlyHere, overview } from '../../cluster/state/queries/copy-queries.ts';
+import { locateFile } from '../../cluster/state/queries/locating.ts';
+import type { PageParams } from '../../cluster/state/queries/queries.ts';
+import { history } from '../../cluster/state/queries/version-queries.ts';
 import { MtError } from '../../codec/errors.ts';
-import { RULES_VERSION } from '../../codec/logged-commands.ts';
+import { RULES_VERSION } from '../../codec/tracker/logged-commands.ts';
 import { ALL, contentOf, hashHex, ok, refused, restoreFrom, snapshotOf, told, World } from './world.ts';
 
 const G = { group_id: 'g' };

@@ -2,10 +2,10 @@
 import fc from 'fast-check';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { listLocks } from '../../cluster/state/locks.ts';
-import type { Applied } from '../../cluster/state/types.ts';
+import type { Applied } from '../../cluster/state/log/types.ts';
+import { listLocks } from '../../cluster/state/rules/files/locks.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
-import { HOUR_MS } from '../../codec/lock-api.ts';
+import { HOUR_MS } from '../../codec/tracker/lock-api.ts';
 import { EXAMPLES } from './examples.ts';
 import { hashOf, realContentOf, TestFolder } from './folder.ts';
 import { checkTree } from './tree-invariants.ts';

@@ -1,7 +1,7 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { compareText, Ordered } from '../../cluster/state/ordered.ts';
-import { type Linked, Recency } from '../../cluster/state/recency.ts';
+import { compareText, Ordered } from '../../cluster/state/base/ordered.ts';
+import { type Linked, Recency } from '../../cluster/state/base/recency.ts';
 import { fc } from '../harness/fast-check.ts';
 
 const test = suite('cluster/state ordered');

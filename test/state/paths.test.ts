@@ -1,7 +1,7 @@
 // The trackers' reads of one path or directory at a revision, against the trees that the change feed showed at the time.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { findEntry, listDirectory, listHolders } from '../../cluster/state/path-queries.ts';
+import { findEntry, listDirectory, listHolders } from '../../cluster/state/queries/path-queries.ts';
 import { parentOf } from '../../codec/group-path.ts';
 import { fc } from '../harness/fast-check.ts';
 import { hashOf, TestFolder } from './folder.ts';

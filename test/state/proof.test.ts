@@ -1,10 +1,10 @@
 // What log rules 4 add for folders: evictions on fresh proof, reasons for giving up a copy, folder states and feed cursors.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { payloadOfCommit } from '../../cluster/state/commit-payload.ts';
-import { locateHolders } from '../../cluster/state/proof-queries.ts';
-import { changes, checkContents, listDevices } from '../../cluster/state/tree-queries.ts';
-import type { Commit, CommitResult, Cursor, FolderState } from '../../codec/tree-rpc.ts';
+import { payloadOfCommit } from '../../cluster/state/log/commit-payload.ts';
+import { locateHolders } from '../../cluster/state/queries/proof-queries.ts';
+import { changes, checkContents, listDevices } from '../../cluster/state/queries/tree-queries.ts';
+import type { Commit, CommitResult, Cursor, FolderState } from '../../codec/tracker/tree-rpc.ts';
 import { hashOf, realContentOf, TestFolder } from './folder.ts';
 import { hashHex, ok, refused, restoreFrom, snapshotOf, World } from './world.ts';
 

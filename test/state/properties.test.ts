@@ -4,12 +4,12 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { apply } from '../../cluster/state/apply.ts';
-import { decodeCommand } from '../../cluster/state/commands.ts';
+import { decodeCommand } from '../../cluster/state/log/commands.ts';
+import type { Applied } from '../../cluster/state/log/types.ts';
 import { sessionInfo } from '../../cluster/state/lookups.ts';
-import type { State } from '../../cluster/state/state.ts';
-import type { File } from '../../cluster/state/tables/entry.ts';
-import type { Applied } from '../../cluster/state/types.ts';
-import { versionsOf } from '../../cluster/state/versions.ts';
+import type { File } from '../../cluster/state/model/entry.ts';
+import type { State } from '../../cluster/state/model/state.ts';
+import { versionsOf } from '../../cluster/state/tree/versions.ts';
 import { fc } from '../harness/fast-check.ts';
 import { INVITATION_HOURS, Model, OPERATOR_STEP_TYPES, STEP_TYPES, type Step } from './model.ts';
 import type { ModelFile } from './model-files.ts';

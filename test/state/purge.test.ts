@@ -1,13 +1,13 @@
 // Purging, and removing a directory.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { JOB_ROWS_PER_COMMAND } from '../../cluster/state/limits.ts';
-import { locateFile } from '../../cluster/state/locating.ts';
-import { findEntry } from '../../cluster/state/path-queries.ts';
-import { checkPurged, previewPurge } from '../../cluster/state/purge.ts';
+import { JOB_ROWS_PER_COMMAND } from '../../cluster/state/base/limits.ts';
+import type { Applied } from '../../cluster/state/log/types.ts';
+import { locateFile } from '../../cluster/state/queries/locating.ts';
+import { findEntry } from '../../cluster/state/queries/path-queries.ts';
+import { listDeleted } from '../../cluster/state/queries/trash.ts';
+import { checkPurged, previewPurge } from '../../cluster/state/rules/groups/purge.ts';
 import { scrubAll } from '../../cluster/state/scrub.ts';
-import { listDeleted } from '../../cluster/state/trash.ts';
-import type { Applied } from '../../cluster/state/types.ts';
 import { isMtError } from '../../codec/errors.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import { hashOf, TestFolder } from './folder.ts';

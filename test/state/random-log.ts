@@ -1,11 +1,11 @@
 // Random commands of every kind that concerns files, for any rules. Names and contents are few, so that they collide, and most commands are
 // made from the present state, so that most are accepted.
-import { payloadOfCommit } from '../../cluster/state/commit-payload.ts';
+import { payloadOfCommit } from '../../cluster/state/log/commit-payload.ts';
+import type { Applied } from '../../cluster/state/log/types.ts';
 import { mayUse } from '../../cluster/state/lookups.ts';
-import type { Entry } from '../../cluster/state/tables/entry.ts';
-import type { Applied } from '../../cluster/state/types.ts';
+import type { Entry } from '../../cluster/state/model/entry.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
-import type { CommitStep } from '../../codec/tree-rpc.ts';
+import type { CommitStep } from '../../codec/tracker/tree-rpc.ts';
 import { Prng } from '../sim/prng.ts';
 import { hashOf, manifestOf, realContentOf } from './folder.ts';
 import { fingerprintOf, tokenOf, World } from './world.ts';

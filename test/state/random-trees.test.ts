@@ -1,14 +1,14 @@
 // Random logs under rules 4, in which directories move. Every read is compared with the trees that the test recorded after each command.
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import { listContents, listOnlyHere, overview } from '../../cluster/state/copy-queries.ts';
-import { isBarred } from '../../cluster/state/guards.ts';
-import { pathsOf, stateAt, wholeTree } from '../../cluster/state/path-history.ts';
+import { isBarred } from '../../cluster/state/access/guards.ts';
+import { listContents, listOnlyHere, overview } from '../../cluster/state/queries/copy-queries.ts';
+import { totalsOf } from '../../cluster/state/queries/totals.ts';
+import { changes } from '../../cluster/state/queries/tree-queries.ts';
 import { scrubAll } from '../../cluster/state/scrub.ts';
-import { totalsOf } from '../../cluster/state/totals.ts';
-import { changes } from '../../cluster/state/tree-queries.ts';
+import { pathsOf, stateAt, wholeTree } from '../../cluster/state/tree/path-history.ts';
 import { isBelow, parentOf } from '../../codec/group-path.ts';
-import type { Change } from '../../codec/tree-rpc.ts';
+import type { Change } from '../../codec/tracker/tree-rpc.ts';
 import { SEED } from '../harness/seed.ts';
 import { RandomLog } from './random-log.ts';
 import { checkTree, rowsOf } from './tree-invariants.ts';

@@ -1,13 +1,13 @@
 // A state of rules 1 to 3 as releases 0.1.0 to 0.3.0 have it: their rows, their state hash and their snapshot. The product only reads that
 // form. differential.test.ts checks this file against the released program, so other tests may rely on it.
-import { lockOf } from '../../cluster/state/access.ts';
-import { FAILURE_KINDS } from '../../cluster/state/caller-records.ts';
+import { lockOf } from '../../cluster/state/access/access.ts';
+import { FAILURE_KINDS } from '../../cluster/state/model/caller-records.ts';
+import { ENTRY_KINDS, type Entry } from '../../cluster/state/model/entry.ts';
+import { TABLE } from '../../cluster/state/model/records.ts';
+import type { State } from '../../cluster/state/model/state.ts';
 import { OLD_TABLE, SnapshotImport } from '../../cluster/state/old-rules/snapshot-import.ts';
-import { TABLE } from '../../cluster/state/records.ts';
-import type { State } from '../../cluster/state/state.ts';
 import { ContentHash, type Row } from '../../cluster/state/storage/content-hash.ts';
-import { ENTRY_KINDS, type Entry } from '../../cluster/state/tables/entry.ts';
-import { encodeCbor } from '../../codec/cbor.ts';
+import { encodeCbor } from '../../codec/wire/cbor.ts';
 import { emptyState, sha256 } from './world.ts';
 
 const ROWS_PER_CHUNK = 200;

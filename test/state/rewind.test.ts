@@ -1,9 +1,9 @@
 // Rewinds, snapshots and thinning against the trackers' state.
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { SnapshotSummary } from '../../cluster/state/snapshot-summary.ts';
-import { REVERTS_MAX, type Revert } from '../../codec/rewind-rpc.ts';
-import { COMMIT_BYTES_MAX } from '../../codec/tree-rpc.ts';
+import { SnapshotSummary } from '../../cluster/state/queries/snapshot-summary.ts';
+import { REVERTS_MAX, type Revert } from '../../codec/tracker/rewind-rpc.ts';
+import { COMMIT_BYTES_MAX } from '../../codec/tracker/tree-rpc.ts';
 import { hashOf, realContentOf, TestFolder } from './folder.ts';
 import { rewindIn } from './group-trackers.ts';
 import { hashHex, ok, refused, restoreFrom, snapshotOf, World } from './world.ts';

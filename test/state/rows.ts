@@ -1,9 +1,10 @@
 // What tests look at in a state's tables.
-import { filesOf } from '../../cluster/state/queries.ts';
-import type { State } from '../../cluster/state/state.ts';
-import { byNameAndAge } from '../../cluster/state/tables/entries.ts';
-import type { File } from '../../cluster/state/tables/entry.ts';
-import { BEFORE_ALL_EVENTS } from '../../cluster/state/tables/events.ts';
+
+import { byNameAndAge } from '../../cluster/state/model/entries.ts';
+import type { File } from '../../cluster/state/model/entry.ts';
+import { BEFORE_ALL_EVENTS } from '../../cluster/state/model/events.ts';
+import type { State } from '../../cluster/state/model/state.ts';
+import { filesOf } from '../../cluster/state/queries/queries.ts';
 
 export const listedIn = (state: State, groupId = 'g'): File[] => [...filesOf(state, state.groups.get(groupId)!)];
 

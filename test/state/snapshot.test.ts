@@ -2,12 +2,12 @@
 
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { StoredReply } from '../../cluster/state/caller-records.ts';
-import { UnknownCommandError } from '../../cluster/state/commands.ts';
+import { UnknownCommandError } from '../../cluster/state/log/commands.ts';
+import { StoredReply } from '../../cluster/state/model/caller-records.ts';
+import type { State } from '../../cluster/state/model/state.ts';
 import { Scrub, scrubAll } from '../../cluster/state/scrub.ts';
-import type { State } from '../../cluster/state/state.ts';
 import { isDamage } from '../../cluster/store/database.ts';
-import { encodeCbor } from '../../codec/cbor.ts';
+import { encodeCbor } from '../../codec/wire/cbor.ts';
 import { SEED } from '../harness/seed.ts';
 import { Prng } from '../sim/prng.ts';
 import { converted, releasedSnapshotOf } from './released-form.ts';

@@ -1,13 +1,13 @@
 // What must hold of the trees after every command, recomputed from the rows the slow way.
 import assert from 'node:assert/strict';
-import { receives } from '../../cluster/state/folders.ts';
-import { entrySizeOf, metadataSizeOf } from '../../cluster/state/limits.ts';
-import { COUNTED, type Group } from '../../cluster/state/records.ts';
-import type { State } from '../../cluster/state/state.ts';
+import { entrySizeOf, metadataSizeOf } from '../../cluster/state/base/limits.ts';
+import type { Directory } from '../../cluster/state/model/directories.ts';
+import type { Entry } from '../../cluster/state/model/entry.ts';
+import { COUNTED, type Group } from '../../cluster/state/model/records.ts';
+import type { State } from '../../cluster/state/model/state.ts';
 import { storedName } from '../../cluster/state/storage/database.ts';
-import type { Directory } from '../../cluster/state/tables/directories.ts';
-import type { Entry } from '../../cluster/state/tables/entry.ts';
-import { versionsAt } from '../../cluster/state/versions.ts';
+import { receives } from '../../cluster/state/tree/folders.ts';
+import { versionsAt } from '../../cluster/state/tree/versions.ts';
 import { isInsideLink, parentOf, pathProblem } from '../../codec/group-path.ts';
 
 const sum = (numbers: readonly number[]) => numbers.reduce((a, b) => a + b, 0);

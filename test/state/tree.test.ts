@@ -2,15 +2,15 @@
 
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { StoredReply } from '../../cluster/state/caller-records.ts';
-import { payloadOfCommit } from '../../cluster/state/commit-payload.ts';
-import { FOLDERS_PER_MEMBER_MAX, MOVE_EVENTS_MAX, REFUSALS_MAX } from '../../cluster/state/limits.ts';
-import { locateFile } from '../../cluster/state/locating.ts';
-import { listFiles } from '../../cluster/state/queries.ts';
-import { changes, checkContents, checkPast, listDevices } from '../../cluster/state/tree-queries.ts';
-import { listVersions } from '../../cluster/state/version-queries.ts';
+import { FOLDERS_PER_MEMBER_MAX, MOVE_EVENTS_MAX, REFUSALS_MAX } from '../../cluster/state/base/limits.ts';
+import { payloadOfCommit } from '../../cluster/state/log/commit-payload.ts';
+import { StoredReply } from '../../cluster/state/model/caller-records.ts';
+import { locateFile } from '../../cluster/state/queries/locating.ts';
+import { listFiles } from '../../cluster/state/queries/queries.ts';
+import { changes, checkContents, checkPast, listDevices } from '../../cluster/state/queries/tree-queries.ts';
+import { listVersions } from '../../cluster/state/queries/version-queries.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
-import type { CommitStep } from '../../codec/tree-rpc.ts';
+import type { CommitStep } from '../../codec/tracker/tree-rpc.ts';
 import { hashOf, MTIME_MS, manifestOf, realContentOf, TestFolder } from './folder.ts';
 import { eventsIn } from './rows.ts';
 import { ALL, hashHex, ok, refused, restoreFrom, START_MS, snapshotOf, tokenOf, told, World } from './world.ts';

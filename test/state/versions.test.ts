@@ -1,12 +1,12 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { RETIRED_PER_FILE_MAX } from '../../cluster/state/limits.ts';
-import { findFile, locateFile } from '../../cluster/state/locating.ts';
-import { listRemoved } from '../../cluster/state/trash.ts';
-import { history, listVersions } from '../../cluster/state/version-queries.ts';
-import { versionsOf } from '../../cluster/state/versions.ts';
+import { RETIRED_PER_FILE_MAX } from '../../cluster/state/base/limits.ts';
+import { findFile, locateFile } from '../../cluster/state/queries/locating.ts';
+import { listRemoved } from '../../cluster/state/queries/trash.ts';
+import { history, listVersions } from '../../cluster/state/queries/version-queries.ts';
+import { versionsOf } from '../../cluster/state/tree/versions.ts';
 import type { MtError } from '../../codec/errors.ts';
-import { RULES_VERSION } from '../../codec/logged-commands.ts';
+import { RULES_VERSION } from '../../codec/tracker/logged-commands.ts';
 import { contentsOf, retiredOf } from './rows.ts';
 import { contentOf, hashHex, ok, refused, restoreFrom, snapshotOf, told, World } from './world.ts';
 

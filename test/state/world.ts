@@ -4,15 +4,15 @@ import { createHash } from 'node:crypto';
 import Database from 'better-sqlite3';
 import * as assert from 'uvu/assert';
 import { apply } from '../../cluster/state/apply.ts';
-import { decodeCommand, encodeCommand } from '../../cluster/state/commands.ts';
+import { decodeCommand, encodeCommand } from '../../cluster/state/log/commands.ts';
+import type { Actor, Applied, Command, CommandType, Payloads, StateEvent } from '../../cluster/state/log/types.ts';
+import { type State, stateHash } from '../../cluster/state/model/state.ts';
 import { createState, loadState } from '../../cluster/state/open.ts';
-import { listFiles, type PageParams, type ShortfallOf } from '../../cluster/state/queries.ts';
-import { type State, stateHash } from '../../cluster/state/state.ts';
-import type { Actor, Applied, Command, CommandType, Payloads, StateEvent } from '../../cluster/state/types.ts';
+import { listFiles, type PageParams, type ShortfallOf } from '../../cluster/state/queries/queries.ts';
 import { databaseOf } from '../../cluster/store/state-file.ts';
-import { toRows } from '../../codec/columns.ts';
 import type { ErrorCode } from '../../codec/errors.ts';
-import { RULES_VERSION } from '../../codec/logged-commands.ts';
+import { RULES_VERSION } from '../../codec/tracker/logged-commands.ts';
+import { toRows } from '../../codec/wire/columns.ts';
 
 export const sha256 = (bytes: Uint8Array): Uint8Array => createHash('sha256').update(bytes).digest();
 

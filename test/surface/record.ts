@@ -6,7 +6,7 @@ import { describe, parseError, resultOf } from '../harness/mt.ts';
 import { makeTree } from '../harness/trees.ts';
 import type { Daemon, World } from '../harness/world.ts';
 
-/** Without a JSON answer of their own; `web` needs the page, which a kept release lacks (test/e2e/web.test.ts reads its `url`). */
+/** Without a JSON answer of their own; `web` needs the page, which a kept release lacks (test/e2e/cli/web.test.ts reads its `url`). */
 const NOT_IN_TOUR = ['completion', 'help', 'shell', 'web'];
 /** Other names of commands; the completion script does not list them all. */
 const ALIASES = ['list_file', 'get', 'put'];

@@ -1,9 +1,9 @@
 // A daemon as the page sees it, played by a test: ann is logged in and owns the group lab.
-import type { EntryRow } from '../../codec/browse-api.ts';
-import type { ControlApi } from '../../codec/control-api.ts';
+import type { EntryRow } from '../../codec/control/browse-api.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
 import { matcherOf, PageSelector, sortKeyOf } from '../../codec/entry-order.ts';
 import { MtError } from '../../codec/errors.ts';
-import type { Handlers, Result } from '../../codec/rpc.ts';
+import type { Handlers, Result } from '../../codec/wire/rpc.ts';
 
 export type File = Result<ControlApi, 'list_files'>['files'][number];
 

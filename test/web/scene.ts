@@ -1,10 +1,10 @@
 // The page's server in this process, beside a daemon that a test plays.
 import { join } from 'node:path';
-import { DaemonClient } from '../../cli/daemon-client.ts';
+import { DaemonClient } from '../../cli/client/daemon-client.ts';
 import { newKey } from '../../cli/web/always.ts';
 import { type RunningPage, startPage } from '../../cli/web/server.ts';
-import type { ControlApi } from '../../codec/control-api.ts';
-import type { Handlers } from '../../codec/rpc.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import type { Handlers } from '../../codec/wire/rpc.ts';
 import { ControlServer } from '../cli/control-server.ts';
 import { PROJECT } from '../harness/program.ts';
 

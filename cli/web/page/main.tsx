@@ -1,24 +1,35 @@
 // The page's layout: error banners, navigation and the current view.
 import { render } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { ComputerView } from './computer.tsx';
-import { firstRun } from './first-run.tsx';
+import { isGateway } from './api/mode.ts';
+import { firstRun } from './folder/first-run.tsx';
 import { GatewayGroup, RunningDownloads } from './gateway/group.tsx';
 import { Login, LogOut } from './gateway/login.tsx';
 import { startSession } from './gateway/session.ts';
-import { GroupView } from './group.tsx';
-import { GroupList } from './groups.tsx';
-import { Icon, type IconName } from './icons.tsx';
-import { maskBidiInViews } from './mask-bidi.ts';
-import { isGateway } from './mode.ts';
-import { Notices } from './notices.tsx';
-import { QuestionDialog } from './question.tsx';
-import { keepPageOnDrop } from './share.tsx';
-import { downloads, groups, hasKey, hrefTo, isLoading, localGroups, place, start, trouble, userId } from './store.ts';
-import { TransfersView } from './transfers.tsx';
-import { TroubleBar } from './trouble.tsx';
-import { Underway } from './underway.tsx';
-import { Welcome } from './welcome.tsx';
+import {
+  downloads,
+  groups,
+  hasKey,
+  hrefTo,
+  isLoading,
+  localGroups,
+  place,
+  start,
+  trouble,
+  userId,
+} from './state/store.ts';
+import { keepPageOnDrop } from './transfers/share.tsx';
+import { TransfersView } from './transfers/transfers.tsx';
+import { Underway } from './transfers/underway.tsx';
+import { ComputerView } from './views/computer.tsx';
+import { GroupView } from './views/group.tsx';
+import { GroupList } from './views/groups.tsx';
+import { TroubleBar } from './views/trouble.tsx';
+import { Welcome } from './views/welcome.tsx';
+import { Icon, type IconName } from './widgets/icons.tsx';
+import { maskBidiInViews } from './widgets/mask-bidi.ts';
+import { Notices } from './widgets/notices.tsx';
+import { QuestionDialog } from './widgets/question.tsx';
 
 const Group = isGateway ? GatewayGroup : GroupView;
 

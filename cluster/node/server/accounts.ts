@@ -1,12 +1,12 @@
 // Methods with a password. It is hashed or checked here, off the event loop. The log gets only the hash, or whether the password was
 // right.
 import { MtError } from '../../../codec/errors.ts';
-import { type BrowserLogin, GATEWAY_SINCE } from '../../../codec/gateway-rpc.ts';
+import { type BrowserLogin, GATEWAY_SINCE } from '../../../codec/tracker/gateway-rpc.ts';
 import { credentials, isKnownDevice, loginWaitMs, requireSessionInfo, tooManyAttempts } from '../../state/lookups.ts';
-import type { State } from '../../state/state.ts';
+import type { State } from '../../state/model/state.ts';
+import { randomToken } from '../base/tokens.ts';
 import { proposeAs, requireRules, type Speaker } from './commands.ts';
 import type { Caller, Handler, ServerContext } from './context.ts';
-import { randomToken } from './tokens.ts';
 
 const createUser: Handler<'create_user'> = async (context, caller, { request, user_id, password }, { timeoutMs }) => {
   const speaker = { request, session: null, fingerprint: caller.fingerprint };

@@ -8,7 +8,7 @@ import {
   CLIENTS_PER_ADDRESS,
   DIAL_BACKS_PER_ADDRESS,
   STREAMS,
-} from '../settings.ts';
+} from '../base/settings.ts';
 
 /** The most addresses tracked. */
 const ADDRESSES_MAX = 65_536;

@@ -1,11 +1,11 @@
-// The reads of a file manager (codec/browse-rpc.ts). The state decides; this file adds the data from heartbeats.
+// The reads of a file manager (codec/tracker/browse-rpc.ts). The state decides; this file adds the data from heartbeats.
 
-import type { browseReads } from '../../../codec/browse-rpc.ts';
+import type { browseReads } from '../../../codec/tracker/browse-rpc.ts';
 import { inOwnTurn } from '../../../codec/turns.ts';
-import { browse } from '../../state/browse-queries.ts';
-import { directoryTotals } from '../../state/totals.ts';
-import { listDeleted } from '../../state/trash.ts';
-import { TREE_SINCE } from '../../state/tree-records.ts';
+import { TREE_SINCE } from '../../state/model/tree-records.ts';
+import { browse } from '../../state/queries/browse-queries.ts';
+import { directoryTotals } from '../../state/queries/totals.ts';
+import { listDeleted } from '../../state/queries/trash.ts';
 import { requireRules } from './commands.ts';
 import type { HandlerTable, ServerContext } from './context.ts';
 

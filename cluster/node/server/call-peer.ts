@@ -3,9 +3,9 @@
 import { isIP } from 'node:net';
 import { MtError } from '../../../codec/errors.ts';
 import { type Address, plainHost } from '../../../codec/ids.ts';
-import type { PeerCall } from '../../../codec/reach.ts';
-import { locateFile } from '../../state/locating.ts';
+import type { PeerCall } from '../../../codec/tracker/reach.ts';
 import { sessionInfo } from '../../state/lookups.ts';
+import { locateFile } from '../../state/queries/locating.ts';
 import type { Handler, ServerContext } from './context.ts';
 
 export const callPeer: Handler<'call_peer'> = async (context, caller, params, { timeoutMs }) => {

@@ -1,32 +1,32 @@
 // Methods that become commands of the log. This file adds who is calling; it decides nothing.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { decodeManifest, manifestHash } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { pathOfFileName } from '../../../codec/group-path.ts';
 import { isValidFileName } from '../../../codec/ids.ts';
-import { loggedCommands } from '../../../codec/logged-commands.ts';
-import { decodeManifest, manifestHash } from '../../../codec/manifest.ts';
-import { PROOF_PROTOCOL } from '../../../codec/proof.ts';
-import type { Params } from '../../../codec/rpc.ts';
-import type { RequestId, TrackerApi } from '../../../codec/tracker-rpc.ts';
-import { toHex } from '../../state/bytes.ts';
-import { shellWord } from '../../state/files.ts';
+import { loggedCommands } from '../../../codec/tracker/logged-commands.ts';
+import { PROOF_PROTOCOL } from '../../../codec/tracker/proof.ts';
+import type { RequestId, TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
+import type { Params } from '../../../codec/wire/rpc.ts';
 import {
   needsNewerTrackers,
   requireGroup,
   requireMember as requireMemberOf,
   requireSession,
-} from '../../state/guards.ts';
-import { needsCopy } from '../../state/holding.ts';
+} from '../../state/access/guards.ts';
+import { toHex } from '../../state/base/bytes.ts';
+import type { CommandType, Payloads, Reply, ResultOf } from '../../state/log/types.ts';
 import { mayUse, sessionInfo } from '../../state/lookups.ts';
-import { requireDirectoriesAbove } from '../../state/places.ts';
-import { leftOf, type OfFile } from '../../state/queries.ts';
-import { TREE_SINCE } from '../../state/tree-records.ts';
-import type { CommandType, Payloads, Reply, ResultOf } from '../../state/types.ts';
-import { listVersions } from '../../state/version-queries.ts';
-import { allWith, requireEditor, VERSIONS_SINCE, versionMeant } from '../../state/versions.ts';
-import type { Engine, Proposed, ProposeOptions } from '../engine.ts';
+import { TREE_SINCE } from '../../state/model/tree-records.ts';
+import { leftOf, type OfFile } from '../../state/queries/queries.ts';
+import { listVersions } from '../../state/queries/version-queries.ts';
+import { shellWord } from '../../state/rules/files/files.ts';
+import { needsCopy } from '../../state/tree/holding.ts';
+import { requireDirectoriesAbove } from '../../state/tree/places.ts';
+import { allWith, requireEditor, VERSIONS_SINCE, versionMeant } from '../../state/tree/versions.ts';
+import { randomToken } from '../base/tokens.ts';
+import type { Engine, Proposed, ProposeOptions } from '../replication/engine.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
-import { randomToken } from './tokens.ts';
 
 type AsSaid = keyof typeof loggedCommands;
 
@@ -69,7 +69,7 @@ const RULES_MS_MAX = 3_000;
 const POLL_MS = 20;
 
 /**
- * A command enters the log only once every tracker can apply it (cluster/node/upgrade.ts).
+ * A command enters the log only once every tracker can apply it (cluster/node/membership/upgrade.ts).
  * @throws MtError PROTOCOL_VERSION until then.
  */
 export async function requireRules(

@@ -1,19 +1,23 @@
-// Serves daemons: one RpcConnection each, all methods of codec/tracker-rpc.ts. Knows the engine by its interface only.
+// Serves daemons: one RpcConnection each, all methods of codec/tracker/tracker-rpc.ts. Knows the engine by its interface only.
 
 import type { TLSSocket } from 'node:tls';
 import { MtError } from '../../../codec/errors.ts';
-import { FairCalls } from '../../../codec/fair-calls.ts';
 import { plainHost } from '../../../codec/ids.ts';
-import { type CallContext, type Handlers, RpcConnection } from '../../../codec/rpc.ts';
 import { addressGroup } from '../../../codec/service/admission.ts';
-import { daemonHelloSchema, type TrackerApi, type TrackerHello, trackerApi } from '../../../codec/tracker-rpc.ts';
+import {
+  daemonHelloSchema,
+  type TrackerApi,
+  type TrackerHello,
+  trackerApi,
+} from '../../../codec/tracker/tracker-rpc.ts';
+import { FairCalls } from '../../../codec/wire/fair-calls.ts';
+import { type CallContext, type Handlers, RpcConnection } from '../../../codec/wire/rpc.ts';
 import { accountHandlers } from './accounts.ts';
 import { callPeer } from './call-peer.ts';
 import { commandHandlers } from './commands.ts';
 import type { Caller, HandlerTable, ServerContext } from './context.ts';
-import { linkHandlers } from './gateway/links.ts';
-import { spoolHandlers } from './gateway/spools.ts';
 import { invitationHandlers } from './invitations.ts';
+import { linkHandlers } from './links.ts';
 import { locateBatch } from './locate-batch.ts';
 import { pathHandlers } from './paths.ts';
 import { peerHandlers } from './peers.ts';
@@ -21,6 +25,7 @@ import { purgeHandlers } from './purge.ts';
 import { readHandlers } from './reads.ts';
 import { rewindHandlers } from './rewind.ts';
 import { selfCheckHandlers } from './self-check.ts';
+import { spoolHandlers } from './spools.ts';
 import { treeHandlers } from './tree.ts';
 import { watchFile } from './watch-file.ts';
 import { watchSession } from './watch-session.ts';

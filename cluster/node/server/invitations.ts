@@ -1,16 +1,17 @@
 // Methods with the secret of an invitation. It is hashed here and then forgotten; the log gets only the hash.
+
+import { hashSecret } from '../../../codec/auth/invitation.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { similarUserExists } from '../../../codec/ids.ts';
-import { hashSecret } from '../../../codec/invitation.ts';
-import type { RequestId } from '../../../codec/tracker-rpc.ts';
-import { toHex } from '../../state/bytes.ts';
-import { isIn, isOver, requireInvitation, requireUsable } from '../../state/invitations.ts';
-import type { Invitation } from '../../state/records.ts';
-import type { State } from '../../state/state.ts';
+import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
+import { toHex } from '../../state/base/bytes.ts';
+import type { Invitation } from '../../state/model/records.ts';
+import type { State } from '../../state/model/state.ts';
+import { isIn, isOver, requireInvitation, requireUsable } from '../../state/rules/accounts/invitations.ts';
+import { randomToken } from '../base/tokens.ts';
 import { similarUser, throughGateway, verify } from './accounts.ts';
 import { proposeAs, requireRules } from './commands.ts';
 import type { Handler } from './context.ts';
-import { randomToken } from './tokens.ts';
 
 const join: Handler<'join' | 'browser_join'> = async (context, caller, params, { timeoutMs }) => {
   const { request, invitation_id, user_id, address } = params;

@@ -1,11 +1,11 @@
 // Notifies keepers of the groups and files that changed; they then list the details. A daemon is notified at most four
 // times a second.
 import { FILES_NAMED_MAX } from '../../../codec/limits.ts';
-import type { EventOf } from '../../../codec/rpc.ts';
-import type { TrackerApi } from '../../../codec/tracker-rpc.ts';
-import type { State } from '../../state/state.ts';
-import type { StateEvent } from '../../state/types.ts';
-import type { Engine } from '../engine.ts';
+import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
+import type { EventOf } from '../../../codec/wire/rpc.ts';
+import type { StateEvent } from '../../state/log/types.ts';
+import type { State } from '../../state/model/state.ts';
+import type { Engine } from '../replication/engine.ts';
 
 const QUIET_MS = 250;
 /** The changes of one command or batch are gathered into one notification. */

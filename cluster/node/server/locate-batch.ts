@@ -1,14 +1,14 @@
 // Locates many small files in one read, under the access rules of locate_file, and signs one ticket for all of them.
 import { randomInt } from 'node:crypto';
-import { BATCH_PEERS_MAX, contentsDigest } from '../../../codec/batch.ts';
+import { CLOCK_SKEW_MS, signBatchTicket } from '../../../codec/auth/ticket.ts';
 import { isMtError } from '../../../codec/errors.ts';
 import { PEERS_TOLD_MAX, SMALL_FILE_BYTES_MAX, TICKET_LIFE_MS } from '../../../codec/limits.ts';
-import type { PeerInfo } from '../../../codec/reach.ts';
-import { CLOCK_SKEW_MS, signBatchTicket } from '../../../codec/ticket.ts';
+import { BATCH_PEERS_MAX, contentsDigest } from '../../../codec/tracker/batch.ts';
+import type { PeerInfo } from '../../../codec/tracker/reach.ts';
 import { inOwnTurn } from '../../../codec/turns.ts';
-import { requireGroup, requireMember, requireSession } from '../../state/guards.ts';
-import { type Located, locateFile, type OfContent } from '../../state/locating.ts';
-import type { Actor } from '../../state/types.ts';
+import { requireGroup, requireMember, requireSession } from '../../state/access/guards.ts';
+import type { Actor } from '../../state/log/types.ts';
+import { type Located, locateFile, type OfContent } from '../../state/queries/locating.ts';
 import type { Handler, ServerContext } from './context.ts';
 import { withReach } from './with-reach.ts';
 

@@ -1,6 +1,6 @@
-// The reads of codec/path-rpc.ts.
-import type { pathReads } from '../../../codec/path-rpc.ts';
-import { findEntry, listDirectory, listHolders } from '../../state/path-queries.ts';
+// The reads of codec/tracker/path-rpc.ts.
+import type { pathReads } from '../../../codec/tracker/path-rpc.ts';
+import { findEntry, listDirectory, listHolders } from '../../state/queries/path-queries.ts';
 import type { HandlerTable } from './context.ts';
 import { reading } from './tree.ts';
 

@@ -1,6 +1,6 @@
 // Handles reports of daemons about peers that they banned for wrong data. Each report counts once, and a daemon that reports too much is
 // ignored. A report goes into the log for people to read and has no other effect, so a false one harms nobody.
-import { REPORTS_PER_USER } from '../settings.ts';
+import { REPORTS_PER_USER } from '../base/settings.ts';
 import { Budget } from './address-budgets.ts';
 
 /** Reports remembered for deduplication. The oldest is evicted. */

@@ -1,7 +1,7 @@
 // Methods of daemons about each other: whether the holders of tickets are still allowed to fetch, and reports of banned peers.
-import { requireSession } from '../../state/guards.ts';
-import { findFile } from '../../state/locating.ts';
+import { requireSession } from '../../state/access/guards.ts';
 import { isSharer, mayUse, standingOfHolder } from '../../state/lookups.ts';
+import { findFile } from '../../state/queries/locating.ts';
 import type { Handler, HandlerTable } from './context.ts';
 
 const checkHolders: Handler<'check_holders'> = async (

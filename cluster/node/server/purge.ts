@@ -1,6 +1,6 @@
-// The reads of codec/purge-rpc.ts.
-import type { purgeReads } from '../../../codec/purge-rpc.ts';
-import { checkPurged, previewPurge } from '../../state/purge.ts';
+// The reads of codec/tracker/purge-rpc.ts.
+import type { purgeReads } from '../../../codec/tracker/purge-rpc.ts';
+import { checkPurged, previewPurge } from '../../state/rules/groups/purge.ts';
 import type { HandlerTable } from './context.ts';
 import { reading } from './tree.ts';
 

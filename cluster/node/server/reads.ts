@@ -1,20 +1,21 @@
-// Answers the reads of a logged-in daemon. They see everything that was acknowledged before, on any tracker. cluster/state/queries.ts
+// Answers the reads of a logged-in daemon. They see everything that was acknowledged before, on any tracker. cluster/state/queries/queries.ts
 // decides about the answers and about who may see them; this file signs the tickets.
 
-import { type Columns, PACKED_SINCE, pack, toColumns, toRows } from '../../../codec/columns.ts';
-import { groupContent } from '../../../codec/file-reads.ts';
+import { CLOCK_SKEW_MS, signTicket, type Ticket } from '../../../codec/auth/ticket.ts';
 import { rowsThatFit } from '../../../codec/ids.ts';
 import { PARTIALS_MAX, SHORTFALLS_MAX, TICKET_LIFE_MS, TREE_PROTOCOL_MIN } from '../../../codec/limits.ts';
-import type { CallContext } from '../../../codec/rpc.ts';
-import { CLOCK_SKEW_MS, signTicket, type Ticket } from '../../../codec/ticket.ts';
+import { groupContent } from '../../../codec/tracker/file-reads.ts';
 import { inOwnTurn } from '../../../codec/turns.ts';
-import { listComputers, listOnlyCopies } from '../../state/computer-queries.ts';
-import type { DamagedIn } from '../../state/copy-queries.ts';
-import { countCopies, listContents, listOnlyHere, overview } from '../../state/copy-queries.ts';
-import { requireSession } from '../../state/guards.ts';
-import { fileMeant, locateFile } from '../../state/locating.ts';
-import { listLocks } from '../../state/locks.ts';
+import { type Columns, PACKED_SINCE, pack, toColumns, toRows } from '../../../codec/wire/columns.ts';
+import type { CallContext } from '../../../codec/wire/rpc.ts';
+import { requireSession } from '../../state/access/guards.ts';
+import type { Actor, Reader } from '../../state/log/types.ts';
 import { requireSessionInfo, sessionInfo } from '../../state/lookups.ts';
+import type { State } from '../../state/model/state.ts';
+import { listComputers, listOnlyCopies } from '../../state/queries/computer-queries.ts';
+import type { DamagedIn } from '../../state/queries/copy-queries.ts';
+import { countCopies, listContents, listOnlyHere, overview } from '../../state/queries/copy-queries.ts';
+import { fileMeant, locateFile } from '../../state/queries/locating.ts';
 import {
   listFiles,
   listGroups,
@@ -26,11 +27,10 @@ import {
   listSessions,
   noShortfall,
   type ShortfallOf,
-} from '../../state/queries.ts';
-import type { State } from '../../state/state.ts';
-import { listRemoved } from '../../state/trash.ts';
-import type { Actor, Reader } from '../../state/types.ts';
-import { history, listVersions } from '../../state/version-queries.ts';
+} from '../../state/queries/queries.ts';
+import { listRemoved } from '../../state/queries/trash.ts';
+import { history, listVersions } from '../../state/queries/version-queries.ts';
+import { listLocks } from '../../state/rules/files/locks.ts';
 import { browseHandlers } from './browse.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
 import { REACH_VERSION_MIN, withReach } from './with-reach.ts';

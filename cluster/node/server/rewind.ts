@@ -1,14 +1,14 @@
-// The reads of codec/rewind-rpc.ts. The state decides; this file spreads the reading of a large snapshot over many turns of the event loop.
+// The reads of codec/tracker/rewind-rpc.ts. The state decides; this file spreads the reading of a large snapshot over many turns of the event loop.
 
 import { createHash } from 'node:crypto';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
-import type { rewindReads, SnapshotRow } from '../../../codec/rewind-rpc.ts';
-import { SnapshotSummary } from '../../state/snapshot-summary.ts';
-import type { State } from '../../state/state.ts';
-import { listDifferences, requireSnapshot, resolveMoment } from '../../state/timeline-queries.ts';
-import { syncedGroup } from '../../state/tree-queries.ts';
-import type { TreeSnapshot } from '../../state/tree-records.ts';
-import { listSnapshotEntries } from '../../state/tree-snapshots.ts';
+import type { rewindReads, SnapshotRow } from '../../../codec/tracker/rewind-rpc.ts';
+import type { State } from '../../state/model/state.ts';
+import type { TreeSnapshot } from '../../state/model/tree-records.ts';
+import { SnapshotSummary } from '../../state/queries/snapshot-summary.ts';
+import { listDifferences, requireSnapshot, resolveMoment } from '../../state/queries/timeline-queries.ts';
+import { syncedGroup } from '../../state/queries/tree-queries.ts';
+import { listSnapshotEntries } from '../../state/rules/files/tree-snapshots.ts';
 import type { Handler, HandlerTable } from './context.ts';
 import { reading, withTimesFor } from './tree.ts';
 

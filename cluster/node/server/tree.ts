@@ -1,20 +1,20 @@
-// The methods of a synced folder (codec/tree-rpc.ts): its commits and its reads. The state decides; this file adds the epoch, the
+// The methods of a synced folder (codec/tracker/tree-rpc.ts): its commits and its reads. The state decides; this file adds the epoch, the
 // manifests and the data from heartbeats.
 import { MtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
-import { PROOF_PROTOCOL } from '../../../codec/proof.ts';
-import type { CallContext } from '../../../codec/rpc.ts';
-import type { Commit } from '../../../codec/tree-rpc.ts';
+import { PROOF_PROTOCOL } from '../../../codec/tracker/proof.ts';
+import type { Commit } from '../../../codec/tracker/tree-rpc.ts';
 import { inOwnTurn } from '../../../codec/turns.ts';
-import { toHex } from '../../state/bytes.ts';
-import { needsProofRules, payloadOfCommit } from '../../state/commit-payload.ts';
-import { needsCopy } from '../../state/holding.ts';
-import { locateHolders } from '../../state/proof-queries.ts';
-import { leftOf } from '../../state/queries.ts';
-import { filesWith } from '../../state/tree.ts';
-import { changes, checkContents, checkPast, listDevices } from '../../state/tree-queries.ts';
-import { PROOF_SINCE, TREE_SINCE } from '../../state/tree-records.ts';
-import type { Actor } from '../../state/types.ts';
+import type { CallContext } from '../../../codec/wire/rpc.ts';
+import { toHex } from '../../state/base/bytes.ts';
+import { needsProofRules, payloadOfCommit } from '../../state/log/commit-payload.ts';
+import type { Actor } from '../../state/log/types.ts';
+import { PROOF_SINCE, TREE_SINCE } from '../../state/model/tree-records.ts';
+import { locateHolders } from '../../state/queries/proof-queries.ts';
+import { leftOf } from '../../state/queries/queries.ts';
+import { changes, checkContents, checkPast, listDevices } from '../../state/queries/tree-queries.ts';
+import { needsCopy } from '../../state/tree/holding.ts';
+import { filesWith } from '../../state/tree/tree.ts';
 import { packManifests } from '../../store/manifest-pack.ts';
 import { proposeAs, requireMember, requireRules } from './commands.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';

@@ -2,13 +2,13 @@
 // with an error when the watcher may no longer see it or reads too slowly.
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { PEERS_TOLD_MAX } from '../../../codec/limits.ts';
-import type { PeerInfo } from '../../../codec/reach.ts';
-import type { CallContext, EventOf } from '../../../codec/rpc.ts';
-import type { TrackerApi } from '../../../codec/tracker-rpc.ts';
-import { requireNotBarred, requireSession } from '../../state/guards.ts';
-import { locateFile, type OfContent } from '../../state/locating.ts';
+import type { PeerInfo } from '../../../codec/tracker/reach.ts';
+import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
+import type { CallContext, EventOf } from '../../../codec/wire/rpc.ts';
+import { requireNotBarred, requireSession } from '../../state/access/guards.ts';
+import type { Actor } from '../../state/log/types.ts';
 import { isMember, peerOf, requireSessionInfo } from '../../state/lookups.ts';
-import type { Actor } from '../../state/types.ts';
+import { locateFile, type OfContent } from '../../state/queries/locating.ts';
 import type { Caller, Handler, ServerContext } from './context.ts';
 import type { FileWatcher } from './watch-hub.ts';
 import { type EndStream, runStream, tooSlow } from './watch-stream.ts';

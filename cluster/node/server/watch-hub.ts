@@ -1,8 +1,8 @@
 // Brings changes of the state to the watch streams, by file and by session. Streams carry only changes. When a snapshot replaced the
 // state, or a stream is too slow, it starts again from the beginning. This file owns no connection; a stream ends by its own signal.
-import type { Applied, StateEvent } from '../../state/types.ts';
-import type { Engine } from '../engine.ts';
-import { DELIVERY_MS_MAX, EVENT_ROWS_MAX } from '../settings.ts';
+import type { Applied, StateEvent } from '../../state/log/types.ts';
+import { DELIVERY_MS_MAX, EVENT_ROWS_MAX } from '../base/settings.ts';
+import type { Engine } from '../replication/engine.ts';
 
 export interface FileWatcher {
   readonly group_id: string;

@@ -1,6 +1,6 @@
 // The common part of all watch streams: a call that lasts until the stream, its caller or the connection ends it.
 import { MtError } from '../../../codec/errors.ts';
-import type { CallContext } from '../../../codec/rpc.ts';
+import type { CallContext } from '../../../codec/wire/rpc.ts';
 import type { Caller, ServerContext } from './context.ts';
 
 /** Ends a stream: normally with null, otherwise with the error for its caller. */

@@ -1,13 +1,13 @@
 // The watch_tree stream: tells a folder that its group has a new revision or new sources. An event carries no changes, so any number of
 // them collapse into one. The stream ends with an error when the watcher's session or membership does.
 import type { MtError } from '../../../codec/errors.ts';
-import type { CallContext, EventOf } from '../../../codec/rpc.ts';
-import type { TrackerApi } from '../../../codec/tracker-rpc.ts';
-import type { State } from '../../state/state.ts';
-import { syncedGroup } from '../../state/tree-queries.ts';
-import { TREE_SINCE } from '../../state/tree-records.ts';
-import type { Actor, StateEvent } from '../../state/types.ts';
-import type { Engine } from '../engine.ts';
+import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
+import type { CallContext, EventOf } from '../../../codec/wire/rpc.ts';
+import type { Actor, StateEvent } from '../../state/log/types.ts';
+import type { State } from '../../state/model/state.ts';
+import { TREE_SINCE } from '../../state/model/tree-records.ts';
+import { syncedGroup } from '../../state/queries/tree-queries.ts';
+import type { Engine } from '../replication/engine.ts';
 import { requireRules } from './commands.ts';
 import type { Handler } from './context.ts';
 import { type EndStream, runStream, tooSlow } from './watch-stream.ts';

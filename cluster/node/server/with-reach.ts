@@ -1,6 +1,6 @@
 // Adds the peers' further addresses, which come from heartbeats, to an answer.
 import { REACH_TOLD_MAX } from '../../../codec/limits.ts';
-import type { PeerInfo } from '../../../codec/reach.ts';
+import type { PeerInfo } from '../../../codec/tracker/reach.ts';
 import type { Caller, ServerContext } from './context.ts';
 
 /** Release 0.1.0 refuses fields that it does not know. */

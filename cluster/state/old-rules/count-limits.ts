@@ -1,18 +1,18 @@
 // Rules 1 to 3 forget history by count, because their trackers kept it in memory. A tracker must forget exactly the same while it runs beside
-// one of those, and when it replays their log. Never change this file. Since rules 4, ../expiry.ts ends history by age.
-import { EVICTED_SHARE, hasOldRules } from '../limits.ts';
-import { compareText } from '../ordered.ts';
-import type { Group, User } from '../records.ts';
-import type { State } from '../state.ts';
+// one of those, and when it replays their log. Never change this file. Since rules 4, ../tree/expiry.ts ends history by age.
+import { EVICTED_SHARE, hasOldRules } from '../base/limits.ts';
+import { compareText } from '../base/ordered.ts';
+import type { StateEvent } from '../log/types.ts';
+import type { Entry, File } from '../model/entry.ts';
+import { BEFORE_ALL_EVENTS } from '../model/events.ts';
+import type { Group, User } from '../model/records.ts';
+import type { Span } from '../model/spans.ts';
+import type { State } from '../model/state.ts';
+import { TREE_SINCE, type Tree } from '../model/tree-records.ts';
 import { LIMIT, nameOfStored } from '../storage/database.ts';
-import type { Entry, File } from '../tables/entry.ts';
-import { BEFORE_ALL_EVENTS } from '../tables/events.ts';
-import type { Span } from '../tables/spans.ts';
-import { isNeededBySnapshot } from '../timeline.ts';
-import { changeTree } from '../tree.ts';
-import { TREE_SINCE, type Tree } from '../tree-records.ts';
-import type { StateEvent } from '../types.ts';
-import { forgetVersion, VERSIONS_SINCE, versionsAt } from '../versions.ts';
+import { isNeededBySnapshot } from '../tree/timeline.ts';
+import { changeTree } from '../tree/tree.ts';
+import { forgetVersion, VERSIONS_SINCE, versionsAt } from '../tree/versions.ts';
 
 /** Earlier versions and removed files of all groups. */
 const RETIRED_FILES_MAX = 100_000;

@@ -1,10 +1,11 @@
-// How rules 1 to 3 end a member's shares, a group and an account: file by file, in one command. Since rules 4, ../leaving.ts does that.
-import { dropFile, endShare, setPublisher } from '../files.ts';
-import type { Daemon, Group, User } from '../records.ts';
-import type { State } from '../state.ts';
-import { byNameAndAge } from '../tables/entries.ts';
-import type { File } from '../tables/entry.ts';
-import type { Transaction } from '../transaction.ts';
+// How rules 1 to 3 end a member's shares, a group and an account: file by file, in one command. Since rules 4, ../rules/groups/leaving.ts does that.
+
+import type { Transaction } from '../access/transaction.ts';
+import { byNameAndAge } from '../model/entries.ts';
+import type { File } from '../model/entry.ts';
+import type { Daemon, Group, User } from '../model/records.ts';
+import type { State } from '../model/state.ts';
+import { dropFile, endShare, setPublisher } from '../rules/files/files.ts';
 import { makeMetadataRoom } from './count-limits.ts';
 
 export function endSharesSingly(tx: Transaction, group: Group, user: User): void {

@@ -1,7 +1,8 @@
 // The migration at the entry that enables rules 2: it converts the state that release 0.1.0's log produced.
-import { rememberDevice } from '../accounts.ts';
-import { GROUPS_PER_USER_AT_FIRST, GROUPS_PER_USER_DEFAULT } from '../limits.ts';
-import type { State } from '../state.ts';
+
+import { GROUPS_PER_USER_AT_FIRST, GROUPS_PER_USER_DEFAULT } from '../base/limits.ts';
+import type { State } from '../model/state.ts';
+import { rememberDevice } from '../rules/accounts/accounts.ts';
 
 /** `state.version` is 2 already. */
 export function beginRules2(state: State): void {

@@ -6,11 +6,11 @@ import {
   FILES_PER_USER_NEW,
   hasOldRules,
   METADATA_PER_USER_NEW,
-} from '../limits.ts';
-import { withPast } from '../past-contents.ts';
-import { Policy } from '../policy.ts';
-import type { State } from '../state.ts';
-import { makeParents, newIdentity, treeOf } from '../tree.ts';
+} from '../base/limits.ts';
+import { withPast } from '../base/past-contents.ts';
+import { Policy } from '../model/policy.ts';
+import type { State } from '../model/state.ts';
+import { makeParents, newIdentity, treeOf } from '../tree/tree.ts';
 import { allFilesOf } from './leaving.ts';
 
 /** What release 0.3.0 gives a new cluster: files and metadata of one user, and entries in all. */

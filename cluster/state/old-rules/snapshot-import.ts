@@ -9,23 +9,23 @@
  * checked for its form and against what it names.
  */
 import * as v from 'valibot';
-import { checkSchema, decodeCbor } from '../../../codec/cbor.ts';
 import { isMtError } from '../../../codec/errors.ts';
 import { pathOfFileName } from '../../../codec/group-path.ts';
 import { countSchema } from '../../../codec/ids.ts';
-import { UnknownCommandError } from '../commands.ts';
-import { BOUNDED_SINCE } from '../limits.ts';
-import { addLock } from '../locks.ts';
-import { type Group, TABLE } from '../records.ts';
-import type { State } from '../state.ts';
+import { checkSchema, decodeCbor } from '../../../codec/wire/cbor.ts';
+import { BOUNDED_SINCE } from '../base/limits.ts';
+import { UnknownCommandError } from '../log/commands.ts';
+import type { Sha256 } from '../log/types.ts';
+import type { Place } from '../model/entries.ts';
+import { ENTRY_KINDS, Entry, type File } from '../model/entry.ts';
+import type { ManifestSource } from '../model/manifests.ts';
+import { type Group, TABLE } from '../model/records.ts';
+import { compareDaemons, type Sharer } from '../model/sharers.ts';
+import type { State } from '../model/state.ts';
+import { Lock } from '../model/tree-records.ts';
+import { addLock } from '../rules/files/locks.ts';
 import { damaged, Found, known, type Loader, loader, loadRow, RECORD_LOADERS } from '../stored-records.ts';
-import type { Place } from '../tables/entries.ts';
-import { ENTRY_KINDS, Entry, type File } from '../tables/entry.ts';
-import type { ManifestSource } from '../tables/manifests.ts';
-import { compareDaemons, type Sharer } from '../tables/sharers.ts';
-import { addSpan } from '../timeline.ts';
-import { Lock } from '../tree-records.ts';
-import type { Sha256 } from '../types.ts';
+import { addSpan } from '../tree/timeline.ts';
 
 const FORMAT_MAX = 2;
 const CHUNK_BYTES_MAX = 256 * 1024;

@@ -1,6 +1,6 @@
 // The state's tables in one database, and its head: a single row with the log index and every table's sums. The head is written in the same
 // transaction as the rows, so a database always holds the state at one index.
-import { UnknownCommandError } from '../commands.ts';
+import { UnknownCommandError } from '../log/commands.ts';
 import { checksumOf } from './content-hash.ts';
 import { type Database, type Parameter, StateDamageError, type Statement } from './database.ts';
 import { type Schema, Table } from './table.ts';

@@ -2,7 +2,7 @@
 // directory must not delete them.
 import { readdir } from 'node:fs/promises';
 import { join, relative, sep } from 'node:path';
-import { decodeTree } from '../../../codec/tree.ts';
+import { decodeTree } from '../../../codec/content/tree.ts';
 import { SYSTEM_FILES } from './system-files.ts';
 import type { TreeIndex } from './tree-index.ts';
 

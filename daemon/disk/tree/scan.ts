@@ -2,10 +2,10 @@
 // the tree document and its index; file contents are read later, for hashing.
 import { constants } from 'node:fs';
 import { join } from 'node:path';
+import { encodeTree, type TreeEntry } from '../../../codec/content/tree.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { requireFileName } from '../../../codec/ids.ts';
 import { TREE_DEPTH_MAX, TREE_ENTRIES_MAX } from '../../../codec/limits.ts';
-import { encodeTree, type TreeEntry } from '../../../codec/tree.ts';
 import type { DirectoryHandle } from '../../system/directory-handle.ts';
 import type { FileIdentity } from '../../system/file-identity.ts';
 import { planted } from '../../system/other-users.ts';

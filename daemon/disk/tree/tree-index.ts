@@ -8,7 +8,7 @@ import assert from 'node:assert';
 import { constants } from 'node:fs';
 import { lstat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { decodeTree } from '../../../codec/tree.ts';
+import { decodeTree } from '../../../codec/content/tree.ts';
 import { DirectoryHandle } from '../../system/directory-handle.ts';
 import { compareFile, type FileIdentity, identityOf, sameFile } from '../../system/file-identity.ts';
 import { STATS_LENGTH, statAll } from './tree-thread.ts';

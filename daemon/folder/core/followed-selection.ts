@@ -1,5 +1,5 @@
 // Rewrites a selection after the group has moved entries, so that it keeps naming the same files and directories.
-import type { Selection } from '../../../codec/folder-api.ts';
+import type { Selection } from '../../../codec/control/folder-api.ts';
 import { parentOf, pathProblem } from '../../../codec/group-path.ts';
 
 /** The paths whose move changes the selection: its own, and their ancestors. */

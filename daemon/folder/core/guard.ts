@@ -1,7 +1,7 @@
 // The guard's decisions: which pending changes destroy a file of the group, when there are too many of them, and how `--undo` turns a local
-// change into something to fetch. It is pure; engine/guard.ts applies it.
+// change into something to fetch. It is pure; engine/round/guard.ts applies it.
 
-import { GUARD_FILES_MIN, GUARD_SHARE_DIVISOR } from '../../../codec/folder-api.ts';
+import { GUARD_FILES_MIN, GUARD_SHARE_DIVISOR } from '../../../codec/control/folder-api.ts';
 import {
   assumedRemote,
   hasContent,

@@ -2,9 +2,9 @@
 // engine/archive/destroyer.ts is the only code that acts on a reason. docs/undo.md has the table.
 
 import { RETIRED_MS } from '../../../codec/limits.ts';
-import type { PurgeVerdict } from '../../../codec/purge-rpc.ts';
 import type { Lifetime } from '../../../codec/thinning.ts';
 import { worthOf } from '../../../codec/thinning.ts';
+import type { PurgeVerdict } from '../../../codec/tracker/purge-rpc.ts';
 
 /** Of the capacity of the folder's disk, unless the user sets a limit. */
 export const ARCHIVE_SHARE_DEFAULT = 1 / 5;

@@ -1,7 +1,7 @@
 // Plans a rewind: turns the differences between a group's tree and an earlier one into reverts, in an order that the
 // trackers can apply.
 import { parentOf } from '../../../codec/group-path.ts';
-import type { Difference, Revert } from '../../../codec/rewind-rpc.ts';
+import type { Difference, Revert } from '../../../codec/tracker/rewind-rpc.ts';
 
 export interface PlannedRevert {
   readonly difference: Difference;

@@ -1,5 +1,5 @@
 // Selective sync: which paths this computer holds.
-import { NO_PATH, type Selection } from '../../../codec/folder-api.ts';
+import { NO_PATH, type Selection } from '../../../codec/control/folder-api.ts';
 import { isBelow } from '../../../codec/group-path.ts';
 
 export const EVERYTHING: Selection = { only: [], skip: [] };

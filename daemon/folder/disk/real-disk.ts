@@ -4,8 +4,8 @@ import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import { promisify } from 'node:util';
 import * as fastq from 'fastq';
+import { encodeManifest } from '../../../codec/content/manifest.ts';
 import { parentOf } from '../../../codec/group-path.ts';
-import { encodeManifest } from '../../../codec/manifest.ts';
 import { blockBytesOf, freeBytes } from '../../../codec/system/disks.ts';
 import {
   FOR_SYNC,
@@ -21,8 +21,8 @@ import {
   type OpenFile,
   openFiles,
 } from '../../../codec/system/folders.ts';
-import { portableTarget } from '../../../codec/system/links.ts';
 import { AS_PLACE, rootOf } from '../../../codec/system/open-files.ts';
+import { portableTarget } from '../../../codec/system/symlinks.ts';
 import { HAS_MODES } from '../../../codec/system/users.ts';
 import type { FileHasher } from '../../disk/hash.ts';
 import { Descent, DirectoryHandle, type DirectoryIdentity } from '../../system/directory-handle.ts';

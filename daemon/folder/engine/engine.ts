@@ -6,8 +6,8 @@
 //   trackers ──▶ feed ───▶ remote ─┘                 └─▶ publisher ──▶ commit ──▶ trackers
 
 import { isDeepStrictEqual } from 'node:util';
+import type { Hold } from '../../../codec/control/folder-api.ts';
 import { MtError } from '../../../codec/errors.ts';
-import type { Hold } from '../../../codec/folder-api.ts';
 import type { Copy } from '../../proof/gather.ts';
 import type { Row } from '../core/entries.ts';
 import { RootChanged } from '../ports/disk.ts';
@@ -19,21 +19,21 @@ import { Importer } from './commands/import.ts';
 import { letLeave, markCorrupt, share, stopSharing } from './commands/marks.ts';
 import { MoveRunner } from './commands/relocate-runner.ts';
 import { Keeper } from './keeper/keeper.ts';
-import { Loop } from './loop.ts';
-import { Maintenance } from './maintenance.ts';
-import type { Parts } from './parts.ts';
-import { buildParts } from './parts.ts';
+import { Loop } from './round/loop.ts';
+import { Maintenance } from './round/maintenance.ts';
+import type { Parts } from './round/parts.ts';
+import { buildParts } from './round/parts.ts';
+import { Turns } from './round/turns.ts';
 import type { FolderStatus } from './status.ts';
 import { statusOf } from './status.ts';
 import type { Progress } from './store/folder-db.ts';
-import { Turns } from './turns.ts';
 import { FolderView } from './view.ts';
-import { Workspace } from './workspace.ts';
+import { Workspace } from './workspace/workspace.ts';
 
-export type { Holding } from './holdings.ts';
 export { type FolderStatus, rowOf } from './status.ts';
 export type { OfficeDocument, ScrubCursor } from './store/folder-db.ts';
 export { type FolderView, readRows } from './view.ts';
+export type { Holding } from './workspace/holdings.ts';
 
 /** The pause before a round that finds out what has taken the root's place. */
 const ROOT_CHANGED_MS = 200;

@@ -1,9 +1,9 @@
 // Computes a folder's status, for `mt sync`, `mt status`, `mt doctor`, `mt wait` and the page.
 
+import type { FolderRow } from '../../../codec/control/folder-api.ts';
+import { describeHold } from '../../../codec/control/hold-text.ts';
 import { isMtError, type MtError } from '../../../codec/errors.ts';
-import type { FolderRow } from '../../../codec/folder-api.ts';
 import { parentOf } from '../../../codec/group-path.ts';
-import { describeHold } from '../../../codec/hold-text.ts';
 import { WATCH_LIMIT_ADVICE } from '../../../codec/system/folders.ts';
 import type { Row } from '../core/entries.ts';
 import { MESSAGES } from '../core/messages.ts';
@@ -14,9 +14,9 @@ import { PRIVATE_DIRECTORY } from '../rules/ignore.ts';
 import { isNoSpace } from './apply/space-budget.ts';
 import type { Keeper } from './keeper/keeper.ts';
 import { describeShortfall } from './keeper/report.ts';
-import { ownStateOf } from './own-state.ts';
-import type { Parts } from './parts.ts';
-import type { Workspace } from './workspace.ts';
+import type { Parts } from './round/parts.ts';
+import { ownStateOf } from './workspace/own-state.ts';
+import type { Workspace } from './workspace/workspace.ts';
 
 /** A listing names this many paths; the counts are complete. */
 export const LISTED_MAX = 100_000;

@@ -3,8 +3,8 @@
 import type { EntryQuery } from '../../../codec/entry-order.ts';
 import type { MtError } from '../../../codec/errors.ts';
 import { RETIRED_MS } from '../../../codec/limits.ts';
-import type { GroupSettings } from '../../../codec/tree-rpc.ts';
-import { originalOf } from '../core/conflict-name.ts';
+import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
+import { originalOf } from '../../system/conflict-name.ts';
 import type { Row } from '../core/entries.ts';
 import { ARCHIVE_SHARE_DEFAULT } from '../core/retention.ts';
 import type { Policy } from '../core/steps.ts';
@@ -12,20 +12,20 @@ import type { Clock } from '../ports/clock.ts';
 import type { Stat } from '../ports/disk.ts';
 import type { Rules } from '../rules/ignore.ts';
 import type { FolderSettings } from '../rules/settings.ts';
-import type { Guard } from './guard.ts';
-import type { Holdings } from './holdings.ts';
 import type { KeptTotals } from './keeper/report.ts';
 import { keptTotals } from './keeper/report.ts';
-import type { Parts } from './parts.ts';
+import type { Guard } from './round/guard.ts';
+import type { Parts } from './round/parts.ts';
+import { filesBelow, findRows, stateBelow } from './row-search.ts';
 import type { FolderStatus } from './status.ts';
 import { ignoredPaths } from './status.ts';
 import type { ArchiveFate } from './store/archive-store.ts';
 import { Contents } from './store/contents.ts';
 import type { Progress } from './store/folder-db.ts';
 import { FolderDb } from './store/folder-db.ts';
-import { filesBelow, findRows, stateBelow } from './store/row-search.ts';
 import { Trees } from './store/trees.ts';
-import type { Workspace } from './workspace.ts';
+import type { Holdings } from './workspace/holdings.ts';
+import type { Workspace } from './workspace/workspace.ts';
 
 /** The rows of a folder that is not running. */
 export function* readRows(databasePath: string): Generator<Row> {

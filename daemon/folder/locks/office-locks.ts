@@ -3,7 +3,7 @@
 
 import type { Logger } from 'pino';
 import { isMtError } from '../../../codec/errors.ts';
-import { HOUR_MS, LOCK_HOURS_DEFAULT } from '../../../codec/lock-api.ts';
+import { HOUR_MS, LOCK_HOURS_DEFAULT } from '../../../codec/tracker/lock-api.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
 import { mtimeMsOf } from '../core/entries.ts';
 import { isLockFile } from '../core/office-names.ts';

@@ -1,7 +1,7 @@
 // Everything that one folder's engine is given. service/folder.ts supplies the real parts, and the simulator its own.
 
 import type { Logger } from 'pino';
-import type { GroupSettings } from '../../../codec/tree-rpc.ts';
+import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import type { ProofPorts } from '../../proof/gather.ts';
 import type { Shares } from '../../shares/registry.ts';
 import type { Sqlite } from '../../store/store.ts';

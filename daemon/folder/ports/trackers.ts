@@ -1,8 +1,8 @@
 // The interface through which the engine calls the trackers, for one group. All calls throw MtError.
 
-import type { PurgeItem, PurgeVerdict } from '../../../codec/purge-rpc.ts';
-import type { Result } from '../../../codec/rpc.ts';
-import type { Commit, CommitResult, Cursor, treeReads } from '../../../codec/tree-rpc.ts';
+import type { PurgeItem, PurgeVerdict } from '../../../codec/tracker/purge-rpc.ts';
+import type { Commit, CommitResult, Cursor, treeReads } from '../../../codec/tracker/tree-rpc.ts';
+import type { Result } from '../../../codec/wire/rpc.ts';
 import type { Content } from '../core/keeper-plan.ts';
 
 /** Listing is work for the trackers too: the pause after one is 20 s for 100,000 versions. */

@@ -1,6 +1,6 @@
 // The rules of a folder's `.gitignore` files. As in git, each applies below its own directory, and a deeper file overrides a higher one.
 
-import type { IgnoreRule } from '../../../codec/folder-api.ts';
+import type { IgnoreRule } from '../../../codec/control/folder-api.ts';
 import { parentOf } from '../../../codec/group-path.ts';
 import { join } from '../core/paths.ts';
 import { Matcher } from './matcher.ts';

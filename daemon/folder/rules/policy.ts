@@ -2,7 +2,7 @@
 
 import { parentOf } from '../../../codec/group-path.ts';
 import { isRefusedName } from '../../../codec/system/names.ts';
-import type { GroupSettings } from '../../../codec/tree-rpc.ts';
+import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import { isLitter, isSame, type Remote, type Row } from '../core/entries.ts';
 import { lastName } from '../core/paths.ts';
 import { isSelected } from '../core/selection.ts';

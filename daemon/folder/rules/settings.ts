@@ -1,6 +1,6 @@
 // What a user has chosen for one folder.
 
-import type { Selection } from '../../../codec/folder-api.ts';
+import type { Selection } from '../../../codec/control/folder-api.ts';
 import type { KeepOptions } from '../core/keeper-plan.ts';
 import type { Mode } from '../core/steps.ts';
 

@@ -1,11 +1,11 @@
+import { decodeManifest } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
-import { decodeManifest } from '../../../codec/manifest.ts';
 import { PieceFile } from '../../disk/piece-file.ts';
 import { type Pace, type PieceChecker, sourceOf } from '../../shares/integrity/check-pieces.ts';
 import type { Row } from '../core/entries.ts';
 import { errnoOf } from '../ports/disk.ts';
+import { type FolderFile, versionOf, withManifest } from '../service/files.ts';
 import type { Folder } from '../service/folder.ts';
-import { type FolderFile, versionOf, withManifest } from '../shares/files.ts';
 
 export interface ScrubCall {
   readonly pace: Pace;

@@ -3,20 +3,20 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
-import type { ControlApi } from '../../../codec/control-api.ts';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import type { FileRef } from '../../../codec/ids.ts';
-import type { Result } from '../../../codec/rpc.ts';
+import type { Result } from '../../../codec/wire/rpc.ts';
 import type { Pace, PieceChecker } from '../../shares/integrity/check-pieces.ts';
 import { isDue, type ScrubSettings } from '../../shares/integrity/scrub-plan.ts';
 import { nextTick } from '../../system/ticks.ts';
 import { isIntact, isSame, type Row } from '../core/entries.ts';
 import type { ScrubCursor } from '../engine/engine.ts';
 import { explainFailure } from '../rules/failures.ts';
+import type { FolderFile } from '../service/files.ts';
 import type { Folder } from '../service/folder.ts';
 import type { Folders } from '../service/folders.ts';
-import type { FolderFile } from '../shares/files.ts';
 import { type Scrubbed, type ScrubCall, scrubFile } from './scrub-file.ts';
 
 const POLL_MS = 1_000;

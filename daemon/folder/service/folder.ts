@@ -4,7 +4,7 @@ import { randomInt } from 'node:crypto';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { toMtError } from '../../../codec/errors.ts';
-import { PROOF_PROTOCOL } from '../../../codec/proof.ts';
+import { PROOF_PROTOCOL } from '../../../codec/tracker/proof.ts';
 import type { FileHasher } from '../../disk/hash.ts';
 import { proofPortsOf } from '../../proof/ports.ts';
 import { computerName } from '../../session/computer-name.ts';

@@ -5,10 +5,10 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as fastq from 'fastq';
 import type { Logger } from 'pino';
-import type { ShareRow } from '../../../codec/control-api.ts';
+import type { ShareRow } from '../../../codec/control/control-api.ts';
 import { notLoggedIn } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
-import type { GroupSettings } from '../../../codec/tree-rpc.ts';
+import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import type { FileHasher } from '../../disk/hash.ts';
 import type { FolderPort } from '../../shares/folder-port.ts';
 import type { Shares } from '../../shares/registry.ts';
@@ -20,10 +20,10 @@ import { diskPathWithin, pathWithin } from '../disk/root.ts';
 import { readRows } from '../engine/engine.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
 import { DEFAULT_SETTINGS } from '../rules/settings.ts';
-import { FolderFiles, listStopped } from '../shares/files.ts';
-import { ServedContents } from '../shares/served-contents.ts';
+import { FolderFiles, listStopped } from './files.ts';
 import { Folder } from './folder.ts';
 import { FolderRecords } from './folder-records.ts';
+import { ServedContents } from './served-contents.ts';
 
 export interface FoldersParts {
   readonly db: Sqlite;

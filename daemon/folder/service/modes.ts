@@ -3,11 +3,11 @@
 
 import { realpath } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { SELECTED_PATHS_MAX, type Selection } from '../../../codec/control/folder-api.ts';
+import { describeHold, holdAdvice } from '../../../codec/control/hold-text.ts';
 import { MtError } from '../../../codec/errors.ts';
-import { SELECTED_PATHS_MAX, type Selection } from '../../../codec/folder-api.ts';
-import { describeHold, holdAdvice } from '../../../codec/hold-text.ts';
 import { shellWord } from '../../../codec/system/shell-word.ts';
-import type { GroupSettings } from '../../../codec/tree-rpc.ts';
+import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
 import type { DirectoryIdentity } from '../../system/directory-handle.ts';
 import type { CallSettings, TrackerClient } from '../../trackers/client.ts';
 import { isAnother } from '../../trackers/group-identity.ts';

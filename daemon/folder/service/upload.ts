@@ -9,7 +9,7 @@ import type { Uploaded, UploadRequest, Uploads } from '../../shares/upload.ts';
 import { COMMAND_MS_DEFAULT } from '../../trackers/client.ts';
 import type { Row } from '../core/entries.ts';
 import { pathWithin } from '../disk/root.ts';
-import { versionOf } from '../shares/files.ts';
+import { versionOf } from './files.ts';
 import type { Folder } from './folder.ts';
 import type { Folders } from './folders.ts';
 

@@ -1,8 +1,8 @@
 // Reads the versions of a group's files from the trackers, with the number of copies of each.
 
-import type { Result } from '../../../codec/rpc.ts';
-import type { TrackerApi } from '../../../codec/tracker-rpc.ts';
-import { BATCH_ITEMS_MAX } from '../../../codec/tree-rpc.ts';
+import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
+import { BATCH_ITEMS_MAX } from '../../../codec/tracker/tree-rpc.ts';
+import type { Result } from '../../../codec/wire/rpc.ts';
 import { hexOf } from '../../system/hex.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
 import { rowsIn } from '../../trackers/listing.ts';

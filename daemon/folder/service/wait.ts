@@ -1,8 +1,8 @@
 // `mt wait`: returns once this computer, and optionally others, have everything that the group had.
 
+import { describeHold, holdAdvice } from '../../../codec/control/hold-text.ts';
 import { MtError, toMtError } from '../../../codec/errors.ts';
-import { describeHold, holdAdvice } from '../../../codec/hold-text.ts';
-import type { FolderState } from '../../../codec/tree-rpc.ts';
+import type { FolderState } from '../../../codec/tracker/tree-rpc.ts';
 import { isDelayedEviction, needsPerson } from '../core/entries.ts';
 import type { Engine, FolderStatus } from '../engine/engine.ts';
 import type { Devices } from '../ports/trackers.ts';

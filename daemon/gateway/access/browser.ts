@@ -1,12 +1,12 @@
 // One browser or WebDAV session while it is in use: its own connection to the trackers, under its own key.
 import type { Logger } from 'pino';
-import type { DownloadRow } from '../../../codec/control-api.ts';
+import type { DownloadRow } from '../../../codec/control/control-api.ts';
 import { isMtError } from '../../../codec/errors.ts';
 import { HEARTBEAT_MS } from '../../../codec/limits.ts';
+import { makePathPort } from '../../reader/path-port.ts';
 import type { ReadAccess } from '../../reader/ports.ts';
 import { every, type Ticker } from '../../system/ticks.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
-import { makePathPort } from '../../trackers/path-port.ts';
 import { makeTrackerPort } from '../../trackers/tracker-port.ts';
 import type { Fetcher, PeerPort } from '../peers/peer-port.ts';
 

@@ -5,11 +5,11 @@
 import { createHmac, type KeyObject, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { Logger } from 'pino';
 import * as v from 'valibot';
+import { fingerprintOf, makeDaemonIdentity } from '../../../codec/auth/identity.ts';
+import { decodeInvitation } from '../../../codec/auth/invitation.ts';
+import { keyFromSeed } from '../../../codec/auth/link-secret.ts';
 import { isMtError, MtError, notLoggedIn } from '../../../codec/errors.ts';
-import { fingerprintOf, makeDaemonIdentity } from '../../../codec/identity.ts';
 import { idSchema, passwordSchema, requireId } from '../../../codec/ids.ts';
-import { decodeInvitation } from '../../../codec/invitation.ts';
-import { keyFromSeed } from '../../../codec/link-secret.ts';
 import { TrackerClient, type TrackerClientOptions } from '../../trackers/client.ts';
 import type { PeerPort } from '../peers/peer-port.ts';
 import { Browser } from './browser.ts';

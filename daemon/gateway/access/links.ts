@@ -2,11 +2,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import * as v from 'valibot';
+import { makeDaemonIdentity } from '../../../codec/auth/identity.ts';
+import { linkKeyOf } from '../../../codec/auth/link-secret.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
-import type { LinkPass, LinkView } from '../../../codec/gateway-rpc.ts';
-import { makeDaemonIdentity } from '../../../codec/identity.ts';
 import { passwordSchema } from '../../../codec/ids.ts';
-import { linkKeyOf } from '../../../codec/link-secret.ts';
+import type { LinkPass, LinkView } from '../../../codec/tracker/gateway-rpc.ts';
 import type { PathPort, ReadAccess } from '../../reader/ports.ts';
 import { hexOf } from '../../system/hex.ts';
 import type { CallSettings, TrackerClient } from '../../trackers/client.ts';

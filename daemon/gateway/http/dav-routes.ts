@@ -1,7 +1,7 @@
 // Read-only WebDAV for members, at /dav/<group>/…, with Basic authentication. /dav/ itself lists the member's groups.
 import * as v from 'valibot';
+import type { FileTree } from '../../../codec/content/file-tree.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
-import type { FileTree } from '../../../codec/file-tree.ts';
 import { answerOptions, serveWebDav } from '../../../codec/http/webdav.ts';
 import { idSchema } from '../../../codec/ids.ts';
 import type { Browser } from '../access/browser.ts';

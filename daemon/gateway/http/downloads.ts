@@ -1,12 +1,19 @@
 // Sends members' content: a file, a directory as a ZIP archive, or a preview. It is always an attachment or in a sandbox, so that it never
 // runs in the gateway's origin.
-import { maskBidi } from '../../../codec/bidi.ts';
+
+import {
+  type ByteSink,
+  type FileNode,
+  type FileTree,
+  type TreeNode,
+  versionTagOf,
+} from '../../../codec/content/file-tree.ts';
 import { MtError } from '../../../codec/errors.ts';
-import { type ByteSink, type FileNode, type FileTree, type TreeNode, versionTagOf } from '../../../codec/file-tree.ts';
 import { mediaTypeOf, PREVIEW_SANDBOX, previewKindOf } from '../../../codec/http/file-types.ts';
 import { mayHaveScripts } from '../../../codec/http/pdf-scripts.ts';
 import { cutConnection, type Servable, sendFile, servableOf } from '../../../codec/http/send-file.ts';
 import { zipOf } from '../../../codec/http/zip.ts';
+import { maskBidi } from '../../../codec/text/bidi.ts';
 import type { Bundles } from '../../reader/bundles.ts';
 import { GroupTree, type GroupTreeOptions } from '../../reader/group-tree.ts';
 import type { Reader } from '../../reader/reader.ts';

@@ -1,9 +1,9 @@
 // The pages of links. They work without scripts, and name the link's own files and its maker, and nothing else of the group.
 import { posix } from 'node:path';
-import { maskBidi } from '../../../codec/bidi.ts';
-import type { FileNode, TreeNode } from '../../../codec/file-tree.ts';
-import type { LinkView } from '../../../codec/gateway-rpc.ts';
-import { formatSize } from '../../../codec/size-text.ts';
+import type { FileNode, TreeNode } from '../../../codec/content/file-tree.ts';
+import { maskBidi } from '../../../codec/text/bidi.ts';
+import { formatSize } from '../../../codec/text/size-text.ts';
+import type { LinkView } from '../../../codec/tracker/gateway-rpc.ts';
 import type { Exchange } from './exchange.ts';
 
 /** Text that is markup. Every other value in a template is escaped. */

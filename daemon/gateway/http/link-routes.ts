@@ -1,12 +1,12 @@
 // The routes of links. /s/<secret>/<path> is a page, and /d/<secret>/<path> its bytes. The trackers are asked at every request, so a wrong,
 // expired and revoked link look the same.
 import { posix } from 'node:path';
+import { parseLinkSecret } from '../../../codec/auth/link-secret.ts';
+import type { TreeNode } from '../../../codec/content/file-tree.ts';
 import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
-import type { TreeNode } from '../../../codec/file-tree.ts';
-import type { LinkPass, LinkView } from '../../../codec/gateway-rpc.ts';
 import { sendText } from '../../../codec/http/send-file.ts';
 import { pathOfUrl } from '../../../codec/http/webdav.ts';
-import { parseLinkSecret } from '../../../codec/link-secret.ts';
+import type { LinkPass, LinkView } from '../../../codec/tracker/gateway-rpc.ts';
 import type { ReadAccess } from '../../reader/ports.ts';
 import { hexOf } from '../../system/hex.ts';
 import type { RouteContext } from './context.ts';

@@ -1,12 +1,12 @@
 // Files from the visitors of an upload link: one with PUT, or several from a form that works without scripts.
 import type { Readable } from 'node:stream';
 import { Busboy } from '@fastify/busboy';
-import { maskBidi } from '../../../codec/bidi.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
 import { write } from '../../../codec/http/send-file.ts';
 import { decodeName } from '../../../codec/http/webdav.ts';
 import { isValidFileName } from '../../../codec/ids.ts';
+import { maskBidi } from '../../../codec/text/bidi.ts';
 import type { RouteContext } from './context.ts';
 import { PublicError } from './errors.ts';
 import { bodyOf, contentLengthOf, requireWholeBody, whileAllowed } from './exchange.ts';

@@ -1,13 +1,13 @@
 // The control methods that the page may ask of a gateway: this list, and no other. Each is answered from the trackers alone, under the
 // browser's own session.
-import type { EntryRow } from '../../../codec/browse-api.ts';
-import type { ListedEntry } from '../../../codec/browse-rpc.ts';
-import type { ControlApi } from '../../../codec/control-api.ts';
+import type { EntryRow } from '../../../codec/control/browse-api.ts';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
 import { PageSelector, sortKeyOf } from '../../../codec/entry-order.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { fileNameOfPath, pathProblem } from '../../../codec/group-path.ts';
-import type { Handlers, Result } from '../../../codec/rpc.ts';
-import type { GroupSettings } from '../../../codec/tree-rpc.ts';
+import type { ListedEntry } from '../../../codec/tracker/browse-rpc.ts';
+import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
+import type { Handlers, Result } from '../../../codec/wire/rpc.ts';
 import { groupDeletions, restoreRow } from '../../browse/trash.ts';
 import { commandHandlers } from '../../control/commands.ts';
 import { waitOf } from '../../control/context.ts';

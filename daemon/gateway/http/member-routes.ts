@@ -1,15 +1,20 @@
 // The routes of the members' page, below /api/. A question is answered as the local page's server does, with one JSON line that has a
 // `result` or an `error`. Every route but the login needs the session's cookie, and everything but a GET needs the gateway's own origin.
 import * as v from 'valibot';
-import { type ControlApi, controlApi, type DownloadRow } from '../../../codec/control-api.ts';
+import { versionTagOf } from '../../../codec/content/file-tree.ts';
+import { type ControlApi, controlApi, type DownloadRow } from '../../../codec/control/control-api.ts';
+import {
+  type PageSession,
+  pageLoginSchema,
+  type UploadCheck,
+  uploadCheckSchema,
+} from '../../../codec/control/page-api.ts';
 import { pathTextSchema } from '../../../codec/entry-order.ts';
 import { isMtError, MtError, notLoggedIn } from '../../../codec/errors.ts';
-import { versionTagOf } from '../../../codec/file-tree.ts';
 import { fileNameOfPath, groupPathSchema } from '../../../codec/group-path.ts';
 import { countSchema, idSchema } from '../../../codec/ids.ts';
 import { BROWSER_LIFE_MS } from '../../../codec/limits.ts';
-import { type PageSession, pageLoginSchema, type UploadCheck, uploadCheckSchema } from '../../../codec/page-api.ts';
-import type { Handlers } from '../../../codec/rpc.ts';
+import type { Handlers } from '../../../codec/wire/rpc.ts';
 import type { Browser } from '../access/browser.ts';
 import { browserNameOf } from './browser-name.ts';
 import type { RouteContext } from './context.ts';

@@ -5,10 +5,11 @@
 //   /healthz         the process lives              /d/<secret>/…    its bytes, uploads
 //   /api/…           the page's questions and       /dav/…           WebDAV              dav-routes.ts
 //                    transfers   member-routes.ts
+
+import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { sendText } from '../../../codec/http/send-file.ts';
 import { readOwnFile } from '../../../codec/system/own-files.ts';
-import { isLoopback } from '../../../codec/tracker-info.ts';
 import type { RouteContext } from './context.ts';
 import { serveDav } from './dav-routes.ts';
 import { forMember, logFailure, refuse } from './errors.ts';

@@ -3,8 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { MtError, toMtError } from '../../../codec/errors.ts';
 import { HEARTBEAT_MS } from '../../../codec/limits.ts';
-import type { Result } from '../../../codec/rpc.ts';
-import type { TrackerApi } from '../../../codec/tracker-rpc.ts';
+import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
+import type { Result } from '../../../codec/wire/rpc.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
 import type { PeerPort } from './peer-port.ts';
 

@@ -3,12 +3,12 @@ import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { createSecureContext } from 'node:tls';
+import { makeServerCertificate } from '../../../codec/auth/identity.ts';
+import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import { MtError } from '../../../codec/errors.ts';
-import { makeServerCertificate } from '../../../codec/identity.ts';
 import { replaceFileSync } from '../../../codec/system/durable.ts';
 import { fileError } from '../../../codec/system/file-error.ts';
-import { isLoopback } from '../../../codec/tracker-info.ts';
-import { decodeText } from '../../../codec/typed-text.ts';
+import { decodeText } from '../../../codec/text/typed-text.ts';
 import type { GatewayArguments } from './arguments.ts';
 
 /** A certificate that ends sooner is replaced at a start. */

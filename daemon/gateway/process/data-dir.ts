@@ -21,7 +21,7 @@ CREATE TABLE uploads (
   size_bytes   INTEGER NOT NULL,
   stored_at    INTEGER NOT NULL, -- Unix ms
   is_published INTEGER NOT NULL, -- 0 until the trackers have confirmed that
-  manifest     BLOB NOT NULL     -- codec/manifest.ts
+  manifest     BLOB NOT NULL     -- codec/content/manifest.ts
 ) STRICT;
 CREATE INDEX uploads_by_content ON uploads (group_id, hash);
 PRAGMA user_version = ${SCHEMA_VERSION};`;

@@ -3,9 +3,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { isMtError, toMtError } from '../../../codec/errors.ts';
-import { NO_CONTENT_HASH, PROOF_FILE_NAME, SPOOLED_CHECKED_MAX } from '../../../codec/gateway-rpc.ts';
-import type { Result } from '../../../codec/rpc.ts';
-import type { TrackerApi } from '../../../codec/tracker-rpc.ts';
+import { NO_CONTENT_HASH, PROOF_FILE_NAME, SPOOLED_CHECKED_MAX } from '../../../codec/tracker/gateway-rpc.ts';
+import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
+import type { Result } from '../../../codec/wire/rpc.ts';
 import { type DestroyReason, destroyReason } from '../../folder/core/retention.ts';
 import { askForProof } from '../../proof/asker.ts';
 import { gatherProof, type Proof } from '../../proof/gather.ts';

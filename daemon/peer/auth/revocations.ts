@@ -1,7 +1,8 @@
 // The ticket revocation list: a ticket lasts minutes, but a removal must take effect at once. It also records when each
 // group's epoch changed, since the remaining members get a grace period to renew their tickets.
+
+import { CLOCK_SKEW_MS } from '../../../codec/auth/ticket.ts';
 import { TICKET_LIFE_MS } from '../../../codec/limits.ts';
-import { CLOCK_SKEW_MS } from '../../../codec/ticket.ts';
 
 /** The grace period for tickets of the previous epoch, within which valid holders renew. */
 const RENEWAL_MS_MAX = 10_000;

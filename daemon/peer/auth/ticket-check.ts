@@ -1,13 +1,13 @@
 // Validates a ticket: the cluster's signature, the content and daemon that it names, and that it is not revoked.
 
 import type { KeyObject } from 'node:crypto';
-import { contentsDigest } from '../../../codec/batch.ts';
+import { type Grant, openBatchTicket, openTicket, type Ticket } from '../../../codec/auth/ticket.ts';
 import { MtError } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
-import { type Grant, openBatchTicket, openTicket, type Ticket } from '../../../codec/ticket.ts';
+import { contentsDigest } from '../../../codec/tracker/batch.ts';
 import { sameBytes } from '../../system/same-bytes.ts';
 import type { IdentityPort } from '../../transfer/ports.ts';
-import type { PeerLink } from '../peer-link.ts';
+import type { PeerLink } from '../link/peer-link.ts';
 import { type Revocation, Revocations } from './revocations.ts';
 
 /** Without a hash: any version; without a name: any file. */

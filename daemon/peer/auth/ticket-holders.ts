@@ -2,8 +2,8 @@
 // and removals from an event stream. After a gap in that stream, it asks the trackers about every connected peer and
 // every older ticket. Without trackers, a ticket is valid until it expires.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { CLOCK_SKEW_MS, type Grant } from '../../../codec/auth/ticket.ts';
 import { MtError } from '../../../codec/errors.ts';
-import { CLOCK_SKEW_MS, type Grant } from '../../../codec/ticket.ts';
 import type { TrackerPort } from '../../transfer/ports.ts';
 import type { Holder, Revocation, Revocations } from './revocations.ts';
 

@@ -1,7 +1,7 @@
 // Mutual TLS 1.3 between daemons. A peer is identified by its key's fingerprint.
 import { constants } from 'node:crypto';
 import type { SecureContextOptions, TLSSocket } from 'node:tls';
-import { fingerprintOf } from '../../../codec/identity.ts';
+import { fingerprintOf } from '../../../codec/auth/identity.ts';
 
 /** AES-128-GCM first: with AES-NI the cheapest per byte; the others for machines without it. */
 const CIPHERS = 'TLS_AES_128_GCM_SHA256:TLS_CHACHA20_POLY1305_SHA256:TLS_AES_256_GCM_SHA384';

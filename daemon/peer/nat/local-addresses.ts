@@ -2,9 +2,9 @@
 // configured one. It polls once a second, since no operating system reports every change, and notifies its owner.
 
 import { isIP } from 'node:net';
+import { isLoopback } from '../../../codec/auth/tracker-info.ts';
 import { type Address, formatAddress, plainHost } from '../../../codec/ids.ts';
 import { OTHER_ADDRESSES_MAX } from '../../../codec/limits.ts';
-import { isLoopback } from '../../../codec/tracker-info.ts';
 import { PORT_DEFAULT } from '../../system/listen-defaults.ts';
 import { every, type Ticker } from '../../system/ticks.ts';
 

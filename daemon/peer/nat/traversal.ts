@@ -2,9 +2,9 @@
 import type { KeyObject } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { proveFor, readRelayFrame, writeRelayFrame } from '../../../codec/auth/relay.ts';
 import { type Address, plainHost } from '../../../codec/ids.ts';
-import type { Meeting } from '../../../codec/reach.ts';
-import { proveFor, readRelayFrame, writeRelayFrame } from '../../../codec/relay.ts';
+import type { Meeting } from '../../../codec/tracker/reach.ts';
 
 /** The retry interval for a router that resets the connection instead of dropping it. */
 const RETRY_PAUSE_MS = 100;

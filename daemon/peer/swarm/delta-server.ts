@@ -1,10 +1,10 @@
 // The serving side of delta transfer: sends a piece's chunk signatures, and then the byte ranges that the peer lacks.
 
-import { DELTA_PIECE_SIZE_MAX, encodeSignatures } from '../../../codec/chunk-signatures.ts';
+import { DELTA_PIECE_SIZE_MAX, encodeSignatures } from '../../../codec/content/chunk-signatures.ts';
 import { MtError } from '../../../codec/errors.ts';
 import type { PieceFile } from '../../disk/piece-file.ts';
-import type { Detail, Parts } from '../link-messages.ts';
-import type { PeerLink } from '../peer-link.ts';
+import type { Detail, Parts } from '../link/link-messages.ts';
+import type { PeerLink } from '../link/peer-link.ts';
 
 /** Queued requests per peer. Our own client sends fewer at once. */
 export const WAITING_MAX = 64;

@@ -1,6 +1,6 @@
 // A peer in a swarm, with at most one link in each direction.
 import type { NeighbourId } from '../../pieces/types.ts';
-import type { PeerLink } from '../peer-link.ts';
+import type { PeerLink } from '../link/peer-link.ts';
 
 export interface SwarmNeighbour {
   readonly id: NeighbourId;

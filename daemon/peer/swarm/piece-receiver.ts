@@ -7,12 +7,12 @@ import { BLOCK_SIZE, RUN_PIECE_SIZE_MAX, RUN_PIECES_MAX } from '../../../codec/l
 import type { PieceDisk } from '../../disk/piece-disk.ts';
 import type { PieceFile } from '../../disk/piece-file.ts';
 import type { PieceAnswer } from '../../disk/piece-jobs.ts';
+import { SLOT_SIZE_MAX, type Slot, type SlotPool } from '../../disk/slots.ts';
 import type { WholeHash } from '../../disk/whole-hash.ts';
 import type { BlockClaim, TransferEvent } from '../../pieces/types.ts';
-import { SLOT_SIZE_MAX, type Slot, type SlotPool } from '../../transfer/slots.ts';
-import type { BlockHeader } from '../frame-reader.ts';
-import type { LinkReader } from '../link-reader.ts';
-import type { PeerLink } from '../peer-link.ts';
+import type { BlockHeader } from '../link/frame-reader.ts';
+import type { LinkReader } from '../link/link-reader.ts';
+import type { PeerLink } from '../link/peer-link.ts';
 
 /**
  * Received bytes that wait to be written or hashed: one run for each of the two threads, and one queued. Above this, sockets pause, which

@@ -1,11 +1,11 @@
 // The resources that all swarms of a daemon share: buffers, disk threads and rate limiters.
 import { PieceDisk } from '../../disk/piece-disk.ts';
+import { SlotPool } from '../../disk/slots.ts';
 import { UserFiles } from '../../pieces/user-shares.ts';
 import { BackgroundLimiter } from '../../transfer/background-limiter.ts';
 import { BufferPool, PIECE_BUFFERS } from '../../transfer/buffer-pool.ts';
 import { Limiter } from '../../transfer/limiter.ts';
 import { RateMeter } from '../../transfer/rate-meter.ts';
-import { SlotPool } from '../../transfer/slots.ts';
 
 export interface SwarmResources {
   readonly disk: PieceDisk;

@@ -2,14 +2,14 @@
 // synchronous unless it has to wait, and it keeps at most two frames in a socket, so that a read overlaps the previous write.
 import { MtError } from '../../../codec/errors.ts';
 import { BLOCK_SIZE, RUN_PIECE_SIZE_MAX } from '../../../codec/limits.ts';
-import { BLOCK_FRAME_HEADER_SIZE, writeBlockFrameHeader } from '../../../codec/peer-messages.ts';
+import { BLOCK_FRAME_HEADER_SIZE, writeBlockFrameHeader } from '../../../codec/peer/peer-messages.ts';
 import type { PieceFile } from '../../disk/piece-file.ts';
 import type { NeighbourId, TransferEvent, UploadJob } from '../../pieces/types.ts';
 import type { BufferPool } from '../../transfer/buffer-pool.ts';
 import type { Limiter } from '../../transfer/limiter.ts';
-import type { BlockHeader } from '../frame-reader.ts';
-import type { Parts } from '../link-messages.ts';
-import { type PeerLink, UNSENT_BLOCKS_MAX } from '../peer-link.ts';
+import type { BlockHeader } from '../link/frame-reader.ts';
+import type { Parts } from '../link/link-messages.ts';
+import { type PeerLink, UNSENT_BLOCKS_MAX } from '../link/peer-link.ts';
 import { WAITING_MAX } from './delta-server.ts';
 
 /** A socket that accepts nothing for this long is full, and other receivers may go first. */

@@ -1,6 +1,6 @@
 // Verifies pieces of a share against its manifest, in a hashing thread and in small parts, so that the caller can
 // throttle it. It writes nothing.
-import { type Manifest, pieceSha256 } from '../../../codec/manifest.ts';
+import { type Manifest, pieceSha256 } from '../../../codec/content/manifest.ts';
 import type { HashSource } from '../../disk/hash.ts';
 import type { HashPool } from '../../disk/hash-pool.ts';
 import type { PieceFile } from '../../disk/piece-file.ts';

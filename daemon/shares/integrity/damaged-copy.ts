@@ -3,7 +3,7 @@
 import { constants, type FileHandle, unlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { FOR_SYNC, syncDirectory } from '../../../codec/system/durable.ts';
-import { conflictName } from '../../folder/core/conflict-name.ts';
+import { conflictName } from '../../system/conflict-name.ts';
 import { DirectoryHandle } from '../../system/directory-handle.ts';
 import { fileError } from '../../system/disk-error.ts';
 import { localDate } from '../../system/local-date.ts';

@@ -4,8 +4,8 @@
 import type { Logger } from 'pino';
 import type { ShareRecord } from '../../store/share-store.ts';
 import { every, type Ticker } from '../../system/ticks.ts';
+import { statUnchanged } from '../bulk-stat.ts';
 import type { Shares } from '../registry.ts';
-import { statUnchanged } from './bulk-stat.ts';
 import type { Finder } from './finder.ts';
 
 const TICK_MS = 1_000;

@@ -1,8 +1,9 @@
 // `mt relocate`: points a share at a new path. The size and every hash are verified first, and the file must not change
 // meanwhile.
+
+import { encodeManifest, manifestHash } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
-import { encodeManifest, manifestHash } from '../../../codec/manifest.ts';
 import type { FileHasher } from '../../disk/hash.ts';
 import type { LocalVersion } from '../../store/share-store.ts';
 import { notSharedHere } from '../errors.ts';

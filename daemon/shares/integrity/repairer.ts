@@ -4,8 +4,8 @@
 import { mkdir, realpath, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
+import { decodeManifest, type Manifest } from '../../../codec/content/manifest.ts';
 import { MtError, toMtError } from '../../../codec/errors.ts';
-import { decodeManifest, type Manifest } from '../../../codec/manifest.ts';
 import { PieceFile } from '../../disk/piece-file.ts';
 import { Bitfield } from '../../pieces/bitfield.ts';
 import type { ShareRecord } from '../../store/share-store.ts';

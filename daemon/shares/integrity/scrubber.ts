@@ -4,9 +4,9 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
+import { decodeManifest } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
-import { decodeManifest } from '../../../codec/manifest.ts';
 import { PieceFile } from '../../disk/piece-file.ts';
 import { Bitfield } from '../../pieces/bitfield.ts';
 import type { ShareRecord } from '../../store/share-store.ts';
@@ -14,9 +14,9 @@ import { sameFile } from '../../system/file-identity.ts';
 import { nextTick } from '../../system/ticks.ts';
 import { notSharedHere } from '../errors.ts';
 import { keyOf } from '../files.ts';
+import { findHiddenEdit } from '../hidden-edits.ts';
 import type { Shares } from '../registry.ts';
 import { type Pace, type PieceChecker, sourceOf } from './check-pieces.ts';
-import { findHiddenEdit } from './hidden-edits.ts';
 import { isDue, nextToScrub, Pacer, rateNow, type ScrubSettings } from './scrub-plan.ts';
 
 /** How often to check whether a share is due … */

@@ -1,9 +1,9 @@
 // Background maintenance of shares. It wires together the periodic check, the search for moved files, the scrubber and
 // the repairer, and exposes them to the control server.
 import type { Logger } from 'pino';
-import type { ControlApi } from '../../../codec/control-api.ts';
+import type { ControlApi } from '../../../codec/control/control-api.ts';
 import type { FileRef } from '../../../codec/ids.ts';
-import type { Result } from '../../../codec/rpc.ts';
+import type { Result } from '../../../codec/wire/rpc.ts';
 import { FileHasher } from '../../disk/hash.ts';
 import type { HashPool } from '../../disk/hash-pool.ts';
 import type { DataPlane } from '../../transfer/ports.ts';

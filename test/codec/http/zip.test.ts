@@ -1,10 +1,10 @@
-// ZIP archives beyond the limits of the first format, read by the real unzip. test/e2e/gateway-links.test.ts has the ordinary ones.
+// ZIP archives beyond the limits of the first format, read by the real unzip. test/e2e/gateway/gateway-links.test.ts has the ordinary ones.
 import { closeSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { FileNode, FileTree } from '../../../codec/file-tree.ts';
+import type { FileNode, FileTree } from '../../../codec/content/file-tree.ts';
 import { zipOf } from '../../../codec/http/zip.ts';
 import { MIB, runTool, whyNo } from '../../harness/gateway.ts';
 import { testOrSkip } from '../../harness/skip.ts';

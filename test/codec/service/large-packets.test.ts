@@ -3,7 +3,7 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { makeDaemonIdentity } from '../../../codec/identity.ts';
+import { makeDaemonIdentity } from '../../../codec/auth/identity.ts';
 import { answersSmallPackets } from '../../../codec/service/large-packets.ts';
 
 const test = suite('large-packets');

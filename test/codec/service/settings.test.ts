@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { parseTrackerArguments } from '../../../cluster/arguments.ts';
+import { parseTrackerArguments } from '../../../cluster/process/arguments.ts';
 import { type ErrorCode, isMtError } from '../../../codec/errors.ts';
 import { loadSettings, printConfig } from '../../../codec/service/settings.ts';
 import { parseArguments } from '../../../daemon/process/arguments.ts';

@@ -1,4 +1,4 @@
-// The control socket of Windows is tried whole in test/e2e/windows.test.ts; this is what it rests on.
+// The control socket of Windows is tried whole in test/e2e/programs/windows.test.ts; this is what it rests on.
 import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

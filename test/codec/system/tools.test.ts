@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isInsideLink } from '../../../codec/group-path.ts';
-import { portableTarget } from '../../../codec/system/links.ts';
+import { portableTarget } from '../../../codec/system/symlinks.ts';
 import { systemProgram } from '../../../codec/system/tools.ts';
 
 const test = suite('system programs and links');

@@ -9,8 +9,8 @@ import { PieceDisk } from '../../../daemon/disk/piece-disk.ts';
 import { PieceFile } from '../../../daemon/disk/piece-file.ts';
 import { BlockingWhileQuick } from '../../../daemon/disk/piece-io.ts';
 import { type PieceAnswer, PieceJobs } from '../../../daemon/disk/piece-jobs.ts';
+import { SlotPool } from '../../../daemon/disk/slots.ts';
 import { identityOf } from '../../../daemon/system/file-identity.ts';
-import { SlotPool } from '../../../daemon/transfer/slots.ts';
 import { makeFile, manifestOf } from '../../harness/files.ts';
 
 const MIB = 1024 * 1024;

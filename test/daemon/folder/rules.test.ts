@@ -4,11 +4,11 @@ import ignore from 'ignore';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { pathProblem } from '../../../codec/group-path.ts';
-import { GITIGNORE_DIRECTIVE } from '../../../codec/tree-rpc.ts';
-import { conflictName, originalOf } from '../../../daemon/folder/core/conflict-name.ts';
+import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
 import { isSelected, withDeselected, withSelected } from '../../../daemon/folder/core/selection.ts';
 import { parseGitignore } from '../../../daemon/folder/rules/gitignore.ts';
 import { IgnoreRules, type RuleSources } from '../../../daemon/folder/rules/ignore.ts';
+import { conflictName, originalOf } from '../../../daemon/system/conflict-name.ts';
 import { fc } from '../../harness/fast-check.ts';
 
 const test = suite('folder rules');

@@ -4,9 +4,7 @@ import { once } from 'node:events';
 import { type TLSSocket, connect as tlsConnect } from 'node:tls';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { FrameParser } from '../../../codec/frames.ts';
-import { OWN_VERSIONS } from '../../../codec/hello.ts';
-import { makeDaemonIdentity, type TlsIdentity } from '../../../codec/identity.ts';
+import { makeDaemonIdentity, type TlsIdentity } from '../../../codec/auth/identity.ts';
 import {
   decodePeerHello,
   encodeJoin,
@@ -14,7 +12,9 @@ import {
   encodePeerHello,
   peerPayloadMax,
   welcomeSchema,
-} from '../../../codec/peer-messages.ts';
+} from '../../../codec/peer/peer-messages.ts';
+import { FrameParser } from '../../../codec/wire/frames.ts';
+import { OWN_VERSIONS } from '../../../codec/wire/hello.ts';
 import { until } from '../../harness/until.ts';
 import { GROUP, type TestDaemon, World } from '../data-plane-world.ts';
 

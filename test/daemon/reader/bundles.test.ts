@@ -1,8 +1,8 @@
 // The names inside a bundle are content too.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { encodeTree } from '../../../codec/content/tree.ts';
 import { MtError } from '../../../codec/errors.ts';
-import { encodeTree } from '../../../codec/tree.ts';
 import { Bundles } from '../../../daemon/reader/bundles.ts';
 
 const test = suite('daemon/reader bundles');

@@ -1,8 +1,8 @@
 // How paths and links resolve, over the trackers' real state.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { findEntry, listDirectory } from '../../../cluster/state/path-queries.ts';
-import { pagesOf } from '../../../codec/file-tree.ts';
+import { findEntry, listDirectory } from '../../../cluster/state/queries/path-queries.ts';
+import { pagesOf } from '../../../codec/content/file-tree.ts';
 import { isBelow, pathOfFileName } from '../../../codec/group-path.ts';
 import { GroupTree } from '../../../daemon/reader/group-tree.ts';
 import { fc } from '../../harness/fast-check.ts';

@@ -5,13 +5,13 @@ import { lstatSync, mkdirSync, renameSync, rmdirSync, unlinkSync, writeFileSync 
 import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { encodeManifest, manifestHash } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
-import { encodeManifest, manifestHash } from '../../../codec/manifest.ts';
-import type { Handlers } from '../../../codec/rpc.ts';
-import type { TrackerApi } from '../../../codec/tracker-rpc.ts';
+import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
+import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { FileHasher } from '../../../daemon/disk/hash.ts';
 import { HashPool } from '../../../daemon/disk/hash-pool.ts';
-import { chooseVersion } from '../../../daemon/download/locating.ts';
+import { chooseVersion } from '../../../daemon/fetch/locating.ts';
 import { announceShares, forgetRemoved } from '../../../daemon/shares/announcer.ts';
 import { listShares } from '../../../daemon/shares/listing.ts';
 import { Uploads } from '../../../daemon/shares/upload.ts';

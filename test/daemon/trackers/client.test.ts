@@ -6,11 +6,16 @@ import { join } from 'node:path';
 import pino from 'pino';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import {
+  fingerprintOf,
+  makeClusterKeyPem,
+  makeDaemonIdentity,
+  parseClusterKeyPem,
+} from '../../../codec/auth/identity.ts';
 import { MtError } from '../../../codec/errors.ts';
-import { fingerprintOf, makeClusterKeyPem, makeDaemonIdentity, parseClusterKeyPem } from '../../../codec/identity.ts';
 import type { Address } from '../../../codec/ids.ts';
-import type { Handlers } from '../../../codec/rpc.ts';
-import type { TrackerApi } from '../../../codec/tracker-rpc.ts';
+import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
+import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { SettingsStore } from '../../../daemon/store/settings-store.ts';
 import { openStore } from '../../../daemon/store/store.ts';
 import { TrackerClient } from '../../../daemon/trackers/client.ts';

@@ -1,18 +1,18 @@
 // One group at a gateway: the views that need no folder.
 import { useRef } from 'preact/hooks';
 import { pathOf } from '../../../render/paths.ts';
-import { readPicked } from '../dropped.ts';
-import { useRole } from '../edits.tsx';
-import { FileManager } from '../files.tsx';
-import { GroupHead, Tab } from '../group.tsx';
-import { HistoryView } from '../history.tsx';
-import { Icon } from '../icons.tsx';
-import { LinksView } from '../links.tsx';
-import { reloadListings } from '../listing.ts';
-import { ProgressLine } from '../progress-line.tsx';
-import { sendAll, useDrop } from '../share.tsx';
-import { downloads, place } from '../store.ts';
-import { TrashView } from '../trash.tsx';
+import { useRole } from '../files/edits.tsx';
+import { FileManager } from '../files/files.tsx';
+import { HistoryView } from '../files/history.tsx';
+import { LinksView } from '../files/links.tsx';
+import { TrashView } from '../files/trash.tsx';
+import { reloadListings } from '../state/listing.ts';
+import { downloads, place } from '../state/store.ts';
+import { readPicked } from '../transfers/dropped.ts';
+import { sendAll, useDrop } from '../transfers/share.tsx';
+import { GroupHead, Tab } from '../views/group.tsx';
+import { Icon } from '../widgets/icons.tsx';
+import { ProgressLine } from '../widgets/progress-line.tsx';
 
 export function GatewayGroup({ groupId }: { groupId: string }) {
   const picker = useRef<HTMLInputElement>(null);

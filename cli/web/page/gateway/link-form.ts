@@ -1,5 +1,5 @@
 // The script of an upload link's page. The form works without it; with it, each file shows its progress.
-import { put } from './put.ts';
+import { put } from '../transfers/put.ts';
 
 const form = document.querySelector('form')!;
 const element = <K extends keyof HTMLElementTagNameMap>(tag: K, fields: Partial<HTMLElementTagNameMap[K]> = {}) =>

@@ -1,10 +1,10 @@
 // The gateway's first view: log in, or create an account with an invitation code.
 import { useState } from 'preact/hooks';
-import { NameField } from '../name-field.tsx';
-import { attempt, forgetErrors } from '../notices.tsx';
-import { PasswordField } from '../passwords.tsx';
-import { request } from '../server.ts';
-import { useSubmit } from '../submit.ts';
+import { request } from '../api/server.ts';
+import { NameField } from '../widgets/name-field.tsx';
+import { attempt, forgetErrors } from '../widgets/notices.tsx';
+import { PasswordField } from '../widgets/passwords.tsx';
+import { useSubmit } from '../widgets/submit.ts';
 import { refreshSession } from './session.ts';
 
 export function Login() {

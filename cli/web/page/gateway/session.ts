@@ -1,8 +1,17 @@
 // The browser's login at a gateway. The cookie is out of the page's reach, so the gateway is asked who is logged in.
-import type { PageSession } from '../../../../codec/page-api.ts';
-import { tellFailed } from '../notices.tsx';
-import { AnswerError, ask, request } from '../server.ts';
-import { downloads, gatewaySession, groups, groupsProblem, keepFresh, setIfNew, trouble, userId } from '../store.ts';
+import type { PageSession } from '../../../../codec/control/page-api.ts';
+import { AnswerError, ask, request } from '../api/server.ts';
+import {
+  downloads,
+  gatewaySession,
+  groups,
+  groupsProblem,
+  keepFresh,
+  setIfNew,
+  trouble,
+  userId,
+} from '../state/store.ts';
+import { tellFailed } from '../widgets/notices.tsx';
 
 const SESSION_MS = 1_000;
 const GROUPS_MS = 5_000;

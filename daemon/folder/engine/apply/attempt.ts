@@ -5,7 +5,7 @@ import { fileError, isErrno } from '../../../system/disk-error.ts';
 import type { Problem } from '../../core/entries.ts';
 import { errnoOf, StaleScan } from '../../ports/disk.ts';
 import type { Scanner } from '../scan/scanner.ts';
-import type { Workspace } from '../workspace.ts';
+import type { Workspace } from '../workspace/workspace.ts';
 import type { Preconditions } from './preconditions.ts';
 
 const KEEPS_CHANGING: Problem = {

@@ -2,17 +2,17 @@
 // stored first. After a crash or a lost answer the token tells whether it was applied, so that the folder never mistakes its own change for
 // somebody else's.
 
-import { BATCH_ITEMS_MAX, type Commit, type CommitResult } from '../../../../codec/tree-rpc.ts';
+import { BATCH_ITEMS_MAX, type Commit, type CommitResult } from '../../../../codec/tracker/tree-rpc.ts';
 import { lastingMarks } from '../../core/entries.ts';
 import { UNJUDGED } from '../../core/states.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
 import { FolderCloned } from '../../rules/failures.ts';
-import { anchorSelection } from '../anchors.ts';
-import type { Holdings } from '../holdings.ts';
-import { ownStateOf } from '../own-state.ts';
 import type { Scanner } from '../scan/scanner.ts';
 import type { Effect } from '../store/folder-db.ts';
-import type { Workspace } from '../workspace.ts';
+import type { Holdings } from '../workspace/holdings.ts';
+import { ownStateOf } from '../workspace/own-state.ts';
+import type { Workspace } from '../workspace/workspace.ts';
+import { anchorSelection } from './anchors.ts';
 import { rebase } from './rebase.ts';
 
 export interface Batch extends Pick<Commit, 'steps' | 'evict' | 'proof'> {

@@ -9,7 +9,7 @@ import { join, lastName } from '../../core/paths.ts';
 import type { Disk } from '../../ports/disk.ts';
 import { TEMPORARY_PREFIX } from '../../rules/ignore.ts';
 import { resolveNames } from '../scan/names.ts';
-import type { Workspace } from '../workspace.ts';
+import type { Workspace } from '../workspace/workspace.ts';
 
 const SHAPES_MAX = 10_000;
 /** In the staging area: the path of the entry that has the intermediate name. */

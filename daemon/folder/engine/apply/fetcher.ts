@@ -1,12 +1,12 @@
 // Fills the staging area in the background. Its queue is the rows in the states `queued` and `queued-large`. It never touches a file of
 // the folder: the executor installs what is staged.
 
+import { decodeTree } from '../../../../codec/content/tree.ts';
 import { isMtError, MtError, toMtError } from '../../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
-import { decodeTree } from '../../../../codec/tree.ts';
 import { readTreeIndex } from '../../../disk/tree/tree-index.ts';
-import { PART_SUFFIX } from '../../../download/staged/staging-files.ts';
+import { PART_SUFFIX } from '../../../fetch/staged/staging-files.ts';
 import { fileError, isDiskFull, isErrno } from '../../../system/disk-error.ts';
 import type { FetchedContent, StagedContent, StagingRequest, WantedContent } from '../../../transfer/folder-ports.ts';
 import { hasContent, isSame, type Problem, type Remote, type Row } from '../../core/entries.ts';
@@ -15,9 +15,9 @@ import { UNDER_WAY } from '../../core/states.ts';
 import { hashBytes } from '../../disk/hash-bytes.ts';
 import type { Attributes } from '../../ports/disk.ts';
 import { fixedRuleOf } from '../../rules/ignore.ts';
-import type { Holdings } from '../holdings.ts';
-import { makeDirectoryOnce } from '../scan/marker.ts';
-import type { Workspace } from '../workspace.ts';
+import type { Holdings } from '../workspace/holdings.ts';
+import { makeDirectoryOnce } from '../workspace/marker.ts';
+import type { Workspace } from '../workspace/workspace.ts';
 import { NoSpace, type SpaceBudget } from './space-budget.ts';
 
 const BATCH_FILES_MAX = 500;

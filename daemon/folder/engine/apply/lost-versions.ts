@@ -1,13 +1,13 @@
 // Handles current versions that no computer has, online or not: their last copy was edited or deleted while it did not sync. Waiting for a
 // source would never end.
 
-import { BATCH_ITEMS_MAX } from '../../../../codec/tree-rpc.ts';
+import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import type { Row } from '../../core/entries.ts';
 import { isSame } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
 import { baseOfEdit } from '../../core/reconcile.ts';
 import { hashBytesOf } from '../../ports/trackers.ts';
-import type { Workspace } from '../workspace.ts';
+import type { Workspace } from '../workspace/workspace.ts';
 
 export interface Loss {
   readonly path: string;

@@ -5,9 +5,9 @@ import { ancestorsOf } from '../../core/ancestors.ts';
 import type { Row } from '../../core/entries.ts';
 import { lastName } from '../../core/paths.ts';
 import { hasStamp, StaleScan, type Stat } from '../../ports/disk.ts';
-import { bundleStamp } from '../scan/bundle-stamp.ts';
 import { isSameTarget, needsListing, resolveNames } from '../scan/names.ts';
-import type { Workspace } from '../workspace.ts';
+import { bundleStamp } from '../workspace/bundle-stamp.ts';
+import type { Workspace } from '../workspace/workspace.ts';
 
 export class Preconditions {
   readonly #space: Workspace;

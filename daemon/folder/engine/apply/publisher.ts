@@ -7,13 +7,13 @@ import {
   type CommitStep,
   type Refusal,
   stepBytes,
-} from '../../../../codec/tree-rpc.ts';
+} from '../../../../codec/tracker/tree-rpc.ts';
 import { assumedRemote, mtimeMsOf, type Remote, type Row } from '../../core/entries.ts';
 import type { PublishStep } from '../../core/steps.ts';
 import { StaleScan } from '../../ports/disk.ts';
 import { freeConflictName } from '../archive/archive.ts';
 import type { Effect } from '../store/folder-db.ts';
-import type { Workspace } from '../workspace.ts';
+import type { Workspace } from '../workspace/workspace.ts';
 import type { Committer } from './committer.ts';
 import type { Preconditions } from './preconditions.ts';
 import { adoptMove } from './rebase.ts';

@@ -1,7 +1,7 @@
 // Updates a folder's rows after a rename: moves a subtree's base and local entries to the new path.
 import type { Base, Row } from '../../core/entries.ts';
 import type { Trees } from '../store/trees.ts';
-import type { Workspace } from '../workspace.ts';
+import type { Workspace } from '../workspace/workspace.ts';
 
 /**
  * Lets the bases follow a rename on the disk without publishing it. Unless the group has the entry at `to` as well, it then looks as if the

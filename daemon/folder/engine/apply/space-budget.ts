@@ -5,7 +5,7 @@ import { MtError } from '../../../../codec/errors.ts';
 import type { Problem } from '../../core/entries.ts';
 import { MESSAGES, NO_SPACE } from '../../core/messages.ts';
 import { reserveOf } from '../../core/retention.ts';
-import type { Workspace } from '../workspace.ts';
+import type { Workspace } from '../workspace/workspace.ts';
 
 export class NoSpace extends MtError {
   constructor(groupId: string) {

@@ -7,7 +7,7 @@ import { lastName } from '../../core/paths.ts';
 import { fileEntry, hasStamp, type Stat } from '../../ports/disk.ts';
 import { needsListing } from '../scan/names.ts';
 import type { ProtectedFile } from '../store/folder-db.ts';
-import type { Workspace } from '../workspace.ts';
+import type { Workspace } from '../workspace/workspace.ts';
 
 const WRITE_BITS = 0o222;
 

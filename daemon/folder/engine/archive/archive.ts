@@ -3,19 +3,19 @@
 
 import { randomUUID } from 'node:crypto';
 import { parentOf } from '../../../../codec/group-path.ts';
-import { conflictName } from '../../core/conflict-name.ts';
+import { conflictName } from '../../../system/conflict-name.ts';
 import { type Local, NO_LOCAL, type Row } from '../../core/entries.ts';
 import { join, lastName } from '../../core/paths.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
 import type { Stat } from '../../ports/disk.ts';
 import { fileEntry, hasStamp, StaleScan } from '../../ports/disk.ts';
-import { bundleStamp } from '../scan/bundle-stamp.ts';
 import type { Hasher } from '../scan/hasher.ts';
 import { confirmImported } from '../scan/imported.ts';
 import { unreadable } from '../scan/observer.ts';
 import type { Scanner } from '../scan/scanner.ts';
 import type { Archived, ArchiveFate } from '../store/archive-store.ts';
-import type { Workspace } from '../workspace.ts';
+import { bundleStamp } from '../workspace/bundle-stamp.ts';
+import type { Workspace } from '../workspace/workspace.ts';
 
 const NAME = /^([0-9a-f]{64})-[0-9a-f]{8}$/;
 /** For a file of which a crash left no row. */

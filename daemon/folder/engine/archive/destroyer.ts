@@ -4,7 +4,7 @@ import { isErrno } from '../../../system/disk-error.ts';
 import type { DestroyReason, Standing } from '../../core/retention.ts';
 import { destroyReason } from '../../core/retention.ts';
 import type { Archived } from '../store/archive-store.ts';
-import type { Workspace } from '../workspace.ts';
+import type { Workspace } from '../workspace/workspace.ts';
 import type { Archive } from './archive.ts';
 
 export class Destroyer {

@@ -8,15 +8,15 @@ import { join as joinPath } from 'node:path';
 import { MtError } from '../../../../codec/errors.ts';
 import { isBelow, parentOf, pathProblem } from '../../../../codec/group-path.ts';
 import { printable } from '../../../../codec/ids.ts';
+import { originalOf } from '../../../system/conflict-name.ts';
 import { fileError, isErrno } from '../../../system/disk-error.ts';
-import { originalOf } from '../../core/conflict-name.ts';
 import { hasContent, isLitter, isSame, type Row } from '../../core/entries.ts';
 import { join, lastName } from '../../core/paths.ts';
 import { errnoOf, StaleScan } from '../../ports/disk.ts';
 import { PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
-import { deleteLitter } from '../apply/litter.ts';
-import type { Parts } from '../parts.ts';
-import type { Turns } from '../turns.ts';
+import type { Parts } from '../round/parts.ts';
+import type { Turns } from '../round/turns.ts';
+import { deleteLitter } from '../scan/litter.ts';
 
 /** How long a change waits for the round that publishes it. Its outcome does not depend on that. */
 const ROUND_MS_MAX = 1_000;

@@ -15,10 +15,10 @@ import { diskPathWithin } from '../../disk/root.ts';
 import { RootChanged } from '../../ports/disk.ts';
 import type { Rules } from '../../rules/ignore.ts';
 import type { StoppedFile } from '../../rules/settings.ts';
-import type { Loop } from '../loop.ts';
-import type { Parts } from '../parts.ts';
+import type { Loop } from '../round/loop.ts';
+import type { Parts } from '../round/parts.ts';
 import type { Scanner } from '../scan/scanner.ts';
-import type { Workspace } from '../workspace.ts';
+import type { Workspace } from '../workspace/workspace.ts';
 
 /** Shares in one transaction of each database. */
 const PAGE_SHARES = 1_000;

@@ -4,8 +4,8 @@ import { hash as digest } from 'node:crypto';
 import type { Row } from '../../core/entries.ts';
 import { isIdentical, stopStamp } from '../../core/entries.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
-import type { Parts } from '../parts.ts';
-import type { Workspace } from '../workspace.ts';
+import type { Parts } from '../round/parts.ts';
+import type { Workspace } from '../workspace/workspace.ts';
 
 export function stopSharing({ trees, contents }: Workspace, path: string): void {
   const { base, marks } = trees.get(path);

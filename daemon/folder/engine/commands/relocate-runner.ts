@@ -1,6 +1,6 @@
 // Runs a folder's move in the background, and repeats it after a failure. Commands stay responsive while a large folder is copied.
-import type { Loop } from '../loop.ts';
-import type { Turns } from '../turns.ts';
+import type { Loop } from '../round/loop.ts';
+import type { Turns } from '../round/turns.ts';
 import { Relocation } from './relocate.ts';
 
 /** An attempt compares everything that was copied before, so attempts take at most this share of the time. */

@@ -8,7 +8,7 @@ import { join as joinPath } from 'node:path';
 import { MtError } from '../../../../codec/errors.ts';
 import { parentOf } from '../../../../codec/group-path.ts';
 import { shellWord } from '../../../../codec/system/shell-word.ts';
-import { conflictName } from '../../core/conflict-name.ts';
+import { conflictName } from '../../../system/conflict-name.ts';
 import { isIdentical, isSame, type Local, mtimeMsOf, type Row } from '../../core/entries.ts';
 import { join } from '../../core/paths.ts';
 import { Mover } from '../../disk/mover.ts';
@@ -19,11 +19,11 @@ import type { MovePorts } from '../../ports/engine-ports.ts';
 import { FolderMissing } from '../../rules/failures.ts';
 import { GIT_EXCLUSION, markerPath, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import type { MoveSource } from '../../rules/settings.ts';
-import type { Loop } from '../loop.ts';
-import { bundleStamp } from '../scan/bundle-stamp.ts';
-import { makeDirectoryOnce } from '../scan/marker.ts';
-import type { Turns } from '../turns.ts';
-import type { Workspace } from '../workspace.ts';
+import type { Loop } from '../round/loop.ts';
+import type { Turns } from '../round/turns.ts';
+import { bundleStamp } from '../workspace/bundle-stamp.ts';
+import { makeDirectoryOnce } from '../workspace/marker.ts';
+import type { Workspace } from '../workspace/workspace.ts';
 
 export class Relocation {
   readonly #loop: Loop;

@@ -9,11 +9,11 @@ import { hashBytes } from '../../disk/hash-bytes.ts';
 import { fileEntry } from '../../ports/disk.ts';
 import { explainFailure } from '../../rules/failures.ts';
 import type { Archive } from '../archive/archive.ts';
-import type { Parts } from '../parts.ts';
-import { bundleStamp } from '../scan/bundle-stamp.ts';
-import { makeDirectoryOnce } from '../scan/marker.ts';
-import type { Turns } from '../turns.ts';
-import type { Workspace } from '../workspace.ts';
+import type { Parts } from '../round/parts.ts';
+import type { Turns } from '../round/turns.ts';
+import { bundleStamp } from '../workspace/bundle-stamp.ts';
+import { makeDirectoryOnce } from '../workspace/marker.ts';
+import type { Workspace } from '../workspace/workspace.ts';
 import type { Item } from './inventory.ts';
 
 const BATCH_FILES_MAX = 200;

@@ -5,7 +5,7 @@ import { hasContent, isSame, type Row } from '../../core/entries.ts';
 import type { Content } from '../../core/keeper-plan.ts';
 import { costOf } from '../../core/room.ts';
 import type { Listed } from '../../ports/trackers.ts';
-import type { Workspace } from '../workspace.ts';
+import type { Workspace } from '../workspace/workspace.ts';
 
 export interface Item extends Content {
   readonly hash: string;

@@ -7,7 +7,7 @@
 //   trees, archive ───────┘                             └─▶ archive: fetch or evict a version
 
 import { type MtError, toMtError } from '../../../../codec/errors.ts';
-import { BATCH_ITEMS_MAX } from '../../../../codec/tree-rpc.ts';
+import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
 import { hasContent, isSame, type Row } from '../../core/entries.ts';
 import { type Plan, planKeep } from '../../core/keeper-plan.ts';
 import { costOf, peakOf } from '../../core/room.ts';
@@ -16,9 +16,9 @@ import { hashBytesOf, PAUSE_MS_PER_VERSION } from '../../ports/trackers.ts';
 import type { Quota } from '../../rules/policy.ts';
 import { isKeeper } from '../../rules/settings.ts';
 import { findLosses } from '../apply/lost-versions.ts';
-import type { Parts } from '../parts.ts';
-import type { Turns } from '../turns.ts';
-import type { Workspace } from '../workspace.ts';
+import type { Parts } from '../round/parts.ts';
+import type { Turns } from '../round/turns.ts';
+import type { Workspace } from '../workspace/workspace.ts';
 import type { Eviction } from './admissions.ts';
 import { Admissions } from './admissions.ts';
 import { ArchiveFetcher } from './archive-fetcher.ts';

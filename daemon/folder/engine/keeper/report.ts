@@ -2,7 +2,7 @@
 
 import type { Row } from '../../core/entries.ts';
 import type { Loss } from '../apply/lost-versions.ts';
-import type { Parts } from '../parts.ts';
+import type { Parts } from '../round/parts.ts';
 import { isBehind } from '../store/row-codec.ts';
 import { isBlocked } from './inventory.ts';
 import { usageOf } from './usage.ts';

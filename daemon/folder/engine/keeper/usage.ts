@@ -1,10 +1,10 @@
 // Measures the space that a keeper uses, and the space that its disk has left.
 
-import { decodeManifest } from '../../../../codec/manifest.ts';
+import { decodeManifest } from '../../../../codec/content/manifest.ts';
 import type { Local } from '../../core/entries.ts';
 import { costOf } from '../../core/room.ts';
 import type { Disk } from '../../ports/disk.ts';
-import type { Workspace } from '../workspace.ts';
+import type { Workspace } from '../workspace/workspace.ts';
 
 /** Left to other programs. */
 const DISK_RESERVE_BYTES = 64 * 1024 * 1024;

@@ -8,8 +8,8 @@ import { assumedRemote, BUNDLED, IMPORTED, NO_LOCAL, UNCONFIRMED } from '../../c
 import { join } from '../../core/paths.ts';
 import { hashBytes, hashedFrom } from '../../disk/hash-bytes.ts';
 import type { Member } from '../store/contents.ts';
-import type { Workspace } from '../workspace.ts';
-import { bundleStamp } from './bundle-stamp.ts';
+import { bundleStamp } from '../workspace/bundle-stamp.ts';
+import type { Workspace } from '../workspace/workspace.ts';
 
 export class Bundles {
   readonly #space: Workspace;

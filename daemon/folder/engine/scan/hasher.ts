@@ -1,11 +1,11 @@
 // Hashes a folder's files: a small one at once, a large one in the background, so that it delays no other file.
 
+import { decodeManifest, describeSameBytes } from '../../../../codec/content/manifest.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
-import { decodeManifest, describeSameBytes } from '../../../../codec/manifest.ts';
 import type { Hashed } from '../../disk/hash-bytes.ts';
 import { hashBytes, hashedFrom } from '../../disk/hash-bytes.ts';
 import { hasStamp, type Stat } from '../../ports/disk.ts';
-import type { Workspace } from '../workspace.ts';
+import type { Workspace } from '../workspace/workspace.ts';
 
 interface Job {
   readonly stat: Stat;

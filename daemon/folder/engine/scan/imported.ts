@@ -1,11 +1,11 @@
 // Entries that import.ts took over from single shares. Those recorded no ctime, so the first scan compares inode, size and mtime, once.
-import { decodeTree } from '../../../../codec/tree.ts';
+import { decodeTree } from '../../../../codec/content/tree.ts';
 import { SYSTEM_FILES } from '../../../disk/tree/system-files.ts';
 import { readTreeIndex } from '../../../disk/tree/tree-index.ts';
 import { IMPORTED, type Local } from '../../core/entries.ts';
 import { fileEntry, type Stat } from '../../ports/disk.ts';
-import type { Workspace } from '../workspace.ts';
-import { bundleStamp } from './bundle-stamp.ts';
+import { bundleStamp } from '../workspace/bundle-stamp.ts';
+import type { Workspace } from '../workspace/workspace.ts';
 
 /** @returns the entry with its full stamp, if it was imported and is unchanged. */
 export function confirmImported(space: Workspace, local: Local | null, diskPath: string, stat: Stat): Local | null {

@@ -10,12 +10,12 @@ import { MESSAGES } from '../../core/messages.ts';
 import { lastName } from '../../core/paths.ts';
 import { directoryEntry, errnoOf, fileEntry, hasStamp, linkEntry, type Stat } from '../../ports/disk.ts';
 import { isLitterRule, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
-import { hasLitterContent } from '../apply/litter.ts';
-import type { Workspace } from '../workspace.ts';
-import { bundleStamp } from './bundle-stamp.ts';
-import type { Debounce } from './debounce.ts';
+import { bundleStamp } from '../workspace/bundle-stamp.ts';
+import type { Debounce } from '../workspace/debounce.ts';
+import type { Workspace } from '../workspace/workspace.ts';
 import type { Hasher } from './hasher.ts';
 import { confirmImported } from './imported.ts';
+import { hasLitterContent } from './litter.ts';
 import { isSameTarget } from './names.ts';
 
 const DATA_FILES = [dataFiles('').identity, dataFiles('').store];

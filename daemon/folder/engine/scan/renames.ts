@@ -6,7 +6,7 @@ import { isErrno } from '../../../system/disk-error.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
 import { isSameFile, type Local, type Row, UNCONFIRMED } from '../../core/entries.ts';
 import { isSelectedWhole } from '../../core/selection.ts';
-import type { Workspace } from '../workspace.ts';
+import type { Workspace } from '../workspace/workspace.ts';
 
 export interface Rename {
   readonly to: string;

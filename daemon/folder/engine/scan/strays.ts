@@ -3,7 +3,7 @@
 
 import type { Local } from '../../core/entries.ts';
 import type { Stat } from '../../ports/disk.ts';
-import type { Workspace } from '../workspace.ts';
+import type { Workspace } from '../workspace/workspace.ts';
 
 export class Strays {
   readonly #space: Workspace;

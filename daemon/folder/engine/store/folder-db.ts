@@ -2,9 +2,9 @@
 // no base is durable before the files that it describes.
 
 import Database from 'better-sqlite3';
-import type { Selection } from '../../../../codec/folder-api.ts';
+import type { Selection } from '../../../../codec/control/folder-api.ts';
 import { FULL_SYNC } from '../../../../codec/system/durable.ts';
-import type { Cursor, GroupSettings } from '../../../../codec/tree-rpc.ts';
+import type { Cursor, GroupSettings } from '../../../../codec/tracker/tree-rpc.ts';
 import type { Sqlite } from '../../../store/store.ts';
 import type { Base } from '../../core/entries.ts';
 import { migrate } from './schema.ts';

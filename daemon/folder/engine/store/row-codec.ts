@@ -1,7 +1,7 @@
 // How a row of the three trees is stored. A synced row stores its local and remote entries once, in the base.
 
 import { parentOf } from '../../../../codec/group-path.ts';
-import { originalOf } from '../../core/conflict-name.ts';
+import { originalOf } from '../../../system/conflict-name.ts';
 import { heldBy, wantedBy, withheldBy } from '../../core/copies.ts';
 import {
   type Base,

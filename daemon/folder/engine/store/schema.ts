@@ -49,7 +49,7 @@ const VERSION_1 = `
 
   CREATE TABLE manifests (
     hash     BLOB PRIMARY KEY, -- SHA-256 of the manifest
-    manifest BLOB NOT NULL,    -- codec/manifest.ts
+    manifest BLOB NOT NULL,    -- codec/content/manifest.ts
     tree     BLOB,             -- of a bundle: its tree index
     uploaded INTEGER,          -- 1: the user shared it from this directory with upload_file
     claimed  INTEGER           -- 1: the trackers were told that the daemon has the content
@@ -96,7 +96,7 @@ const VERSION_2 = `
   CREATE INDEX recent_additions_by_age ON recent_additions (at);
 
   CREATE TABLE path_records (
-    kind  TEXT NOT NULL, -- which of the maps in engine/exclusions/
+    kind  TEXT NOT NULL, -- which of the maps in engine/workspace/
     path  TEXT NOT NULL,
     value TEXT NOT NULL, -- JSON
     PRIMARY KEY (kind, path)

@@ -4,9 +4,9 @@ import { createPrivateKey, generateKeyPairSync, randomBytes } from 'node:crypto'
 import { createSecureContext, createServer, type Server, type TLSSocket, connect as tlsConnect } from 'node:tls';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { makeDaemonIdentity, type TlsIdentity } from '../../../../codec/auth/identity.ts';
+import { signTicket } from '../../../../codec/auth/ticket.ts';
 import { MtError } from '../../../../codec/errors.ts';
-import { FrameParser, readFrameHeader } from '../../../../codec/frames.ts';
-import { makeDaemonIdentity, type TlsIdentity } from '../../../../codec/identity.ts';
 import type { Address } from '../../../../codec/ids.ts';
 import { BLOCK_SIZE } from '../../../../codec/limits.ts';
 import {
@@ -16,8 +16,8 @@ import {
   encodePeerHello,
   peerPayloadMax,
   writeBlockFrameHeader,
-} from '../../../../codec/peer-messages.ts';
-import { signTicket } from '../../../../codec/ticket.ts';
+} from '../../../../codec/peer/peer-messages.ts';
+import { FrameParser, readFrameHeader } from '../../../../codec/wire/frames.ts';
 import { peerTlsOptions } from '../../../../daemon/peer/auth/tls.ts';
 import { dial } from '../../../../daemon/peer/dial.ts';
 import { until } from '../../../harness/until.ts';

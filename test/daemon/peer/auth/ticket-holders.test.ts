@@ -1,7 +1,7 @@
 // Ticket holders are rechecked after missed events. A ticket newer than the gap is admitted meanwhile.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { CLOCK_SKEW_MS } from '../../../../codec/ticket.ts';
+import { CLOCK_SKEW_MS } from '../../../../codec/auth/ticket.ts';
 import { type Revocation, Revocations } from '../../../../daemon/peer/auth/revocations.ts';
 import { type HolderStanding, TicketHolders } from '../../../../daemon/peer/auth/ticket-holders.ts';
 import type { TrackerPort } from '../../../../daemon/transfer/ports.ts';

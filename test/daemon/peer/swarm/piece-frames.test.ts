@@ -5,8 +5,6 @@ import type { AddressInfo } from 'node:net';
 import { createServer, type TLSSocket } from 'node:tls';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { FrameParser } from '../../../../codec/frames.ts';
-import { OWN_VERSIONS } from '../../../../codec/hello.ts';
 import { BLOCK_SIZE } from '../../../../codec/limits.ts';
 import {
   BLOCK_FRAME_HEADER_SIZE,
@@ -15,7 +13,9 @@ import {
   encodePeerHello,
   peerPayloadMax,
   writeBlockFrameHeader,
-} from '../../../../codec/peer-messages.ts';
+} from '../../../../codec/peer/peer-messages.ts';
+import { FrameParser } from '../../../../codec/wire/frames.ts';
+import { OWN_VERSIONS } from '../../../../codec/wire/hello.ts';
 import { Bitfield } from '../../../../daemon/pieces/bitfield.ts';
 import { until } from '../../../harness/until.ts';
 import { type TestDaemon, World } from '../../data-plane-world.ts';

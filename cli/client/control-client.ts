@@ -1,0 +1,221 @@
+// One connection to the daemon over its Unix socket, and the errors of that connection in the user's words.
+// Never retries: a command whose answer did not come is OUTCOME_UNKNOWN when it could have changed something.
+import { randomBytes } from 'node:crypto';
+import type { Duplex } from 'node:stream';
+import { type ControlApi, controlApi, controlHelloSchema } from '../../codec/control/control-api.ts';
+import { isMtError, MtError } from '../../codec/errors.ts';
+import { CONTROL_PAYLOAD_BYTES_MAX } from '../../codec/limits.ts';
+import { type Pipe, proofOf } from '../../codec/system/pipes.ts';
+import { type EventOf, type Params, type Result, RpcConnection } from '../../codec/wire/rpc.ts';
+import { connectOwn } from './own-socket.ts';
+import { VERSION } from './version.ts';
+
+export type ControlMethod = keyof ControlApi & string;
+
+export interface ControlCallOptions<M extends ControlMethod> {
+  signal: AbortSignal;
+  /** How long the daemon may wait for a quorum, in ms. */
+  timeoutMs: number;
+  /** Disables the client's deadline, for long work such as hashing and transfers. */
+  unbounded?: boolean;
+  onEvent?: (item: EventOf<ControlApi, M>) => void;
+}
+
+/** The extra time in which the daemon may report its own timeout. Only a hung daemon is slower. */
+const ANSWER_GRACE_MS = 3_000;
+
+export class ControlClient {
+  readonly #socketPath: string;
+  readonly #connection: RpcConnection<ControlApi>;
+  #daemonVersion: string | null = null;
+
+  private constructor(socketPath: string, connection: RpcConnection<ControlApi>) {
+    this.#socketPath = socketPath;
+    this.#connection = connection;
+  }
+
+  /**
+   * @throws MtError DAEMON_UNREACHABLE, DAEMON_VERSION, TIMEOUT, or INTERRUPTED when `signal` aborts.
+   */
+  static async open(
+    socketPath: string,
+    options: { signal: AbortSignal; timeoutMs: number },
+    connect: (path: string) => { socket: Duplex; pipe: Pipe | null } = connectOwn,
+  ): Promise<ControlClient> {
+    let own: ReturnType<typeof connect>;
+    try {
+      own = connect(socketPath);
+    } catch (error) {
+      throw unreachable(socketPath, error as NodeJS.ErrnoException);
+    }
+    const failed = new Promise<never>((_, reject) => {
+      own.socket.once('error', (error: NodeJS.ErrnoException) => reject(unreachable(socketPath, error)));
+    });
+    const connection = new RpcConnection(own.socket, {
+      calls: controlApi,
+      hello: { program: 'mt', version: VERSION },
+      helloSchema: controlHelloSchema,
+      keepAlive: false,
+      valueBytesMax: CONTROL_PAYLOAD_BYTES_MAX,
+    });
+    const client = new ControlClient(socketPath, connection as RpcConnection<ControlApi>);
+    try {
+      const greeted = Promise.race([connection.ready, failed]);
+      const hello = await withDeadline(greeted, options.signal, options.timeoutMs + ANSWER_GRACE_MS);
+      client.#daemonVersion = hello.version;
+      if (own.pipe) await client.#requireProof(own.pipe, options);
+      return client;
+    } catch (error) {
+      client.close();
+      throw helloError(socketPath, error);
+    }
+  }
+
+  get isOpen(): boolean {
+    return this.#connection.isOpen;
+  }
+
+  /** The agreed protocol version: 1 with a daemon of release 0.1.0. */
+  get protocolVersion(): number {
+    return this.#connection.version;
+  }
+
+  /** The daemon's package version. */
+  get daemonVersion(): string | null {
+    return this.#daemonVersion;
+  }
+
+  /**
+   * @throws MtError as the daemon answered; OUTCOME_UNKNOWN, TIMEOUT or DAEMON_UNREACHABLE when it did not; INTERRUPTED.
+   */
+  async call<M extends ControlMethod>(
+    method: M,
+    params: Params<ControlApi, M>,
+    options: ControlCallOptions<M>,
+  ): Promise<Result<ControlApi, M>> {
+    const request = { timeout_ms: options.timeoutMs, ...params } as Params<ControlApi, M>;
+    const abort = new AbortController();
+    const answer = this.#connection.call(method, request, {
+      signal: abort.signal,
+      ...(options.onEvent ? { onEvent: options.onEvent } : {}),
+    });
+    try {
+      const deadlineMs = options.unbounded ? 0 : options.timeoutMs + ANSWER_GRACE_MS;
+      return await withDeadline(answer, options.signal, deadlineMs);
+    } catch (error) {
+      abort.abort();
+      answer.catch(() => {});
+      throw this.#callError(method, error);
+    }
+  }
+
+  /**
+   * Asks the daemon to end, and waits until its process has.
+   * @throws MtError TIMEOUT, INTERRUPTED; PROTOCOL: release 0.1.0 lacks the method.
+   */
+  async stopDaemon({ signal, timeoutMs }: { signal: AbortSignal; timeoutMs: number }): Promise<void> {
+    try {
+      await withDeadline(this.#connection.call('stop_daemon', {}), signal, timeoutMs);
+    } catch (error) {
+      if (isMtError(error, 'CLOSED')) return;
+      throw error instanceof LocalDeadline ? new MtError('TIMEOUT', 'The daemon has not stopped yet') : error;
+    }
+  }
+
+  /** @throws MtError INTERRUPTED */
+  async untilClosed(signal: AbortSignal): Promise<void> {
+    await withDeadline(this.#connection.closed, signal, 0);
+  }
+
+  async #requireProof(pipe: Pipe, options: { signal: AbortSignal; timeoutMs: number }): Promise<void> {
+    const challenge = randomBytes(16).toString('hex');
+    const { proof } = await this.call('prove_socket', { challenge }, options);
+    if (proof !== proofOf(pipe, challenge)) {
+      throw unreachable(this.#socketPath, Object.assign(new Error('not ours'), { code: 'EACCES' }));
+    }
+  }
+
+  close(): void {
+    this.#connection.close();
+    this.#connection.duplex.destroy();
+  }
+
+  #callError(method: ControlMethod, error: unknown): unknown {
+    if (error instanceof LocalDeadline || isMtError(error, 'CLOSED')) {
+      const late = error instanceof LocalDeadline;
+      const what = late ? 'The daemon did not answer in time' : 'The daemon stopped before it answered';
+      if (!('isRead' in controlApi[method])) {
+        return new MtError(
+          'OUTCOME_UNKNOWN',
+          `${what}, so ${method} may or may not have taken effect`,
+          'Check whether it did, for example with mt status, before you run it again.',
+        );
+      }
+      if (late) return new MtError('TIMEOUT', `${what}`, 'Try again, or wait longer with --timeout SECONDS.');
+      return new MtError('DAEMON_UNREACHABLE', `${what} (at ${this.#socketPath})`, HOW_TO_START);
+    }
+    // A method or a field that the other side does not know: two builds of one protocol version.
+    if (isMtError(error, 'PROTOCOL') && this.#daemonVersion !== VERSION) {
+      return versionError(
+        `mt has version ${VERSION} and the daemon has ${this.#daemonVersion}, and they do not understand each other`,
+      );
+    }
+    // Builds between two releases have the same version number. Every release refuses an unknown method in these words.
+    if (isMtError(error, 'PROTOCOL') && error.message === 'There is no method of that name here') {
+      return versionError('The running daemon is older than mt and lacks this command');
+    }
+    return error;
+  }
+}
+
+const HOW_TO_START = 'Start it with: mt daemon start';
+
+function unreachable(socketPath: string, error: NodeJS.ErrnoException): MtError {
+  if (error.code === 'EACCES' || error.code === 'EPERM') {
+    const message = `The daemon at ${socketPath} belongs to another user`;
+    return new MtError('DAEMON_UNREACHABLE', message, 'Start your own with: mt daemon start');
+  }
+  const isAbsent = ['ENOENT', 'ENOTDIR', 'ECONNREFUSED'].includes(error.code ?? '');
+  const why = isAbsent ? 'no daemon answers' : `${error.code ?? error.message}`;
+  return new MtError('DAEMON_UNREACHABLE', `mini-torrent is not running (${why} at ${socketPath})`, HOW_TO_START);
+}
+
+function helloError(socketPath: string, error: unknown): unknown {
+  if (isMtError(error, 'PROTOCOL_VERSION')) return versionError(error.message);
+  if (isMtError(error, 'PROTOCOL'))
+    return versionError(`Another program answers at ${socketPath}, or a very different version of the daemon`);
+  if (error instanceof LocalDeadline || isMtError(error, 'CLOSED', 'TIMEOUT')) {
+    return new MtError(
+      'DAEMON_UNREACHABLE',
+      `The daemon at ${socketPath} does not answer`,
+      'It may be frozen or overloaded. Restart it: mt daemon stop, then mt daemon start.',
+    );
+  }
+  return error;
+}
+
+function versionError(message: string): MtError {
+  return new MtError(
+    'DAEMON_VERSION',
+    message,
+    'Install the same version of both, then restart the daemon: mt daemon stop, then mt daemon start.',
+  );
+}
+
+class LocalDeadline extends Error {}
+
+/** `deadlineMs` 0: none. */
+async function withDeadline<T>(work: Promise<T>, signal: AbortSignal, deadlineMs: number): Promise<T> {
+  const { promise: stopped, reject } = Promise.withResolvers<never>();
+  const onAbort = () => reject(new MtError('INTERRUPTED', 'Interrupted'));
+  if (signal.aborted) onAbort();
+  signal.addEventListener('abort', onAbort, { once: true });
+  const timer = deadlineMs > 0 ? setTimeout(() => reject(new LocalDeadline()), deadlineMs) : undefined;
+  try {
+    return await Promise.race([work, stopped]);
+  } finally {
+    clearTimeout(timer);
+    signal.removeEventListener('abort', onAbort);
+    work.catch(() => {});
+  }
+}

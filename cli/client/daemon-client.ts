@@ -1,0 +1,65 @@
+// One connection to the daemon for a command that runs for long, such as the page's server. It reconnects after the daemon restarts.
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import type { EventOf, Params, Result } from '../../codec/wire/rpc.ts';
+import { ControlClient, type ControlMethod } from './control-client.ts';
+
+export interface AskOptions<M extends ControlMethod> {
+  readonly signal: AbortSignal;
+  /** Disables the client's deadline, as `onEvent` does. */
+  readonly unbounded?: boolean;
+  readonly onEvent?: (event: EventOf<ControlApi, M>) => void;
+}
+
+export class DaemonClient {
+  readonly socketPath: string;
+  readonly timeoutMs: number;
+  #opening: Promise<ControlClient> | null = null;
+
+  constructor(socketPath: string, timeoutMs: number) {
+    this.socketPath = socketPath;
+    this.timeoutMs = timeoutMs;
+  }
+
+  /** @throws MtError as the daemon answers, or DAEMON_UNREACHABLE. */
+  async ask<M extends ControlMethod>(
+    method: M,
+    params: Params<ControlApi, M>,
+    { signal, onEvent, unbounded = onEvent !== undefined }: AskOptions<M>,
+  ): Promise<Result<ControlApi, M>> {
+    const client = await this.#client();
+    const options = { signal, timeoutMs: this.timeoutMs, unbounded };
+    return await client.call(method, params, onEvent ? { ...options, onEvent } : options);
+  }
+
+  /** Resolves when the daemon's process has ended. */
+  async stopDaemon(signal: AbortSignal): Promise<void> {
+    const client = await this.#client();
+    await client.stopDaemon({ signal, timeoutMs: this.timeoutMs });
+    this.close();
+  }
+
+  close(): void {
+    this.#opening?.then((client) => client.close()).catch(() => {});
+    this.#opening = null;
+  }
+
+  /** Replaces a connection that has closed, so that the first request after a restart succeeds. */
+  async #client(): Promise<ControlClient> {
+    const opening = this.#connect();
+    const client = await opening;
+    if (client.isOpen) return client;
+    if (this.#opening === opening) this.#opening = null;
+    return await this.#connect();
+  }
+
+  #connect(): Promise<ControlClient> {
+    if (this.#opening) return this.#opening;
+    const signal = new AbortController().signal;
+    const opening = ControlClient.open(this.socketPath, { signal, timeoutMs: this.timeoutMs });
+    this.#opening = opening;
+    opening.catch(() => {
+      if (this.#opening === opening) this.#opening = null;
+    });
+    return opening;
+  }
+}

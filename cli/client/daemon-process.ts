@@ -1,0 +1,93 @@
+// Starts the daemon as a background process, and stops one of release 0.1.0.
+import { spawn } from 'node:child_process';
+import { realpathSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import * as v from 'valibot';
+import { errorWireSchema, MtError } from '../../codec/errors.ts';
+import { ownProgram } from '../../codec/system/own-files.ts';
+import { isRunning } from '../../codec/system/processes.ts';
+import { WARNING_PREFIX } from '../../codec/text/warning.ts';
+
+const POLL_MS = 20;
+
+export interface StartedDaemon {
+  readonly pid: number | null;
+  readonly socket: string | null;
+  /** The text output of mt-peerd. */
+  readonly text: string;
+}
+
+/**
+ * @param words arguments of mt-peerd.
+ * @param firstTrackers the tracker info file of a daemon that was never started before.
+ * @throws MtError as mt-peerd failed.
+ */
+export async function startDaemon(words: readonly string[], firstTrackers?: string): Promise<StartedDaemon> {
+  const child = spawn(process.execPath, [peerdProgram(), ...words, '--detach'], {
+    env: { ...process.env, MT_ERRORS: 'json', ...(firstTrackers && { MT_FIRST_TRACKERS: firstTrackers }) },
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
+  let stdout = '';
+  let stderr = '';
+  child.stdout.setEncoding('utf8').on('data', (text: string) => {
+    stdout += text;
+  });
+  child.stderr.setEncoding('utf8').on('data', (text: string) => {
+    stderr += text;
+  });
+  const code = await new Promise<number | null>((resolve, reject) => {
+    child.once('error', reject);
+    child.once('close', resolve);
+  });
+  if (code !== 0) throw failure(stderr);
+  for (const line of stderr.split('\n')) if (line.startsWith(WARNING_PREFIX)) process.stderr.write(`${line}\n`);
+  const pid = /process (\d+)/.exec(stdout)?.[1];
+  return {
+    pid: pid === undefined ? null : Number(pid),
+    socket: /, socket (.+)$/m.exec(stdout)?.[1] ?? null,
+    text: stdout.trimEnd(),
+  };
+}
+
+/** Ends a daemon of release 0.1.0, which only a signal stops. @throws MtError PERMISSION, TIMEOUT, INVALID_ARGUMENT */
+export async function endOldDaemon(pid: number, timeoutMs: number): Promise<void> {
+  // If the socket belongs to a container, the pid names another process here.
+  if (!isRunning(pid, 'mt-peerd')) {
+    throw new MtError(
+      'INVALID_ARGUMENT',
+      `The daemon runs on another computer or in a container: process ${pid} here is a different program`,
+      'Stop the daemon where it was started.',
+    );
+  }
+  const deadlineMs = performance.now() + timeoutMs;
+  signal(pid, 'SIGTERM');
+  while (isRunning(pid, 'mt-peerd')) {
+    if (performance.now() > deadlineMs) throw new MtError('TIMEOUT', `The daemon (process ${pid}) has not stopped yet`);
+    await sleep(POLL_MS);
+  }
+}
+
+function peerdProgram(): string {
+  const script = () => join(dirname(realpathSync(process.argv[1]!)), '..', '..', 'daemon', 'bin', 'mt-peerd.cjs');
+  return ownProgram('peerd', script);
+}
+
+function signal(pid: number, name: NodeJS.Signals): void {
+  try {
+    process.kill(pid, name);
+  } catch (cause) {
+    if ((cause as NodeJS.ErrnoException).code === 'ESRCH') return;
+    throw new MtError('PERMISSION', `Process ${pid} belongs to another user`, undefined, { cause });
+  }
+}
+
+/** mt-peerd's own error: the last line that it wrote. */
+function failure(stderr: string): MtError {
+  try {
+    const { error } = JSON.parse(stderr.trimEnd().split('\n').at(-1)!) as { error: unknown };
+    return MtError.fromWire(v.parse(errorWireSchema, error));
+  } catch {
+    return new MtError('INTERNAL', 'The daemon could not be started', stderr.trim().slice(-1_000) || undefined);
+  }
+}

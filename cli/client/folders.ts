@@ -1,0 +1,66 @@
+// The folders of a daemon, for commands that must also work with a daemon of an earlier release.
+import { sep } from 'node:path';
+import type { ControlApi, ShareRow } from '../../codec/control/control-api.ts';
+import type { FolderRoot, FolderRow } from '../../codec/control/folder-api.ts';
+import { isMtError } from '../../codec/errors.ts';
+import type { CopyCounts } from '../../codec/tracker/browse-rpc.ts';
+import type { EventOf, Params, Result } from '../../codec/wire/rpc.ts';
+import type { ControlMethod } from './control-client.ts';
+import { unanswered } from './unanswered.ts';
+
+/** A status does not wait out an election. */
+const COUNT_MS_MAX = 5_000;
+
+export type Ask = <M extends ControlMethod>(
+  method: M,
+  params: Params<ControlApi, M>,
+  options?: { unbounded?: boolean; onEvent?: (item: EventOf<ControlApi, M>) => void },
+) => Promise<Result<ControlApi, M>>;
+
+/** @returns null if the daemon is too old to report them. */
+export async function foldersIfKnown(ask: Ask): Promise<FolderRow[] | null> {
+  return (await unlessTooOld(ask('list_folders', { or_none: true })))?.folders ?? null;
+}
+
+/** Where the folders are. It needs no tracker, and is empty if nobody is logged in. */
+export async function folderRoots(ask: Ask): Promise<FolderRoot[]> {
+  const known = await unlessTooOld(ask('list_folder_roots', {}));
+  const folders = known?.folders ?? (await foldersIfKnown(ask));
+  if (folders !== null) return folders;
+  const [receiving, sending] = await Promise.all([
+    unlessTooOld(ask('show_kept', {})),
+    unlessTooOld(ask('list_watches', {})),
+  ]);
+  return [
+    ...(receiving?.kept ?? []).map(({ group_id, directory }) => ({
+      group_id,
+      path: directory,
+      mode: 'receive' as const,
+    })),
+    ...(sending?.watches ?? []).map(({ group_id, path }) => ({ group_id, path, mode: 'send' as const })),
+  ];
+}
+
+/** To its user, a synced folder's files are not shares. Damaged ones stay, since the folder's status does not follow their repair. */
+export function withoutSyncedFiles(shares: readonly ShareRow[], folders: readonly FolderRoot[]): ShareRow[] {
+  const synced = folders.filter(({ mode }) => mode === 'two-way');
+  const isSynced = ({ group_id, path }: ShareRow): boolean =>
+    synced.some((folder) => folder.group_id === group_id && path.startsWith(folder.path + sep));
+  return shares.filter((share) => share.state === 'damaged' || !isSynced(share));
+}
+
+/** @returns null if no tracker answers in time, or one of the programs is too old to count. */
+export async function copiesOf(ask: Ask, { group_id, status }: FolderRow): Promise<CopyCounts | null> {
+  if (status === 'offline') return null;
+  return await ask('count_copies', { group_id, timeout_ms: COUNT_MS_MAX }).catch(unanswered);
+}
+
+/** @returns null if the daemon or the trackers are of a release that lacks the request. */
+export async function unlessTooOld<T>(answer: Promise<T>): Promise<T | null> {
+  try {
+    return await answer;
+  } catch (error) {
+    if (isMtError(error, 'PROTOCOL', 'PROTOCOL_VERSION', 'DAEMON_VERSION')) return null;
+    throw error;
+  }
+}

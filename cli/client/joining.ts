@@ -1,0 +1,105 @@
+// Provides `mt join` with a daemon of the invitation's cluster: the running one, the one that ran last, or a new one
+// with a tracker info file made from the code. An unused daemon of another cluster is switched to this one.
+import { once } from 'node:events';
+import { mkdirSync, readFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import { join } from 'node:path';
+import type { Invitation } from '../../codec/auth/invitation.ts';
+import { parseTrackerInfo } from '../../codec/auth/tracker-info.ts';
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import { isMtError, MtError } from '../../codec/errors.ts';
+import { formatAddress } from '../../codec/ids.ts';
+import { replaceFileSync } from '../../codec/system/durable.ts';
+import { fileError } from '../../codec/system/file-error.ts';
+import { knownTrackers, stateDir } from '../../codec/system/places.ts';
+import { decodeText } from '../../codec/text/typed-text.ts';
+import type { Result } from '../../codec/wire/rpc-types.ts';
+import { startDaemon } from './daemon-process.ts';
+
+const OWN_TRACKER_MS_MAX = 1_000;
+
+/** Where the trackers are, and the fingerprint of their key: a part of each invitation. */
+export type Cluster = Pick<Invitation, 'trackers' | 'fingerprint'>;
+
+/**
+ * Starts the daemon that ran last, else a new one.
+ * @param cluster from the code; null for the one that this computer knows.
+ * @param words options of mt-peerd, its socket among them.
+ * @throws MtError as mt-peerd failed.
+ */
+export async function startFor(cluster: Cluster | null, words: readonly string[]): Promise<void> {
+  const trackers = cluster === null ? undefined : writeTrackerInfo(cluster, process.env);
+  try {
+    await startDaemon(words, trackers);
+  } catch (error) {
+    if (trackers === undefined) throw isMtError(error, 'USAGE', 'INVALID_TRACKER_INFO') ? codeNeeded() : error;
+    // The file that it was started with is gone.
+    if (!isMtError(error, 'INVALID_TRACKER_INFO')) throw error;
+    await startDaemon([trackers, ...words]);
+  }
+}
+
+/** The cluster of the tracker that runs on this computer, started without arguments; null: none does. */
+export async function ownCluster(env: NodeJS.ProcessEnv): Promise<Cluster | null> {
+  try {
+    const { addresses, keyFingerprints } = parseTrackerInfo(decodeText(readFileSync(knownTrackers(env))));
+    // The last one is on loopback (cluster/process/own-cluster.ts).
+    const socket = connect({ ...addresses.at(-1)!, timeout: OWN_TRACKER_MS_MAX });
+    socket.once('timeout', () => socket.destroy(new Error('no answer')));
+    await once(socket, 'connect').finally(() => socket.destroy());
+    return { trackers: addresses, fingerprint: keyFingerprints[0]! };
+  } catch {
+    return null;
+  }
+}
+
+/** Whether the daemon belongs to another cluster, and can switch without losing anything. */
+export function shouldMove(
+  { can_move, cluster_keys = [] }: Result<ControlApi, 'status'>,
+  { fingerprint }: Cluster,
+): boolean {
+  return can_move === true && cluster_keys.length > 0 && !cluster_keys.includes(fingerprint);
+}
+
+/** Restarts a stopped daemon in the code's cluster. */
+export async function startElsewhere(
+  cluster: Cluster,
+  { data_dir, socket }: Result<ControlApi, 'status'>,
+): Promise<void> {
+  await startDaemon([writeTrackerInfo(cluster, process.env), '--data-dir', data_dir, '--socket', socket]);
+}
+
+function codeNeeded(): MtError {
+  return new MtError(
+    'USAGE',
+    'A code is needed: this computer knows no trackers',
+    'Ask a member for one (they run mt invite), or start a tracker of your own: mt trackerd',
+  );
+}
+
+/** Writes one file per cluster, named after its key. If a tracker of that cluster runs here, its own file is used. */
+function writeTrackerInfo({ trackers, fingerprint }: Cluster, env: NodeJS.ProcessEnv): string {
+  if (isIn(knownTrackers(env), fingerprint)) return knownTrackers(env);
+  const folder = stateDir(env);
+  const path = join(folder, `trackers-${fingerprint.slice(0, 8)}.txt`);
+  const lines = [
+    '# Where the trackers are, as mt join was told.',
+    ...trackers.map(formatAddress),
+    `key ${fingerprint}`,
+  ];
+  try {
+    mkdirSync(folder, { recursive: true, mode: 0o700 });
+    replaceFileSync(path, `${lines.join('\n')}\n`);
+  } catch (cause) {
+    throw fileError(`The tracker file ${path} cannot be written`, cause);
+  }
+  return path;
+}
+
+function isIn(path: string, fingerprint: string): boolean {
+  try {
+    return decodeText(readFileSync(path)).includes(fingerprint);
+  } catch {
+    return false;
+  }
+}

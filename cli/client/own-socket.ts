@@ -1,0 +1,52 @@
+// Connects to the daemon's socket after making sure that it belongs to this user, because passwords are sent to it. The
+// directory of the socket is held open meanwhile, so that nobody can swap it between the check and the connection.
+import { closeSync, constants, existsSync, fstatSync, lstatSync, openSync, type Stats } from 'node:fs';
+import { connect, type OnReadOpts, type Socket } from 'node:net';
+import { basename, dirname } from 'node:path';
+import { AS_PLACE, rootOf } from '../../codec/system/open-files.ts';
+import { HAS_PIPES, type Pipe, readPipe } from '../../codec/system/pipes.ts';
+import { lastingSocket, runtimeSocket } from '../../codec/system/places.ts';
+import { ownUid } from '../../codec/system/users.ts';
+
+const STICKY = 0o1000;
+const OTHERS_WRITE = constants.S_IWGRP | constants.S_IWOTH;
+
+/**
+ * @returns the socket, connecting; what goes wrong from here on is its `error` event. On Windows whoever answers must still prove that it
+ *   knows the pipe's key.
+ * @throws NodeJS.ErrnoException: ENOENT, or EACCES when others can put a socket there. Root may speak to anyone's daemon.
+ */
+export function connectOwn(path: string, onread?: OnReadOpts): { socket: Socket; pipe: Pipe | null } {
+  if (!HAS_PIPES) return { socket: connectHeld(afterLogout(path), onread), pipe: null };
+  const pipe = readPipe(path);
+  return { socket: connect({ path: pipe.name, onread }), pipe };
+}
+
+/**
+ * A logout removes the runtime directory with the default socket. A daemon that outlives it still listens in its data
+ * directory.
+ */
+function afterLogout(path: string): string {
+  if (existsSync(path) || path !== runtimeSocket(process.env)) return path;
+  return existsSync(lastingSocket(process.env)) ? lastingSocket(process.env) : path;
+}
+
+function connectHeld(path: string, onread?: OnReadOpts): Socket {
+  const uid = ownUid();
+  if (uid === 0) return connect({ path, onread });
+  const directory = openSync(dirname(path), AS_PLACE);
+  try {
+    const held = `${rootOf(directory, dirname(path))}/${basename(path)}`;
+    const isOwn = lstatSync(held).uid === uid && !mayOthersReplace(fstatSync(directory), uid);
+    if (!isOwn) throw Object.assign(new Error('others can put a socket there'), { code: 'EACCES' });
+    // connect(2) is called synchronously, while the directory is still open.
+    return connect({ path: held, onread });
+  } finally {
+    closeSync(directory);
+  }
+}
+
+function mayOthersReplace(directory: Stats, uid: number): boolean {
+  const isTheirs = directory.uid !== uid && directory.uid !== 0;
+  return isTheirs || ((directory.mode & OTHERS_WRITE) !== 0 && (directory.mode & STICKY) === 0);
+}

@@ -1,0 +1,106 @@
+// Starts the daemon at login: the entry behind `mt daemon start --at-login`, and the question that offers it. The entry runs
+// `mt daemon start`, so the daemon and its page start exactly as they did last.
+import { existsSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { isMtError } from '../../codec/errors.ts';
+import { autostartName, hasAutostart, installAutostart, removeAutostart } from '../../codec/system/autostart.ts';
+import { defaultPeerDir, lastingSocket, runtimeSocket, stateDir } from '../../codec/system/places.ts';
+import { makePrivateDirectory } from '../../codec/system/private.ts';
+import { shellWord } from '../../codec/system/shell-word.ts';
+import { askLine } from '../input/passwords.ts';
+import { print } from '../render/screen.ts';
+
+/** The systemd unit of the Debian package, for users who enable it by hand. */
+const PACKAGED_UNIT = 'mt-peerd';
+
+interface DaemonPlaces {
+  readonly socket: string;
+  readonly data_dir: string;
+}
+
+/** @returns a sentence that says what was done, and a warning if it will have no effect. @throws MtError PERMISSION, DISK_FULL */
+export function startAtLogin({ socket, data_dir }: DaemonPlaces): { text: string; warning: string | null } {
+  const { env } = process;
+  if (isUsual(socket) && hasAutostart(PACKAGED_UNIT, env)) {
+    return { text: `It starts when you log in: ${PACKAGED_UNIT}.service is enabled.`, warning: null };
+  }
+  // The default socket is omitted, since it differs between sessions with and without a runtime directory.
+  const places = [
+    ...(isUsual(socket) && data_dir === defaultPeerDir(env) ? [] : ['--data-dir', data_dir]),
+    ...(isUsual(socket) ? [] : ['--socket', socket]),
+  ];
+  const { place, warning } = installAutostart(
+    {
+      name: nameOf(socket),
+      description: 'mini-torrent daemon',
+      args: ['daemon', 'start', ...places],
+      forks: true,
+      waitFlag: '--wait',
+    },
+    env,
+  );
+  return { text: `It starts when you log in: ${place}`, warning };
+}
+
+/** @returns a sentence that says what was done. @throws MtError PERMISSION */
+export function stopAtLogin(socket: string): string {
+  const wasThere = removeAutostart(nameOf(socket), process.env);
+  if (startsAtLogin(socket))
+    return `It still starts at login. End that with: systemctl --user disable ${PACKAGED_UNIT}`;
+  return wasThere ? 'It no longer starts when you log in.' : 'It was not set to start at login.';
+}
+
+export function startsAtLogin(socket: string): boolean {
+  return hasAutostart(nameOf(socket), process.env) || (isUsual(socket) && hasAutostart(PACKAGED_UNIT, process.env));
+}
+
+interface Offer {
+  /** Each command asks once. */
+  readonly after: 'join' | 'sync';
+  readonly flags: { readonly json: boolean; readonly quiet: boolean; readonly 'no-input': boolean };
+  readonly status: () => Promise<DaemonPlaces>;
+  readonly signal: AbortSignal;
+}
+
+/** Asks a person at a terminal. The command has done its work already, so nothing here makes it fail. */
+export async function offerAtLogin({ after, flags, status, signal }: Offer): Promise<void> {
+  const isPerson = process.stdin.isTTY && process.stdout.isTTY && process.stderr.isTTY;
+  if (!isPerson || flags.json || flags.quiet || flags['no-input']) return;
+  try {
+    const daemon = await status();
+    const asked = join(stateDir(process.env), `${nameOf(daemon.socket)}.asked-at-${after}`);
+    // A daemon in a container or of another user has its data where this user cannot start it.
+    if (existsSync(asked) || !existsSync(daemon.data_dir) || startsAtLogin(daemon.socket)) return;
+    const isWanted = await askYesOrNo('Start mini-torrent whenever you log in? [Y/n]', signal);
+    makePrivateDirectory(stateDir(process.env));
+    writeFileSync(asked, '');
+    if (!isWanted) {
+      const there = isUsual(daemon.socket) ? '' : ` --socket ${shellWord(daemon.socket)}`;
+      return print(
+        process.stderr,
+        `After a restart, run: mt daemon start${there}\nAdd --at-login to change your mind.`,
+      );
+    }
+    const { text, warning } = startAtLogin(daemon);
+    print(process.stderr, warning === null ? text : `${text}\nWarning: ${warning}`);
+  } catch (error) {
+    if (isMtError(error, 'INTERRUPTED')) process.stderr.write('\n');
+    else print(process.stderr, `Warning: it will not start at login. ${(error as Error).message}`);
+  }
+}
+
+async function askYesOrNo(question: string, signal: AbortSignal): Promise<boolean> {
+  for (;;) {
+    const answer = await askLine(question, undefined, signal);
+    if (/^(y|yes|)$/i.test(answer)) return true;
+    if (/^no?$/i.test(answer)) return false;
+  }
+}
+
+function nameOf(socket: string): string {
+  return autostartName('mini-torrent', isUsual(socket) ? null : socket);
+}
+
+function isUsual(socket: string): boolean {
+  return socket === runtimeSocket(process.env) || socket === lastingSocket(process.env);
+}

@@ -1,0 +1,327 @@
+// The common part of all commands: the flags, one connection to the daemon, and the two forms of output. The answer goes to stdout and
+// everything else to stderr.
+import { dirname, sep } from 'node:path';
+import type { Config, Interfaces } from '@oclif/core';
+import { Command } from '@oclif/core/command';
+import * as Flags from '@oclif/core/flags';
+import * as Parser from '@oclif/core/parser';
+import * as v from 'valibot';
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import type { FolderRoot } from '../../codec/control/folder-api.ts';
+import { type ErrorCode, isMtError, MtError } from '../../codec/errors.ts';
+import { idSchema } from '../../codec/ids.ts';
+import { PATH_LENGTH_MAX } from '../../codec/limits.ts';
+import { resolveTypedPath } from '../../codec/system/typed-path.ts';
+import { joinUnits } from '../../codec/text/typed-size.ts';
+import { WARNING_PREFIX } from '../../codec/text/warning.ts';
+import type { EventOf, Params, Result } from '../../codec/wire/rpc.ts';
+import { ControlClient, type ControlMethod } from '../client/control-client.ts';
+import { folderRoots } from '../client/folders.ts';
+import { socketPath } from '../client/socket-path.ts';
+import { GROUP_PATH_ARGUMENTS, groupArg, optionalPathArg, positionalsOf } from '../input/arguments.ts';
+import { type GroupPath, type PathOptions, readGroupPath } from '../input/group-paths.ts';
+import type { GrouplessLine } from '../input/implied-group.ts';
+import { withSlashes } from '../render/paths.ts';
+import type { TransferProgress } from '../render/progress.ts';
+import { print, showWhole } from '../render/screen.ts';
+import { parseTimeout } from '../render/units.ts';
+
+export interface BaseFlags {
+  socket?: string | undefined;
+  timeout: string;
+  json: boolean;
+  quiet: boolean;
+  full: boolean;
+  'no-input': boolean;
+}
+
+/** The task under which the help lists a command (command-table.ts). */
+export type Subject = 'ACCOUNT' | 'FOLDERS' | 'UNDO' | 'GROUPS' | 'ONE_WAY' | 'FILES' | 'STATE';
+
+/** One of our oclif command classes, with the fields that the help and the shell read. */
+export interface MtCommandClass {
+  new (argv: string[], config: Config): BaseCommand;
+  description?: string;
+  args: Interfaces.ArgInput;
+  flags: Interfaces.FlagInput;
+  examples?: Command.Example[];
+  aliases: string[];
+  subject: Subject;
+  hidden: boolean;
+  /** The error codes specific to this command. The help adds the common ones. */
+  errors: readonly ErrorCode[];
+}
+
+const DEFAULT_TIMEOUT_SECONDS = '10';
+/** How a command can fail if its first word is a path and was taken for the group. */
+const WRONG_GROUP_ERRORS = [
+  'NO_SUCH_GROUP',
+  'NO_SUCH_SHARE',
+  'INVALID_NAME',
+  'INVALID_ARGUMENT',
+  'DESTINATION_EXISTS',
+  'ALREADY_DOWNLOADED',
+] as const;
+
+export abstract class BaseCommand extends Command {
+  static override baseFlags = {
+    json: Flags.boolean({ description: 'Print one JSON document, for programs', helpGroup: 'GLOBAL' }),
+    quiet: Flags.boolean({
+      description: 'Print only what was asked for: no confirmations, no progress',
+      helpGroup: 'GLOBAL',
+    }),
+    full: Flags.boolean({
+      description: 'Show long names, paths and hashes whole, however narrow the terminal is',
+      helpGroup: 'GLOBAL',
+    }),
+    socket: Flags.string({
+      description: 'Use the daemon that has this socket (default: MT_SOCKET, if it is set)',
+      helpGroup: 'GLOBAL',
+      helpValue: 'PATH',
+    }),
+    timeout: Flags.string({
+      description: 'How long to wait for the trackers',
+      default: DEFAULT_TIMEOUT_SECONDS,
+      helpGroup: 'GLOBAL',
+      helpValue: 'SECONDS',
+    }),
+    'no-input': Flags.boolean({ description: 'Never ask a question', helpGroup: 'GLOBAL' }),
+  };
+  static override flags: Interfaces.FlagInput = {};
+  static override hidden = false;
+  static subject: Subject;
+  static errors: readonly ErrorCode[] = [];
+
+  /** The exit number of a run without an error. The shell passes on that of its last line. */
+  exitNumber = 0;
+  /** Aborted by Ctrl-C. Set by the runner before `execute`. */
+  signal: AbortSignal = new AbortController().signal;
+  #globals: BaseFlags | null = null;
+  /** One connection for all requests, concurrent ones included. */
+  #client: Promise<ControlClient> | null = null;
+  #folders: Promise<FolderRoot[]> | null = null;
+  /** Set if the first word was taken for the group, but may be a path. */
+  #doubtfulLine: (GrouplessLine & { first: string }) | null = null;
+
+  /** Runs the command and closes its connection, whatever happens. Errors are the runner's to report. */
+  async execute(): Promise<void> {
+    try {
+      await this.run().catch((error: unknown) => this.#retryWithGroup(error));
+    } finally {
+      await this.#closeClient();
+    }
+  }
+
+  /** `mt history plan.md` first runs with plan.md as the group, so a line that names its group needs no further request. */
+  async #retryWithGroup(error: unknown): Promise<void> {
+    if (this.#doubtfulLine === null || !isMtError(error, ...WRONG_GROUP_ERRORS)) throw error;
+    const { groupForPathLine } = await import('../input/implied-group.ts');
+    const groupId = await groupForPathLine(this.#doubtfulLine, this.ask.bind(this)).catch(() => null);
+    if (groupId === null) throw error;
+    this.argv = [groupId, ...this.argv];
+    await this.run();
+  }
+
+  /** The daemon's socket; null until the command line is parsed. */
+  get socket(): string | null {
+    return this.#globals && socketPath(this.#globals.socket, process.env);
+  }
+
+  /** Parses this command's own arguments and flags, and keeps the common ones. An omitted `groupArg` is added to `argv`. */
+  protected async parseLine<T extends MtCommandClass>(
+    command: T,
+  ): Promise<{
+    args: Interfaces.InferredArgs<T['args']>;
+    flags: Interfaces.InferredFlags<T['flags']> & BaseFlags;
+  }> {
+    if (Object.values(command.args)[0] === groupArg) await this.#supplyGroup(command);
+    return (await this.#parse(command, command.args)) as never;
+  }
+
+  async #parse(command: MtCommandClass, definitions: Interfaces.ArgInput): Promise<{ args: object; flags: object }> {
+    // Command.parse would run plugin hooks first, and there are no plugins.
+    const input = { context: this, args: definitions, flags: { ...command.flags, ...BaseCommand.baseFlags } };
+    const argv = joinUnits(this.argv, (name) => takesSize(command.flags[name]));
+    const { args, flags } = await Parser.parse(argv, input as unknown as Parameters<typeof Parser.parse>[1]);
+    for (const [name, flag] of Object.entries(input.flags)) {
+      // oclif leaves it undefined, despite its types. Where `--no-…` exists, undefined means "unchanged".
+      if (flag.type === 'boolean' && !flag.allowNo) flags[name] ??= false;
+    }
+    this.#globals = flags as unknown as BaseFlags;
+    parseTimeout(this.#globals.timeout);
+    showWhole(this.#globals.full);
+    return { args, flags };
+  }
+
+  async #supplyGroup(command: MtCommandClass): Promise<void> {
+    const { group_id: _, ...others } = command.args;
+    const argv = joinUnits(this.argv, (name) => takesSize(command.flags[name]));
+    const words = positionalsOf(argv, { ...command.flags, ...BaseCommand.baseFlags });
+    const definitions = Object.values(others);
+    const needed = definitions.filter(({ required }) => required).length;
+    const fits = words.length <= definitions.length || definitions.some(({ multiple }) => multiple);
+    if (words.length < needed || !fits) return;
+    const [first] = words;
+    const line = { name: this.id!, first, takesPath: GROUP_PATH_ARGUMENTS.has(Object.keys(others)[0] ?? '') };
+    if (words.length > needed && v.is(idSchema, first)) {
+      this.#doubtfulLine = line.takesPath ? { ...line, first } : null;
+      return;
+    }
+    // The flags say which daemon to ask.
+    await this.#parse(command, Object.fromEntries(words.map((_, at) => [`word${at}`, optionalPathArg('')])));
+    const { groupForShortLine } = await import('../input/implied-group.ts');
+    const groupId = await groupForShortLine(line, this.ask.bind(this)).catch((error: unknown) => {
+      // With enough words, the first is more likely a mistyped group, which the command reports.
+      if (words.length > needed && isMtError(error, 'USAGE') && !/[/\\]/.test(first!)) return null;
+      throw error;
+    });
+    if (groupId !== null) this.argv = [groupId, ...this.argv];
+  }
+
+  /** The folders of this computer. It asks no tracker. */
+  protected folders(): Promise<FolderRoot[]> {
+    this.#folders ??= folderRoots(this.ask.bind(this));
+    return this.#folders;
+  }
+
+  /** Where this computer has the group's folders. */
+  protected async rootsOf(groupId: string): Promise<string[]> {
+    return (await this.folders()).flatMap(({ group_id, path }) => (group_id === groupId ? path : []));
+  }
+
+  /** Reads a path in a group, however it was typed (group-paths.ts). It need not exist. */
+  protected async readPath(groupId: string, typed: string, options: PathOptions = {}): Promise<GroupPath> {
+    return readGroupPath(typed, { ...options, groupId, roots: await this.rootsOf(groupId), ask: this.ask.bind(this) });
+  }
+
+  protected get globals(): BaseFlags {
+    return this.#globals!;
+  }
+
+  protected get timeoutMs(): number {
+    return parseTimeout(this.globals.timeout);
+  }
+
+  protected async client(): Promise<ControlClient> {
+    this.#client ??= ControlClient.open(socketPath(this.globals.socket, process.env), {
+      signal: this.signal,
+      timeoutMs: this.timeoutMs,
+    });
+    try {
+      return await this.#client;
+    } catch (error) {
+      this.#client = null; // the daemon may be started by now
+      throw error;
+    }
+  }
+
+  async #closeClient(): Promise<void> {
+    const client = this.#client;
+    this.#client = null;
+    await client?.then(
+      (open) => open.close(),
+      () => {},
+    );
+  }
+
+  /** Resolves when the daemon's process has exited. The next request connects again. */
+  protected async stopDaemon(): Promise<void> {
+    const client = await this.client();
+    await client.stopDaemon({ signal: this.signal, timeoutMs: this.timeoutMs });
+    await this.#closeClient();
+  }
+
+  /** Sends one request to the daemon. `unbounded` disables the client's deadline. */
+  protected async ask<M extends ControlMethod>(
+    method: M,
+    params: Params<ControlApi, M>,
+    options: { unbounded?: boolean; onEvent?: (item: EventOf<ControlApi, M>) => void } = {},
+  ): Promise<Result<ControlApi, M>> {
+    const client = await this.client();
+    return client.call(method, params, { signal: this.signal, timeoutMs: this.timeoutMs, ...options });
+  }
+
+  /** Sends a request that reads a file, and shows its progress in a bar until it ends. */
+  protected async askWithProgress<M extends 'upload_file' | 'relocate' | 'scrub'>(
+    label: string,
+    method: M,
+    params: Params<ControlApi, M>,
+  ): Promise<Result<ControlApi, M>> {
+    const { ProgressBar } = await import('../render/progress.ts');
+    const bar = new ProgressBar(label, this.globals.json || this.globals.quiet);
+    const onEvent = (event: unknown): void => bar.update(event as TransferProgress);
+    try {
+      return await this.ask(method, params, { unbounded: true, onEvent });
+    } finally {
+      bar.stop();
+    }
+  }
+
+  /** Prints the answer: `json` with --json, otherwise the result of `text`. */
+  protected answer(json: object, text: () => string): void {
+    if (this.globals.json) process.stdout.write(`${JSON.stringify(json)}\n`);
+    else {
+      const shown = text();
+      if (shown !== '') print(process.stdout, shown);
+    }
+  }
+
+  /** Like `answer`, for text that users copy. It is never truncated to the terminal's width. */
+  protected answerWhole(json: object, text: string): void {
+    process.stdout.write(`${this.globals.json ? JSON.stringify(json) : text}\n`);
+  }
+
+  /** Prints the confirmation of a command that has no other answer. Silent with --quiet. */
+  protected done(json: object, sentence: string): void {
+    this.answer(json, () => (this.globals.quiet ? '' : sentence));
+  }
+
+  /** A remark that is not part of the answer, on stderr. */
+  protected note(sentence: string): void {
+    if (!this.globals.json && !this.globals.quiet) print(process.stderr, sentence);
+  }
+
+  /** Prints a warning on stderr, with --json too. */
+  protected warning(sentence: string): void {
+    if (!this.globals.quiet) print(process.stderr, WARNING_PREFIX + withSlashes(sentence));
+  }
+
+  protected get canAsk(): boolean {
+    return !this.globals['no-input'] && process.stdin.isTTY === true && process.stderr.isTTY === true;
+  }
+
+  /**
+   * Shows the consequences and asks. Without a terminal it warns and goes ahead, as scripts expect of a released command.
+   * @throws MtError INTERRUPTED unless the answer is yes.
+   */
+  protected async confirm(consequences: readonly string[], question: string): Promise<void> {
+    if (consequences.length === 0) return;
+    if (!this.canAsk) return this.warning(consequences.join(' '));
+    const { askLine } = await import('../input/passwords.ts');
+    print(process.stderr, consequences.join('\n'));
+    if (!/^y(es)?$/i.test(await askLine(`${question} (y/n)`, 'n', this.signal))) {
+      throw new MtError('INTERRUPTED', 'Nothing was changed');
+    }
+  }
+
+  /** Resolves a typed path against the working directory. A trailing slash, which means a directory, is kept. */
+  protected absolutePath(typed: string): string {
+    // An unset variable in a script would otherwise mean the working directory, and share all of it.
+    if (typed === '') {
+      throw new MtError('INVALID_ARGUMENT', 'The path is empty', 'The directory that you are in is called "." here.');
+    }
+    const path = resolveTypedPath(typed, process.env);
+    if (path.length >= PATH_LENGTH_MAX) {
+      throw new MtError(
+        'INVALID_ARGUMENT',
+        `A path has at most ${PATH_LENGTH_MAX - 1} characters, and this one is longer`,
+      );
+    }
+    const isDirectory = typed.endsWith('/') || typed.endsWith(sep);
+    return isDirectory && path !== dirname(path) ? `${path}/` : path;
+  }
+}
+
+function takesSize(flag: Interfaces.FlagInput[string] | undefined): boolean {
+  return flag?.type === 'option' && (flag.helpValue === 'SIZE' || flag.helpValue === 'RATE');
+}

@@ -1,0 +1,52 @@
+// The errors that many commands have in common. The help lists them with their exit numbers.
+import { type ErrorCode, EXIT_OF } from '../../codec/errors.ts';
+
+/** Any command that talks to the daemon. */
+export const DAEMON_ERRORS: readonly ErrorCode[] = ['USAGE', 'DAEMON_UNREACHABLE', 'DAEMON_VERSION', 'INTERRUPTED'];
+/** Commands that read from the trackers as the logged-in user. */
+export const READ_ERRORS: readonly ErrorCode[] = [
+  ...DAEMON_ERRORS,
+  'NOT_LOGGED_IN',
+  'TRACKER_UNREACHABLE',
+  'NO_QUORUM',
+  'TIMEOUT',
+];
+/** Commands that change the trackers' state as the logged-in user. */
+export const CHANGE_ERRORS: readonly ErrorCode[] = [
+  ...DAEMON_ERRORS,
+  'NOT_LOGGED_IN',
+  'TRACKER_UNREACHABLE',
+  'NO_QUORUM',
+  'OUTCOME_UNKNOWN',
+];
+
+/** `mt lock` and `mt unlock`. */
+export const LOCK_ERRORS: readonly ErrorCode[] = [
+  ...CHANGE_ERRORS,
+  'TIMEOUT',
+  'INVALID_NAME',
+  'INVALID_ARGUMENT',
+  'NO_SUCH_GROUP',
+  'NO_SUCH_FILE',
+  'NOT_MEMBER',
+  'FORBIDDEN',
+  'LOCKED',
+  'NEEDS_ATTENTION',
+];
+/** Commands that attach a local directory to a group. */
+export const DIRECTORY_ERRORS: readonly ErrorCode[] = [
+  ...CHANGE_ERRORS,
+  'INVALID_NAME',
+  'INVALID_ARGUMENT',
+  'NO_SUCH_GROUP',
+  'NOT_MEMBER',
+  'PATH_NOT_FOUND',
+  'PERMISSION',
+];
+
+/** `[exit, codes]` rows in the order of the numbers, each code once. */
+export function byExit(codes: readonly ErrorCode[]): [number, ErrorCode[]][] {
+  const rows = new Map<number, ErrorCode[]>();
+  for (const code of new Set(codes)) rows.set(EXIT_OF[code], [...(rows.get(EXIT_OF[code]) ?? []), code]);
+  return [...rows].sort(([a], [b]) => a - b);
+}

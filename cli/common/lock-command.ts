@@ -1,0 +1,23 @@
+// The common part of `mt lock` and `mt unlock`.
+import { requireId } from '../../codec/ids.ts';
+import { groupArg, pathArg } from '../input/arguments.ts';
+import { hasFlag } from '../run.ts';
+import { BaseCommand } from './base-command.ts';
+
+export const lockArgs = { group_id: groupArg, path: pathArg };
+
+interface LockRequest {
+  readonly group_id: string;
+  readonly path: string;
+  /** Without --timeout, the command waits for as long as the file takes to sync. */
+  readonly timeout_ms: number | undefined;
+}
+
+export abstract class LockCommand extends BaseCommand {
+  /** @param args `path` is in the group, or on this disk. */
+  protected async lockRequest(args: { group_id: string; path: string }): Promise<LockRequest> {
+    const group_id = requireId('group', args.group_id);
+    const { path } = await this.readPath(group_id, args.path, { outsideCode: 'INVALID_ARGUMENT' });
+    return { group_id, path, timeout_ms: hasFlag(this.argv, '--timeout') ? this.timeoutMs : undefined };
+  }
+}

@@ -1,0 +1,24 @@
+// After a removal or a change of role: the codes that still let people into the group. Whoever has one can use it under another name.
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import type { Result } from '../../codec/wire/rpc.ts';
+import { plural } from '../render/numbers.ts';
+import { formatTime } from '../render/units.ts';
+
+type Listing = Result<ControlApi, 'list_invitations'>;
+
+/** @param listing null if it could not be read. @returns a warning, or null if no code works. */
+export function openInvitationsWarning(groupId: string, userId: string, listing: Listing | null): string | null {
+  if (listing === null)
+    return `The codes that still work could not be listed. See them with: mt invitations ${groupId}`;
+  const { invitations, removals_hold } = listing;
+  if (invitations.length === 0) return null;
+  const codes = `${plural(invitations.length, 'invitation')} into ${groupId} can still be used`;
+  const risk = removals_hold
+    ? `not by the account ${userId}, but by anybody else who has the code, also under a new name`
+    : `perhaps by ${userId} too, because this daemon or a tracker is older than 0.4.0`;
+  const lines = invitations.map(
+    ({ invitation_id, uses_left, expires_at }) =>
+      `  mt revoke_invitation ${invitation_id}  # ${plural(uses_left, 'use')}, until ${formatTime(expires_at)}`,
+  );
+  return [`${codes}: ${risk}. To end ${invitations.length === 1 ? 'it' : 'them'}:`, ...lines].join('\n');
+}

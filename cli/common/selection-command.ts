@@ -1,0 +1,44 @@
+// The common part of `mt pin` and `mt free`.
+import * as Args from '@oclif/core/args';
+import { SELECTED_PATHS_MAX } from '../../codec/control/folder-api.ts';
+import { MtError } from '../../codec/errors.ts';
+import { groupArg } from '../input/arguments.ts';
+import { escapeForTerminal } from '../render/escape.ts';
+import { plural } from '../render/numbers.ts';
+import { BaseCommand } from './base-command.ts';
+import { READ_ERRORS } from './error-sets.ts';
+
+export abstract class SelectionCommand extends BaseCommand {
+  static override args = {
+    group_id: groupArg,
+    path: Args.string({
+      required: true,
+      ignoreStdin: true,
+      multiple: true,
+      description: 'Files or directories, in the group or on this disk; / is everything',
+    }),
+  };
+  static override errors: typeof BaseCommand.errors = [
+    ...READ_ERRORS,
+    'INVALID_NAME',
+    'INVALID_ARGUMENT',
+    'NO_SUCH_SHARE',
+    'NO_SUCH_FILE',
+    'TOO_LARGE',
+    'NEEDS_ATTENTION',
+  ];
+  static override subject = 'FOLDERS' as const;
+
+  /** @returns the paths in the group, and a short name for all of them. */
+  protected async readPaths(groupId: string, typed: readonly string[]): Promise<{ paths: string[]; shown: string }> {
+    if (typed.length > SELECTED_PATHS_MAX)
+      throw new MtError('TOO_LARGE', `A selection has at most ${SELECTED_PATHS_MAX} paths`, 'Name their directories.');
+    const paths = new Set<string>();
+    for (const one of typed) paths.add((await this.readPath(groupId, one, { allowTop: true })).path);
+    const [first] = paths;
+    return {
+      paths: [...paths],
+      shown: paths.size > 1 ? plural(paths.size, 'path') : escapeForTerminal(first || groupId),
+    };
+  }
+}

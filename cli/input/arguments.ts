@@ -1,0 +1,70 @@
+// The arguments that many commands take, each described once. `ignoreStdin`: oclif would read a missing argument from a pipe.
+import { existsSync } from 'node:fs';
+import { realpath } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import type { Interfaces } from '@oclif/core';
+import * as Args from '@oclif/core/args';
+import * as v from 'valibot';
+import { MtError } from '../../codec/errors.ts';
+import { idSchema } from '../../codec/ids.ts';
+import { homeDir } from '../../codec/system/places.ts';
+import { quoted } from '../render/quoted.ts';
+
+/**
+ * Here the path comes first, and in download_file the group does.
+ * @param words as typed. @throws MtError PATH_NOT_FOUND with the line that was probably meant.
+ */
+export function requireOrder(command: string, [path, groupId]: readonly [string, string]): void {
+  // A dot is rare in a group's name, and a folder may be called like one.
+  const isLikely = !path.includes('.') && v.is(idSchema, path);
+  if (!isLikely || existsSync(path) || !existsSync(groupId)) return;
+  throw new MtError(
+    'PATH_NOT_FOUND',
+    `${path} does not exist here`,
+    `Did you mean: mt ${command} ${quoted(groupId)} ${path}`,
+  );
+}
+
+/**
+ * @returns the path with its links resolved.
+ * @throws MtError INVALID_ARGUMENT if it is the home directory or the root.
+ */
+export async function requireNotEverything(path: string): Promise<string> {
+  const real = await realpath(path).catch(() => path);
+  const home = homeDir(process.env);
+  if (real !== (await realpath(home).catch(() => home)) && real !== dirname(real)) return real;
+  throw new MtError('INVALID_ARGUMENT', `Everything in ${real} would be shared`, 'Name a directory in it.');
+}
+
+const required = { required: true, ignoreStdin: true } as const;
+
+/** A first argument that users may leave out. `BaseCommand.parseLine` then supplies it. */
+export const groupArg = Args.string({
+  ...required,
+  description: 'The group. You can leave it out inside its folder, or if you have only one',
+});
+/** A group that is never inferred: the command ends a membership, destroys data, or is about a group that is not yours. */
+export const explicitGroupArg = Args.string({ ...required, description: 'The group' });
+export const userArg = Args.string({ ...required, description: 'The user' });
+/** A path in a group, as typed. `BaseCommand.readPath` reads it. */
+export const pathArg = Args.string({ ...required, description: 'Its path in the group, or on this disk' });
+export const optionalPathArg = (description: string) => Args.string({ ignoreStdin: true, description });
+export const passwordArg = Args.string({
+  ignoreStdin: true,
+  description: 'Better left out: mt then asks for it, and no other program and no shell history sees it',
+});
+
+/** The names of arguments that are paths in a group, or patterns for them, when they follow the group. */
+export const GROUP_PATH_ARGUMENTS: ReadonlySet<string> = new Set(['file_name', 'path', 'pattern']);
+
+/** The words that are neither flags nor the values of flags. */
+export function positionalsOf(words: readonly string[], flags: Interfaces.FlagInput): string[] {
+  const found: string[] = [];
+  for (let at = 0; at < words.length; at++) {
+    const word = words[at]!;
+    if (word === '--') return [...found, ...words.slice(at + 1)];
+    if (!word.startsWith('-')) found.push(word);
+    else if (flags[word.replace(/^--/, '')]?.type === 'option') at++;
+  }
+  return found;
+}

@@ -1,0 +1,76 @@
+// Finds the group of a command line that leaves it out: the group of the folder that the user is in, or the user's only
+// group. Loaded only for such lines.
+import { isMtError, MtError } from '../../codec/errors.ts';
+import { resolveTypedPath } from '../../codec/system/typed-path.ts';
+import { type Ask, folderRoots } from '../client/folders.ts';
+import { entryExists, foldersAround, isDiskPath, readGroupPath, workingDirectory } from './group-paths.ts';
+
+/** More groups are not named in an error. */
+const GROUPS_NAMED_MAX = 5;
+
+export interface GrouplessLine {
+  /** The command. */
+  readonly name: string;
+  /** Its first argument, if it has one. */
+  readonly first: string | undefined;
+  /** Whether the argument after the group is a path in the group. */
+  readonly takesPath: boolean;
+}
+
+/**
+ * The group for a line that lacks an argument, or whose first word cannot be a group's name.
+ * @returns null if the first word is that group, so that another argument is missing.
+ * @throws MtError USAGE if there is no single such group.
+ */
+export async function groupForShortLine(line: GrouplessLine, ask: Ask): Promise<string | null> {
+  const needsGroup = (why: string): MtError => new MtError('USAGE', `${line.name} needs <group_id>`, why);
+  const groups = await candidates(line, ask).catch((error: unknown) => {
+    if (!isMtError(error, 'DAEMON_UNREACHABLE', 'NOT_LOGGED_IN')) throw error;
+    throw needsGroup(`${error.message}, so the group cannot be inferred. ${error.suggestion ?? ''}`.trimEnd());
+  });
+  const isGroup = line.first !== undefined && groups.includes(line.first);
+  if (groups.length === 1) return isGroup && !(await namesPath(line, groups[0]!, ask)) ? null : groups[0]!;
+  if (isGroup) return null;
+  if (groups.length === 0) throw needsGroup('You are not in any group yet. See them all with: mt list_groups');
+  const more = groups.length > GROUPS_NAMED_MAX ? ', …' : '';
+  throw needsGroup(`Name one of ${groups.slice(0, GROUPS_NAMED_MAX).join(', ')}${more}, or run it in its folder.`);
+}
+
+/**
+ * The group for a line that failed with its first word as the group.
+ * @returns null unless no group has that name, and the word is an existing path of the implied group.
+ */
+export async function groupForPathLine(line: GrouplessLine & { first: string }, ask: Ask): Promise<string | null> {
+  const isUnknown = await ask('list_members', { group_id: line.first }).then(
+    () => false,
+    (error: unknown) => isMtError(error, 'NO_SUCH_GROUP'),
+  );
+  if (!isUnknown) return null;
+  const groups = await candidates(line, ask);
+  return groups.length === 1 && (await namesPath(line, groups[0]!, ask)) ? groups[0]! : null;
+}
+
+/** A path on disk decides before the working directory does. */
+async function candidates({ first, takesPath }: GrouplessLine, ask: Ask): Promise<string[]> {
+  const folders = await folderRoots(ask);
+  const typed = takesPath && first !== undefined && isDiskPath(first) ? resolveTypedPath(first, process.env) : null;
+  for (const place of [typed, workingDirectory()]) {
+    const around = place === null ? [] : foldersAround(folders, place);
+    if (around.length > 0) return [...new Set(around.map(({ group_id }) => group_id))];
+  }
+  const { groups } = await ask('list_groups', {});
+  return groups.filter(({ standing }) => standing === 'owner' || standing === 'member').map(({ group_id }) => group_id);
+}
+
+async function namesPath({ first, takesPath }: GrouplessLine, groupId: string, ask: Ask): Promise<boolean> {
+  if (!takesPath || first === undefined) return false;
+  const roots = (await folderRoots(ask)).flatMap(({ group_id, path }) => (group_id === groupId ? path : []));
+  const context = { groupId, roots, ask, includeRemoved: true };
+  try {
+    return await entryExists((await readGroupPath(first, context)).path, context);
+  } catch (error) {
+    // It names two entries, which the command will report.
+    if (isMtError(error, 'INVALID_ARGUMENT')) return true;
+    throw error;
+  }
+}

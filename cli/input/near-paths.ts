@@ -1,0 +1,29 @@
+// Suggests the path that was probably meant, for commands that take directories too. It lists only the directories on the way.
+import { isMtError, MtError } from '../../codec/errors.ts';
+import type { Ask } from '../client/folders.ts';
+import { unanswered } from '../client/unanswered.ts';
+import { childOf, lastNameOf } from '../render/paths.ts';
+import { quoted } from '../render/quoted.ts';
+import { didYouMean } from './did-you-mean.ts';
+
+/** @returns a handler that throws the error again, with a suggestion if it is about one of these paths. */
+export function withNearPath(ask: Ask, groupId: string, paths: readonly string[]): (error: unknown) => Promise<never> {
+  return async (error) => {
+    if (!isMtError(error, 'NO_SUCH_FILE')) throw error;
+    const wrong = paths.find((path) => error.message.includes(`"${path}"`));
+    const near = wrong && (await nearPath(ask, groupId, wrong).catch(unanswered));
+    throw near && near !== wrong ? new MtError(error.code, error.message, `Did you mean ${quoted(near)}?`) : error;
+  };
+}
+
+async function nearPath(ask: Ask, group_id: string, wrong: string): Promise<string | null> {
+  let path = '';
+  for (const name of wrong.split('/')) {
+    const { entries } = await ask('list_sizes', { group_id, path, cursor: null });
+    const names = entries.flatMap((entry) => (entry.path === path ? [] : lastNameOf(entry.path)));
+    const near = names.includes(name) ? name : didYouMean(name, names);
+    if (near === undefined) return null;
+    path = childOf(path, near);
+  }
+  return path;
+}

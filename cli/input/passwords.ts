@@ -1,0 +1,168 @@
+// Gets a password: from the argument, from stdin with --password-stdin, or from the terminal without showing it. A password never
+// reaches an error, a log, a history or the process title (cli/bin/mt.cjs overwrites that).
+import { createInterface } from 'node:readline';
+import { Writable } from 'node:stream';
+import * as v from 'valibot';
+import { INVITATION_TEXT_LENGTH_MAX } from '../../codec/auth/invitation.ts';
+import { isMtError, MtError } from '../../codec/errors.ts';
+import { passwordSchema, requirePassword } from '../../codec/ids.ts';
+import { PASSWORD_BYTES_MAX } from '../../codec/limits.ts';
+import { decodePassword, withoutMark } from '../../codec/text/typed-text.ts';
+
+const PASS_IT = 'In a script, add --password-stdin and write the password to stdin.';
+
+export interface Password {
+  readonly text: string;
+  /** How releases up to 0.2.0 read the same bytes, byte order mark included. An account from then has this password. */
+  readonly former: string;
+}
+
+export interface PasswordSource {
+  argument?: string | undefined;
+  fromStdin: boolean;
+  /** --no-input: never ask. */
+  noInput: boolean;
+  /** Ask twice, to catch a typo in a new password. */
+  twice?: boolean;
+  signal: AbortSignal;
+  /** Awaited before the user is asked, so that nobody types a password for a daemon that is not there. */
+  beforeAsking?: () => Promise<unknown>;
+}
+
+/**
+ * One password, checked for length.
+ * @throws MtError USAGE when there is no way to get one, INVALID_ARGUMENT for a bad one, INTERRUPTED
+ */
+export async function readPassword(prompt: string, source: PasswordSource): Promise<Password> {
+  const { argument, fromStdin } = source;
+  if (argument !== undefined && fromStdin) throw passwordGivenTwice();
+  // `"$(cat file)"` keeps the byte order mark and the carriage return of a file from Windows.
+  if (argument !== undefined) return passwordOf(withoutMark(argument).replace(/\r$/, ''), argument);
+  if (fromStdin) {
+    const { text, former } = await readStdin(PASSWORD_BYTES_MAX);
+    return passwordOf(text, former);
+  }
+  requireTerminal('A password', source.noInput, PASS_IT);
+  await source.beforeAsking?.();
+  const password = passwordOf(await askHidden(prompt, source.signal));
+  if (source.twice && (await askHidden('Repeat the password: ', source.signal)) !== password.text) {
+    throw new MtError('INVALID_ARGUMENT', 'The two passwords are not the same', 'Run the command again.');
+  }
+  return password;
+}
+
+export function passwordGivenTwice(): MtError {
+  return new MtError('USAGE', 'The password was given twice: as an argument and with --password-stdin');
+}
+
+/** Old and new password, for a change: two lines of stdin, or three questions. */
+export async function readPasswordChange(
+  source: PasswordSource,
+): Promise<{ oldPassword: Password; newPassword: Password }> {
+  if (source.fromStdin) {
+    const { text, former } = await readStdin(2 * PASSWORD_BYTES_MAX);
+    const lines = text.split(/\r?\n/).map(withoutMark);
+    if (lines.length !== 2) throw twoLinesNeeded('the present password, then the new one');
+    return { oldPassword: passwordOf(lines[0]!, former.split(/\r?\n/)[0]), newPassword: passwordOf(lines[1]!) };
+  }
+  const oldPassword = await readPassword('Present password: ', source);
+  const newPassword = await readPassword('New password: ', { ...source, twice: true });
+  return { oldPassword, newPassword };
+}
+
+/** An invitation code from stdin, with any text around it, and the password on the last line. */
+export async function readCodeAndPassword(): Promise<{ code: string; password: Password }> {
+  const { text, former } = await readStdin(INVITATION_TEXT_LENGTH_MAX);
+  const end = text.lastIndexOf('\n');
+  if (end === -1) throw twoLinesNeeded('the code, then the password');
+  const password = passwordOf(withoutMark(text.slice(end + 1)), former.slice(former.lastIndexOf('\n') + 1));
+  return { code: text.slice(0, end), password };
+}
+
+/** Runs a request that checks a password, and once more with its former reading if the trackers refuse the right one. */
+export async function tryPassword<T>(
+  { text, former }: Password,
+  request: (password: string) => Promise<T>,
+): Promise<T> {
+  try {
+    return await request(text);
+  } catch (error) {
+    if (former === text || !isMtError(error, 'BAD_CREDENTIALS')) throw error;
+    return request(former);
+  }
+}
+
+function passwordOf(text: string, former = text): Password {
+  return { text: requirePassword(text), former: v.is(passwordSchema, former) ? former : text };
+}
+
+function twoLinesNeeded(what: string): MtError {
+  return new MtError('USAGE', `Two lines are needed on stdin: ${what}`);
+}
+
+/** @param what and `instead` complete the error message. @throws MtError USAGE if the user cannot be prompted. */
+export function requireTerminal(what: string, noInput: boolean, instead: string): void {
+  if (!noInput && process.stdin.isTTY) return;
+  const why = noInput ? '--no-input forbids asking for it' : 'there is no terminal to ask for it';
+  throw new MtError('USAGE', `${what} is needed, but ${why}`, instead);
+}
+
+/** All of stdin without one trailing newline, and the same as `Password.former`. Stops reading soon after `lengthMax` characters. */
+export async function readStdin(lengthMax: number): Promise<{ text: string; former: string }> {
+  const chunks: Buffer[] = [];
+  let sizeBytes = 0;
+  for await (const chunk of process.stdin as AsyncIterable<Buffer>) {
+    chunks.push(chunk);
+    sizeBytes += chunk.length;
+    // In UTF-32, with a byte order mark and line ends.
+    if (sizeBytes > 4 * (lengthMax + 8)) break;
+  }
+  const bytes = Buffer.concat(chunks);
+  return { text: decodePassword(bytes), former: bytes.toString('utf8').replace(/\r?\n$/, '') };
+}
+
+/**
+ * One line from the terminal, with nothing echoed. The prompt goes to stderr: stdout carries answers only.
+ * @param takesPaste the answer has all lines that arrive together, as those of a pasted mail do.
+ * @throws MtError INTERRUPTED on Ctrl-C or the end of input
+ */
+export async function askHidden(prompt: string, signal: AbortSignal, takesPaste = false): Promise<string> {
+  const silent = new Writable({ write: (_chunk, _encoding, done) => done() });
+  const terminal = createInterface({ input: process.stdin, output: silent, terminal: true, historySize: 0 });
+  process.stderr.write(prompt);
+  try {
+    return await new Promise<string>((resolve, reject) => {
+      const stop = () => reject(new MtError('INTERRUPTED', 'Interrupted'));
+      const lines: string[] = [];
+      terminal.on('line', (line) => {
+        lines.push(line);
+        if (takesPaste) setImmediate(() => resolve([...lines, terminal.line].join('\n')));
+        else resolve(line);
+      });
+      terminal.once('SIGINT', stop);
+      terminal.once('close', stop);
+      signal.addEventListener('abort', stop, { once: true });
+    });
+  } finally {
+    terminal.close();
+    process.stderr.write('\n');
+  }
+}
+
+/** One line from the terminal, seen as it is typed; an empty one is the suggestion. @throws MtError INTERRUPTED */
+export async function askLine(what: string, suggestion: string | undefined, signal: AbortSignal): Promise<string> {
+  const terminal = createInterface({ input: process.stdin, output: process.stderr, historySize: 0 });
+  try {
+    return await new Promise<string>((resolve, reject) => {
+      const stop = () => reject(new MtError('INTERRUPTED', 'Interrupted'));
+      terminal.question(suggestion === undefined ? `${what}: ` : `${what} [${suggestion}]: `, (line) =>
+        resolve(line.trim() || (suggestion ?? '')),
+      );
+      terminal.once('SIGINT', stop);
+      terminal.once('close', stop);
+      signal.addEventListener('abort', stop, { once: true });
+    });
+  } finally {
+    terminal.close();
+  }
+}

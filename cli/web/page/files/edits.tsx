@@ -1,0 +1,43 @@
+// The setting for who may change a group's files: their publishers, or every member.
+
+import { ask } from '../api/server.ts';
+import { useAnswer } from '../state/live.tsx';
+import { manages, userId } from '../state/store.ts';
+import { attempt } from '../widgets/notices.tsx';
+
+const REFRESH_MS = 5_000;
+
+/** @returns whether the user may replace, restore and remove this publisher's files. */
+export function useMayChange(groupId: string): (publisher: string | null | undefined) => boolean {
+  const { answer } = useAnswer('list_members', { group_id: groupId }, REFRESH_MS);
+  const isManager = manages(groupId);
+  if (answer?.members.some(({ user_id, role }) => user_id === userId.value && role === 'reader')) return () => false;
+  return (publisher) => isManager || answer?.everyone_edits === true || publisher === userId.value;
+}
+
+export function useRole(groupId: string): string | undefined {
+  const { answer } = useAnswer('list_members', { group_id: groupId }, REFRESH_MS);
+  return answer?.members.find(({ user_id }) => user_id === userId.value)?.role;
+}
+
+interface EditsProps {
+  readonly groupId: string;
+  readonly isManager: boolean;
+  readonly everyone: boolean;
+  readonly onChanged: () => Promise<void>;
+}
+
+export function Edits({ groupId, isManager, everyone, onChanged }: EditsProps) {
+  if (!isManager) return everyone ? <p class="quiet">Every member may edit, rename and remove files.</p> : null;
+  const change = (next: boolean) =>
+    attempt(
+      () => ask('allow_edits', { group_id: groupId, everyone: next }),
+      next ? 'Every member may change files now.' : 'Only the owner, admins and who shared a file may change it now.',
+    ).then(onChanged);
+  return (
+    <label class="check">
+      <input type="checkbox" checked={everyone} onChange={({ currentTarget }) => change(currentTarget.checked)} />
+      Every member may edit, rename and remove files
+    </label>
+  );
+}

@@ -1,0 +1,320 @@
+// The file manager: one directory or one search result, with its breadcrumb, sorting and selection.
+import { useEffect, useState } from 'preact/hooks';
+import type { EntryRow } from '../../../../codec/control/browse-api.ts';
+import type { LockRow } from '../../../../codec/tracker/lock-api.ts';
+import { formatSize, plural } from '../../../render/numbers.ts';
+import { fileNameOf, lastNameOf, parentOf } from '../../../render/paths.ts';
+import { isGateway } from '../api/mode.ts';
+import { withoutCommands } from '../api/words.ts';
+import { childrenOf, type Query, useListing } from '../state/listing.ts';
+import { Loading, useAnswer } from '../state/live.tsx';
+import { downloads, hrefTo } from '../state/store.ts';
+import { download, update } from '../transfers/fetching.ts';
+import { save } from '../transfers/gateway-transfers.ts';
+import { Icon, type IconName } from '../widgets/icons.tsx';
+import { ProgressLine } from '../widgets/progress-line.tsx';
+import { formatWhen } from '../widgets/when.ts';
+import { EntryActions, NewFolderButton } from './entry-actions.tsx';
+import { FileDialog } from './file-dialog.tsx';
+import { LockButton, lockedBy } from './locks.tsx';
+import { PhotoSteps } from './photo-steps.tsx';
+import { Copies, SpaceButtons, withDirectoriesBySize } from './space.tsx';
+
+const LOCKS_MS = 3_000;
+const COLUMNS = { name: 'Name', size: 'Size', changed: 'Changed', editor: 'By' } as const;
+const STATES: Readonly<Record<EntryRow['state'], readonly [IconName, string]>> = {
+  synced: ['check', 'Synced'],
+  pending: ['sync', 'Pending'],
+  conflict: ['warning', 'Conflict'],
+  problem: ['warning', 'Problem'],
+  ignored: ['close', 'Ignored'],
+  remote: ['cloud', 'Only in the group'],
+  here: ['computer', 'Here'],
+  outdated: ['computer', 'Outdated'],
+};
+
+export function hrefOf(groupId: string, directory: string): string {
+  return hrefTo('group', groupId, 'files', ...directory.split('/').filter(Boolean));
+}
+
+interface FileManagerProps {
+  readonly groupId: string;
+  readonly directory: string;
+  /** Whether entries can be made, moved and deleted: through a two-way folder on this computer, or a gateway. */
+  readonly canEdit: boolean;
+  /** Whether this computer has a folder that receives the group's files. */
+  readonly hasFolder?: boolean;
+  readonly onShare: () => void;
+}
+
+export function FileManager({ groupId, directory, canEdit, hasFolder = false, onShare }: FileManagerProps) {
+  const [words, setWords] = useState('');
+  const [sorting, setSorting] = useState<Pick<Query, 'order' | 'descending'>>({ order: 'name', descending: false });
+  const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
+  const [openPath, setOpenPath] = useState<string | null>(null);
+  useEffect(() => setWords(''), [directory]);
+  useEffect(() => setSelected(new Set()), [directory, words]);
+  const isSearch = words.trim() !== '';
+  const query = { ...childrenOf(directory), ...sorting, ...(isSearch && { scope: 'search' as const, text: words }) };
+  const { listing, problem, showMore } = useListing(groupId, query);
+  const locks = useAnswer('list_locks', { group_id: groupId }, LOCKS_MS);
+  const lockOf = (path: string) => locks.answer?.locks.find((lock) => lock.path === path);
+  const listed = listing?.entries ?? [];
+  const entries = sorting.order === 'size' ? withDirectoriesBySize(listed, sorting.descending) : listed;
+  const chosen = entries.filter(({ path }) => selected.has(path));
+  const open = entries.find(({ path }) => path === openPath);
+  const toggle = (path: string) => {
+    const next = new Set(selected);
+    if (!next.delete(path)) next.add(path);
+    setSelected(next);
+  };
+  return (
+    <>
+      <div class="tools">
+        {chosen.length > 0 ? (
+          <div class="selection">
+            <b>{chosen.length} selected</b>
+            {hasFolder && <SpaceButtons groupId={groupId} entries={chosen} onDone={() => setSelected(new Set())} />}
+            <EntryActions groupId={groupId} entries={chosen} canEdit={canEdit} onDone={() => setSelected(new Set())} />
+          </div>
+        ) : (
+          <>
+            <Breadcrumb groupId={groupId} directory={directory} />
+            <label class="search">
+              <Icon name="search" />
+              <input
+                type="search"
+                placeholder={`Search ${groupId}`}
+                aria-label="Find a file"
+                maxLength={200}
+                value={words}
+                onInput={({ currentTarget }) => setWords(currentTarget.value)}
+              />
+            </label>
+            {canEdit && <NewFolderButton groupId={groupId} directory={directory} />}
+          </>
+        )}
+      </div>
+      {(listing === null || problem) && <Loading problem={problem} />}
+      {listing && entries.length === 0 && isSearch && <p class="empty">Nothing matches “{words}”. Try fewer words.</p>}
+      {listing && entries.length === 0 && !isSearch && (
+        <div class="empty">
+          <Icon name="folder" />
+          <h2>No files yet</h2>
+          <p class="quiet">Drop a file or a folder here, or choose one on this computer.</p>
+          {(canEdit || !isGateway) && (
+            <button type="button" onClick={onShare}>
+              {canEdit ? 'Add a file' : 'Share a file'}
+            </button>
+          )}
+        </div>
+      )}
+      {listing && entries.length > 0 && (
+        <>
+          <table class="entries">
+            <thead>
+              <tr>
+                <td class="pick">
+                  <input
+                    type="checkbox"
+                    aria-label="Select all that are shown"
+                    checked={chosen.length === entries.length}
+                    onChange={({ currentTarget }) =>
+                      setSelected(new Set(currentTarget.checked ? entries.map(({ path }) => path) : []))
+                    }
+                  />
+                </td>
+                {(Object.keys(COLUMNS) as Query['order'][]).map((order) => (
+                  <th
+                    key={order}
+                    class={`by-${order}`}
+                    aria-sort={sorting.order !== order ? undefined : sorting.descending ? 'descending' : 'ascending'}
+                  >
+                    <button
+                      type="button"
+                      class="plain"
+                      onClick={() =>
+                        setSorting({
+                          order,
+                          descending:
+                            sorting.order === order ? !sorting.descending : order === 'size' || order === 'changed',
+                        })
+                      }
+                    >
+                      {COLUMNS[order]}
+                    </button>
+                  </th>
+                ))}
+                <th class="by-copies">Copies</th>
+                <th class="status">
+                  <span class="hidden">Status</span>
+                </th>
+              </tr>
+            </thead>
+            <tbody>
+              {entries.map((entry) => (
+                <tr key={entry.path} class="row">
+                  <td class="pick">
+                    <input
+                      type="checkbox"
+                      aria-label={`Select ${entry.path}`}
+                      checked={selected.has(entry.path)}
+                      onChange={() => toggle(entry.path)}
+                    />
+                  </td>
+                  <Cells
+                    groupId={groupId}
+                    entry={entry}
+                    isSearch={isSearch}
+                    lock={lockOf(entry.path)}
+                    onOpen={() => (entry.kind === 'directory' ? setWords('') : setOpenPath(entry.path))}
+                  />
+                  <td class="status">
+                    <Status groupId={groupId} entry={entry} canEdit={canEdit} />
+                  </td>
+                </tr>
+              ))}
+            </tbody>
+          </table>
+          <footer class="listing-end">
+            <span class="quiet">
+              {listing.next && `${entries.length} of `}
+              {plural(listing.next ? listing.total : entries.length, isSearch ? 'result' : 'item')}
+            </span>
+            {listing.next && (
+              <button type="button" class="quiet-button" onClick={showMore}>
+                Show more
+              </button>
+            )}
+          </footer>
+        </>
+      )}
+      {open && (
+        <FileDialog
+          groupId={groupId}
+          entry={open}
+          onClose={() => setOpenPath(null)}
+          space={hasFolder && <SpaceButtons groupId={groupId} entries={[open]} onDone={() => setOpenPath(null)} />}
+          steps={
+            <PhotoSteps
+              entries={entries}
+              path={open.path}
+              onStep={setOpenPath}
+              onLast={listing?.next ? showMore : null}
+            />
+          }
+        >
+          {!isGateway && (
+            <LockButton groupId={groupId} path={open.path} lock={lockOf(open.path)} onChanged={locks.refresh} />
+          )}
+        </FileDialog>
+      )}
+    </>
+  );
+}
+
+function Breadcrumb({ groupId, directory }: { groupId: string; directory: string }) {
+  const names = directory.split('/').filter(Boolean);
+  return (
+    <nav class="breadcrumb" aria-label="Path">
+      {['All files', ...names].map((name, depth) => (
+        <a
+          key={depth}
+          href={hrefOf(groupId, names.slice(0, depth).join('/'))}
+          aria-current={depth === names.length ? 'page' : undefined}
+        >
+          {name}
+        </a>
+      ))}
+    </nav>
+  );
+}
+
+function Cells({
+  groupId,
+  entry,
+  isSearch,
+  lock,
+  onOpen,
+}: {
+  groupId: string;
+  entry: EntryRow;
+  isSearch: boolean;
+  lock: LockRow | undefined;
+  onOpen: () => void;
+}) {
+  const { path, kind, size, changed_at, editor, note, state, totals } = entry;
+  const [name, hasSize] = [lastNameOf(path), kind === 'file' || kind === 'bundle'];
+  return (
+    <>
+      <td class="by-name">
+        <div>
+          <Icon name={kind === 'directory' || kind === 'bundle' ? 'folder' : 'file'} />
+          <div>
+            {kind === 'directory' ? (
+              <a href={hrefOf(groupId, path)} onClick={onOpen}>
+                {name}
+              </a>
+            ) : (
+              <button type="button" class="plain" onClick={onOpen}>
+                {name}
+              </button>
+            )}
+            {isSearch && parentOf(path) !== '' && (
+              <a class="quiet" href={hrefOf(groupId, parentOf(path))}>
+                in {parentOf(path)}
+              </a>
+            )}
+            {lock && (
+              <span class="state is-locked">
+                <Icon name="lock" />
+                {lockedBy(lock)}
+              </span>
+            )}
+            {note && (
+              <span class="quiet">{state === 'ignored' ? `Ignored by the rule ${note}` : withoutCommands(note)}</span>
+            )}
+          </div>
+        </div>
+      </td>
+      <td class="by-size" title={totals && plural(totals.files, 'file')}>
+        {(hasSize || totals) && formatSize(totals?.size ?? size)}
+      </td>
+      <td class="by-changed">{changed_at !== null && formatWhen(changed_at)}</td>
+      <td class="by-editor">{editor}</td>
+      <td class="by-copies">
+        <Copies entry={entry} />
+      </td>
+    </>
+  );
+}
+
+function Status({ groupId, entry, canEdit }: { groupId: string; entry: EntryRow; canEdit: boolean }) {
+  const { path, kind, state } = entry;
+  if (isGateway) return <DownloadButton verb="Download" path={path} onClick={() => save(groupId, path)} />;
+  const file = { group_id: groupId, file_name: fileNameOf(path), version: null };
+  const transfer = downloads.value.find((row) => row.group_id === groupId && row.file_name === file.file_name);
+  if (transfer && transfer.state !== 'complete') return <ProgressLine transfer={transfer} />;
+  if (state === 'outdated' || (state === 'remote' && !canEdit)) {
+    if (kind === 'directory' || kind === 'link') return null;
+    const [verb, act] =
+      state === 'outdated' ? ['Update', () => update(groupId, entry)] : ['Download', () => download(file)];
+    return <DownloadButton verb={verb} path={path} onClick={act} />;
+  }
+  const [icon, text] = STATES[state];
+  return (
+    <span class={`state is-${state}`} title={text}>
+      <Icon name={icon} />
+      <span>{text}</span>
+    </span>
+  );
+}
+
+function DownloadButton({ verb, path, onClick }: { verb: string; path: string; onClick: () => void }) {
+  return (
+    <button type="button" class="quiet-button" aria-label={`${verb} ${path}`} onClick={onClick}>
+      <Icon name="download" />
+      <span>{verb}</span>
+    </button>
+  );
+}

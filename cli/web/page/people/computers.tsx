@@ -1,0 +1,113 @@
+// The user's computers, or a group's, and retiring one.
+import { useState } from 'preact/hooks';
+import type { ComputerRow } from '../../../../codec/control/computer-api.ts';
+import { describeOnlyCopy, nameOf, onlyCopiesSentence, presenceOf, untilReturn } from '../../../render/computers.ts';
+import { ask } from '../api/server.ts';
+import { Loading, useAnswer } from '../state/live.tsx';
+import { userId } from '../state/store.ts';
+import { Dialog } from '../widgets/dialog.tsx';
+import { Icon } from '../widgets/icons.tsx';
+import { attempt } from '../widgets/notices.tsx';
+import { Some } from '../widgets/some.tsx';
+import { formatWhen } from '../widgets/when.ts';
+
+const COMPUTERS_MS = 5_000;
+const NAMED_MAX = 10;
+
+interface ComputersProps {
+  /** Null: the user's own. */
+  readonly groupId: string | null;
+  /** Whether the user may retire the computers of this other member. */
+  readonly mayRetire?: (userId: string) => boolean;
+}
+
+export function Computers({ groupId, mayRetire = () => false }: ComputersProps) {
+  const { answer, refresh } = useAnswer('list_computers', { group_id: groupId }, COMPUTERS_MS);
+  const [chosen, setChosen] = useState<ComputerRow | null>(null);
+  if (answer === null || answer.computers.length === 0) return null;
+  return (
+    <>
+      <h2>{groupId === null ? 'Your computers' : 'Computers'}</h2>
+      <Some rows={answer.computers}>
+        {(computer) => (
+          <li key={computer.computer_id}>
+            <Icon name="computer" />
+            <span class="name">
+              {titleOf(computer)}
+              <span class="quiet">{describe(computer)}</span>
+            </span>
+            {!computer.this_computer && (computer.user_id === userId.value || mayRetire(computer.user_id)) && (
+              <button
+                type="button"
+                class="quiet-button"
+                aria-label={`Forget ${titleOf(computer)}`}
+                onClick={() => setChosen(computer)}
+              >
+                Forget
+              </button>
+            )}
+          </li>
+        )}
+      </Some>
+      {chosen && <ForgetDialog groupId={groupId} computer={chosen} onClose={() => setChosen(null)} onDone={refresh} />}
+    </>
+  );
+}
+
+function titleOf(computer: ComputerRow): string {
+  return computer.user_id === userId.value ? nameOf(computer) : `${nameOf(computer)} of ${computer.user_id}`;
+}
+
+function describe(computer: ComputerRow): string {
+  const { this_computer, online, last_seen, status } = computer;
+  const seen = !online && last_seen > 0 && `last seen ${formatWhen(last_seen)}`;
+  const folder = status === 'missing' ? 'folder missing' : status?.replaceAll('_', ' ');
+  return [this_computer ? 'this computer' : presenceOf(computer), seen, folder].filter(Boolean).join(' · ');
+}
+
+interface ForgetProps {
+  readonly groupId: string | null;
+  readonly computer: ComputerRow;
+  readonly onClose: () => void;
+  readonly onDone: () => Promise<void>;
+}
+
+function ForgetDialog({ groupId, computer, onClose, onDone }: ForgetProps) {
+  const params = { group_id: groupId, computer_id: computer.computer_id };
+  const { answer, problem } = useAnswer('list_only_copies', params, COMPUTERS_MS);
+  const forget = async () => {
+    if (!(await attempt(() => ask('forget_computer', params), `Retired ${titleOf(computer)}.`))) return;
+    onClose();
+    await onDone();
+  };
+  const copies = answer?.only_copies ?? [];
+  return (
+    <Dialog title={`Forget ${titleOf(computer)}`} onClose={onClose}>
+      <p>
+        {computer.user_id === userId.value ? 'It is logged out.' : `It can no longer read ${groupId}.`} Nobody waits for
+        it or counts its copies, until {untilReturn(computer, 'somebody logs in on it again')}. The files on its disk
+        stay there.
+      </p>
+      {answer === null && <Loading problem={problem} />}
+      {copies.length > 0 && (
+        <>
+          <p>{onlyCopiesSentence(copies.length, computer)}</p>
+          <ul>
+            {copies.slice(0, NAMED_MAX).map((copy) => (
+              <li key={`${copy.group_id}/${copy.path}`}>{describeOnlyCopy(copy)}</li>
+            ))}
+            {copies.length > NAMED_MAX && <li>and {copies.length - NAMED_MAX} more</li>}
+          </ul>
+        </>
+      )}
+      <footer>
+        <button type="button" class="quiet-button" onClick={onClose}>
+          Go back
+        </button>
+        <button type="button" class="danger-button" onClick={forget}>
+          Forget
+        </button>
+      </footer>
+    </Dialog>
+  );
+}

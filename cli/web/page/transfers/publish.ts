@@ -1,0 +1,35 @@
+// Publishes a file under a name that the group already has, as a new version. It asks first, so that nobody overwrites
+// an unseen version.
+
+import { AnswerError } from '../api/server.ts';
+import { choose } from '../widgets/question.tsx';
+
+export interface PublishOptions {
+  readonly replace?: boolean;
+  readonly force?: boolean;
+}
+
+/** @returns whether it was published; false: the user said no. */
+export async function publish(name: string, send: (options: PublishOptions) => Promise<unknown>): Promise<boolean> {
+  try {
+    await send({});
+    return true;
+  } catch (error) {
+    if (!(error instanceof AnswerError) || error.code !== 'FILE_EXISTS') throw error;
+  }
+  if (!(await agrees(name, `The group has a file named ${name}. Publish yours as its new version?`))) return false;
+  try {
+    await send({ replace: true });
+    return true;
+  } catch (error) {
+    if (!(error instanceof AnswerError) || error.code !== 'VERSION_CONFLICT') throw error;
+  }
+  const question = `Somebody published a newer version of ${name} meanwhile. Publish yours all the same?`;
+  if (!(await agrees(name, question))) return false;
+  await send({ replace: true, force: true });
+  return true;
+}
+
+async function agrees(name: string, question: string): Promise<boolean> {
+  return (await choose(name, question, ['Go back', 'Publish'])) === 'Publish';
+}

@@ -1,0 +1,91 @@
+// The view for a user who is not logged in: join with a code, log in, or create an account.
+import { useRef, useState } from 'preact/hooks';
+import { AnswerError, ask, request } from '../api/server.ts';
+import { FirstRunStep, firstRun } from '../folder/first-run.tsx';
+import { JoinForm, UserFields } from '../people/join.tsx';
+import { refreshDaemon, refreshGroups, status } from '../state/store.ts';
+import { attempt, forgetErrors } from '../widgets/notices.tsx';
+import { useSubmit } from '../widgets/submit.ts';
+
+type Way = 'join' | 'login' | 'create';
+const TITLES: Record<Way, string> = { join: 'Join a group', login: 'Log in', create: 'Create your account' };
+
+export function Welcome() {
+  // Without a daemon only a code helps: it tells where the trackers are.
+  const [isFirstRun] = useState(status.value === null);
+  const [way, setWay] = useState<Way>(isFirstRun ? 'join' : 'login');
+  const start = async () => {
+    if (await attempt(() => request('POST', '/start'))) setWay('login');
+    await refreshDaemon();
+  };
+  if (firstRun.value !== null && firstRun.value.step !== 'join') {
+    return (
+      <section class="welcome">
+        <img src="/icon.svg" alt="" width="56" height="56" />
+        <FirstRunStep />
+      </section>
+    );
+  }
+  const hasDaemon = status.value !== null;
+  return (
+    <section class="welcome">
+      <img src="/icon.svg" alt="" width="56" height="56" />
+      <h1>{TITLES[way]}</h1>
+      {way === 'join' ? <JoinForm isFirstRun={isFirstRun} /> : <EnterForm isNew={way === 'create'} />}
+      <nav aria-label="Other ways">
+        {way !== 'join' && <WayButton text="I have an invitation code" onClick={() => setWay('join')} />}
+        {!hasDaemon && <WayButton text="I have used mini-torrent on this computer before" onClick={start} />}
+        {hasDaemon && way !== 'login' && <WayButton text="I have an account" onClick={() => setWay('login')} />}
+        {hasDaemon && way !== 'create' && <WayButton text="Create an account" onClick={() => setWay('create')} />}
+      </nav>
+    </section>
+  );
+}
+
+function WayButton({ text, onClick }: { text: string; onClick: () => void }) {
+  return (
+    <button type="button" class="link" onClick={onClick}>
+      {text}
+    </button>
+  );
+}
+
+function EnterForm({ isNew }: { isNew: boolean }) {
+  const [name, setName] = useState('');
+  const [password, setPassword] = useState('');
+  /** The account that an earlier attempt created before its login failed. */
+  const made = useRef('');
+  const { isBusy, submit } = useSubmit(async () => {
+    const user = { user_id: name, password };
+    const isIn = await attempt(async () => {
+      if (isNew && made.current !== name) {
+        await refuseSimilarName(name);
+        await ask('create_user', user);
+      }
+      made.current = name;
+      await ask('login', user);
+    });
+    if (isIn) forgetErrors(null);
+    await refreshDaemon();
+    await refreshGroups();
+  });
+  return (
+    <form onSubmit={submit}>
+      <UserFields {...{ name, setName, password, setPassword, isNew }} />
+      <button type="submit" disabled={isBusy}>
+        {isNew ? 'Create account' : 'Log in'}
+      </button>
+    </form>
+  );
+}
+
+async function refuseSimilarName(name: string): Promise<void> {
+  const found = await ask('find_user', { user_id: name }).catch(() => null); // older releases lack this method
+  if (!found?.similar || found.user_id !== null) return;
+  const message = `There is already an account "${found.similar}"`;
+  throw new AnswerError({
+    code: 'USER_EXISTS',
+    message,
+    suggestion: 'If it is yours, log in. If not, choose another name.',
+  });
+}

@@ -1,0 +1,85 @@
+// Success and error notices, at the bottom of the page or in the open dialog. An error stays until it, or its dialog,
+// is closed.
+import { signal } from '@preact/signals';
+import { AnswerError } from '../api/server.ts';
+import { adviceOf } from '../api/words.ts';
+import { Icon } from './icons.tsx';
+
+interface Notice {
+  readonly text: string;
+  readonly advice: string | null;
+  readonly isError: boolean;
+  /** Its dialog; null for the page. */
+  readonly dialog: string | null;
+}
+
+const SHOWN_MS = 5_000;
+/** More would cover the content. */
+const NOTICES_MAX = 4;
+
+const notices = signal<readonly Notice[]>([]);
+/** The open dialogs, the topmost last. Everything outside that one is dimmed and hidden from screen readers. */
+export const dialogs = signal<readonly string[]>([]);
+
+export function tell(text: string): void {
+  const shown = add({ text, advice: null, isError: false, dialog: null });
+  setTimeout(() => remove(shown), SHOWN_MS);
+}
+
+export function tellFailed(text: string): void {
+  add({ text, advice: null, isError: true, dialog: null });
+}
+
+/** Runs a button's action, and shows its error. @returns whether it succeeded. */
+export async function attempt(work: () => Promise<unknown>, done?: string): Promise<boolean> {
+  const dialog = dialogs.value.at(-1) ?? null;
+  if (dialog !== null) forgetErrors(dialog);
+  try {
+    await work();
+    if (done !== undefined) tell(done);
+    return true;
+  } catch (error) {
+    if (error instanceof AnswerError && error.code === 'STOPPED') return false;
+    const [text, advice] = error instanceof AnswerError ? [error.message, adviceOf(error)] : [String(error), null];
+    add({ text, advice, isError: true, dialog });
+    return false;
+  }
+}
+
+/** @param dialog null: those of the page. */
+export function forgetErrors(dialog: string | null): void {
+  notices.value = notices.value.filter((notice) => !notice.isError || notice.dialog !== dialog);
+}
+
+function add(notice: Notice): Notice {
+  const others = notices.value.filter(({ text }) => text !== notice.text);
+  notices.value = [...others, notice].slice(-NOTICES_MAX);
+  return notice;
+}
+
+function remove(notice: Notice): void {
+  notices.value = notices.value.filter((other) => other !== notice);
+}
+
+/** @param dialog the dialog that shows them; null for the page. */
+export function Notices({ dialog }: { dialog: string | null }) {
+  const isSeen = (dialogs.value.at(-1) ?? null) === dialog;
+  return (
+    <div class="notices" role="status" aria-live="polite">
+      {isSeen &&
+        notices.value.map((notice) => (
+          <div key={notice.text} class={notice.isError ? 'notice notice-error' : 'notice'}>
+            <Icon name={notice.isError ? 'warning' : 'check'} />
+            <p>
+              {notice.text}
+              {notice.advice && !/[.?!]$/.test(notice.text) && '.'}
+              {notice.advice && <span class="quiet"> {notice.advice}</span>}
+            </p>
+            <button type="button" class="plain" aria-label="Close this notice" onClick={() => remove(notice)}>
+              <Icon name="close" />
+            </button>
+          </div>
+        ))}
+    </div>
+  );
+}

@@ -1,0 +1,132 @@
+// Decides when the state is saved, and when the log may begin later. The entries before that stay in the database as history, for audits.
+// Under rules 1 to 3 the log is not cut: a tracker of an earlier release can only take entries, or the snapshot that is stored already.
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Logger } from 'pino';
+import { hasOldRules } from '../../state/base/limits.ts';
+import { isDiskFull } from '../../store/database.ts';
+import { IMAGE_CHUNK_BYTES, ImageWriter, markerAt } from '../../store/snapshot-forms.ts';
+import { holdsState, type Snapshot } from '../../store/snapshot-table.ts';
+import type { Image } from '../../store/state-file.ts';
+import type { Store } from '../../store/store.ts';
+import { SNAPSHOT_CHUNK_PAUSE_MS, type SnapshotSettings } from '../base/settings.ts';
+import type { Driver } from '../replication/driver.ts';
+
+const MIB = 1024 * 1024;
+/** A change is saved after this long at the latest. */
+const UNSAVED_MS_MAX = 30_000;
+/**
+ * Replaying a byte of the log costs as much as receiving this many bytes of a checkpoint. A follower that is further behind gets the
+ * checkpoint. The upper bound keeps a restart short, since it verifies the entries that are kept.
+ */
+const STATE_BYTES_PER_LOG_BYTE = 16;
+const LOG_BYTES_MIN = 4 * MIB;
+const LOG_BYTES_MAX = 64 * MIB;
+/** An image is stored at most once for this many of its bytes in entries, so its cost for each command does not grow with the state. */
+const IMAGE_BYTES_PER_ENTRY = 4_096;
+/** After a full disk. */
+const RETRY_MS = 10_000;
+
+export class Checkpointer {
+  readonly #store: Store;
+  readonly #driver: Driver;
+  readonly #log: Logger;
+  readonly #settings: SnapshotSettings;
+  readonly #retainEvents: number | null;
+  /** The bytes of entries since the last snapshot, and the log's size then, as `Driver.appliedBytes` counts. */
+  #bytesAtSnapshot: number;
+  #logBytesMax = LOG_BYTES_MIN;
+  /** When the state was last seen to be saved, and at which index. */
+  #cleanAtMs = performance.now();
+  #savedIndex = 0;
+  #retryAtMs = 0;
+  #isStopped = false;
+
+  /** @param retainEvents as HistoryKeeper's: a history that is shortened must begin at an image. */
+  constructor(store: Store, driver: Driver, log: Logger, settings: SnapshotSettings, retainEvents: number | null) {
+    this.#store = store;
+    this.#driver = driver;
+    this.#log = log;
+    this.#settings = settings;
+    this.#retainEvents = retainEvents;
+    this.#bytesAtSnapshot = -store.log.bytesBetween(store.snapshots.newest().meta.index, driver.state.index);
+  }
+
+  /** Called at every tick. */
+  poll(): void {
+    if (this.#dueWork()) this.#driver.inOwnTurn(() => this.#dueWork()?.());
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  #dueWork(): (() => void) | null {
+    const { state, stateFile, isDiskFull: noRoom, appliedBytes } = this.#driver;
+    const nowMs = performance.now();
+    if (noRoom || nowMs < this.#retryAtMs) return null;
+    const savedIndex = stateFile.position?.meta.index ?? 0;
+    const unsaved = state.index - savedIndex;
+    // A busy tracker has applied more by the tick after a save, so it is never seen with nothing unsaved.
+    if (unsaved === 0 || savedIndex !== this.#savedIndex) this.#cleanAtMs = nowMs;
+    this.#savedIndex = savedIndex;
+    const entries = state.index - this.#store.snapshots.newest().meta.index;
+    const isFar = entries >= this.#settings.everyEntries || appliedBytes - this.#bytesAtSnapshot >= this.#logBytesMax;
+    if (isFar && entries > 0 && !hasOldRules(state) && !stateFile.isFrozen) return () => this.#takeSnapshot();
+    const isSaveDue = unsaved >= this.#settings.everyEntries || nowMs - this.#cleanAtMs > UNSAVED_MS_MAX;
+    return isSaveDue ? () => this.#driver.saveState() : null;
+  }
+
+  #takeSnapshot(): void {
+    const driver = this.#driver;
+    if (!driver.saveState()) return;
+    const { size, position } = driver.stateFile;
+    this.#bytesAtSnapshot = driver.appliedBytes;
+    this.#logBytesMax = Math.min(Math.max(size / STATE_BYTES_PER_LOG_BYTE, LOG_BYTES_MIN), LOG_BYTES_MAX);
+    const image = this.#isImageDue(size) ? driver.stateFile.freeze() : null;
+    if (image) this.#storeImage(image).catch((error: unknown) => driver.fail(error));
+    else this.#unlessFull(() => this.#complete(markerAt(position!)));
+  }
+
+  #isImageDue(size: number): boolean {
+    if (this.#retainEvents === null) return false;
+    const last = this.#store.snapshots.all().findLast(holdsState)?.meta.index ?? 0;
+    return this.#driver.state.index - last >= Math.max(this.#retainEvents, size / IMAGE_BYTES_PER_ENTRY);
+  }
+
+  /** In small steps, so that the event loop stays free. */
+  async #storeImage(image: Image): Promise<void> {
+    const store = this.#store;
+    const { stateFile } = this.#driver;
+    const writer = new ImageWriter(store.snapshots, image);
+    try {
+      while (writer.size < image.size) {
+        // The snapshot's own row, written last, makes all of its chunks durable with it.
+        const add = () => store.transactionUnsynced(() => writer.add(image.read(writer.size, IMAGE_CHUNK_BYTES)));
+        if (!this.#unlessFull(add)) return void this.#unlessFull(() => store.snapshots.dropChunks(image.meta.index));
+        await sleep(SNAPSHOT_CHUNK_PAUSE_MS);
+        if (this.#isStopped || this.#driver.stateFile !== stateFile) return;
+      }
+      this.#unlessFull(() => this.#complete(writer.finish()));
+    } finally {
+      image.release();
+    }
+  }
+
+  #complete(snapshot: Snapshot): void {
+    this.#store.completeSnapshot(snapshot, { entries: this.#settings.entriesKept, bytes: this.#logBytesMax });
+    this.#log.info({ index: snapshot.meta.index, size: this.#driver.stateFile.size }, 'snapshot taken');
+  }
+
+  /** A full disk only postpones a snapshot, since the log is still there. Any other error is fatal. */
+  #unlessFull(work: () => void): boolean {
+    try {
+      work();
+      return true;
+    } catch (error) {
+      if (!isDiskFull(error)) throw error;
+      this.#retryAtMs = performance.now() + RETRY_MS;
+      this.#log.warn('no room for a snapshot');
+      return false;
+    }
+  }
+}

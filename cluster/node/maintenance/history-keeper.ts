@@ -1,0 +1,116 @@
+// Maintains the log's history. It backfills, from other trackers, entries that a snapshot replaced here, and deletes
+// old ones (--retain-events). It does a little each second, since nothing waits for it.
+
+import type { Logger } from 'pino';
+import { toMtError } from '../../../codec/errors.ts';
+import { isDiskFull } from '../../store/database.ts';
+import type { Gap } from '../../store/history.ts';
+import { isImage } from '../../store/snapshot-forms.ts';
+import type { Store } from '../../store/store.ts';
+import type { Links } from '../transport/links.ts';
+
+const CALL_MS = 5_000;
+/** The answers fetched, and the rows deleted, in one round. */
+const ANSWERS_AT_ONCE = 20;
+const DELETED_AT_ONCE = 2_000;
+const CHUNKS_DELETED_AT_ONCE = 64;
+/** The pause in seconds after a missing answer, or one that did not fit the hash chain. */
+const BACKOFF_POLLS = 30;
+
+export class HistoryKeeper {
+  readonly #store: Store;
+  readonly #links: Links;
+  readonly #log: Logger;
+  readonly #retainEvents: number | null;
+  /** The missing rows. undefined until they are looked up, at the start and after each installed snapshot. */
+  #gap: Gap | null | undefined;
+  #filled = 0;
+  #backoffPolls = 0;
+  #busy = false;
+
+  /** @param retainEvents how many events to keep at least; null: all. */
+  constructor(store: Store, links: Links, log: Logger, retainEvents: number | null) {
+    this.#store = store;
+    this.#links = links;
+    this.#log = log;
+    this.#retainEvents = retainEvents;
+    store.snapshots.keepOldest = retainEvents !== null;
+  }
+
+  /** The state was replaced by a snapshot. */
+  onSnapshotInstalled(): void {
+    this.#gap = undefined;
+    this.#backoffPolls = 0;
+  }
+
+  async poll(): Promise<void> {
+    try {
+      this.#store.snapshots.deleteOrphans(CHUNKS_DELETED_AT_ONCE);
+      if (this.#retainEvents !== null) this.#shorten(this.#retainEvents);
+    } catch (error) {
+      if (!isDiskFull(error)) throw error; // otherwise the next round retries
+    }
+    if (this.#retainEvents !== null) return;
+    if (this.#gap === null || this.#busy || this.#backoffPolls-- > 0) return;
+    this.#busy = true;
+    try {
+      await this.#fill();
+    } catch (error) {
+      this.#log.debug({ error: toMtError(error).message }, 'history could not be fetched');
+      this.#backoffPolls = 1;
+    } finally {
+      this.#busy = false;
+    }
+  }
+
+  async #fill(): Promise<void> {
+    for (let answers = 0; answers < ANSWERS_AT_ONCE; answers++) {
+      this.#gap ??= this.#store.history.gap();
+      if (this.#gap === null) {
+        if (this.#filled > 0)
+          this.#log.info({ rows: this.#filled }, 'the history is complete again, and its hash chain right');
+        this.#filled = 0;
+        return;
+      }
+      if (!(await this.#fetch(this.#gap))) {
+        this.#backoffPolls = BACKOFF_POLLS;
+        return;
+      }
+    }
+  }
+
+  /** @returns false when nobody has the next row. */
+  async #fetch(gap: Gap): Promise<boolean> {
+    for (const { rpc, number } of this.#links.all) {
+      if (!rpc) continue;
+      const { rows } = await rpc.call('get_history', gap, { timeoutMs: CALL_MS }).catch((error: unknown) => {
+        this.#log.debug({ tracker: number, error: toMtError(error).message }, 'history could not be fetched');
+        return { rows: [] };
+      });
+      if (rows.length === 0) continue;
+      if (this.#gap !== gap) return true; // a snapshot was installed meanwhile
+      const from = gap.from + rows.length;
+      const fits = this.#store.history.fill(gap, rows);
+      this.#gap = fits && from <= gap.to ? { from, to: gap.to } : undefined;
+      if (fits) {
+        this.#filled += rows.length;
+        return true;
+      }
+      this.#log.error(
+        { tracker: number, ...gap },
+        'history from another tracker does not fit the hash chain: forgotten',
+      );
+      return false;
+    }
+    return false;
+  }
+
+  #shorten(retained: number): void {
+    const { snapshots, log, history, manifests } = this.#store;
+    const anchor = snapshots.anchorFor(log.lastIndex() - retained);
+    if (anchor === undefined || history.shorten(anchor.meta.index, DELETED_AT_ONCE) > 0) return;
+    // An image has its own manifests. Entries that were appended before the upgrade was applied may have theirs in the old table.
+    if (manifests.hasAny() && isImage(snapshots, anchor) && !log.needsOldManifests())
+      manifests.deleteSome(DELETED_AT_ONCE);
+  }
+}

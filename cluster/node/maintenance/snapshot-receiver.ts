@@ -1,0 +1,227 @@
+// The follower's side of a snapshot transfer: one at a time, and a new one discards an unfinished one. It builds a state file beside its
+// own, and verifies all of it before its core sees the snapshot. Under rules 4 it receives the leader's file. Under rules 1 to 3 it receives
+// the rows of the earlier releases, fetches their manifests, and converts them.
+import { closeSync, fsync, openSync, writeFileSync } from 'node:fs';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import type { Logger } from 'pino';
+import type { CheckpointHeader, SnapshotHeader } from '../../../codec/cluster/tracker-link.ts';
+import { isMtError, MtError } from '../../../codec/errors.ts';
+import { syncDirectorySync } from '../../../codec/system/durable.ts';
+import type { NodeId } from '../../raft/types.ts';
+import { manifestsIn } from '../../state/old-rules/snapshot-import.ts';
+import { Scrub } from '../../state/scrub.ts';
+import { isDamage, isDiskFull } from '../../store/database.ts';
+import { incomingStatePath } from '../../store/load-state.ts';
+import { importSnapshot, markerAt, requireClosedWhole, requireSaved } from '../../store/snapshot-forms.ts';
+import type { Snapshot } from '../../store/snapshot-table.ts';
+import { removeStateFile, StateFile } from '../../store/state-file.ts';
+import type { Store } from '../../store/store.ts';
+import { sha256 } from '../base/digest.ts';
+import { SNAPSHOT_CALL_MS } from '../base/settings.ts';
+import type { Driver, ReceivedSnapshot } from '../replication/driver.ts';
+import type { Links } from '../transport/links.ts';
+import { SCRUB_ROWS_AT_ONCE } from './scrubber.ts';
+
+/** Manifests are fetched this many at a time and written in one transaction. */
+const MANIFESTS_AT_ONCE = 32;
+/** How long one `checkpoint_end` verifies before it answers. */
+const VERIFY_MS = 1_000;
+
+interface Receiving {
+  readonly index: number;
+  /** The chunks or bytes so far. */
+  received: number;
+  /** Of a released snapshot. */
+  readonly header?: SnapshotHeader;
+  readonly checkpoint?: CheckpointHeader;
+  fd?: number | undefined;
+  file?: StateFile | undefined;
+  scrub?: Scrub;
+}
+
+export class SnapshotReceiver {
+  readonly #store: Store;
+  readonly #links: Links;
+  readonly #log: Logger;
+  readonly #driver: Driver;
+  #receiving: Receiving | null = null;
+  /** The index of the last snapshot that did not fit on the disk; 0 if all did. */
+  #missedIndex = 0;
+
+  constructor(store: Store, links: Links, log: Logger, driver: Driver) {
+    this.#store = store;
+    this.#links = links;
+    this.#log = log;
+    this.#driver = driver;
+  }
+
+  /** A snapshot that this tracker needs does not fit on its disk: it stays behind until there is room. */
+  get hasNoRoom(): boolean {
+    return this.#driver.state.index < this.#missedIndex;
+  }
+
+  beginCheckpoint(checkpoint: CheckpointHeader): Promise<void> {
+    const receiving = this.#begin({ index: checkpoint.meta.index, received: 0, checkpoint });
+    return this.#guarded(receiving, () => {
+      if (checkpoint.size > this.#store.bytesMax) throw new MtError('DISK_FULL', 'The state exceeds the quota');
+      receiving.fd = openSync(this.#pathOf(receiving), 'wx', 0o600);
+    });
+  }
+
+  checkpointChunk(index: number, offset: number, data: Uint8Array): Promise<void> {
+    const receiving = this.#require(index, offset);
+    receiving.received += data.length;
+    return this.#guarded(receiving, () => {
+      if (receiving.fd === undefined || receiving.received > receiving.checkpoint!.size) throw notAsAnnounced();
+      writeFileSync(receiving.fd, data);
+    });
+  }
+
+  /** A damaged leader must not pass its damage on. @returns null while more is to be verified. @throws MtError INTEGRITY */
+  endCheckpoint(index: number): Promise<ReceivedSnapshot | null> {
+    const receiving = this.#require(index, this.#receiving?.checkpoint?.size ?? -1);
+    return this.#guarded(receiving, async () => {
+      const { fd, checkpoint } = receiving;
+      if (fd !== undefined) {
+        receiving.fd = undefined;
+        await promisify(fsync)(fd).finally(() => closeSync(fd));
+        this.#requireCurrent(receiving);
+        receiving.file = new StateFile(this.#pathOf(receiving));
+        const { position, state } = receiving.file;
+        if (position?.meta.index !== index || Buffer.compare(position.chain, checkpoint!.chain) !== 0)
+          throw notAsAnnounced();
+        receiving.scrub = new Scrub(state);
+      }
+      for (const endMs = performance.now() + VERIFY_MS; receiving.scrub?.step(4 * SCRUB_ROWS_AT_ONCE) !== false; ) {
+        await nextTurn();
+        this.#requireCurrent(receiving);
+        if (performance.now() > endMs) return null;
+      }
+      return this.#finish(receiving, markerAt(checkpoint!));
+    });
+  }
+
+  beginReleased(header: SnapshotHeader): void {
+    this.#begin({ index: header.meta.index, received: 0, header });
+  }
+
+  releasedChunk(index: number, position: number, data: Uint8Array): Promise<void> {
+    const receiving = this.#require(index, position);
+    const { snapshots } = this.#store;
+    receiving.received++;
+    return this.#guarded(receiving, () => {
+      // The one that is served now may be the very same: its chunks are in place already.
+      if (index !== snapshots.newest().meta.index)
+        this.#store.transaction(() => snapshots.putChunk(index, position, data));
+    });
+  }
+
+  /** @throws MtError INTEGRITY when it is not what the header says, or a manifest cannot be had. */
+  endReleased(index: number, from: NodeId): Promise<ReceivedSnapshot> {
+    const receiving = this.#require(index, this.#receiving?.header?.chunk_count ?? -1);
+    const { meta, chain, chunk_count: chunkCount, size, hash } = receiving.header!;
+    const snapshot = { meta, chain, chunkCount, size, hash };
+    receiving.received = -2; // no call of the sender's fits any more
+    return this.#guarded(receiving, async () => {
+      for (const chunk of this.#store.snapshots.chunks(snapshot)) {
+        await this.#fetchManifests(manifestsIn(chunk), from);
+        await nextTurn();
+        this.#requireCurrent(receiving);
+      }
+      receiving.file = new StateFile(this.#pathOf(receiving), 'durable', true);
+      for (const _ of importSnapshot(this.#store, snapshot, receiving.file, sha256)) {
+        await nextTurn();
+        this.#requireCurrent(receiving);
+      }
+      requireSaved(receiving.file, { meta, chain });
+      return this.#finish(receiving, snapshot);
+    });
+  }
+
+  /** Discards an unfinished one. */
+  stop(): void {
+    const receiving = this.#receiving;
+    if (receiving === null) return;
+    this.#receiving = null;
+    if (receiving.fd !== undefined) closeSync(receiving.fd);
+    receiving.file?.close();
+    removeStateFile(this.#pathOf(receiving));
+  }
+
+  #begin(receiving: Receiving): Receiving {
+    const running = this.#receiving;
+    // A leader of an earlier release stops waiting for a long conversion, and begins again.
+    const isConverting = running?.header !== undefined && running.received < 0;
+    if (isConverting || this.#driver.hasSnapshot(receiving.index)) {
+      throw new MtError('OVERLOADED', 'The receiving tracker is still installing a snapshot');
+    }
+    this.stop();
+    removeStateFile(this.#pathOf(receiving));
+    this.#receiving = receiving;
+    return receiving;
+  }
+
+  #finish(receiving: Receiving, snapshot: Snapshot): ReceivedSnapshot {
+    requireClosedWhole(receiving.file!);
+    syncDirectorySync(this.#store.dataDir);
+    this.#receiving = null;
+    this.#missedIndex = 0;
+    return { snapshot, path: this.#pathOf(receiving) };
+  }
+
+  async #fetchManifests(hexes: readonly string[], from: NodeId): Promise<void> {
+    const { manifests } = this.#store;
+    const missing = [...new Set(hexes)].map((hex) => Buffer.from(hex, 'hex')).filter((hash) => !manifests.has(hash));
+    while (missing.length > 0) {
+      const hashes = missing.splice(0, MANIFESTS_AT_ONCE);
+      const rpc = this.#links.byNode(from)?.rpc;
+      if (!rpc) throw new MtError('TRACKER_UNREACHABLE', 'no link to the sender of the snapshot');
+      const found = await Promise.all(
+        hashes.map((hash) => rpc.call('get_manifest', { hash }, { timeoutMs: SNAPSHOT_CALL_MS })),
+      );
+      this.#store.transactionUnsynced(() => {
+        for (const [at, { manifest: bytes }] of found.entries()) {
+          const hash = hashes[at]!;
+          if (!bytes || !hash.equals(sha256(bytes))) throw new MtError('INTEGRITY', 'A manifest is not right');
+          manifests.put({ hash, bytes });
+        }
+      });
+    }
+  }
+
+  /** A failure ends the transfer, and the leader retries. Neither a full disk nor damage in what was received is fatal. */
+  async #guarded<T>(receiving: Receiving, work: () => T | Promise<T>): Promise<T> {
+    try {
+      return await work();
+    } catch (cause) {
+      const isCurrent = this.#receiving === receiving;
+      if (isCurrent) this.stop();
+      if (isDamage(cause)) throw new MtError('INTEGRITY', `The snapshot is damaged: ${cause.message}`);
+      const { code } = cause as NodeJS.ErrnoException;
+      if (!isDiskFull(cause) && !isMtError(cause, 'DISK_FULL') && code !== 'ENOSPC' && code !== 'EDQUOT') throw cause;
+      if (!this.hasNoRoom)
+        this.#log.warn('no room for the snapshot that the leader sends: make room, and it comes again');
+      this.#missedIndex = receiving.index;
+      throw new MtError('DISK_FULL', 'The disk of the receiving tracker is full', undefined, { cause });
+    }
+  }
+
+  #pathOf({ index }: Receiving): string {
+    return incomingStatePath(this.#store, index);
+  }
+
+  #require(index: number, received: number): Receiving {
+    const receiving = this.#receiving;
+    if (receiving?.index === index && receiving.received === received) return receiving;
+    throw new MtError('PROTOCOL', `no snapshot at ${index} is at ${received} here`);
+  }
+
+  #requireCurrent(receiving: Receiving): void {
+    if (this.#receiving !== receiving) throw new MtError('CANCELLED', 'Another snapshot has replaced this one');
+  }
+}
+
+function notAsAnnounced(): MtError {
+  return new MtError('INTEGRITY', 'The snapshot is not what its header says');
+}

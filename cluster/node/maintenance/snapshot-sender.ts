@@ -1,0 +1,176 @@
+// The leader's side of a snapshot transfer. Under rules 4 it streams its state file, which has the manifests too. Under rules 1 to 3 it
+// streams the stored snapshot of an earlier release, which every member can read.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Logger } from 'pino';
+import { isMtError, MtError, toMtError } from '../../../codec/errors.ts';
+import type { InstallSnapshot } from '../../raft/messages.ts';
+import type { NodeId, SnapshotMeta } from '../../raft/types.ts';
+import { hasOldRules } from '../../state/base/limits.ts';
+import { isDamage } from '../../store/database.ts';
+import { IMAGE_CHUNK_BYTES } from '../../store/snapshot-forms.ts';
+import type { Snapshot } from '../../store/snapshot-table.ts';
+import type { Image } from '../../store/state-file.ts';
+import type { Store } from '../../store/store.ts';
+import { SNAPSHOT_CALL_MS } from '../base/settings.ts';
+import type { Driver } from '../replication/driver.ts';
+import type { LinkConnection } from '../transport/link.ts';
+import type { Links } from '../transport/links.ts';
+
+/** Chunks of a checkpoint that may be unanswered, so that a distant receiver does not wait a round trip for each. */
+const CHUNKS_IN_FLIGHT = 8;
+
+/** Between two tries with one receiver: doubled each time, since a disk may be full for days. */
+const PAUSE_MS_MIN = 1_000;
+const PAUSE_MS_MAX = 60_000;
+
+interface Tries {
+  count: number;
+  lastAtMs: number;
+  /** Why the last one failed: logged once. */
+  problem: string | null;
+}
+
+/** One stream a receiver; a new one replaces the old. */
+export class SnapshotSender {
+  readonly #store: Store;
+  readonly #links: Links;
+  readonly #log: Logger;
+  readonly #driver: Driver;
+  readonly #scrub: () => void;
+  readonly #streams = new Map<NodeId, symbol>();
+  readonly #tries = new Map<NodeId, Tries>();
+
+  /** @param scrub called when a receiver finds damage, which may be this tracker's. */
+  constructor(store: Store, links: Links, log: Logger, driver: Driver, scrub: () => void) {
+    this.#store = store;
+    this.#links = links;
+    this.#log = log;
+    this.#driver = driver;
+    this.#scrub = scrub;
+  }
+
+  /**
+   * Streams to `message.to`, after a pause when that was tried before; `done` is not called for a stream that was replaced.
+   * The consensus core asks again at once for a member that did not take the last one.
+   */
+  async send(message: InstallSnapshot, done: (index: number, ok: boolean) => void): Promise<void> {
+    const own = Symbol();
+    const { to, term } = message;
+    this.#streams.set(to, own);
+    const isCurrent = () => this.#streams.get(to) === own;
+    const tries = this.#triesOf(to);
+    if (tries.count > 0) {
+      await sleep(Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * 2 ** (tries.count - 1)), undefined, { ref: false });
+      if (!isCurrent()) return;
+    }
+    tries.count++;
+    const snapshot = this.#store.snapshots.newest();
+    let { index } = snapshot.meta;
+    let image: Image | null = null;
+    try {
+      const rpc = this.#links.byNode(to)?.rpc;
+      if (!rpc) throw new MtError('TRACKER_UNREACHABLE', 'no link to the receiver');
+      if (!hasOldRules(this.#driver.state)) {
+        image = this.#driver.freezeState();
+        if (image === null)
+          throw new MtError('OVERLOADED', 'a full disk, or a backup that is running, holds the state file up');
+        index = image.meta.index;
+      }
+      this.#log[tries.problem === null ? 'info' : 'debug'](
+        { index, size: (image ?? snapshot).size },
+        'sends a snapshot',
+      );
+      await (image ? streamImage(rpc, image, term, isCurrent) : this.#stream(rpc, snapshot, term, isCurrent));
+      tries.problem = null;
+      if (isCurrent()) done(index, true);
+    } catch (error) {
+      if (isDamage(error) || isMtError(error, 'INTEGRITY')) {
+        if (image) this.#scrub();
+        else this.#verify(snapshot);
+      }
+      if (!isCurrent()) return;
+      const { message: problem } = toMtError(error);
+      if (problem !== tries.problem) {
+        this.#log.warn({ index, error: problem }, 'a snapshot was not taken; it is sent again, less and less often');
+      }
+      tries.problem = problem;
+      done(index, false);
+    } finally {
+      image?.release();
+      tries.lastAtMs = performance.now();
+      if (isCurrent()) this.#streams.delete(to);
+    }
+  }
+
+  /** Resets the backoff of a member that has restarted or is reachable again. */
+  forget(receiver: NodeId): void {
+    this.#tries.delete(receiver);
+  }
+
+  /** Stops all streams, because this tracker is no longer the leader. */
+  stop(): void {
+    this.#streams.clear();
+    this.#tries.clear();
+  }
+
+  #triesOf(receiver: NodeId): Tries {
+    const known = this.#tries.get(receiver);
+    if (known && performance.now() - known.lastAtMs < 2 * PAUSE_MS_MAX) return known;
+    const tries = { count: 0, lastAtMs: performance.now(), problem: null };
+    this.#tries.set(receiver, tries);
+    return tries;
+  }
+
+  /** The receiver sees a wrong chunk before the hash of all can show it here. An older snapshot may have been removed meanwhile. */
+  #verify(snapshot: Snapshot): void {
+    if (this.#store.snapshots.newest() !== snapshot) return;
+    try {
+      for (const _ of this.#store.snapshots.chunks(snapshot));
+    } catch (error) {
+      if (!isDamage(error)) throw error;
+      this.#driver.fail(error);
+    }
+  }
+
+  async #stream(rpc: LinkConnection, snapshot: Snapshot, term: number, isCurrent: () => boolean): Promise<void> {
+    const { meta, chain, chunkCount, size, hash } = snapshot;
+    const header = {
+      meta: wireMeta(meta),
+      chain,
+      chunk_count: chunkCount,
+      size,
+      hash,
+    };
+    const { index } = meta;
+    await rpc.call('snapshot_begin', header, { timeoutMs: SNAPSHOT_CALL_MS });
+    let position = 0;
+    for (const data of this.#store.snapshots.chunks(snapshot)) {
+      if (!isCurrent()) return;
+      await rpc.call('snapshot_chunk', { index, position, data }, { timeoutMs: SNAPSHOT_CALL_MS });
+      position++;
+    }
+    if (isCurrent()) await rpc.call('snapshot_end', { index, term }, { timeoutMs: SNAPSHOT_CALL_MS });
+  }
+}
+
+async function streamImage(rpc: LinkConnection, image: Image, term: number, isCurrent: () => boolean): Promise<void> {
+  const { meta, chain, size } = image;
+  const { index } = meta;
+  const options = { timeoutMs: SNAPSHOT_CALL_MS };
+  await rpc.call('checkpoint_begin', { meta: wireMeta(meta), chain, size }, options);
+  for (let offset = 0; offset < size && isCurrent(); ) {
+    const calls: Promise<unknown>[] = [];
+    for (; offset < size && calls.length < CHUNKS_IN_FLIGHT; offset += IMAGE_CHUNK_BYTES) {
+      calls.push(rpc.call('checkpoint_chunk', { index, offset, data: image.read(offset, IMAGE_CHUNK_BYTES) }, options));
+    }
+    // The first failure is the cause of the others.
+    for (const result of await Promise.allSettled(calls)) if (result.status === 'rejected') throw result.reason;
+  }
+  while (isCurrent() && !(await rpc.call('checkpoint_end', { index, term }, options)).is_verified);
+}
+
+function wireMeta(meta: SnapshotMeta) {
+  const { voters, learners, info } = meta.membership;
+  return { ...meta, membership: { voters: [...voters], learners: [...learners], info: { ...info } } };
+}

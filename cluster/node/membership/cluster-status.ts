@@ -1,0 +1,93 @@
+// Answers tracker_status: asks every tracker for its state, and says which of them do not answer. It works without a quorum.
+import { formatAddress } from '../../../codec/ids.ts';
+import type { TrackerStatus } from '../../../codec/tracker/tracker-rpc.ts';
+import type { Engine, EngineStatus } from '../replication/engine.ts';
+import type { Links } from '../transport/links.ts';
+
+/** A running tracker answers in a few ms. */
+const ASK_MS = 500;
+const UNKNOWN = { term: null, last_index: null, commit_index: null, applied_index: null } as const;
+
+export type StatusRow = Omit<TrackerStatus['trackers'][number], 'lag' | 'reachable'>;
+type Entry = EngineStatus['members'][number];
+
+export async function clusterStatus(own: StatusRow, engine: Engine, links: Links): Promise<TrackerStatus> {
+  const { members, leader } = engine.status();
+  const rows = await Promise.all(members.map((member) => (member.number === own.number ? own : ask(member, links))));
+  const lastOf = (row: StatusRow) => row.last_index ?? 0;
+  const leading = rows.find((row) => row.role === 'leader');
+  const newest = leading ? lastOf(leading) : Math.max(0, ...rows.map(lastOf));
+  return {
+    trackers: rows.map((row) => ({
+      ...row,
+      lag: row.applied_index === null ? null : Math.max(0, newest - row.applied_index),
+      reachable: row.role !== 'unreachable' && (row.role !== 'removed' || row.term !== null),
+    })),
+    leader:
+      leading?.number ??
+      (leader !== null && rows.some((r) => r.number === leader && r.role !== 'unreachable') ? leader : null),
+  };
+}
+
+/** This tracker's own row. @param note anything unusual about it. */
+export function ownRow(number: number, engine: Engine, note: string | null): StatusRow {
+  const { role, term, lastIndex, commitIndex, appliedIndex, members } = engine.status();
+  const own = members.find((member) => member.number === number);
+  return {
+    number,
+    address: own ? formatAddress(own) : '',
+    role,
+    term,
+    last_index: lastIndex,
+    commit_index: commitIndex,
+    applied_index: appliedIndex,
+    ...(note !== null && { note }),
+  };
+}
+
+/** The status row of a tracker that has not joined a cluster yet. */
+export function waitingRow(number: number, note: string): StatusRow {
+  return { number, address: '', role: 'learner', ...UNKNOWN, note };
+}
+
+export interface OtherClock {
+  readonly number: number;
+  /** How far it is ahead of this tracker's clock in ms, corrected by half the round trip. */
+  readonly ahead_ms: number;
+}
+
+/** The clocks of the trackers that answer. */
+export async function otherClocks(own: number, engine: Engine, links: Links): Promise<OtherClock[]> {
+  const others = engine.status().members.filter(({ number, standing }) => number !== own && standing !== 'removed');
+  const clocks = await Promise.all(others.map(({ number }) => clockOf(number, links)));
+  return clocks.filter((clock) => clock !== null);
+}
+
+/** The answer also measures the round trip. */
+export async function clockOf(number: number, links: Links): Promise<OtherClock | null> {
+  const link = links.byNumber(number);
+  if (!link?.rpc) return null;
+  const askedAtMs = Date.now();
+  const from = performance.now();
+  try {
+    const { now } = await link.rpc.call('clock', {}, { timeoutMs: ASK_MS });
+    link.noteRoundTrip(performance.now() - from);
+    return { number, ahead_ms: Math.round(now - (askedAtMs + Date.now()) / 2) };
+  } catch {
+    return null; // it is unreachable, or of an older release
+  }
+}
+
+async function ask(member: Entry, links: Links): Promise<StatusRow> {
+  const { number, standing } = member;
+  const known = { number, address: formatAddress(member) };
+  if (standing === 'removed') return { ...known, role: 'removed', ...UNKNOWN };
+  try {
+    const rpc = links.byNumber(number)?.rpc;
+    if (rpc) return { ...(await rpc.call('status', {}, { timeoutMs: ASK_MS })), ...known };
+  } catch {
+    // shown as unreachable
+  }
+  const note = standing === 'awaited' ? { note: 'added, but it has not come yet' } : {};
+  return { ...known, role: 'unreachable', ...UNKNOWN, ...note };
+}

@@ -1,0 +1,145 @@
+// The leader reconciles the membership once a second. A tracker that was added, or whose disk was wiped, joins as a
+// learner, replaces its previous incarnation, and votes once it has caught up. There is one membership change at a
+// time, and every step is in the log. The leader also notifies founders that missed the founding, and removed trackers.
+import type { Logger } from 'pino';
+import type { Founder } from '../../../codec/cluster/tracker-link.ts';
+import { type ErrorCode, toMtError } from '../../../codec/errors.ts';
+import type { MembershipChange } from '../../raft/types.ts';
+import type { RaftEngine } from '../replication/raft-engine.ts';
+import { currentMembers, rosterOf } from '../replication/roster.ts';
+import type { Link } from '../transport/link.ts';
+import type { Links } from '../transport/links.ts';
+
+const CALL_MS = 2_000;
+/** The rounds without a leader after which the reason is logged. */
+const LEADERLESS_POLLS = 5;
+
+export interface ReconcilerOptions {
+  readonly engine: RaftEngine;
+  readonly links: Links;
+  readonly log: Logger;
+  readonly clusterId: string;
+  /** Null on a tracker that joined later. The founders notify each other. */
+  readonly founders: readonly Founder[] | null;
+}
+
+/** Transient errors of a tracker that is down or busy, which are not refusals. */
+const PASSING: ReadonlySet<ErrorCode> = new Set([
+  'TRACKER_UNREACHABLE',
+  'TIMEOUT',
+  'CLOSED',
+  'CANCELLED',
+  'OVERLOADED',
+]);
+
+export class Reconciler {
+  readonly #options: ReconcilerOptions;
+  #busy = false;
+  #leaderlessPolls = 0;
+  #said = '';
+  /** The last refusal of each tracker. */
+  readonly #refusals = new Map<number, string>();
+
+  constructor(options: ReconcilerOptions) {
+    this.#options = options;
+  }
+
+  async poll(): Promise<void> {
+    if (this.#busy) return;
+    this.#busy = true;
+    try {
+      this.#explainNoLeader();
+      // One tracker's refusal must not block the others.
+      for (const link of this.#options.links.all)
+        if (await this.#reconcileMember(link).catch(this.#onRefused(link))) break;
+    } finally {
+      this.#busy = false;
+    }
+  }
+
+  /** @returns whether something changed. The rest follows in the next round. */
+  async #reconcileMember(link: Link): Promise<boolean> {
+    if (await this.#tellFounder(link)) return false;
+    if (!this.#options.engine.isLeader || (await this.#tellRemoved(link))) return false;
+    return this.#takeIn(link);
+  }
+
+  #onRefused({ number }: Link): (error: unknown) => false {
+    return (error) => {
+      const { code, message } = toMtError(error);
+      const isNew = this.#refusals.get(number) !== message;
+      this.#refusals.set(number, message);
+      const isPassing = PASSING.has(code);
+      this.#options.log[isNew && !isPassing ? 'warn' : 'debug']({ tracker: number, code }, message);
+      return false;
+    };
+  }
+
+  /** Notifies a founder that crashed before it learned of the founding. */
+  async #tellFounder({ hello, rpc }: Link): Promise<boolean> {
+    const { founders, clusterId } = this.#options;
+    if (!hello || !rpc || hello.cluster_id !== null) return false;
+    if (!founders?.some((founder) => founder.incarnation === hello.incarnation)) return false;
+    await rpc.call('founded', { cluster_id: clusterId, founders: [...founders] }, { timeoutMs: CALL_MS });
+    return true;
+  }
+
+  async #tellRemoved({ hello, rpc, number }: Link): Promise<boolean> {
+    const { engine, clusterId } = this.#options;
+    if (!hello || !rpc) return false;
+    // A removed tracker stops permanently, so it is told only once the removal is applied.
+    const entry = rosterOf(engine.driver.appliedMembership).find((other) => other.number === number);
+    if (entry?.standing !== 'removed') return false;
+    await rpc.call('removed', { cluster_id: clusterId }, { timeoutMs: CALL_MS });
+    return true;
+  }
+
+  /** The next step towards having this incarnation of the tracker, and no other, as a voter. */
+  async #takeIn({ hello, rpc, number }: Link): Promise<boolean> {
+    const { engine, clusterId } = this.#options;
+    if (!hello || !rpc) return false;
+    const { voters, learners, info } = engine.membership;
+    const node = hello.incarnation;
+    if (voters.includes(node)) return false;
+    const former = Object.keys(info).find((id) => id !== node && info[id]!.number === number);
+    if (!learners.includes(node)) {
+      if (!former) return false; // never added: `members add` is for that
+      const wasMember = voters.includes(former) || learners.includes(former);
+      const what = wasMember ? 'came back with a new disk: a learner' : 'has come: a learner';
+      return this.#change({ op: 'add_learner', node, info: info[former]! }, number, what);
+    }
+    // Sent each time, since it may have restarted before its log had the members' addresses.
+    const members = currentMembers(engine.membership).map(({ number: n, host, port }) => ({ number: n, host, port }));
+    await rpc.call('join', { cluster_id: clusterId, members }, { timeoutMs: CALL_MS });
+    if (hello.cluster_id === null) return true;
+    if (former) return this.#change({ op: 'remove', node: former }, number, 'is this disk alone from now on');
+    return this.#change({ op: 'promote', node }, number, 'has caught up: a voter');
+  }
+
+  async #change(change: MembershipChange, number: number, what: string): Promise<boolean> {
+    const refusal = await this.#options.engine.change(change);
+    if (refusal === null) this.#options.log.info({ tracker: number }, `tracker ${number} ${what}`);
+    return refusal === null;
+  }
+
+  /** Logs which voters are missing, once there has been no leader for a while. */
+  #explainNoLeader(): void {
+    const { engine, links, log } = this.#options;
+    this.#leaderlessPolls = engine.status().leader === null ? this.#leaderlessPolls + 1 : 0;
+    if (this.#leaderlessPolls === 0) this.#said = '';
+    if (this.#leaderlessPolls < LEADERLESS_POLLS) return;
+    const { voters, info } = engine.membership;
+    if (voters.length === 0) return; // a learner that has not heard of any yet
+    const missing = voters.filter((node) => node !== engine.id && !links.byNode(node)?.hello);
+    if (2 * (voters.length - missing.length) > voters.length) return;
+    const inWords = missing.map((node) => {
+      const number = Number(info[node]?.number);
+      const isOther = links.byNumber(number)?.hello;
+      return `tracker ${number} ${isOther ? 'came back without its data' : 'does not answer'}`;
+    });
+    const what = `Nobody can lead: of ${voters.length} voters, ${inWords.join(', ')}`;
+    if (what === this.#said) return;
+    this.#said = what;
+    log.error(`${what}. If their data is lost for good: mt trackerd recover`);
+  }
+}

@@ -1,0 +1,57 @@
+// Rolling upgrades: old and new trackers work side by side, so the log may hold only commands that all of them know. The leader asks
+// every member which rules it knows, and logs an `upgrade` when all know newer ones. Until then, newer commands are refused
+// (server/commands.ts, requireRules). The leader also waits for members that do not answer, because they may come back with the older
+// program.
+import type { Logger } from 'pino';
+import { isMtError, toMtError } from '../../../codec/errors.ts';
+import { RULES_VERSION } from '../../../codec/tracker/logged-commands.ts';
+import { COMMAND_MS_DEFAULT } from '../base/settings.ts';
+import type { RaftEngine } from '../replication/raft-engine.ts';
+import type { Links } from '../transport/links.ts';
+
+const CALL_MS = 2_000;
+
+export class Upgrade {
+  readonly #engine: RaftEngine;
+  readonly #links: Links;
+  readonly #log: Logger;
+  #busy = false;
+
+  constructor(engine: RaftEngine, links: Links, log: Logger) {
+    this.#engine = engine;
+    this.#links = links;
+    this.#log = log;
+  }
+
+  /** Called now and then; does nothing on a tracker that does not lead, or when the newest rules are in force. */
+  async poll(): Promise<void> {
+    if (this.#busy || !this.#engine.isLeader || this.#engine.state.version >= RULES_VERSION) return;
+    this.#busy = true;
+    try {
+      const { voters, learners } = this.#engine.membership;
+      const others = [...voters, ...learners].filter((node) => node !== this.#engine.id);
+      const version = Math.min(RULES_VERSION, ...(await Promise.all(others.map((node) => this.#rulesOf(node)))));
+      if (version <= this.#engine.state.version) return;
+      const actor = { fingerprint: null, session: null };
+      const command = { type: 'upgrade', clientId: null, seq: 0, acked: 0, actor, payload: { version } } as const;
+      await this.#engine.propose(command, { timeoutMs: COMMAND_MS_DEFAULT });
+      this.#log.info({ version }, 'every tracker supports the current log rules: all features are enabled');
+    } catch (error) {
+      this.#log.debug({ error: toMtError(error).message }, 'newer rules wait'); // retried in a second
+    } finally {
+      this.#busy = false;
+    }
+  }
+
+  /** @throws MtError while it cannot be asked. */
+  async #rulesOf(node: string): Promise<number> {
+    const rpc = this.#links.byNode(node)?.rpc;
+    if (!rpc) return 0;
+    try {
+      return (await rpc.call('rules', {}, { timeoutMs: CALL_MS })).version;
+    } catch (error) {
+      if (isMtError(error, 'PROTOCOL')) return 1;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,114 @@
+// Forwards connection reversal requests to a daemon, over the event stream that it keeps open to one of the trackers.
+// Only addresses at which the trackers see the caller are passed on, so that nobody can make daemons dial third
+// parties.
+import { BlockList, isIP } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isLoopback } from '../../../codec/auth/tracker-info.ts';
+import type { Address } from '../../../codec/ids.ts';
+import type { PeerCall } from '../../../codec/tracker/reach.ts';
+import type { Links } from '../transport/links.ts';
+
+/** Another tracker answers in milliseconds. After this, the call proceeds without it. */
+const PASS_MS_MAX = 2_000;
+/** How long to wait for the other trackers once one has reached the daemon. */
+const OTHERS_MS_MAX = 300;
+/** Daemons of release 0.1.0 close a stream that has unknown fields. */
+const VERSION_MIN = 2;
+
+/** A daemon's observed address, and the age of its stream. */
+export interface Heard {
+  readonly seen: Address;
+  readonly age_ms: number;
+}
+
+interface Listener {
+  readonly seen: Address;
+  readonly trackerHost: string;
+  readonly sinceMs: number;
+  readonly deliver: (call: PeerCall) => void;
+}
+
+export class Calls {
+  readonly #links: Pick<Links, 'all' | 'byNumber'>;
+  readonly #listeners = new Map<string, Listener>();
+
+  constructor(links: Pick<Links, 'all' | 'byNumber'>) {
+    this.#links = links;
+  }
+
+  /** Registers a daemon's event stream. @returns a function that unregisters it. */
+  listen(
+    daemon: Pick<Listener, 'seen' | 'trackerHost'> & { readonly fingerprint: string; readonly version: () => number },
+    deliver: (call: PeerCall) => void,
+  ): () => void {
+    const { fingerprint, seen, trackerHost, version } = daemon;
+    if (version() < VERSION_MIN) return () => {};
+    const listener = { seen, trackerHost, deliver, sinceMs: performance.now() };
+    this.#listeners.set(fingerprint, listener);
+    return () => {
+      if (this.#listeners.get(fingerprint) === listener) this.#listeners.delete(fingerprint);
+    };
+  }
+
+  /**
+   * Delivers a call to a daemon of this tracker.
+   * @param via the number of the caller's tracker, if that is another one.
+   * @returns null if the daemon is not connected here.
+   */
+  deliver(to: string, call: PeerCall, via?: number): Heard | null {
+    const listener = this.#listeners.get(to);
+    if (!listener) return null;
+    // A caller on loopback runs on its tracker's computer, so others reach it at that tracker's address.
+    const trackerHost = via === undefined ? listener.trackerHost : this.#links.byNumber(via)?.address.host;
+    // Behind one-to-one NAT that address is private, and would name a third party in the network of a daemon outside.
+    const isBesideTracker = (host: string) =>
+      isLoopback(call.seen.host) && host === trackerHost && (!isPrivate(host) || isPrivate(listener.seen.host));
+    const addresses = call.addresses.filter(
+      ({ host }) => isBesideTracker(host) || mayBeDialled(host, call.seen, listener.seen),
+    );
+    listener.deliver({ ...call, addresses });
+    return { seen: listener.seen, age_ms: Math.round(performance.now() - listener.sinceMs) };
+  }
+
+  /**
+   * Delivers a call through every tracker, since one that the daemon has left may not have noticed yet.
+   * @returns its address at the tracker to which it connected last; null if no tracker has it.
+   */
+  async call(to: string, call: PeerCall): Promise<Address | null> {
+    const here = this.deliver(to, call);
+    const heard = here ? [here] : [];
+    const asked = [...this.#links.all].map(async ({ rpc }) => {
+      const answer = await rpc?.call('pass_call', { to, call }, { timeoutMs: PASS_MS_MAX });
+      if (!answer?.heard) throw new Error('not there');
+      heard.push(answer.heard);
+    });
+    const all = Promise.allSettled(asked);
+    if (!here) await Promise.any(asked).catch(() => {});
+    await Promise.race([all, sleep(OTHERS_MS_MAX, null, { ref: false })]);
+    return heard.sort((one, other) => one.age_ms - other.age_ms)[0]?.seen ?? null;
+  }
+}
+
+const INNER = new BlockList();
+for (const [net, bits] of [
+  ['10.0.0.0', 8],
+  ['172.16.0.0', 12],
+  ['192.168.0.0', 16],
+] as const) {
+  INNER.addSubnet(net, bits);
+}
+INNER.addSubnet('fc00::', 7, 'ipv6');
+
+/**
+ * Whether the called daemon may dial this host: the caller's observed address, or a private one if both daemons are
+ * behind the same router.
+ * @param host of an address that the caller claims.
+ */
+function mayBeDialled(host: string, caller: Address, called: Address): boolean {
+  if (host === caller.host) return true;
+  return caller.host === called.host && isPrivate(host);
+}
+
+function isPrivate(host: string): boolean {
+  return INNER.check(host, isIP(host) === 6 ? 'ipv6' : 'ipv4');
+}

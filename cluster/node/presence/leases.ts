@@ -1,0 +1,210 @@
+// Knows which daemons are online. This is not in the log: each daemon has a lease, which its heartbeats extend, and the trackers tell
+// each other about them. When a lease runs out, the leader logs that the daemon is offline. A new leader starts all leases again.
+// Heartbeats also tell how far downloads are.
+import { rowsOfName } from '../../../codec/ids.ts';
+import { LEASE_MS } from '../../../codec/limits.ts';
+import { EXPIRED_PER_COMMAND_MAX } from '../../state/base/limits.ts';
+
+/** Session and presence epoch. */
+export type Lease = readonly [session: string, epoch: number];
+/** Session, group, file, verified pieces. */
+export type DownloadProgress = readonly [session: string, group: string, file: string, pieces: number];
+
+/** The details of a heartbeat: the verified pieces of downloads, and the servable pieces of incomplete shares. */
+export interface HeartbeatDetails<Row> {
+  readonly progress: readonly Row[];
+  readonly shortfalls: readonly Row[];
+}
+export interface Report extends HeartbeatDetails<DownloadProgress> {
+  readonly leases: Lease[];
+}
+
+interface Heard {
+  epoch: number;
+  atMs: number;
+}
+interface OfFile {
+  readonly group_id: string;
+  readonly file_name: string;
+  readonly pieces: number;
+}
+
+/** Pieces by file, by session. */
+type Pieces = Map<string, Map<string, number>>;
+
+export class Leases {
+  readonly #heard = new Map<string, Heard>();
+  /** Replaced by each heartbeat, so an entry ends with its download. */
+  readonly #progress: Pieces = new Map();
+  /** Likewise: an entry ends when the share is complete again. */
+  readonly #shortfalls: Pieces = new Map();
+  readonly #onAvailability: (session: string, group: string, file: string) => void;
+  /** The leases renewed here since the last report. */
+  #unreported = new Map<string, number>();
+  #leaderSinceMs = 0;
+
+  /** @param onAvailability called when the servable part of a daemon's share has changed. */
+  constructor(onAvailability: (session: string, group: string, file: string) => void = () => {}) {
+    this.#onAvailability = onAvailability;
+  }
+
+  /** Records a heartbeat from a daemon of this tracker. */
+  heartbeat(
+    session: string,
+    epoch: number,
+    told: { readonly downloads: readonly OfFile[]; readonly shortfalls: readonly OfFile[] },
+    nowMs: number,
+  ): void {
+    this.#note(session, epoch, nowMs);
+    this.#unreported.set(session, epoch);
+    const byFile = (rows: readonly OfFile[]) =>
+      new Map(rows.map((row) => [keyOf(row.group_id, row.file_name), row.pieces]));
+    this.#setProgress(session, byFile(told.downloads));
+    this.#setShortfalls(session, byFile(told.shortfalls));
+  }
+
+  /** The daemon has just read the whole file, so its shortfall for an earlier content no longer applies. */
+  noteWhole(session: string, group: string, file: string): void {
+    const files = this.#shortfalls.get(session);
+    if (!files?.has(keyOf(group, file))) return;
+    const left = [...files].filter(([key]) => key !== keyOf(group, file));
+    this.#setShortfalls(session, new Map(left));
+    const heard = this.#heard.get(session);
+    if (heard) this.#unreported.set(session, heard.epoch);
+  }
+
+  /** Records the leases that another tracker reported. */
+  reported(leases: readonly Lease[], told: HeartbeatDetails<DownloadProgress>, nowMs: number): void {
+    const progress = bySession(told.progress);
+    const shortfalls = bySession(told.shortfalls);
+    for (const [session, epoch] of leases) {
+      this.#note(session, epoch, nowMs);
+      this.#setProgress(session, progress.get(session) ?? new Map());
+      this.#setShortfalls(session, shortfalls.get(session) ?? new Map());
+    }
+  }
+
+  /**
+   * The reports for the other trackers, split to fit a message.
+   * @param leasesMax, rowsMax the limits of one part. The rows of one session are never split.
+   */
+  takeReports(leasesMax: number, rowsMax: number): Report[] {
+    const reports: { leases: Lease[]; progress: DownloadProgress[]; shortfalls: DownloadProgress[] }[] = [];
+    let rows = 0;
+    for (const lease of this.#unreported) {
+      const [session] = lease;
+      const progress = rowsOf(session, this.#progress);
+      const shortfalls = rowsOf(session, this.#shortfalls);
+      const more = [...progress, ...shortfalls].reduce((sum, [, , file]) => sum + rowsOfName(file), 0);
+      let report = reports[reports.length - 1];
+      if (!report || report.leases.length === leasesMax || rows + more > rowsMax) {
+        report = { leases: [], progress: [], shortfalls: [] };
+        reports.push(report);
+        rows = 0;
+      }
+      rows += more;
+      report.leases.push(lease);
+      for (const row of progress) report.progress.push(row);
+      for (const row of shortfalls) report.shortfalls.push(row);
+    }
+    this.#unreported = new Map();
+    return reports;
+  }
+
+  /** Verified pieces of a daemon that has the file in part. */
+  piecesOf(session: string, group: string, file: string): number {
+    return this.#progress.get(session)?.get(keyOf(group, file)) ?? 0;
+  }
+
+  /** Whether no online daemon reports a shortfall. */
+  get areSharesWhole(): boolean {
+    return this.#shortfalls.size === 0;
+  }
+
+  /** The names of a group's files with a shortfall. */
+  readonly damagedIn = (group: string): string[] =>
+    [...this.#shortfalls.values()].flatMap((files) =>
+      [...files.keys()].map(partsOf).flatMap(([id, name]) => (id === group ? name : [])),
+    );
+
+  /** The servable pieces of a daemon's share; null if all. See `ShortfallOf` in the queries. */
+  readonly shortfallOf = (session: string, group: string, file: string): number | null => {
+    return this.#shortfalls.get(session)?.get(keyOf(group, file)) ?? null;
+  };
+
+  startAfresh(nowMs: number): void {
+    this.#leaderSinceMs = nowMs;
+  }
+
+  /** The online sessions whose lease has expired, as many as fit one command. */
+  expired(online: Iterable<{ session: string; epoch: number }>, nowMs: number): { session: string; epoch: number }[] {
+    const expired: { session: string; epoch: number }[] = [];
+    if (nowMs - this.#leaderSinceMs < LEASE_MS) return expired;
+    const alive = new Set<string>();
+    for (const { session, epoch } of online) {
+      alive.add(session);
+      const heard = this.#heard.get(session);
+      // Just logged in or resumed: its lease begins when it is first seen here.
+      if (!heard || heard.epoch < epoch) this.#note(session, epoch, nowMs);
+      else if (nowMs - heard.atMs > LEASE_MS && expired.length < EXPIRED_PER_COMMAND_MAX)
+        expired.push({ session, epoch });
+    }
+    for (const session of this.#heard.keys()) if (!alive.has(session)) this.#forget(session);
+    return expired;
+  }
+
+  /** Drops long-expired leases on a follower, where `expired` does not run. */
+  prune(nowMs: number): void {
+    for (const [session, { atMs }] of this.#heard) if (nowMs - atMs > 2 * LEASE_MS) this.#forget(session);
+  }
+
+  #note(session: string, epoch: number, atMs: number): void {
+    const heard = this.#heard.get(session);
+    if (!heard) this.#heard.set(session, { epoch, atMs });
+    else if (epoch >= heard.epoch) Object.assign(heard, { epoch, atMs });
+  }
+
+  #forget(session: string): void {
+    this.#heard.delete(session);
+    this.#progress.delete(session);
+    this.#shortfalls.delete(session);
+  }
+
+  #setProgress(session: string, files: Map<string, number>): void {
+    if (files.size === 0) this.#progress.delete(session);
+    else this.#progress.set(session, files);
+  }
+
+  #setShortfalls(session: string, files: Map<string, number>): void {
+    const before = this.#shortfalls.get(session);
+    if (files.size === 0 && !before) return;
+    if (files.size === 0) this.#shortfalls.delete(session);
+    else this.#shortfalls.set(session, files);
+    for (const key of new Set([...files.keys(), ...(before?.keys() ?? [])])) {
+      if (files.get(key) !== before?.get(key)) this.#onAvailability(session, ...partsOf(key));
+    }
+  }
+}
+
+function bySession(rows: readonly DownloadProgress[]): Pieces {
+  const sessions: Pieces = new Map();
+  for (const [session, group, file, pieces] of rows) {
+    const files = sessions.get(session) ?? new Map<string, number>();
+    sessions.set(session, files.set(keyOf(group, file), pieces));
+  }
+  return sessions;
+}
+
+function rowsOf(session: string, pieces: Pieces): DownloadProgress[] {
+  return [...(pieces.get(session) ?? [])].map(([key, count]) => [session, ...partsOf(key), count]);
+}
+
+/** Neither a group id nor a file name has a slash. */
+function keyOf(group: string, file: string): string {
+  return `${group}/${file}`;
+}
+
+function partsOf(key: string): [group: string, file: string] {
+  const cut = key.indexOf('/');
+  return [key.slice(0, cut), key.slice(cut + 1)];
+}

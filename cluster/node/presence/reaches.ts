@@ -1,0 +1,76 @@
+// The daemons' further addresses, beside the one in the log. They are leased like presence: reported in heartbeats, and
+// forwarded to the other trackers when they change. A restarted tracker learns all within REFRESH_MS, and uses the
+// log's address until then.
+import { isDeepStrictEqual } from 'node:util';
+import type { Reach } from '../../../codec/tracker/reach.ts';
+
+/** Unchanged addresses are forwarded again after this time. */
+const REFRESH_MS = 30_000;
+/** Addresses that were not refreshed for this long are dropped, since their daemon is gone. */
+const FORGET_MS = 3 * REFRESH_MS;
+
+/** Session and how its daemon can be reached. */
+export type ReachRow = [session: string, reach: Reach];
+
+interface Known {
+  reach: Reach;
+  heardAtMs: number;
+  passedOnAtMs: number;
+}
+
+export class Reaches {
+  readonly #known = new Map<string, Known>();
+  readonly #onChange: (session: string) => void;
+  /** The sessions to report to the other trackers. */
+  #unreported = new Set<string>();
+
+  constructor(onChange: (session: string) => void = () => {}) {
+    this.#onChange = onChange;
+  }
+
+  /** Null: not known, or a daemon of an earlier version. */
+  of(session: string): Reach | null {
+    return this.#known.get(session)?.reach ?? null;
+  }
+
+  /** From a heartbeat here. */
+  heartbeat(session: string, reach: Reach, nowMs: number): void {
+    const known = this.#note(session, reach, nowMs);
+    if (nowMs - known.passedOnAtMs < REFRESH_MS) return;
+    known.passedOnAtMs = nowMs;
+    this.#unreported.add(session);
+  }
+
+  /** Records the addresses that another tracker reported. */
+  reported(rows: readonly ReachRow[], nowMs: number): void {
+    for (const [session, reach] of rows) this.#note(session, reach, nowMs);
+  }
+
+  /** The reports for the other trackers, split to fit a message. */
+  takeReports(rowsMax: number): ReachRow[][] {
+    const rows = [...this.#unreported].flatMap((session): ReachRow[] => {
+      const reach = this.of(session);
+      return reach ? [[session, reach]] : [];
+    });
+    this.#unreported = new Set();
+    return Array.from({ length: Math.ceil(rows.length / rowsMax) }, (_, part) =>
+      rows.slice(part * rowsMax, (part + 1) * rowsMax),
+    );
+  }
+
+  prune(nowMs: number): void {
+    for (const [session, { heardAtMs }] of this.#known) if (nowMs - heardAtMs > FORGET_MS) this.#known.delete(session);
+  }
+
+  #note(session: string, reach: Reach, nowMs: number): Known {
+    const before = this.#known.get(session);
+    if (before && isDeepStrictEqual(before.reach, reach)) {
+      before.heardAtMs = nowMs;
+      return before;
+    }
+    const known = { reach, heardAtMs: nowMs, passedOnAtMs: -Infinity };
+    this.#known.set(session, known);
+    this.#onChange(session);
+    return known;
+  }
+}

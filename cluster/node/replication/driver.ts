@@ -1,0 +1,343 @@
+// Runs the consensus core in the loop that raft/core.ts describes: it collects inputs, steps, sends, writes and applies. Everything that
+// arrives in one turn of the event loop goes through one step and one durable transaction. The write blocks the loop, so messages that
+// need not wait for it leave first.
+
+import assert from 'node:assert';
+import { createRaft } from '../../raft/core.ts';
+import { decodeMembership } from '../../raft/membership.ts';
+import type { Message } from '../../raft/messages.ts';
+import type { Entry, Index, Input, Membership, Output, Raft, RaftConfig, Status, Write } from '../../raft/types.ts';
+import { advance, apply } from '../../state/apply.ts';
+import { hasOldRules } from '../../state/base/limits.ts';
+import { decodeCommand } from '../../state/log/commands.ts';
+import type { Applied } from '../../state/log/types.ts';
+import type { State } from '../../state/model/state.ts';
+import { applyRows, manifestsOf } from '../../store/replay.ts';
+import type { Snapshot } from '../../store/snapshot-table.ts';
+import type { Image } from '../../store/state-file.ts';
+import { removeStateFile, replaceStateFile, StateFile } from '../../store/state-file.ts';
+import type { Store } from '../../store/store.ts';
+import { APPLY_BYTES_MAX, APPLY_MS_MAX, TICK_MS, TICKS_AT_ONCE_MAX } from '../base/settings.ts';
+
+/** After a save that found the disk full. Each try may cost a replay. */
+const SAVE_AGAIN_MS_MIN = 500;
+
+/** What the driver needs from the rest of the tracker. */
+export interface DriverHost {
+  send(message: Message): void;
+  /** Flushes all queued messages. */
+  flush(): void;
+  /** Called before each step: returns the pending commands and reads. */
+  collect(): readonly Input[];
+  /** Receives the core's output, except the parts that the driver handles itself. */
+  onOutput(output: Output): void;
+  onApplied(applied: Applied): void;
+  /** A snapshot from the leader has replaced the state, or it was loaded anew. */
+  onStateReplaced(): void;
+  /** Every turn, after all of its steps. */
+  onTurnEnd(): void;
+  onTick(ticks: number): void;
+  /** An unrecoverable error. The process exits. */
+  onFatal(error: unknown): void;
+}
+
+export interface ReceivedSnapshot {
+  readonly snapshot: Snapshot;
+  /** Its state file, closed and durable. */
+  readonly path: string;
+}
+
+export class Driver {
+  readonly #store: Store;
+  readonly #host: DriverHost;
+  readonly #raft: Raft;
+  #file: StateFile;
+  #inputs: Input[] = [];
+  #scheduled = false;
+  #stopped = false;
+  #ticker: NodeJS.Timeout | undefined;
+  #ticksDueMs: number;
+  /** Not yet durable, in order. More than one only while the disk is full. */
+  #writes: Write[] = [];
+  #afterDurable: Message[] = [];
+  #diskFull = false;
+  #appliedMembership: Membership;
+  /**
+   * Received snapshots by index. A write that waits for disk space refers to its own, even after a newer one has
+   * arrived.
+   */
+  readonly #received = new Map<Index, ReceivedSnapshot>();
+  /** Known to be committed and durable here. The state may be behind it. */
+  #commit: Index;
+  /** Null unless the state could not be saved for lack of room. Else when to try again. */
+  #saveAgainAtMs: number | null = null;
+  #appliedAtMs = 0;
+  #chore: (() => void) | null = null;
+  /** The bytes of the entries applied since the start. */
+  appliedBytes = 0;
+
+  constructor(store: Store, file: StateFile, config: RaftConfig, host: DriverHost) {
+    this.#store = store;
+    const { state } = file;
+    this.#file = file;
+    this.#host = host;
+    const { term, vote } = store.hardState;
+    const initial = {
+      hardState: { term, vote },
+      commit: Math.max(store.commitIndex, state.index),
+      applied: state.index,
+    };
+    this.#raft = createRaft(config, initial, store.log);
+    this.#commit = state.index;
+    this.#appliedMembership = store.positionAt(state.index).meta.membership;
+    this.#ticksDueMs = performance.now() + TICK_MS;
+  }
+
+  get state(): State {
+    return this.#file.state;
+  }
+
+  get stateFile(): StateFile {
+    return this.#file;
+  }
+
+  /** The membership in force at the applied index. */
+  get appliedMembership(): Membership {
+    return this.#appliedMembership;
+  }
+
+  get isDiskFull(): boolean {
+    return this.#diskFull;
+  }
+
+  status(): Status {
+    return this.#raft.status();
+  }
+
+  start(): void {
+    this.#ticker = setInterval(() => this.#tick(), TICK_MS);
+    const { voters } = this.#appliedMembership;
+    if (voters.length === 1 && voters[0] === this.#raft.status().id) this.campaign(); // nobody to wait for
+    this.wake();
+  }
+
+  /** As if the election timeout had passed. */
+  campaign(): void {
+    this.input({ type: 'campaign' });
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    clearInterval(this.#ticker);
+  }
+
+  /** Stops, and hands an error that cannot be survived to the host. */
+  fail(error: unknown): void {
+    this.stop();
+    this.#host.onFatal(error);
+  }
+
+  /**
+   * Makes the state durable. A full disk takes the unsaved changes back: they are applied again from the log, and the tracker appends nothing
+   * until a save has succeeded. @returns false then.
+   */
+  saveState(): boolean {
+    if (this.#stopped) return false; // after a failure, a command may be half applied
+    const { index } = this.state;
+    const startedAtMs = performance.now();
+    const isSaved = this.#file.position?.meta.index === index || this.#file.save(this.#store.positionAt(index));
+    this.#saveAgainAtMs = null;
+    if (isSaved) return true;
+    for (const _ of applyRows(this.#store, this.state, this.#store.log.chainAt(this.state.index), index, 'required'));
+    this.#saveAgainAtMs = performance.now() + Math.max(SAVE_AGAIN_MS_MIN, 10 * (performance.now() - startedAtMs));
+    if (!this.#diskFull) this.input({ type: 'disk', state: 'full' });
+    this.#diskFull = true;
+    this.#host.onStateReplaced();
+    return false;
+  }
+
+  /** The state as the bytes of a file; null if that cannot be had now. */
+  freezeState(): Image | null {
+    return this.#file.isFrozen || (!this.#diskFull && this.saveState()) ? this.#file.freeze() : null;
+  }
+
+  /** Whether a snapshot at that index has been offered, and waits to be installed. */
+  hasSnapshot(index: Index): boolean {
+    return this.#received.has(index);
+  }
+
+  /** An input for this turn's step. */
+  input(input: Input): void {
+    this.#inputs.push(input);
+    this.wake();
+  }
+
+  /** Runs slow work instead of the next turn's step, so that its stall is not added to that of a large command. It replaces any that waits. */
+  inOwnTurn(chore: () => void): void {
+    this.#chore = chore;
+    this.wake();
+  }
+
+  /** Schedules a step for the host's pending work, after all I/O of this event loop turn. */
+  wake(): void {
+    if (this.#scheduled || this.#stopped) return;
+    this.#scheduled = true;
+    setImmediate(this.#run);
+  }
+
+  /** Takes a complete, verified snapshot. It is kept until it is installed or declined. */
+  offerSnapshot(received: ReceivedSnapshot, message: Message): void {
+    this.#received.set(received.snapshot.meta.index, received);
+    this.input({ type: 'message', message });
+  }
+
+  readonly #run = (): void => {
+    this.#scheduled = false;
+    if (this.#stopped) return;
+    try {
+      this.#turn();
+    } catch (error) {
+      this.fail(error);
+    }
+  };
+
+  #turn(): void {
+    // In a turn of its own, so that the answers and the messages of the last one have left.
+    const chore = this.#chore ?? (this.#file.isSaveDue && !this.#diskFull ? () => this.saveState() : null);
+    if (chore) {
+      this.#chore = null;
+      chore();
+      return this.wake();
+    }
+    const collected = this.#host.collect();
+    let inputs = this.#inputs;
+    this.#inputs = [];
+    if (collected.length > 0) inputs = inputs.concat(collected);
+    const deadlineMs = performance.now() + APPLY_MS_MAX;
+    do {
+      inputs = inputs.length > 0 ? this.#carryOut(this.#raft.step(inputs)) : [];
+      if (this.#apply(deadlineMs)) inputs.push({ type: 'applied', upTo: this.state.index });
+    } while (inputs.length > 0);
+    if (this.state.index < this.#commit) this.wake();
+    if (this.#received.size > 0) this.#discardSnapshots();
+    this.#host.onTurnEnd();
+  }
+
+  /** @returns the resulting inputs for the core. */
+  #carryOut(output: Output): Input[] {
+    for (const message of output.sendNow) this.#host.send(message);
+    if (output.write) this.#writes.push(output.write);
+    for (const message of output.sendAfterDurable) this.#afterDurable.push(message);
+    const inputs: Input[] = [];
+    if (!this.#diskFull) this.#persist(inputs);
+    this.#host.onOutput(output);
+    if (output.commit) {
+      this.#commit = output.commit.hi - 1;
+      this.#store.noteCommit(this.#commit);
+    }
+    return inputs;
+  }
+
+  #persist(inputs: Input[]): void {
+    if (this.#writes.length > 0) {
+      this.#host.flush();
+      const received = (index: Index) => this.#received.get(index)?.snapshot ?? null;
+      if (!this.#store.commit({ writes: this.#writes, received, asReleased: hasOldRules(this.state) })) {
+        this.#diskFull = true;
+        inputs.push({ type: 'disk', state: 'full' });
+        return;
+      }
+      const last = this.#writes.at(-1)!;
+      const newest = this.#writes.findLast((write) => write.snapshot)?.snapshot;
+      if (newest) this.#install(this.#received.get(newest.index)!);
+      inputs.push({ type: 'persisted', writeId: last.id });
+      this.#writes = [];
+    }
+    if (this.#afterDurable.length === 0) return;
+    for (const message of this.#afterDurable) this.#host.send(message);
+    this.#afterDurable = [];
+    this.#host.flush();
+  }
+
+  /** Replaces the state with the received snapshot. */
+  #install({ snapshot, path }: ReceivedSnapshot): void {
+    this.#file.close();
+    replaceStateFile(path, this.#file.path);
+    this.#file = new StateFile(this.#file.path);
+    assert.equal(this.state.index, snapshot.meta.index);
+    this.#saveAgainAtMs = null;
+    this.#appliedMembership = snapshot.meta.membership;
+    this.#commit = Math.max(this.#commit, snapshot.meta.index);
+    this.#host.onStateReplaced();
+  }
+
+  /** The core holds a snapshot back only while an apply is under way. Otherwise it has installed or declined each one that it was offered. */
+  #discardSnapshots(): void {
+    if (this.state.index < this.#commit || this.#writes.length > 0) return;
+    for (const { path } of this.#received.values()) removeStateFile(path);
+    this.#received.clear();
+  }
+
+  /** Applies committed entries until the deadline, and at least one in each turn. @returns whether it applied any. */
+  #apply(deadlineMs: number): boolean {
+    const before = this.state.index;
+    while (this.state.index < this.#commit && this.#appliedAtMs <= deadlineMs) {
+      for (const entry of this.#raft.entries(this.state.index + 1, this.#commit + 1, APPLY_BYTES_MAX)) {
+        this.#applyEntry(entry);
+        this.#appliedAtMs = performance.now();
+        if (this.#appliedAtMs > deadlineMs) break;
+      }
+    }
+    return this.state.index > before;
+  }
+
+  #applyEntry(entry: Entry): void {
+    this.appliedBytes += entry.sizeBytes;
+    if (entry.kind === 'command') {
+      const command = decodeCommand(entry.data);
+      const attachment = this.#store.log.attachment(entry);
+      this.#host.onApplied(
+        apply(this.state, entry.index, command, attachment ? manifestsOf(command, attachment) : undefined),
+      );
+    } else {
+      if (entry.kind === 'config') this.#appliedMembership = membershipIn(entry);
+      advance(this.state, entry.index);
+    }
+  }
+
+  /**
+   * Ticks follow the monotonic clock. After a pause only a few are delivered, so that queued messages are handled
+   * first.
+   */
+  #tick(): void {
+    const nowMs = performance.now();
+    let ticks = Math.floor((nowMs - this.#ticksDueMs) / TICK_MS) + 1;
+    if (ticks < 1) return;
+    this.#ticksDueMs += ticks * TICK_MS;
+    ticks = Math.min(ticks, TICKS_AT_ONCE_MAX);
+    for (let i = 0; i < ticks; i++) this.#inputs.push({ type: 'tick' });
+    try {
+      if (this.#diskFull) this.#retryDisk();
+      this.#host.onTick(ticks);
+    } catch (error) {
+      this.fail(error);
+    }
+    this.wake();
+  }
+
+  /** Retries, in order, the writes that failed on a full disk. */
+  #retryDisk(): void {
+    if (this.#saveAgainAtMs !== null && (performance.now() < this.#saveAgainAtMs || !this.saveState())) return;
+    const inputs: Input[] = [];
+    this.#diskFull = false;
+    this.#persist(inputs);
+    this.#inputs.push(...inputs);
+    if (!this.#diskFull) this.#inputs.push({ type: 'disk', state: 'ok' });
+  }
+}
+
+function membershipIn(entry: Entry): Membership {
+  const membership = decodeMembership(entry.data);
+  assert(membership, `config entry ${entry.index} cannot be read`);
+  return membership;
+}

@@ -1,0 +1,48 @@
+// The interface between the tracker's servers and the replicated log. The servers know only this interface and the state that it keeps
+// up to date, and nothing of Raft. So another consistent log could take its place.
+
+import type { Applied, Command, Reply } from '../../state/log/types.ts';
+import type { MemberStanding } from './roster.ts';
+
+/** A command before the leader stamps its time. */
+export type Proposed = Command extends infer C ? (C extends Command ? Omit<C, 'at'> : never) : never;
+
+export interface ProposeOptions {
+  /** The deadline in ms from now; 0 for COMMAND_MS_DEFAULT. */
+  readonly timeoutMs: number;
+  /** The manifest that share_file names, or the pack of those that a commit names. */
+  readonly manifest?: { readonly hash: Uint8Array; readonly bytes: Uint8Array };
+}
+
+export interface Engine {
+  /**
+   * Brings a command into the log, on whichever tracker leads, and waits until it is applied.
+   * @throws MtError NO_QUORUM when nobody took it, OUTCOME_UNKNOWN when its fate is not known, OVERLOADED, DISK_FULL, TOO_LARGE.
+   */
+  propose(command: Proposed, options: ProposeOptions): Promise<Reply>;
+  /**
+   * Waits until this tracker's state is at least as new as everything acknowledged before the call.
+   * @throws MtError NO_QUORUM when that cannot be known in time.
+   */
+  readBarrier(timeoutMs: number): Promise<void>;
+  /** The listener receives every applied command once, in order, and null when a snapshot has replaced the state. */
+  watch(listener: (applied: Applied | null) => void): () => void;
+  status(): EngineStatus;
+}
+
+export interface EngineStatus {
+  readonly role: 'leader' | 'follower' | 'candidate' | 'learner' | 'removed';
+  /** Number of the tracker that leads, as far as this one knows. */
+  readonly leader: number | null;
+  readonly term: number;
+  readonly lastIndex: number;
+  readonly commitIndex: number;
+  readonly appliedIndex: number;
+  /** The membership in force: trackers by number, those that are awaited or were removed included. */
+  readonly members: readonly {
+    readonly number: number;
+    readonly host: string;
+    readonly port: number;
+    readonly standing: MemberStanding;
+  }[];
+}

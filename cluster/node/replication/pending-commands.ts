@@ -1,0 +1,236 @@
+// Commands that wait for their outcome. Those of daemons connected here go to the leader. If their fate is unclear, they are sent again
+// with the same request id, until their deadline. Commands that other trackers forwarded to this leader are answered once. This file
+// owns refs, deadlines and answers, and knows neither links nor the core: `takeWaiting` returns the commands that should leave now.
+
+import type { Outcome } from '../../../codec/cluster/tracker-link.ts';
+import { MtError, noQuorum } from '../../../codec/errors.ts';
+import type { Ref, RefusalReason } from '../../raft/types.ts';
+import type { Reply } from '../../state/log/types.ts';
+import { type Attachment, attach, attachmentOf } from '../../store/attachments.ts';
+import { COMMAND_MS_DEFAULT, PENDING_COMMANDS_MAX } from '../base/settings.ts';
+import type { AcceptedLink } from '../transport/links.ts';
+
+export interface Outgoing {
+  readonly ref: Ref;
+  readonly data: Uint8Array;
+  readonly attachment: Attachment | null;
+}
+
+interface Own {
+  readonly kind: 'own';
+  data: Uint8Array;
+  readonly attachment: Attachment | null;
+  /** On performance.now()'s clock. */
+  readonly deadlineMs: number;
+  readonly resolve: (reply: Reply) => void;
+  readonly reject: (error: MtError) => void;
+  /** Where it is: not sent, forwarded to another tracker, or on its way into this leader's log. */
+  place: 'waiting' | 'away' | 'log';
+  /** It was sent at least once, and its outcome is unknown. */
+  uncertain: boolean;
+  /** Why it was last refused. */
+  refusal: string | null;
+}
+interface Forwarded {
+  readonly kind: 'forwarded';
+  readonly from: AcceptedLink;
+  readonly remoteRef: Ref;
+}
+
+export class PendingCommands {
+  readonly #byRef = new Map<Ref, Own | Forwarded>();
+  /** This tracker's own commands that are not sent yet, or must be sent again. */
+  #waiting: Ref[] = [];
+  /** This tracker's own commands that were forwarded to another one. */
+  readonly #away = new Set<Ref>();
+  #nextRef = 1;
+  /** Outcomes for other trackers, sent once a turn. */
+  #answers = new Map<AcceptedLink, Outcome[]>();
+
+  /** The number of unanswered commands, forwarded ones included. */
+  get size(): number {
+    return this.#byRef.size;
+  }
+
+  get hasWaiting(): boolean {
+    return this.#waiting.length > 0;
+  }
+
+  nextRef(): Ref {
+    return this.#nextRef++;
+  }
+
+  /** Adds a command from a daemon of this tracker. */
+  add(data: Uint8Array, attachment: Attachment | null, timeoutMs: number): Promise<Reply> {
+    if (this.#byRef.size >= PENDING_COMMANDS_MAX) {
+      return Promise.reject(new MtError('OVERLOADED', 'This tracker has too many commands waiting', 'Try again soon.'));
+    }
+    return new Promise((resolve, reject) => {
+      const ref = this.nextRef();
+      const deadlineMs = performance.now() + (timeoutMs || COMMAND_MS_DEFAULT);
+      if (attachment) attach(data, attachment);
+      this.#byRef.set(ref, {
+        kind: 'own',
+        data,
+        attachment,
+        deadlineMs,
+        resolve,
+        reject,
+        place: 'waiting',
+        uncertain: false,
+        refusal: null,
+      });
+      this.#waiting.push(ref);
+    });
+  }
+
+  /** A command that another tracker forwarded to us. */
+  addForwarded(from: AcceptedLink, remoteRef: Ref): Ref {
+    const ref = this.nextRef();
+    this.#byRef.set(ref, { kind: 'forwarded', from, remoteRef });
+    return ref;
+  }
+
+  /** Takes the waiting commands, for this node's core or, with `forward`, for another tracker. */
+  takeWaiting(forward: boolean): Outgoing[] {
+    const outgoing: Outgoing[] = [];
+    for (const ref of this.#waiting) {
+      const own = this.#byRef.get(ref);
+      if (own?.kind !== 'own' || own.place !== 'waiting') continue; // cancelled or sent meanwhile
+      own.place = forward ? 'away' : 'log';
+      if (forward) this.#away.add(ref);
+      outgoing.push({ ref, data: own.data, attachment: own.attachment });
+    }
+    this.#waiting = [];
+    return outgoing;
+  }
+
+  applied(ref: Ref, reply: Reply): void {
+    const pending = this.#take(ref);
+    if (pending?.kind === 'own') pending.resolve(reply);
+    else if (pending)
+      this.#answer(pending, { ref: pending.remoteRef, outcome: 'applied', reply: { ...reply } as never });
+  }
+
+  refused(ref: Ref, reason: RefusalReason | string): void {
+    const pending = this.#byRef.get(ref);
+    if (pending?.kind === 'forwarded') {
+      this.#byRef.delete(ref);
+      this.#answer(pending, { ref: pending.remoteRef, outcome: 'refused', reason });
+    } else if (pending) {
+      pending.refusal = reason;
+      const final = finalError(reason);
+      if (!final) return this.#wait(ref, pending);
+      this.#take(ref);
+      pending.reject(final);
+    }
+  }
+
+  /** It may or may not have happened. Sent again under its request id: the state machine applies it once. */
+  unknown(ref: Ref): void {
+    const pending = this.#byRef.get(ref);
+    if (pending?.kind === 'forwarded') {
+      this.#byRef.delete(ref);
+      this.#answer(pending, { ref: pending.remoteRef, outcome: 'unknown' });
+    } else if (pending) {
+      pending.uncertain = true;
+      this.#wait(ref, pending);
+    }
+  }
+
+  /**
+   * Handles the outcome of a forwarded command. The leader may have changed and the command been sent elsewhere since;
+   * then only the outcome "applied" counts.
+   */
+  outcome(outcome: Outcome): void {
+    if (outcome.outcome === 'applied') this.applied(outcome.ref, outcome.reply as Reply);
+    else if (!this.#away.has(outcome.ref)) return;
+    else if (outcome.outcome === 'refused') this.refused(outcome.ref, outcome.reason);
+    else this.unknown(outcome.ref);
+  }
+
+  /** The link to the leader broke, so the outcome of every forwarded command is unknown. */
+  lostLeader(): void {
+    for (const ref of [...this.#away]) this.unknown(ref);
+  }
+
+  /**
+   * Fails the commands whose deadline has passed.
+   * @param diskFull this tracker's disk is full, which may be why there is no leader.
+   */
+  sweep(nowMs: number, diskFull: boolean): void {
+    for (const [ref, pending] of this.#byRef) {
+      if (pending.kind !== 'own' || pending.deadlineMs > nowMs) continue;
+      this.#byRef.delete(ref);
+      this.#away.delete(ref);
+      pending.reject(deadlineError(pending, diskFull));
+    }
+  }
+
+  /** Hands each other tracker its outcomes of this turn. */
+  takeAnswers(): Map<AcceptedLink, Outcome[]> {
+    const answers = this.#answers;
+    if (answers.size > 0) this.#answers = new Map();
+    return answers;
+  }
+
+  /** Queues it to be sent again. The old bytes may be in a log with their timestamp, so a copy is stamped. */
+  #wait(ref: Ref, own: Own): void {
+    this.#away.delete(ref);
+    own.place = 'waiting';
+    own.data = own.data.slice();
+    if (own.attachment) attach(own.data, own.attachment);
+    this.#waiting.push(ref);
+  }
+
+  #take(ref: Ref): Own | Forwarded | null {
+    const pending = this.#byRef.get(ref);
+    if (!pending) return null;
+    this.#byRef.delete(ref);
+    this.#away.delete(ref);
+    return pending;
+  }
+
+  #answer(pending: Forwarded, outcome: Outcome): void {
+    const answers = this.#answers.get(pending.from);
+    if (answers) answers.push(outcome);
+    else this.#answers.set(pending.from, [outcome]);
+  }
+}
+
+/** The error for a refusal that a retry cannot fix; null if a retry may succeed. */
+function finalError(reason: string): MtError | null {
+  if (reason === 'too_large') return new MtError('TOO_LARGE', 'The command is larger than the log takes');
+  if (reason === 'malformed') {
+    return new MtError(
+      'PROTOCOL',
+      'The leading tracker does not know this command',
+      'Install the same version on all trackers.',
+    );
+  }
+  return null;
+}
+
+function deadlineError(own: Own, diskFull: boolean): MtError {
+  if (own.uncertain || own.place !== 'waiting') {
+    return new MtError(
+      'OUTCOME_UNKNOWN',
+      'The trackers did not answer in time, so the command may or may not have taken effect',
+      'Check whether it did before you run it again.',
+    );
+  }
+  if (diskFull || own.refusal === 'disk_full') {
+    return new MtError(
+      'DISK_FULL',
+      'The disk of a tracker is full',
+      'Free some space there. The tracker then continues by itself.',
+    );
+  }
+  if (own.refusal === 'overloaded') return new MtError('OVERLOADED', 'The trackers are overloaded', 'Try again soon.');
+  return noQuorum();
+}
+
+/** Bytes of a command together with its manifest, if it carries one: what the limits of the log count. */
+export function sizeOf(data: Uint8Array): number {
+  return data.length + (attachmentOf(data)?.bytes.length ?? 0);
+}

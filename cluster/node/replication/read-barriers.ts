@@ -1,0 +1,97 @@
+// Read barriers: they make sure that a read sees everything that was acknowledged before it. All reads of one turn
+// share one ReadIndex request to the core, and each has its own deadline. This file knows neither the core nor the
+// state: `take` starts a request, and `answered` and `appliedTo` complete it.
+import { type MtError, noQuorum } from '../../../codec/errors.ts';
+import type { Index, Ref } from '../../raft/types.ts';
+import { COMMAND_MS_DEFAULT } from '../base/settings.ts';
+
+interface Reader {
+  readonly deadlineMs: number;
+  readonly resolve: () => void;
+  readonly reject: (error: MtError) => void;
+  over: boolean;
+}
+
+export class ReadBarriers {
+  /** Not asked yet. */
+  #waiting: Reader[] = [];
+  /** Asked, by ref. */
+  readonly #asked = new Map<Ref, Reader[]>();
+  /** Answered, and waiting for the state machine to apply the index. The list is short and only roughly sorted. */
+  #until: { index: Index; readers: Reader[] }[] = [];
+  /** Refused a moment ago: asked again at the next tick, or when there is a leader. */
+  #later: Reader[] = [];
+
+  get hasWaiting(): boolean {
+    return this.#waiting.length > 0;
+  }
+
+  add(timeoutMs: number): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const deadlineMs = performance.now() + (timeoutMs || COMMAND_MS_DEFAULT);
+      this.#waiting.push({ deadlineMs, resolve, reject, over: false });
+    });
+  }
+
+  /** Groups the readers of this turn into one request. */
+  take(ref: Ref): void {
+    this.#asked.set(ref, this.#waiting);
+    this.#waiting = [];
+  }
+
+  /** @param index null if the request was refused. @param appliedIndex the state's index. */
+  answered(ref: Ref, index: Index | null, appliedIndex: Index): void {
+    const readers = this.#asked.get(ref);
+    if (!readers) return;
+    this.#asked.delete(ref);
+    // concat, not a spread: without a quorum, more readers can wait than a call takes arguments.
+    if (index === null) this.#later = this.#later.concat(readers);
+    else if (index <= appliedIndex) finish(readers);
+    else this.#until.push({ index, readers });
+  }
+
+  appliedTo(index: Index): void {
+    if (this.#until.length === 0) return;
+    const still = [];
+    for (const waiting of this.#until) {
+      if (waiting.index <= index) finish(waiting.readers);
+      else still.push(waiting);
+    }
+    this.#until = still;
+  }
+
+  /** Refused ones may be asked again. @returns whether there are any. */
+  retry(): boolean {
+    if (this.#later.length === 0) return false;
+    for (const reader of this.#later) if (!reader.over) this.#waiting.push(reader);
+    this.#later = [];
+    return this.#waiting.length > 0;
+  }
+
+  /** Fails the readers whose deadline has passed. */
+  sweep(nowMs: number): void {
+    for (const readers of this.#groups()) {
+      for (const reader of readers) {
+        if (reader.over || reader.deadlineMs > nowMs) continue;
+        reader.over = true;
+        reader.reject(noQuorum());
+      }
+    }
+    this.#waiting = this.#waiting.filter((reader) => !reader.over);
+    this.#later = this.#later.filter((reader) => !reader.over);
+  }
+
+  *#groups(): Generator<readonly Reader[]> {
+    yield this.#waiting;
+    yield this.#later;
+    yield* this.#asked.values();
+    for (const { readers } of this.#until) yield readers;
+  }
+}
+
+function finish(readers: readonly Reader[]): void {
+  for (const reader of readers) {
+    reader.over = true;
+    reader.resolve();
+  }
+}

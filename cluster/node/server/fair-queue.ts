@@ -1,0 +1,75 @@
+// A round-robin queue for expensive work, with a limited number of concurrent jobs. A flood from one address delays
+// only itself: everybody else waits for at most one of its jobs.
+import { MtError } from '../../../codec/errors.ts';
+
+interface Waiting {
+  start(): void;
+  refuse(error: MtError): void;
+}
+
+export class FairQueue {
+  readonly #atOnce: number;
+  readonly #waitingMax: number;
+  /** The queues by requester, in round-robin order. */
+  readonly #lanes = new Map<string, Waiting[]>();
+  #waiting = 0;
+  #running = 0;
+
+  constructor(options: { readonly atOnce: number; readonly waitingMax: number }) {
+    this.#atOnce = options.atOnce;
+    this.#waitingMax = options.waitingMax;
+  }
+
+  /**
+   * Runs `job` when it is the asker's turn.
+   * @throws MtError OVERLOADED when the queue is full: the asker with the most jobs loses its last one.
+   */
+  async run<T>(asker: string, job: () => Promise<T>): Promise<T> {
+    if (this.#running < this.#atOnce) this.#running++;
+    else await this.#turn(asker); // the job that ended handed its place over
+    try {
+      return await job();
+    } finally {
+      this.#next();
+    }
+  }
+
+  #turn(asker: string): Promise<void> {
+    return new Promise((resolve, reject) => {
+      if (this.#waiting >= this.#waitingMax && !this.#makeRoom(asker)) return reject(full());
+      const lane = this.#lanes.get(asker) ?? [];
+      this.#lanes.set(asker, lane);
+      lane.push({ start: resolve, refuse: reject });
+      this.#waiting++;
+    });
+  }
+
+  #makeRoom(asker: string): boolean {
+    let longest: Waiting[] = this.#lanes.get(asker) ?? [];
+    const own = longest.length;
+    for (const lane of this.#lanes.values()) if (lane.length > longest.length) longest = lane;
+    if (longest.length <= own + 1) return false;
+    this.#waiting--;
+    longest.pop()!.refuse(full());
+    return true;
+  }
+
+  #next(): void {
+    const [turn] = this.#lanes;
+    if (!turn) {
+      this.#running--;
+      return;
+    }
+    const [asker, lane] = turn;
+    this.#lanes.delete(asker);
+    const { start } = lane.shift()!;
+    this.#waiting--;
+    // Moves it to the end of the round.
+    if (lane.length > 0) this.#lanes.set(asker, lane);
+    start();
+  }
+}
+
+function full(): MtError {
+  return new MtError('OVERLOADED', 'Too many users are logging in at the moment', 'Try again in a few seconds.');
+}

@@ -1,0 +1,154 @@
+// The methods about links (codec/tracker/gateway-rpc.ts). A secret or a password is hashed here and then forgotten; the log gets only hashes.
+import { timingSafeEqual } from 'node:crypto';
+import { hashLinkSecret, passwordProofOf } from '../../../codec/auth/link-secret.ts';
+import { MtError } from '../../../codec/errors.ts';
+import { GATEWAY_SINCE, type LinkPass } from '../../../codec/tracker/gateway-rpc.ts';
+import { inOwnTurn } from '../../../codec/turns.ts';
+import type { CallContext } from '../../../codec/wire/rpc.ts';
+import { fromHex, toHex } from '../../state/base/bytes.ts';
+import { loginWaitMs, tooManyAttempts } from '../../state/lookups.ts';
+import type { Link } from '../../state/model/gateway-records.ts';
+import {
+  findLinkEntry,
+  linkContent,
+  listLinkDirectory,
+  listLinks,
+  requireLink,
+  viewOf,
+} from '../../state/queries/link-queries.ts';
+import { fileMeant, locateFile } from '../../state/queries/locating.ts';
+import { delegateOf } from '../../state/rules/accounts/browser-sessions.ts';
+import { placeCall } from './call-peer.ts';
+import { proposeAs, requireMember, requireRules } from './commands.ts';
+import type { Caller, Handler, ServerContext } from './context.ts';
+import { ticketFor } from './reads.ts';
+import { reading } from './tree.ts';
+import { withReach } from './with-reach.ts';
+
+const createLink: Handler<'create_link'> = async (context, caller, params, { timeoutMs }) => {
+  const { request, session, password, ...link } = params;
+  await requireRules(context, GATEWAY_SINCE, 'A link', timeoutMs);
+  await requireMember(context, caller, session, link.group_id, timeoutMs);
+  const question = { asker: caller.remote, subject: link.fingerprint };
+  const payload = {
+    ...link,
+    password: password === null ? null : await context.passwords.hash(password, question),
+  };
+  const speaker = { request, session, fingerprint: caller.fingerprint };
+  return proposeAs(context.engine, speaker, 'create_link', payload, { timeoutMs });
+};
+
+const openLink: Handler<'open_link'> = async (context, _caller, { pass }, { timeoutMs }) => {
+  await context.engine.readBarrier(timeoutMs);
+  const link = linkOf(context, pass.secret);
+  return { link: isUnlocked(link, pass) ? viewOf(context.state(), link) : null };
+};
+
+const unlockLink: Handler<'unlock_link'> = async (context, caller, params, { timeoutMs }) => {
+  const { engine, state, passwords, clock } = context;
+  const { request, secret, password, visitor } = params;
+  const { fingerprint, remote } = caller;
+  await engine.readBarrier(timeoutMs);
+  const { id, password: stored } = linkOf(context, secret).terms;
+  const proof = passwordProofOf(secret, stored?.hash ?? '');
+  if (stored === null) return { proof };
+  const requireNoWait = (): void => {
+    const waitMs = loginWaitMs(state(), { userId: `/${id}`, fingerprint, remote, visitor }, clock.elapsedMs);
+    if (waitMs > 0) throw tooManyAttempts(waitMs);
+  };
+  requireNoWait();
+  const hash = { ...stored, salt: fromHex(stored.salt), hash: fromHex(stored.hash) };
+  if (await passwords.verify(password, hash, { asker: `${remote} visitors`, subject: id })) {
+    // Guesses that were sent together have all passed the first check.
+    await engine.readBarrier(timeoutMs);
+    requireNoWait();
+    return { proof };
+  }
+  const speaker = { request, session: null, fingerprint };
+  await proposeAs(engine, speaker, 'unlock_failed', { link_id: id, remote, visitor }, { timeoutMs });
+  throw new MtError('INTERNAL', 'A wrong password was accepted');
+};
+
+/** A handler that answers for the link of a valid pass. */
+function visiting<P, R>(query: (context: ServerContext, link: Link, params: P, caller: Caller) => R) {
+  return async (
+    context: ServerContext,
+    caller: Caller,
+    params: P & { pass: LinkPass },
+    { timeoutMs }: Pick<CallContext, 'timeoutMs'>,
+  ): Promise<Awaited<R>> => {
+    await context.engine.readBarrier(timeoutMs);
+    return await inOwnTurn(() => query(context, requireUnlocked(context, params.pass), params, caller));
+  };
+}
+
+interface OfLinkContent {
+  readonly file_name: string;
+  readonly manifest_hash: Uint8Array;
+}
+
+function locate({ state, leases }: ServerContext, link: Link, { file_name, manifest_hash }: OfLinkContent) {
+  const { maker, fingerprint } = link.terms;
+  const content = linkContent(state(), link, file_name, manifest_hash);
+  return locateFile(state(), delegateOf(maker, fingerprint), content, leases.shortfallOf);
+}
+
+/** The answer and the ticket name the file as the visitor does, also when its content is held under a name outside the link. */
+const locateForLink: Handler<'link_locate_file'> = visiting((context, link, params, caller) => {
+  const { file, peers, user_id, epoch } = locate(context, link, params);
+  const { file_name, manifest_hash } = params;
+  const { group, fingerprint } = link.terms;
+  return {
+    file: { ...file, file_name, publisher: user_id },
+    peers: withReach(context, caller, peers),
+    ...ticketFor(context, { user_id, fingerprint, group_id: group.id, epoch, file_name, manifest_hash }),
+    index: context.state().index,
+  };
+});
+
+const manifest: Handler<'link_get_manifest'> = visiting(({ state }, link, { file_name, manifest_hash }) => {
+  const { daemon } = delegateOf(link.terms.maker, link.terms.fingerprint).delegate!;
+  const file = fileMeant(state(), daemon, linkContent(state(), link, file_name, manifest_hash));
+  return { manifest: Uint8Array.from(state().manifests.of(file)) };
+});
+
+const callPeer: Handler<'link_call_peer'> = visiting((context, link, params, caller) => {
+  const { peers, user_id } = locate(context, link, params);
+  const { id, group, fingerprint } = link.terms;
+  context.budgets.calls.take(`/${id}`, performance.now());
+  const from = { user_id, fingerprint, seen: caller.seen, addresses: params.addresses };
+  return placeCall(context, from, peers, { ...params, group_id: group.id });
+});
+
+/** @throws MtError NO_SUCH_LINK; BAD_CREDENTIALS without proof of its password. */
+export function requireUnlocked(context: ServerContext, pass: LinkPass): Link {
+  const link = linkOf(context, pass.secret);
+  if (isUnlocked(link, pass)) return link;
+  throw new MtError('BAD_CREDENTIALS', 'This link needs a password');
+}
+
+function linkOf({ state, clock }: ServerContext, secret: Uint8Array): Link {
+  return requireLink(state(), toHex(hashLinkSecret(secret)), clock.elapsedMs);
+}
+
+function isUnlocked({ terms: { password } }: Link, { secret, proof }: LinkPass): boolean {
+  return password === null || (proof !== null && timingSafeEqual(proof, passwordProofOf(secret, password.hash)));
+}
+
+const list: Handler<'list_links'> = reading(({ state }, actor, params) => listLinks(state(), actor, params));
+const find: Handler<'link_find_entry'> = visiting(({ state }, link, params) => findLinkEntry(state(), link, params));
+const listDirectory: Handler<'link_list_directory'> = visiting(({ state }, link, params) =>
+  listLinkDirectory(state(), link, params),
+);
+
+export const linkHandlers = {
+  create_link: createLink,
+  list_links: list,
+  open_link: openLink,
+  unlock_link: unlockLink,
+  link_find_entry: find,
+  link_list_directory: listDirectory,
+  link_locate_file: locateForLink,
+  link_get_manifest: manifest,
+  link_call_peer: callPeer,
+};

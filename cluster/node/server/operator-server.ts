@@ -1,0 +1,107 @@
+// The operator's methods for users and groups (codec/cluster/admin-api.ts): `mt-trackerd users`, `groups` and `limits`. Any
+// tracker serves them.
+
+import type { AdminApi, UserLimits, UserLimitsChange } from '../../../codec/cluster/admin-api.ts';
+import { GATEWAY_SINCE } from '../../../codec/tracker/gateway-rpc.ts';
+import type { CallContext, Handlers } from '../../../codec/wire/rpc.ts';
+import { BOUNDED_SINCE, hasOldRules } from '../../state/base/limits.ts';
+import type { CommandType, Payloads } from '../../state/log/types.ts';
+import { TREE_SINCE } from '../../state/model/tree-records.ts';
+import { everyGroup, everyUser } from '../../state/queries/operator-queries.ts';
+import { requireRules, resultOf } from './commands.ts';
+import type { ServerContext } from './context.ts';
+
+type Method = 'limits' | 'users' | 'groups' | 'remove_user' | 'reset_password' | 'remove_group';
+type ClusterCommand = 'set_limits' | 'remove_user' | 'reset_password' | 'remove_group';
+type Call = Pick<CallContext, 'timeoutMs'>;
+
+/** The password hashing queue has a lane per address, and this one for operators. */
+const OPERATOR = 'operator';
+
+export function operatorHandlers(context: () => ServerContext): Pick<Handlers<AdminApi>, Method> {
+  const read = async <T>({ timeoutMs }: Call, query: (from: ServerContext) => T): Promise<T> => {
+    await context().engine.readBarrier(timeoutMs);
+    return query(context());
+  };
+  const change = async <T extends ClusterCommand>(type: T, payload: Payloads[T], { timeoutMs }: Call) => {
+    await requireRules(context(), 2, type, timeoutMs);
+    return proposeForCluster(context(), type, payload, timeoutMs);
+  };
+  return {
+    users: (page, call) => read(call, ({ state }) => everyUser(state(), page, Date.now())),
+    groups: (page, call) => read(call, ({ state }) => everyGroup(state(), page)),
+    remove_user: (payload, call) => change('remove_user', payload, call),
+    remove_group: (payload, call) => change('remove_group', payload, call),
+    reset_password: async ({ user_id, password }, call) => {
+      const stored = await context().passwords.hash(password, { asker: OPERATOR, subject: user_id });
+      return change('reset_password', { user_id, password: stored }, call);
+    },
+    limits: async ({ gateway_url, ...wanted }, call) => {
+      if (gateway_url !== undefined) {
+        await requireRules(context(), GATEWAY_SINCE, 'A gateway', call.timeoutMs);
+        await proposeForCluster(context(), 'set_gateway_url', { url: gateway_url || null }, call.timeoutMs);
+      }
+      const now = await read(call, limitsNow);
+      if (Object.values(wanted).every((value) => value === null || value === undefined)) return now;
+      return setLimits(context(), wanted, now, call.timeoutMs);
+    },
+  };
+}
+
+function limitsNow({ state }: ServerContext): UserLimits {
+  const { limits, policy, gateway } = state();
+  return {
+    groups_per_user: limits.groupsPerUser,
+    files_per_user: limits.filesPerUser,
+    metadata_per_user: policy.metadataPerUser,
+    registration: policy.byInvitation ? 'invited' : 'open',
+    ...(policy.entriesTotal > 0 && { entries_total: policy.entriesTotal }),
+    ...(!hasOldRules(state()) && { history_per_group: policy.historyPerGroup }),
+    ...(gateway.url !== null && { gateway_url: gateway.url }),
+  };
+}
+
+async function setLimits(
+  context: ServerContext,
+  { metadata_per_user = null, registration = null, entries_total, history_per_group, ...counts }: UserLimitsChange,
+  now: UserLimits,
+  timeoutMs: number,
+): Promise<UserLimits> {
+  const set: UserLimits = {
+    ...now,
+    groups_per_user: counts.groups_per_user ?? now.groups_per_user,
+    files_per_user: counts.files_per_user ?? now.files_per_user,
+    metadata_per_user: metadata_per_user ?? now.metadata_per_user,
+    registration: registration ?? now.registration,
+  };
+  const payload: Payloads['set_limits'] = { groups_per_user: set.groups_per_user, files_per_user: set.files_per_user };
+  if (metadata_per_user !== null || registration !== null) {
+    await requireRules(context, 2, 'this limit', timeoutMs);
+    payload.metadata_per_user = set.metadata_per_user;
+    payload.by_invitation = set.registration === 'invited';
+  }
+  if (entries_total !== undefined) {
+    await requireRules(context, TREE_SINCE, 'this limit', timeoutMs);
+    payload.entries_total = entries_total;
+    set.entries_total = entries_total;
+  }
+  if (history_per_group !== undefined) {
+    await requireRules(context, BOUNDED_SINCE, 'this limit', timeoutMs);
+    payload.history_per_group = history_per_group;
+    set.history_per_group = history_per_group;
+  }
+  await proposeForCluster(context, 'set_limits', payload, timeoutMs);
+  return set;
+}
+
+async function proposeForCluster<T extends CommandType>(
+  { engine }: ServerContext,
+  type: T,
+  payload: Payloads[T],
+  timeoutMs: number,
+): Promise<Record<never, never>> {
+  const actor = { fingerprint: null, session: null };
+  const command = { type, clientId: null, seq: 0, acked: 0, actor, payload } as Parameters<typeof engine.propose>[0];
+  resultOf(await engine.propose(command, { timeoutMs }));
+  return {};
+}

@@ -1,0 +1,79 @@
+// Hashes and checks passwords with scrypt (RFC 7914), in libuv's threads instead of on the event loop. Only a few run at a time, and
+// addresses take turns, so a flood of logins from one address keeps nobody else waiting. An unknown user takes as long as a wrong
+// password.
+//
+// A client repeats a call that is not answered within seconds. The repetition waits for the job that is queued already: if it added a new
+// one, a queue that once got that long would never empty again.
+import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
+import type { PasswordHash } from '../../state/log/types.ts';
+import { FairQueue } from './fair-queue.ts';
+
+/** OWASP's scrypt settings with N = 2^15: 32 MiB and some 60 ms each. Stored with each hash, so they can be raised later. */
+const COST = { n: 2 ** 15, r: 8, p: 1 } as const;
+/** Half of libuv's four threads: file and name lookups keep the others. */
+const AT_ONCE = 2;
+/** Some ten seconds of work: later callers would give up waiting anyway. */
+const WAITING_MAX = 256;
+const HASH_SIZE = 32;
+const SALT_SIZE = 16;
+
+interface Job {
+  readonly password: string;
+  readonly salt: Uint8Array;
+  readonly cost: { readonly n: number; readonly r: number; readonly p: number };
+}
+
+interface Question {
+  /** The address or the known device that asks. */
+  readonly asker: string;
+  /** The user or link whose password it is. */
+  readonly subject: string;
+}
+
+export class Passwords {
+  readonly #queue = new FairQueue({ atOnce: AT_ONCE, waitingMax: WAITING_MAX });
+  /** The dummy hash for an unknown user. No password matches it. */
+  readonly #nobody: PasswordHash = { ...COST, salt: randomBytes(SALT_SIZE), hash: randomBytes(HASH_SIZE) };
+  readonly #hashing = new Map<string, Promise<PasswordHash>>();
+  readonly #verifying = new Map<string, Promise<boolean>>();
+
+  /** @throws MtError OVERLOADED when too many wait. */
+  hash(password: string, { asker, subject }: Question): Promise<PasswordHash> {
+    return shared(this.#hashing, [asker, subject, password], async () => {
+      const salt = randomBytes(SALT_SIZE);
+      const hash = Uint8Array.from(await this.#queue.run(asker, () => derive({ password, salt, cost: COST })));
+      return { ...COST, salt, hash };
+    });
+  }
+
+  /**
+   * Also accepts the password with its accents composed or decomposed (NFC, NFD): systems and keyboards differ in that.
+   * @param stored null for an unknown user: false, after the same work. @throws MtError OVERLOADED
+   */
+  verify(password: string, stored: PasswordHash | null, { asker, subject }: Question): Promise<boolean> {
+    const { n, r, p, salt, hash } = stored ?? this.#nobody;
+    return shared(this.#verifying, [asker, subject, password, Buffer.from(hash).toString('hex')], async () => {
+      for (const form of new Set([password, password.normalize('NFC'), password.normalize('NFD')])) {
+        const derived = await this.#queue.run(asker, () => derive({ password: form, salt, cost: { n, r, p } }));
+        if (timingSafeEqual(derived, hash) && stored !== null) return true;
+      }
+      return false;
+    });
+  }
+}
+
+/** Joins the running work with the same parts, or starts it. */
+function shared<T>(running: Map<string, Promise<T>>, parts: readonly string[], work: () => Promise<T>): Promise<T> {
+  const key = JSON.stringify(parts);
+  const result = running.get(key) ?? work().finally(() => running.delete(key));
+  running.set(key, result);
+  return result;
+}
+
+function derive({ password, salt, cost }: Job): Promise<Buffer> {
+  const { n, r, p } = cost;
+  const options = { N: n, r, p, maxmem: 256 * n * r };
+  return new Promise((resolve, reject) => {
+    scrypt(password, salt, HASH_SIZE, options, (error, key) => (error ? reject(error) : resolve(key)));
+  });
+}

@@ -1,0 +1,154 @@
+// The methods about uploads, and those of the gateway that then holds them (codec/tracker/gateway-rpc.ts).
+
+import { hashLinkSecret } from '../../../codec/auth/link-secret.ts';
+import { decodeManifest, manifestHash } from '../../../codec/content/manifest.ts';
+import { MtError } from '../../../codec/errors.ts';
+import { formatAddress } from '../../../codec/ids.ts';
+import {
+  GATEWAY_SINCE,
+  NO_CONTENT_HASH,
+  PROOF_FILE_NAME,
+  type spoolPayloads,
+} from '../../../codec/tracker/gateway-rpc.ts';
+import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
+import { inOwnTurn } from '../../../codec/turns.ts';
+import type { Payloads } from '../../state/log/types.ts';
+import { isMember, standingOfHolder } from '../../state/lookups.ts';
+import { addressOf } from '../../state/rules/accounts/accounts.ts';
+import { checkSpooled, mayReachMembers, requireSpool } from '../../state/rules/gateway/spools.ts';
+import { placeCall } from './call-peer.ts';
+import { proposeAs, requireMember, requireRules } from './commands.ts';
+import type { Handler, ServerContext } from './context.ts';
+import { requireUnlocked } from './links.ts';
+import { ticketFor } from './reads.ts';
+import { runStream, tooSlow } from './watch-stream.ts';
+import { withReach } from './with-reach.ts';
+
+const upload: Handler<'upload'> = async (context, caller, { request, session, ...params }, { timeoutMs }) => {
+  const { manifest: bytes, ...put } = params;
+  const { content, manifest } = attach(bytes);
+  await requireRules(context, GATEWAY_SINCE, 'An upload', timeoutMs);
+  await context.engine.readBarrier(timeoutMs);
+  if (!isAnswered(context, request)) await requireMember(context, caller, session, put.group_id, timeoutMs);
+  const speaker = { request, session, fingerprint: caller.fingerprint };
+  return proposeAs(context.engine, speaker, 'upload', { ...put, ...content }, { timeoutMs, manifest });
+};
+
+const linkUpload: Handler<'link_upload'> = async (context, { fingerprint }, params, { timeoutMs }) => {
+  const { request, pass, name, address } = params;
+  const { content, manifest } = attach(params.manifest);
+  await context.engine.readBarrier(timeoutMs);
+  if (!isAnswered(context, request)) requireUnlocked(context, pass);
+  await requireRules(context, GATEWAY_SINCE, 'An upload', timeoutMs);
+  const payload = { secret_hash: hashLinkSecret(pass.secret), name, address, ...content };
+  const speaker = { request, session: null, fingerprint };
+  return proposeAs(context.engine, speaker, 'link_upload', payload, { timeoutMs, manifest });
+};
+
+/** A retry gets its first answer, even if the right has ended since: the gateway deletes an upload that is refused. */
+function isAnswered({ state }: ServerContext, { client_id, seq }: RequestId): boolean {
+  return state().clients.get(client_id)?.replies.has(seq) ?? false;
+}
+
+function attach(bytes: Uint8Array) {
+  const { size, sha1, pieceSize: piece_size, pieceCount: piece_count, treeSize } = decodeManifest(bytes);
+  if (treeSize !== undefined) throw new MtError('INVALID_ARGUMENT', 'An upload is one file');
+  const hash = manifestHash(bytes);
+  const content = { manifest_hash: Uint8Array.from(hash), sha1: Uint8Array.from(sha1), size, piece_size, piece_count };
+  return { content, manifest: { hash, bytes } };
+}
+
+/** Keeps keys without a spool from filling the log. */
+function logged<T extends keyof typeof spoolPayloads>(type: T): Handler<T> {
+  const handler: Handler<keyof typeof spoolPayloads> = async (context, { fingerprint }, params, { timeoutMs }) => {
+    const { request, ...payload } = params;
+    await context.engine.readBarrier(timeoutMs);
+    if (context.state().gateway.spoolsOf(fingerprint).length === 0) {
+      throw new MtError('NOT_LOGGED_IN', 'This gateway holds no uploads');
+    }
+    const speaker = { request, session: null, fingerprint };
+    return proposeAs(context.engine, speaker, type, payload as Payloads[T], { timeoutMs });
+  };
+  return handler as unknown as Handler<T>;
+}
+
+const heartbeat: Handler<'gateway_heartbeat'> = async (context, caller, { address, reach }, { timeoutMs }) => {
+  await context.engine.readBarrier(timeoutMs);
+  await requireRules(context, GATEWAY_SINCE, 'A gateway', timeoutMs);
+  const { gateway } = context.state();
+  const spools = gateway.spoolsOf(caller.fingerprint).map((spool) => {
+    const online = spool.online && formatAddress(addressOf(spool)) === formatAddress(address);
+    if (online) context.leases.heartbeat(spool.id, spool.epoch, { downloads: [], shortfalls: [] }, performance.now());
+    if (online) context.reaches.heartbeat(spool.id, reach, performance.now());
+    return { user_id: spool.daemon.user.id, online };
+  });
+  const now = context.medianClock.nowMs();
+  return {
+    now,
+    seen: caller.seen,
+    gateway_url: gateway.url,
+    purge_index: gateway.purgeIndex,
+    trackers: context.members(),
+    spools,
+  };
+};
+
+const check: Handler<'check_spooled'> = async (context, caller, params, { timeoutMs }) => {
+  const { fingerprint } = caller;
+  await context.engine.readBarrier(timeoutMs);
+  const { epoch, holders, ...checked } = await inOwnTurn(() => checkSpooled(context.state(), fingerprint, params));
+  if (holders.length === 0) return { ...checked, holders: [], ticket: new Uint8Array() };
+  const peers = withReach(
+    context,
+    caller,
+    holders.map(({ peer }) => peer),
+  );
+  const grant = { user_id: params.user_id, fingerprint, group_id: params.group_id, epoch };
+  const { ticket } = ticketFor(context, { ...grant, file_name: PROOF_FILE_NAME, manifest_hash: NO_CONTENT_HASH });
+  return { ...checked, holders: holders.map(({ items }, at) => ({ peer: peers[at]!, items })), ticket };
+};
+
+const callPeer: Handler<'spool_call_peer'> = async (context, { fingerprint, seen }, params, { timeoutMs }) => {
+  await context.engine.readBarrier(timeoutMs);
+  const state = context.state();
+  const { user_id, group_id, addresses } = params;
+  const { group, daemon } = requireSpool(state, fingerprint, params);
+  context.budgets.calls.take(`${user_id}/spool`, performance.now());
+  const called = state.sessionsByFingerprint.get(params.fingerprint)?.daemon;
+  const peers =
+    called && mayReachMembers(state, group, daemon) && isMember(state, group_id, called.user.id) ? [called] : [];
+  const from = { user_id, fingerprint, seen, addresses };
+  return placeCall(context, from, peers, { ...params, file_name: PROOF_FILE_NAME });
+};
+
+const checkHolders: Handler<'spool_check_holders'> = async (context, { fingerprint }, { holders }, { timeoutMs }) => {
+  await context.engine.readBarrier(timeoutMs);
+  const state = context.state();
+  const spools = state.gateway.spoolsOf(fingerprint);
+  const isReached = (id: string): boolean => {
+    const group = state.groups.get(id);
+    return group !== undefined && spools.some(({ daemon }) => mayReachMembers(state, group, daemon));
+  };
+  const groups = new Set([...new Set(holders.map(({ group_id }) => group_id))].filter(isReached));
+  const standings = holders.map((holder) => (groups.has(holder.group_id) ? standingOfHolder(state, holder) : 'left'));
+  return { standings };
+};
+
+const watchCalls: Handler<'watch_calls'> = (context, caller, _params, call) =>
+  runStream(context, caller, call, (end) => ({
+    deliver: () => {},
+    stop: context.calls.listen(caller, (peerCall) => call.emit(peerCall) || end(tooSlow())),
+  }));
+
+export const spoolHandlers = {
+  upload,
+  link_upload: linkUpload,
+  gateway_heartbeat: heartbeat,
+  resume_spools: logged('resume_spools'),
+  release_spooled: logged('release_spooled'),
+  end_spool: logged('end_spool'),
+  check_spooled: check,
+  spool_call_peer: callPeer,
+  spool_check_holders: checkHolders,
+  watch_calls: watchCalls,
+};

@@ -1,0 +1,158 @@
+// Reads the cluster key file and checks that no other user can read it. On loopback the first start makes the key; elsewhere `init`
+// does. If several trackers start at once they agree on one key, because the file appears complete and only once.
+import { randomBytes } from 'node:crypto';
+import {
+  closeSync,
+  existsSync,
+  fsyncSync,
+  linkSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, relative } from 'node:path';
+import { fingerprintOf, makeClusterKeyPem, parseClusterKeyPem } from '../../codec/auth/identity.ts';
+import { isLoopback, type TrackerInfo } from '../../codec/auth/tracker-info.ts';
+import { MtError } from '../../codec/errors.ts';
+import { syncDirectorySync } from '../../codec/system/durable.ts';
+import { fileError } from '../../codec/system/file-error.ts';
+import { howToClose, isKeyOpenToOthers, makePrivateFile } from '../../codec/system/private.ts';
+import { shellWord } from '../../codec/system/shell-word.ts';
+import { decodeText } from '../../codec/text/typed-text.ts';
+import { type ClusterKey, clusterKeyOf } from '../node/transport/tls.ts';
+import { hasData, readLastStart } from './last-start.ts';
+
+/**
+ * The key of the cluster that `info` describes.
+ * @throws MtError PERMISSION when others may read it, PATH_NOT_FOUND when there is none off loopback or beside existing data, UNTRUSTED_CLUSTER when the
+ * tracker file pins another one, INVALID_ARGUMENT when it is no key or is inside the data directory.
+ */
+export function loadClusterKey(path: string, info: TrackerInfo, dataDir: string): ClusterKey {
+  requireKeyOutside(path, dataDir);
+  let pem = readKeyFile(path);
+  if (pem === null) {
+    requireNoDataWithoutKey(path, dataDir);
+    if (!info.addresses.every(({ host }) => isLoopback(host))) {
+      throw new MtError(
+        'PATH_NOT_FOUND',
+        `There is no cluster key at ${path}`,
+        'Make one on one machine with mt trackerd init, then copy it to all trackers.',
+      );
+    }
+    makeClusterKey(path);
+    pem = readKeyFile(path)!;
+  }
+  return trustedKey(path, pem, info);
+}
+
+/** @throws MtError INVALID_ARGUMENT */
+export function requireKeyOutside(path: string, dataDir: string): void {
+  if (relative(dataDir, path).startsWith('..')) return;
+  throw new MtError(
+    'INVALID_ARGUMENT',
+    `The cluster key ${path} must not be inside the data directory`,
+    'Move it to another directory. Otherwise a copy of the data would give away the key.',
+  );
+}
+
+/** Daemons have pinned the key that this data was served with, so a new one would lock them all out. @throws MtError PATH_NOT_FOUND */
+export function requireNoDataWithoutKey(path: string, dataDir: string): void {
+  if (!hasData(dataDir) || existsSync(path)) return;
+  const last = readLastStart(dataDir)?.key_path;
+  throw new MtError(
+    'PATH_NOT_FOUND',
+    `There is no cluster key at ${path}, but ${dataDir} has a tracker's data. A new key would lock every member out`,
+    last !== undefined && existsSync(last)
+      ? `This tracker last used: --cluster-key ${shellWord(last)}`
+      : 'Copy the old key there, or name it with --cluster-key FILE. If it is lost, see "The cluster key" in docs/recovery.md.',
+  );
+}
+
+/** @throws MtError INVALID_ARGUMENT if the text is not a key file. */
+export function fingerprintsOfPem(pem: string): string[] {
+  return parseClusterKeyPem(pem).map(fingerprintOf);
+}
+
+/** Whether two lists of fingerprints have one in common, as those before and during a rotation do. */
+export function sharesKey(some: readonly string[], others: readonly string[]): boolean {
+  return some.some((fingerprint) => others.includes(fingerprint));
+}
+
+/** Loads the key for administering an existing cluster, and never creates one. @throws MtError as `loadClusterKey`. */
+export function openClusterKey(path: string, info: TrackerInfo): ClusterKey {
+  const pem = readKeyFile(path);
+  if (pem !== null) return trustedKey(path, pem, info);
+  throw new MtError(
+    'PATH_NOT_FOUND',
+    `There is no cluster key at ${path}`,
+    'Name the file of the key: --cluster-key FILE',
+  );
+}
+
+function trustedKey(path: string, pem: string, info: TrackerInfo): ClusterKey {
+  const keys = parseClusterKeyPem(pem);
+  const fingerprints = keys.map(fingerprintOf);
+  if (info.keyFingerprints.length > 0 && !sharesKey(fingerprints, info.keyFingerprints)) {
+    throw new MtError(
+      'UNTRUSTED_CLUSTER',
+      `The key in ${path} is not the one that the tracker info file expects (its fingerprint is ${fingerprints[0]})`,
+      'Use the right key with --cluster-key FILE, or correct the "key" line of the tracker info file.',
+    );
+  }
+  return clusterKeyOf(keys);
+}
+
+/** Makes a new key file. @returns false when there was one already. */
+export function makeClusterKey(path: string): boolean {
+  return writeClusterKey(path, makeClusterKeyPem());
+}
+
+/**
+ * Writes a key file, durable and 0600. If two processes write one at the same time, the first one stays.
+ * @returns false when there was one already.
+ */
+export function writeClusterKey(path: string, pem: string): boolean {
+  const folder = dirname(path);
+  const temporary = `${path}.${process.pid}.${randomBytes(4).toString('hex')}`;
+  try {
+    mkdirSync(folder, { recursive: true, mode: 0o700 });
+    const fd = openSync(temporary, 'wx', 0o600);
+    try {
+      makePrivateFile(temporary);
+      writeFileSync(fd, pem);
+      fsyncSync(fd);
+    } finally {
+      closeSync(fd);
+    }
+    try {
+      linkSync(temporary, path); // fails when the name is taken, unlike rename
+    } finally {
+      unlinkSync(temporary);
+    }
+    syncDirectorySync(folder);
+    return true;
+  } catch (cause) {
+    const { code } = cause as NodeJS.ErrnoException;
+    if (code === 'EEXIST') return false;
+    throw fileError(`The cluster key ${path} cannot be made`, cause);
+  }
+}
+
+/** Null when there is no such file. @throws MtError PERMISSION when anyone but its owner may read it. */
+export function readKeyFile(path: string): string | null {
+  try {
+    if (isKeyOpenToOthers(path)) {
+      throw new MtError(
+        'PERMISSION',
+        `Other users of this computer can read the cluster key ${path}`,
+        `Run: ${howToClose(path)}`,
+      );
+    }
+    return decodeText(readFileSync(path));
+  } catch (cause) {
+    if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return null;
+    throw fileError(`The cluster key ${path} cannot be read`, cause);
+  }
+}

@@ -1,0 +1,48 @@
+// Opens the data directory of a tracker. If another tracker already uses it, the error says how to start a second one.
+import { dirname, join } from 'node:path';
+import { isMtError, MtError } from '../../codec/errors.ts';
+import { holdPrivateDir } from '../../codec/service/private-dir.ts';
+import { fileError } from '../../codec/system/file-error.ts';
+import { shellWord } from '../../codec/system/shell-word.ts';
+import { DATABASE_FILE } from '../store/store.ts';
+import type { TrackerArguments } from './arguments.ts';
+
+type Place = Pick<TrackerArguments, 'dataDir' | 'number' | 'trackerInfoShown'> &
+  Partial<Pick<TrackerArguments, 'isOwn'>>;
+
+const LOCK_FILE = 'lock.sqlite';
+
+/**
+ * Makes the directory (0700) if need be and takes its lock.
+ * @param trackerCount of the tracker file, to name another tracker's command.
+ * @returns a function that releases the lock.
+ * @throws MtError DATA_DIR_LOCKED with the command that starts another tracker, PERMISSION, DISK_FULL.
+ */
+export function lockDataDir(args: Place, trackerCount: number): () => void {
+  const { dataDir } = args;
+  let release: (() => void) | null;
+  try {
+    release = holdPrivateDir(dataDir, { store: join(dataDir, DATABASE_FILE), lock: join(dataDir, LOCK_FILE) });
+  } catch (cause) {
+    throw isMtError(cause) ? cause : fileError(`The data directory ${dataDir} cannot be used`, cause);
+  }
+  if (!release) throw locked(args, trackerCount);
+  return release;
+}
+
+function locked({ dataDir, number, trackerInfoShown, isOwn }: Place, trackerCount: number): MtError {
+  if (isOwn) {
+    const all = 'You need not start it again. Others join with a code from: mt invite <group_id>';
+    return new MtError('DATA_DIR_LOCKED', `The tracker of this computer runs already (its data: ${dataDir})`, all);
+  }
+  const other = trackerCount > 1 ? (number % trackerCount) + 1 : number;
+  const otherDir = join(dirname(dataDir), other === number ? `tracker-${number}-2` : `tracker-${other}`);
+  const command = ['mt', 'trackerd', trackerInfoShown, String(other), '--data-dir', otherDir]
+    .map((word) => shellWord(word))
+    .join(' ');
+  return new MtError(
+    'DATA_DIR_LOCKED',
+    `Another mt-trackerd already uses the data directory ${dataDir}`,
+    `To start a second tracker: ${command}`,
+  );
+}

@@ -1,0 +1,41 @@
+// The key that a tracker was last started with, recorded in its data directory. The log does not name the key, so only
+// this record lets `backup` find it, and tell it from another cluster's. It holds nothing secret.
+import { readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import * as v from 'valibot';
+import { fingerprintSchema } from '../../codec/ids.ts';
+import { replaceFileSync } from '../../codec/system/durable.ts';
+import { DATABASE_FILE } from '../store/store.ts';
+
+const LAST_START_FILE = 'last-start.json';
+
+const lastStartSchema = v.object({
+  key_path: v.string(),
+  /** Two during a rotation. */
+  key_fingerprints: v.array(fingerprintSchema),
+});
+export type LastStart = v.InferOutput<typeof lastStartSchema>;
+
+/** @returns null if the tracker has not run since release 0.3.0, or the record is unreadable. */
+export function readLastStart(dataDir: string): LastStart | null {
+  try {
+    return v.parse(lastStartSchema, JSON.parse(readFileSync(join(dataDir, LAST_START_FILE), 'utf8')));
+  } catch {
+    return null;
+  }
+}
+
+/** @throws the system's error. */
+export function recordStart(dataDir: string, start: LastStart): void {
+  const text = JSON.stringify(start);
+  if (text !== JSON.stringify(readLastStart(dataDir))) replaceFileSync(join(dataDir, LAST_START_FILE), `${text}\n`);
+}
+
+/** Whether a tracker has run in this directory, or a backup was put there. */
+export function hasData(dataDir: string): boolean {
+  try {
+    return statSync(join(dataDir, DATABASE_FILE)).size > 0;
+  } catch {
+    return false; // taking the directory's lock reports why it cannot be used
+  }
+}

@@ -1,0 +1,121 @@
+// A tracker that is started without arguments: the first one of a cluster of its own, at the address under which other computers reach
+// this one. Its tracker file and key are made at the first start, and are what other trackers need to join it later.
+import { existsSync, mkdirSync } from 'node:fs';
+import { createServer, isIPv4 } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { basename, dirname } from 'node:path';
+import { isLoopback, type TrackerInfo } from '../../codec/auth/tracker-info.ts';
+import { MtError } from '../../codec/errors.ts';
+import { type Address, formatAddress } from '../../codec/ids.ts';
+import { replaceFileSync } from '../../codec/system/durable.ts';
+import { fileError } from '../../codec/system/file-error.ts';
+import { knownTrackers } from '../../codec/system/places.ts';
+import { shellWord } from '../../codec/system/shell-word.ts';
+import type { TrackerArguments } from './arguments.ts';
+import { fingerprintsOfPem, makeClusterKey, readKeyFile, requireNoDataWithoutKey } from './cluster-key.ts';
+
+/** The usual port, or the next free one. */
+const PORT_FIRST = 5_353;
+const PORTS_TRIED = 20;
+const ANY_HOST = '0.0.0.0';
+
+/** Makes key and tracker file, once. @throws MtError PERMISSION, DISK_FULL, ADDRESS_IN_USE */
+export async function foundOwnCluster({
+  trackerInfoFile,
+  clusterKey,
+  dataDir,
+  listen,
+}: TrackerArguments): Promise<void> {
+  if (existsSync(trackerInfoFile)) return;
+  requireNoDataWithoutKey(clusterKey, dataDir);
+  makeClusterKey(clusterKey);
+  const address = listen ?? { host: ownHost(), port: await freePort() };
+  writeOwnInfo(trackerInfoFile, [address], fingerprintsOfPem(readKeyFile(clusterKey)!)[0]!, process.env);
+}
+
+/** Writes the tracker's file, and the one that this user's daemons read. @param addresses this tracker's comes first. */
+export function writeOwnInfo(
+  path: string,
+  addresses: readonly Address[],
+  fingerprint: string,
+  env: NodeJS.ProcessEnv,
+): void {
+  const { host, port } = addresses[0]!;
+  // Daemons beside the tracker find it also when this computer has another address, or no network.
+  const beside = isLoopback(host) ? [] : [{ host: '127.0.0.1', port }];
+  writeInfo(knownTrackers(env), [...addresses, ...beside], fingerprint);
+  writeInfo(path, addresses, fingerprint);
+}
+
+function writeInfo(path: string, addresses: readonly Address[], fingerprint: string): void {
+  try {
+    mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+    replaceFileSync(path, [...addresses.map(formatAddress), `key ${fingerprint}`, ''].join('\n'));
+  } catch (cause) {
+    throw fileError(`The tracker file ${path} cannot be written`, cause);
+  }
+}
+
+/** Listens on all interfaces, since this computer's address may change, and local daemons use loopback. */
+export function everywhere({ addresses }: TrackerInfo): Address {
+  return { host: ANY_HOST, port: addresses[0]!.port };
+}
+
+/** The instructions for a new tracker: the next steps, and how to add two more. */
+export function whatNext(
+  { trackerInfoFile, clusterKey, atLogin }: TrackerArguments,
+  { addresses }: TrackerInfo,
+): string {
+  const { host, port } = addresses[0]!;
+  const lines = [
+    '',
+    'Leave this running. In another terminal on this computer:',
+    '  mt join                     creates your account',
+    '  mt create_group lab --team',
+    '  mt sync lab ~/Team          syncs this folder with the group',
+    '  mt invite lab               prints a code; the others type: mt join <code>',
+    ...(atLogin ? [] : ['  mt trackerd --at-login      starts this tracker whenever you log in']),
+    '',
+  ];
+  if (isLoopback(host))
+    return `${[...lines, 'This computer has no network now: others cannot reach it.'].join('\n')}\n`;
+  if (isIPv4(host) && !ownHosts().includes(host)) {
+    lines.push(
+      `Other computers look for this tracker at ${host}, which this computer no longer has.`,
+      'Give it that address again, for good: most routers can keep one for a computer.',
+      '',
+    );
+  }
+  const files = [trackerInfoFile, clusterKey].map((path) => shellWord(path)).join(' ');
+  return `${[
+    ...lines,
+    'Against the loss of this computer, keep a copy elsewhere: mt trackerd backup FILE --with-key',
+    'Optional: with three trackers, any one may fail. To add one at the address IP:',
+    `  mt trackerd members add IP:${port}     here; it prints the new tracker's number N`,
+    `  scp ${files} IP:`,
+    `  mt trackerd ${shellWord(basename(trackerInfoFile))} N --listen IP:${port} --cluster-key ${shellWord(basename(clusterKey))}     there`,
+  ].join('\n')}\n`;
+}
+
+/** The first address that others can use; loopback without a network. */
+function ownHost(): string {
+  return ownHosts()[0] ?? '127.0.0.1';
+}
+
+function ownHosts(): string[] {
+  const all = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
+  return all.filter(({ family, internal }) => family === 'IPv4' && !internal).map(({ address }) => address);
+}
+
+async function freePort(): Promise<number> {
+  for (let port = PORT_FIRST; port < PORT_FIRST + PORTS_TRIED; port++) if (await isFree(port)) return port;
+  throw new MtError('ADDRESS_IN_USE', `The ports from ${PORT_FIRST} on are all in use`, 'Choose one: --listen IP:PORT');
+}
+
+function isFree(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const server = createServer();
+    server.once('error', () => resolve(false));
+    server.listen({ host: ANY_HOST, port }, () => server.close(() => resolve(true)));
+  });
+}

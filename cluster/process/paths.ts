@@ -1,0 +1,13 @@
+// The default places of a tracker's files. Changes nothing on the disk.
+import { join } from 'node:path';
+import { stateDir } from '../../codec/system/places.ts';
+import { resolveTypedPath } from '../../codec/system/typed-path.ts';
+
+export function defaultDataDir(env: NodeJS.ProcessEnv, number: number): string {
+  return join(stateDir(env), `tracker-${number}`);
+}
+
+/** --cluster-key, else MT_CLUSTER_KEY, else `cluster.key` in the state directory: beside the data directories, never in one. */
+export function clusterKeyPath(flag: string | undefined, env: NodeJS.ProcessEnv): string {
+  return resolveTypedPath(flag ?? (env.MT_CLUSTER_KEY || join(stateDir(env), 'cluster.key')), env);
+}

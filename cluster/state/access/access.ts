@@ -1,0 +1,83 @@
+// The role and lock check that every command passes before its rule runs. A command that names a group counts as a change of that group
+// unless PASSIVE lists it, so a new command is refused to readers by default.
+
+import { MtError } from '../../../codec/errors.ts';
+import { toHex } from '../base/bytes.ts';
+import type { Command, CommandType, Payloads } from '../log/types.ts';
+import type { Entry, File } from '../model/entry.ts';
+import type { Group, User } from '../model/records.ts';
+import type { State } from '../model/state.ts';
+import type { Lock } from '../model/tree-records.ts';
+import { findSession, requireNotBarred } from './guards.ts';
+import type { Transaction } from './transaction.ts';
+
+type Passive = { readonly [T in CommandType]?: (payload: Payloads[T], group: Group, state: State) => boolean };
+
+const always = (): boolean => true;
+const isListedContent = ({ file_name, manifest_hash }: Payloads['share_file'], group: Group, state: State): boolean =>
+  state.entries.file(group, file_name)?.content.manifestHash === toHex(manifest_hash);
+
+/** Commands that concern only the caller's own membership and copies. */
+const PASSIVE: Passive = {
+  create_group: always,
+  join_group: always,
+  leave_group: always,
+  begin_download: always,
+  record_share: always,
+  stop_share: always,
+  drop_copy: always,
+  give_up_copy: always,
+  keep_group: always,
+  unkeep_group: always,
+  share_file: isListedContent,
+  replace_file: isListedContent,
+  commit: ({ steps }) => steps.length === 0,
+};
+
+/**
+ * A commit names many paths, so commit-plan.ts checks their locks. Callers who are no members are left to the command's own rule.
+ * @throws MtError FORBIDDEN to a reader or a retired computer, LOCKED if another member has locked the file that the command names.
+ */
+export function requireAccess(tx: Transaction, { type, payload }: Command): void {
+  const group = 'group_id' in payload && payload.group_id !== null && tx.state.groups.get(payload.group_id);
+  const daemon = group && findSession(tx.state, tx.actor)?.daemon;
+  const member = group && daemon && group.members.get(daemon.user.id);
+  if (!member) return;
+  requireNotBarred(group, daemon);
+  if (PASSIVE[type]?.(payload as never, group, tx.state)) return;
+  const { user } = daemon;
+  tx.session();
+  if (member.isReader) {
+    throw new MtError(
+      'FORBIDDEN',
+      `You are a reader of ${group.id}, and cannot change it`,
+      `Its owner, ${group.owner.id}, can allow that: mt change_role ${group.id} ${user.id} member`,
+    );
+  }
+  if ('file_name' in payload) requireUnlocked(tx.state.entries.file(group, payload.file_name), user);
+}
+
+export function lockOf(entry: Entry | undefined): Lock | undefined {
+  return entry?.kind === 'file' && entry.retired === 0 ? entry.group.tree?.locks.get(entry.id) : undefined;
+}
+
+export function isLockedAgainst(entry: Entry | undefined, user: Pick<User, 'id'>): boolean {
+  const lock = lockOf(entry);
+  return lock !== undefined && lock.user.id !== user.id;
+}
+
+/** @throws MtError LOCKED */
+export function requireUnlocked(entry: Entry | undefined, user: User): void {
+  if (!isLockedAgainst(entry, user)) return;
+  const holder = lockOf(entry)!.user.id;
+  throw new MtError(
+    'LOCKED',
+    `"${entry!.path}" is locked by ${holder}`,
+    `Ask ${holder} to unlock it. See when the lock expires: mt list_locks ${entry!.group.id}`,
+  );
+}
+
+/** Whether the file stays as it is when this user gives up its last copy: neither a reader nor a non-holder changes it that way. */
+export function isProtectedFrom(file: File, user: Pick<User, 'id'>): boolean {
+  return file.group.members.get(user.id)?.isReader === true || isLockedAgainst(file, user);
+}

@@ -1,0 +1,138 @@
+// Checks that commands and reads share: the caller is logged in, the group exists, the caller may do this. Each has one error, and none
+// changes anything.
+
+import { MtError } from '../../../codec/errors.ts';
+import { PEOPLE_SINCE } from '../base/limits.ts';
+import type { Actor } from '../log/types.ts';
+import type { File } from '../model/entry.ts';
+import { type Daemon, type Group, keyOfDaemon, type Member, type Session, type User } from '../model/records.ts';
+import type { State } from '../model/state.ts';
+import { TREE_SINCE } from '../model/tree-records.ts';
+
+/** The session that is named, if it is this daemon's. A gateway's spool has none of its user's rights. */
+export function findSession(state: State, actor: Actor): Session | undefined {
+  if (actor.delegate) return actor.delegate;
+  const session = actor.session === null ? undefined : state.sessions.get(actor.session);
+  return session?.daemon.fingerprint === actor.fingerprint && session.gateway?.kind !== 'spool' ? session : undefined;
+}
+
+export function requireSession(state: State, actor: Actor): Session {
+  const session = findSession(state, actor);
+  if (session !== undefined) return session;
+  throw new MtError('NOT_LOGGED_IN', 'You are not logged in', 'Log in with: mt login <user_id>');
+}
+
+export function requireGroup(state: State, groupId: string): Group {
+  // Every read of a group's files begins here.
+  if (!state.isApplying) state.directories.limitCache();
+  const group = state.groups.get(groupId);
+  if (group !== undefined) return group;
+  throw new MtError('NO_SUCH_GROUP', `There is no group named ${groupId}`, 'List all groups with: mt list_groups');
+}
+
+/** Whether the computer was retired from the group during its present login. */
+export function isBarred(group: Group, daemon: Daemon): boolean {
+  return daemon.session !== null && group.retirements?.get(keyOfDaemon(daemon))?.session === daemon.session.id;
+}
+
+/** @throws MtError FORBIDDEN. On NOT_MEMBER a daemon would forget its shares, which the next login is to restore. */
+export function requireNotBarred(group: Group, daemon: Daemon): void {
+  if (!isBarred(group, daemon)) return;
+  throw new MtError(
+    'FORBIDDEN',
+    `This computer was retired from ${group.id}`,
+    `To use the group here again, log in again: mt login ${daemon.user.id}`,
+  );
+}
+
+export function requireMember(group: Group, daemon: Daemon): Member {
+  const { user } = daemon;
+  const member = group.members.get(user.id);
+  if (member !== undefined) {
+    requireNotBarred(group, daemon);
+    return member;
+  }
+  throw group.requests.has(user.id)
+    ? new MtError(
+        'NOT_MEMBER',
+        `You are not a member of ${group.id} yet`,
+        `Wait until its owner, ${group.owner.id}, accepts your request.`,
+      )
+    : new MtError('NOT_MEMBER', `You are not a member of ${group.id}`, `Ask to join with: mt join_group ${group.id}`);
+}
+
+/** The member that a command is about. */
+export function requireMemberNamed(group: Group, userId: string): Member {
+  const member = group.members.get(userId);
+  if (member !== undefined) return member;
+  throw new MtError(
+    'NO_SUCH_MEMBER',
+    `${userId} is not a member of ${group.id}`,
+    group.requests.has(userId)
+      ? `There is a request. Accept it with: mt accept_request ${group.id} ${userId}`
+      : `List its members with: mt list_members ${group.id}`,
+  );
+}
+
+/** Whether the user is the group's owner or one of its admins. */
+export function manages(group: Group, user: Pick<User, 'id'>): boolean {
+  return group.owner.id === user.id || group.members.get(user.id)?.role === 'admin';
+}
+
+/** @throws MtError NOT_OWNER unless the user is the owner or an admin. */
+export function requireManager(group: Group, user: User): void {
+  if (manages(group, user)) return;
+  // Replies are stored, so a group without admins keeps the sentence of the earlier rules.
+  if (!group.members.items().some(({ role }) => role === 'admin')) return requireOwner(group, user);
+  throw new MtError(
+    'NOT_OWNER',
+    `Only the owner and the admins of ${group.id} can do this`,
+    `Ask its owner, ${group.owner.id}, or an admin: mt list_members ${group.id}`,
+  );
+}
+
+/**
+ * The member whom the owner or an admin changes or removes.
+ * @throws MtError NOT_OWNER also if an admin names the owner or another admin; NO_SUCH_MEMBER.
+ */
+export function requireManaged(group: Group, manager: User, userId: string): Member {
+  requireManager(group, manager);
+  const member = requireMemberNamed(group, userId);
+  if (manager === group.owner || manager === member.user || !manages(group, member.user)) return member;
+  throw new MtError(
+    'NOT_OWNER',
+    `An admin cannot do this to ${userId}, who is ${member.user === group.owner ? 'the owner' : 'another admin'} of ${group.id}`,
+    `Ask its owner, ${group.owner.id}.`,
+  );
+}
+
+export function requireOwner(group: Group, user: User): void {
+  if (group.owner === user) return;
+  throw new MtError('NOT_OWNER', `Only the owner of ${group.id} can do this`, `Ask its owner, ${group.owner.id}.`);
+}
+
+export function requireFile(state: State, group: Group, name: string): File {
+  const file = state.entries.file(group, name);
+  if (file !== undefined) return file;
+  throw new MtError(
+    'NO_SUCH_FILE',
+    `The group ${group.id} has no file named "${name}"`,
+    `List its files with: mt list_files ${group.id}`,
+  );
+}
+
+export function requireTreeRules(state: State, what: string): void {
+  if (state.version < TREE_SINCE) throw needsNewerTrackers(what);
+}
+
+export function requirePeopleRules(state: State, what: string): void {
+  if (state.version < PEOPLE_SINCE) throw needsNewerTrackers(what);
+}
+
+export function needsNewerTrackers(what: string): MtError {
+  return new MtError(
+    'PROTOCOL_VERSION',
+    `${what} needs newer trackers: one of them still runs an older version, or has not answered yet`,
+    'Update all trackers; see which answer with: mt tracker_status. Then it works by itself.',
+  );
+}

@@ -1,0 +1,51 @@
+// Everything that the handler of a command works with: the state, the caller, and the list of events. A handler first checks everything,
+// then changes the state and reports events. If it throws an MtError before the first change, this error is the reply.
+
+import type { Actor, CommandType, Payloads, ResultOf, StateEvent } from '../log/types.ts';
+import type { Session } from '../model/records.ts';
+import type { State } from '../model/state.ts';
+import { requireSession } from './guards.ts';
+
+/** What each command does, under its own name: changes the state and answers, or throws the MtError that is its reply. */
+export type Rules = { readonly [T in CommandType]: (tx: Transaction, payload: Payloads[T]) => ResultOf<T> };
+
+export class Transaction {
+  readonly state: State;
+  readonly actor: Actor;
+  readonly events: StateEvent[] = [];
+  /** The user on whose behalf it ran, once known. */
+  by: string | null = null;
+  /** The users behind the events of jobs, which earlier commands may have started. */
+  readonly causes = new Map<StateEvent, string>();
+
+  constructor(state: State, actor: Actor) {
+    this.state = state;
+    this.actor = actor;
+  }
+
+  /** Log index of the command: unique and growing, so it serves as epoch and as joining order. */
+  get index(): number {
+    return this.state.index;
+  }
+
+  /** Unix ms, to be shown to people. */
+  get now(): number {
+    return this.state.now;
+  }
+
+  /** Ms, to be compared with others of the log: whatever waits or expires (clock.ts). */
+  get elapsed(): number {
+    return this.state.elapsed;
+  }
+
+  /** @throws MtError NOT_LOGGED_IN. */
+  session(): Session {
+    const session = requireSession(this.state, this.actor);
+    this.by = session.daemon.user.id;
+    return session;
+  }
+
+  emit(event: StateEvent): void {
+    this.events.push(event);
+  }
+}

@@ -1,0 +1,131 @@
+// The state's own limits, each with its reason. All of them are part of the deterministic behaviour: changing one needs new rules
+// (RULES_VERSION in codec/tracker/logged-commands.ts), or nodes of different builds would disagree.
+
+const SECOND_MS = 1_000;
+const MINUTE_MS = 60 * SECOND_MS;
+const HOUR_MS = 60 * MINUTE_MS;
+export const DAY_MS = 24 * HOUR_MS;
+const GIB = 1024 ** 3;
+
+/** The rules that brought history by age, directory moves in one row, and work in bounded steps. */
+export const BOUNDED_SINCE = 4;
+
+/** The rules that brought admins, removals that hold against earlier invitations, retired computers and purges. */
+export const PEOPLE_SINCE = 4;
+
+/** Whether the state follows the rules of releases 0.1.0 to 0.3.0. What only those do is in old-rules/. */
+export function hasOldRules({ version }: { readonly version: number }): boolean {
+  return version < BOUNDED_SINCE;
+}
+
+/** What one user may have unless `set_limits` says otherwise. */
+export const GROUPS_PER_USER_DEFAULT = 100;
+/** Under rules 1, and until rules 2 are in force. */
+export const GROUPS_PER_USER_AT_FIRST = 100_000;
+export const FILES_PER_USER_DEFAULT = 100_000;
+/** Bytes that a user's files take at the trackers, earlier versions and removed ones too: some 5 TB in files of 1 GB, or 400,000 small ones. */
+export const METADATA_PER_USER_DEFAULT = 256 * 1024 * 1024;
+/** The limits of a new cluster: 4,000,000 files with their directories, and 50 TB. */
+export const FILES_PER_USER_NEW = 4_000_000;
+export const METADATA_PER_USER_NEW = 16 * GIB;
+/** Its files, directories and links over all accounts: about 750 bytes of disk each. */
+export const ENTRIES_TOTAL_NEW = 5_000_000;
+/** Of a user's metadata, what each file takes besides its pieces: name, hashes, who shares it … */
+export const FILE_METADATA_BYTES = 512;
+/** … and for each piece: SHA-1 and SHA-256. */
+export const PIECE_METADATA_BYTES = 52;
+/** What a file takes at the trackers, for its publisher. */
+export function metadataSizeOf({ pieceCount }: { readonly pieceCount: number }): number {
+  return FILE_METADATA_BYTES + pieceCount * PIECE_METADATA_BYTES;
+}
+/** What a directory or link takes at the trackers, for the user who made it. */
+export function entrySizeOf({ target }: { readonly target: string }): number {
+  return FILE_METADATA_BYTES + target.length;
+}
+/** Accounts in all: several times what a cluster serves, and some 100 MB of memory. */
+export const USERS_MAX = 100_000;
+/** Per user, counting those that are usable or still record who joined with them. */
+export const INVITATIONS_PER_USER_MAX = 100;
+/** Daemons of one user that are logged in; at the limit the longest-offline one makes room. */
+export const SESSIONS_PER_USER_MAX = 256;
+
+/** Daemons that an account knows from earlier logins: as many as may be logged in. */
+export const DEVICES_PER_USER_MAX = 256;
+
+/** A user who keeps groups gets this multiple of the per-user file quota. */
+export const KEPT_FACTOR = 10;
+/** Daemons of one user that keep the same group. */
+export const KEEPERS_PER_MEMBER_MAX = 64;
+
+/** Retired computers that a group remembers, besides those still logged in. An older one that returns does a safe first sync. */
+export const RETIREMENTS_PER_GROUP_MAX = 1_000;
+
+/** Earlier versions of one file that are remembered; older ones are thinned out. */
+export const RETIRED_PER_FILE_MAX = 200;
+/** This many of the latest versions are always kept. Older ones may be evicted. */
+export const LATEST_KEPT = 20;
+/** Bytes of a group's history unless `set_limits` says otherwise: about 4,000,000 changes of small files. */
+export const HISTORY_PER_GROUP_DEFAULT = 4 * GIB;
+/** What a span, a tombstone, a move or an event counts toward that. An earlier version counts as a file does. */
+export const HISTORY_ROW_BYTES = 256;
+/** Rows that one command handles of work that can be continued by the next (jobs.ts): about 25 ms. */
+export const JOB_ROWS_PER_COMMAND = 500;
+
+/** Folder records of one user in one group: several for each of the computers that may keep it. */
+export const FOLDERS_PER_MEMBER_MAX = 256;
+/**
+ * Removed paths and directory moves that the change feed remembers beyond the group's history. A folder that missed older ones reloads the
+ * tree.
+ */
+export const TOMBSTONES_KEPT = 200_000;
+export const MOVES_KEPT = 10_000;
+/** Earlier contents that a path remembers by hash prefix. An older one makes a conflict copy, which loses nothing. */
+export const PAST_CONTENTS_MAX = 32;
+/** Entries that the directory moves of one commit may have to handle singly, at about 40 µs each. Most moves handle none. */
+export const MOVED_SINGLY_MAX = 2_000;
+/** A move of more entries emits two events in all, instead of two for each file. */
+export const MOVE_EVENTS_MAX = 200;
+/** Refused steps that one reply names: it is stored until the daemon has it. */
+export const REFUSALS_MAX = 64;
+/** Characters of all ignore rules of a group: they fit the first page of the change feed. */
+export const IGNORE_RULES_LENGTH_MAX = 64 * 1024;
+
+/** The fetches of one commit that always get an event each. */
+export const FETCHED_PER_COMMIT_MAX = 100;
+/**
+ * Since rules 4, further fetches do too, until the group has this many such events. Beyond that they are only counted, so that a large first
+ * sync does not use up the history's quota, which would end its undo early.
+ */
+export const NAMED_FETCHES_MAX = 8_192;
+
+/** Exactly-once clients in all: several times the daemons that a cluster serves. Who makes room: clients.ts. */
+export const CLIENTS_MAX = 65_536;
+/** Replies kept in all, so that hostile clients that never acknowledge cannot fill the memory. */
+export const REPLIES_MAX = 262_144;
+/** A full table evicts 1/EVICTED_SHARE of its rows at once, so that the full scan (about 5 ms) is rare. */
+export const EVICTED_SHARE = 64;
+/** Unacknowledged requests of one client. */
+export const REPLIES_PER_CLIENT_MAX = 1_024;
+/** A client that sent nothing for this long has ended: daemons register anew at each start. */
+export const CLIENT_IDLE_MS = 7 * 24 * HOUR_MS;
+
+/** Failed logins that cost nothing. An address has more, since a team may sit behind one. */
+export const FREE_FAILURES_PER_USER = 5;
+export const FREE_FAILURES_PER_ADDRESS = 20;
+/** The first wait; it doubles with each failure up to the longest one. */
+export const LOGIN_WAIT_FIRST_MS = SECOND_MS;
+/** Long enough to stop guessing, short enough that nobody can lock another user out for good. */
+export const LOGIN_WAIT_MAX_MS = 5 * MINUTE_MS;
+/**
+ * For all visitors of gateways together, at one account or link. One address fails once in LOGIN_WAIT_MAX_MS, so it makes the others wait
+ * for a tenth of the time at most.
+ */
+export const FREE_FAILURES_OF_VISITORS = 50;
+export const VISITORS_WAIT_MAX_MS = 30 * SECOND_MS;
+/** Failures are forgotten after this much quiet. */
+export const FAILURES_FORGOTTEN_MS = HOUR_MS;
+/** Addresses, and names that no user has, whose failures are remembered; the longest quiet one makes room. */
+export const FAILURE_ENTRIES_MAX = 10_000;
+
+/** Expiries in one command: keeps it, and its apply, short. */
+export const EXPIRED_PER_COMMAND_MAX = 1_000;

@@ -1,0 +1,120 @@
+/**
+ * The log's language: how a command becomes the bytes of an entry and comes back.
+ *
+ *   0        1            9
+ *   ┌────────┬────────────┬───────────────────────────────────────────────────────────────────────┐
+ *   │format 1│at f64 BE   │CBOR [type, 1, client id, seq, acked, fingerprint, session, payload]   │
+ *   └────────┴────────────┴───────────────────────────────────────────────────────────────────────┘
+ *
+ * The time stands at a fixed place, so that the leader stamps it without decoding. Logs live on: a payload may gain an optional field,
+ * under new rules (codec/tracker/logged-commands.ts), and what must look different is another command.
+ */
+import * as v from 'valibot';
+import { MtError } from '../../../codec/errors.ts';
+import { countSchema, tokenSchema } from '../../../codec/ids.ts';
+import { checkSchema, decodeCbor, encodeCbor } from '../../../codec/wire/cbor.ts';
+import { invariant } from '../base/bytes.ts';
+import { actorFingerprintSchema, actorSessionSchema, type CommandType, payloads } from './payloads.ts';
+import type { Command } from './types.ts';
+
+const FORMAT = 1;
+const PAYLOAD_VERSION = 1;
+const HEADER_SIZE = 9;
+const TYPE_LENGTH_MAX = 64;
+const SLAB_SIZE = 64 * 1024;
+
+/** A committed command that this build does not know. Skipping it would make this node differ from the others: it must halt. */
+export class UnknownCommandError extends Error {
+  constructor(what: string) {
+    super(`${what} is not known to this program: update it before it can go on`);
+    this.name = 'UnknownCommandError';
+  }
+}
+
+export const COMMAND_TYPES = Object.keys(payloads) as readonly CommandType[];
+
+/** The cluster's own: they name no daemon, and may be applied twice without harm. */
+const OF_CLUSTER: ReadonlySet<CommandType> = new Set([
+  'expire',
+  'set_limits',
+  'set_gateway_url',
+  'remove_user',
+  'reset_password',
+  'remove_group',
+  'upgrade',
+]);
+/** Sent without an exactly-once client: also the registration of one. */
+const WITHOUT_CLIENT: ReadonlySet<CommandType> = new Set([...OF_CLUSTER, 'register_client']);
+
+const envelopeSchema = v.strictTuple([
+  v.pipe(v.string(), v.maxLength(TYPE_LENGTH_MAX)),
+  countSchema,
+  v.nullable(tokenSchema),
+  countSchema,
+  countSchema,
+  actorFingerprintSchema,
+  actorSessionSchema,
+  v.unknown(),
+]);
+
+/** The bytes of an entry. They are not shared, but may be in the same buffer as another entry's. */
+export function encodeCommand(command: Command): Uint8Array {
+  const { type, clientId, seq, acked, actor, payload } = command;
+  const body = encodeCbor([type, PAYLOAD_VERSION, clientId, seq, acked, actor.fingerprint, actor.session, payload]);
+  const bytes = allocate(HEADER_SIZE + body.length);
+  bytes[0] = FORMAT;
+  bytes.set(body, HEADER_SIZE);
+  stampCommand(bytes, command.at);
+  return bytes;
+}
+
+/** Commands are short-lived, and small: many share a piece of memory, for one of their own each takes longer to make and free. */
+let slab = new Uint8Array(0);
+let slabUsed = 0;
+
+function allocate(size: number): Uint8Array {
+  if (size > SLAB_SIZE / 16) return new Uint8Array(size);
+  if (slabUsed + size > slab.length) {
+    slab = new Uint8Array(SLAB_SIZE);
+    slabUsed = 0;
+  }
+  slabUsed += size;
+  return slab.subarray(slabUsed - size, slabUsed);
+}
+
+/** Writes the leader's time into an encoded command. */
+export function stampCommand(bytes: Uint8Array, atMs: number): void {
+  invariant(bytes.length > HEADER_SIZE && Number.isSafeInteger(atMs) && atMs >= 0, 'a time is whole milliseconds');
+  new DataView(bytes.buffer, bytes.byteOffset).setFloat64(1, atMs);
+}
+
+/**
+ * Reads an entry. Byte strings in the payload alias `bytes`.
+ * @throws MtError PROTOCOL when it is malformed: a leader refuses to propose it; from the log it means damage.
+ * @throws UnknownCommandError when a newer program wrote it: from the log, halt.
+ */
+export function decodeCommand(bytes: Uint8Array): Command {
+  if (bytes.length <= HEADER_SIZE) throw new MtError('PROTOCOL', 'log command: it ends early');
+  if (bytes[0] !== FORMAT) throw new UnknownCommandError(`Log command format ${bytes[0]}`);
+  const at = new DataView(bytes.buffer, bytes.byteOffset).getFloat64(1);
+  if (!Number.isSafeInteger(at) || at < 0) throw new MtError('PROTOCOL', 'log command: its time is not one');
+  const [type, version, clientId, seq, acked, fingerprint, session, raw] = decodeCbor(
+    bytes.subarray(HEADER_SIZE),
+    envelopeSchema,
+    'log command',
+  );
+  if (!isCommandType(type)) throw new UnknownCommandError(`Log command ${JSON.stringify(type)}`);
+  if (version !== PAYLOAD_VERSION) throw new UnknownCommandError(`Log command ${type} of version ${version}`);
+  const payload: unknown = checkSchema(raw, payloads[type] as v.GenericSchema, `log command ${type}`);
+  const fits = WITHOUT_CLIENT.has(type)
+    ? clientId === null && seq === 0 && acked === 0
+    : clientId !== null && seq >= 1 && acked <= seq;
+  if (!fits) throw new MtError('PROTOCOL', `log command ${type}: its client and sequence do not fit`);
+  if (fingerprint === null && !OF_CLUSTER.has(type))
+    throw new MtError('PROTOCOL', `log command ${type}: from no daemon`);
+  return { type, clientId, seq, acked, actor: { fingerprint, session }, at, payload } as Command;
+}
+
+function isCommandType(type: string): type is CommandType {
+  return Object.hasOwn(payloads, type);
+}

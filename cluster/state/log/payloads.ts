@@ -1,0 +1,157 @@
+// What every command of the log carries beside its envelope, as schemas. Those that say the same as the daemon's request are declared in
+// codec/tracker/logged-commands.ts. A schema that has been released only gains optional fields: logs live on.
+// No payload holds a password, a key or a ticket; manifests travel beside the entry, here is only what they say.
+import * as v from 'valibot';
+import { invitationIdSchema } from '../../../codec/auth/invitation.ts';
+import {
+  addressSchema,
+  bytesSchema,
+  countSchema,
+  fileNameSchema,
+  fingerprintSchema,
+  idSchema,
+  sha1Schema,
+  sha256Schema,
+  tokenSchema,
+} from '../../../codec/ids.ts';
+import { HOST_LENGTH_MAX, PIECE_COUNT_MAX, PIECE_SIZE_MAX, PIECE_SIZE_MIN } from '../../../codec/limits.ts';
+import { browserSchema, spoolPayloads, uploadEntries, visitorSchema } from '../../../codec/tracker/gateway-rpc.ts';
+import { gatewayUrlSchema, linkIdSchema, newLinkEntries } from '../../../codec/tracker/link-api.ts';
+import { loggedCommands, ofFile, payloadsOf } from '../../../codec/tracker/logged-commands.ts';
+import { BATCH_ITEMS_MAX, commitEntries, stepSchema } from '../../../codec/tracker/tree-rpc.ts';
+import { EXPIRED_PER_COMMAND_MAX } from '../base/limits.ts';
+
+/** Where a login attempt came from: the IP address of its connection, without the port. */
+/** Release 0.1.0 wrote a "/64" behind IPv6 addresses, and stopped at it: such a log is read again. */
+const remoteSchema = v.pipe(v.string(), v.minLength(1), v.maxLength(HOST_LENGTH_MAX), v.regex(/^[0-9A-Za-z.:%_/-]+$/));
+
+/** scrypt (RFC 7914): cost, block size, parallelisation, salt and derived key. */
+const passwordHashSchema = v.strictObject({
+  n: v.pipe(countSchema, v.minValue(2)),
+  r: v.pipe(countSchema, v.minValue(1)),
+  p: v.pipe(countSchema, v.minValue(1)),
+  salt: v.pipe(
+    v.instance(Uint8Array),
+    v.check((bytes) => bytes.length >= 16 && bytes.length <= 64, 'a salt'),
+  ),
+  hash: bytesSchema(32),
+});
+export type PasswordHash = v.InferOutput<typeof passwordHashSchema>;
+
+/** What the manifest says, checked against it by the receiving tracker. */
+const ofContent = {
+  manifest_hash: sha256Schema,
+  size: countSchema,
+  sha1: sha1Schema,
+  piece_size: v.pipe(countSchema, v.minValue(PIECE_SIZE_MIN), v.maxValue(PIECE_SIZE_MAX)),
+  piece_count: v.pipe(countSchema, v.maxValue(PIECE_COUNT_MAX)),
+};
+const ofManifest = { ...ofFile, ...ofContent };
+
+const [putSchema, ...otherSteps] = stepSchema.options;
+const { manifest: _manifest, ...ofPut } = putSchema.entries;
+const { epoch: _epoch, ...ofCommit } = commitEntries;
+const loggedStepSchema = v.variant('op', [v.strictObject({ ...ofPut, ...ofContent }), ...otherSteps]);
+
+export const payloads = {
+  register_client: v.strictObject({ client_id: tokenSchema }),
+
+  create_user: v.strictObject({ user_id: idSchema, password: passwordHashSchema }),
+  /** The receiving tracker has verified the password against the hash of `password_version` (lookups.ts, credentials). */
+  login: v.strictObject({
+    user_id: idSchema,
+    password_version: countSchema,
+    /** Drawn by the receiving tracker. */
+    session: tokenSchema,
+    /** Where peers reach this daemon. */
+    address: addressSchema,
+    remote: remoteSchema,
+    /** Since rules 4: through a gateway. */
+    browser: v.optional(browserSchema),
+  }),
+  /** A wrong password, or an unknown user: both look the same and count the same. */
+  login_failed: v.strictObject({
+    user_id: idSchema,
+    remote: remoteSchema,
+    /** Since rules 2: its secret was shown. */
+    invitation_id: v.optional(invitationIdSchema),
+    /** Since rules 4: through a gateway. */
+    visitor: v.optional(visitorSchema),
+  }),
+  /** `login`, and into a group; the secret was hashed by the receiving tracker. A password: of a new account, else null. */
+  join: v.strictObject({
+    invitation_id: invitationIdSchema,
+    secret_hash: sha256Schema,
+    user_id: idSchema,
+    password: v.nullable(passwordHashSchema),
+    password_version: countSchema,
+    session: tokenSchema,
+    address: addressSchema,
+    remote: remoteSchema,
+    /** Since rules 4: through a gateway. */
+    browser: v.optional(browserSchema),
+  }),
+  accept_invitation: v.strictObject({ invitation_id: invitationIdSchema, secret_hash: sha256Schema }),
+  /** From the leader: these daemons were reported by no tracker for a lease's length. */
+  expire: v.strictObject({
+    sessions: v.pipe(
+      v.array(v.strictObject({ session: tokenSchema, epoch: countSchema })),
+      v.maxLength(EXPIRED_PER_COMMAND_MAX),
+    ),
+  }),
+  /** The receiving tracker has verified the old password against the hash of `password_version`. */
+  change_password: v.strictObject({ password_version: countSchema, password: passwordHashSchema }),
+  ...payloadsOf(loggedCommands),
+
+  share_file: v.strictObject(ofManifest),
+  /** `replaces`: the content that it takes the place of; null: whatever is there. */
+  replace_file: v.strictObject({ ...ofManifest, replaces: v.nullable(sha256Schema) }),
+  /** Since rules 3: commit-payload.ts. */
+  commit: v.strictObject({ ...ofCommit, steps: v.pipe(v.array(loggedStepSchema), v.maxLength(BATCH_ITEMS_MAX)) }),
+
+  // Since rules 4: codec/tracker/gateway-rpc.ts.
+  create_link: v.strictObject({
+    ...newLinkEntries,
+    secret_hash: sha256Schema,
+    fingerprint: fingerprintSchema,
+    password: v.nullable(passwordHashSchema),
+  }),
+  unlock_failed: v.strictObject({ link_id: linkIdSchema, remote: remoteSchema, visitor: visitorSchema }),
+  upload: v.strictObject({ ...uploadEntries, ...ofContent }),
+  /** The receiving tracker has checked the proof of the link's password. */
+  link_upload: v.strictObject({
+    secret_hash: sha256Schema,
+    name: fileNameSchema,
+    address: addressSchema,
+    ...ofContent,
+  }),
+  ...spoolPayloads,
+  /** From an operator. */
+  set_gateway_url: v.strictObject({ url: v.nullable(gatewayUrlSchema) }),
+
+  /** From an operator, who holds the cluster key: how much one user may have. */
+  set_limits: v.strictObject({
+    groups_per_user: countSchema,
+    files_per_user: countSchema,
+    /** Since rules 2. */
+    metadata_per_user: v.optional(countSchema),
+    by_invitation: v.optional(v.boolean()),
+    /** Since rules 3. */
+    entries_total: v.optional(countSchema),
+    /** Since rules 4. */
+    history_per_group: v.optional(countSchema),
+  }),
+  /** From an operator, who holds the cluster key. */
+  remove_user: v.strictObject({ user_id: idSchema }),
+  reset_password: v.strictObject({ user_id: idSchema, password: passwordHashSchema }),
+  remove_group: v.strictObject({ group_id: idSchema }),
+  /** From the leader, once every member runs a program that knows these rules (RULES_VERSION). */
+  upgrade: v.strictObject({ version: v.pipe(countSchema, v.minValue(1)) }),
+} as const;
+
+export type CommandType = keyof typeof payloads;
+export type Payloads = { readonly [T in CommandType]: v.InferOutput<(typeof payloads)[T]> };
+
+/** The sender: the fingerprint of the daemon's TLS key, or null for the cluster itself. */
+export const actorFingerprintSchema = v.nullable(fingerprintSchema);
+export const actorSessionSchema = v.nullable(tokenSchema);

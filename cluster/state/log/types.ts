@@ -1,0 +1,233 @@
+/**
+ * The vocabulary of the replicated state machine: commands in, replies and events out. Owns shapes only.
+ *
+ * The public functions, all pure and deterministic:
+ *
+ *   commands.ts  encodeCommand(command) → bytes           what a log entry's data is; `at` may still be 0
+ *                stampCommand(bytes, atMs)                 the leader writes the time in place, without decoding
+ *                decodeCommand(bytes) → Command            MtError PROTOCOL when malformed; UnknownCommandError: halt the node.
+ *                                                          A leader decodes before it proposes: what is in the log must apply.
+ *   open.ts      createState(database), loadState(database) → State
+ *   state.ts     state.save()                              writes what is pending; the caller then commits
+ *                stateHash(state, sha256) → 32 bytes       of the whole content at state.index; cheap, ask at any index
+ *   apply.ts     apply(state, index, command, manifests) → Applied    for each `command` entry, in order
+ *                advance(state, index)                     for each `noop` and `config` entry
+ *   queries.ts   every read of codec/tracker/tracker-rpc.ts, with the checks of who may see what
+ *   tree-queries.ts  those of codec/tracker/tree-rpc.ts; commit-payload.ts turns a commit into its command
+ *   lookups.ts   what a tracker needs for itself: logins, leases, watches, manifest storage
+ *   scrub.ts     verifies the stored rows, a few at a time
+ */
+import type { ErrorWire } from '../../../codec/errors.ts';
+import type { Address } from '../../../codec/ids.ts';
+import type { LinkMakers } from '../../../codec/tracker/link-api.ts';
+import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
+import type { Result } from '../../../codec/wire/rpc-types.ts';
+import type { Role, Session } from '../model/records.ts';
+import type { CommandType, Payloads } from './payloads.ts';
+
+export type { CommandType, PasswordHash, Payloads } from './payloads.ts';
+
+/** SHA-256, handed in: this folder knows no crypto module. */
+export type Sha256 = (bytes: Uint8Array) => Uint8Array;
+
+/**
+ * The sender of a command. The receiving tracker fills it in from the TLS connection; null for the cluster's own
+ * commands.
+ */
+export interface Actor {
+  /** Of the daemon's TLS key. */
+  readonly fingerprint: string | null;
+  /** The session that the request names; `apply` checks that it is this daemon's. */
+  readonly session: string | null;
+  /** For reads only, and never from the wire: `delegateOf` in rules/accounts/browser-sessions.ts. */
+  readonly delegate?: Session;
+}
+
+/** The actor of a read. */
+export interface Reader extends Actor {
+  /** It speaks protocol 3 or lower, so listings leave out hidden files. */
+  readonly isLegacy?: boolean;
+}
+
+interface CommandOf<T extends CommandType> {
+  readonly type: T;
+  /** The exactly-once client; null for `register_client` and for commands of the cluster itself. */
+  readonly clientId: string | null;
+  /** From 1 upwards within the client; 0 without one. */
+  readonly seq: number;
+  /** Every reply below this sequence has arrived. */
+  readonly acked: number;
+  readonly actor: Actor;
+  /** Unix ms, stamped by the leader. `apply` never lets time go backwards. */
+  readonly at: number;
+  readonly payload: Payloads[T];
+}
+/** One entry of the log, its payload in the newest form. */
+export type Command = { readonly [T in CommandType]: CommandOf<T> }[CommandType];
+
+/** What the daemon that asked is told; the cluster's own commands answer {}. */
+export type ResultOf<T extends CommandType> = T extends keyof TrackerApi
+  ? Result<TrackerApi, T>
+  : Readonly<Record<never, never>>;
+
+export type Reply<T extends CommandType = CommandType> =
+  | { readonly ok: true; readonly result: ResultOf<T> }
+  | { readonly ok: false; readonly error: ErrorWire };
+
+/** What one entry did. */
+export interface Applied {
+  readonly index: number;
+  /** Unix ms, monotonic over the log. */
+  readonly at: number;
+  /** The user whose session spoke; null without one. */
+  readonly by: string | null;
+  readonly reply: Reply;
+  /**
+   * In order. An event's key is (index, position). Empty for a repeated request, a no-op or an error, except a failed
+   * login.
+   */
+  readonly events: readonly StateEvent[];
+  /** The request was applied before: this is its first reply again. */
+  readonly repeated: boolean;
+}
+
+/**
+ * Why a session ended: `replaced` by another user's login on the same daemon, `renewed` by another login of the same user there
+ * (its shares stay available and its transfers need no cut).
+ */
+export type SessionEnd = 'logout' | 'revoked' | 'replaced' | 'renewed';
+
+export type LinkEnd = 'revoked' | 'expired' | 'forfeited' | 'purged' | 'gone';
+
+interface OfUser {
+  readonly user_id: string;
+}
+interface OfDaemon extends OfUser {
+  readonly fingerprint: string;
+}
+interface OfGroup {
+  readonly group_id: string;
+}
+interface OfFile extends OfGroup {
+  readonly file_name: string;
+  /** Daemons of protocol 3 or lower are not told of this file. */
+  readonly hidden?: true;
+}
+
+/**
+ * What changed, for watch streams and the audit. No secret in it, no session id either: a watcher of a session looks on
+ * `session_ended` of its fingerprint whether its session still exists (lookups.ts, sessionInfo).
+ *
+ * A daemon's whole list of shares appears and disappears with `daemon_online` and `daemon_offline`: one event, however many
+ * files. A watcher of a file asks `peerOf` (lookups.ts) whether the daemon shares that file.
+ */
+export type StateEvent =
+  | ({ readonly type: 'user_created' | 'password_changed' } & OfUser)
+  /** `user_id` as it was typed; it may not exist. */
+  | ({ readonly type: 'login_failed'; readonly remote: string } & OfUser)
+  | ({ readonly type: 'logged_in' } & OfDaemon)
+  /** Its shares can be had at this address. Also when an online daemon's address changed. */
+  | ({ readonly type: 'daemon_online'; readonly address: Address } & OfDaemon)
+  | ({ readonly type: 'daemon_offline'; readonly reason: SessionEnd | 'expired' } & OfDaemon)
+  /** Cut this daemon's transfers as this user, unless `renewed`. */
+  | ({ readonly type: 'session_ended'; readonly reason: SessionEnd } & OfDaemon)
+  | ({ readonly type: 'group_created' | 'join_requested' | 'request_withdrawn' | 'request_rejected' } & OfGroup &
+      OfUser)
+  | ({ readonly type: 'member_joined' } & OfGroup & OfUser)
+  /** All shares of the user in the group have ended: cut its transfers. The group has a new epoch. */
+  | ({ readonly type: 'member_left'; readonly removed: boolean; readonly epoch: number } & OfGroup & OfUser)
+  /** Its copies in the group no longer count. `barred`: it is still logged in; cut its transfers there. The group then has a new epoch. */
+  | ({ readonly type: 'computer_retired'; readonly barred: boolean } & OfGroup & OfDaemon)
+  | ({ readonly type: 'owner_changed'; readonly previous: string } & OfGroup & OfUser)
+  /** Whether everyone may now change its files, or only their publishers and the owner. */
+  | ({ readonly type: 'edits_allowed'; readonly everyone: boolean } & OfGroup)
+  | ({ readonly type: 'group_ended' } & OfGroup)
+  | ({ readonly type: 'role_changed'; readonly role: Role } & OfGroup & OfUser)
+  /** `user_id` is the holder. A lock that ends with its file has no event. */
+  | ({ readonly type: 'file_locked' | 'file_unlocked'; readonly path: string } & OfGroup & OfUser)
+  /** A purge begins, and one of its steps was made. The group has a new epoch after each step. */
+  | ({ readonly type: 'path_purged' } & OfFile & OfUser)
+  | ({ readonly type: 'contents_purged' } & OfGroup)
+  /** The file has a new publisher. */
+  | ({ readonly type: 'publisher_changed'; readonly previous: string } & OfFile & OfUser)
+  /** A new name in the group; the publisher's `share_started` follows. */
+  | ({
+      readonly type: 'file_added';
+      readonly size: number;
+      readonly manifest_hash: Uint8Array;
+      readonly version?: number;
+    } & OfFile &
+      OfUser)
+  /** A folder holds this current version now. */
+  | ({ readonly type: 'file_fetched'; readonly version: number } & OfFile & OfUser)
+  /** The commit's other fetches (NAMED_FETCHES_MAX). */
+  | ({ readonly type: 'files_fetched'; readonly files: number } & OfGroup & OfUser)
+  /** The old and the new name of a large directory that moved, instead of `file_removed` and `file_added` for every file in it. */
+  | ({ readonly type: 'directory_removed' | 'directory_added'; readonly entries: number } & OfFile & OfUser)
+  /** The last event of an applied commit. `reported`: the folder's mode, name, state or applied revision changed. */
+  | ({ readonly type: 'committed'; readonly steps: number; readonly reported: boolean } & OfGroup & OfDaemon)
+  | ({
+      readonly type: 'ignore_rules_changed';
+      readonly added: readonly string[];
+      readonly removed: readonly string[];
+    } & OfGroup &
+      OfUser)
+  /** A newer version of a listed file; an earlier one that is the newest again, or a removed file that is back. */
+  | ({
+      readonly type: 'file_replaced' | 'file_restored';
+      readonly version: number;
+      readonly size: number;
+      readonly manifest_hash: Uint8Array;
+    } & OfFile &
+      OfUser)
+  /** A new sharer, in part or complete. */
+  | ({ readonly type: 'share_started'; readonly complete: boolean } & OfFile & OfDaemon)
+  /** A sharer in part has everything now. */
+  | ({ readonly type: 'share_completed' } & OfFile & OfDaemon)
+  /** Not sent for each share when a member leaves or a file is removed: those events imply it. */
+  | ({ readonly type: 'share_stopped' } & OfFile & OfDaemon)
+  /** The file left the group: by a removal, with its last complete sharer, or for another name. */
+  | ({
+      readonly type: 'file_removed';
+      readonly reason: 'removed' | 'last_share' | 'moved';
+      readonly manifest_hash: Uint8Array;
+      readonly version?: number;
+    } & OfFile)
+  /** This daemon keeps the group's files for everybody; it ends with the membership too, without an event of its own. */
+  | ({ readonly type: 'keeping_began' | 'keeping_ended' } & OfGroup & OfDaemon)
+  /** Without a group: into the network only. `user_id` made it. */
+  | ({
+      readonly type: 'invitation_made' | 'invitation_ended';
+      readonly invitation_id: string;
+      readonly group_id: string | null;
+    } & OfUser)
+  /** `file_name` is '' for a link to the whole group. */
+  | ({ readonly type: 'link_made'; readonly link_id: string } & OfFile & OfUser)
+  /** Cut the transfers of the maker under this key. */
+  | ({
+      readonly type: 'link_ended';
+      readonly link_id: string;
+      readonly maker: string;
+      readonly fingerprint: string;
+      readonly reason: LinkEnd;
+    } & OfFile)
+  | ({ readonly type: 'links_allowed'; readonly allow: LinkMakers } & OfGroup)
+  | { readonly type: 'gateway_changed'; readonly url: string | null }
+  /** By an operator. What was the user's has ended with events of its own, before this one. */
+  | ({ readonly type: 'user_removed' } & OfUser)
+  | {
+      readonly type: 'limits_changed';
+      readonly groups_per_user: number;
+      readonly files_per_user: number;
+      readonly metadata_per_user?: number | undefined;
+      readonly by_invitation?: boolean | undefined;
+      readonly entries_total?: number | undefined;
+      readonly history_per_group?: number | undefined;
+    }
+  | { readonly type: 'upgraded'; readonly version: number };
+
+/** What one user may have. */
+export interface UserLimits {
+  readonly groupsPerUser: number;
+  readonly filesPerUser: number;
+}

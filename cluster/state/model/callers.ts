@@ -1,0 +1,89 @@
+// The state's clock and its per-caller records: exactly-once clients, their replies, and failed logins.
+
+import { Recency } from '../base/recency.ts';
+import type { RecordStore } from '../storage/record-store.ts';
+import { type Client, FAILURE_KINDS, type Failures, type StoredReply } from './caller-records.ts';
+
+/** The part of State below the product's own tables. */
+export abstract class Callers {
+  /** The last log entry applied; 0 before the first. */
+  index = 0;
+  /** Unix ms of the log, for people: clock.ts. */
+  now = 0;
+  /** Ms of the log, for whatever waits, expires or is forgotten: it never goes back, nor far ahead at once. */
+  elapsed = 0;
+  /** The rules in force: codec/tracker/logged-commands.ts. */
+  version = 1;
+  abstract readonly records: RecordStore;
+
+  readonly clients = new Map<string, Client>();
+  readonly clientsByUse = new Recency<Client>();
+  replyCount = 0;
+  readonly failures = byKind(() => new Map<string, Failures>());
+  readonly failuresByTime = byKind(() => new Recency<Failures>());
+
+  addClient(client: Client): void {
+    this.clients.set(client.id, client);
+    this.clientsByUse.add(client);
+    this.records.insert(client);
+  }
+
+  /** A request of this client: it is the most recently used now. Replies below `acked` are forgotten. */
+  useClient(client: Client, acked: number): void {
+    this.records.update(client);
+    client.usedIndex = this.index;
+    client.usedAt = this.elapsed;
+    this.clientsByUse.touch(client);
+    const before = client.acked;
+    if (acked > before) client.acked = acked;
+    if (acked - before <= client.replies.size) {
+      for (let seq = before; seq < acked; seq++) this.#removeReply(client.replies.get(seq));
+    } else {
+      for (const reply of client.replies.values()) if (reply.seq < acked) this.#removeReply(reply);
+    }
+  }
+
+  removeClient(client: Client): void {
+    for (const reply of client.replies.values()) this.#removeReply(reply);
+    this.records.delete(client);
+    this.clients.delete(client.id);
+    this.clientsByUse.remove(client);
+  }
+
+  addReply(reply: StoredReply): void {
+    reply.client.replies.set(reply.seq, reply);
+    this.replyCount++;
+    this.records.insert(reply);
+  }
+
+  addFailures(failures: Failures): void {
+    this.failures[failures.kind].set(failures.key, failures);
+    this.failuresByTime[failures.kind].add(failures);
+    this.records.insert(failures);
+  }
+
+  countFailure(failures: Failures): void {
+    this.records.update(failures);
+    failures.count++;
+    failures.lastAt = this.elapsed;
+    failures.lastIndex = this.index;
+    this.failuresByTime[failures.kind].touch(failures);
+  }
+
+  removeFailures(failures: Failures): void {
+    this.records.delete(failures);
+    this.failures[failures.kind].delete(failures.key);
+    this.failuresByTime[failures.kind].remove(failures);
+  }
+
+  #removeReply(reply: StoredReply | undefined): void {
+    if (reply === undefined) return;
+    this.records.delete(reply);
+    reply.client.replies.delete(reply.seq);
+    this.replyCount--;
+  }
+}
+
+function byKind<T>(make: () => T): Readonly<Record<Failures['kind'], T>> {
+  return Object.fromEntries(FAILURE_KINDS.map((kind) => [kind, make()])) as Record<Failures['kind'], T>;
+}

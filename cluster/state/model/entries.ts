@@ -1,0 +1,366 @@
+// Reads and changes the table `entries`. While a command is applied, each row is one object, and changes are collected and written when a
+// query needs them or the command ends, so the several changes that publish a file cost one INSERT. It keeps the quotas, the tallies and
+// the content index in step, and knows no rule of the product.
+import { parentOf, pathOfFileName } from '../../../codec/group-path.ts';
+import { entrySizeOf, hasOldRules, metadataSizeOf } from '../base/limits.ts';
+import { compareText } from '../base/ordered.ts';
+import { LIMIT, type Parameter, StateDamageError, storedName } from '../storage/database.ts';
+import { paged } from '../storage/sequences.ts';
+import type { Table } from '../storage/table.ts';
+import { ContentIndex, IN_CONTENT_INDEX, type Indexed, prefixOf, rankOf } from './content-index.ts';
+import type { Directory } from './directories.ts';
+import { ENTRIES, ENTRY_KINDS, type Entry, type EntryRow, entryOfRow, type File, rowOf } from './entry.ts';
+import type { Daemon, Group } from './records.ts';
+import type { State } from './state.ts';
+import type { TallyKind } from './tallies.ts';
+
+/** The address of a path's rows. */
+export interface Place {
+  readonly dir: Directory;
+  readonly leaf: string;
+}
+
+interface Rows {
+  current: Entry | undefined;
+  /** Oldest first; undefined if there are many, and they were not needed yet. */
+  versions: File[] | undefined;
+}
+
+/** The versions that have one content; null if there are many. */
+interface Twins {
+  readonly group: Group;
+  files: File[] | null;
+}
+
+/** Up to this many versions of a place or a content are read with the first query for it. */
+const FEW = 4;
+
+export type EntryChange = Partial<Omit<Entry, 'row' | 'isDeleted' | 'content'>>;
+
+export class Entries {
+  readonly table: Table<typeof ENTRIES>;
+  readonly contents: ContentIndex;
+  readonly #state: State;
+  // Of the command that is being applied. Invariant: the place of an unwritten row, and the content of a new one, are cached.
+  readonly #byRowid = new Map<number, Entry>();
+  readonly #places = new Map<number, Map<string, Rows>>();
+  readonly #twins = new Map<string, Twins>();
+  readonly #unwritten = new Set<Entry>();
+  /** Directories that have no rows but those in `#places`. */
+  readonly #fullyCached = new Set<number>();
+
+  constructor(state: State) {
+    this.#state = state;
+    this.table = state.storage.table(ENTRIES);
+    this.contents = new ContentIndex(state.storage);
+  }
+
+  /** Undefined if nothing is stored in the path's directory. */
+  place(group: Group, path: string): Place | undefined {
+    const dir = this.#state.directories.find(group, parentOf(path));
+    return dir && { dir, leaf: leafOf(path) };
+  }
+
+  ensurePlace(group: Group, path: string): Place {
+    return { dir: this.#state.directories.ensure(group, parentOf(path)), leaf: leafOf(path) };
+  }
+
+  /** The directory was just created, so its places need no query. */
+  noteEmpty({ id }: Directory): void {
+    if (this.#state.isApplying) this.#fullyCached.add(id);
+  }
+
+  /** The entry or the tombstone. */
+  current(place: Place | undefined): Entry | undefined {
+    return place && this.#rowsAt(place).current;
+  }
+
+  live(place: Place | undefined): Entry | undefined {
+    const entry = this.current(place);
+    return entry?.kind === 'removed' ? undefined : entry;
+  }
+
+  at(group: Group, path: string): Entry | undefined {
+    return this.live(this.place(group, path));
+  }
+
+  /** The current version of a listed file. */
+  file(group: Group, name: string): File | undefined {
+    const entry = this.at(group, pathOfFileName(name));
+    return entry?.kind === 'file' ? (entry as File) : undefined;
+  }
+
+  withId({ number }: Group, id: number): Entry | undefined {
+    return this.select('id', 'stage = 0 AND tree = ? AND id = ?', number, id)[0];
+  }
+
+  /** The versions that are not current, oldest first. */
+  versions(place: Place | undefined): readonly File[] {
+    if (place === undefined) return [];
+    const rows = this.#rowsAt(place);
+    const condition = 'dir = ? AND stage = 2 AND name = ? ORDER BY retired';
+    rows.versions ??= this.select('place', condition, place.dir.id, storedName(place.leaf)) as File[];
+    return rows.versions;
+  }
+
+  /** What is needed of `versions` for every edit, without reading up to 200 rows. */
+  summary(place: Place): { readonly count: number; readonly lastRetired: number } {
+    const { versions } = this.#rowsAt(place);
+    if (versions) return { count: versions.length, lastRetired: versions.at(-1)?.retired ?? 0 };
+    this.write();
+    const [count, lastRetired] = this.#state.storage.query(SUMMARY, place.dir.id, storedName(place.leaf))[0]!;
+    return { count: count as number, lastRetired: lastRetired as number };
+  }
+
+  /** The entries of a directory by name, from `from` on. */
+  children({ id }: Directory, from = ''): Generator<Entry> {
+    const condition = `dir = ? AND stage = 0 AND name >= ? ORDER BY name ${LIMIT}`;
+    return paged<Entry>((last, limit) =>
+      this.select('place', condition, id, storedName(last ? behind(last.leaf) : from), limit),
+    );
+  }
+
+  /** How many entries a directory has, counted up to `limit`. */
+  childCount(directory: Directory | undefined, limit: number): number {
+    if (directory === undefined) return 0;
+    this.write();
+    return this.#state.storage.number(CHILD_COUNT, directory.id, limit);
+  }
+
+  /** The versions in a directory that are not current, by name and age, from `from` on. */
+  versionsIn({ id }: Directory, from = ''): Generator<File> {
+    const condition = `dir = ? AND stage = 2 AND (name, retired) > (?, ?) ORDER BY name, retired ${LIMIT}`;
+    return paged<File>(
+      (last, limit) =>
+        this.select('place', condition, id, storedName(last?.leaf ?? from), last?.retired ?? 0, limit) as File[],
+    );
+  }
+
+  /**
+   * Every version of any file of the group that has this content: the current ones first, in an order that all trackers share. Under rules
+   * 1 to 3, a command gets them by name and age. Do not add, move or delete versions meanwhile.
+   */
+  *withContent(group: Group, hash: string): Generator<File> {
+    const { files } = this.#twinsOf(group, hash);
+    if (files !== null) return yield* files.sort(hasOldRules(this.#state) ? byNameAndAge : byRank);
+    const prefix = prefixOf(group.number, hash);
+    this.write();
+    for (let [after, limit] = [-1, 1]; ; limit = Math.min(8 * limit, 512)) {
+      const until = this.contents.ranks(prefix, after, limit).at(-1);
+      if (until === undefined) return;
+      yield* this.#selectTwins(group, hash, after, until).sort(byRank);
+      after = until;
+    }
+  }
+
+  /** As `Table.select`, after the pending changes. */
+  select(index: keyof typeof ENTRIES.indexes | null, condition: string, ...parameters: Parameter[]): Entry[] {
+    this.write();
+    return this.table.select(index, condition, ...parameters).map((row) => this.#entryOf(row));
+  }
+
+  /** @param entry a current row needs a place that has none. */
+  add(entry: Entry): void {
+    if (entry.kind === 'file') {
+      const { group, content } = entry;
+      const { files } = this.#twinsOf(group, content.manifestHash);
+      this.#state.manifests.attach(
+        entry,
+        files ? files[0] : this.withContent(group, content.manifestHash).next().value,
+      );
+      files?.push(entry as File);
+    }
+    this.#put(entry);
+    this.#count(entry, 1);
+    this.#countShares(entry, 1);
+    this.#unwritten.add(entry);
+  }
+
+  update(entry: Entry, change: EntryChange): void {
+    const isMoved = 'dir' in change || 'retired' in change;
+    const isCounted = isMoved || 'publisher' in change || 'target' in change || 'id' in change;
+    const isShared = 'retired' in change || 'sharers' in change;
+    if (isMoved) this.#take(entry);
+    if (isCounted) this.#count(entry, -1);
+    if (isShared) this.#countShares(entry, -1);
+    const { sharers } = entry;
+    Object.assign(entry, change);
+    if (isShared) this.#countShares(entry, 1);
+    if (isCounted) this.#count(entry, 1);
+    if (isMoved) this.#put(entry);
+    this.#unwritten.add(entry);
+    if ('sharers' in change) for (const { daemon } of sharers.values()) this.#state.dropIdle(daemon);
+  }
+
+  /** The daemon becomes a sharer of the version or a complete one, or with null ceases to be one. */
+  setShare(file: File, daemon: Daemon, complete: boolean | null): void {
+    const before = file.sharers;
+    file.sharers = this.#state.sharerSets.changed(file.group, before, daemon, complete);
+    this.#state.countShares(daemon, file.sharers.size - before.size, file.retired === 0);
+    this.#unwritten.add(file);
+    if (complete === null) this.#state.dropIdle(daemon);
+  }
+
+  delete(entry: Entry): void {
+    const { row, sharers, content } = entry;
+    this.#take(entry);
+    this.#count(entry, -1);
+    this.#countShares(entry, -1);
+    for (const { daemon } of sharers.values()) this.#state.dropIdle(daemon);
+    this.#unwritten.delete(entry);
+    if (row !== null) {
+      this.table.delete(row);
+      this.#byRowid.delete(row.rowid);
+      this.#index(row, null);
+    }
+    if (entry.kind === 'file') {
+      const twins = this.#twins.get(content.manifestHash);
+      if (twins?.files) twins.files = twins.files.filter((twin) => twin !== entry);
+      this.#state.manifests.release(entry);
+    }
+    Object.assign(entry, { row: null, isDeleted: true, sharers: this.#state.sharerSets.get(0) });
+  }
+
+  /** Writes the pending changes. */
+  write(): void {
+    if (this.#unwritten.size === 0) return;
+    for (const entry of this.#unwritten) {
+      const before = entry.row;
+      entry.row = before ? this.table.update(before, rowOf(entry)) : this.table.insert(rowOf(entry));
+      if (before === null) this.#byRowid.set(entry.row.rowid, entry);
+      this.#index(before, entry.row);
+    }
+    this.#unwritten.clear();
+  }
+
+  /** Forgets the objects, which nobody may use any more. */
+  clearCache(): void {
+    this.write();
+    if (this.#fullyCached.size > 0) this.#fullyCached.clear();
+    if (this.#places.size + this.#byRowid.size + this.#twins.size === 0) return;
+    this.#byRowid.clear();
+    this.#places.clear();
+    this.#twins.clear();
+  }
+
+  /** @throws StateDamageError unless the content index has the rows. */
+  verifyIndexed(rows: readonly Indexed[]): void {
+    if (!this.contents.hasAll(rows.filter(({ hash }) => hash !== '')))
+      throw new StateDamageError('the content index lacks a row');
+  }
+
+  /** Updates what is derived from a row. */
+  #index(before: EntryRow | null, after: EntryRow | null): void {
+    const { directories, sharerSets } = this.#state;
+    if (before !== null) {
+      this.#tally(before, -1);
+      if (before.sharers !== after?.sharers) sharerSets.release(before.sharers, before.tree);
+      if (before.dir !== after?.dir) directories.vacate(directories.get(before.dir));
+    }
+    if (after !== null) this.#tally(after, 1);
+    if ((after ?? before)!.hash === '' || (before && after && rankOf(before) === rankOf(after))) return;
+    if (before !== null) this.contents.delete(before);
+    if (after !== null) this.contents.insert(after);
+  }
+
+  #tally(row: EntryRow, by: 1 | -1): void {
+    if (row.stage === 1) return;
+    const { directories, tallies } = this.#state;
+    const { sharers, owner, size } = row;
+    const directory = directories.get(row.dir);
+    const kind = row.stage === 2 ? 'version' : (ENTRY_KINDS[row.kind] as TallyKind);
+    const metadata = row.hash === '' ? entrySizeOf(row) : metadataSizeOf({ pieceCount: row.piece_count });
+    tallies.count(directory, { sharers, kind, owner }, size, metadata, by);
+    if (row.climb > 0) directories.reshape(directory);
+  }
+
+  #count(entry: Entry, by: 1 | -1): void {
+    const state = this.#state;
+    const { kind, group, publisher, retired } = entry;
+    if (kind === 'removed') return state.count(group, 'tombstones', by);
+    const bytes = by * (kind === 'file' ? metadataSizeOf(entry.content) : entrySizeOf(entry));
+    if (retired > 0) {
+      state.count(group, 'versions', by);
+      state.count(group, 'versionBytes', bytes);
+    } else {
+      if (kind === 'file') state.count(group, 'files', by);
+      if (entry.id > 0) state.count(group, 'entries', by);
+    }
+    if (publisher !== null) state.charge(publisher, bytes, retired > 0);
+  }
+
+  #countShares({ sharers, retired }: Entry, by: 1 | -1): void {
+    for (const { daemon } of sharers.values()) this.#state.countShares(daemon, by, retired === 0);
+  }
+
+  #put(entry: Entry): void {
+    const rows = this.#rowsAt(entry);
+    if (entry.retired === 0) rows.current = entry;
+    else if (rows.versions) rows.versions = [...rows.versions, entry as File].sort((a, b) => a.retired - b.retired);
+  }
+
+  #take(entry: Entry): void {
+    const rows = this.#rowsAt(entry);
+    if (entry.retired === 0) rows.current = undefined;
+    else rows.versions = rows.versions?.filter((version) => version !== entry);
+  }
+
+  #rowsAt({ dir, leaf }: Place): Rows {
+    const cached = this.#places.get(dir.id)?.get(leaf);
+    if (cached !== undefined) return cached;
+    const stored = this.#fullyCached.has(dir.id) ? [] : this.table.select('place', AT_PLACE, dir.id, storedName(leaf));
+    const found = stored.map((row) => this.#entryOf(row));
+    const isComplete = found.length <= FEW;
+    const current = found[0]?.retired === 0 ? found.shift() : undefined;
+    const rows = { current, versions: isComplete ? (found as File[]) : undefined };
+    if (!this.#state.isApplying) return rows;
+    this.#places.set(dir.id, (this.#places.get(dir.id) ?? new Map<string, Rows>()).set(leaf, rows));
+    return rows;
+  }
+
+  #twinsOf(group: Group, hash: string): Twins {
+    const cached = this.#twins.get(hash);
+    if (cached?.group === group) return cached;
+    if (cached !== undefined) this.write();
+    const { isApplying } = this.#state;
+    const count = this.contents.count(prefixOf(group.number, hash), FEW + 1);
+    const isMany = count > FEW && !(isApplying && hasOldRules(this.#state));
+    const files = isMany ? null : count === 0 ? [] : this.#selectTwins(group, hash, -1, Number.MAX_SAFE_INTEGER);
+    if (isApplying) this.#twins.set(hash, { group, files });
+    return this.#twins.get(hash) ?? { group, files };
+  }
+
+  #selectTwins({ number }: Group, hash: string, after: number, until: number): File[] {
+    const rows = this.table.select(null, IN_CONTENT_INDEX, prefixOf(number, hash), after, until);
+    return rows.filter((row) => row.tree === number && row.hash === hash).map((row) => this.#entryOf(row) as File);
+  }
+
+  #entryOf(row: EntryRow): Entry {
+    const entry = this.#byRowid.get(row.rowid) ?? entryOfRow(this.#state, row);
+    if (this.#state.isApplying) this.#byRowid.set(row.rowid, entry);
+    return entry;
+  }
+}
+
+export function leafOf(path: string): string {
+  return path.slice(path.lastIndexOf('/') + 1);
+}
+
+/** The least text that sorts behind a name, which has no control characters. */
+export function behind(name: string): string {
+  return `${name}\x01`;
+}
+
+/** The current version of a name is its last. */
+export function byNameAndAge(a: File, b: File): number {
+  const ageOf = ({ retired }: File): number => retired || Number.MAX_SAFE_INTEGER;
+  return (a.dir === b.dir ? compareText(a.leaf, b.leaf) : compareText(a.name, b.name)) || ageOf(a) - ageOf(b);
+}
+
+function byRank(a: File, b: File): number {
+  return rankOf(a) - rankOf(b) || a.dir.id - b.dir.id || compareText(a.leaf, b.leaf);
+}
+
+const AT_PLACE = `dir = ? AND stage IN (0, 1, 2) AND name = ? ORDER BY stage, name, retired LIMIT ${FEW + 1}`;
+const SUMMARY = 'SELECT count(*), coalesce(max(retired), 0) FROM entries WHERE dir = ? AND stage = 2 AND name = ?';
+const CHILD_COUNT = `SELECT count(*) FROM (SELECT 1 FROM entries WHERE dir = ? AND stage = 0 ${LIMIT})`;

@@ -1,0 +1,258 @@
+// One row of a group's tree, and its form in SQLite. A path has at most one current row: a file with its current version, a directory, a link
+// or a tombstone. Each earlier version of a file is a further row at the same place.
+import { pathProblem } from '../../../codec/group-path.ts';
+import { isValidFileName } from '../../../codec/ids.ts';
+import type { RowOf, Stored } from '../storage/table.ts';
+import type { Directory } from './directories.ts';
+import type { Attributes, Content, Group, User } from './records.ts';
+import { NO_SHARERS } from './sharers.ts';
+import type { State } from './state.ts';
+
+/** Indexes are stored: only append. */
+export const ENTRY_KINDS = ['file', 'directory', 'link', 'removed'] as const;
+export type EntryKind = (typeof ENTRY_KINDS)[number];
+
+/** Who made a change, and when. */
+export interface Stamp {
+  /** A user id; '' for the cluster itself. */
+  readonly by: string;
+  /** Unix ms. */
+  readonly at: number;
+}
+
+/** See `Entry` for the meaning of each column. Those that do not apply to a row are 0 or empty. */
+export const ENTRIES = {
+  name: 'entries',
+  columns: {
+    dir: 'count',
+    /** 0: it exists; 1: a tombstone; 2: an earlier version. */
+    stage: 'count',
+    name: 'name',
+    retired: 'count',
+    tree: 'count',
+    /** An index of ENTRY_KINDS. */
+    kind: 'count',
+    revision: 'count',
+    id: 'count',
+    sharers: 'count',
+    size: 'count',
+    /** As `packTime` gives it. */
+    mtime: 'count',
+    published_at: 'count',
+    published_by: 'text',
+    owner: 'text',
+    changed_by: 'text',
+    changed_at: 'count',
+    origin: 'count',
+    version: 'count',
+    began: 'count',
+    retired_at: 'count',
+    removed: 'flag',
+    executable: 'flag',
+    hidden: 'flag',
+    piece_size: 'count',
+    piece_count: 'count',
+    hash: 'hex',
+    sha1: 'hex',
+    target: 'text',
+    /** How many `..` lead a link's target. */
+    climb: 'count',
+    past: 'text',
+  },
+  local: { manifest: 'count', tree_size: 'count' },
+  indexes: {
+    /** The first four columns are unique. With the others, a listing is sorted without reading the rows. */
+    place: 'dir, stage, name, retired, kind, size, mtime, published_at',
+    /** With `kind`, a search that is sorted by name reads no row. */
+    feed: 'tree, revision, dir, name, kind WHERE retired = 0',
+    id: 'tree, id WHERE stage = 0',
+    sharers: 'sharers, dir, name, retired WHERE sharers > 0',
+    tombstones: 'tree, revision, dir, name WHERE stage = 1',
+    versions: 'tree, retired, dir, name WHERE stage = 2',
+    links: 'dir, climb WHERE kind = 2',
+  },
+} as const;
+export type EntryRow = Stored<typeof ENTRIES>;
+
+export const NO_STAMP: Stamp = { by: '', at: 0 };
+const NO_FILE_CONTENT: Content = { size: 0, sha1: '', pieceSize: 0, pieceCount: 0, manifestHash: '' };
+
+/** An object lives for one command or read. Change it through `Entries` only. */
+export class Entry implements Attributes {
+  dir: Directory;
+  /** The last name of its path. */
+  leaf: string;
+  kind: EntryKind;
+  /** Whose metadata quota it counts against, and who may change a file or link. Null for a directory that no user made. */
+  publisher: User | null;
+
+  // Of the current row of a path, since rules 3.
+
+  /** Log index of the row's last change. See `pathRevision`. */
+  revision = 0;
+  stamp = NO_STAMP;
+  /** It stays through versions and moves. Since rules 4, a tombstone has the id of what left its path. */
+  id = 0;
+  /**
+   * File: its first version; lower ones belong to a deleted file of the same name. Link or directory: the revision that made it, or 0 for
+   * an implicit directory, which no commit made and which exists only for the files in it.
+   */
+  origin = 0;
+  target = '';
+  /** What the path held before (past-contents.ts). */
+  past = '';
+
+  // Of a version.
+
+  content = NO_FILE_CONTENT;
+  /** 1, 2, 3 … without gaps. */
+  version = 0;
+  /** The user who published this version, and when (Unix ms). An id: the account may be gone. */
+  by = '';
+  publishedAt = 0;
+  /** Log index at which it stopped being current, or the next free number above it; 0: it is current. */
+  retired = 0;
+  /** Unix ms of that. */
+  retiredAt = 0;
+  /** It was the newest when the file left the group. */
+  removed = false;
+  /** Log index at which it became current; 0 if it was retired before rules 3. */
+  began = 0;
+  mtime: number | null = null;
+  executable = false;
+  /** `hidden`, as of the time at which it was published or moved by itself. */
+  wasHidden = false;
+  /** Before rules 3, a listed file has at least one complete sharer after each command. */
+  sharers = NO_SHARERS;
+  /** Local: the rowid of its manifest, or 0 if a replayed log no longer has it. */
+  manifest = 0;
+  /** Local: for a bundle, the bytes of its tree document; else null. */
+  treeSize: number | null = null;
+
+  /** As it is stored; null before it is written, and after it was deleted. */
+  row: EntryRow | null = null;
+  isDeleted = false;
+
+  constructor(dir: Directory, leaf: string, kind: EntryKind, publisher: User | null) {
+    this.dir = dir;
+    this.leaf = leaf;
+    this.kind = kind;
+    this.publisher = publisher;
+  }
+
+  get group(): Group {
+    return this.dir.group;
+  }
+
+  get path(): string {
+    return this.dir.prefix + this.leaf;
+  }
+
+  /** The flat `file_name`. */
+  get name(): string {
+    return this.dir.flatPrefix + this.leaf;
+  }
+
+  /** The last change of its path, which a step must expect. A directory's move changes every path below it. */
+  get pathRevision(): number {
+    return Math.max(this.revision, this.dir.lastMove);
+  }
+
+  get hidden(): boolean {
+    const { lastMove } = this.dir;
+    return lastMove > 0 && lastMove >= this.began ? isHiddenName(this.name) : this.wasHidden;
+  }
+
+  get completeCount(): number {
+    return this.sharers.completeCount;
+  }
+}
+
+/** One version of a file. Its publisher is at first who shared version 1; change_publisher names another member, for all versions. */
+export type File = Entry & { publisher: User };
+
+/** Whether older daemons must not see a file that a commit gave this name: they refuse long names and do not sync hidden paths. */
+export function isHiddenName(name: string): boolean {
+  return name.startsWith('.') || name.includes('\u2215.') || !isValidFileName(name);
+}
+
+/** A directory's move may have made the path of a deleted entry too long. */
+export function isReachable({ dir, path }: Entry): boolean {
+  return dir.lastMove === 0 || pathProblem(path) === null;
+}
+
+export function rowOf(entry: Entry): RowOf<typeof ENTRIES> {
+  const { dir, kind, retired, content, stamp, target } = entry;
+  return {
+    dir: dir.id,
+    stage: retired > 0 ? 2 : Number(kind === 'removed'),
+    name: entry.leaf,
+    retired,
+    tree: dir.group.number,
+    kind: ENTRY_KINDS.indexOf(kind),
+    revision: entry.revision,
+    id: entry.id,
+    sharers: entry.sharers.id,
+    size: content.size,
+    mtime: packTime(entry.mtime),
+    published_at: entry.publishedAt,
+    published_by: entry.by,
+    owner: entry.publisher?.id ?? '',
+    changed_by: stamp.by,
+    changed_at: stamp.at,
+    origin: entry.origin,
+    version: entry.version,
+    began: entry.began,
+    retired_at: entry.retiredAt,
+    removed: entry.removed,
+    executable: entry.executable,
+    hidden: entry.wasHidden,
+    piece_size: content.pieceSize,
+    piece_count: content.pieceCount,
+    hash: content.manifestHash,
+    sha1: content.sha1,
+    target,
+    climb: target === '' ? 0 : target.split('/').filter((name) => name === '..').length,
+    past: entry.past,
+    manifest: entry.manifest,
+    tree_size: entry.treeSize ?? 0,
+  };
+}
+
+export function entryOfRow(state: State, row: EntryRow): Entry {
+  const publisher = row.owner === '' ? null : state.users.get(row.owner)!;
+  const entry = new Entry(state.directories.get(row.dir), row.name, ENTRY_KINDS[row.kind]!, publisher);
+  entry.row = row;
+  entry.revision = row.revision;
+  entry.stamp = { by: row.changed_by, at: row.changed_at };
+  entry.id = row.id;
+  entry.origin = row.origin;
+  entry.target = row.target;
+  entry.past = row.past;
+  if (entry.kind !== 'file') return entry;
+  const { size, sha1, piece_size: pieceSize, piece_count: pieceCount, hash: manifestHash } = row;
+  entry.content = { size, sha1, pieceSize, pieceCount, manifestHash };
+  entry.version = row.version;
+  entry.by = row.published_by;
+  entry.publishedAt = row.published_at;
+  entry.retired = row.retired;
+  entry.retiredAt = row.retired_at;
+  entry.removed = row.removed;
+  entry.began = row.began;
+  entry.mtime = unpackTime(row.mtime);
+  entry.executable = row.executable;
+  entry.wasHidden = row.hidden;
+  entry.sharers = state.sharerSets.get(row.sharers);
+  entry.manifest = row.manifest;
+  entry.treeSize = row.tree_size || null;
+  return entry;
+}
+
+/** A modification time in a column: 0 for none, Unix ms before 1970, and otherwise Unix ms plus 1. */
+export function packTime(mtime: number | null): number {
+  return mtime === null ? 0 : mtime < 0 ? mtime : mtime + 1;
+}
+
+export function unpackTime(packed: number): number | null {
+  return packed === 0 ? null : packed < 0 ? packed : packed - 1;
+}

@@ -1,0 +1,89 @@
+// The events that members find in `mt history`. history.ts decides what becomes one. Rows name users and files as they were called then,
+// because they outlive both.
+
+import { LIMIT } from '../storage/database.ts';
+import { paged } from '../storage/sequences.ts';
+import type { RowOf, Stored, Table } from '../storage/table.ts';
+import type { Group } from './records.ts';
+import type { State } from './state.ts';
+
+const EVENTS = {
+  name: 'events',
+  columns: {
+    tree: 'count',
+    /** Of the command. */
+    log_index: 'count',
+    /** Unix ms. */
+    at: 'count',
+    /** A `HistoryType`. */
+    type: 'text',
+    user: 'text',
+    /** The flat name; '' for none. */
+    file: 'text',
+    /** 0 for none. Without a file: the number of files that were fetched. */
+    version: 'count',
+    hidden: 'flag',
+  },
+  local: {
+    /** Its place among the command's events. Trackers of release 0.3.0 may disagree on it when an account is removed. */
+    position: 'count',
+  },
+  indexes: { age: 'tree, log_index, position', file: "tree, file, log_index, position WHERE file > ''" },
+} as const;
+export type HistoryEvent = Stored<typeof EVENTS>;
+export type EventKey = Pick<HistoryEvent, 'log_index' | 'position'>;
+
+export const BEFORE_ALL_EVENTS: EventKey = { log_index: 0, position: 0 };
+
+export class Events {
+  readonly table: Table<typeof EVENTS>;
+  readonly #state: State;
+
+  constructor(state: State) {
+    this.#state = state;
+    this.table = state.storage.table(EVENTS);
+  }
+
+  /** The group's events behind a key, oldest first; only those of one file, if it is named. */
+  after({ number }: Group, key: EventKey, file: string | null = null): Generator<HistoryEvent> {
+    return paged<HistoryEvent>((last, limit) => {
+      const { log_index, position } = last ?? key;
+      if (file === null) return this.table.select('age', `tree = ? AND ${BEHIND}`, number, log_index, position, limit);
+      return this.table.select(
+        'file',
+        `file > '' AND tree = ? AND file = ? AND ${BEHIND}`,
+        number,
+        file,
+        log_index,
+        position,
+        limit,
+      );
+    });
+  }
+
+  /** The key behind which the group has this many events. */
+  keyBeforeLatest({ number, counts }: Group, count: number): EventKey {
+    if (counts.events <= count) return BEFORE_ALL_EVENTS;
+    const [log_index, position] = this.#state.storage.query(LATEST, number, count)[0] as [number, number];
+    return { log_index, position };
+  }
+
+  add(group: Group, event: Omit<RowOf<typeof EVENTS>, 'tree'>): void {
+    this.table.insert({ tree: group.number, ...event });
+    this.#count(group, event, 1);
+  }
+
+  delete(group: Group, event: HistoryEvent): void {
+    this.table.delete(event);
+    this.#count(group, event, -1);
+  }
+
+  #count(group: Group, { type }: Pick<HistoryEvent, 'type'>, by: 1 | -1): void {
+    this.#state.count(group, 'events', by);
+    if (type === 'fetched') this.#state.count(group, 'fetches', by);
+  }
+}
+
+const BEHIND = `(log_index, position) > (?, ?) ORDER BY log_index, position ${LIMIT}`;
+const LATEST =
+  'SELECT log_index, position FROM events WHERE tree = ? ORDER BY log_index DESC, position DESC LIMIT 1 OFFSET ?';

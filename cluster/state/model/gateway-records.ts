@@ -1,0 +1,227 @@
+// The records behind the gateway: links, who may make them, the gateway's address, and the indexes of links and of the gateway's sessions.
+import type { LinkMakers, LinkMode } from '../../../codec/tracker/link-api.ts';
+import { type Compare, compareText, Ordered } from '../base/ordered.ts';
+import type { Row } from '../storage/content-hash.ts';
+import { type RecordStore, StateRecord } from '../storage/record-store.ts';
+import type { Entry } from './entry.ts';
+import { type Group, type Session, type StoredPassword, TABLE, type User } from './records.ts';
+
+export const GATEWAY_SESSION_KINDS = ['browser', 'webdav', 'spool'] as const;
+
+/** What a session that a gateway holds has beyond a computer's. */
+export interface GatewaySession {
+  /** `spool`: the gateway as the holder of this user's uploads. Its id opens nothing, and one key has a spool for each user. */
+  readonly kind: (typeof GATEWAY_SESSION_KINDS)[number];
+  readonly name: string;
+  /** `State.elapsed` at its end; 0 for a spool, which does not expire. */
+  readonly endsAt: number;
+  /** A spool that its user, a group's owner, got from a member who left. That member chose its key, so it learns only of what it holds. */
+  readonly isInherited: boolean;
+}
+
+export interface LinkTerms {
+  readonly id: string;
+  readonly group: Group;
+  readonly maker: User;
+  /** In hex. */
+  readonly secretHash: string;
+  /** Of the key for which its tickets are signed. */
+  readonly fingerprint: string;
+  readonly path: string;
+  readonly isDirectory: boolean;
+  readonly mode: LinkMode;
+  /** The group's revision when it was made. */
+  readonly revision: number;
+  /** `State.elapsed` at its end, and the same moment in Unix ms for people. */
+  readonly endsAt: number;
+  readonly expiresAt: number;
+  readonly filesMax: number;
+  readonly bytesMax: number;
+  readonly password: StoredPassword | null;
+}
+
+export class Link extends StateRecord {
+  readonly terms: LinkTerms;
+  /** What has arrived through an upload link. */
+  files = 0;
+  bytes = 0;
+
+  constructor(terms: LinkTerms) {
+    super();
+    this.terms = terms;
+  }
+
+  row(): Row {
+    const { id, group, maker, secretHash, fingerprint, path, isDirectory, mode, revision, password } = this.terms;
+    const { endsAt, expiresAt, filesMax, bytesMax } = this.terms;
+    return [
+      ...[TABLE.link, id, group.id, maker.id, secretHash, fingerprint, path, isDirectory, mode, revision],
+      ...[endsAt, expiresAt, filesMax, bytesMax, this.files, this.bytes],
+      ...(password ? [password.n, password.r, password.p, password.salt, password.hash] : []),
+    ];
+  }
+}
+
+/** Who may make links in a group, if that is not every member. */
+export class LinkPolicy extends StateRecord {
+  readonly groupId: string;
+  readonly makers: LinkMakers;
+
+  constructor(groupId: string, makers: LinkMakers) {
+    super();
+    this.groupId = groupId;
+    this.makers = makers;
+  }
+
+  row(): Row {
+    return [TABLE.linkPolicy, this.groupId, this.makers];
+  }
+}
+
+/** Where links lead. There is one at most. */
+export class GatewayUrl extends StateRecord {
+  readonly url: string;
+
+  constructor(url: string) {
+    super();
+    this.url = url;
+  }
+
+  row(): Row {
+    return [TABLE.gatewayUrl, this.url];
+  }
+}
+
+/** The log index at which content was last purged, or a group ended. A gateway empties its cache when it changes. There is one at most. */
+export class LastPurge extends StateRecord {
+  readonly index: number;
+
+  constructor(index: number) {
+    super();
+    this.index = index;
+  }
+
+  row(): Row {
+    return [TABLE.lastPurge, this.index];
+  }
+}
+
+const byId: Compare<Link, string> = ({ terms }, id) => compareText(terms.id, id);
+const byLinkEnd: Compare<Link, Link> = ({ terms: a }, { terms: b }) => a.endsAt - b.endsAt || compareText(a.id, b.id);
+const bySessionEnd: Compare<Session, Session> = (a, b) =>
+  a.gateway!.endsAt - b.gateway!.endsAt || compareText(a.id, b.id);
+
+/** `State.gateway`. As in state.ts, a mutator keeps the stored form and the indexes in step, and knows no rule. */
+export class GatewayRecords {
+  readonly links = new Map<string, Link>();
+  readonly linksByEnd = new Ordered<Link, Link>(byLinkEnd);
+  /** Browser and WebDAV sessions. */
+  readonly sessionsByEnd = new Ordered<Session, Session>(bySessionEnd);
+  /** Of the command that is being applied, in groups with links: the paths that an entry has left. Not content. */
+  readonly vacated = new Map<Group, Set<string>>();
+  readonly #records: RecordStore;
+  readonly #linksByGroup = new Map<string, Ordered<Link, string>>();
+  readonly #linkCounts = new Map<User, number>();
+  readonly #policies = new Map<string, LinkPolicy>();
+  /** By the gateway's key. */
+  readonly #spools = new Map<string, readonly Session[]>();
+  #url: GatewayUrl | null = null;
+  #lastPurge: LastPurge | null = null;
+
+  constructor(records: RecordStore) {
+    this.#records = records;
+  }
+
+  get url(): string | null {
+    return this.#url?.url ?? null;
+  }
+
+  setUrl(url: GatewayUrl | null): void {
+    if (this.#url) this.#records.delete(this.#url);
+    this.#url = url;
+    if (url) this.#records.insert(url);
+  }
+
+  get purgeIndex(): number {
+    return this.#lastPurge?.index ?? 0;
+  }
+
+  setLastPurge(purge: LastPurge): void {
+    if (this.#lastPurge) this.#records.delete(this.#lastPurge);
+    this.#lastPurge = purge;
+    this.#records.insert(purge);
+  }
+
+  makersIn(groupId: string): LinkMakers {
+    return this.#policies.get(groupId)?.makers ?? 'members';
+  }
+
+  setPolicy(policy: LinkPolicy): void {
+    const before = this.#policies.get(policy.groupId);
+    if (before) this.#records.delete(before);
+    this.#policies.delete(policy.groupId);
+    if (policy.makers === 'members') return;
+    this.#policies.set(policy.groupId, policy);
+    this.#records.insert(policy);
+  }
+
+  /** By id, from `from` on. */
+  linksIn(groupId: string, from?: string): Link[] {
+    return [...(this.#linksByGroup.get(groupId)?.values(from) ?? [])];
+  }
+
+  noteVacated({ group, path }: Entry): void {
+    if (this.#linksByGroup.has(group.id))
+      this.vacated.set(group, (this.vacated.get(group) ?? new Set<string>()).add(path));
+  }
+
+  linkCountOf(user: User): number {
+    return this.#linkCounts.get(user) ?? 0;
+  }
+
+  addLink(link: Link): void {
+    const { id, group, maker } = link.terms;
+    const ofGroup = this.#linksByGroup.get(group.id) ?? new Ordered<Link, string>(byId);
+    this.#linksByGroup.set(group.id, ofGroup);
+    ofGroup.insert(id, link);
+    this.links.set(id, link);
+    this.linksByEnd.insert(link, link);
+    this.#linkCounts.set(maker, this.linkCountOf(maker) + 1);
+    this.#records.insert(link);
+  }
+
+  removeLink(link: Link): void {
+    const { id, group, maker } = link.terms;
+    this.#records.delete(link);
+    const ofGroup = this.#linksByGroup.get(group.id)!;
+    ofGroup.delete(id);
+    if (ofGroup.size === 0) this.#linksByGroup.delete(group.id);
+    this.links.delete(id);
+    this.linksByEnd.delete(link);
+    this.#linkCounts.set(maker, this.linkCountOf(maker) - 1);
+    if (this.linkCountOf(maker) === 0) this.#linkCounts.delete(maker);
+  }
+
+  /** By user. */
+  spoolsOf(fingerprint: string): readonly Session[] {
+    return this.#spools.get(fingerprint) ?? [];
+  }
+
+  addSession(session: Session): void {
+    const { fingerprint } = session.daemon;
+    if (session.gateway!.kind !== 'spool') return void this.sessionsByEnd.insert(session, session);
+    const spools = [...this.spoolsOf(fingerprint), session];
+    this.#spools.set(
+      fingerprint,
+      spools.sort((a, b) => compareText(a.daemon.user.id, b.daemon.user.id)),
+    );
+  }
+
+  removeSession(session: Session): void {
+    const { fingerprint } = session.daemon;
+    if (session.gateway!.kind !== 'spool') return void this.sessionsByEnd.delete(session);
+    const others = this.spoolsOf(fingerprint).filter((other) => other !== session);
+    if (others.length > 0) this.#spools.set(fingerprint, others);
+    else this.#spools.delete(fingerprint);
+  }
+}

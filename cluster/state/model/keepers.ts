@@ -1,0 +1,97 @@
+// The records of which daemons keep which groups, their order, and their mutators.
+
+import { type Compare, compareText, Ordered } from '../base/ordered.ts';
+import type { Row } from '../storage/content-hash.ts';
+import { StateRecord } from '../storage/record-store.ts';
+import { type Daemon, type DaemonKey, type Group, TABLE, type User } from './records.ts';
+import type { State } from './state.ts';
+
+interface KeeperKey {
+  readonly group: { readonly id: string };
+  readonly daemon: DaemonKey;
+}
+const byGroupAndDaemon: Compare<Keeper, KeeperKey> = ({ group, daemon }, key) =>
+  compareText(group.id, key.group.id) ||
+  compareText(daemon.user.id, key.daemon.user.id) ||
+  compareText(daemon.fingerprint, key.daemon.fingerprint);
+
+export class Keeper extends StateRecord implements KeeperKey {
+  readonly group: Group;
+  readonly daemon: Daemon;
+
+  constructor(group: Group, daemon: Daemon) {
+    super();
+    this.group = group;
+    this.daemon = daemon;
+  }
+
+  row(): Row {
+    const { group, daemon } = this;
+    return [TABLE.keeper, group.id, daemon.user.id, daemon.fingerprint];
+  }
+}
+
+export class Keepers {
+  readonly #keepers = new Ordered<Keeper, KeeperKey>(byGroupAndDaemon);
+  readonly #groups = new Map<Daemon, Set<Group>>();
+
+  get size(): number {
+    return this.#keepers.size;
+  }
+
+  items(): Keeper[] {
+    return this.#keepers.items();
+  }
+
+  get(group: Group, daemon: Daemon): Keeper | undefined {
+    return this.#keepers.get({ group, daemon });
+  }
+
+  /** In their order; only those of one user, when it is named. */
+  of(group: Group, user?: { readonly id: string }): Keeper[] {
+    const found: Keeper[] = [];
+    const first = { group, daemon: { user: user ?? { id: '' }, fingerprint: '' } };
+    for (const keeper of this.#keepers.values(first)) {
+      if (keeper.group !== group || (user !== undefined && keeper.daemon.user.id !== user.id)) break;
+      found.push(keeper);
+    }
+    return found;
+  }
+
+  /** The user keeps a group on some computer. */
+  areOf(user: User): boolean {
+    if (this.size === 0) return false;
+    for (const daemon of user.daemons.values()) if (this.#groups.has(daemon)) return true;
+    return false;
+  }
+
+  /** What a daemon keeps. */
+  groupsOf(daemon: Daemon): ReadonlySet<Group> {
+    return this.#groups.get(daemon) ?? NONE;
+  }
+
+  insert(keeper: Keeper): void {
+    this.#keepers.insert(keeper, keeper);
+    const groups = this.#groups.get(keeper.daemon) ?? new Set();
+    this.#groups.set(keeper.daemon, groups.add(keeper.group));
+  }
+
+  delete(keeper: Keeper): void {
+    this.#keepers.delete(keeper);
+    const groups = this.#groups.get(keeper.daemon)!;
+    groups.delete(keeper.group);
+    if (groups.size === 0) this.#groups.delete(keeper.daemon);
+  }
+}
+const NONE: ReadonlySet<Group> = new Set();
+
+export function addKeeper(state: State, keeper: Keeper): void {
+  state.keepers.insert(keeper);
+  state.records.insert(keeper);
+}
+
+export function removeKeeper(state: State, keeper: Keeper): void {
+  state.records.delete(keeper);
+  state.keepers.delete(keeper);
+  state.dropIdle(keeper.daemon);
+}

@@ -1,0 +1,78 @@
+// What was purged from each group. These rows never expire, and name paths as text, because they outlive the directories.
+import { parentOf } from '../../../codec/group-path.ts';
+import { pastMarkOf } from '../base/past-contents.ts';
+import type { Stored, Table } from '../storage/table.ts';
+import type { Group } from './records.ts';
+import type { State } from './state.ts';
+
+const PURGES = {
+  name: 'purges',
+  columns: {
+    tree: 'count',
+    /** A manifest hash in hex, or only its mark (past-contents.ts) if no more of it was known. '' for the path that the owner named. */
+    hash: 'text',
+    path: 'text',
+    /** Unix ms. */
+    at: 'count',
+  },
+  local: {},
+  indexes: { key: 'tree, hash, path' },
+} as const;
+
+export class Purges {
+  readonly table: Table<typeof PURGES>;
+  readonly #state: State;
+
+  constructor(state: State) {
+    this.#state = state;
+    this.table = state.storage.table(PURGES);
+  }
+
+  /** The group must have a tree. */
+  add(group: Group, hash: string, path: string): void {
+    const row = { tree: group.number, hash, path, at: this.#state.now };
+    const known = this.#row(group, hash, path);
+    if (known !== undefined) return void this.table.update(known, row);
+    this.table.insert(row);
+    this.#count(group, 1);
+  }
+
+  /** The content is published at that path again. */
+  withdraw(group: Group, hash: string, path: string): void {
+    for (const row of this.#rowsAt(group, hash, path)) {
+      this.table.delete(row);
+      this.#count(group, -1);
+    }
+  }
+
+  /** Under any path. A mark alone is too short to tell. */
+  hasContent({ number, tree }: Group, hash: string): boolean {
+    return (
+      Boolean(tree?.purgeCount) && this.table.first('key', 'tree = ? AND hash = ? LIMIT 1', number, hash) !== undefined
+    );
+  }
+
+  /** Unix ms of the latest purge of the content at that path; 0 if there was none. @param hash a manifest hash in hex, or NO_CONTENT. */
+  timeAt(group: Group, hash: string, path: string): number {
+    return Math.max(0, ...this.#rowsAt(group, hash, path).map(({ at }) => Math.max(1, at)));
+  }
+
+  /** Unix ms of the latest purge of the path or one of its ancestors; 0 if there was none. */
+  timeOf(group: Group, path: string): number {
+    return path === '' ? 0 : Math.max(this.#row(group, '', path)?.at ?? 0, this.timeOf(group, parentOf(path)));
+  }
+
+  #rowsAt(group: Group, hash: string, path: string): Stored<typeof PURGES>[] {
+    if (!group.tree?.purgeCount) return [];
+    return [...new Set([hash, pastMarkOf(hash)])].flatMap((key) => this.#row(group, key, path) ?? []);
+  }
+
+  #row({ number }: Group, hash: string, path: string): Stored<typeof PURGES> | undefined {
+    return this.table.first('key', 'tree = ? AND hash = ? AND path = ?', number, hash, path);
+  }
+
+  #count({ tree }: Group, by: 1 | -1): void {
+    this.#state.records.update(tree!);
+    tree!.purgeCount += by;
+  }
+}

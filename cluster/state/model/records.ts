@@ -1,0 +1,417 @@
+/**
+ * The records that stay in memory, and how they hang together. Each has a `row()`: flat, canonical, as it is stored and hashed
+ * (stored-records.ts reads it back). Lists by user and by daemon are derived from the rows; state.ts keeps both in step. What grows with the
+ * number of files is in model/.
+ *
+ *   User ──< Daemon >── Session?          a daemon of a user is here while something is known of it
+ *    │          └── SharerSet ──< Entry   shares outlive the session: the next login brings them back
+ *    └──< Member >── Group ──< Entry
+ */
+
+import { type Compare, compareText, Ordered } from '../base/ordered.ts';
+import type { Row } from '../storage/content-hash.ts';
+import { StateRecord } from '../storage/record-store.ts';
+import type { GatewaySession } from './gateway-records.ts';
+import type { Folder, Tree } from './tree-records.ts';
+
+/** The kinds of records, by the first number of each row. Never reuse a number: old-rules/snapshot-import.ts has those that are missing here. */
+export const TABLE = {
+  user: 1,
+  group: 2,
+  member: 3,
+  request: 4,
+  session: 7,
+  client: 8,
+  reply: 9,
+  failures: 10,
+  invitation: 11,
+  policy: 12,
+  device: 14,
+  keeper: 18,
+  tree: 19,
+  ignoreRule: 21,
+  folder: 22,
+  treeSnapshot: 27,
+  daemon: 31,
+  counts: 32,
+  lock: 33,
+  job: 34,
+  day: 35,
+  link: 50,
+  linkPolicy: 51,
+  gatewayUrl: 52,
+  lastPurge: 53,
+  exclusion: 60,
+  retirement: 61,
+} as const;
+
+/** scrypt's result as it is kept: salt and hash in hex. */
+export interface StoredPassword {
+  readonly n: number;
+  readonly r: number;
+  readonly p: number;
+  readonly salt: string;
+  readonly hash: string;
+  /** Log index that set it: tells a verified password from one that has changed since. */
+  readonly version: number;
+}
+
+export const byGroup: Compare<Group, string> = (group, id) => compareText(group.id, id);
+const byMember: Compare<Member, string> = (member, userId) => compareText(member.user.id, userId);
+const byRequest: Compare<Request, string> = (request, userId) => compareText(request.user.id, userId);
+const byDaemon: Compare<Daemon, string> = (daemon, fingerprint) => compareText(daemon.fingerprint, fingerprint);
+
+/** Names a daemon of a user. */
+export interface DaemonKey {
+  readonly user: { readonly id: string };
+  readonly fingerprint: string;
+}
+
+/** A user id has no slash. */
+export function keyOfDaemon({ user, fingerprint }: DaemonKey): string {
+  return `${user.id}/${fingerprint}`;
+}
+
+/** Most groups have none: all of those share one empty list, which nobody writes to, until they get one of their own (state.ts). */
+export const NO_REQUESTS = new Ordered<Request, string>(byRequest);
+const NO_FOLDERS: readonly Folder[] = [];
+export const requestList = () => new Ordered<Request, string>(byRequest);
+
+export class User extends StateRecord {
+  readonly id: string;
+  readonly createdAt: number;
+  password: StoredPassword;
+  /** Unix ms when the last of the user's daemons went offline; 0: not known. */
+  seenAt = 0;
+  /** The listed files that the user's daemons share, summed over the daemons. */
+  shareCount = 0;
+  /** What the files that the user published take at the trackers, and how much of it those take that no group lists. */
+  metadataBytes = 0;
+  retiredBytes = 0;
+
+  /** Derived: groups that the user is a member of, in no order that anybody may rely on. */
+  readonly groups = new Set<Group>();
+  readonly daemons = new Ordered<Daemon, string>(byDaemon);
+  ownedGroups = 0;
+  readonly invitations = new Map<string, Invitation>();
+  /** Of computers only. */
+  sessionCount = 0;
+  onlineCount = 0;
+
+  constructor(id: string, createdAt: number, password: StoredPassword) {
+    super();
+    this.id = id;
+    this.createdAt = createdAt;
+    this.password = password;
+  }
+
+  row(): Row {
+    const { n, r, p, salt, hash, version } = this.password;
+    const { id, createdAt, seenAt, shareCount, metadataBytes, retiredBytes } = this;
+    return [TABLE.user, id, createdAt, n, r, p, salt, hash, version, seenAt, shareCount, metadataBytes, retiredBytes];
+  }
+}
+
+export class Group extends StateRecord {
+  readonly id: string;
+  /** Names it in the tables. A later group of the same name has another one. */
+  readonly number: number;
+  readonly createdAt: number;
+  owner: User;
+  /** Log index of the last leave or removal: grows over the life of the network, also when a group of this name comes again. */
+  epoch: number;
+  /** Its files may be replaced, restored and removed by every member. */
+  everyoneEdits = false;
+
+  /** Derived. */
+  readonly members = new Ordered<Member, string>(byMember);
+  requests = NO_REQUESTS;
+  tree: Tree | null = null;
+  /** By `keyOfDaemon`; null while there is none. */
+  retirements: Map<string, Retirement> | null = null;
+  #counts: GroupCounts | null = null;
+
+  constructor({ id, number, createdAt, epoch }: Pick<Group, 'id' | 'number' | 'createdAt' | 'epoch'>, owner: User) {
+    super();
+    this.id = id;
+    this.number = number;
+    this.createdAt = createdAt;
+    this.owner = owner;
+    this.epoch = epoch;
+  }
+
+  /** Made when they are first needed, because they would be a quarter of an empty group's memory. */
+  get counts(): GroupCounts {
+    this.#counts ??= new GroupCounts(this);
+    return this.#counts;
+  }
+
+  row(): Row {
+    return [TABLE.group, this.id, this.createdAt, this.owner.id, this.epoch, this.everyoneEdits, this.number];
+  }
+}
+
+/** How many rows of each kind there are. `entries` are files, directories and links; `spans` are those that no snapshot pins. */
+export const COUNTED = [
+  'files',
+  'entries',
+  'tombstones',
+  'versions',
+  'versionBytes',
+  'spans',
+  'pinnedSpans',
+  'events',
+  'fetches',
+  'moves',
+] as const;
+export type Counted = (typeof COUNTED)[number];
+
+type Counts = Record<Counted, number>;
+
+export const noCounts = (): Counts => Object.fromEntries(COUNTED.map((name) => [name, 0])) as Counts;
+
+export class GroupCounts extends StateRecord implements Counts {
+  readonly group: Group;
+  files = 0;
+  entries = 0;
+  tombstones = 0;
+  versions = 0;
+  versionBytes = 0;
+  spans = 0;
+  pinnedSpans = 0;
+  events = 0;
+  fetches = 0;
+  moves = 0;
+  /** Unix ms of the latest change that expiry has taken from the group's history; 0 if there is none. */
+  forgottenAt = 0;
+  /** The log index through which the group's quota has removed all but the pinned versions. */
+  trimmedTo = 0;
+
+  constructor(group: Group) {
+    super();
+    this.group = group;
+  }
+
+  override get isBlank(): boolean {
+    return this.forgottenAt + this.trimmedTo === 0 && COUNTED.every((name) => this[name] === 0);
+  }
+
+  row(): Row {
+    return [TABLE.counts, this.group.id, this.forgottenAt, this.trimmedTo, ...COUNTED.map((name) => this[name])];
+  }
+}
+
+/** `reader` since rules 3, `admin` since rules 4. The owner's role is `member`. */
+export type Role = 'admin' | 'member' | 'reader';
+
+export class Member extends StateRecord {
+  readonly group: Group;
+  readonly user: User;
+  /** Log index of joining: the smallest is the longest-standing member. */
+  readonly joined: number;
+  role: Role;
+
+  constructor(group: Group, user: User, joined: number, role: Role = 'member') {
+    super();
+    this.role = role;
+    this.group = group;
+    this.user = user;
+    this.joined = joined;
+  }
+
+  /** access.ts refuses this member's changes. */
+  get isReader(): boolean {
+    return this.role === 'reader';
+  }
+
+  row(): Row {
+    const row = [TABLE.member, this.group.id, this.user.id, this.joined];
+    if (this.role === 'admin') return [...row, false, true];
+    return this.isReader ? [...row, true] : row;
+  }
+}
+
+export class Request extends StateRecord {
+  readonly group: Group;
+  readonly user: User;
+  /** Unix ms. */
+  readonly at: number;
+
+  constructor(group: Group, user: User, at: number) {
+    super();
+    this.group = group;
+    this.user = user;
+    this.at = at;
+  }
+
+  row(): Row {
+    return [TABLE.request, this.group.id, this.user.id, this.at];
+  }
+}
+
+/** What a file's content is, hashes in hex. Equal manifest hashes mean equal content. */
+export interface Content {
+  readonly size: number;
+  readonly sha1: string;
+  readonly pieceSize: number;
+  readonly pieceCount: number;
+  readonly manifestHash: string;
+}
+
+/** What a version carries beside its content, since rules 3. */
+export interface Attributes {
+  /** Unix ms; null unless a commit set it. */
+  readonly mtime: number | null;
+  readonly executable: boolean;
+  /** Daemons of protocol 3 or lower are not told of it. */
+  readonly hidden: boolean;
+}
+
+export class Invitation extends StateRecord {
+  readonly id: string;
+  readonly maker: User;
+  /** Null: into the network only. */
+  readonly group: Group | null;
+  /** In hex. */
+  readonly secretHash: string;
+  usesLeft: number;
+  /** `State.elapsed` at its end. */
+  readonly endsAt: number;
+  isForReader = false;
+  /** Derived: by user id. */
+  readonly exclusions = new Map<string, Exclusion>();
+
+  constructor(id: string, maker: User, group: Group | null, secretHash: string, usesLeft: number, endsAt: number) {
+    super();
+    this.id = id;
+    this.maker = maker;
+    this.group = group;
+    this.secretHash = secretHash;
+    this.usesLeft = usesLeft;
+    this.endsAt = endsAt;
+  }
+
+  row(): Row {
+    const { id, maker, group, secretHash, usesLeft, endsAt } = this;
+    const row = [TABLE.invitation, id, maker.id, group?.id ?? '', secretHash, usesLeft, endsAt];
+    return this.isForReader ? [...row, true] : row;
+  }
+}
+
+/** Since rules 4: the user was removed from the group, or given a role, after the invitation was made. It no longer admits that user. */
+export class Exclusion extends StateRecord {
+  readonly invitation: Invitation;
+  readonly userId: string;
+
+  constructor(invitation: Invitation, userId: string) {
+    super();
+    this.invitation = invitation;
+    this.userId = userId;
+  }
+
+  row(): Row {
+    return [TABLE.exclusion, this.invitation.id, this.userId];
+  }
+}
+
+/** One daemon key under one user. */
+export class Daemon extends StateRecord implements DaemonKey {
+  readonly user: User;
+  readonly fingerprint: string;
+  session: Session | null = null;
+  device: Device | null = null;
+  /** Of all groups, in no order that anybody may rely on. */
+  folders: readonly Folder[] = NO_FOLDERS;
+  /** The versions, listed or retired, that it shares. */
+  shareCount = 0;
+  /** Since rules 4: the computer's name, and the Unix ms at which it last went offline. */
+  name = '';
+  seenAt = 0;
+
+  constructor(user: User, fingerprint: string) {
+    super();
+    this.user = user;
+    this.fingerprint = fingerprint;
+  }
+
+  /** The records that name it bring it back. */
+  override get isBlank(): boolean {
+    return this.shareCount + this.seenAt === 0 && this.name === '';
+  }
+
+  row(): Row {
+    const row = [TABLE.daemon, this.user.id, this.fingerprint, this.shareCount];
+    return this.name === '' && this.seenAt === 0 ? row : [...row, this.name, this.seenAt];
+  }
+}
+
+/** Since rules 4: a computer was retired from a group (computers.ts). It outlasts the membership, so that a return lifts no bar. */
+export class Retirement extends StateRecord {
+  readonly group: Group;
+  /** `keyOfDaemon` */
+  readonly key: string;
+  /** Of the command. */
+  readonly index: number;
+  /** The session that the computer had then, which may no longer use the group; '' for none. */
+  readonly session: string;
+
+  constructor(group: Group, key: string, index: number, session: string) {
+    super();
+    this.group = group;
+    this.key = key;
+    this.index = index;
+    this.session = session;
+  }
+
+  row(): Row {
+    return [TABLE.retirement, this.group.id, this.key, this.index, this.session];
+  }
+}
+
+/** That a daemon was logged in as this user: it is no stranger to the account (attempts.ts). */
+export class Device extends StateRecord {
+  readonly daemon: Daemon;
+  /** Log index of the last login. */
+  usedIndex: number;
+
+  constructor(daemon: Daemon, usedIndex: number) {
+    super();
+    this.daemon = daemon;
+    this.usedIndex = usedIndex;
+  }
+
+  row(): Row {
+    return [TABLE.device, this.daemon.user.id, this.daemon.fingerprint, this.usedIndex];
+  }
+}
+
+export class Session extends StateRecord {
+  readonly id: string;
+  readonly daemon: Daemon;
+  /** Unix ms of the login. */
+  readonly since: number;
+  host: string;
+  port: number;
+  online: boolean;
+  /** Log index of the last login or resume: an expiry that names an older one changes nothing. */
+  epoch: number;
+  /** Since rules 4; null for a computer's. Set before it is added to the state. */
+  gateway: GatewaySession | null = null;
+
+  constructor(id: string, daemon: Daemon, since: number, host: string, port: number, epoch: number) {
+    super();
+    this.id = id;
+    this.daemon = daemon;
+    this.since = since;
+    this.host = host;
+    this.port = port;
+    this.online = true;
+    this.epoch = epoch;
+  }
+
+  row(): Row {
+    const { id, daemon, since, host, port, online, epoch, gateway } = this;
+    const row = [TABLE.session, id, daemon.user.id, daemon.fingerprint, since, host, port, online, epoch];
+    return gateway ? [...row, gateway.kind, gateway.name, gateway.endsAt, gateway.isInherited] : row;
+  }
+}

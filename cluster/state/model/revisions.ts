@@ -1,0 +1,64 @@
+// When each revision of a tree was made. It turns a time into a revision, and with its time a revision identifies a log (cursors.ts).
+import { hasOldRules } from '../base/limits.ts';
+import { LIMIT } from '../storage/database.ts';
+import type { Table } from '../storage/table.ts';
+import type { Group } from './records.ts';
+import type { State } from './state.ts';
+
+const COLUMNS = {
+  tree: 'count',
+  revision: 'count',
+  /** Unix ms. */
+  at: 'count',
+} as const;
+const INDEXES = { age: 'tree, revision', time: 'tree, at, revision' } as const;
+const REVISIONS = { name: 'revisions', columns: COLUMNS, local: {}, indexes: INDEXES } as const;
+/** Those of rules 3 are local: a tracker that converts a snapshot knows only the revisions that its rows still name. */
+const OLD_REVISIONS = { name: 'old_revisions', columns: {}, local: COLUMNS, indexes: INDEXES } as const;
+
+const OLD_AT_ONCE = 20_000;
+
+export class Revisions {
+  readonly #table: Table<typeof REVISIONS>;
+  readonly #old: Table<typeof OLD_REVISIONS>;
+  readonly #state: State;
+
+  constructor(state: State) {
+    this.#state = state;
+    this.#table = state.storage.table(REVISIONS);
+    this.#old = state.storage.table(OLD_REVISIONS);
+  }
+
+  /** A repetition does nothing. */
+  add({ number: tree }: Group, revision: number, at: number): void {
+    const table = hasOldRules(this.#state) ? this.#old : this.#table;
+    if (table.first('age', 'tree = ? AND revision = ?', tree, revision) === undefined)
+      table.insert({ tree, revision, at });
+  }
+
+  /** The latest revision of rules 4 that is not above this one. */
+  nearest({ number }: Group, revision: number): { readonly revision: number; readonly at: number } | undefined {
+    return this.#table.first('age', 'tree = ? AND revision <= ? ORDER BY revision DESC LIMIT 1', number, revision);
+  }
+
+  /** The revision that was made last at or before that time; 0 if none is known. */
+  madeBy({ number }: Group, atMs: number): number {
+    const condition = 'tree = ? AND at <= ? ORDER BY at DESC, revision DESC LIMIT 1';
+    return Math.max(
+      ...[this.#table, this.#old].map((table) => table.first('time', condition, number, atMs)?.revision ?? 0),
+    );
+  }
+
+  /** Forgets revisions below one, within the command's budget. @returns whether all are gone. */
+  forget(tree: number, below: number): boolean {
+    const state = this.#state;
+    const condition = `tree = ? AND revision < ? ORDER BY revision ${LIMIT}`;
+    const rows = this.#table.select('age', condition, tree, below, Math.max(0, state.budget));
+    for (const row of rows) this.#table.delete(row);
+    state.budget -= rows.length;
+    if (state.budget <= 0) return false;
+    // Trackers may have different numbers of these, so the budget cannot count them. Each takes a few microseconds.
+    for (const row of this.#old.select('age', condition, tree, below, OLD_AT_ONCE)) this.#old.delete(row);
+    return true;
+  }
+}

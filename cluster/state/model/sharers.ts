@@ -1,0 +1,205 @@
+// The daemons that have a version of a file. Most files of a group have the same ones, so each distinct set is stored once, and a version
+// names its set by number. A member who leaves is taken out of the sets, and no version is rewritten for that.
+import { compareText } from '../base/ordered.ts';
+import { StateDamageError } from '../storage/database.ts';
+import type { Stored, Table } from '../storage/table.ts';
+import { derivedNumber } from './directories.ts';
+import type { Daemon, DaemonKey, Group, User } from './records.ts';
+import type { State } from './state.ts';
+
+const SETS = {
+  name: 'sharer_sets',
+  columns: {
+    /** Derived from the group and the first members. */
+    id: 'count',
+    tree: 'count',
+    /** `user/fingerprint/complete`, joined by spaces. */
+    members: 'text',
+    /** The user who took its last complete copy along, until its versions have been dealt with (leaving.ts); else ''. */
+    left_by: 'text',
+  },
+  local: {},
+  indexes: { id: 'id', tree: 'tree, left_by, id' },
+} as const;
+
+/** Sharers in all cached sets: about 5 MiB. */
+const CACHED_MAX = 50_000;
+
+export interface Sharer {
+  readonly daemon: Daemon;
+  /** False while the daemon downloads the file. */
+  readonly complete: boolean;
+}
+
+/** Immutable, and ordered by user, then fingerprint. */
+export class SharerSet {
+  readonly id: number;
+  readonly completeCount: number;
+  readonly #items: readonly Sharer[];
+
+  constructor(id: number, items: readonly Sharer[]) {
+    this.id = id;
+    this.#items = items;
+    this.completeCount = items.reduce((count, { complete }) => count + Number(complete), 0);
+  }
+
+  get size(): number {
+    return this.#items.length;
+  }
+
+  get(key: DaemonKey): Sharer | undefined {
+    const sharer = this.#items[this.indexFor(key)];
+    return sharer !== undefined && compareDaemons(sharer.daemon, key) === 0 ? sharer : undefined;
+  }
+
+  has(key: DaemonKey): boolean {
+    return this.get(key) !== undefined;
+  }
+
+  /** All sharers, or those that do not sort before `from`. */
+  values(from?: DaemonKey): readonly Sharer[] {
+    return from === undefined ? this.#items : this.#items.slice(this.indexFor(from));
+  }
+
+  /** Where the daemon is, or would be inserted. */
+  indexFor(key: DaemonKey): number {
+    let [low, high] = [0, this.#items.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if (compareDaemons(this.#items[middle]!.daemon, key) < 0) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+}
+
+export const NO_SHARERS = new SharerSet(0, []);
+
+export class SharerSets {
+  readonly table: Table<typeof SETS>;
+  readonly #state: State;
+  readonly #cached = new Map<number, SharerSet>();
+  #cachedSharers = 0;
+  /** The last result of `changed`: a commit makes the same change to thousands of files. */
+  #last: { from: SharerSet; group: Group; daemon: Daemon; complete: boolean | null; to: SharerSet } | null = null;
+  /** Of this command: the sets that may have no version any more, with their groups' numbers. */
+  readonly #released = new Map<number, number>();
+
+  constructor(state: State) {
+    this.#state = state;
+    this.table = state.storage.table(SETS);
+  }
+
+  get(id: number): SharerSet {
+    if (id === 0) return NO_SHARERS;
+    return this.#cached.get(id) ?? this.#cache(new SharerSet(id, this.#parse(this.#require(id).members)));
+  }
+
+  /** The set with this daemon added or changed, or without it if `complete` is null. */
+  changed(group: Group, from: SharerSet, daemon: Daemon, complete: boolean | null): SharerSet {
+    const last = this.#last;
+    if (last?.from === from && last.group === group && last.daemon === daemon && last.complete === complete)
+      return last.to;
+    const items = [...from.values()];
+    const at = from.indexFor(daemon);
+    items.splice(at, Number(items[at]?.daemon === daemon), ...(complete === null ? [] : [{ daemon, complete }]));
+    const to = this.of(group, items);
+    this.#last = { from, group, daemon, complete, to };
+    return to;
+  }
+
+  /** @param items in order. */
+  of({ number: tree }: Group, items: readonly Sharer[]): SharerSet {
+    if (items.length === 0) return NO_SHARERS;
+    const members = textOf(items);
+    for (let id = derivedNumber(tree, members); ; id++) {
+      const row = this.#row(id) ?? this.table.insert({ id, tree, members, left_by: '' });
+      if (row.tree !== tree || row.members !== members || row.left_by !== '') continue;
+      this.#released.set(id, tree);
+      return this.#cached.get(id) ?? this.#cache(new SharerSet(id, items));
+    }
+  }
+
+  /**
+   * Takes daemons out of a set. No version that has it may be in memory.
+   * @param leaver the user who takes their copies along; null if its versions stay as they are without any copy.
+   */
+  remove(set: SharerSet, daemons: readonly Daemon[], leaver: User | null): void {
+    const row = this.#require(set.id);
+    const rest = new SharerSet(
+      set.id,
+      set.values().filter(({ daemon }) => !daemons.includes(daemon)),
+    );
+    const left_by = leaver && set.completeCount > 0 && rest.completeCount === 0 ? leaver.id : row.left_by;
+    this.table.update(row, { ...row, members: textOf(rest.values()), left_by });
+    this.#cached.delete(set.id);
+    this.#last = null;
+  }
+
+  /** Puts a daemon with a complete copy in another's place. No version that has the set may be in memory. */
+  replace(set: SharerSet, from: Daemon, to: Daemon): void {
+    const row = this.#require(set.id);
+    const items = [
+      ...set.values().filter(({ daemon }) => daemon !== from && daemon !== to),
+      { daemon: to, complete: true },
+    ];
+    this.table.update(row, { ...row, members: textOf(items.sort((a, b) => compareDaemons(a.daemon, b.daemon))) });
+    this.#cached.delete(set.id);
+    this.#last = null;
+  }
+
+  /** A version has stopped using the set. */
+  release(id: number, tree: number): void {
+    if (id !== 0) this.#released.set(id, tree);
+  }
+
+  /** At the end of a command, after the tallies were written: deletes the unused sets. */
+  tidy(): void {
+    for (const [id, tree] of this.#released) {
+      if (!this.#state.tallies.hasSharers(tree, id)) this.delete(this.#require(id));
+    }
+    this.#released.clear();
+    this.#last = null;
+  }
+
+  delete(row: Stored<typeof SETS>): void {
+    this.table.delete(row);
+    this.#cached.delete(row.id);
+  }
+
+  #cache(set: SharerSet): SharerSet {
+    this.#cachedSharers += set.size + 1;
+    if (this.#cachedSharers > CACHED_MAX) {
+      this.#cached.clear();
+      this.#cachedSharers = set.size;
+    }
+    this.#cached.set(set.id, set);
+    return set;
+  }
+
+  #row(id: number): Stored<typeof SETS> | undefined {
+    return this.table.first('id', 'id = ?', id);
+  }
+
+  #require(id: number): Stored<typeof SETS> {
+    const row = this.#row(id);
+    if (row === undefined) throw new StateDamageError(`the set of sharers ${id} is missing`);
+    return row;
+  }
+
+  #parse(members: string): Sharer[] {
+    return (members === '' ? [] : members.split(' ')).map((member) => {
+      const [user, fingerprint, complete] = member.split('/');
+      return { daemon: this.#state.users.get(user!)!.daemons.get(fingerprint!)!, complete: complete === '1' };
+    });
+  }
+}
+
+function textOf(items: readonly Sharer[]): string {
+  return items.map(({ daemon, complete }) => `${daemon.user.id}/${daemon.fingerprint}/${Number(complete)}`).join(' ');
+}
+
+export function compareDaemons(daemon: DaemonKey, key: DaemonKey): number {
+  if (daemon === key) return 0;
+  return compareText(daemon.user.id, key.user.id) || compareText(daemon.fingerprint, key.fingerprint);
+}

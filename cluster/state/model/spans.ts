@@ -1,0 +1,101 @@
+// What each place held between two revisions. With the current entries, spans answer "what was here at revision R". timeline.ts decides
+// when they are made, thinned and forgotten.
+
+import { storedName } from '../storage/database.ts';
+import type { RowOf, Stored, Table } from '../storage/table.ts';
+import type { Place } from './entries.ts';
+import type { Group } from './records.ts';
+import type { State } from './state.ts';
+
+const SPANS = {
+  name: 'spans',
+  columns: {
+    dir: 'count',
+    name: 'name',
+    tree: 'count',
+    /** The revision that made this state, its author and its time in Unix ms. */
+    revision: 'count',
+    author: 'text',
+    at: 'count',
+    /** The same of the revision that replaced it. */
+    ended: 'count',
+    end_author: 'text',
+    end_at: 'count',
+    /** Below `ended` if the states that followed were thinned out, and this one stands in for them. */
+    exact_until: 'count',
+    exact_until_at: 'count',
+    /** A named snapshot contains it. */
+    pinned: 'flag',
+    /** As in the table `entries`. A tombstone has the id 0. */
+    kind: 'count',
+    id: 'count',
+    hash: 'hex',
+    target: 'text',
+    size: 'count',
+    mtime: 'count',
+    executable: 'flag',
+  },
+  local: {},
+  indexes: {
+    place: 'dir, name, revision',
+    age: 'tree, pinned, ended, dir, name',
+    id: 'tree, id, revision WHERE id > 0',
+    pins: 'tree, hash WHERE pinned = 1',
+  },
+} as const;
+export type Span = Stored<typeof SPANS>;
+export type SpanFields = RowOf<typeof SPANS>;
+
+export class Spans {
+  readonly table: Table<typeof SPANS>;
+  readonly #state: State;
+
+  constructor(state: State) {
+    this.#state = state;
+    this.table = state.storage.table(SPANS);
+  }
+
+  /** Oldest first. */
+  at({ dir, leaf }: Place): Span[] {
+    return this.table.select('place', 'dir = ? AND name = ? ORDER BY revision', dir.id, storedName(leaf));
+  }
+
+  countAt({ dir, leaf }: Place): number {
+    return this.#state.storage.number(
+      'SELECT count(*) FROM spans WHERE dir = ? AND name = ?',
+      dir.id,
+      storedName(leaf),
+    );
+  }
+
+  /** The entry's latest span that began at or before the revision. */
+  ofEntry({ number }: Group, id: number, revision: number): Span | undefined {
+    const condition = 'id > 0 AND tree = ? AND id = ? AND revision <= ? ORDER BY revision DESC LIMIT 1';
+    return this.table.first('id', condition, number, id, revision);
+  }
+
+  /** Whether a snapshot needs this content at a place that has changed since. */
+  isPinned(group: Group, hash: string): boolean {
+    if (group.counts.pinnedSpans === 0) return false;
+    return (
+      this.table.first('pins', 'pinned = 1 AND tree = ? AND hash = unhex(?) LIMIT 1', group.number, hash) !== undefined
+    );
+  }
+
+  /** Some of the spans for which `isPinned` holds. */
+  pinsOf({ number }: Group, hash: string): Span[] {
+    return this.table.select('pins', 'pinned = 1 AND tree = ? AND hash = unhex(?) LIMIT 256', number, hash);
+  }
+
+  add(group: Group, span: SpanFields): void {
+    this.table.insert(span);
+    this.#state.count(group, span.pinned ? 'pinnedSpans' : 'spans', 1);
+  }
+
+  delete(group: Group, span: Span): void {
+    const { directories } = this.#state;
+    this.table.delete(span);
+    this.#state.count(group, span.pinned ? 'pinnedSpans' : 'spans', -1);
+    directories.vacate(directories.get(span.dir));
+  }
+}

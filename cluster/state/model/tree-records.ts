@@ -1,0 +1,163 @@
+/**
+ * The records of a group's tree (log rules 3) that stay in memory. Its entries and their history are in model/.
+ *
+ *   Group ── Tree ──< IgnoreRule, Lock, TreeSnapshot
+ *     └──< Folder >── Daemon        what a synced folder last reported
+ */
+
+import type { FolderMode, FolderState } from '../../../codec/tracker/tree-rpc.ts';
+import { type Compare, compareText } from '../base/ordered.ts';
+import type { Row } from '../storage/content-hash.ts';
+import { StateRecord } from '../storage/record-store.ts';
+import type { Stamp } from './entry.ts';
+import { type Daemon, type Group, TABLE, type User } from './records.ts';
+
+/** The log rules that brought trees. */
+export const TREE_SINCE = 3;
+/** The log rules that brought fresh proof, folder states and cursors. */
+export const PROOF_SINCE = 4;
+
+/** A group gets its tree with its first change under rules 3. */
+export class Tree extends StateRecord {
+  readonly group: Group;
+  /** Log index of the latest change of an entry or of the group's settings. */
+  revision = 0;
+  /** Tombstones up to this revision may be forgotten. */
+  horizon = 0;
+  lastId = 0;
+  team = false;
+  /** The oldest revision whose tree is completely known, and its time in Unix ms. Snapshots may be older. */
+  start = 0;
+  startAt = 0;
+  /** Since rules 4: the revision of the latest purge, and the group's rows in the table `purges`. */
+  purged = 0;
+  purgeCount = 0;
+
+  /** Derived. Locks are by entry id, and snapshots oldest first. */
+  readonly rules: IgnoreRule[] = [];
+  readonly locks = new Map<number, Lock>();
+  readonly snapshots: TreeSnapshot[] = [];
+
+  constructor(group: Group) {
+    super();
+    this.group = group;
+  }
+
+  row(): Row {
+    const { start, startAt, purged, purgeCount } = this;
+    const row = [TABLE.tree, this.group.id, this.revision, this.horizon, this.lastId, this.team, start, startAt];
+    return purged === 0 ? row : [...row, purged, purgeCount];
+  }
+}
+
+/** One member's exclusive right to change a file (locks.ts). */
+export class Lock extends StateRecord {
+  readonly tree: Tree;
+  /** The id of the file's entry. */
+  readonly entry: number;
+  readonly user: User;
+  /** Unix ms. */
+  readonly since: number;
+  /** `State.elapsed` at its end. */
+  readonly endsAt: number;
+  readonly automatic: boolean;
+
+  constructor(tree: Tree, entry: number, terms: Pick<Lock, 'user' | 'since' | 'endsAt' | 'automatic'>) {
+    super();
+    this.tree = tree;
+    this.entry = entry;
+    this.user = terms.user;
+    this.since = terms.since;
+    this.endsAt = terms.endsAt;
+    this.automatic = terms.automatic;
+  }
+
+  row(): Row {
+    return [TABLE.lock, this.tree.group.id, this.entry, this.user.id, this.since, this.endsAt, this.automatic];
+  }
+}
+
+export const byLockEnd: Compare<Lock, Lock> = (lock, key) =>
+  lock.endsAt - key.endsAt || compareText(lock.tree.group.id, key.tree.group.id) || lock.entry - key.entry;
+
+/** A named revision. */
+export class TreeSnapshot extends StateRecord {
+  readonly tree: Tree;
+  readonly name: string;
+  readonly revision: number;
+  readonly stamp: Stamp;
+
+  constructor(tree: Tree, name: string, revision: number, stamp: Stamp) {
+    super();
+    this.tree = tree;
+    this.name = name;
+    this.revision = revision;
+    this.stamp = stamp;
+  }
+
+  row(): Row {
+    return [TABLE.treeSnapshot, this.tree.group.id, this.name, this.revision, this.stamp.by, this.stamp.at];
+  }
+}
+
+export class IgnoreRule extends StateRecord {
+  readonly tree: Tree;
+  readonly position: number;
+  readonly pattern: string;
+
+  constructor(tree: Tree, position: number, pattern: string) {
+    super();
+    this.tree = tree;
+    this.position = position;
+    this.pattern = pattern;
+  }
+
+  row(): Row {
+    return [TABLE.ignoreRule, this.tree.group.id, this.position, this.pattern];
+  }
+}
+
+export interface FolderKey {
+  readonly group: { readonly id: string };
+  readonly daemon: { readonly user: { readonly id: string }; readonly fingerprint: string };
+  readonly id: string;
+}
+export const byFolder: Compare<Folder, FolderKey> = ({ group, daemon, id }, key) =>
+  compareText(group.id, key.group.id) ||
+  compareText(daemon.user.id, key.daemon.user.id) ||
+  compareText(daemon.fingerprint, key.daemon.fingerprint) ||
+  compareText(id, key.id);
+
+/** See `folderReportSchema` in codec/tracker/tree-rpc.ts. */
+export class Folder extends StateRecord implements FolderKey {
+  readonly group: Group;
+  readonly daemon: Daemon;
+  readonly id: string;
+  mode: FolderMode = 'off';
+  name = '';
+  token = 0;
+  /** The group's revision after the commit that set `token`. */
+  revision = 0;
+  applied = 0;
+  /** Unix ms of its last commit, or of its daemon going offline. */
+  seenAt = 0;
+  /** Null until it reports one, which needs rules 4. The next two fields stay 0 until then. */
+  state: FolderState | null = null;
+  /** Earlier versions of each file that it keeps without a time limit. */
+  versions = 0;
+  /** The log index of its latest eviction on proof. */
+  evictedAt = 0;
+
+  constructor(group: Group, daemon: Daemon, id: string) {
+    super();
+    this.group = group;
+    this.daemon = daemon;
+    this.id = id;
+  }
+
+  row(): Row {
+    const { group, daemon, id, mode, name, token, revision, applied, seenAt } = this;
+    const fields = [group.id, daemon.user.id, daemon.fingerprint, id, mode, name, token, revision, applied, seenAt];
+    return [TABLE.folder, ...fields, this.state ?? '', this.versions, this.evictedAt];
+  }
+}

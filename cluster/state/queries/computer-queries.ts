@@ -1,0 +1,116 @@
+// The reads of codec/tracker/computer-rpc.ts. Each checks who asks and changes nothing.
+import type { OnlyCopy, TrackedComputer } from '../../../codec/tracker/computer-rpc.ts';
+import type { FolderState } from '../../../codec/tracker/tree-rpc.ts';
+import { isBarred, manages, requireManaged, requirePeopleRules, requireSession } from '../access/guards.ts';
+import { compareText } from '../base/ordered.ts';
+import type { Actor } from '../log/types.ts';
+import { behind } from '../model/entries.ts';
+import type { File } from '../model/entry.ts';
+import { type Daemon, type Group, keyOfDaemon } from '../model/records.ts';
+import type { State } from '../model/state.ts';
+import { noSuchComputer, requireComputer } from '../rules/groups/computers.ts';
+import { receives } from '../tree/folders.ts';
+import { aloneByGroup } from './copy-queries.ts';
+import { FilePage } from './file-pages.ts';
+import { membersGroup, nextOf, noShortfall, type PageParams } from './queries.ts';
+
+interface Scope extends PageParams {
+  readonly group_id: string | null;
+}
+
+/** @param nowMs when those online were last seen. */
+export function listComputers(state: State, actor: Actor, { group_id, after, limit }: Scope, nowMs = state.now) {
+  const { user } = requireSession(state, actor).daemon;
+  const group = group_id === null ? null : membersGroup(state, actor, group_id);
+  const all = group
+    ? computersIn(state, group, manages(group, user))
+    : user.daemons.items().filter((daemon) => daemon.session !== null || takesPartAnywhere(state, daemon));
+  const page = all
+    .filter((daemon) => keyOfDaemon(daemon) > (after ?? ''))
+    .sort((a, b) => compareText(keyOfDaemon(a), keyOfDaemon(b)))
+    .slice(0, limit);
+  return {
+    computers: page.map((daemon) => rowOf(state, daemon, group, nowMs)),
+    next: nextOf(page, limit, keyOfDaemon),
+  };
+}
+
+function takesPartAnywhere(state: State, daemon: Daemon): boolean {
+  return (
+    daemon.shareCount > 0 ||
+    daemon.folders.some(({ mode }) => mode !== 'off') ||
+    state.keepers.groupsOf(daemon).size > 0
+  );
+}
+
+/** @param withLoggedIn also those that only could read the group. */
+function computersIn(state: State, group: Group, withLoggedIn: boolean): Daemon[] {
+  const sets = new Set(state.tallies.of({ id: group.number }).map(({ sharers }) => sharers));
+  const holders = new Set(
+    [...sets].flatMap((id) =>
+      state.sharerSets
+        .get(id)
+        .values()
+        .map(({ daemon }) => daemon),
+    ),
+  );
+  const isListed = (daemon: Daemon): boolean =>
+    holders.has(daemon) ||
+    state.keepers.get(group, daemon) !== undefined ||
+    daemon.folders.some((folder) => folder.group === group && folder.mode !== 'off') ||
+    (withLoggedIn && daemon.session !== null && !isBarred(group, daemon));
+  return group.members.items().flatMap(({ user }) => user.daemons.items().filter(isListed));
+}
+
+function rowOf(state: State, daemon: Daemon, group: Group | null, nowMs: number): TrackedComputer {
+  const { user, fingerprint, session } = daemon;
+  const [newest] = [...daemon.folders].sort((a, b) => b.seenAt - a.seenAt || compareText(a.id, b.id));
+  const online = session?.online ?? false;
+  return {
+    user_id: user.id,
+    fingerprint,
+    name: session?.gateway?.name || daemon.name || (newest?.name ?? ''),
+    logged_in: session !== null,
+    online,
+    last_seen: online ? nowMs : Math.max(daemon.seenAt, newest?.seenAt ?? 0, session?.since ?? 0) || user.seenAt,
+    state: group && state.keepers.get(group, daemon) ? stateOf(daemon, group) : null,
+  };
+}
+
+/** Of the folder that receives the group's files. A daemon of 0.3.0 reports only its progress, and one of 0.2.0 nothing. */
+function stateOf({ folders }: Daemon, group: Group): FolderState | null {
+  const [folder] = folders
+    .filter((one) => one.group === group && receives(one.mode))
+    .sort((a, b) => b.seenAt - a.seenAt || compareText(a.id, b.id));
+  if (folder === undefined) return null;
+  if (folder.state !== null && folder.state !== 'up_to_date') return folder.state;
+  return folder.applied >= (group.tree?.revision ?? 0) ? 'up_to_date' : 'syncing';
+}
+
+/** By group and name. It is refused to a caller who could not retire the computer. */
+export function listOnlyCopies(
+  state: State,
+  actor: Actor,
+  { group_id, user_id, fingerprint, after, limit }: Scope & { readonly user_id: string; readonly fingerprint: string },
+  shortfallOf = noShortfall,
+) {
+  requirePeopleRules(state, 'Retiring a computer');
+  const { daemon: caller } = requireSession(state, actor);
+  const group = group_id === null ? null : membersGroup(state, actor, group_id);
+  if (group === null && user_id !== caller.user.id) throw noSuchComputer(null);
+  const user = group && user_id !== caller.user.id ? requireManaged(group, caller.user, user_id).user : caller.user;
+  const [afterGroup = '', afterName = ''] = after?.split('/') ?? [];
+  const page = new FilePage<File>(actor, limit);
+  for (const alone of aloneByGroup(state, requireComputer(user, fingerprint, group_id), shortfallOf, () => [])) {
+    const isMeant = group ? alone.groupId === group.id : !isBarred(state.groups.get(alone.groupId)!, caller);
+    if (!isMeant || alone.groupId < afterGroup || page.isFull) continue;
+    for (const file of alone.files(alone.groupId === afterGroup ? behind(afterName) : '')) {
+      if (page.isFull) break;
+      page.add(file, file.name);
+    }
+  }
+  const files = page.rows.map(
+    (file): OnlyCopy => ({ group_id: file.group.id, path: file.path, version: file.version }),
+  );
+  return { files, next: page.next((file) => `${file.group.id}/${file.name}`) };
+}

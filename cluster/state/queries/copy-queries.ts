@@ -1,0 +1,316 @@
+// Queries about copies (codec/tracker/file-reads.ts): the contents that keepers list, and the files that exist on one daemon
+// only.
+
+import { pathOfFileName } from '../../../codec/group-path.ts';
+import { ONLY_HERE_NAMED } from '../../../codec/limits.ts';
+import { requireSession } from '../access/guards.ts';
+import { fromHex, toHex } from '../base/bytes.ts';
+import { compareText } from '../base/ordered.ts';
+import type { Actor, Reader } from '../log/types.ts';
+import type { Directory } from '../model/directories.ts';
+import { behind } from '../model/entries.ts';
+import type { File } from '../model/entry.ts';
+import { type Entry, isReachable } from '../model/entry.ts';
+import type { Daemon, Group } from '../model/records.ts';
+import type { SharerSet } from '../model/sharers.ts';
+import type { State } from '../model/state.ts';
+import { LIMIT, storedName } from '../storage/database.ts';
+import { grouped, mapped, paged } from '../storage/sequences.ts';
+import { allWith } from '../tree/versions.ts';
+import type { Walk } from '../tree/walk.ts';
+import { flatBranches, walk } from '../tree/walk.ts';
+import { FilePage, isVisible } from './file-pages.ts';
+import {
+  leftOf,
+  managedFrom,
+  membersGroup,
+  noShortfall,
+  type OfFile,
+  type OfGroup,
+  type PageParams,
+  type ShortfallOf,
+  treeSizeRow,
+} from './queries.ts';
+import { copiesIn, fileTallies } from './totals.ts';
+
+/** No log has this index. */
+const BEFORE_ALL = -1;
+
+/** Every content of a group that somebody has whole; with `file_names`, of these files. */
+export function listContents(
+  state: State,
+  actor: Reader,
+  {
+    group_id,
+    after,
+    limit,
+    file_names,
+  }: PageParams & OfGroup & { readonly file_names?: readonly string[] | undefined },
+  shortfallOf = noShortfall,
+) {
+  const group = membersGroup(state, actor, group_id);
+  const { daemon } = requireSession(state, actor);
+  const keepers = new Set(state.keepers.of(group).map((keeper) => keeper.daemon));
+  const page = new FilePage<File>(actor, limit);
+  const all = () => contentsOf(state, group, after === null ? { name: '', retired: BEFORE_ALL } : placeAt(after));
+  for (const file of file_names ? named(state, group, file_names, after) : all()) {
+    if (page.isFull) break;
+    if (file.completeCount > 0) page.add(file, file.name);
+  }
+  return {
+    contents: page.rows.map((file) => {
+      const holders = holdersOf(file, shortfallOf);
+      const others = holders.filter((holder) => holder !== daemon);
+      const kept = others.filter((holder) => keepers.has(holder));
+      const { size, sha1, manifestHash } = file.content;
+      return {
+        file_name: file.name,
+        version: file.version,
+        manifest_hash: fromHex(manifestHash),
+        size,
+        ...treeSizeRow(file.treeSize),
+        sha1: fromHex(sha1),
+        listed: file.retired === 0,
+        retired_at: file.retired === 0 ? null : Math.max(file.retiredAt, file.publishedAt),
+        copies: others.length,
+        seeders: others.filter(isOnline).length,
+        keepers: kept.length,
+        keepers_online: kept.filter(isOnline).length,
+        here: others.length < holders.length,
+      };
+    }),
+    next: page.next(keyOf),
+  };
+}
+
+/** The names of a group's files of which some daemon reports a shortfall. */
+export type DamagedIn = (groupId: string) => readonly string[];
+const noneDamaged: DamagedIn = () => [];
+
+/** This daemon's shares of which no other daemon has a complete copy. */
+export function listOnlyHere(
+  state: State,
+  actor: Reader,
+  { after, limit }: PageParams,
+  shortfallOf = noShortfall,
+  damagedIn = noneDamaged,
+) {
+  const [afterGroup, afterName] =
+    after === null ? ['', ''] : [after.slice(0, after.indexOf('/')), after.slice(after.indexOf('/') + 1)];
+  const page = new FilePage<File>(actor, limit);
+  for (const alone of aloneByGroup(state, requireSession(state, actor).daemon, shortfallOf, damagedIn)) {
+    if (alone.groupId < afterGroup || page.isFull) continue;
+    for (const file of alone.files(alone.groupId === afterGroup ? behind(afterName) : '')) {
+      if (page.isFull) break;
+      page.add(file, file.name);
+    }
+  }
+  return { files: page.rows.map(placeOf), next: page.next(({ group, name }) => `${group.id}/${name}`) };
+}
+
+/** How many those are, and how many people wait for the user's decision. */
+export function overview(
+  state: State,
+  actor: Reader,
+  _params: unknown,
+  shortfallOf = noShortfall,
+  damagedIn = noneDamaged,
+) {
+  const { daemon } = requireSession(state, actor);
+  const named: File[] = [];
+  let [only_here, requests] = [0, 0];
+  for (const alone of aloneByGroup(state, daemon, shortfallOf, damagedIn)) {
+    only_here += alone.count;
+    for (const file of alone.files('')) {
+      // Only a reader that does not see hidden files needs all of them read.
+      if (named.length === ONLY_HERE_NAMED && !actor.isLegacy) break;
+      if (!isVisible(file, actor)) only_here--;
+      else if (named.length < ONLY_HERE_NAMED) named.push(file);
+    }
+  }
+  for (const group of managedFrom(daemon)) requests += group.requests.size;
+  return { only_here, files: named.map(placeOf), requests };
+}
+
+/** Counts the other holders of a content, and the online keepers among them. */
+export function countCopies(
+  state: State,
+  actor: Actor,
+  { group_id, file_name, manifest_hash }: OfFile & { readonly manifest_hash: Uint8Array },
+  shortfallOf = noShortfall,
+) {
+  const group = membersGroup(state, actor, group_id);
+  const { daemon } = requireSession(state, actor);
+  const files = allWith(state, group, file_name, toHex(manifest_hash));
+  const others = new Set(files.flatMap((file) => holdersOf(file, shortfallOf)));
+  others.delete(daemon);
+  const keepers = state.keepers.of(group).filter((keeper) => keeper.daemon !== daemon && isOnline(keeper.daemon));
+  const kept = keepers.filter((keeper) => others.has(keeper.daemon));
+  return { copies: others.size, keepers: keepers.length, kept: kept.length };
+}
+
+/** Counts the listed files with one, two or more complete copies, and the keepers, online or not. */
+export function copyNumbers(state: State) {
+  const { groups, keepers } = state;
+  const files = { 1: 0, 2: 0, more: 0 };
+  for (const group of groups.values()) {
+    for (const tally of group.counts.files === 0 ? [] : fileTallies(state, { id: group.number })) {
+      const copies = copiesIn(state, tally);
+      if (copies > 0) files[copies === 1 || copies === 2 ? copies : 'more'] += tally.count;
+    }
+  }
+  const daemons = new Set(keepers.items().map(({ daemon }) => daemon));
+  const online = [...daemons].filter(isOnline).length;
+  return { files, keepers: { online, offline: daemons.size - online } };
+}
+
+function isOnline({ session }: Daemon): boolean {
+  return session?.online ?? false;
+}
+
+/** Daemons that have all of it, online or not. */
+function holdersOf(file: File, shortfallOf: ShortfallOf): Daemon[] {
+  const holders: Daemon[] = [];
+  for (const share of file.sharers.values()) {
+    if (share.complete && leftOf(file, share, shortfallOf) === null) holders.push(share.daemon);
+  }
+  return holders;
+}
+
+/** The daemon has something of it, and nobody else has all. */
+function isAlone(file: File, daemon: Daemon, shortfallOf: ShortfallOf): boolean {
+  const { sharers } = file;
+  const own = sharers.get(daemon);
+  if (!own?.complete || leftOf(file, own, shortfallOf) === 0) return false;
+  return !sharers
+    .values()
+    .some((other) => other !== own && other.complete && leftOf(file, other, shortfallOf) === null);
+}
+
+function placeOf({ group, name }: File): { group_id: string; file_name: string } {
+  return { group_id: group.id, file_name: name };
+}
+
+/** The files of one group that only a daemon has. */
+interface Alone {
+  readonly groupId: string;
+  readonly count: number;
+  /** By name, from that one on. */
+  files(from: string): Iterable<File>;
+}
+
+/** The tallies say which sets of sharers have only this complete copy. Shortfalls are few, and make exceptions. */
+export function* aloneByGroup(
+  state: State,
+  daemon: Daemon,
+  shortfallOf: ShortfallOf,
+  damagedIn: DamagedIn,
+): Generator<Alone> {
+  const groups = daemon.shareCount === 0 ? [] : [...daemon.user.groups].filter(({ counts }) => counts.files > 0);
+  for (const group of groups.sort((a, b) => compareText(a.id, b.id))) {
+    const isOnlyCopy = (sharers: SharerSet): boolean =>
+      sharers.completeCount === 1 && sharers.get(daemon)?.complete === true;
+    const talliesIn = (directory: Directory) =>
+      fileTallies(state, directory).filter(({ sharers }) => isOnlyCopy(state.sharerSets.get(sharers)));
+    const top = state.directories.topOf(group);
+    const damaged = [...new Set(damagedIn(group.id))]
+      .sort(compareText)
+      .flatMap((name) => state.entries.file(group, name) ?? []);
+    const exceptions = damaged.filter((file) => isAlone(file, daemon, shortfallOf) !== isOnlyCopy(file.sharers));
+    const counted = talliesIn(top).reduce((sum, { count }) => sum + count, 0);
+    const source: Walk<Directory, File> = {
+      separator: '\u2215',
+      items: (directory, _prefix, from) => {
+        const sets = [...new Set(talliesIn(directory).map(({ sharers }) => sharers))];
+        return mapped(
+          grouped(
+            sets.map((set) => sharedIn(state, directory, set, from)),
+            ({ leaf }) => leaf,
+          ),
+          ([file]) => file!,
+        );
+      },
+      *branches(directory, from) {
+        for (const branch of flatBranches(state, directory, from)) if (talliesIn(branch[1]).length > 0) yield branch;
+      },
+      keyOf: ({ name }) => name,
+    };
+    yield {
+      groupId: group.id,
+      count: exceptions.reduce((sum, { sharers }) => sum + (isOnlyCopy(sharers) ? -1 : 1), counted),
+      *files(from) {
+        const sequences = [
+          counted === 0 ? [] : walk(source, top, '', from),
+          exceptions.filter(({ name }) => name >= from),
+        ];
+        for (const [file, exception] of grouped(sequences, ({ name }) => name))
+          if (exception === undefined) yield file!;
+      },
+    };
+  }
+}
+
+function sharedIn(state: State, { id }: Directory, sharers: number, from: string): Generator<File> {
+  const condition = `sharers > 0 AND sharers = ? AND dir = ? AND name >= ? AND retired = 0 ORDER BY name ${LIMIT}`;
+  return paged(
+    (last, limit) =>
+      state.entries.select(
+        'sharers',
+        condition,
+        sharers,
+        id,
+        storedName(last ? behind(last.leaf) : from),
+        limit,
+      ) as File[],
+  );
+}
+
+/** Retired ones first, in the order in which they were; a name has no slash. */
+function keyOf({ name, retired }: File): string {
+  return `${name}/${retired}`;
+}
+
+/** Behind this one a listing goes on. `retired`: 0: it is listed, and the last one of its name. */
+interface Cursor {
+  readonly name: string;
+  readonly retired: number;
+}
+
+function placeAt(after: string): Cursor {
+  const cut = after.lastIndexOf('/');
+  return { name: after.slice(0, cut), retired: Number.parseInt(after.slice(cut + 1), 10) || 0 };
+}
+
+/** The same for these files only, in the same order. */
+function* named(state: State, group: Group, names: readonly string[], after: string | null): Generator<File> {
+  const from = after === null ? null : placeAt(after);
+  for (const name of [...new Set(names)].sort(compareText)) {
+    if (from && compareText(name, from.name) < 0) continue;
+    const place = state.entries.place(group, pathOfFileName(name));
+    const all = [...state.entries.versions(place), ...[state.entries.file(group, name) ?? []].flat()];
+    yield* all.filter((file) => from === null || isBehind(file, from));
+  }
+}
+
+function* contentsOf(state: State, group: Group, from: Cursor): Generator<File> {
+  const source: Walk<Directory, Entry[]> = {
+    separator: '\u2215',
+    items: (directory, _prefix, name) =>
+      grouped<Entry>(
+        [state.entries.versionsIn(directory, name), state.entries.children(directory, name)],
+        ({ leaf }) => leaf,
+      ),
+    branches: (directory, key) => flatBranches(state, directory, key),
+    keyOf: ([entry]) => entry!.name,
+  };
+  for (const entries of walk(source, state.directories.topOf(group), '', from.name)) {
+    yield* entries.filter(
+      (entry): entry is File => entry.kind === 'file' && isReachable(entry) && isBehind(entry, from),
+    );
+  }
+}
+
+/** Behind the listed file of a name come the versions of the next name. */
+function isBehind({ name, retired }: Entry, cursor: Cursor): boolean {
+  return name !== cursor.name || (cursor.retired !== 0 && (retired === 0 || retired > cursor.retired));
+}

@@ -1,0 +1,39 @@
+// Pages of listings whose rows name files. A page ends early when long names fill its frame, and leaves out what its reader cannot
+// represent.
+import { rowsOfName } from '../../../codec/ids.ts';
+import { PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
+import type { Reader } from '../log/types.ts';
+
+export function isVisible({ hidden }: { readonly hidden: boolean }, { isLegacy }: Reader): boolean {
+  return !(hidden && isLegacy);
+}
+
+export class FilePage<T extends { readonly hidden: boolean }> {
+  readonly rows: T[] = [];
+  readonly #reader: Reader;
+  readonly #limit: number;
+  /** Rows beyond the first that long names count as. */
+  #extra = 0;
+
+  constructor(reader: Reader, limit: number) {
+    this.#reader = reader;
+    this.#limit = limit;
+  }
+
+  get isFull(): boolean {
+    const { length } = this.rows;
+    return length >= this.#limit || (this.#extra > 0 && length + this.#extra >= PAGE_ITEMS_MAX);
+  }
+
+  add(row: T, name: string): void {
+    if (!isVisible(row, this.#reader)) return;
+    this.rows.push(row);
+    // Only hidden files have long names.
+    if (row.hidden) this.#extra += rowsOfName(name) - 1;
+  }
+
+  /** A page that is not full was the last one. */
+  next(keyOf: (row: T) => string): string | null {
+    return this.isFull && this.rows.length > 0 ? keyOf(this.rows.at(-1)!) : null;
+  }
+}

@@ -1,0 +1,143 @@
+// The reads about links (codec/tracker/gateway-rpc.ts). A visitor's reads are the maker's, confined to the link: no other path, no other revision,
+// and no content but what the link shows. The gateway confines visitors too, but anybody with a secret can ask the trackers directly.
+import { MtError } from '../../../codec/errors.ts';
+import { isBelow, pathOfFileName, pathProblem } from '../../../codec/group-path.ts';
+import type { LinkView } from '../../../codec/tracker/gateway-rpc.ts';
+import { LINK_ID_LENGTH, type LinkRow } from '../../../codec/tracker/link-api.ts';
+import type { PathRow } from '../../../codec/tracker/path-rpc.ts';
+import { requireSession } from '../access/guards.ts';
+import { toHex } from '../base/bytes.ts';
+import type { Actor } from '../log/types.ts';
+import type { Link } from '../model/gateway-records.ts';
+import type { State } from '../model/state.ts';
+import { mayLink } from '../rules/gateway/links.ts';
+import { recordsAt, since, spanAt, stateAt, wholeTree } from '../tree/path-history.ts';
+import type { OfContent } from './locating.ts';
+import { directoryIn, entryIn } from './path-queries.ts';
+import { membersGroup, type OfGroup } from './queries.ts';
+import { sourceOf } from './timeline-queries.ts';
+
+/** With the longest paths, a page fits a frame. */
+const PAGE_LINKS_MAX = 100;
+
+export function listLinks(state: State, actor: Actor, params: OfGroup & { readonly from: string | null }) {
+  const group = membersGroup(state, actor, params.group_id);
+  const links = state.gateway.linksIn(group.id, params.from ?? undefined);
+  return {
+    links: links.slice(0, PAGE_LINKS_MAX).map(rowOf),
+    next: links[PAGE_LINKS_MAX]?.terms.id ?? null,
+    allow: state.gateway.makersIn(group.id),
+    may_link: mayLink(state, group, requireSession(state, actor).daemon.user),
+    gateway_url: state.gateway.url,
+  };
+}
+
+/** @param secretHash in hex. @throws MtError NO_SUCH_LINK, the same for a wrong, expired or revoked one. */
+export function requireLink(state: State, secretHash: string, elapsedMs: number): Link {
+  const link = state.gateway.links.get(secretHash.slice(0, LINK_ID_LENGTH));
+  if (link?.terms.secretHash === secretHash && link.terms.endsAt > elapsedMs) return link;
+  throw noSuchLink();
+}
+
+export function noSuchLink(): MtError {
+  return new MtError('NO_SUCH_LINK', 'This link does not exist or has ended', 'Ask its sender for a new one.');
+}
+
+/** @throws MtError NO_SUCH_LINK while the link's path has nothing of its kind. */
+export function viewOf(state: State, link: Link): LinkView {
+  const { id, maker, group, path, mode, revision, expiresAt, filesMax, bytesMax } = link.terms;
+  requireTarget(state, link, revisionFor(link, null));
+  const { tree } = group;
+  const rules = tree?.rules.map(({ pattern }) => pattern) ?? [];
+  const room = { files: filesMax - link.files, bytes: bytesMax - link.bytes, team: tree?.team ?? false, rules };
+  return {
+    ...{ link_id: id, user_id: maker.id, group_id: group.id, path, mode, expires_at: expiresAt },
+    revision: mode === 'fixed' ? revision : null,
+    is_partial: mode === 'fixed' && revision < (tree?.start ?? 0),
+    room: mode === 'upload' ? room : null,
+  };
+}
+
+interface OfPath {
+  readonly path: string;
+  readonly revision: number | null;
+}
+
+export function findLinkEntry(state: State, link: Link, { path, revision: wanted }: OfPath) {
+  const revision = requireShown(state, link, path, wanted);
+  const entry = entryIn(state, link.terms.group, path, revision);
+  return { revision, entry: entry && forVisitors(entry) };
+}
+
+export function listLinkDirectory(state: State, link: Link, params: OfPath & { readonly from: string | null }) {
+  const revision = requireShown(state, link, params.path, params.revision);
+  const { entries, next } = directoryIn(state, link.terms.group, { ...params, revision });
+  return { revision, entries: entries.map(forVisitors), next };
+}
+
+/**
+ * How the maker locates a content of the link. With `newest`, that is any content that the path has had since the link was made, so that a
+ * download outlives a new version.
+ * @throws MtError NO_SUCH_FILE, NO_SEEDERS
+ */
+export function linkContent(state: State, link: Link, fileName: string, hash: Uint8Array): OfContent {
+  const { group, mode, revision } = link.terms;
+  const path = pathOfFileName(fileName);
+  requireShown(state, link, path, null);
+  const records = recordsAt(state, wholeTree(state, group), path, since(revision));
+  const shown = mode === 'fixed' ? [stateAt(records, revision)] : [records.now, ...records.spans];
+  const held = shown.find((one) => one?.kind === 'file' && one.content === toHex(hash));
+  if (!held) throw outside();
+  // A thinned history stands an older version in for the one that was shared.
+  const isThinned = mode === 'fixed' && (spanAt(records, revision)?.exactUntil ?? Infinity) <= revision;
+  const source = isThinned ? undefined : sourceOf(state, group, held);
+  if (source === undefined) throw new MtError('NO_SEEDERS', 'No computer has this version any more');
+  return { group_id: group.id, file_name: source.name, manifest_hash: hash };
+}
+
+/** @returns the revision to read. @throws MtError NO_SUCH_FILE, NO_SUCH_LINK */
+function requireShown(state: State, link: Link, path: string, wanted: number | null): number {
+  const { mode, path: root, isDirectory } = link.terms;
+  const isInside = path === root || (isDirectory && isBelow(path, root) && pathProblem(path) === null);
+  if (mode === 'upload' || !isInside) throw outside();
+  const revision = revisionFor(link, wanted);
+  requireTarget(state, link, revision);
+  return revision;
+}
+
+function revisionFor({ terms }: Link, wanted: number | null): number {
+  const current = terms.group.tree?.revision ?? 0;
+  if (terms.mode === 'fixed') return terms.revision;
+  return Math.max(terms.revision, Math.min(wanted ?? current, current));
+}
+
+/** A link to a file must not show a directory that has taken its name, nor follow a symbolic link. */
+export function requireTarget(state: State, link: Link, revision: number): void {
+  if (!hasTarget(state, link, revision)) throw noSuchLink();
+}
+
+export function hasTarget(state: State, { terms }: Link, revision: number): boolean {
+  const { group, path, isDirectory, mode } = terms;
+  if (!state.isApplying) state.directories.limitCache();
+  if (path === '') return true;
+  const entry = entryIn(state, group, path, revision);
+  const kinds = !isDirectory ? ['file'] : mode === 'upload' ? ['directory'] : ['directory', 'bundle'];
+  return entry?.path === path && kinds.includes(entry.kind);
+}
+
+function forVisitors({ source: _source, copies: _copies, totals: _totals, ...row }: PathRow): PathRow {
+  return row;
+}
+
+function outside(): MtError {
+  return new MtError('NO_SUCH_FILE', 'This link has no such file');
+}
+
+function rowOf({ terms, files, bytes }: Link): LinkRow {
+  const { id, path, maker, expiresAt, mode, password, filesMax, bytesMax } = terms;
+  return {
+    ...{ link_id: id, path, user_id: maker.id, expires_at: expiresAt },
+    ...{ upload: mode === 'upload', newest: mode === 'newest', has_password: password !== null },
+    received: mode === 'upload' ? { files, bytes, files_max: filesMax, bytes_max: bytesMax } : null,
+  };
+}

@@ -1,0 +1,120 @@
+// Locating a file for a download: which content is meant, whether the caller may have it, and who holds it.
+
+import { MtError } from '../../../codec/errors.ts';
+import { PEERS_TOLD_MAX } from '../../../codec/limits.ts';
+import type { PeerInfo } from '../../../codec/tracker/reach.ts';
+import type { FileInfo } from '../../../codec/tracker/tracker-rpc.ts';
+import { requireFile, requireGroup, requireMember, requireSession } from '../access/guards.ts';
+import { fromHex, toHex } from '../base/bytes.ts';
+import type { Actor } from '../log/types.ts';
+import type { File } from '../model/entry.ts';
+import type { Daemon } from '../model/records.ts';
+import type { Sharer } from '../model/sharers.ts';
+import type { State } from '../model/state.ts';
+import { shellWord } from '../rules/files/files.ts';
+import { allWith, findContent, mayHave, versionsOf } from '../tree/versions.ts';
+import { noShortfall, type OfFile, peerInfo } from './queries.ts';
+
+/** As `ofVersion` in codec/tracker/tracker-events.ts. */
+export interface OfContent extends OfFile {
+  readonly version?: number | undefined;
+  readonly manifest_hash?: Uint8Array | undefined;
+}
+
+/** What a download needs and what its ticket says. */
+export interface Located {
+  readonly file: FileInfo;
+  /** Online daemons that have it, whole or in part, but for the one that asks; PEERS_TOLD_MAX at most. */
+  readonly peers: PeerInfo[];
+  readonly user_id: string;
+  /** The group's epoch (codec/auth/ticket.ts). */
+  readonly epoch: number;
+}
+
+export function locateFile(state: State, actor: Actor, params: OfContent, shortfallOf = noShortfall): Located {
+  const { daemon } = requireSession(state, actor);
+  const file = fileMeant(state, daemon, params);
+  const peers: PeerInfo[] = [];
+  for (const share of sharersFor(file, daemon)) {
+    if (peers.length === PEERS_TOLD_MAX) break;
+    if (share.daemon.fingerprint === daemon.fingerprint) continue;
+    const peer = peerInfo(file, share, shortfallOf);
+    if (peer !== null) peers.push(peer);
+  }
+  return { file: fileInfo(file), peers, user_id: daemon.user.id, epoch: file.group.epoch };
+}
+
+/**
+ * In which order a daemon is told of sharers. Of a crowd, whole copies come first, and both they and the rest begin behind the daemon's
+ * own place in the list: when not all can be told, each daemon hears of others.
+ */
+function sharersFor(file: File, daemon: Daemon): Iterable<Sharer> {
+  const { size } = file.sharers;
+  if (size <= PEERS_TOLD_MAX) return file.sharers.values();
+  const around = [...file.sharers.values(daemon), ...file.sharers.values()].slice(0, size);
+  const whole = around.filter(({ complete }) => complete).slice(0, PEERS_TOLD_MAX / 2);
+  return new Set([...whole, ...around]);
+}
+
+/** The file, if the caller may have it. */
+export function findFile(state: State, actor: Actor, params: OfContent): FileInfo {
+  return fileInfo(fileMeant(state, requireSession(state, actor).daemon, params));
+}
+
+/** The newest version, or the one that is named. */
+export function fileMeant(
+  state: State,
+  daemon: Daemon,
+  { group_id, file_name, version, manifest_hash }: OfContent,
+): File {
+  const group = requireGroup(state, group_id);
+  requireMember(group, daemon);
+  if (manifest_hash !== undefined) {
+    const all = allWith(state, group, file_name, toHex(manifest_hash)).filter((file) => mayHave(state, file, daemon));
+    if (all.length > 0) return all.reduce((most, file) => (file.completeCount >= most.completeCount ? file : most));
+  }
+  const { earlier, removed } = versionsOf(state, group, file_name);
+  const listed = state.entries.file(group, file_name);
+  if (listed === undefined) {
+    const named = removed.find((file) => file.version === version && mayHave(state, file, daemon));
+    // Holders of the same content are counted under the newest version that has it.
+    if (named) return removed.filter(({ content }) => content.manifestHash === named.content.manifestHash).at(-1)!;
+  }
+  const last = removed.at(-1);
+  if (listed === undefined && last !== undefined && mayHave(state, last, daemon)) throw wasRemoved(last);
+  const newest = listed ?? requireFile(state, group, file_name);
+  if (manifest_hash === undefined && (version === undefined || version === newest.version)) return newest;
+  const named = earlier.find((file) => file.version === version);
+  if (named !== undefined) return findContent(state, group, file_name, named.content.manifestHash) ?? named;
+  throw new MtError(
+    'NO_SUCH_FILE',
+    manifest_hash === undefined
+      ? `"${file_name}" in "${group.id}" has no version ${version}; the newest is ${newest.version}`
+      : `"${file_name}" in "${group.id}" never had that content, or nobody has it any more`,
+    `See which there are: mt list_versions ${group.id} ${shellWord(file_name)}`,
+  );
+}
+
+function wasRemoved({ group, name, version }: File): MtError {
+  const words = `${group.id} ${shellWord(name)}`;
+  return new MtError(
+    'NO_SUCH_FILE',
+    `"${name}" was removed from "${group.id}"`,
+    `Bring it back with: mt restore_file ${words}. Or fetch it only for you: mt download_file ${words} --version ${version}`,
+  );
+}
+
+function fileInfo(file: File): FileInfo {
+  const { size, sha1, pieceSize, pieceCount, manifestHash } = file.content;
+  return {
+    file_name: file.name,
+    size,
+    sha1: fromHex(sha1),
+    piece_size: pieceSize,
+    piece_count: pieceCount,
+    manifest_hash: fromHex(manifestHash),
+    publisher: file.by,
+    published_at: file.publishedAt,
+    version: file.version,
+  };
+}

@@ -1,0 +1,107 @@
+// Reads of one path or directory at a revision, in the shapes of codec/tracker/path-rpc.ts. Each checks who asks and changes nothing.
+
+import { fileNameOfPath, parentOf } from '../../../codec/group-path.ts';
+import { HOLDERS_TOLD_MAX, type PathRow } from '../../../codec/tracker/path-rpc.ts';
+import { requireSession } from '../access/guards.ts';
+import { fromHex } from '../base/bytes.ts';
+import type { Actor } from '../log/types.ts';
+import { leafOf } from '../model/entries.ts';
+import type { Group } from '../model/records.ts';
+import type { State } from '../model/state.ts';
+import type { PathRecords } from '../tree/path-history.ts';
+import { childrenOf, narrow, recordsAt, spanAt, stateAt, wholeTree } from '../tree/path-history.ts';
+import { directoryAt } from '../tree/tree.ts';
+import { fileMeant, type OfContent } from './locating.ts';
+import type { OfGroup } from './queries.ts';
+import { isBundle, PAGE_BYTES_MAX, ROW_BYTES_MAX, requireKnown, sourceOf } from './timeline-queries.ts';
+import { totalsOf } from './totals.ts';
+import { syncedGroup } from './tree-queries.ts';
+
+/** What a path that did not exist at the revision counts against a page, which bounds the time of one call. */
+const SKIPPED_BYTES = 64;
+
+interface OfPath extends OfGroup {
+  readonly path: string;
+  readonly revision: number | null;
+}
+
+export function findEntry(state: State, actor: Actor, params: OfPath) {
+  const { group, revision } = groupAt(state, actor, params);
+  return { revision, entry: entryIn(state, group, params.path, revision) };
+}
+
+/** The entry at the path, or else the file, bundle or link among its ancestors. */
+export function entryIn(state: State, group: Group, wanted: string, revision: number): PathRow | null {
+  for (let path = wanted; group.tree && path !== ''; path = parentOf(path)) {
+    const entry = rowAt(
+      state,
+      group,
+      recordsAt(state, wholeTree(state, group), path, { since: revision, until: revision }),
+      revision,
+    );
+    if (entry) return path === wanted || entry.kind !== 'directory' ? entry : null;
+  }
+  return null;
+}
+
+export function listDirectory(state: State, actor: Actor, params: OfPath & { readonly from: string | null }) {
+  const { group, revision } = groupAt(state, actor, params);
+  return directoryIn(state, group, { ...params, revision });
+}
+
+export function directoryIn(
+  state: State,
+  group: Group,
+  params: { path: string; revision: number; from: string | null },
+) {
+  const { revision } = params;
+  const entries: PathRow[] = [];
+  let bytes = 0;
+  const window = { since: revision, until: revision };
+  const scope = narrow(state, wholeTree(state, group), params.path, window);
+  for (const records of childrenOf(state, scope, window, leafOf(params.from ?? ''))) {
+    if (bytes > PAGE_BYTES_MAX) return { revision, entries, next: records.path };
+    const row = rowAt(state, group, records, revision);
+    if (row) entries.push(row);
+    bytes += row ? ROW_BYTES_MAX + 3 * (row.path.length + (row.source ?? row.target ?? '').length) : SKIPPED_BYTES;
+  }
+  return { revision, entries, next: null };
+}
+
+export function listHolders(state: State, actor: Actor, params: OfContent) {
+  const isOnline = new Map<string, boolean>();
+  for (const { complete, daemon } of fileMeant(state, requireSession(state, actor).daemon, params).sharers.values()) {
+    const { id } = daemon.user;
+    if (complete) isOnline.set(id, isOnline.get(id) === true || daemon.session?.online === true);
+    if (isOnline.size === HOLDERS_TOLD_MAX) break;
+  }
+  return { holders: [...isOnline].map(([user_id, online]) => ({ user_id, online })) };
+}
+
+function groupAt(state: State, actor: Actor, { group_id, revision }: OfPath): { group: Group; revision: number } {
+  const group = syncedGroup(state, actor, group_id);
+  if (revision !== null) requireKnown(group, revision);
+  return { group, revision: revision ?? group.tree?.revision ?? 0 };
+}
+
+function rowAt(state: State, group: Group, records: PathRecords, revision: number): PathRow | null {
+  const held = stateAt(records, revision);
+  if (held === null) return null;
+  const { path, kind, size, content } = held;
+  const row = { path, size, changed_at: Math.max(0, held.mtime ?? held.stamp.at) };
+  if (kind === 'link') return { ...row, kind, target: content };
+  const isNow = revision === group.tree!.revision;
+  if (kind !== 'file')
+    return { ...row, kind: 'directory', ...(isNow && { totals: totalsOf(state, directoryAt(state, held.entry!)) }) };
+  const found = sourceOf(state, group, held);
+  const source = found?.name;
+  return {
+    ...row,
+    kind: isBundle(state, group, held, found) ? 'bundle' : 'file',
+    hash: fromHex(content),
+    ...(isNow && { copies: found?.completeCount ?? 0 }),
+    ...(source !== undefined && source !== fileNameOfPath(path) && { source }),
+    ...(held.executable && { executable: true }),
+    ...((spanAt(records, revision)?.exactUntil ?? revision + 1) <= revision && { thinned: true }),
+  };
+}

@@ -1,0 +1,168 @@
+// What one step of a purge covers, and why it may be refused. It changes nothing: the command (purge.ts) and its preview both begin here.
+import { MtError } from '../../../codec/errors.ts';
+import { isBelow } from '../../../codec/group-path.ts';
+import { requireOwner, requirePeopleRules } from '../access/guards.ts';
+import { HISTORY_ROW_BYTES, JOB_ROWS_PER_COMMAND } from '../base/limits.ts';
+import { marksOf, NO_CONTENT, pastMarkOf } from '../base/past-contents.ts';
+import type { Payloads } from '../log/types.ts';
+import type { Place } from '../model/entries.ts';
+import { ENTRY_KINDS, type File } from '../model/entry.ts';
+import type { Group, User } from '../model/records.ts';
+import type { Span } from '../model/spans.ts';
+import type { State } from '../model/state.ts';
+import type { TreeSnapshot } from '../model/tree-records.ts';
+import { shellWord } from '../rules/files/files.ts';
+import { deletedAt } from './trash.ts';
+
+/** The versions of one content that are searched for another path's. Current versions come first. */
+const TWINS_EXAMINED_MAX = 50;
+/** The paths of one step, which its preview may name twice each. */
+const PATHS_LENGTH_MAX = 48 * 1024;
+
+/** What is known of one deleted path. */
+export interface PurgedPlace {
+  readonly path: string;
+  readonly versions: readonly File[];
+  /** Of the files and links that ended here, also under their earlier names. Those of an entry that moved away stay with that entry. */
+  readonly spans: readonly Span[];
+  /** Each content with a path that it had, as in the table `purges`. */
+  readonly contents: readonly { readonly hash: string; readonly path: string }[];
+  /** Whether it ever was a file or a link. */
+  readonly isFile: boolean;
+}
+
+export interface PurgePlan {
+  readonly places: readonly PurgedPlace[];
+  readonly files: number;
+  readonly versions: number;
+  readonly next: string | null;
+}
+
+/** @throws MtError NOT_OWNER, FILE_EXISTS, SNAPSHOT_EXISTS, NO_SUCH_FILE, FORBIDDEN */
+export function planPurge(state: State, group: Group, user: User, { path, from }: Payloads['purge']): PurgePlan {
+  requirePeopleRules(state, 'Purging');
+  requireOwner(group, user);
+  requireRemoved(state, group, path);
+  const places: PurgedPlace[] = [];
+  let [cost, length, next] = [0, 0, null as string | null];
+  for (const { name, rows } of deletedAt(state, group, path, from ?? '')) {
+    if (cost >= JOB_ROWS_PER_COMMAND || length >= PATHS_LENGTH_MAX) {
+      next = name;
+      break;
+    }
+    cost++;
+    // A directory that was displaced has a place of the same path.
+    for (const place of new Map(rows.map((row) => [row.dir.id, row])).values()) {
+      const purged = describe(state, place, path);
+      places.push(purged);
+      cost += purged.versions.length + purged.spans.length + purged.contents.length;
+      length += purged.path.length;
+    }
+  }
+  if (from === null && next === null && places.length === 0 && state.purges.timeOf(group, path) === 0) {
+    throw new MtError(
+      'NO_SUCH_FILE',
+      `${group.id} knows of no removed file or directory "${path}"`,
+      `Find its name with: mt history ${group.id}`,
+    );
+  }
+  if (from === null && next === null && !places.some(({ isFile }) => isFile)) requireNotRenamed(state, group, path);
+  if ((group.tree?.purgeCount ?? 0) * HISTORY_ROW_BYTES > state.policy.historyPerGroup) {
+    throw new MtError(
+      'FORBIDDEN',
+      `The trackers have no room to remember more purges of ${group.id}`,
+      'Ask the people who run them for more: mt trackerd limits --history-per-group SIZE',
+    );
+  }
+  const versions = places.reduce((count, place) => count + place.versions.length, 0);
+  return { places, files: places.filter(({ isFile }) => isFile).length, versions, next };
+}
+
+/** A version with this content that is not at or below `root`. */
+export function twinOutside(state: State, group: Group, hash: string, root: string): File | undefined {
+  let examined = 0;
+  for (const twin of state.entries.withContent(group, hash)) {
+    if (twin.path !== root && !isBelow(twin.path, root)) return twin;
+    if (++examined === TWINS_EXAMINED_MAX) break;
+  }
+  return undefined;
+}
+
+function requireRemoved(state: State, group: Group, path: string): void {
+  const entry = state.entries.at(group, path);
+  if (entry === undefined) return;
+  const word = shellWord(entry.kind === 'directory' ? `${path}/` : path);
+  throw new MtError(
+    'FILE_EXISTS',
+    `"${path}" is still in ${group.id}, and only what was removed can be purged`,
+    `Copy what you still need to a place outside the folder, then remove it: mt remove_file ${group.id} ${word}`,
+  );
+}
+
+/** A renamed directory takes its deleted files along, so a purge of its old name would delete nothing. */
+function requireNotRenamed(state: State, group: Group, path: string): void {
+  const place = state.entries.place(group, path);
+  for (const { kind, id } of place ? state.spans.at(place) : []) {
+    if (ENTRY_KINDS[kind] !== 'directory') continue;
+    const last = state.spans.ofEntry(group, id, Number.MAX_SAFE_INTEGER)!;
+    const newPath = state.entries.withId(group, id)?.path ?? pathOf(state, last);
+    if (newPath === path) continue;
+    throw new MtError(
+      'NO_SUCH_FILE',
+      `"${path}" was renamed to "${newPath}", and its deleted files and earlier versions moved along`,
+      `Purge them under that name. They are listed by: mt history ${group.id} ${shellWord(`${newPath}/`)}`,
+    );
+  }
+}
+
+function describe(state: State, place: Place, root: string): PurgedPlace {
+  const { group, prefix } = place.dir;
+  const path = prefix + place.leaf;
+  const versions = state.entries.versions(place);
+  const here = state.spans.at(place).filter(({ kind }) => ENTRY_KINDS[kind] !== 'removed');
+  const ids = new Set(here.flatMap(({ kind, id }) => (ENTRY_KINDS[kind] === 'directory' ? [] : id)));
+  const spans = [...ids].filter((id) => hasEndedAt(state, place, id)).flatMap((id) => spansOf(state, group, id));
+  requireInNoSnapshot(group, path, [...here, ...spans]);
+  for (const { content } of group.counts.pinnedSpans > 0 ? versions : []) {
+    const pins = state.spans.pinsOf(group, content.manifestHash);
+    // The snapshot has it under another path, and relies on this version's holders.
+    if (pins.length > 0 && !twinOutside(state, group, content.manifestHash, root))
+      requireInNoSnapshot(group, path, pins, true);
+  }
+  const known = [
+    ...versions.map(({ content }) => ({ hash: content.manifestHash, path })),
+    ...[...here, ...spans].map((span) => ({ hash: span.hash || NO_CONTENT, path: pathOf(state, span) })),
+  ];
+  const knownMarks = new Set(known.flatMap((one) => (one.path === path ? pastMarkOf(one.hash) : [])));
+  const marks = marksOf(state.entries.current(place)?.past ?? '').filter((mark) => !knownMarks.has(mark));
+  const all = [...known, ...marks.map((hash) => ({ hash, path }))];
+  const contents = [...new Map(all.map((one) => [`${one.hash} ${one.path}`, one])).values()];
+  return { path, versions, spans, contents, isFile: ids.size > 0 || contents.some(({ hash }) => hash !== NO_CONTENT) };
+}
+
+function hasEndedAt(state: State, { dir, leaf }: Place, id: number): boolean {
+  const last = state.spans.ofEntry(dir.group, id, Number.MAX_SAFE_INTEGER)!;
+  return last.dir === dir.id && last.name === leaf && state.entries.withId(dir.group, id) === undefined;
+}
+
+function spansOf(state: State, { number }: Group, id: number): Span[] {
+  return state.spans.table.select('id', 'id > 0 AND tree = ? AND id = ? ORDER BY revision', number, id);
+}
+
+function pathOf(state: State, { dir, name }: Span): string {
+  return state.directories.get(dir).prefix + name;
+}
+
+/** A span's own flag `pinned` outlasts its snapshot for a while. @throws MtError SNAPSHOT_EXISTS */
+function requireInNoSnapshot({ id, tree }: Group, path: string, spans: readonly Span[], isCopy = false): void {
+  const pinned = spans.filter((span) => span.pinned);
+  const contains = ({ revision }: TreeSnapshot): boolean =>
+    pinned.some((span) => span.revision <= revision && revision < span.ended);
+  const names = (tree?.snapshots ?? []).filter(contains).map(({ name }) => name);
+  if (names.length === 0) return;
+  throw new MtError(
+    'SNAPSHOT_EXISTS',
+    `${isCopy ? 'The content of ' : ''}"${path}" is in the snapshot${names.length > 1 ? 's' : ''} ${names.join(', ')}, so it cannot be purged`,
+    `First remove ${names.length > 1 ? 'each' : 'it'}: mt remove_snapshot ${id} ${names[0]}`,
+  );
+}

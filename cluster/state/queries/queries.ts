@@ -1,0 +1,315 @@
+// Reads by a session, in the shapes of codec/tracker/tracker-rpc.ts: each checks who asks and what they may see, and changes nothing.
+// Listings come in pages by key order; `next` is the last key of a page, and passing it as `after` goes on behind it, whatever has
+// come or gone meanwhile.
+
+import type { listedFile } from '../../../codec/tracker/file-reads.ts';
+import type { PeerInfo } from '../../../codec/tracker/reach.ts';
+import type { Columns, Row } from '../../../codec/wire/columns.ts';
+import {
+  isBarred,
+  manages,
+  requireFile,
+  requireGroup,
+  requireManager,
+  requireMember,
+  requireNotBarred,
+  requireSession,
+} from '../access/guards.ts';
+import { fromHex } from '../base/bytes.ts';
+import { PEOPLE_SINCE } from '../base/limits.ts';
+import type { Actor, Reader } from '../log/types.ts';
+import type { Directory } from '../model/directories.ts';
+import type { Entry, File } from '../model/entry.ts';
+import { type Daemon, type Group, keyOfDaemon, type User } from '../model/records.ts';
+import type { Sharer } from '../model/sharers.ts';
+import type { State } from '../model/state.ts';
+import { addressOf } from '../rules/accounts/accounts.ts';
+import { invitationsInto, isOver } from '../rules/accounts/invitations.ts';
+import type { Walk } from '../tree/walk.ts';
+import { flatBranches, walk } from '../tree/walk.ts';
+import { FilePage } from './file-pages.ts';
+
+/** Which page: behind the key `after` (null: from the start), `limit` rows at most. */
+export interface PageParams {
+  readonly after: string | null;
+  readonly limit: number;
+}
+export interface OfGroup {
+  readonly group_id: string;
+}
+export interface OfFile extends OfGroup {
+  readonly file_name: string;
+}
+
+/**
+ * Pieces that the daemon of a session can serve of a file that it shares whole, while that is not all of them (its file is damaged,
+ * or 0: gone or changed); null: all. Heartbeats tell it; the state does not know.
+ */
+export type ShortfallOf = (session: string, groupId: string, fileName: string) => number | null;
+export const noShortfall: ShortfallOf = () => null;
+
+export type FileColumns = Columns<Row<typeof listedFile>>;
+export type GroupStanding = 'owner' | 'member' | 'requested' | 'none';
+
+export interface GroupRow extends OfGroup {
+  readonly owner: string;
+  readonly members: number;
+  readonly standing: GroupStanding;
+  readonly admin?: boolean;
+}
+
+export function listGroups(state: State, actor: Actor, { after, limit }: PageParams) {
+  const { user } = requireSession(state, actor).daemon;
+  const groups = state.groupsInOrder.page(after, limit);
+  return {
+    groups: groups.map(
+      (group): GroupRow => ({
+        group_id: group.id,
+        owner: group.owner.id,
+        members: group.members.size,
+        standing: standingOf(group, user),
+        ...(group.members.get(user.id)?.role === 'admin' && { admin: true }),
+      }),
+    ),
+    next: nextOf(groups, limit, (group) => group.id),
+  };
+}
+
+export function listMembers(state: State, actor: Actor, { group_id, after, limit }: PageParams & OfGroup) {
+  const group = membersGroup(state, actor, group_id);
+  const members = group.members.page(after, limit);
+  return {
+    members: members.map(({ user, role }) => ({
+      user_id: user.id,
+      owner: user === group.owner,
+      ...(role === 'reader' && { reader: true }),
+      ...(role === 'admin' && { admin: true }),
+      online: user.onlineCount > 0,
+    })),
+    created_at: group.createdAt,
+    everyone_edits: group.everyoneEdits,
+    next: nextOf(members, limit, ({ user }) => user.id),
+  };
+}
+
+export function listRequests(state: State, actor: Actor, { group_id, after, limit }: PageParams & OfGroup) {
+  const group = managersGroup(state, actor, group_id);
+  const requests = group.requests.page(after, limit);
+  return {
+    requests: requests.map((request) => ({ user_id: request.user.id, at: request.at })),
+    next: nextOf(requests, limit, (request) => request.user.id),
+  };
+}
+
+/** Over all groups that the user manages: by group, then by user. */
+export function listOwnRequests(state: State, actor: Actor, { after, limit }: PageParams) {
+  const { daemon } = requireSession(state, actor);
+  const own = managedFrom(daemon).sort((a, b) => (a.id < b.id ? -1 : 1));
+  const [afterGroup = '', afterUser = ''] = after?.split('/') ?? [];
+  const requests = [];
+  for (const group of own) {
+    if (group.id < afterGroup) continue;
+    const rest = group.requests.page(group.id === afterGroup ? afterUser : null, limit - requests.length);
+    for (const request of rest) requests.push({ group_id: group.id, user_id: request.user.id, at: request.at });
+    if (requests.length === limit) break;
+  }
+  return { requests, next: nextOf(requests, limit, (row) => `${row.group_id}/${row.user_id}`) };
+}
+
+export interface InvitationsParams extends PageParams {
+  readonly group_id: string | null;
+}
+
+/**
+ * The invitations that can still be used: the user's own, or all into one group.
+ * @param elapsedMs the cluster's current time, since `state.elapsed` advances only when the log is written.
+ */
+export function listInvitations(
+  state: State,
+  actor: Actor,
+  { group_id, after, limit }: InvitationsParams,
+  elapsedMs: number,
+) {
+  const { user } = requireSession(state, actor).daemon;
+  const into = group_id === null ? null : managersGroup(state, actor, group_id);
+  const usable = (into === null ? [...user.invitations.values()] : invitationsInto(into)).filter(
+    (invitation) => !isOver(invitation, elapsedMs) && (after === null || invitation.id > after),
+  );
+  const rows = usable.sort((a, b) => (a.id < b.id ? -1 : 1)).slice(0, limit);
+  return {
+    invitations: rows.map(({ id, group, maker, usesLeft, endsAt }) => ({
+      invitation_id: id,
+      group_id: group?.id ?? null,
+      user_id: maker.id,
+      uses_left: usesLeft,
+      expires_at: state.now + (endsAt - state.elapsed),
+    })),
+    ...(state.version >= PEOPLE_SINCE && { removals_hold: true }),
+    next: nextOf(rows, limit, ({ id }) => id),
+  };
+}
+
+export function listFiles(
+  state: State,
+  actor: Reader,
+  { group_id, after, limit, manifest_hashes = false }: PageParams & OfGroup & { readonly manifest_hashes?: boolean },
+  shortfallOf = noShortfall,
+) {
+  const page = new FilePage<File>(actor, limit);
+  for (const file of filesOf(state, membersGroup(state, actor, group_id), after ?? '')) {
+    if (page.isFull) break;
+    if (file.name !== after) page.add(file, file.name);
+  }
+  const files = page.rows;
+  const hashes = manifest_hashes && fromHex(files.map(({ content }) => content.manifestHash).join(''));
+  const columns: FileColumns = {
+    ...fileColumns(files, shortfallOf),
+    ...(hashes && { manifest_hash: hashes }),
+  };
+  return {
+    columns,
+    next: page.next((file) => file.name),
+  };
+}
+
+/** The listed files by name, from `from` on. */
+export function* filesOf(state: State, group: Group, from = ''): Generator<File> {
+  const source: Walk<Directory, Entry> = {
+    separator: '\u2215',
+    items: (directory, _prefix, name) => state.entries.children(directory, name),
+    branches: (directory, key) => flatBranches(state, directory, key),
+    keyOf: ({ name }) => name,
+  };
+  for (const entry of walk(source, state.directories.topOf(group), '', from))
+    if (entry.kind === 'file') yield entry as File;
+}
+
+/** There may be 100,000: an object for each would take as long as all the rest. */
+export function fileColumns(files: readonly File[], shortfallOf: ShortfallOf): FileColumns {
+  const treeSizes = files.map(({ treeSize }) => treeSize ?? undefined);
+  return {
+    file_name: files.map(({ name }) => name),
+    ...(treeSizes.some((size) => size !== undefined) && { tree_size: treeSizes }),
+    size: files.map(({ content }) => content.size),
+    sha1: fromHex(files.map(({ content }) => content.sha1).join('')),
+    piece_count: files.map(({ content }) => content.pieceCount),
+    seeders: files.map((file) => seedersOnline(file, shortfallOf)),
+    copies: files.map((file) => copiesOf(file, shortfallOf)),
+    version: files.map(({ version }) => version),
+    publisher: files.map(({ publisher }) => publisher.id),
+    changed_at: files.map(({ publishedAt }) => publishedAt),
+  };
+}
+
+/**
+ * One row a daemon that can serve now. The state does not know what heartbeats tell:
+ * @param piecesOf verified pieces of a daemon that has the file in part. @param openOf whether others can dial the daemon.
+ */
+export function listSeeders(
+  state: State,
+  actor: Actor,
+  { group_id, file_name, after, limit }: PageParams & OfFile,
+  piecesOf: (fingerprint: string) => number,
+  shortfallOf = noShortfall,
+  openOf: (session: string) => { readonly open?: boolean | null } = () => ({}),
+) {
+  const file = requireFile(state, membersGroup(state, actor, group_id), file_name);
+  const rows: { share: Sharer; left: number | null }[] = [];
+  for (const share of file.sharers.values(after === null ? undefined : sharerKey(after))) {
+    if (rows.length === limit) break;
+    if (!share.daemon.session?.online || keyOfDaemon(share.daemon) === after) continue;
+    const left = leftOf(file, share, shortfallOf);
+    if (left !== 0) rows.push({ share, left });
+  }
+  return {
+    seeders: rows.map(({ share: { complete, daemon }, left }) => ({
+      user_id: daemon.user.id,
+      pieces: complete ? (left ?? file.content.pieceCount) : piecesOf(daemon.fingerprint),
+      complete: complete && left === null,
+      ...openOf(daemon.session!.id),
+    })),
+    next: nextOf(rows, limit, ({ share }) => keyOfDaemon(share.daemon)),
+  };
+}
+
+/** The sessions of the caller, by fingerprint. */
+export function listSessions(state: State, actor: Actor, { after, limit }: PageParams) {
+  const { user } = requireSession(state, actor).daemon;
+  const sessions = [];
+  for (const { session, fingerprint } of user.daemons.values(after ?? undefined)) {
+    if (sessions.length === limit) break;
+    if (session === null || fingerprint === after) continue;
+    const { id, online, since } = session;
+    sessions.push({ session: id, fingerprint, address: addressOf(session), online, since });
+  }
+  return { sessions, next: nextOf(sessions, limit, ({ fingerprint }) => fingerprint) };
+}
+
+/** A sharer as peers dial it; null while its daemon is offline or has nothing of the file to give. */
+export function peerInfo(file: File, share: Sharer, shortfallOf = noShortfall): PeerInfo | null {
+  const { session, user, fingerprint } = share.daemon;
+  const left = leftOf(file, share, shortfallOf);
+  if (!session?.online || left === 0) return null;
+  return { user_id: user.id, fingerprint, address: addressOf(session), complete: share.complete && left === null };
+}
+
+/** Of a whole share only: what a download under way has is another matter. */
+export function leftOf(file: File, { complete, daemon }: Sharer, shortfallOf: ShortfallOf): number | null {
+  return complete && daemon.session ? shortfallOf(daemon.session.id, file.group.id, file.name) : null;
+}
+
+export function treeSizeRow(treeSize: number | null): { tree_size?: number } {
+  return treeSize === null ? {} : { tree_size: treeSize };
+}
+
+export function membersGroup(state: State, actor: Actor, groupId: string): Group {
+  const { daemon } = requireSession(state, actor);
+  const group = requireGroup(state, groupId);
+  requireMember(group, daemon);
+  return group;
+}
+
+function managersGroup(state: State, actor: Actor, groupId: string): Group {
+  const { daemon } = requireSession(state, actor);
+  const group = requireGroup(state, groupId);
+  requireManager(group, daemon.user);
+  requireNotBarred(group, daemon);
+  return group;
+}
+
+/** The groups that the user manages, and may use on this computer. */
+export function managedFrom(daemon: Daemon): Group[] {
+  return [...daemon.user.groups].filter((group) => manages(group, daemon.user) && !isBarred(group, daemon));
+}
+
+function standingOf(group: Group, user: User): GroupStanding {
+  if (group.owner === user) return 'owner';
+  if (group.members.has(user.id)) return 'member';
+  return group.requests.has(user.id) ? 'requested' : 'none';
+}
+
+export function seedersOnline(file: File, shortfallOf: ShortfallOf): number {
+  let count = 0;
+  for (const share of file.sharers.values()) {
+    if (share.complete && share.daemon.session?.online && leftOf(file, share, shortfallOf) === null) count++;
+  }
+  return count;
+}
+
+/** Daemons that have all of it, online or not. */
+export function copiesOf(file: File, shortfallOf: ShortfallOf): number {
+  let count = file.completeCount;
+  for (const share of file.sharers.values()) if (share.complete && leftOf(file, share, shortfallOf) !== null) count--;
+  return count;
+}
+
+/** A page that is not full was the last one. */
+export function nextOf<T>(rows: readonly T[], limit: number, keyOf: (row: T) => string): string | null {
+  const last = rows[rows.length - 1];
+  return last === undefined || rows.length < limit ? null : keyOf(last);
+}
+
+function sharerKey(text: string): { user: { id: string }; fingerprint: string } {
+  const cut = text.indexOf('/');
+  return { user: { id: text.slice(0, Math.max(cut, 0)) }, fingerprint: text.slice(cut + 1) };
+}

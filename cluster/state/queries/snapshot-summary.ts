@@ -1,0 +1,79 @@
+// Reads a whole named snapshot in slices: its listing, whose SHA-256 is the snapshot's hash (docs/formats.md), its size and its copies.
+
+import type { File } from '../model/entry.ts';
+import type { Daemon } from '../model/records.ts';
+import type { State } from '../model/state.ts';
+import type { TreeSnapshot } from '../model/tree-records.ts';
+import type { PathState } from '../tree/path-history.ts';
+import { pathsOf, stateAt, wholeTree } from '../tree/path-history.ts';
+import { sourceOf } from './timeline-queries.ts';
+
+export class SnapshotSummary {
+  files = 0;
+  size = 0;
+  unavailable = 0;
+  readonly #snapshot: TreeSnapshot;
+  #next: string | null = '';
+  /** The daemons that have every file so far; null before the first file. */
+  #holders: Daemon[] | null = null;
+  /** The sharers of the previous file, which most files have too. */
+  #sharers: File['sharers'] | undefined;
+
+  constructor(snapshot: TreeSnapshot) {
+    this.#snapshot = snapshot;
+  }
+
+  get isComplete(): boolean {
+    return this.#next === null;
+  }
+
+  get copies(): number {
+    return this.#holders?.length ?? 0;
+  }
+
+  /** The tree may change between two calls, and a checkpoint may replace the state. @returns the listing's lines for the next paths. */
+  read(state: State, pathCount: number): string {
+    const { revision } = this.#snapshot;
+    const { group } = this.#snapshot.tree;
+    state.directories.limitCache();
+    let [lines, left] = ['', pathCount];
+    if (state.groups.get(group.id) !== group) left = 0;
+    for (const records of left === 0
+      ? []
+      : pathsOf(state, wholeTree(state, group), { since: revision, until: revision }, this.#next!)) {
+      if (left-- === 0) {
+        this.#next = records.path;
+        return lines;
+      }
+      const held = stateAt(records, revision);
+      if (held === null) continue;
+      lines += lineOf(held);
+      // Most files are unchanged, and need no further look-up.
+      if (held.kind === 'file')
+        this.#count(held.size, (held.entry as File | undefined) ?? sourceOf(state, group, held));
+    }
+    this.#next = null;
+    return lines;
+  }
+
+  #count(size: number, source: File | undefined): void {
+    this.files++;
+    this.size += size;
+    if (!source?.completeCount) this.unavailable++;
+    const sharers = source?.sharers;
+    if (this.#holders !== null && sharers === this.#sharers) return;
+    this.#sharers = sharers;
+    const candidates = this.#holders ?? [...(sharers?.values() ?? [])].map(({ daemon }) => daemon);
+    this.#holders = candidates.filter((daemon) => sharers?.get(daemon)?.complete);
+  }
+}
+
+function lineOf({
+  kind,
+  path,
+  content,
+  executable,
+}: Pick<PathState, 'kind' | 'path' | 'content' | 'executable'>): string {
+  const letter = kind === 'directory' ? 'd' : kind === 'link' ? 'l' : executable ? 'x' : 'f';
+  return `${letter}\0${path}\0${content}\0`;
+}

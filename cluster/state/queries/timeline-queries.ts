@@ -1,0 +1,267 @@
+// Reads of a tree's earlier states, in the shapes of codec/tracker/rewind-rpc.ts. Each checks who asks and changes nothing.
+
+import { MtError } from '../../../codec/errors.ts';
+import { parentOf, pathProblem } from '../../../codec/group-path.ts';
+import type { Difference, Moment } from '../../../codec/tracker/rewind-rpc.ts';
+import { requireSession } from '../access/guards.ts';
+import { hasOldRules } from '../base/limits.ts';
+import type { Actor } from '../log/types.ts';
+import { utcTextOf } from '../model/clock.ts';
+import type { Entry, File } from '../model/entry.ts';
+import { isReachable } from '../model/entry.ts';
+import type { Daemon, Group } from '../model/records.ts';
+import type { State } from '../model/state.ts';
+import type { TreeSnapshot } from '../model/tree-records.ts';
+import { historyStartOf } from '../tree/expiry.ts';
+import { isInFolder } from '../tree/folders.ts';
+import { forbiddenChange } from '../tree/move-check.ts';
+import type { PathRecords, PathState } from '../tree/path-history.ts';
+import {
+  narrow,
+  pathsOf,
+  recordsAt,
+  recordsOfEntry,
+  scopeOfDirectory,
+  since,
+  spanAt,
+  stateAt,
+  stateOfEntry,
+  stateOfPath,
+  wholeTree,
+} from '../tree/path-history.ts';
+import { directoryAt, filesWith } from '../tree/tree.ts';
+import { mayEdit } from '../tree/versions.ts';
+import type { OfGroup } from './queries.ts';
+import { syncedGroup } from './tree-queries.ts';
+
+/** A page fits a frame, and takes a few milliseconds even if no path on it has changed. */
+export const PAGE_BYTES_MAX = 272 * 1024;
+export const ROW_BYTES_MAX = 192;
+const PAGE_PATHS_MAX = 2_000;
+
+function isSameState(a: PathState | null, b: PathState | null): boolean {
+  if (a === null || b === null) return a === b;
+  const isSameTime = a.mtime === b.mtime || a.mtime === null || b.mtime === null;
+  return a.kind === b.kind && a.content === b.content && a.executable === b.executable && isSameTime;
+}
+
+/**
+ * A version that has this content and a complete copy, under this name if there is one.
+ * @param isForPath the copy must be available under this name. Only a daemon with a folder serves a content under another name than its own.
+ */
+export function sourceOf(state: State, group: Group, held: PathState, isForPath = false): File | undefined {
+  const { path, content, entry } = held;
+  if (!state.isApplying && entry?.path === path && entry.completeCount > 0) return entry as File;
+  const place = state.entries.place(group, path);
+  const own = [...state.entries.versions(place), state.entries.live(place)];
+  const named = own.find((file) => file?.content.manifestHash === content && file.completeCount > 0);
+  if (named !== undefined) return named as File;
+  for (const file of filesWith(state, group, content)) {
+    const isServed = isForPath
+      ? isInFolder(file) || (file.completeCount > 0 && file.path === path)
+      : file.completeCount > 0;
+    if (isServed && isReachable(file)) return file;
+  }
+  return undefined;
+}
+
+/** Whether a file's content is a directory that was shared as one item. @param source a version with that content, if one is at hand. */
+export function isBundle(state: State, group: Group, { content }: PathState, source: File | undefined): boolean {
+  const [file] = source ? [source] : filesWith(state, group, content);
+  return (file?.treeSize ?? null) !== null;
+}
+
+export function requireSnapshot({ id, tree }: Group, name: string): TreeSnapshot {
+  const snapshot = tree?.snapshots.find((one) => one.name === name);
+  if (snapshot !== undefined) return snapshot;
+  throw new MtError(
+    'NO_SUCH_SNAPSHOT',
+    `${id} has no snapshot named ${name}`,
+    `List them with: mt list_snapshots ${id}`,
+  );
+}
+
+/** @param nowMs by the cluster's clock. */
+export function resolveMoment(state: State, actor: Actor, params: OfGroup & { moment: Moment }, nowMs = state.now) {
+  const group = syncedGroup(state, actor, params.group_id);
+  const { moment } = params;
+  const about = {
+    current: group.tree?.revision ?? 0,
+    ...(!hasOldRules(state) && { by_entry: true as const, history_since: historyStartOf(group) }),
+  };
+  if ('snapshot' in moment) return { revision: requireSnapshot(group, moment.snapshot).revision, ...about };
+  if ('revision' in moment) {
+    requireKnown(group, moment.revision);
+    return { revision: moment.revision, ...about };
+  }
+  if (moment.at > nowMs) throw new MtError('INVALID_ARGUMENT', 'That time is in the future', 'Name an earlier one.');
+  if (moment.at < (group.tree?.startAt ?? group.createdAt)) throw beforeHistory(group, 'That time');
+  return {
+    revision: group.tree === null ? 0 : Math.max(group.tree.start, state.revisions.madeBy(group, moment.at)),
+    ...about,
+  };
+}
+
+/** @throws MtError INVALID_ARGUMENT unless the whole tree at this revision is known. */
+export function requireKnown(group: Group, revision: number): void {
+  const { id, tree } = group;
+  const current = tree?.revision ?? 0;
+  if (revision > current) {
+    throw new MtError('INVALID_ARGUMENT', `${id} has no revision r${revision} yet`, `Its newest is r${current}.`);
+  }
+  if (tree === null || revision >= tree.start) return;
+  if (!tree.snapshots.some((one) => one.revision === revision)) throw beforeHistory(group, `r${revision}`);
+}
+
+function beforeHistory({ id, tree, createdAt }: Group, what: string): MtError {
+  const start = tree?.start ?? 0;
+  return new MtError(
+    'INVALID_ARGUMENT',
+    `${what} is before the retained history of ${id}, which begins at r${start} (${utcTextOf(tree?.startAt ?? createdAt)})`,
+    'Name a later moment, or a snapshot.',
+  );
+}
+
+interface Caller {
+  readonly group: Group;
+  readonly daemon: Daemon;
+}
+
+interface DifferenceParams extends OfGroup {
+  readonly path: string | null;
+  readonly revision: number;
+  readonly until: number;
+  readonly by: string | null;
+  readonly after: string | null;
+  readonly by_entry?: boolean | undefined;
+}
+
+export function listDifferences(state: State, actor: Actor, params: DifferenceParams) {
+  const group = syncedGroup(state, actor, params.group_id);
+  const { daemon } = requireSession(state, actor);
+  requireKnown(group, params.revision);
+  if (params.after === null) requireScope(state, group, params);
+  const differences: Difference[] = [];
+  let [bytes, pathCount] = [0, 0];
+  for (const records of recordsInScope(state, group, params)) {
+    const { path } = records;
+    if (pathProblem(path) !== null) continue;
+    if (bytes > PAGE_BYTES_MAX || ++pathCount > PAGE_PATHS_MAX) return { differences, next: path };
+    const difference = differenceOf(state, { group, daemon }, records, params);
+    if (difference === null) continue;
+    differences.push(difference);
+    bytes += ROW_BYTES_MAX + 3 * path.length;
+  }
+  return { differences, next: null };
+}
+
+/** The scope's own path, and those below it that may have changed. */
+function* recordsInScope(
+  state: State,
+  group: Group,
+  { path, revision, after, by_entry }: DifferenceParams,
+): Generator<PathRecords> {
+  const window = { ...since(revision), onlyChanged: true } as const;
+  let scope = wholeTree(state, group);
+  if (path !== null) {
+    const followed = by_entry ? entryToFollow(state, group, path, revision) : undefined;
+    const directory = followed && directoryAt(state, followed);
+    if (directory) scope = scopeOfDirectory(directory);
+    if (after === null || after <= path) {
+      if (followed?.path === path) yield recordsOfEntry(state, followed, window);
+      else yield recordsAt(state, scope, path, window);
+    }
+    scope = narrow(state, scope, path, window);
+  }
+  yield* pathsOf(state, scope, window, after ?? '');
+}
+
+/** If the path did not exist at the revision: its entry, or else its nearest ancestor's, that had another name then. */
+function entryToFollow(state: State, group: Group, path: string, revision: number): Entry | undefined {
+  for (let above = path; above !== '' && stateOfPath(state, group, above, revision) === null; above = parentOf(above)) {
+    const entry = state.entries.at(group, above);
+    if (entry && stateOfEntry(state, group, entry.id, revision, above) !== null) return entry;
+  }
+  return undefined;
+}
+
+function differenceOf(state: State, caller: Caller, records: PathRecords, params: DifferenceParams): Difference | null {
+  const { revision, by } = params;
+  const { group, daemon } = caller;
+  const { path, now = null, spans } = records;
+  const changed = now?.revision ?? spans.at(-1)?.ended ?? 0;
+  if (changed <= revision) return null;
+  const goal = by === null ? { revision, isOverridden: false } : goalWithout(records, by, revision);
+  const before = stateAt(records, goal?.revision ?? revision);
+  if (isSameState(now, before)) return null;
+  // A rewind first moves directories back, which gives the paths in them a revision after its own start.
+  const isOwnMove = params.by_entry && now?.stamp.by === daemon.user.id;
+  const isOverridden = goal?.isOverridden || (isOwnMove ? now.entry!.revision : changed) > params.until;
+  let verdict: Difference['verdict'] = goal === null ? 'others' : isOverridden ? 'overridden' : 'revert';
+  if (verdict === 'revert') {
+    const needsContent = before?.kind === 'file' && before.content !== now?.content;
+    const source = needsContent ? sourceOf(state, group, before, true) : null;
+    if (source === undefined) verdict = 'unavailable';
+    else requireRight(caller, path, now, source);
+    const span = spanAt(records, goal!.revision);
+    if (verdict === 'revert' && span && span.exactUntil <= goal!.revision) verdict = 'thinned';
+  }
+  const brief = (one: PathState | null) => one && { kind: one.kind as 'file' | 'directory' | 'link', id: one.id };
+  const revisions = { expect: now?.entry?.pathRevision ?? 0, revision: goal?.revision ?? revision };
+  return { path, ...revisions, now: brief(now), before: brief(before), verdict };
+}
+
+/** A mistyped path or user must not pass for "nothing has changed". */
+function requireScope(state: State, group: Group, { path, by, revision }: DifferenceParams): void {
+  const { id, tree } = group;
+  const wasKnown = (known: string): boolean =>
+    state.entries.current(state.entries.place(group, known)) !== undefined ||
+    recordsAt(state, wholeTree(state, group), known, since(0)).spans.length > 0;
+  if (path !== null && !wasKnown(path)) {
+    throw new MtError('NO_SUCH_FILE', `${id} has never had "${path}"`, `List its files with: mt list_files ${id}`);
+  }
+  if (by === null) return;
+  if (tree && revision < tree.start) throw beforeHistory(group, 'With --by, that snapshot');
+  const madeChange = 'retired = 0 AND tree = ? AND changed_by = ? LIMIT 1';
+  if (state.users.has(by) || state.entries.select('feed', madeChange, group.number, by).length > 0) return;
+  throw new MtError('NO_SUCH_MEMBER', `There is no user ${by}`, `List the members with: mt list_members ${id}`);
+}
+
+/** The revision before the user's last run of changes at this path after `start`. Null if the user made none. */
+function goalWithout({ now: entry, spans }: PathRecords, user: string, start: number) {
+  const steps: { revision: number; by: string; state: PathState | null; isExact: boolean }[] = [];
+  for (const [index, span] of spans.entries()) {
+    const { revision, stamp, kind, ended, endStamp, exactUntil } = span;
+    const isExact = spans[index - 1]?.exactUntil === spans[index - 1]?.ended;
+    steps.push({ revision, by: stamp.by, state: kind === 'removed' ? null : span, isExact });
+    const isFollowed = (spans[index + 1] ?? entry)?.revision === ended;
+    if (!isFollowed) steps.push({ revision: ended, by: endStamp.by, state: null, isExact: exactUntil === ended });
+  }
+  if (entry) steps.push({ revision: entry.revision, by: entry.stamp.by, state: entry, isExact: true });
+  const changes = steps.filter(
+    ({ revision, state, isExact }, i) =>
+      revision > start && !(isExact && isSameState(state, steps[i - 1]?.state ?? null)),
+  );
+  const last = changes.map(({ by }) => by).lastIndexOf(user);
+  if (last < 0) return null;
+  const other = changes
+    .slice(0, last)
+    .filter(({ by }) => by !== user)
+    .at(-1);
+  return { revision: other?.revision ?? start, isOverridden: last < changes.length - 1 };
+}
+
+/** So that a rewind that cannot be completed changes nothing. The log checks each path again. */
+function requireRight({ group, daemon }: Caller, path: string, now: PathState | null, source: File | null): void {
+  const entry = now?.entry;
+  const refusal =
+    entry && forbiddenChange(group, daemon.user, { ...entry, file: entry.kind === 'file' ? (entry as File) : null });
+  const reason = refusal?.reason;
+  const isOthers = source !== null && now?.kind !== 'file' && !mayEdit(source, daemon.user);
+  if (!isOthers && reason === undefined) return;
+  throw new MtError(
+    reason === 'locked' ? 'LOCKED' : 'FORBIDDEN',
+    `You cannot rewind "${path}". ${refusal?.message ?? `Only ${source!.publisher.id} or the owner may bring it back`}`,
+    `Nothing was changed. Rewind only a part of the group, or ask its owner, ${group.owner.id}.`,
+  );
+}

@@ -1,0 +1,76 @@
+// The totals of a directory at any depth, from its tallies. They count the copies that the log knows of, also one that a heartbeat reports
+// as damaged.
+
+import { MtError } from '../../../codec/errors.ts';
+import type { DirectoryTotals } from '../../../codec/tracker/browse-rpc.ts';
+import { HOLDERS_TOLD_MAX } from '../../../codec/tracker/path-rpc.ts';
+import { requireSession } from '../access/guards.ts';
+import { compareText } from '../base/ordered.ts';
+import type { Actor } from '../log/types.ts';
+import type { Directory } from '../model/directories.ts';
+import type { Daemon } from '../model/records.ts';
+import type { State } from '../model/state.ts';
+import { sizeOf, type Tally } from '../model/tallies.ts';
+import type { OfGroup } from './queries.ts';
+import { syncedGroup } from './tree-queries.ts';
+
+/** @param directory undefined for one that has nothing. */
+export function totalsOf(state: State, directory: Directory | undefined): DirectoryTotals {
+  const tallies = fileTallies(state, directory);
+  const copies = tallies.reduce((least, tally) => Math.min(least, copiesIn(state, tally)), Number.POSITIVE_INFINITY);
+  return { ...sumOf(tallies), copies: tallies.length === 0 ? null : copies };
+}
+
+/** The read `directory_totals`. */
+export function directoryTotals(state: State, actor: Actor, { group_id, path }: OfGroup & { readonly path: string }) {
+  const group = syncedGroup(state, actor, group_id);
+  if (path !== '' && state.entries.at(group, path)?.kind !== 'directory') {
+    throw new MtError(
+      'NO_SUCH_FILE',
+      `${group.id} has no directory "${path}"`,
+      `List its files with: mt list_files ${group.id}`,
+    );
+  }
+  const directory = state.directories.find(group, path);
+  const tallies = fileTallies(state, directory);
+  const single = tallies.filter((tally) => copiesIn(state, tally) === 1);
+  const byHolder = new Map<Daemon, Tally[]>();
+  for (const tally of single) {
+    const { daemon } = state.sharerSets
+      .get(tally.sharers)
+      .values()
+      .find(({ complete }) => complete)!;
+    byHolder.set(daemon, [...(byHolder.get(daemon) ?? []), tally]);
+  }
+  const caller = requireSession(state, actor).daemon;
+  const holders = [...byHolder].map(([daemon, held]) => ({
+    user_id: daemon.user.id,
+    name:
+      daemon.session?.gateway?.name ||
+      daemon.name ||
+      (daemon.folders.filter((folder) => folder.group === group).sort((a, b) => b.seenAt - a.seenAt)[0]?.name ?? ''),
+    is_caller: daemon === caller,
+    ...sumOf(held),
+  }));
+  return {
+    ...totalsOf(state, directory),
+    no_copy: sumOf(tallies.filter((tally) => copiesIn(state, tally) === 0)),
+    single_copy: sumOf(single),
+    single_holders: holders
+      .sort((a, b) => b.files - a.files || compareText(a.user_id, b.user_id))
+      .slice(0, HOLDERS_TOLD_MAX),
+  };
+}
+
+/** Those of current versions. */
+export function fileTallies(state: State, directory: Pick<Directory, 'id'> | undefined): Tally[] {
+  return directory ? state.tallies.of(directory).filter(({ kind }) => kind === 'file') : [];
+}
+
+export function copiesIn(state: State, { sharers }: Tally): number {
+  return state.sharerSets.get(sharers).completeCount;
+}
+
+function sumOf(tallies: readonly Tally[]): { files: number; size: number } {
+  return { files: tallies.reduce((sum, { count }) => sum + count, 0), size: sizeOf(tallies) };
+}

@@ -1,0 +1,224 @@
+// Reads of what was deleted and can be restored. A deleted entry stays in its directory, so it follows that directory's moves.
+
+import { fileNameOfPath, parentOf, pathOfFileName, pathProblem } from '../../../codec/group-path.ts';
+import type { DeletedEntry, DeletedFile } from '../../../codec/tracker/browse-rpc.ts';
+import { hasOldRules } from '../base/limits.ts';
+import type { Actor, Reader } from '../log/types.ts';
+import type { Directory } from '../model/directories.ts';
+import { behind, leafOf } from '../model/entries.ts';
+import { ENTRY_KINDS, type Entry, type File, isReachable } from '../model/entry.ts';
+import type { Group } from '../model/records.ts';
+import type { Span } from '../model/spans.ts';
+import type { State } from '../model/state.ts';
+import { LIMIT, storedName } from '../storage/database.ts';
+import { grouped, mapped, paged } from '../storage/sequences.ts';
+import { narrow, since, wholeTree } from '../tree/path-history.ts';
+import { directoryAt } from '../tree/tree.ts';
+import { allFlatBranches, type Walk, walk } from '../tree/walk.ts';
+import { FilePage, isVisible } from './file-pages.ts';
+import { copiesOf, fileColumns, membersGroup, noShortfall, type OfGroup, type PageParams } from './queries.ts';
+import { syncedGroup } from './tree-queries.ts';
+
+/** The rows and directories that one call examines, at about 20 ms. */
+const EXAMINED_MAX = 2_000;
+const PAGE_BYTES_MAX = 384 * 1024;
+/** A deleted entry without its paths. */
+const DELETED_BYTES_MAX = 160;
+
+/** Each costs up to a page of work. */
+const LATER_PATHS_MAX = 3;
+
+interface DeletedPage {
+  files: DeletedFile[];
+  others: DeletedEntry[];
+  resume: string | null;
+}
+
+/** The rows of one flat name. A directory begins with an item that has none. */
+interface Named {
+  readonly name: string;
+  readonly rows: readonly Entry[];
+}
+
+function walkOver(
+  state: State,
+  rowsIn: (dir: Directory, from: string) => Iterable<Entry>[],
+): Walk<readonly Directory[], Named> {
+  return {
+    separator: '\u2215',
+    items: (dirs, prefix, from) =>
+      mapped(
+        grouped(
+          dirs.flatMap((dir) => rowsIn(dir, from)),
+          ({ leaf }) => leaf,
+        ),
+        (rows) => ({ name: prefix + rows[0]!.leaf, rows }),
+      ),
+    branches: (dirs, from) => allFlatBranches(state, dirs, from),
+    keyOf: ({ name }) => name,
+    opening: (prefix) => (pathProblem(pathOfFileName(`${prefix}x`)) === null ? { name: prefix, rows: [] } : undefined),
+  };
+}
+
+/** Removed files whose name is free, each as the newest version that somebody has. */
+export function listRemoved(
+  state: State,
+  actor: Reader,
+  { group_id, after, limit }: PageParams & OfGroup,
+  shortfallOf = noShortfall,
+) {
+  const group = membersGroup(state, actor, group_id);
+  const page = new FilePage<File>(actor, limit);
+  const source = walkOver(state, (dir, from) => [state.entries.versionsIn(dir, from)]);
+  let [examined, last] = [0, after];
+  for (const { name, rows } of group.counts.versions === 0
+    ? []
+    : walk(source, [state.directories.topOf(group)], '', after ?? '')) {
+    if (name === after) continue;
+    if (page.isFull) break;
+    // Most names may be taken again. A page may be short then, and the next one goes on behind it.
+    if (examined >= EXAMINED_MAX) return { columns: fileColumns(page.rows, shortfallOf), next: last };
+    examined += 1 + rows.length;
+    last = name;
+    const held = (rows as File[]).filter((file) => copiesOf(file, shortfallOf) > 0 && isVisible(file, actor));
+    const newest = held.sort((a, b) => a.retired - b.retired).at(-1);
+    if (newest && isReachable(newest) && !state.entries.file(group, name)) page.add(newest, name);
+  }
+  return { columns: fileColumns(page.rows, shortfallOf), next: page.next((file) => file.name) };
+}
+
+export function listDeleted(
+  state: State,
+  actor: Actor,
+  { group_id, from, path }: OfGroup & { readonly from: string | null; readonly path: string },
+  shortfallOf = noShortfall,
+): DeletedPage & { moved_to?: string } {
+  const group = syncedGroup(state, actor, group_id);
+  const page = deletedPage(state, group, { within: path, from }, shortfallOf);
+  if (from !== null || path === '' || !isEmpty(page) || hasOldRules(state) || state.entries.at(group, path))
+    return page;
+  const moved_to = laterPathsOf(state, group, path).find(
+    (within) => !isEmpty(deletedPage(state, group, { within, from }, shortfallOf)),
+  );
+  return moved_to === undefined ? page : { ...page, moved_to };
+}
+
+function isEmpty({ files, others, resume }: DeletedPage): boolean {
+  return files.length + others.length === 0 && resume === null;
+}
+
+/** Where the directories are now that were at this path, or else the path in those that were its parent. Latest first. */
+function laterPathsOf(state: State, group: Group, path: string): string[] {
+  const staysAt = (former: string) => narrow(state, wholeTree(state, group), former, since(0)).stays;
+  const latestFirst = (former: string) => [...staysAt(former)].sort((a, b) => b.until - a.until);
+  const paths = [
+    ...latestFirst(path).map(({ dir }) => dir.prefix.slice(0, -1)),
+    ...latestFirst(parentOf(path)).map(({ dir }) => dir.prefix + leafOf(path)),
+  ];
+  return [...new Set(paths)].filter((later) => later !== path && pathProblem(later) === null).slice(0, LATER_PATHS_MAX);
+}
+
+function deletedPage(
+  state: State,
+  group: Group,
+  { within, from }: { readonly within: string; readonly from: string | null },
+  shortfallOf: typeof noShortfall,
+): DeletedPage {
+  const files: DeletedFile[] = [];
+  const others: DeletedEntry[] = [];
+  const tops = new Map<string, string | null>();
+  let [examined, bytes] = [0, 0];
+  for (const { name, rows } of deletedAt(state, group, within, from ?? '')) {
+    if (examined++ >= EXAMINED_MAX || bytes > PAGE_BYTES_MAX) return { files, others, resume: name };
+    if (rows.length === 0 || !isReachable(rows[0]!)) continue;
+    const { path } = rows[0]!;
+    const now = state.entries.at(group, path);
+    if (now?.kind === 'file') continue;
+    // Several files may have had this name. The last one counts.
+    const versions = (rows as File[]).filter((row) => row.retired > 0 && copiesOf(row, shortfallOf) > 0);
+    const file = versions.sort((a, b) => a.retired - b.retired).at(-1);
+    const tombstone = rows
+      .filter(({ retired }) => retired === 0)
+      .sort((a, b) => a.revision - b.revision)
+      .at(-1);
+    const span =
+      now === undefined && tombstone !== undefined && !hasOldRules(state) ? removalAt(state, tombstone) : undefined;
+    const top = missingAncestor(state, group, parentOf(path), tops) ?? path;
+    const restore = span && { entry: span.id, revision: span.ended - 1 };
+    if (span !== undefined && ENTRY_KINDS[span.kind] !== 'file') {
+      const kind = ENTRY_KINDS[span.kind] as DeletedEntry['kind'];
+      if (kind === 'link' || wasEmpty(state, tombstone!))
+        others.push({ path, top, kind, at: span.end_at, user_id: span.end_author || null, ...restore! });
+    }
+    if (file !== undefined) {
+      const { version, content, retiredAt: at } = file;
+      const isSame = span?.hash === content.manifestHash;
+      const user_id = (isSame && span.end_author) || removerOf(state, file);
+      files.push({ path, top, version, size: content.size, at, user_id, ...(isSame && restore) });
+    }
+    bytes += DELETED_BYTES_MAX + 6 * path.length;
+  }
+  return { files, others, resume: null };
+}
+
+/** The tombstones at and below a path, and the versions with which files were removed. */
+export function* deletedAt(state: State, group: Group, path: string, from: string): Generator<Named> {
+  const rowsIn = ({ id }: Directory, name: string): Iterable<Entry>[] =>
+    [TOMBSTONES_IN, REMOVED_IN].map((condition) =>
+      paged<Entry>((last, limit) =>
+        state.entries.select('place', condition, id, storedName(last ? behind(last.leaf) : name), limit),
+      ),
+    );
+  const source = walkOver(state, rowsIn);
+  const name = fileNameOfPath(path);
+  let [parents, dirs] = [[] as Directory[], [state.directories.topOf(group)]];
+  for (const leaf of path === '' ? [] : path.split('/'))
+    [parents, dirs] = [dirs, dirs.flatMap((dir) => state.directories.allNamed(dir, leaf))];
+  const [own] = source.items(parents, name.slice(0, name.length - leafOf(path).length), leafOf(path));
+  if (own?.name === name && name >= from) yield own;
+  yield* walk(source, dirs, path === '' ? '' : `${name}\u2215`, from);
+}
+
+/** The last state of the entry whose removal left this tombstone. Undefined if that entry moved away, or is forgotten. */
+function removalAt(state: State, tombstone: Entry): Span | undefined {
+  const { dir, leaf, group, revision } = tombstone;
+  const span = state.spans.table.first(
+    'place',
+    'dir = ? AND name = ? ORDER BY revision DESC LIMIT 1',
+    dir.id,
+    storedName(leaf),
+  );
+  if (span === undefined || span.id === 0 || span.ended !== revision || state.entries.withId(group, span.id))
+    return undefined;
+  return state.spans.ofEntry(group, span.id, Number.MAX_SAFE_INTEGER)?.rowid === span.rowid ? span : undefined;
+}
+
+/** A directory that went together with its last entries comes back with those, and not if they only moved. */
+function wasEmpty(state: State, tombstone: Entry): boolean {
+  const directory = directoryAt(state, tombstone);
+  const condition = 'stage = 1 AND tree = ? AND revision = ? AND dir = ? LIMIT 1';
+  return (
+    !directory ||
+    state.entries.select('tombstones', condition, tombstone.group.number, tombstone.revision, directory.id).length === 0
+  );
+}
+
+/** The outermost of a directory and its ancestors that the group no longer has. */
+function missingAncestor(state: State, group: Group, path: string, known: Map<string, string | null>): string | null {
+  if (!known.has(path)) {
+    const exists = path === '' || state.entries.at(group, path) !== undefined;
+    known.set(path, exists ? null : (missingAncestor(state, group, parentOf(path), known) ?? path));
+  }
+  return known.get(path)!;
+}
+
+/** One log entry has one author, so any event at the index of the removal names the user. */
+function removerOf(state: State, { group, retired }: File): string | null {
+  return (
+    state.events.table.first('age', 'tree = ? AND log_index = ? ORDER BY position LIMIT 1', group.number, retired)
+      ?.user ?? null
+  );
+}
+
+const TOMBSTONES_IN = `dir = ? AND stage = 1 AND name >= ? ORDER BY name ${LIMIT}`;
+const REMOVED_IN = `dir = ? AND stage = 2 AND name >= ? AND removed ORDER BY name ${LIMIT}`;

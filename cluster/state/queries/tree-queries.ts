@@ -1,0 +1,153 @@
+// The reads of a synced folder, in the shapes of codec/tracker/tree-rpc.ts. As in queries.ts, each checks who asks and changes nothing.
+
+import { parentOf } from '../../../codec/group-path.ts';
+import { PAGE_ITEMS_MAX } from '../../../codec/limits.ts';
+import type { Cursor, GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
+import { requireMember, requireSession, requireTreeRules } from '../access/guards.ts';
+import { toHex } from '../base/bytes.ts';
+import { hasOldRules } from '../base/limits.ts';
+import { hasPast, NO_CONTENT } from '../base/past-contents.ts';
+import type { Actor } from '../log/types.ts';
+import { leafOf } from '../model/entries.ts';
+import { type Group, keyOfDaemon } from '../model/records.ts';
+import type { State } from '../model/state.ts';
+import { PROOF_SINCE } from '../model/tree-records.ts';
+import { isForked, revisionTimeOf } from '../tree/cursors.ts';
+import { historyStartOf } from '../tree/expiry.ts';
+import { isFolderMissing, receives } from '../tree/folders.ts';
+import type { Scope } from '../tree/path-history.ts';
+import { directoriesOf, narrow, since, wholeTree } from '../tree/path-history.ts';
+import { filesWith } from '../tree/tree.ts';
+import type { FeedRequest } from './feed.ts';
+import { feedPage } from './feed.ts';
+import { leftOf, membersGroup, noShortfall, type OfGroup } from './queries.ts';
+
+/** The result of `changes` without `epoch`, which the state does not know. @param rowsMax ends a page early. */
+export function changes(
+  state: State,
+  actor: Actor,
+  { group_id, cursor, ...request }: OfGroup & FeedRequest & { readonly cursor?: Cursor | undefined },
+  rowsMax?: number,
+) {
+  const group = syncedGroup(state, actor, group_id);
+  const { tree } = group;
+  const { daemon } = requireSession(state, actor);
+  const { role, joined: memberSince } = requireMember(group, daemon);
+  const joined = Math.max(memberSince, group.retirements?.get(keyOfDaemon(daemon))?.index ?? 0);
+  const rights = { ...(role === 'reader' && { reader: true }), ...(role === 'admin' && { admin: true }) };
+  const settings = request.after === null ? { ...settingsOf(group), ...rights } : null;
+  return {
+    ...{ revision: tree?.revision ?? 0, horizon: tree?.horizon ?? 0, joined, settings },
+    ...feedPage(state, group, request, rowsMax),
+    ...(state.version >= PROOF_SINCE && { revision_at: revisionTimeOf(state, group) }),
+    ...(tree?.purged && { purged: tree.purged }),
+    ...(cursor && isForked(state, group, cursor) && { forked: true as const }),
+  };
+}
+
+function settingsOf({ createdAt, owner, everyoneEdits, tree }: Group): GroupSettings {
+  const rules = tree?.rules.map(({ pattern }) => pattern) ?? [];
+  return { created_at: createdAt, owner: owner.id, team: tree?.team ?? false, everyone_edits: everyoneEdits, rules };
+}
+
+interface PastItem {
+  readonly path: string;
+  readonly hash: Uint8Array | null;
+  readonly listed_at?: number | undefined;
+}
+
+export function checkPast(state: State, actor: Actor, params: OfGroup & { readonly items: readonly PastItem[] }) {
+  const group = syncedGroup(state, actor, params.group_id);
+  const scopes = new Map<string, Scope>();
+  const past = params.items.map(({ path, hash, listed_at = 0 }) => {
+    const hex = hash === null ? NO_CONTENT : toHex(hash);
+    const purgedAt = state.purges.timeAt(group, hex, path);
+    if (purgedAt > 0) return purgedAt > listed_at;
+    const superseded = listed_at === 0 ? 0 : state.revisions.madeBy(group, listed_at);
+    const parent = parentOf(path);
+    if (!scopes.has(parent)) scopes.set(parent, narrow(state, wholeTree(state, group), parent, since(0)));
+    return directoriesOf(scopes.get(parent)!.stays).some((dir) => {
+      const place = { dir, leaf: leafOf(path) };
+      const entry = state.entries.current(place);
+      // The content returned to the path after this entry was made, in commits that the trackers have lost.
+      if (superseded > 0 && entry?.path === path && entry.revision <= superseded) return false;
+      if (hasPast(entry?.past ?? '', hex)) return true;
+      // It has left the path with its directory.
+      if (
+        entry &&
+        entry.kind !== 'removed' &&
+        entry.path !== path &&
+        (entry.content.manifestHash || NO_CONTENT) === hex
+      )
+        return true;
+      return state.entries.versions(place).some(({ content }) => content.manifestHash === hex);
+    });
+  });
+  return { past };
+}
+
+export function checkContents(
+  state: State,
+  actor: Actor,
+  params: OfGroup & { readonly hashes: readonly Uint8Array[] },
+  shortfallOf = noShortfall,
+) {
+  const group = syncedGroup(state, actor, params.group_id);
+  const standingOf = (hash: string) => {
+    const standing = { retiredAt: 0 as number | null, isHeld: false, isPresent: false };
+    for (const file of filesWith(state, group, hash)) {
+      standing.retiredAt =
+        file.retired === 0 || standing.retiredAt === null
+          ? null
+          : Math.max(standing.retiredAt, file.retiredAt, file.publishedAt, 1);
+      standing.isHeld ||= file.completeCount > 0;
+      standing.isPresent ||= file.sharers
+        .values()
+        .some(
+          (share) => share.complete && leftOf(file, share, shortfallOf) !== 0 && !isFolderMissing(share.daemon, group),
+        );
+      if (standing.retiredAt === null && standing.isPresent) break;
+    }
+    return standing;
+  };
+  const hashes = params.hashes.map(toHex);
+  const known = new Map([...new Set(hashes)].map((hash) => [hash, standingOf(hash)]));
+  const standings = hashes.map((hash) => known.get(hash)!);
+  return {
+    missing: standings.map(({ isHeld, isPresent }) => isHeld && !isPresent),
+    retired_at: standings.map(({ retiredAt }) => retiredAt),
+    lost: standings.map(({ isHeld }) => !isHeld),
+    pinned: hashes.map((hash) => state.spans.isPinned(group, hash)),
+  };
+}
+
+/** Every daemon with a receiving folder is a keeper, so the keepers are the devices. @param nowMs when those online were last seen. */
+export function listDevices(state: State, actor: Actor, { group_id }: OfGroup, nowMs = state.now) {
+  const group = syncedGroup(state, actor, group_id);
+  const caller = requireSession(state, actor).daemon;
+  const devices = state.keepers.of(group).map(({ daemon }) => {
+    const folders = daemon.folders.filter((folder) => folder.group === group && receives(folder.mode));
+    const [newest] = folders.sort((a, b) => b.seenAt - a.seenAt || (a.id < b.id ? -1 : 1));
+    const online = daemon.session?.online ?? false;
+    return {
+      user_id: daemon.user.id,
+      name: newest?.name ?? '',
+      is_caller: daemon === caller,
+      online,
+      applied: newest ? Math.min(...folders.map(({ applied }) => applied)) : null,
+      ...(newest?.state && { state: newest.state }),
+      last_seen: online ? nowMs : (newest?.seenAt ?? daemon.user.seenAt),
+    };
+  });
+  // A frame holds one page. Those furthest behind matter most to whoever waits for them.
+  if (devices.length > PAGE_ITEMS_MAX) {
+    devices.sort((a, b) => Number(b.is_caller) - Number(a.is_caller) || (a.applied ?? 0) - (b.applied ?? 0));
+  }
+  const history = !hasOldRules(state) && { history_since: historyStartOf(group) };
+  return { revision: group.tree?.revision ?? 0, devices: devices.slice(0, PAGE_ITEMS_MAX), ...history };
+}
+
+export function syncedGroup(state: State, actor: Actor, groupId: string): Group {
+  requireTreeRules(state, 'A synced folder');
+  return membersGroup(state, actor, groupId);
+}

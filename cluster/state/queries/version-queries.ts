@@ -1,0 +1,82 @@
+// Reads by a session as those in queries.ts: of the versions of a file and of a group's past.
+
+import { HISTORY_LATEST_EVENTS, type HistoryType } from '../../../codec/tracker/file-reads.ts';
+import { requireFile } from '../access/guards.ts';
+import { fromHex } from '../base/bytes.ts';
+import { hasOldRules } from '../base/limits.ts';
+import type { Reader } from '../log/types.ts';
+import type { HistoryEvent } from '../model/events.ts';
+import type { State } from '../model/state.ts';
+import { historyStartOf } from '../tree/expiry.ts';
+import { displacedVersions, ownEarlier, versionsOf } from '../tree/versions.ts';
+import { FilePage } from './file-pages.ts';
+import {
+  copiesOf,
+  membersGroup,
+  noShortfall,
+  type OfFile,
+  type OfGroup,
+  type PageParams,
+  seedersOnline,
+} from './queries.ts';
+
+/** Newest first. Of a removed file those that it had. */
+export function listVersions(
+  state: State,
+  actor: Reader,
+  { group_id, file_name, own = actor.isLegacy }: OfFile & { readonly own?: boolean | undefined },
+  shortfallOf = noShortfall,
+) {
+  const group = membersGroup(state, actor, group_id);
+  const { earlier, removed } = versionsOf(state, group, file_name);
+  const listed = state.entries.file(group, file_name);
+  const deleted = listed || removed.length > 0 ? removed : displacedVersions(state, group, file_name);
+  const all = listed ? [...(own ? ownEarlier(state, listed) : earlier), listed] : deleted;
+  if (all.length === 0) requireFile(state, group, file_name);
+  const versions = all.map((file) => {
+    // Holders of the same content are counted under the newest version that has it.
+    const counted = all.filter(({ content }) => content.manifestHash === file.content.manifestHash).at(-1)!;
+    return {
+      version: file.version,
+      size: file.content.size,
+      sha1: fromHex(file.content.sha1),
+      user_id: file.by,
+      at: file.publishedAt,
+      seeders: seedersOnline(counted, shortfallOf),
+      copies: copiesOf(counted, shortfallOf),
+    };
+  });
+  return { versions: versions.reverse() };
+}
+
+/** A group's past, oldest first; of one file, when it is named. */
+export function history(
+  state: State,
+  actor: Reader,
+  { group_id, file_name, after, limit }: PageParams & OfGroup & { readonly file_name: string | null },
+) {
+  const group = membersGroup(state, actor, group_id);
+  const numberIn = (text: string): number => Math.min(Number.parseInt(text, 10) || 0, Number.MAX_SAFE_INTEGER);
+  const [log_index = 0, position = 0] = (after ?? '').split('.').map(numberIn);
+  const isLatest = after === null && file_name === null;
+  const start = isLatest ? state.events.keyBeforeLatest(group, HISTORY_LATEST_EVENTS) : { log_index, position };
+  const page = new FilePage<HistoryEvent>(actor, limit);
+  for (const event of state.events.after(group, start, file_name)) {
+    if (page.isFull) break;
+    page.add(event, event.file);
+  }
+  const keyOf = (event: HistoryEvent) => `${event.log_index}.${event.position}`;
+  return {
+    events: page.rows.map((event) => ({
+      key: keyOf(event),
+      at: event.at,
+      type: event.type as HistoryType,
+      user_id: event.user,
+      file_name: event.file || null,
+      version: (event.file && event.version) || null,
+      ...(event.file === '' && event.version > 0 && { files: event.version }),
+    })),
+    next: page.next(keyOf),
+    ...(!hasOldRules(state) && { history_since: historyStartOf(group) }),
+  };
+}

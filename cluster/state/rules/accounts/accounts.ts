@@ -1,0 +1,194 @@
+// Accounts and sessions: which users exist, which daemon is logged in as which user, and its address. The receiving tracker has already
+// hashed or checked the password. A check counts here only if the password has not changed since.
+
+import { MtError } from '../../../../codec/errors.ts';
+import type { Address } from '../../../../codec/ids.ts';
+import { countFailure, forgive, requireNoWait } from '../../access/attempts.ts';
+import type { Rules, Transaction } from '../../access/transaction.ts';
+import { toHex } from '../../base/bytes.ts';
+import { DEVICES_PER_USER_MAX, SESSIONS_PER_USER_MAX, USERS_MAX } from '../../base/limits.ts';
+import type { PasswordHash, Payloads, ResultOf, SessionEnd } from '../../log/types.ts';
+import { type Daemon, Device, Session, type StoredPassword, User } from '../../model/records.ts';
+import type { State } from '../../model/state.ts';
+import { expireLocks } from '../files/locks.ts';
+import { expireLinksAndBrowsers } from '../gateway/links.ts';
+import { browsersOf, logInBrowser } from './browser-sessions.ts';
+
+export const accountRules = {
+  create_user(tx, { user_id, password }) {
+    if (tx.state.users.has(user_id)) {
+      throw new MtError(
+        'USER_EXISTS',
+        `The user ${user_id} already exists`,
+        `If this is you, log in with: mt login ${user_id}. If not, choose another name.`,
+      );
+    }
+    if (tx.state.policy.byInvitation) {
+      throw new MtError(
+        'FORBIDDEN',
+        'New accounts need an invitation here',
+        'Ask a member for a code (they run mt invite), then run: mt join <code>',
+      );
+    }
+    requireRoomForUser(tx.state);
+    addUser(tx, user_id, password);
+    return {};
+  },
+
+  login: (tx, payload) => logIn(tx, payload),
+
+  /** Always an error: it was one. */
+  login_failed(tx, { user_id, remote, invitation_id: invitationId, visitor }) {
+    const attempt = { userId: user_id, fingerprint: tx.actor.fingerprint!, remote, invitationId, visitor };
+    requireNoWait(tx.state, attempt);
+    countFailure(tx.state, attempt);
+    tx.emit({ type: 'login_failed', user_id, remote });
+    throw badCredentials();
+  },
+
+  resume(tx, { address }) {
+    const session = tx.session();
+    const { user, fingerprint } = session.daemon;
+    const isChanged = !session.online || session.host !== address.host || session.port !== address.port;
+    tx.state.setOnline(session, address.host, address.port, tx.index);
+    if (isChanged) tx.emit({ type: 'daemon_online', user_id: user.id, fingerprint, address });
+    return { user_id: user.id, epoch: session.epoch };
+  },
+
+  logout(tx) {
+    endSession(tx, tx.session(), 'logout');
+    return {};
+  },
+
+  /** A session that came back meanwhile has a newer epoch and is left alone. */
+  expire(tx, { sessions }) {
+    expireLocks(tx);
+    expireLinksAndBrowsers(tx);
+    for (const { session: id, epoch } of sessions) {
+      const session = tx.state.sessions.get(id);
+      if (session === undefined || !session.online || session.epoch !== epoch) continue;
+      tx.state.setOffline(session);
+      const { user, fingerprint } = session.daemon;
+      tx.emit({ type: 'daemon_offline', user_id: user.id, fingerprint, reason: 'expired' });
+    }
+    return {};
+  },
+
+  /** Computers' sessions go on: they are bound to their daemons' keys, and revoke_session ends those that should not. Browsers' end. */
+  change_password(tx, payload) {
+    const { user } = tx.session().daemon;
+    if (user.password.version !== payload.password_version) throw badCredentials();
+    tx.state.setPassword(user, storedPassword(payload.password, tx.index));
+    for (const browser of browsersOf(user)) endSession(tx, browser, 'revoked');
+    tx.emit({ type: 'password_changed', user_id: user.id });
+    return {};
+  },
+} satisfies Partial<Rules>;
+
+/** @param invitationId whose secret was shown. */
+export function logIn(tx: Transaction, payload: Payloads['login'], invitationId?: string): ResultOf<'login'> {
+  const { state } = tx;
+  const { user_id: userId, remote, browser } = payload;
+  const attempt = { userId, fingerprint: tx.actor.fingerprint!, remote, invitationId, visitor: browser?.visitor };
+  requireNoWait(state, attempt);
+  const user = state.users.get(payload.user_id);
+  if (user === undefined || user.password.version !== payload.password_version) throw badCredentials();
+  if (state.sessions.has(payload.session)) throw new MtError('PROTOCOL', 'This session id is in use');
+  if (browser) {
+    const { id, epoch } = logInBrowser(tx, user, payload, browser);
+    tx.by = user.id;
+    forgive(state, attempt);
+    return { session: id, epoch };
+  }
+  const { fingerprint } = attempt;
+  const previous = state.sessionsByFingerprint.get(fingerprint);
+  const renewed = previous?.daemon.user === user;
+  const evicted = renewed ? null : sessionToEvict(user);
+
+  tx.by = user.id;
+  if (previous) endSession(tx, previous, renewed ? 'renewed' : 'replaced');
+  if (evicted) endSession(tx, evicted, 'revoked');
+  // Another of the user's sessions has named this key as the holder of an upload.
+  const spool = user.daemons.get(fingerprint)?.session;
+  if (spool) endSession(tx, spool, 'renewed');
+  forgive(state, attempt);
+  const { host, port } = payload.address;
+  const session = new Session(payload.session, state.daemonOf(user, fingerprint), tx.now, host, port, tx.index);
+  state.addSession(session);
+  if (state.version >= 2) rememberDevice(state, session.daemon);
+  tx.emit({ type: 'logged_in', user_id: user.id, fingerprint });
+  tx.emit({ type: 'daemon_online', user_id: user.id, fingerprint, address: { host, port } });
+  return { session: session.id, epoch: session.epoch };
+}
+
+/** The name must be free. */
+export function addUser(tx: Transaction, userId: string, password: PasswordHash): void {
+  tx.by = userId;
+  tx.state.addUser(new User(userId, tx.now, storedPassword(password, tx.index)));
+  tx.emit({ type: 'user_created', user_id: userId });
+}
+
+/** @throws MtError FORBIDDEN */
+export function requireRoomForUser({ users, version }: State): void {
+  if (users.size < USERS_MAX || version < 2) return;
+  throw new MtError(
+    'FORBIDDEN',
+    `No more accounts can be created: there are ${users.size}`,
+    'Ask the people who run the trackers to remove some: mt trackerd users remove <user_id>',
+  );
+}
+
+/** The same for an unknown user and a wrong password. */
+function badCredentials(): MtError {
+  return new MtError(
+    'BAD_CREDENTIALS',
+    'The user name or the password is wrong',
+    'If you have no account yet, create one with: mt create_user <user_id>',
+  );
+}
+
+export function storedPassword(password: PasswordHash, version: number): StoredPassword {
+  const { n, r, p, salt, hash } = password;
+  return { n, r, p, salt: toHex(salt), hash: toHex(hash), version };
+}
+
+/** The one that has been offline longest, when the user has as many as one may have. */
+function sessionToEvict(user: User): Session | null {
+  if (user.sessionCount < SESSIONS_PER_USER_MAX) return null;
+  let oldest: Session | null = null;
+  for (const { session } of user.daemons.values()) {
+    if (session && !session.gateway && !session.online && (oldest === null || session.epoch < oldest.epoch))
+      oldest = session;
+  }
+  if (oldest !== null) return oldest;
+  throw new MtError(
+    'FORBIDDEN',
+    `You are already logged in at ${SESSIONS_PER_USER_MAX} daemons, the most that are allowed`,
+    'Log out of one of them. List them with: mt sessions',
+  );
+}
+
+/** A daemon that is logged in; the one that was not for longest makes room. */
+export function rememberDevice(state: State, daemon: Daemon): void {
+  const { device, user } = daemon;
+  if (device !== null) state.removeDevice(device);
+  const others = [...user.daemons.values()].flatMap((other) => other.device ?? []);
+  if (others.length >= DEVICES_PER_USER_MAX) {
+    state.removeDevice(others.reduce((oldest, other) => (other.usedIndex < oldest.usedIndex ? other : oldest)));
+  }
+  state.addDevice(new Device(daemon, state.index));
+}
+
+export function endSession(tx: Transaction, session: Session, reason: SessionEnd): void {
+  const { user, fingerprint } = session.daemon;
+  const ofDaemon = { user_id: user.id, fingerprint };
+  const wasOnline = session.online;
+  tx.state.removeSession(session);
+  if (wasOnline && reason !== 'renewed') tx.emit({ type: 'daemon_offline', ...ofDaemon, reason });
+  tx.emit({ type: 'session_ended', ...ofDaemon, reason });
+}
+
+/** Where peers reach a daemon, while it is online. */
+export function addressOf(session: Session): Address {
+  return { host: session.host, port: session.port };
+}

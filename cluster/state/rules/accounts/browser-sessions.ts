@@ -1,0 +1,48 @@
+// Browser and WebDAV sessions. Each is a session like a computer's, bound to a key of its own, but it expires and counts against a limit
+// of its own, so that it never logs a computer out.
+import { MtError } from '../../../../codec/errors.ts';
+import { BROWSER_LIFE_MS, BROWSERS_PER_USER_MAX, WEBDAV_LIFE_MS } from '../../../../codec/limits.ts';
+import type { BrowserLogin } from '../../../../codec/tracker/gateway-rpc.ts';
+import type { Transaction } from '../../access/transaction.ts';
+import type { Actor, Payloads } from '../../log/types.ts';
+import { Daemon, Session, type User } from '../../model/records.ts';
+import type { State } from '../../model/state.ts';
+import { endSession } from './accounts.ts';
+
+/** A password was verified for another key than the caller's. A WebDAV client that logs in again keeps its session. */
+export function logInBrowser(tx: Transaction, user: User, login: Payloads['login'], browser: BrowserLogin): Session {
+  const { state } = tx;
+  const { kind, name, fingerprint } = browser;
+  const previous = user.daemons.get(fingerprint)?.session;
+  if (previous?.gateway?.kind === kind) return previous;
+  requireUnusedKey(state, user, fingerprint);
+  const own = browsersOf(user).sort((a, b) => a.epoch - b.epoch);
+  if (own.length >= BROWSERS_PER_USER_MAX) endSession(tx, own.find(({ online }) => !online) ?? own[0]!, 'revoked');
+  const { host, port } = login.address;
+  const session = new Session(login.session, state.daemonOf(user, fingerprint), tx.now, host, port, tx.index);
+  const endsAt = tx.elapsed + (kind === 'browser' ? BROWSER_LIFE_MS : WEBDAV_LIFE_MS);
+  session.gateway = { kind, name, endsAt, isInherited: false };
+  state.addSession(session);
+  tx.emit({ type: 'logged_in', user_id: user.id, fingerprint });
+  return session;
+}
+
+/** The caller only names the key, so it must not take the place of anybody who has it. @throws MtError FORBIDDEN */
+export function requireUnusedKey(state: State, user: User | undefined, fingerprint: string): void {
+  const known = user?.daemons.get(fingerprint);
+  if (!state.sessionsByFingerprint.has(fingerprint) && !known?.session && !known?.device && !known?.folders.length)
+    return;
+  throw new MtError('FORBIDDEN', 'This key belongs to another computer');
+}
+
+export function browsersOf(user: User): Session[] {
+  return [...user.daemons.values()].flatMap(({ session }) =>
+    session?.gateway && session.gateway.kind !== 'spool' ? session : [],
+  );
+}
+
+/** An actor for reads on a user's behalf. The caller has checked a link or a spool, and confines what it asks and answers. */
+export function delegateOf(user: User, fingerprint: string): Actor {
+  const daemon = user.daemons.get(fingerprint) ?? new Daemon(user, fingerprint);
+  return { fingerprint, session: null, delegate: new Session('', daemon, 0, '', 0, 0) };
+}

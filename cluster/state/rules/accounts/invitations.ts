@@ -1,0 +1,177 @@
+// Invitations: who holds the secret of one comes in, without an account or a request before. The log knows the secret's hash only; the
+// tracker that received a secret has hashed it. Uses and time are counted here, so that no failover counts them twice.
+//
+//   usable ──last use, its time is over──▶ over ──room is needed──▶ gone
+//      └──revoked; its maker no longer manages the group───────────▲
+//
+// One that is over still tells who came in by it before: joining twice ends as joining once.
+import { MtError } from '../../../../codec/errors.ts';
+import { requireNoWait } from '../../access/attempts.ts';
+import { manages, requireGroup, requireManager, requireNotBarred, requireTreeRules } from '../../access/guards.ts';
+import type { Rules, Transaction } from '../../access/transaction.ts';
+import { toHex } from '../../base/bytes.ts';
+import { INVITATIONS_PER_USER_MAX, PEOPLE_SINCE } from '../../base/limits.ts';
+import { Exclusion, type Group, Invitation, Member, type User } from '../../model/records.ts';
+import type { State } from '../../model/state.ts';
+import { addUser, logIn, requireRoomForUser } from './accounts.ts';
+import { requireUnusedKey } from './browser-sessions.ts';
+
+export const invitationRules = {
+  invite(tx, { invitation_id, group_id, secret_hash, uses, life_ms, reader }) {
+    const { state } = tx;
+    if (reader) requireTreeRules(state, 'A role');
+    const { user } = tx.session().daemon;
+    const group = group_id === null ? null : requireGroup(state, group_id);
+    if (group !== null) requireManager(group, user);
+    if (state.invitations.has(invitation_id)) throw new MtError('PROTOCOL', 'This invitation id is in use');
+    const forgotten = invitationToForget(tx, user);
+    if (forgotten !== null) state.removeInvitation(forgotten);
+    const invitation = new Invitation(invitation_id, user, group, toHex(secret_hash), uses, tx.elapsed + life_ms);
+    invitation.isForReader = reader === true;
+    state.addInvitation(invitation);
+    tx.emit({ type: 'invitation_made', invitation_id, group_id, user_id: user.id });
+    return { expires_at: tx.now + life_ms };
+  },
+
+  revoke_invitation(tx, { invitation_id }) {
+    const { user } = tx.session().daemon;
+    const invitation = tx.state.invitations.get(invitation_id);
+    if (invitation === undefined || !(invitation.group ? manages(invitation.group, user) : invitation.maker === user)) {
+      throw new MtError(
+        'INVALID_INVITATION',
+        `You have made no invitation ${invitation_id}, or it has ended`,
+        'See which you have made: mt invitations',
+      );
+    }
+    if (invitation.group) requireNotBarred(invitation.group, tx.session().daemon);
+    endInvitation(tx, invitation);
+    return {};
+  },
+
+  accept_invitation(tx, { invitation_id, secret_hash }) {
+    const { user } = tx.session().daemon;
+    const invitation = requireInvitation(tx.state, invitation_id, toHex(secret_hash));
+    if (!isIn(invitation, user)) requireAdmits(tx.state, invitation, user.id);
+    enter(tx, invitation, user);
+    return { group_id: invitation.group?.id ?? null };
+  },
+
+  /** All in one entry, so that nothing is left half done: the account when it is new, the login, the membership. */
+  join(tx, { invitation_id, secret_hash, password, ...login }) {
+    const { state } = tx;
+    const invitation = requireInvitation(state, invitation_id, toHex(secret_hash));
+    const known = state.users.get(login.user_id);
+    if (known === undefined || !isIn(invitation, known)) requireAdmits(state, invitation, login.user_id);
+    if (known === undefined && password !== null) {
+      const { user_id: userId, remote, browser } = login;
+      requireNoWait(state, { userId, fingerprint: tx.actor.fingerprint!, remote, visitor: browser?.visitor });
+      if (browser) requireUnusedKey(state, known, browser.fingerprint);
+      requireRoomForUser(state);
+      addUser(tx, login.user_id, password);
+      if (invitation.group === null) state.useInvitation(invitation);
+    }
+    const password_version = password === null ? login.password_version : tx.index;
+    const session = logIn(tx, { ...login, password_version }, invitation_id);
+    enter(tx, invitation, state.users.get(login.user_id)!);
+    return { ...session, group_id: invitation.group?.id ?? null };
+  },
+} satisfies Partial<Rules>;
+
+/**
+ * The invitation, if that is its secret. The holder of the secret may know the rest.
+ * @throws MtError INVALID_INVITATION, the same for a wrong secret and a wrong id.
+ */
+export function requireInvitation(state: State, id: string, secretHash: string): Invitation {
+  const invitation = state.invitations.get(id);
+  if (invitation !== undefined && invitation.secretHash === secretHash) return invitation;
+  throw new MtError(
+    'INVALID_INVITATION',
+    'This invitation does not exist or has ended',
+    'Ask for a new one: its maker runs mt invite. If you are a member already, you need none: mt list_groups',
+  );
+}
+
+/** Whether the invitation has nothing left to give to this user. */
+export function isIn({ group }: Invitation, user: User): boolean {
+  return group === null || group.members.has(user.id);
+}
+
+export function isOver({ usesLeft, endsAt }: Invitation, elapsedMs: number): boolean {
+  return usesLeft === 0 || endsAt <= elapsedMs;
+}
+
+/** @throws MtError INVALID_INVITATION when it has expired or was used up. */
+export function requireUsable(state: State, invitation: Invitation): void {
+  const { usesLeft } = invitation;
+  if (!isOver(invitation, state.elapsed)) return;
+  throw new MtError(
+    'INVALID_INVITATION',
+    usesLeft > 0 ? 'This invitation has expired' : 'This invitation was used up',
+    'Ask for a new one: its maker runs mt invite.',
+  );
+}
+
+/** @throws MtError INVALID_INVITATION also for a user whom it excludes. */
+function requireAdmits(state: State, invitation: Invitation, userId: string): void {
+  requireUsable(state, invitation);
+  if (!invitation.exclusions.has(userId)) return;
+  throw new MtError(
+    'INVALID_INVITATION',
+    `This invitation no longer admits ${userId}: it was made before ${userId} was removed from ${invitation.group!.id} or given another role`,
+    `Ask for a new one, or ask to join: mt join_group ${invitation.group!.id}`,
+  );
+}
+
+export function invitationsInto(group: Group): Invitation[] {
+  const managers = group.members.items().filter(({ user, role }) => user === group.owner || role === 'admin');
+  return managers.flatMap(({ user }) => [...user.invitations.values()].filter((one) => one.group === group));
+}
+
+/** Makes a removal or a role last: the user cannot undo it by joining with a code that exists now. */
+export function excludeFromInvitations(state: State, group: Group, { id }: User): void {
+  if (state.version < PEOPLE_SINCE) return;
+  for (const invitation of invitationsInto(group)) {
+    if (!isOver(invitation, state.elapsed) && !invitation.exclusions.has(id))
+      state.addExclusion(new Exclusion(invitation, id));
+  }
+}
+
+/** The user no longer manages the group: what they promised in its name ends. */
+export function endInvitationsInto(tx: Transaction, group: Group, maker: User): void {
+  for (const invitation of [...maker.invitations.values()]) {
+    if (invitation.group === group) endInvitation(tx, invitation);
+  }
+}
+
+export function endInvitation(tx: Transaction, invitation: Invitation): void {
+  const { id, group, maker } = invitation;
+  tx.state.removeInvitation(invitation);
+  tx.emit({ type: 'invitation_ended', invitation_id: id, group_id: group?.id ?? null, user_id: maker.id });
+}
+
+/** Counts a use, when the user is not a member already. */
+function enter(tx: Transaction, invitation: Invitation, user: User): void {
+  const { group } = invitation;
+  if (group === null || group.members.has(user.id)) return;
+  const request = group.requests.get(user.id);
+  if (request !== undefined) tx.state.removeRequest(request);
+  tx.state.useInvitation(invitation);
+  tx.state.addMember(new Member(group, user, tx.index, invitation.isForReader ? 'reader' : 'member'));
+  tx.emit({ type: 'member_joined', group_id: group.id, user_id: user.id });
+}
+
+/**
+ * One that is over makes room for the next.
+ * @returns null while there is room. @throws MtError FORBIDDEN when all can still be used.
+ */
+function invitationToForget({ state }: Transaction, user: User): Invitation | null {
+  if (user.invitations.size < INVITATIONS_PER_USER_MAX) return null;
+  for (const invitation of user.invitations.values()) {
+    if (isOver(invitation, state.elapsed)) return invitation;
+  }
+  throw new MtError(
+    'FORBIDDEN',
+    `You have ${INVITATIONS_PER_USER_MAX} invitations that can still be used, the most that are allowed`,
+    'End one: mt invitations, then mt revoke_invitation <invitation_id>. One invitation can be for many: --uses N',
+  );
+}

@@ -1,0 +1,38 @@
+// Commands of the cluster itself: the limits for users, and the version of these rules.
+
+import { RULES_VERSION } from '../../../../codec/tracker/logged-commands.ts';
+import type { Rules } from '../../access/transaction.ts';
+import { BOUNDED_SINCE } from '../../base/limits.ts';
+import { UnknownCommandError } from '../../log/commands.ts';
+import { Policy } from '../../model/policy.ts';
+import { beginRules2 } from '../../old-rules/rules-2.ts';
+import { beginRules3 } from '../../old-rules/rules-3.ts';
+import { addDay, Day } from '../../tree/expiry.ts';
+
+export const clusterRules = {
+  /** Holds for what is made from now on; nothing that exists is taken away. */
+  set_limits(tx, { groups_per_user, files_per_user, ...more }) {
+    const { state } = tx;
+    state.limits = { groupsPerUser: groups_per_user, filesPerUser: files_per_user };
+    const { metadata_per_user = state.policy.metadataPerUser, by_invitation = state.policy.byInvitation } = more;
+    const { entries_total = state.policy.entriesTotal, history_per_group = state.policy.historyPerGroup } = more;
+    if (Object.keys(more).length > 0)
+      state.setPolicy(new Policy(metadata_per_user, by_invitation, entries_total, history_per_group));
+    tx.emit({ type: 'limits_changed', groups_per_user, files_per_user, ...more });
+    return {};
+  },
+
+  /** New commands may follow, and changes of behaviour take effect, at the same entry on every node. Older rules again change nothing. */
+  upgrade(tx, { version }) {
+    if (version > RULES_VERSION) throw new UnknownCommandError(`Version ${version} of the log's rules`);
+    if (version > tx.state.version) {
+      const before = tx.state.version;
+      tx.state.version = version;
+      if (before < 2) beginRules2(tx.state);
+      if (before < 3 && version >= 3) beginRules3(tx.state, before);
+      if (before < BOUNDED_SINCE && version >= BOUNDED_SINCE) addDay(tx.state, new Day(tx.index, tx.elapsed));
+      tx.emit({ type: 'upgraded', version });
+    }
+    return {};
+  },
+} satisfies Partial<Rules>;

@@ -1,0 +1,69 @@
+// Commands of the operators of the cluster, who hold its key: they give a user a new password, and remove accounts and groups.
+
+import { MtError } from '../../../../codec/errors.ts';
+import { forgiveUser } from '../../access/attempts.ts';
+import { requireGroup } from '../../access/guards.ts';
+import type { Rules, Transaction } from '../../access/transaction.ts';
+import type { User } from '../../model/records.ts';
+import type { State } from '../../model/state.ts';
+import { endSession, storedPassword } from '../accounts/accounts.ts';
+import { endInvitation } from '../accounts/invitations.ts';
+import { endMembership } from '../groups/groups.ts';
+import { closeAccount, isClosing } from '../groups/leaving.ts';
+
+export const operatorRules = {
+  /** Groups and files pass on as if the user had left; the name is free again, and inherits nothing. */
+  remove_user(tx, { user_id }) {
+    const { state } = tx;
+    const user = requireUser(state, user_id);
+    endSessions(tx, user, 'spool');
+    for (const invitation of [...user.invitations.values()]) endInvitation(tx, invitation);
+    const memberships = [...user.groups].map(({ members }) => members.get(user.id)!);
+    for (const member of memberships.sort((a, b) => a.joined - b.joined)) endMembership(tx, member, true);
+    // The spools have handed their uploads over.
+    endSessions(tx, user);
+    // Only a scan of all groups finds those that the user is not a member of. This is rare.
+    for (const group of state.groupsInOrder.items()) {
+      const request = group.requests.get(user.id);
+      if (request === undefined) continue;
+      state.removeRequest(request);
+      tx.emit({ type: 'request_withdrawn', group_id: group.id, user_id: user.id });
+    }
+    forgiveUser(state, user);
+    for (const { device } of [...user.daemons.values()]) if (device !== null) state.removeDevice(device);
+    closeAccount(tx, user);
+    return {};
+  },
+
+  /** Ends all of the user's sessions, which locks out anybody who had the old password. */
+  reset_password(tx, { user_id, password }) {
+    const user = requireUser(tx.state, user_id);
+    // A spool has no rights, and may hold the only copy of an upload.
+    endSessions(tx, user, 'spool');
+    forgiveUser(tx.state, user);
+    tx.state.setPassword(user, storedPassword(password, tx.index));
+    tx.emit({ type: 'password_changed', user_id });
+    return {};
+  },
+
+  /** As if all had left, its owner last. */
+  remove_group(tx, { group_id }) {
+    const group = requireGroup(tx.state, group_id);
+    const members = [...group.members.values()];
+    for (const member of members) if (member.user !== group.owner) endMembership(tx, member, true);
+    endMembership(tx, group.members.get(group.owner.id)!, true);
+    return {};
+  },
+} satisfies Partial<Rules>;
+
+function endSessions(tx: Transaction, user: User, except?: 'spool'): void {
+  for (const { session } of [...user.daemons.values()]) {
+    if (session !== null && (!except || session.gateway?.kind !== except)) endSession(tx, session, 'revoked');
+  }
+}
+
+function requireUser(state: State, userId: string): User {
+  const user = state.users.get(userId);
+  if (user !== undefined && !isClosing(state, user)) return user;
+  throw new MtError('NO_SUCH_MEMBER', `There is no user "${userId}"`, 'List all users: mt trackerd users list');
+}

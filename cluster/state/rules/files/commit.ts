@@ -1,0 +1,214 @@
+// The command `commit` (codec/tracker/tree-rpc.ts): a folder's report, its steps, and what it holds, in one atomic log entry.
+
+import { MtError } from '../../../../codec/errors.ts';
+import { fileNameOfPath } from '../../../../codec/group-path.ts';
+import { isProtectedFrom } from '../../access/access.ts';
+import { needsNewerTrackers, requireTreeRules } from '../../access/guards.ts';
+import type { Rules, Transaction } from '../../access/transaction.ts';
+import { toHex } from '../../base/bytes.ts';
+import { FETCHED_PER_COMMIT_MAX, hasOldRules, NAMED_FETCHES_MAX } from '../../base/limits.ts';
+import { NO_CONTENT, withPast } from '../../base/past-contents.ts';
+import { type LoggedStep, needsProofRules } from '../../log/commit-payload.ts';
+import type { Payloads } from '../../log/types.ts';
+import type { File } from '../../model/entry.ts';
+import { isHiddenName } from '../../model/entry.ts';
+import type { Daemon, Group, User } from '../../model/records.ts';
+import { Folder, PROOF_SINCE } from '../../model/tree-records.ts';
+import { makeMetadataRoom } from '../../old-rules/count-limits.ts';
+import { isForked } from '../../tree/cursors.ts';
+import { addFolder, folderToDrop, receives, removeFolder } from '../../tree/folders.ts';
+import {
+  fallBack,
+  hold,
+  inheritHolders,
+  isProven,
+  mayEvict,
+  release,
+  shareLimitOf,
+  shareWhole,
+  unheldWith,
+} from '../../tree/holding.ts';
+import { move } from '../../tree/moves.ts';
+import { createDirectory, createLink, removeEntry, touchEntry, treeOf } from '../../tree/tree.ts';
+import { makeRoom, placeOf, succeed } from '../../tree/versions.ts';
+import { refusalsOf } from './commit-plan.ts';
+import { contentIn, dropFile, memberOf, publish, tellVersion } from './files.ts';
+import { setKeeping } from './keeping.ts';
+
+type Commit = Payloads['commit'];
+
+export const commitRules = {
+  commit(tx, commit) {
+    const { state } = tx;
+    requireTreeRules(state, 'A synced folder');
+    const { daemon, group } = memberOf(tx, commit.group_id);
+    if (group.createdAt !== commit.created_at) throw replacedGroup(group);
+    if (state.version < PROOF_SINCE && needsProofRules(commit)) throw needsNewerTrackers('This commit');
+    if (commit.cursor && isForked(state, group, commit.cursor)) throw wentBack();
+    const report = commit.folder;
+    const known = state.folders.get({ group, daemon, id: report.id });
+    if (known !== undefined && known.token !== report.previous) {
+      return { outcome: 'other_token', token: known.token, revision: known.revision };
+    }
+    const others = daemon.folders.filter((other) => other.group === group && other !== known);
+    const keeps = [report, ...others].some(({ mode }) => receives(mode));
+    const shareLimit = shareLimitOf(state, daemon.user, keeps || state.keepers.areOf(daemon.user));
+    const refusals = refusalsOf(state, group, { daemon, shareLimit }, commit.steps);
+    if (refusals.length > 0) return { outcome: 'refused', refusals };
+
+    // The last thing that can throw, and it does so before it changes anything.
+    setKeeping(tx, group, daemon, keeps);
+    const folder = known ?? newFolder(tx, group, daemon, report.id);
+    const publishers = new Set<User>([daemon.user]);
+    for (const step of commit.steps) applyStep(tx, group, daemon, step, publishers);
+    const kept = applyHoldings(tx, group, daemon, commit, publishers);
+    for (const publisher of publishers) makeMetadataRoom(state, publisher);
+
+    const { mode, name, applied, next: token } = report;
+    const revision = group.tree?.revision ?? 0;
+    const own = report.state ?? null;
+    const isSame = folder.mode === mode && folder.name === name && folder.applied === applied && folder.state === own;
+    const reported = known === undefined || !isSame;
+    const hasEvicted = commit.evict.some(({ by }, index) => by?.length && !kept.includes(index));
+    state.records.update(folder);
+    Object.assign(folder, { mode, name, applied, token, revision, seenAt: tx.now, state: own });
+    folder.versions = own === null ? 0 : (report.versions ?? 0);
+    folder.evictedAt = own === null ? 0 : hasEvicted ? tx.index : folder.evictedAt;
+    const author = { user_id: daemon.user.id, fingerprint: daemon.fingerprint };
+    tx.emit({ type: 'committed', group_id: group.id, ...author, steps: commit.steps.length, reported });
+    return { outcome: 'applied', revision, is_new: known === undefined, kept };
+  },
+} satisfies Partial<Rules>;
+
+function newFolder(tx: Transaction, group: Group, daemon: Daemon, id: string): Folder {
+  const dropped = folderToDrop(tx.state, group, daemon.user);
+  if (dropped !== undefined) {
+    const { daemon: other } = dropped;
+    removeFolder(tx.state, dropped);
+    const keeps = other.folders.some((folder) => folder.group === group && receives(folder.mode));
+    if (other !== daemon && !keeps) setKeeping(tx, group, other, false);
+  }
+  const folder = new Folder(group, daemon, id);
+  addFolder(tx.state, folder);
+  return folder;
+}
+
+/** Every step gives its path the commit's revision. @param publishers collects the users whose metadata may have grown. */
+export function applyStep(
+  tx: Transaction,
+  group: Group,
+  daemon: Daemon,
+  step: LoggedStep,
+  publishers: Set<User>,
+): void {
+  const { state } = tx;
+  treeOf(state, group);
+  if (step.op === 'put') return void publishers.add(put(tx, group, daemon, step).publisher);
+  const entry = state.entries.at(group, step.path);
+  if (step.op === 'move') return move(tx, entry!, step.to, daemon.user);
+  if (step.op === 'touch') return touch(tx, entry as File, step);
+  if (step.op === 'mkdir' && entry?.kind === 'directory')
+    return touchEntry(state, entry, { origin: entry.origin || tx.index });
+  if (step.op === 'link' && entry?.kind === 'link') {
+    const past = step.target === entry.target ? entry.past : withPast(entry.past, NO_CONTENT);
+    return touchEntry(state, entry, { target: step.target, origin: tx.index, past });
+  }
+  if (entry?.kind === 'file') dropFile(tx, entry as File, 'removed');
+  else if (entry !== undefined) removeEntry(state, entry);
+  if (step.op === 'link') createLink(state, state.entries.ensurePlace(group, step.path), step.target, daemon.user);
+  if (step.op === 'mkdir')
+    createDirectory(state, state.entries.ensurePlace(group, step.path), { maker: daemon.user, origin: tx.index });
+}
+
+function put(tx: Transaction, group: Group, daemon: Daemon, step: Extract<LoggedStep, { op: 'put' }>): File {
+  const file = putVersion(tx, group, daemon, step);
+  shareWhole(tx, file, daemon);
+  const twin = inheritHolders(tx, file);
+  // If the daemon holds one twin, it holds all: walking them for each of many identical files would be quadratic.
+  if (twin !== undefined && !twin.sharers.get(daemon)?.complete) hold(tx, group, daemon, file.content.manifestHash);
+  return file;
+}
+
+/** Publishes the content, and lists no holder. */
+export function putVersion(
+  tx: Transaction,
+  group: Group,
+  daemon: Daemon,
+  step: Extract<LoggedStep, { op: 'put' }>,
+): File {
+  const name = fileNameOfPath(step.path);
+  const content = contentIn(step);
+  const attributes = { mtime: step.mtime_ms, executable: step.executable };
+  let file = tx.state.entries.file(group, name);
+  if (file === undefined) {
+    file = publish(tx, group, name, content, daemon.user, { ...attributes, hidden: isHiddenName(name) });
+  } else if (file.content.manifestHash === content.manifestHash) {
+    touch(tx, file, step);
+  } else {
+    file = succeed(tx, file, content, daemon.user, file.publisher, { ...attributes, hidden: file.hidden });
+    tellVersion(tx, 'file_replaced', file, daemon);
+    makeRoom(tx.state, file);
+  }
+  return file;
+}
+
+function touch({ state }: Transaction, file: File, step: { mtime_ms: number; executable: boolean }): void {
+  touchEntry(state, file, { mtime: step.mtime_ms, executable: step.executable });
+}
+
+function emitFetches(tx: Transaction, group: Group, { id: user_id }: User, fetched: readonly File[]): void {
+  const isCounted = !hasOldRules(tx.state);
+  const named = Math.max(FETCHED_PER_COMMIT_MAX, isCounted ? NAMED_FETCHES_MAX - group.counts.fetches : 0);
+  for (const file of fetched.slice(0, named))
+    tx.emit({ type: 'file_fetched', ...placeOf(file), user_id, version: file.version });
+  if (isCounted && fetched.length > named)
+    tx.emit({ type: 'files_fetched', group_id: group.id, user_id, files: fetched.length - named });
+}
+
+/** @returns the indexes of the evictions that were refused. */
+function applyHoldings(tx: Transaction, group: Group, daemon: Daemon, commit: Commit, publishers: Set<User>): number[] {
+  const fetched = [...new Set(commit.hold.map(toHex))].flatMap((hash) => hold(tx, group, daemon, hash));
+  emitFetches(tx, group, daemon.user, fetched);
+  const kept: number[] = [];
+  const verdicts = new Map<string, boolean>();
+  for (const [index, eviction] of commit.evict.entries()) {
+    const hash = toHex(eviction.hash);
+    if (!verdicts.has(hash)) {
+      const { others, by = [] } = eviction;
+      const proof = commit.proof && { ...commit.proof, confirmers: by.map((at) => commit.proof!.confirmers[at]) };
+      verdicts.set(
+        hash,
+        proof
+          ? isProven(tx.state, group, daemon, hash, others, proof)
+          : mayEvict(tx.state, group, daemon, hash, others),
+      );
+      if (verdicts.get(hash)) release(tx, group, daemon, hash);
+    }
+    if (!verdicts.get(hash)) kept.push(index);
+  }
+  // After all releases, so that no version is chosen that the same commit releases.
+  const released = [...new Set(commit.release.map(toHex))];
+  const last = released.flatMap((hash) => release(tx, group, daemon, hash));
+  if (commit.folder.mode !== 'two-way' || commit.ignored) return kept;
+  // Since rules 4 a folder may say that a content is gone after it has given it up for another reason.
+  const lost = tx.state.version < PROOF_SINCE ? last : released.flatMap((hash) => unheldWith(tx.state, group, hash));
+  for (const file of lost)
+    if (!isProtectedFrom(file, daemon.user) && fallBack(tx, file, daemon.user)) publishers.add(file.publisher);
+  return kept;
+}
+
+function wentBack(): MtError {
+  return new MtError(
+    'VERSION_CONFLICT',
+    'The trackers went back to an earlier state, so the revisions of this commit no longer apply',
+    'The folder compares itself with the group again.',
+  );
+}
+
+function replacedGroup({ id }: Group): MtError {
+  return new MtError(
+    'NO_SUCH_GROUP',
+    `The group ${id} was deleted, and another group has its name now`,
+    `To sync with the new one: mt sync ${id} <directory>`,
+  );
+}

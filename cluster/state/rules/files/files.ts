@@ -1,0 +1,438 @@
+// Files of a group and who has them. A file is listed while at least one daemon has it whole, online or not (a folder's file may outlast that);
+// a daemon that is still downloading is a sharer in part. Content never comes here, only what the manifest says. What follows from a
+// file's having versions is in versions.ts.
+
+import { MtError } from '../../../../codec/errors.ts';
+import { pathOfFileName } from '../../../../codec/group-path.ts';
+import { isValidFileName } from '../../../../codec/ids.ts';
+import { isProtectedFrom } from '../../access/access.ts';
+import { requireFile, requireGroup, requireMember, requireMemberNamed } from '../../access/guards.ts';
+import type { Rules, Transaction } from '../../access/transaction.ts';
+import { fromHex, toHex } from '../../base/bytes.ts';
+import type { Payloads } from '../../log/types.ts';
+import type { Entry, File } from '../../model/entry.ts';
+import type { Attributes, Content, Daemon, Group, User } from '../../model/records.ts';
+import type { State } from '../../model/state.ts';
+import { PROOF_SINCE, TREE_SINCE } from '../../model/tree-records.ts';
+import { makeMetadataRoom } from '../../old-rules/count-limits.ts';
+import { fallBack, inheritHolders, shareLimitOf, shareWhole } from '../../tree/holding.ts';
+import { hasMetadataRoom, requireMetadataRoom } from '../../tree/metadata-room.ts';
+import { requireNoFileAbove, requirePlace } from '../../tree/places.ts';
+import { makeFileEntry, pruneParents, touchEntry, vacate } from '../../tree/tree.ts';
+import {
+  addVersion,
+  adoptDisplaced,
+  allWith,
+  attributesOf,
+  endEarlierShares,
+  endLatestEarlierShare,
+  findAnyContent,
+  forgetLost,
+  hasCopies,
+  isRemoved,
+  makeRoom,
+  mayHave,
+  newVersion,
+  ownEarlier,
+  placeOf,
+  requireEditor,
+  requirePublisher,
+  retire,
+  succeed,
+  VERSIONS_SINCE,
+  versionMeant,
+  versionsAt,
+  versionsOf,
+} from '../../tree/versions.ts';
+
+/** Of a version that a command without attributes published. */
+const NO_ATTRIBUTES = { mtime: null, executable: false } as const;
+
+export const fileRules = {
+  share_file(tx, payload) {
+    const { daemon, group } = memberOf(tx, payload.group_id);
+    const manifestHash = toHex(payload.manifest_hash);
+    const listed = tx.state.entries.file(group, payload.file_name);
+    if (listed === undefined) {
+      publishFirst(tx, group, daemon, payload);
+      return { new_file: true };
+    }
+    if (listed.content.manifestHash !== manifestHash) {
+      throw new MtError(
+        'FILE_EXISTS',
+        `The group ${group.id} already has a different file named "${listed.name}", published by ${listed.publisher.id}`,
+        `Rename your file, or remove the other one first: mt remove_file ${group.id} ${shellWord(listed.name)}`,
+      );
+    }
+    if (listed.sharers.get(daemon)?.complete) {
+      throw new MtError(
+        'ALREADY_SHARED',
+        `You already share "${listed.name}" in ${group.id} from here`,
+        'List your shares with: mt show_shares',
+      );
+    }
+    haveWhole(tx, listed, daemon);
+    return { new_file: false };
+  },
+
+  /** A new version, unless the group has another one than this daemon saw. */
+  replace_file(tx, payload) {
+    const { daemon, group } = memberOf(tx, payload.group_id);
+    const listed = tx.state.entries.file(group, payload.file_name);
+    if (listed === undefined) {
+      return { new_file: true, version: publishFirst(tx, group, daemon, payload).version };
+    }
+    const content = contentIn(payload);
+    if (listed.content.manifestHash === content.manifestHash) {
+      if (!listed.sharers.get(daemon)?.complete) haveWhole(tx, listed, daemon);
+      return { new_file: false, version: listed.version };
+    }
+    requireEditor(listed, daemon, 'publish a new version of it', 'Share yours under another name.');
+    if (payload.replaces !== null && toHex(payload.replaces) !== listed.content.manifestHash) throw conflict(listed);
+    if (!listed.sharers.has(daemon)) requireRoom(tx, daemon);
+    requireMetadataRoom(tx.state, listed.publisher, content, listed);
+    const file = succeed(tx, listed, content, daemon.user, listed.publisher, {
+      ...NO_ATTRIBUTES,
+      executable: tx.state.version >= PROOF_SINCE && listed.executable,
+      hidden: listed.hidden,
+    });
+    tellVersion(tx, 'file_replaced', file, daemon);
+    if (!file.sharers.get(daemon)?.complete) becomeSharer(tx, file, daemon, true);
+    endLatestEarlierShare(tx.state, file, daemon);
+    inheritHolders(tx, file);
+    makeRoom(tx.state, file);
+    makeMetadataRoom(tx.state, file.publisher);
+    return { new_file: false, version: file.version };
+  },
+
+  /** An earlier version becomes the newest again, or a removed file comes back. */
+  restore_file(tx, { group_id, file_name, version }) {
+    const { daemon, group } = memberOf(tx, group_id);
+    const listed = tx.state.entries.file(group, file_name);
+    if (!listed) adoptDisplaced(tx.state, group, file_name);
+    const { earlier, removed } = versionsOf(tx.state, group, file_name);
+    if (listed && version === null && removed.length > 0) throw nameTaken(listed);
+    const all = listed ? [...earlier, listed] : removed;
+    const newest = all.at(-1);
+    if (newest === undefined) {
+      throw new MtError(
+        'NO_SUCH_FILE',
+        `"${group.id}" has no file "${file_name}", and no removed one that can be brought back`,
+        `See which can be: mt list_files ${group.id} --removed`,
+      );
+    }
+    const target = versionMeant(tx.state, { group, name: file_name, version }, daemon.user);
+    requireEditor(listed ?? target ?? newest, daemon, 'bring a version back');
+    if (target === undefined) throw noSuchVersion(newest, version);
+    if (listed && target.content.manifestHash === listed.content.manifestHash) return { version: listed.version };
+    if (!hasCopies(all, target)) {
+      throw new MtError(
+        'NO_SEEDERS',
+        `Nobody has version ${target.version} of "${file_name}" any more`,
+        `See who has which: mt list_versions ${group.id} ${shellWord(file_name)}`,
+      );
+    }
+    const { publisher } = listed ?? target;
+    requireMetadataRoom(tx.state, publisher, target.content, listed);
+    if (!listed) requireNoFileAbove(tx.state, group, file_name);
+    if (!listed) requirePlace(tx.state, group, file_name, daemon.user);
+    if (target.removed) bringBack(tx.state, target);
+    const file =
+      target.retired === 0
+        ? target
+        : succeed(tx, newest, target.content, daemon.user, publisher, {
+            ...attributesOf(target),
+            hidden: newest.hidden,
+          });
+    // It is the removed file itself, so all versions of the name are its own.
+    if (!listed && tx.state.version >= TREE_SINCE) touchEntry(tx.state, file, { origin: 1 });
+    makeMetadataRoom(tx.state, publisher);
+    tellVersion(tx, 'file_restored', file, daemon);
+    inheritHolders(tx, file);
+    return { version: file.version };
+  },
+
+  /** This daemon has that content no more, or gives its download up. */
+  drop_copy(tx, payload) {
+    const { daemon, group } = memberOf(tx, payload.group_id);
+    const files = allWith(tx.state, group, payload.file_name, toHex(payload.manifest_hash));
+    dropShares(tx, daemon, files);
+    return {};
+  },
+
+  /** Again, or when this daemon has the whole file (a second copy elsewhere): nothing changes. */
+  begin_download(tx, payload) {
+    const { daemon, file } = contentOf(tx, payload);
+    if (!file.sharers.has(daemon)) becomeSharer(tx, file, daemon, false);
+    return {};
+  },
+
+  /** Again: nothing changes, so that a daemon may repeat it after a crash. */
+  record_share(tx, payload) {
+    const { daemon, file } = contentOf(tx, payload);
+    if (!file.sharers.get(daemon)?.complete) haveWhole(tx, file, daemon);
+    return {};
+  },
+
+  stop_share(tx, { group_id, file_name }) {
+    const { daemon, group } = memberOf(tx, group_id);
+    const file = requireFile(tx.state, group, file_name);
+    // A daemon that has only an earlier version shares that.
+    const isSharer = file.sharers.has(daemon);
+    if (!isSharer && !ownEarlier(tx.state, file).some(({ sharers }) => sharers.has(daemon))) {
+      throw new MtError(
+        'NO_SUCH_SHARE',
+        `You do not share "${file.name}" in ${group.id} from here`,
+        'List your shares with: mt show_shares',
+      );
+    }
+    tx.emit({ type: 'share_stopped', ...placeOf(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint });
+    endEarlierShares(tx.state, file, daemon);
+    if (isSharer) endShare(tx, file, daemon, 'stopped');
+    return {};
+  },
+
+  remove_file(tx, { group_id, file_name }) {
+    const { daemon, group } = memberOf(tx, group_id);
+    remove(tx, requireFile(tx.state, group, file_name), daemon);
+    return {};
+  },
+
+  remove_version(tx, { group_id, file_name, manifest_hash }) {
+    const { daemon, group } = memberOf(tx, group_id);
+    const file = requireFile(tx.state, group, file_name);
+    if (file.content.manifestHash !== toHex(manifest_hash)) throw conflict(file);
+    remove(tx, file, daemon);
+    return {};
+  },
+
+  /** Again: nothing changes. */
+  change_publisher(tx, { group_id, file_name, user_id }) {
+    const { daemon, group } = memberOf(tx, group_id);
+    const file = requireFile(tx.state, group, file_name);
+    requirePublisher(file, daemon, 'hand it over');
+    const { user } = requireMemberNamed(group, user_id);
+    const { publisher: previous } = file;
+    if (user === previous) return {};
+    if (!hasMetadataRoom(tx.state, user, file.content)) {
+      throw new MtError(
+        'FORBIDDEN',
+        `The trackers have no room for more files of ${user.id}`,
+        `Choose another member, or ask ${user.id} to remove files that nobody needs.`,
+      );
+    }
+    for (const version of [...versionsAt(tx.state, file).earlier, file]) setPublisher(tx.state, version, user);
+    makeMetadataRoom(tx.state, user);
+    tx.emit({ type: 'publisher_changed', ...placeOf(file), user_id, previous: previous.id });
+    return {};
+  },
+} satisfies Partial<Rules>;
+
+/** This daemon has that content no more, with whichever version it was counted. */
+export function dropShares(tx: Transaction, daemon: Daemon, files: readonly File[]): void {
+  const { user, fingerprint } = daemon;
+  for (const file of files.filter(({ sharers }) => sharers.has(daemon))) {
+    tx.emit({ type: 'share_stopped', ...placeOf(file), user_id: user.id, fingerprint });
+    endShare(tx, file, daemon, 'dropped');
+  }
+}
+
+/**
+ * Ends one share. The file leaves the group with its last complete one, unless an earlier version can stand in for a member who `left`, or
+ * a copy of a committed file was only `dropped`. Tells of the file only: see types.ts, share_stopped.
+ */
+export function endShare(tx: Transaction, file: File, daemon: Daemon, how: 'stopped' | 'dropped' | 'left'): void {
+  const share = file.sharers.get(daemon);
+  // Gone already with an earlier share of the same leaving member.
+  if (share === undefined) return;
+  tx.state.entries.setShare(file, daemon, null);
+  if (file.retired > 0) return forgetLost(tx.state, file);
+  if (file.completeCount > 0 || (!share.complete && tx.state.version >= TREE_SINCE)) return;
+  if (how === 'dropped' && file.mtime !== null) return;
+  loseFile(tx, file, daemon.user, how === 'left');
+}
+
+/** The user has taken the last copy of a current version away. */
+export function loseFile(tx: Transaction, file: File, user: Pick<User, 'id'>, hasLeft: boolean): void {
+  if (isProtectedFrom(file, user) || (hasLeft && fallBack(tx, file, user))) return;
+  // Nobody deleted what leaves with a member, so that member's folder may publish it again.
+  dropAndPrune(tx, file, 'last_share', hasLeft);
+}
+
+/** The change feed names the publisher of a current version. */
+export function setPublisher(state: State, entry: Entry, publisher: User): void {
+  state.entries.update(entry, entry.version === 1 ? { publisher, by: publisher.id } : { publisher });
+  if (entry.retired === 0 && entry.group.tree !== null) touchEntry(state, entry);
+}
+
+/** A removed file is listed again, as the version that it was. */
+function bringBack(state: State, file: File): void {
+  const listed = state.version < TREE_SINCE ? {} : makeFileEntry(state, file);
+  state.entries.update(file, { retired: 0, retiredAt: 0, removed: false, ...listed });
+}
+
+function remove(tx: Transaction, file: File, daemon: Daemon): void {
+  const own = file.sharers.has(daemon) ? `mt stop_share ${file.group.id} ${shellWord(file.name)}` : undefined;
+  requireEditor(file, daemon, 'remove it', own && `You can stop sharing it yourself: ${own}`);
+  dropAndPrune(tx, file, 'removed');
+}
+
+/** A commit removes directories with steps of their own; the other commands have none. */
+function dropAndPrune(tx: Transaction, file: File, reason: 'removed' | 'last_share', isLost = false): void {
+  dropFile(tx, file, reason, isLost);
+  if (file.group.tree !== null) pruneParents(tx.state, file.dir);
+}
+
+/** @param isLost its content does not become a past content of the path. */
+export function dropFile(tx: Transaction, file: File, reason: 'removed' | 'last_share', isLost = false): void {
+  const { state } = tx;
+  const { version } = file;
+  if (state.version < VERSIONS_SINCE) state.entries.delete(file);
+  else if (state.version < TREE_SINCE) retire(state, file);
+  else vacate(state, file, isLost ? '' : file.content.manifestHash, () => retire(state, file));
+  const manifest_hash = fromHex(file.content.manifestHash);
+  tx.emit({ type: 'file_removed', ...placeOf(file), reason, manifest_hash, version });
+}
+
+export function contentIn(payload: Omit<Payloads['share_file'], 'group_id' | 'file_name'>): Content {
+  const { size, piece_size: pieceSize, piece_count: pieceCount } = payload;
+  return { size, sha1: toHex(payload.sha1), pieceSize, pieceCount, manifestHash: toHex(payload.manifest_hash) };
+}
+
+/** No file is listed under the name. */
+function publishFirst(tx: Transaction, group: Group, daemon: Daemon, payload: Payloads['share_file']): File {
+  const { file_name: name } = payload;
+  requireRoom(tx, daemon);
+  const content = contentIn(payload);
+  requireMetadataRoom(tx.state, daemon.user, content);
+  requirePlace(tx.state, group, name, daemon.user);
+  const file = publish(tx, group, name, content, daemon.user, { ...NO_ATTRIBUTES, hidden: !isValidFileName(name) });
+  shareWhole(tx, file, daemon);
+  inheritHolders(tx, file);
+  makeMetadataRoom(tx.state, daemon.user);
+  return file;
+}
+
+/** Lists a file under a free name. Since rules 3 it continues the versions of a removed file of that name, which stays restorable. */
+export function publish(
+  tx: Transaction,
+  group: Group,
+  name: string,
+  content: Content,
+  user: User,
+  attributes: Attributes,
+): File {
+  const { state } = tx;
+  const place = state.entries.ensurePlace(group, pathOfFileName(name));
+  const removed = state.version < TREE_SINCE ? undefined : versionsAt(state, place).removed.at(-1);
+  const file = removed ? succeed(tx, removed, content, user, user, attributes) : newVersion(tx, place, content, user);
+  if (removed) makeRoom(state, file);
+  else addVersion(state, file, attributes);
+  const about = {
+    ...placeOf(file),
+    user_id: user.id,
+    size: content.size,
+    manifest_hash: fromHex(content.manifestHash),
+  };
+  tx.emit({ type: 'file_added', ...about, ...(removed && { version: file.version }) });
+  return file;
+}
+
+export function tellVersion(
+  tx: Transaction,
+  type: 'file_replaced' | 'file_restored',
+  file: File,
+  { user }: Daemon,
+): void {
+  const { size, manifestHash } = file.content;
+  const content = { version: file.version, size, manifest_hash: fromHex(manifestHash) };
+  tx.emit({ type, ...placeOf(file), user_id: user.id, ...content });
+}
+
+function conflict({ group, name, version, by }: File): MtError {
+  return new MtError(
+    'VERSION_CONFLICT',
+    `"${name}" in "${group.id}" was replaced meanwhile: ${by} published version ${version}, which this daemon has not had`,
+    `Look at it first: mt download_file ${group.id} ${shellWord(name)} <destination_path>. Or replace it all the same, with --force.`,
+  );
+}
+
+function nameTaken({ group, name, by }: File): MtError {
+  return new MtError(
+    'FILE_EXISTS',
+    `"${group.id}" now has a different file "${name}", published by ${by}`,
+    `For an earlier version of that one: mt restore_file ${group.id} ${shellWord(name)} --version <number>`,
+  );
+}
+
+function noSuchVersion({ group, name, version }: File, asked: number | null): MtError {
+  return new MtError(
+    'NO_SUCH_FILE',
+    asked === null
+      ? `"${name}" in "${group.id}" has no earlier version that could be restored`
+      : `"${name}" in "${group.id}" has no version ${asked}; the newest is ${version}`,
+    `See which there are: mt list_versions ${group.id} ${shellWord(name)}`,
+  );
+}
+
+function haveWhole(tx: Transaction, file: File, daemon: Daemon): void {
+  becomeSharer(tx, file, daemon, true);
+  if (file.retired === 0) endLatestEarlierShare(tx.state, file, daemon);
+}
+
+function becomeSharer(tx: Transaction, file: File, daemon: Daemon, complete: boolean): void {
+  const share = file.sharers.get(daemon);
+  if (share === undefined) {
+    requireRoom(tx, daemon);
+    startShare(tx, file, daemon, complete);
+  } else {
+    tx.state.entries.setShare(file, daemon, true);
+    tx.emit({ type: 'share_completed', ...placeOf(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint });
+  }
+}
+
+function startShare(tx: Transaction, file: File, daemon: Daemon, complete: boolean): void {
+  tx.state.entries.setShare(file, daemon, complete);
+  const { user, fingerprint } = daemon;
+  tx.emit({ type: 'share_started', ...placeOf(file), user_id: user.id, fingerprint, complete });
+}
+
+export function memberOf(tx: Transaction, groupId: string): { daemon: Daemon; group: Group } {
+  const { daemon } = tx.session();
+  const group = requireGroup(tx.state, groupId);
+  requireMember(group, daemon);
+  return { daemon, group };
+}
+
+/** The file that a download is about: by name, and still with the content that the daemon means. */
+function contentOf(
+  tx: Transaction,
+  payload: { readonly group_id: string; readonly file_name: string; readonly manifest_hash: Uint8Array },
+): { daemon: Daemon; file: File } {
+  const { daemon, group } = memberOf(tx, payload.group_id);
+  const meant = findAnyContent(tx.state, group, payload.file_name, toHex(payload.manifest_hash));
+  // A daemon that reports a complete copy of a removed file must learn of the removal.
+  const isKnown = meant?.sharers.get(daemon)?.complete && isRemoved(tx.state, meant);
+  if (meant !== undefined && !isKnown && mayHave(tx.state, meant, daemon)) return { daemon, file: meant };
+  const file = requireFile(tx.state, group, payload.file_name);
+  throw new MtError(
+    'NO_SUCH_FILE',
+    `"${file.name}" in ${group.id} is a different file now, published by ${file.publisher.id}`,
+    `Fetch the new one with: mt download_file ${group.id} ${shellWord(file.name)} <destination_path>`,
+  );
+}
+
+function requireRoom(tx: Transaction, daemon: Daemon): void {
+  const filesPerUser = shareLimitOf(tx.state, daemon.user);
+  if (daemon.user.shareCount < filesPerUser) return;
+  throw new MtError(
+    'FORBIDDEN',
+    `You already share ${daemon.user.shareCount} files, and at most ${filesPerUser} are allowed`,
+    'Stop sharing some of them: mt stop_share <group_id> <file_name>',
+  );
+}
+
+/** A name as it can be pasted into a shell. */
+export function shellWord(name: string): string {
+  return /^[\w.@%+=:,/-]+$/.test(name) && !name.startsWith('-') ? name : `'${name.replaceAll("'", `'\\''`)}'`;
+}

@@ -1,0 +1,91 @@
+// The keepers' commands: keeping a group, and evicting a copy. An eviction goes through the log, so that of two keepers
+// that see each other's copy at the same moment, only one may drop its own.
+import { MtError } from '../../../../codec/errors.ts';
+import type { Rules, Transaction } from '../../access/transaction.ts';
+import { toHex } from '../../base/bytes.ts';
+import { KEEPERS_PER_MEMBER_MAX } from '../../base/limits.ts';
+import { addKeeper, Keeper, removeKeeper } from '../../model/keepers.ts';
+import type { Daemon, Group, User } from '../../model/records.ts';
+import type { State } from '../../model/state.ts';
+import { foldersOf, receives, removeFolder } from '../../tree/folders.ts';
+import { needsCopy } from '../../tree/holding.ts';
+import { allWith } from '../../tree/versions.ts';
+import { dropShares, memberOf } from './files.ts';
+
+export const keeperRules = {
+  /** Again: nothing changes. */
+  keep_group(tx, { group_id }) {
+    const { daemon, group } = memberOf(tx, group_id);
+    setKeeping(tx, group, daemon, true);
+    return {};
+  },
+
+  unkeep_group(tx, { group_id }) {
+    const { daemon, group } = memberOf(tx, group_id);
+    // A receiving folder makes its daemon a keeper until a commit reports that it has ended.
+    if (!daemon.folders.some((folder) => folder.group === group && receives(folder.mode))) {
+      setKeeping(tx, group, daemon, false);
+    }
+    return {};
+  },
+
+  /** A listed file, and a version in a snapshot, always keep at least one other copy, whatever the request says. */
+  give_up_copy(tx, { group_id, file_name, manifest_hash, others }) {
+    const { daemon, group } = memberOf(tx, group_id);
+    const files = allWith(tx.state, group, file_name, toHex(manifest_hash));
+    if (files.some(({ sharers }) => sharers.get(daemon)?.complete)) {
+      const needed = Math.max(others, needsCopy(tx.state, files) ? 1 : 0);
+      const holders = new Set<Daemon>();
+      for (const { sharers } of files) {
+        for (const share of sharers.values()) if (share.complete && share.daemon !== daemon) holders.add(share.daemon);
+      }
+      // All of them may be gone for good: one at least is there.
+      const isThere = [...holders].some(({ session }) => session?.online);
+      if (needed > 0 && (holders.size < needed || !isThere)) throw tooFew(file_name, group, holders.size, needed);
+    }
+    dropShares(tx, daemon, files);
+    return {};
+  },
+} satisfies Partial<Rules>;
+
+/** @throws MtError FORBIDDEN, before any change, when too many of the user's daemons keep the group. */
+export function setKeeping(tx: Transaction, group: Group, daemon: Daemon, keeps: boolean): void {
+  const keeper = tx.state.keepers.get(group, daemon);
+  if (keeps === (keeper !== undefined)) return;
+  if (keeper === undefined) {
+    makeRoom(tx.state, group, daemon);
+    addKeeper(tx.state, new Keeper(group, daemon));
+  } else removeKeeper(tx.state, keeper);
+  tellOf(tx, keeps ? 'keeping_began' : 'keeping_ended', group, daemon);
+}
+
+/** The user is no member any more. */
+export function endKeeping(state: State, group: Group, user: User): void {
+  for (const folder of foldersOf(state, group, user)) removeFolder(state, folder);
+  for (const keeper of state.keepers.of(group, user)) removeKeeper(state, keeper);
+}
+
+/** Computers that were set up anew leave keepers behind that nobody is logged in at. */
+function makeRoom(state: State, group: Group, { user }: Daemon): void {
+  const own = state.keepers.of(group, user);
+  if (own.length < KEEPERS_PER_MEMBER_MAX) return;
+  const idle = own.find(({ daemon }) => daemon.session === null);
+  if (idle !== undefined) return removeKeeper(state, idle);
+  throw new MtError(
+    'FORBIDDEN',
+    `${own.length} of your computers already keep "${group.id}", the most that are allowed`,
+    `End it on one of them: mt unkeep ${group.id}`,
+  );
+}
+
+function tellOf(tx: Transaction, type: 'keeping_began' | 'keeping_ended', group: Group, daemon: Daemon): void {
+  tx.emit({ type, group_id: group.id, user_id: daemon.user.id, fingerprint: daemon.fingerprint });
+}
+
+function tooFew(name: string, group: Group, have: number, needed: number): MtError {
+  return new MtError(
+    'FORBIDDEN',
+    `This copy of "${name}" in "${group.id}" is still needed: ${have} other computers have all of it, and ${needed} must, one of them online`,
+    'Nothing was changed. It can be given up when more of them have it.',
+  );
+}

@@ -1,0 +1,144 @@
+// File locks. A lock names the id of the file's entry, so it follows a move and ends with a removal. It is in force until a log entry ends
+// it: the leader logs `expire` once the log's clock has passed its end, so no tracker or daemon judges a lock by its own clock.
+
+import { MtError } from '../../../../codec/errors.ts';
+import { fileNameOfPath } from '../../../../codec/group-path.ts';
+import type { LockRow } from '../../../../codec/tracker/lock-api.ts';
+import { lockOf, requireUnlocked } from '../../access/access.ts';
+import { requireFile, requireManager, requireTreeRules } from '../../access/guards.ts';
+import type { Rules, Transaction } from '../../access/transaction.ts';
+import { compareText } from '../../base/ordered.ts';
+import type { Actor } from '../../log/types.ts';
+import type { File } from '../../model/entry.ts';
+import type { Group, User } from '../../model/records.ts';
+import type { State } from '../../model/state.ts';
+import { Lock } from '../../model/tree-records.ts';
+import { membersGroup, type OfGroup, type PageParams } from '../../queries/queries.ts';
+import { touchEntry } from '../../tree/tree.ts';
+import { requireEditor } from '../../tree/versions.ts';
+import { memberOf } from './files.ts';
+
+/** Every folder checks its group's locks in each round. */
+export const LOCKS_PER_GROUP_MAX = 1_000;
+/** With the longest paths, a page still fits a frame. */
+const LOCKS_PER_PAGE_MAX = 100;
+
+export const lockRules = {
+  /** The holder renews a lock by taking it again. An automatic request leaves the holder's manual lock as it is. */
+  lock(tx, { group_id, path, life_ms, automatic }) {
+    const { state } = tx;
+    requireTreeRules(state, 'A lock');
+    const { daemon, group } = memberOf(tx, group_id);
+    const { user } = daemon;
+    const entry = requireFileEntry(tx.state, group, path);
+    requireUnlocked(entry, user);
+    requireEditor(entry, daemon, 'lock it', `The owner can let everybody edit: mt allow_edits ${group.id} everyone`);
+    const tree = group.tree!;
+    const before = lockOf(entry);
+    if (before === undefined) {
+      if (tree.locks.size >= LOCKS_PER_GROUP_MAX) throw tooManyLocks(group);
+      touchEntry(state, entry);
+      tx.emit({ type: 'file_locked', group_id, path, user_id: user.id });
+    } else if (automatic && !before.automatic) return rowOf(state, path, before);
+    else removeLock(state, before);
+    const lock = new Lock(tree, entry.id, {
+      user,
+      since: before?.since ?? tx.now,
+      endsAt: tx.elapsed + life_ms,
+      automatic,
+    });
+    addLock(state, lock);
+    return rowOf(state, path, lock);
+  },
+
+  /** An automatic request ends only an automatic lock. */
+  unlock(tx, { group_id, path, force, automatic }) {
+    requireTreeRules(tx.state, 'A lock');
+    const { daemon, group } = memberOf(tx, group_id);
+    const entry = requireFileEntry(tx.state, group, path);
+    const lock = lockOf(entry);
+    if (force && lock?.user !== daemon.user) requireManager(group, daemon.user);
+    else requireUnlocked(entry, daemon.user);
+    if (lock === undefined || (automatic && !lock.automatic)) return { user_id: null };
+    endLocks(tx, [lock]);
+    return { user_id: lock.user.id };
+  },
+} satisfies Partial<Rules>;
+
+export function addLock(state: State, lock: Lock): void {
+  lock.tree.locks.set(lock.entry, lock);
+  state.locks.insert(lock, lock);
+  state.records.insert(lock);
+}
+
+export function removeLock(state: State, lock: Lock): void {
+  lock.tree.locks.delete(lock.entry);
+  state.locks.delete(lock);
+  state.records.delete(lock);
+}
+
+/** Whether a lock's time is over. @param elapsedMs as `State.elapsed` */
+export function hasExpiredLock(state: State, elapsedMs: number): boolean {
+  return state.locks.page(null, 1).some(({ endsAt }) => endsAt <= elapsedMs);
+}
+
+export function expireLocks(tx: Transaction): void {
+  if (!hasExpiredLock(tx.state, tx.elapsed)) return;
+  const expired = tx.state.locks.page(null, LOCKS_PER_GROUP_MAX).filter(({ endsAt }) => endsAt <= tx.elapsed);
+  endLocks(tx, expired, (a, b) => a.endsAt - b.endsAt || compareText(a.tree.group.id, b.tree.group.id));
+}
+
+/** The user has left the group, or has become a reader. */
+export function endLocksOf(tx: Transaction, { tree }: Group, user: User): void {
+  endLocks(
+    tx,
+    [...(tree?.locks.values() ?? [])].filter((lock) => lock.user === user),
+  );
+}
+
+export function listLocks(state: State, actor: Actor, { group_id, after, limit }: PageParams & OfGroup) {
+  const size = Math.min(limit, LOCKS_PER_PAGE_MAX);
+  const locks = withFiles(state, [...(membersGroup(state, actor, group_id).tree?.locks.values() ?? [])]);
+  const page = locks.filter(({ file }) => after === null || file.path > after).slice(0, size);
+  return {
+    locks: page.map(({ file, lock }) => rowOf(state, file.path, lock)),
+    next: page.length === size ? page.at(-1)!.file.path : null,
+  };
+}
+
+/** Ordered by `compare`, then by path. */
+export function withFiles(state: State, locks: readonly Lock[], compare = (_a: Lock, _b: Lock) => 0) {
+  return locks
+    .map((lock) => ({ lock, file: state.entries.withId(lock.tree.group, lock.entry)! }))
+    .sort((a, b) => compare(a.lock, b.lock) || compareText(a.file.path, b.file.path));
+}
+
+function endLocks(tx: Transaction, locks: readonly Lock[], compare?: (a: Lock, b: Lock) => number): void {
+  for (const { lock, file } of withFiles(tx.state, locks, compare)) {
+    removeLock(tx.state, lock);
+    touchEntry(tx.state, file);
+    tx.emit({ type: 'file_unlocked', group_id: file.group.id, path: file.path, user_id: lock.user.id });
+  }
+}
+
+function rowOf({ now, elapsed }: State, path: string, { user, since, endsAt, automatic }: Lock): LockRow {
+  return { path, user_id: user.id, since, expires_at: Math.max(0, now + endsAt - elapsed), automatic };
+}
+
+function requireFileEntry(state: State, group: Group, path: string): File {
+  const entry = state.entries.at(group, path) ?? requireFile(state, group, fileNameOfPath(path));
+  if (entry.kind === 'file') return entry as File;
+  throw new MtError(
+    'INVALID_ARGUMENT',
+    `"${path}" is a ${entry.kind} in ${group.id}, and only files have locks`,
+    `List the files with: mt list_files ${group.id}`,
+  );
+}
+
+function tooManyLocks({ id }: Group): MtError {
+  return new MtError(
+    'FORBIDDEN',
+    `${id} has ${LOCKS_PER_GROUP_MAX} locked files, the most that are allowed`,
+    `Unlock some of them first: mt list_locks ${id}`,
+  );
+}

@@ -1,0 +1,73 @@
+// The command `remove_directory`. Each one checks the rights to all that is left, and removes a bounded part, deepest entries first.
+import { MtError } from '../../../../codec/errors.ts';
+import { isBelow } from '../../../../codec/group-path.ts';
+import { requireUnlocked } from '../../access/access.ts';
+import { requirePeopleRules } from '../../access/guards.ts';
+import type { Rules } from '../../access/transaction.ts';
+import { JOB_ROWS_PER_COMMAND } from '../../base/limits.ts';
+import type { Entry, File } from '../../model/entry.ts';
+import type { User } from '../../model/records.ts';
+import type { State } from '../../model/state.ts';
+import { directoryAt, pruneParents, removeEntry, talliesBelow } from '../../tree/tree.ts';
+import { mayEdit } from '../../tree/versions.ts';
+import { dropFile, memberOf } from './files.ts';
+import { withFiles } from './locks.ts';
+
+/** A removal leaves a version, a span, a tombstone and an event. */
+const ENTRIES_PER_COMMAND = JOB_ROWS_PER_COMMAND / 2;
+
+export const removalRules = {
+  remove_directory(tx, { group_id, path }) {
+    const { state } = tx;
+    requirePeopleRules(state, 'Removing a directory');
+    const { daemon, group } = memberOf(tx, group_id);
+    const root = state.entries.at(group, path);
+    if (root?.kind !== 'directory') {
+      throw new MtError(
+        'NO_SUCH_FILE',
+        `${group.id} has no directory "${path}"`,
+        `List its files with: mt list_files ${group.id}`,
+      );
+    }
+    requireRights(state, root, daemon.user);
+    const entries: Entry[] = [];
+    for (const entry of deepestFirst(state, root)) if (entries.push(entry) === ENTRIES_PER_COMMAND) break;
+    const files = entries.filter(({ kind }) => kind === 'file').length;
+    for (const entry of entries) {
+      if (entry.kind === 'file') dropFile(tx, entry as File, 'removed');
+      else removeEntry(state, entry);
+    }
+    const done = entries.at(-1) === root;
+    if (done) pruneParents(state, root.dir);
+    tx.emit({
+      type: 'committed',
+      group_id,
+      user_id: daemon.user.id,
+      fingerprint: daemon.fingerprint,
+      steps: entries.length,
+      reported: false,
+    });
+    return { files, done };
+  },
+} satisfies Partial<Rules>;
+
+/** @throws MtError FORBIDDEN, LOCKED */
+function requireRights(state: State, root: Entry, user: User): void {
+  const { group, path } = root;
+  for (const { kind, owner } of talliesBelow(state, root)) {
+    if ((kind !== 'file' && kind !== 'link') || mayEdit({ group, publisher: state.users.get(owner)! }, user)) continue;
+    throw new MtError(
+      'FORBIDDEN',
+      `"${path}" contains files of ${owner}, which you may not remove`,
+      `Nothing was removed. Ask the owner of ${group.id}, ${group.owner.id}, or remove your own files one by one.`,
+    );
+  }
+  const foreign = [...group.tree!.locks.values()].filter((lock) => lock.user !== user);
+  for (const { file } of withFiles(state, foreign)) if (isBelow(file.path, path)) requireUnlocked(file, user);
+}
+
+function* deepestFirst(state: State, entry: Entry): Generator<Entry> {
+  const directory = directoryAt(state, entry);
+  for (const child of directory ? state.entries.children(directory) : []) yield* deepestFirst(state, child);
+  yield entry;
+}

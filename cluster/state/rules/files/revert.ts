@@ -1,0 +1,138 @@
+// The command `revert` (codec/tracker/rewind-rpc.ts): one batch of a rewind, or of a restore from the trash. Each path becomes steps of a commit, which pass the same checks.
+
+import { fileNameOfPath } from '../../../../codec/group-path.ts';
+import type { Revert } from '../../../../codec/tracker/rewind-rpc.ts';
+import { needsNewerTrackers, requireTreeRules } from '../../access/guards.ts';
+import type { Rules, Transaction } from '../../access/transaction.ts';
+import { fromHex } from '../../base/bytes.ts';
+import { hasOldRules } from '../../base/limits.ts';
+import type { LoggedStep } from '../../log/commit-payload.ts';
+import type { File } from '../../model/entry.ts';
+import { isHiddenName } from '../../model/entry.ts';
+import type { Daemon, Group, User } from '../../model/records.ts';
+import { makeMetadataRoom } from '../../old-rules/count-limits.ts';
+import { requireKnown, sourceOf } from '../../queries/timeline-queries.ts';
+import { inheritFrom, inheritHolders } from '../../tree/holding.ts';
+import type { PathState } from '../../tree/path-history.ts';
+import { stateOfEntry, stateOfPath } from '../../tree/path-history.ts';
+import { touchEntry } from '../../tree/tree.ts';
+import { addVersion, makeRoom, mayEdit, newVersion, succeed, versionsAt } from '../../tree/versions.ts';
+import { applyStep } from './commit.ts';
+import { refusalsOf } from './commit-plan.ts';
+import { memberOf, tellVersion } from './files.ts';
+
+export const revertRules = {
+  revert(tx, { group_id, reverts }) {
+    requireTreeRules(tx.state, 'A rewind');
+    const { daemon, group } = memberOf(tx, group_id);
+    if (hasOldRules(tx.state) && reverts.some(({ entry }) => entry !== undefined))
+      throw needsNewerTrackers('This rewind');
+    for (const { revision, entry } of reverts) if (entry === undefined) requireKnown(group, revision);
+    const publishers = new Set<User>([daemon.user]);
+    const refused: { index: number; reason: string }[] = [];
+    for (const [index, revert] of reverts.entries()) {
+      const reason = group.tree === null ? 'stale' : revertPath(tx, { group, daemon, publishers }, revert);
+      if (reason !== null) refused.push({ index, reason });
+    }
+    for (const publisher of publishers) makeMetadataRoom(tx.state, publisher);
+    const author = { user_id: daemon.user.id, fingerprint: daemon.fingerprint };
+    tx.emit({ type: 'committed', group_id, ...author, steps: reverts.length - refused.length, reported: false });
+    return { refused };
+  },
+} satisfies Partial<Rules>;
+
+interface Context {
+  readonly group: Group;
+  readonly daemon: Daemon;
+  /** Collects the users whose metadata may have grown. */
+  readonly publishers: Set<User>;
+}
+
+/** @returns the reason if it is refused; then nothing has changed. */
+function revertPath(tx: Transaction, context: Context, { path, expect, revision, from, entry }: Revert): string | null {
+  const { state } = tx;
+  const { group, daemon, publishers } = context;
+  const now = state.entries.at(group, path);
+  const goal =
+    entry === undefined ? stateOfPath(state, group, path, revision) : stateOfEntry(state, group, entry, revision, path);
+  if (goal === null && entry) return 'unavailable';
+  // A file that moved back has made its parents already.
+  if (goal?.kind === 'directory' && now?.kind === 'directory') return null;
+  if ((now?.pathRevision ?? 0) !== expect) return 'stale';
+  const present = from ? state.entries.at(group, from.path) : now;
+  if (from && present?.kind === 'directory') {
+    return goal?.id === present.id && entry ? moveDirectory(tx, context, { op: 'move', ...from, to: path }) : 'stale';
+  }
+  const isSameContent = goal?.kind === 'file' && present?.content.manifestHash === goal.content;
+  const source = isSameContent ? (present as File) : goal?.kind === 'file' ? sourceOf(state, group, goal, true) : null;
+  if (source === undefined) return 'unavailable';
+  if (source !== null && now?.kind !== 'file' && !mayEdit(source, daemon.user)) return 'forbidden';
+
+  const write = (expected: number): LoggedStep => stepTo(goal, source, { path, expect: expected });
+  const isDirectoryInTheWay = now?.kind === 'directory' && goal !== null && goal.kind !== 'directory';
+  const inPlace = isDirectoryInTheWay ? [{ op: 'remove', path, expect } as const, write(0)] : [write(expect)];
+  let steps: LoggedStep[] = from ? [{ op: 'move', ...from, to: path }, write(from.expect)] : inPlace;
+  let reason = refusalOf(tx, context, steps);
+  if (from && reason === 'unmovable') {
+    steps = [...inPlace, { op: 'remove', ...from }];
+    reason = refusalOf(tx, context, steps);
+  }
+  if (reason !== undefined) return reason;
+  for (const step of steps) {
+    if (step.op === 'put') publishers.add(restore(tx, context, goal!, source!));
+    else applyStep(tx, group, daemon, step, publishers);
+  }
+  return null;
+}
+
+function refusalOf(
+  { state }: Transaction,
+  { group, daemon }: Context,
+  steps: readonly LoggedStep[],
+): string | undefined {
+  return refusalsOf(state, group, { daemon, shareLimit: Number.MAX_SAFE_INTEGER }, steps)[0]?.reason;
+}
+
+function moveDirectory(tx: Transaction, context: Context, step: LoggedStep): string | null {
+  const reason = refusalOf(tx, context, [step]);
+  if (reason === undefined) applyStep(tx, context.group, context.daemon, step, context.publishers);
+  return reason ?? null;
+}
+
+function stepTo(goal: PathState | null, source: File | null, at: { path: string; expect: number }): LoggedStep {
+  if (goal === null) return { op: 'remove', ...at };
+  if (goal.kind === 'link') return { op: 'link', ...at, target: goal.content };
+  if (source === null) return { op: 'mkdir', ...at };
+  const { size, sha1, pieceSize: piece_size, pieceCount: piece_count, manifestHash } = source.content;
+  const content = { manifest_hash: fromHex(manifestHash), sha1: fromHex(sha1), size, piece_size, piece_count };
+  return { op: 'put', ...at, ...content, mtime_ms: goal.mtime ?? 0, executable: goal.executable };
+}
+
+/** Unlike a commit's `put`, it does not make the caller a holder, and a deleted file returns to its publisher, whom it returns. */
+function restore(tx: Transaction, { group, daemon, publishers }: Context, goal: PathState, source: File): User {
+  const { state } = tx;
+  const { path, mtime, executable } = goal;
+  const name = fileNameOfPath(path);
+  const listed = state.entries.file(group, name);
+  if (listed?.content.manifestHash === goal.content) {
+    const mtime_ms = mtime ?? listed.mtime;
+    const isChanged = mtime_ms !== null && (mtime_ms !== listed.mtime || executable !== listed.executable);
+    if (isChanged) applyStep(tx, group, daemon, { op: 'touch', path, expect: 0, mtime_ms, executable }, publishers);
+    return listed.publisher;
+  }
+  const { publisher } = listed ?? source;
+  const attributes = { mtime, executable, hidden: listed?.hidden ?? isHiddenName(name) };
+  const place = state.entries.ensurePlace(group, path);
+  const before = listed ?? versionsAt(state, place).removed.at(-1);
+  const file = before
+    ? succeed(tx, before, source.content, daemon.user, publisher, attributes)
+    : Object.assign(newVersion(tx, place, source.content, publisher), { by: daemon.user.id });
+  if (!before) addVersion(state, file, attributes);
+  // It is the deleted file itself, so all versions of the name are its own.
+  if (!listed && source.name === name) touchEntry(state, file, { origin: 1 });
+  tellVersion(tx, 'file_restored', file, daemon);
+  inheritFrom(tx, file, source);
+  inheritHolders(tx, file);
+  makeRoom(state, file);
+  return publisher;
+}

@@ -1,0 +1,109 @@
+// Named snapshots of a group's tree. A snapshot is only a pinned revision (timeline.ts), so taking one costs the same for any tree.
+
+import { MtError } from '../../../../codec/errors.ts';
+import type { SnapshotEntry } from '../../../../codec/tracker/rewind-rpc.ts';
+import { manages, requireTreeRules } from '../../access/guards.ts';
+import type { Rules } from '../../access/transaction.ts';
+import { fromHex } from '../../base/bytes.ts';
+import { hasOldRules } from '../../base/limits.ts';
+import type { Actor } from '../../log/types.ts';
+import { startJob } from '../../model/jobs.ts';
+import type { State } from '../../model/state.ts';
+import { TreeSnapshot } from '../../model/tree-records.ts';
+import { PINNED_SPANS_MAX } from '../../old-rules/count-limits.ts';
+import type { OfGroup } from '../../queries/queries.ts';
+import { isBundle, PAGE_BYTES_MAX, ROW_BYTES_MAX, requireSnapshot, sourceOf } from '../../queries/timeline-queries.ts';
+import { syncedGroup } from '../../queries/tree-queries.ts';
+import { pinnedBytesOf } from '../../tree/expiry.ts';
+import { pathsOf, stateAt, wholeTree } from '../../tree/path-history.ts';
+import { treeOf } from '../../tree/tree.ts';
+import { memberOf } from './files.ts';
+
+/** Every change of a path looks at all of its group's. */
+export const SNAPSHOTS_PER_GROUP_MAX = 256;
+
+export const snapshotRules = {
+  create_snapshot(tx, { group_id, name }) {
+    const { state } = tx;
+    requireTreeRules(state, 'A snapshot');
+    const { group } = memberOf(tx, group_id);
+    const snapshots = group.tree?.snapshots ?? [];
+    const advice = `remove one with: mt remove_snapshot ${group.id} <name>`;
+    if (snapshots.some((one) => one.name === name)) {
+      const message = `${group.id} already has a snapshot named ${name}`;
+      throw new MtError('SNAPSHOT_EXISTS', message, `Choose another name, or ${advice}`);
+    }
+    if (snapshots.length >= SNAPSHOTS_PER_GROUP_MAX) {
+      throw new MtError(
+        'FORBIDDEN',
+        `A group may have at most ${SNAPSHOTS_PER_GROUP_MAX} snapshots`,
+        `First ${advice}`,
+      );
+    }
+    if (hasOldRules(state) && state.totals.pinnedSpans >= PINNED_SPANS_MAX) {
+      const message = `The trackers keep at most ${PINNED_SPANS_MAX} earlier versions for snapshots`;
+      throw new MtError('FORBIDDEN', message, `First ${advice}`);
+    }
+    if (!hasOldRules(state) && pinnedBytesOf(group) > state.policy.historyPerGroup) {
+      throw new MtError(
+        'FORBIDDEN',
+        `The snapshots of ${group.id} take all the room that the trackers have for its history`,
+        `First ${advice}. Or ask the people who run the trackers for more: mt trackerd limits --history-per-group SIZE`,
+      );
+    }
+    const tree = treeOf(state, group);
+    addSnapshot(state, new TreeSnapshot(tree, name, tree.revision, state.stamp));
+    return {};
+  },
+
+  remove_snapshot(tx, { group_id, name }) {
+    const { state } = tx;
+    requireTreeRules(state, 'A snapshot');
+    const { daemon, group } = memberOf(tx, group_id);
+    const snapshot = requireSnapshot(group, name);
+    const { tree, stamp } = snapshot;
+    // An account that reuses the name of a removed one inherits nothing.
+    const isMaker = stamp.by === daemon.user.id && stamp.at >= daemon.user.createdAt;
+    if (!isMaker && !manages(group, daemon.user)) {
+      const message = `Only ${stamp.by}, who took the snapshot ${name}, and the owner of ${group.id} can remove it`;
+      throw new MtError('FORBIDDEN', message, `Ask ${stamp.by} or ${group.owner.id}.`);
+    }
+    const { snapshots } = tree;
+    state.records.delete(snapshot);
+    snapshots.splice(snapshots.indexOf(snapshot), 1);
+    startJob(state, { kind: 'unpin', tree: group.number, subject: '' });
+    return {};
+  },
+} satisfies Partial<Rules>;
+
+/** No span may contain its revision yet. */
+export function addSnapshot(state: State, snapshot: TreeSnapshot): void {
+  snapshot.tree.snapshots.push(snapshot);
+  state.records.insert(snapshot);
+}
+
+export function listSnapshotEntries(
+  state: State,
+  actor: Actor,
+  { group_id, name, after }: OfGroup & { readonly name: string; readonly after: string | null },
+) {
+  const group = syncedGroup(state, actor, group_id);
+  const { revision } = requireSnapshot(group, name);
+  const entries: SnapshotEntry[] = [];
+  let bytes = 0;
+  for (const records of pathsOf(state, wholeTree(state, group), { since: revision, until: revision }, after ?? '')) {
+    if (bytes > PAGE_BYTES_MAX) return { revision, entries, next: records.path };
+    const held = stateAt(records, revision);
+    bytes += 64;
+    if (held === null) continue;
+    const { path, size, content, executable } = held;
+    const isFile = held.kind === 'file';
+    const found = isFile ? sourceOf(state, group, held) : undefined;
+    const kind = isFile && isBundle(state, group, held, found) ? 'bundle' : (held.kind as SnapshotEntry['kind']);
+    const source = found?.name ?? null;
+    const [hash, target] = isFile ? [fromHex(content), ''] : [null, content];
+    entries.push({ path, kind, size, hash, source, mtime_ms: held.mtime, executable, target });
+    bytes += ROW_BYTES_MAX + 3 * (path.length + target.length + (source?.length ?? 0));
+  }
+  return { revision, entries, next: null };
+}

@@ -1,0 +1,150 @@
+// Changes of a tree by somebody who has no folder: a browser, or the visitor of an upload link. Each becomes steps of a commit, which pass
+// the same checks of rights, locks and quotas.
+import { type ErrorCode, MtError } from '../../../../codec/errors.ts';
+import { fileNameOfPath, parentOf, pathProblem } from '../../../../codec/group-path.ts';
+import { isValidFileName } from '../../../../codec/ids.ts';
+import type { Refusal } from '../../../../codec/tracker/tree-rpc.ts';
+import type { Rules, Transaction } from '../../access/transaction.ts';
+import { fromHex, toHex } from '../../base/bytes.ts';
+import type { LoggedStep } from '../../log/commit-payload.ts';
+import type { Payloads } from '../../log/types.ts';
+import type { File } from '../../model/entry.ts';
+import { Daemon, type Group, type User } from '../../model/records.ts';
+import type { State } from '../../model/state.ts';
+import { requireLink, requireTarget } from '../../queries/link-queries.ts';
+import { isInFolder } from '../../tree/folders.ts';
+import { inheritFrom, inheritHolders, shareLimitOf, shareWhole } from '../../tree/holding.ts';
+import { treeOf } from '../../tree/tree.ts';
+import { applyStep, putVersion } from '../files/commit.ts';
+import { refusalsOf } from '../files/commit-plan.ts';
+import { memberOf } from '../files/files.ts';
+import { openSpool, requireRoomForSpool } from './spools.ts';
+
+type Put = Extract<LoggedStep, { op: 'put' }>;
+
+/** Beyond this many files of one name, a visitor's file is numbered by the log index. */
+const NUMBERED_MAX = 20;
+
+const CODE_OF: Readonly<Record<Refusal['reason'], ErrorCode>> = {
+  stale: 'VERSION_CONFLICT',
+  forbidden: 'FORBIDDEN',
+  locked: 'LOCKED',
+  limit: 'FORBIDDEN',
+  unmovable: 'FORBIDDEN',
+};
+
+export const editRules = {
+  /** Makes a directory, or with `to` moves an entry. */
+  edit_tree(tx, { group_id, path, to }) {
+    const { state } = tx;
+    const { group, daemon } = memberOf(tx, group_id);
+    const entry = state.entries.at(group, path);
+    if (state.entries.at(group, to ?? path)) throw exists(to ?? path);
+    if (to !== null && !entry) throw new MtError('NO_SUCH_FILE', `"${path}" is no longer in ${group_id}`);
+    const expect = entry?.pathRevision ?? 0;
+    const step: LoggedStep = to === null ? { op: 'mkdir', path, expect } : { op: 'move', path, expect, to };
+    const refusal = refusalOf(state, group, daemon, [step]);
+    if (refusal?.reason === 'unmovable' && entry?.kind === 'file' && isInFolder(entry)) {
+      copyAndRemove(tx, daemon, entry as File, to!);
+    } else if (refusal) throw errorOf(refusal, path);
+    else applyStep(tx, group, daemon, step, new Set());
+    tellCommitted(tx, group, daemon);
+    return {};
+  },
+
+  upload(tx, { group_id, holder, ...put }) {
+    const { group, daemon } = memberOf(tx, group_id);
+    if (put.expect === 0 && tx.state.entries.at(group, put.path)) throw exists(put.path);
+    requireRoomForSpool(tx.state, daemon.user, holder.fingerprint, 'member');
+    publishSpooled(tx, group, daemon.user, holder, { op: 'put', executable: false, ...put });
+    return {};
+  },
+
+  link_upload(tx, { secret_hash, name, address, ...content }) {
+    const { state } = tx;
+    const link = requireLink(state, toHex(secret_hash), tx.elapsed);
+    const { group, maker, mode, path: directory, filesMax, bytesMax } = link.terms;
+    if (mode !== 'upload') throw new MtError('FORBIDDEN', 'This link takes no uploads');
+    requireTarget(state, link, group.tree?.revision ?? 0);
+    if (link.files >= filesMax || link.bytes + content.size > bytesMax) {
+      throw new MtError('TOO_LARGE', 'This link has no room for the file', 'Ask its sender for a new one.');
+    }
+    const path = freePath(tx, group, directory, name);
+    const holder = { fingerprint: tx.actor.fingerprint!, address };
+    requireRoomForSpool(state, maker, holder.fingerprint, 'visitor');
+    state.stamp = { by: maker.id, at: tx.now };
+    const put = { op: 'put', path, expect: 0, mtime_ms: tx.now, executable: false, ...content } as const;
+    publishSpooled(tx, group, maker, holder, put);
+    tx.by = maker.id;
+    state.records.update(link);
+    link.files++;
+    link.bytes += content.size;
+    return {};
+  },
+} satisfies Partial<Rules>;
+
+/** The spool holds this file only. A commit would also list it for the group's other files with the same content. */
+function publishSpooled(
+  tx: Transaction,
+  group: Group,
+  user: User,
+  holder: Payloads['upload']['holder'],
+  put: Put,
+): void {
+  const { state } = tx;
+  const known = user.daemons.get(holder.fingerprint) ?? new Daemon(user, holder.fingerprint);
+  const refusal = refusalOf(state, group, known, [put]);
+  if (refusal) throw errorOf(refusal, put.path);
+  const executable = state.entries.at(group, put.path)?.executable ?? false;
+  const { daemon } = openSpool(tx, group, user, holder);
+  treeOf(state, group);
+  const file = putVersion(tx, group, daemon, { ...put, executable });
+  shareWhole(tx, file, daemon);
+  inheritHolders(tx, file);
+  tellCommitted(tx, group, daemon);
+}
+
+/** As a folder does when a move is refused: most often a deleted file of the new name can still be restored. */
+function copyAndRemove(tx: Transaction, daemon: Daemon, file: File, to: string): void {
+  const { group, path, content, mtime, executable } = file;
+  const put: Put = {
+    ...{ op: 'put', path: to, expect: 0, mtime_ms: mtime ?? file.publishedAt, executable, size: content.size },
+    ...{ manifest_hash: fromHex(content.manifestHash), sha1: fromHex(content.sha1) },
+    ...{ piece_size: content.pieceSize, piece_count: content.pieceCount },
+  };
+  const remove = { op: 'remove', path, expect: file.pathRevision } as const;
+  const refusal = refusalOf(tx.state, group, daemon, [put, remove]);
+  if (refusal) throw errorOf(refusal, path);
+  inheritFrom(tx, putVersion(tx, group, daemon, put), file);
+  applyStep(tx, group, daemon, remove, new Set());
+}
+
+/** One plain name in the directory, which no file has or had: a visitor replaces nothing, and continues no history. */
+function freePath(tx: Transaction, group: Group, directory: string, name: string): string {
+  const { entries } = tx.state;
+  const [, stem, extension = ''] = /^(.+?)((?:\.tar)?\.[^. ]{1,8})?$/su.exec(name) ?? [];
+  for (let number = 1; number <= NUMBERED_MAX + 1; number++) {
+    const numbered = number === 1 ? name : `${stem} (${number > NUMBERED_MAX ? tx.index : number})${extension}`;
+    const path = directory === '' ? numbered : `${directory}/${numbered}`;
+    const isPlain = isValidFileName(numbered) && !name.startsWith('.') && !name.includes(fileNameOfPath('/'));
+    if (!isPlain || pathProblem(path) !== null || parentOf(path) !== directory) break;
+    if (!entries.at(group, path) && entries.versions(entries.place(group, path)).length === 0) return path;
+  }
+  throw new MtError('INVALID_NAME', 'A file cannot have this name here', 'Rename it, and send it again.');
+}
+
+function refusalOf(state: State, group: Group, daemon: Daemon, steps: readonly LoggedStep[]): Refusal | undefined {
+  return refusalsOf(state, group, { daemon, shareLimit: shareLimitOf(state, daemon.user) }, steps)[0];
+}
+
+function errorOf({ reason, message }: Refusal, path: string): MtError {
+  return new MtError(CODE_OF[reason], `"${path}" was not changed. ${message}`);
+}
+
+function exists(path: string): MtError {
+  return new MtError('FILE_EXISTS', `"${path}" exists already`, 'Choose another name.');
+}
+
+function tellCommitted(tx: Transaction, group: Group, { user, fingerprint }: Daemon): void {
+  tx.emit({ type: 'committed', group_id: group.id, user_id: user.id, fingerprint, steps: 1, reported: false });
+}

@@ -1,0 +1,205 @@
+// The life of a link: who may make one, and when it ends. The log has only hashes of its secret and password.
+//
+//   made ──revoked; its time is over; its maker may no longer make links; its content is purged──▶ gone
+//
+// A link that follows its path (`newest`, `upload`) also ends when that path is deleted or moved away.
+import { MtError } from '../../../../codec/errors.ts';
+import { fileNameOfPath, isBelow, parentOf } from '../../../../codec/group-path.ts';
+import { printable } from '../../../../codec/ids.ts';
+import { LINKS_PER_GROUP_MAX, LINKS_PER_USER_MAX } from '../../../../codec/limits.ts';
+import { LINK_ID_LENGTH, type LinkMode } from '../../../../codec/tracker/link-api.ts';
+import { countFailure, requireNoWait } from '../../access/attempts.ts';
+import { manages, requireManager } from '../../access/guards.ts';
+import type { Rules, Transaction } from '../../access/transaction.ts';
+import { toHex } from '../../base/bytes.ts';
+import { EXPIRED_PER_COMMAND_MAX } from '../../base/limits.ts';
+import type { LinkEnd } from '../../log/types.ts';
+import { GatewayUrl, LastPurge, Link, LinkPolicy } from '../../model/gateway-records.ts';
+import type { Group, User } from '../../model/records.ts';
+import type { State } from '../../model/state.ts';
+import { hasTarget } from '../../queries/link-queries.ts';
+import { findEntry } from '../../queries/path-queries.ts';
+import { directoryAt } from '../../tree/tree.ts';
+import { endSession, storedPassword } from '../accounts/accounts.ts';
+import { memberOf } from '../files/files.ts';
+
+export const linkRules = {
+  create_link(tx, { group_id, path, mode, life_ms, password, ...link }) {
+    const { state } = tx;
+    const { group, daemon } = memberOf(tx, group_id);
+    const maker = daemon.user;
+    requireRightToLink(state, group, maker);
+    const isDirectory = requireLinkable(tx, group, path, mode);
+    const { url } = state.gateway;
+    if (url === null) {
+      const advice = 'Whoever runs the trackers starts one with: mt gateway';
+      throw new MtError('FORBIDDEN', 'A link needs a gateway, and the trackers know of none', advice);
+    }
+    const secretHash = toHex(link.secret_hash);
+    const id = secretHash.slice(0, LINK_ID_LENGTH);
+    if (state.gateway.links.has(id)) throw new MtError('PROTOCOL', 'This link id is in use');
+    const terms = {
+      ...{ id, group, maker, secretHash, fingerprint: link.fingerprint, path, isDirectory, mode },
+      ...{ revision: group.tree?.revision ?? 0, endsAt: tx.elapsed + life_ms, expiresAt: tx.now + life_ms },
+      ...{ filesMax: link.files_max, bytesMax: link.bytes_max, password: password && storedPassword(password, 0) },
+    };
+    state.gateway.addLink(new Link(terms));
+    tx.emit({ type: 'link_made', link_id: id, group_id, user_id: maker.id, file_name: fileNameOfPath(path) });
+    return { link_id: id, expires_at: terms.expiresAt, gateway_url: url };
+  },
+
+  /** Always an error, as `login_failed`. */
+  unlock_failed(tx, { link_id, remote, visitor }) {
+    const attempt = { userId: `/${link_id}`, fingerprint: tx.actor.fingerprint!, remote, visitor };
+    requireNoWait(tx.state, attempt);
+    countFailure(tx.state, attempt);
+    throw new MtError('BAD_CREDENTIALS', 'The password is wrong');
+  },
+
+  revoke_link(tx, { group_id, link_id }) {
+    const { group, daemon } = memberOf(tx, group_id);
+    const link = tx.state.gateway.links.get(link_id);
+    if (link?.terms.group !== group) {
+      throw new MtError('NO_SUCH_LINK', `${group_id} has no link ${link_id}`, `List its links: mt link ${group_id}`);
+    }
+    const { maker } = link.terms;
+    if (maker !== daemon.user && !manages(group, daemon.user)) {
+      const message = `Only ${maker.id}, who made this link, and the owner or an admin of ${group_id} can revoke it`;
+      throw new MtError('FORBIDDEN', message, `Ask ${maker.id} or ${group.owner.id}.`);
+    }
+    endLink(tx, link, 'revoked');
+    return {};
+  },
+
+  allow_links(tx, { group_id, allow }) {
+    const { group, daemon } = memberOf(tx, group_id);
+    requireManager(group, daemon.user);
+    tx.state.gateway.setPolicy(new LinkPolicy(group_id, allow));
+    tx.emit({ type: 'links_allowed', group_id, allow });
+    return {};
+  },
+
+  set_gateway_url(tx, { url }) {
+    tx.state.gateway.setUrl(url === null ? null : new GatewayUrl(url));
+    tx.emit({ type: 'gateway_changed', url });
+    return {};
+  },
+} satisfies Partial<Rules>;
+
+export function mayLink(state: State, group: Group, user: User): boolean {
+  const makers = state.gateway.makersIn(group.id);
+  if (group.members.get(user.id)?.isReader !== false) return false;
+  return makers === 'members' || (makers === 'admins' && manages(group, user));
+}
+
+/** After each command, so that no rule about members has to know of links. An ended link does not return with the right. */
+export function endForfeitedLinks(tx: Transaction): void {
+  const { state } = tx;
+  for (const event of [...tx.events]) {
+    if (event.type === 'group_ended') state.gateway.setPolicy(new LinkPolicy(event.group_id, 'members'));
+    if (event.type === 'group_ended' && state.gateway.url !== null) state.gateway.setLastPurge(new LastPurge(tx.index));
+    if (!CHANGES_OF_RIGHTS.has(event.type) || !('group_id' in event)) continue;
+    for (const link of state.gateway.linksIn(event.group_id!)) {
+      if (!mayLink(state, link.terms.group, link.terms.maker)) endLink(tx, link, 'forfeited');
+    }
+  }
+}
+
+/** After each command: a link must not show, or add to, whatever takes the name of a deleted or moved entry. */
+export function endDanglingLinks(tx: Transaction): void {
+  const { state } = tx;
+  for (const [group, paths] of state.gateway.vacated) {
+    const isVacated = (path: string): boolean => path !== '' && (paths.has(path) || isVacated(parentOf(path)));
+    state.settle();
+    for (const link of state.gateway.linksIn(group.id)) {
+      const { mode, path } = link.terms;
+      if (mode !== 'fixed' && isVacated(path) && isDangling(state, link)) endLink(tx, link, 'gone');
+    }
+  }
+  state.gateway.vacated.clear();
+}
+
+/** One commit may put another directory in the place of the link's. Another file in the same directory is how editors save. */
+function isDangling(state: State, link: Link): boolean {
+  const { group, path, revision } = link.terms;
+  if (!hasTarget(state, link, state.index)) return true;
+  const entry = state.entries.at(group, path)!;
+  return (directoryAt(state, entry) ?? entry.dir).lastMove > revision;
+}
+
+/** A link must not show whatever takes the purged path's name later. */
+export function endPurgedLinks(tx: Transaction, group: Group, purged: string): void {
+  const { gateway } = tx.state;
+  gateway.setLastPurge(new LastPurge(tx.index));
+  for (const link of gateway.linksIn(group.id)) {
+    if (link.terms.path === purged || isBelow(link.terms.path, purged)) endLink(tx, link, 'purged');
+  }
+}
+
+const CHANGES_OF_RIGHTS: ReadonlySet<string> = new Set([
+  'member_left',
+  'role_changed',
+  'owner_changed',
+  'links_allowed',
+]);
+
+export function isExpiryDue({ gateway }: State, elapsedMs: number): boolean {
+  const [link] = gateway.linksByEnd.values();
+  const [session] = gateway.sessionsByEnd.values();
+  return Math.min(link?.terms.endsAt ?? Infinity, session?.gateway?.endsAt ?? Infinity) <= elapsedMs;
+}
+
+/** Ends the links and the browsers' sessions whose time is over. */
+export function expireLinksAndBrowsers(tx: Transaction): void {
+  const { state } = tx;
+  for (let count = 0; count < EXPIRED_PER_COMMAND_MAX && isExpiryDue(state, tx.elapsed); count++) {
+    const [link] = state.gateway.linksByEnd.values();
+    const [session] = state.gateway.sessionsByEnd.values();
+    if (link && link.terms.endsAt <= tx.elapsed) endLink(tx, link, 'expired');
+    else endSession(tx, session!, 'revoked');
+  }
+}
+
+function endLink(tx: Transaction, link: Link, reason: LinkEnd): void {
+  const { id, group, maker, fingerprint, path } = link.terms;
+  tx.state.gateway.removeLink(link);
+  const about = { link_id: id, group_id: group.id, file_name: fileNameOfPath(path) };
+  tx.emit({ type: 'link_ended', ...about, maker: maker.id, fingerprint, reason });
+}
+
+function requireRightToLink(state: State, group: Group, user: User): void {
+  const { gateway } = state;
+  if (!mayLink(state, group, user)) {
+    const who = gateway.makersIn(group.id) === 'nobody' ? 'Nobody may' : 'Only the owner and admins may';
+    const advice = `Its owner, ${group.owner.id}, can change that: mt link ${group.id} --allow members`;
+    throw new MtError('FORBIDDEN', `${who} make links in ${group.id}`, advice);
+  }
+  if (gateway.linksIn(group.id).length < LINKS_PER_GROUP_MAX && gateway.linkCountOf(user) < LINKS_PER_USER_MAX) return;
+  throw new MtError(
+    'FORBIDDEN',
+    `A group may have ${LINKS_PER_GROUP_MAX} links, and a user ${LINKS_PER_USER_MAX}`,
+    `Revoke one: mt link ${group.id} --revoke <link_id>`,
+  );
+}
+
+/** @returns whether visitors see a directory. @throws MtError NO_SUCH_FILE, INVALID_ARGUMENT */
+function requireLinkable(tx: Transaction, group: Group, path: string, mode: LinkMode): boolean {
+  if (path === '') return true;
+  const { entry } = findEntry(tx.state, tx.actor, { group_id: group.id, path, revision: null });
+  if (entry === null || (entry.kind === 'file' && entry.path !== path)) {
+    const message = `${group.id} has no file or directory "${printable(path)}"`;
+    throw new MtError('NO_SUCH_FILE', message, `If it is new, let it sync first: mt wait ${group.id}`);
+  }
+  if (entry.kind === 'link') {
+    throw new MtError('INVALID_ARGUMENT', `"${entry.path}" is a symbolic link`, 'Name the path that it leads to.');
+  }
+  // A ticket grants a whole content.
+  if (entry.kind === 'bundle' && (entry.path !== path || mode === 'upload')) {
+    const message = `"${entry.path}" was shared as one item, so a link can only show all of it`;
+    throw new MtError('INVALID_ARGUMENT', message, 'Link to that directory, without --upload.');
+  }
+  if (entry.kind === 'file' && mode === 'upload') {
+    throw new MtError('INVALID_ARGUMENT', `"${path}" is a file, and uploads need a directory`, 'Name a directory.');
+  }
+  return entry.kind !== 'file';
+}

@@ -1,0 +1,232 @@
+// Spools: a gateway as the holder of one user's uploads. A spool is a session, so that peers find it as they find any daemon, but nothing
+// accepts its id. Its key may only report presence, ask about what it holds, and give that up.
+import { isMtError, MtError } from '../../../../codec/errors.ts';
+import type { Address } from '../../../../codec/ids.ts';
+import { SPOOLED_PATHS_MAX } from '../../../../codec/tracker/gateway-rpc.ts';
+import { SPOOL_NAME } from '../../../../codec/tracker/link-api.ts';
+import { isBarred, requireGroup, requireMember } from '../../access/guards.ts';
+import type { Rules, Transaction } from '../../access/transaction.ts';
+import { toHex } from '../../base/bytes.ts';
+import type { Payloads } from '../../log/types.ts';
+import type { File } from '../../model/entry.ts';
+import { type Daemon, type Group, Session, type User } from '../../model/records.ts';
+import type { State } from '../../model/state.ts';
+import { locateHolders } from '../../queries/proof-queries.ts';
+import { checkContents } from '../../queries/tree-queries.ts';
+import { isProven, release, shareWhole, unheldWith } from '../../tree/holding.ts';
+import { filesWith } from '../../tree/tree.ts';
+import { addressOf, endSession } from '../accounts/accounts.ts';
+import { delegateOf, requireUnusedKey } from '../accounts/browser-sessions.ts';
+import { checkPurged } from '../groups/purge.ts';
+
+/** The spools of one user. Anybody with an upload link can bring a key, so visitors leave room for the user's own uploads. */
+const SPOOLS_MAX = { member: 64, visitor: 32 } as const;
+
+interface OfSpool {
+  readonly user_id: string;
+  readonly group_id: string;
+}
+
+export const spoolRules = {
+  resume_spools(tx, { address }) {
+    for (const spool of tx.state.gateway.spoolsOf(tx.actor.fingerprint!)) setOnline(tx, spool, address);
+    return {};
+  },
+
+  release_spooled(tx, { evict, proof, ...params }) {
+    const { daemon, group } = requireSpool(tx.state, tx.actor.fingerprint!, params);
+    const kept = evict.flatMap(({ hash, others, by = [] }, index) => {
+      const confirmers = by.map((at) => proof.confirmers[at]);
+      if (isInherited(daemon) && !holds(tx.state, group, daemon, toHex(hash))) return index;
+      if (currentAtKey(tx.state, group, daemon, toHex(hash)).some(isOnlySpooled)) return index;
+      if (!isProven(tx.state, group, daemon, toHex(hash), others, { ...proof, confirmers })) return index;
+      releaseAtKey(tx, group, daemon, toHex(hash));
+      return [];
+    });
+    for (const hash of params.release) releaseAtKey(tx, group, daemon, toHex(hash));
+    for (const hash of isInherited(daemon) ? [] : params.hold) {
+      for (const file of unheldWith(tx.state, group, toHex(hash))) shareWhole(tx, file, daemon);
+    }
+    return { kept };
+  },
+
+  end_spool(tx, { user_id }) {
+    const spool = findSpool(tx.state, tx.actor.fingerprint!, user_id);
+    if (spool?.daemon.shareCount === 0) endSession(tx, spool, 'logout');
+    return {};
+  },
+} satisfies Partial<Rules>;
+
+/** @throws MtError FORBIDDEN, before any change. */
+export function requireRoomForSpool(state: State, user: User, fingerprint: string, by: keyof typeof SPOOLS_MAX): void {
+  if (findSpool(state, fingerprint, user.id)) return;
+  requireUnusedKey(state, user, fingerprint);
+  const spools = [...user.daemons.values()].filter(({ session }) => session?.gateway?.kind === 'spool');
+  if (spools.length < SPOOLS_MAX[by]) return;
+  const advice = 'See them with mt computers, and retire some with --forget.';
+  throw new MtError('FORBIDDEN', `${spools.length} gateways hold uploads of ${user.id} already`, advice);
+}
+
+/** An upload counts as a new login of a spool that was retired from the group. */
+export function openSpool(
+  tx: Transaction,
+  group: Group,
+  user: User,
+  { fingerprint, address }: Payloads['upload']['holder'],
+): Session {
+  const known = findSpool(tx.state, fingerprint, user.id);
+  const isUsable = known && !isBarred(group, known.daemon) && !known.gateway!.isInherited;
+  const spool = isUsable ? known : renewSpool(tx, user, { fingerprint, address }, false);
+  if (!spool.online) setOnline(tx, spool, address);
+  return spool;
+}
+
+function renewSpool(
+  tx: Transaction,
+  user: User,
+  { fingerprint, address }: Payloads['upload']['holder'],
+  isInherited: boolean,
+): Session {
+  const { state } = tx;
+  const known = findSpool(state, fingerprint, user.id);
+  if (known) endSession(tx, known, 'renewed');
+  // One command may open several.
+  let number = 0;
+  const idOf = () => number.toString(16).padStart(16, '0') + tx.index.toString(16).padStart(16, '0');
+  while (state.sessions.has(idOf())) number++;
+  const spool = new Session(idOf(), state.daemonOf(user, fingerprint), tx.now, address.host, address.port, tx.index);
+  spool.gateway = { kind: 'spool', name: SPOOL_NAME, endsAt: 0, isInherited };
+  spool.online = false;
+  state.addSession(spool);
+  return spool;
+}
+
+/**
+ * A member leaves, and a spool may have the only copy of an acknowledged upload. The same gateway goes on holding it, for the group's
+ * owner. If the owner can have no further spool, the copies end like those of the member's computers.
+ */
+export function handOverSpools(tx: Transaction, group: Group, { from, to }: { from: User; to: User }): void {
+  const { state } = tx;
+  for (const daemon of [...from.daemons.values()]) {
+    const { session, fingerprint } = daemon;
+    if (session?.gateway?.kind !== 'spool') continue;
+    state.tidy();
+    const tallies = talliesHeld(state, group, daemon);
+    if (tallies.length === 0 || !hasRoomForHeir(state, to, fingerprint)) continue;
+    const address = addressOf(session);
+    const known = findSpool(state, fingerprint, to.id);
+    const isUsable = known && !isBarred(group, known.daemon);
+    const heir = isUsable ? known : renewSpool(tx, to, { fingerprint, address }, true);
+    if (session.online && !heir.online) setOnline(tx, heir, address);
+    for (const { sharers, kind, count } of tallies) {
+      state.countShares(daemon, -count, kind === 'file');
+      if (!state.sharerSets.get(sharers).has(heir.daemon)) state.countShares(heir.daemon, count, kind === 'file');
+    }
+    for (const id of new Set(tallies.map(({ sharers }) => sharers))) {
+      state.sharerSets.replace(state.sharerSets.get(id), daemon, heir.daemon);
+    }
+  }
+}
+
+function hasRoomForHeir(state: State, user: User, fingerprint: string): boolean {
+  try {
+    requireRoomForSpool(state, user, fingerprint, 'visitor');
+    return true;
+  } catch (error) {
+    if (isMtError(error, 'FORBIDDEN')) return false;
+    throw error;
+  }
+}
+
+function talliesHeld(state: State, group: Group, daemon: Daemon) {
+  return state.tallies.of({ id: group.number }).filter(({ sharers }) => state.sharerSets.get(sharers).has(daemon));
+}
+
+/** Whether a spool may call the group's computers, and ask the trackers about them. */
+export function mayReachMembers(state: State, group: Group, daemon: Daemon): boolean {
+  return daemon.user.groups.has(group) && (!isInherited(daemon) || talliesHeld(state, group, daemon).length > 0);
+}
+
+function isInherited({ session }: Daemon): boolean {
+  return session?.gateway?.isInherited ?? false;
+}
+
+function holds(state: State, group: Group, daemon: Daemon, hash: string): boolean {
+  return [...filesWith(state, group, hash)].some(({ sharers }) => sharers.has(daemon));
+}
+
+/** The current files with this content that any spool at the daemon's key holds. */
+function currentAtKey(state: State, group: Group, { fingerprint }: Daemon, hash: string): File[] {
+  const isAtKey = (daemon: Daemon) => daemon.fingerprint === fingerprint && isSpool(daemon);
+  return [...filesWith(state, group, hash)].filter(
+    ({ retired, sharers }) => !retired && sharers.values().some(({ daemon }) => isAtKey(daemon)),
+  );
+}
+
+/** A computer without a folder serves a content only under the names that it fetched, so a copy under another name is not enough. */
+function isOnlySpooled({ sharers }: File): boolean {
+  return sharers.values().every(({ daemon, complete }) => !complete || isSpool(daemon));
+}
+
+function isSpool({ session }: Daemon): boolean {
+  return session?.gateway?.kind === 'spool';
+}
+
+/** The gateway may not have noticed a handover, so a content leaves the spools of all users at its key. */
+function releaseAtKey(tx: Transaction, group: Group, { fingerprint }: Daemon, hash: string): void {
+  const sharers = [...filesWith(tx.state, group, hash)].flatMap((file) => file.sharers.values());
+  for (const daemon of new Set(sharers.map((sharer) => sharer.daemon))) {
+    if (daemon.fingerprint === fingerprint && isSpool(daemon)) release(tx, group, daemon, hash);
+  }
+}
+
+/** @throws MtError NOT_LOGGED_IN, NO_SUCH_GROUP, NOT_MEMBER */
+export function requireSpool(state: State, fingerprint: string, { user_id, group_id }: OfSpool) {
+  const daemon = findSpool(state, fingerprint, user_id)?.daemon;
+  if (!daemon) throw new MtError('NOT_LOGGED_IN', `This gateway holds no uploads of ${user_id}`);
+  const group = requireGroup(state, group_id);
+  requireMember(group, daemon);
+  return { daemon, group };
+}
+
+/** The result of `check_spooled`, without the ticket. It names no file but those that the gateway holds. */
+export function checkSpooled(state: State, fingerprint: string, params: OfSpool & { hashes: readonly Uint8Array[] }) {
+  const { daemon, group } = requireSpool(state, fingerprint, params);
+  const actor = delegateOf(daemon.user, fingerprint);
+  const { retired_at, pinned } = checkContents(state, actor, params);
+  const { index, copies, holders } = locateHolders(state, actor, params);
+  const { verdicts } = checkPurged(state, actor, {
+    ...params,
+    items: params.hashes.map((hash) => ({ hash: Uint8Array.from(hash), path: null })),
+  });
+  const isTold = params.hashes.map((hash) => !isInherited(daemon) || holds(state, group, daemon, toHex(hash)));
+  const contents = params.hashes.map((hash, at) => {
+    if (!isTold[at]) return { retired_at: 0, pinned: false, purged: verdicts[at]!.purged, copies: 0, paths: [] };
+    const held = currentAtKey(state, group, daemon, toHex(hash));
+    // Those that keep the content in the spool come first, so that the gateway proposes no eviction that would be refused.
+    held.sort((a, b) => Number(isOnlySpooled(b)) - Number(isOnlySpooled(a)));
+    const paths = held.slice(0, SPOOLED_PATHS_MAX).map(({ path }) => path);
+    return {
+      retired_at: retired_at[at] as number | null,
+      pinned: pinned[at]!,
+      purged: verdicts[at]!.purged,
+      copies: copies[at]!,
+      paths,
+    };
+  });
+  const computers = holders
+    .map(({ peer, items }) => ({ peer, items: items.filter((at) => isTold[at]) }))
+    .filter(({ peer, items }) => items.length > 0 && !findSpool(state, peer.fingerprint, peer.user_id));
+  return { index, contents, holders: computers, epoch: group.epoch };
+}
+
+function findSpool(state: State, fingerprint: string, userId: string): Session | undefined {
+  const session = state.users.get(userId)?.daemons.get(fingerprint)?.session;
+  return session?.gateway?.kind === 'spool' ? session : undefined;
+}
+
+function setOnline(tx: Transaction, spool: Session, address: Address): void {
+  const { user, fingerprint } = spool.daemon;
+  tx.state.setOnline(spool, address.host, address.port, tx.index);
+  tx.emit({ type: 'daemon_online', user_id: user.id, fingerprint, address });
+}

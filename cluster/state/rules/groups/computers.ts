@@ -1,0 +1,101 @@
+// Retiring a computer: a group forgets its folders and copies, so that nobody waits for it. Unlike a member's leaving, it changes no file,
+// also where the last copy goes. The computer's next login finds another `joined` in the change feed, and declares its copies again.
+import { MtError } from '../../../../codec/errors.ts';
+import { requireGroup, requireManaged, requirePeopleRules } from '../../access/guards.ts';
+import type { Rules, Transaction } from '../../access/transaction.ts';
+import { PEOPLE_SINCE, RETIREMENTS_PER_GROUP_MAX } from '../../base/limits.ts';
+import { compareText } from '../../base/ordered.ts';
+import { removeKeeper } from '../../model/keepers.ts';
+import { type Daemon, type Group, keyOfDaemon, Retirement, type User } from '../../model/records.ts';
+import type { State } from '../../model/state.ts';
+import { removeFolder } from '../../tree/folders.ts';
+import { endSession } from '../accounts/accounts.ts';
+import { removeSharers } from './leaving.ts';
+
+export const computerRules = {
+  name_computer(tx, { name }) {
+    requirePeopleRules(tx.state, 'Naming a computer');
+    const { daemon } = tx.session();
+    tx.state.records.update(daemon);
+    daemon.name = name;
+    return {};
+  },
+
+  retire_computer(tx, { group_id, user_id, fingerprint }) {
+    requirePeopleRules(tx.state, 'Retiring a computer');
+    const { user } = tx.session().daemon;
+    if (group_id === null || user_id === user.id) {
+      if (user_id !== user.id) throw noSuchComputer(null);
+      retireOwn(tx, requireComputer(user, fingerprint, null));
+      return {};
+    }
+    const group = requireGroup(tx.state, group_id);
+    retire(tx, group, requireComputer(requireManaged(group, user, user_id).user, fingerprint, group_id));
+    return {};
+  },
+
+  revoke_session(tx, { target }) {
+    const session = tx.state.sessions.get(target);
+    const { user } = tx.session().daemon;
+    if (session?.daemon.user !== user) {
+      throw new MtError('INVALID_ARGUMENT', 'You have no such session', 'List your sessions with: mt sessions');
+    }
+    retireOwn(tx, session.daemon);
+    return {};
+  },
+} satisfies Partial<Rules>;
+
+/** @param groupId the group in which it was looked for. */
+export function requireComputer(user: User, fingerprint: string, groupId: string | null): Daemon {
+  const daemon = user.daemons.get(fingerprint);
+  if (daemon === undefined) throw noSuchComputer(groupId);
+  return daemon;
+}
+
+export function noSuchComputer(groupId: string | null): MtError {
+  const command = groupId === null ? 'mt computers' : `mt computers ${groupId}`;
+  return new MtError('NO_SUCH_COMPUTER', 'There is no such computer', `List them with: ${command}`);
+}
+
+/** It may be lost or stolen, so it is also logged out and a stranger to the account again (attempts.ts). */
+function retireOwn(tx: Transaction, daemon: Daemon): void {
+  const { state } = tx;
+  if (daemon.session !== null) endSession(tx, daemon.session, 'revoked');
+  if (daemon.device !== null) state.removeDevice(daemon.device);
+  if (state.version < PEOPLE_SINCE) return;
+  for (const group of [...daemon.user.groups].sort((a, b) => compareText(a.id, b.id))) retire(tx, group, daemon);
+}
+
+/** A session that the computer still has is barred from the group (guards.ts), and its tickets end with the group's epoch. */
+function retire(tx: Transaction, group: Group, daemon: Daemon): void {
+  const { state } = tx;
+  const { user, fingerprint, session } = daemon;
+  const folders = daemon.folders.filter((folder) => folder.group === group);
+  const keeper = state.keepers.get(group, daemon);
+  const hadCopies = removeSharers(state, group, [daemon], null);
+  if (!hadCopies && folders.length === 0 && keeper === undefined && session === null) return;
+  for (const folder of folders) removeFolder(state, folder);
+  if (keeper !== undefined) removeKeeper(state, keeper);
+  const key = keyOfDaemon(daemon);
+  const replaced = group.retirements?.get(key) ?? retirementToForget(state, group);
+  if (replaced !== undefined) {
+    state.records.delete(replaced);
+    group.retirements!.delete(replaced.key);
+  }
+  addRetirement(state, new Retirement(group, key, tx.index, session?.id ?? ''));
+  if (session !== null) state.setEpoch(group, tx.index);
+  tx.emit({ type: 'computer_retired', group_id: group.id, user_id: user.id, fingerprint, barred: session !== null });
+}
+
+export function addRetirement(state: State, retirement: Retirement): void {
+  const { group, key } = retirement;
+  group.retirements ??= new Map();
+  group.retirements.set(key, retirement);
+  state.records.insert(retirement);
+}
+
+/** The oldest that bars no session, once the group has too many. */
+function retirementToForget({ sessions }: State, { retirements }: Group): Retirement | undefined {
+  if (retirements === null || retirements.size < RETIREMENTS_PER_GROUP_MAX) return undefined;
+  return [...retirements.values()].filter(({ session }) => !sessions.has(session)).sort((a, b) => a.index - b.index)[0];
+}

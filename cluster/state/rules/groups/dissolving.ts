@@ -1,0 +1,77 @@
+// The end of a group. It leaves the state and its members' quotas at once. Its rows, which nothing leads to any more, are erased by a job.
+
+import { prefixOf } from '../../model/content-index.ts';
+import type { EntryRow } from '../../model/entry.ts';
+import { startJob } from '../../model/jobs.ts';
+import type { Group } from '../../model/records.ts';
+import type { State } from '../../model/state.ts';
+import { LIMIT } from '../../storage/database.ts';
+import type { Receipt } from '../../storage/table.ts';
+import { removeLock } from '../files/locks.ts';
+
+/** Its members and their shares must have gone before. */
+export function dissolve(state: State, group: Group): void {
+  const { tree } = group;
+  state.tidy();
+  for (const { owner, kind, metadata } of state.tallies.of({ id: group.number })) {
+    if (owner !== '') state.charge(state.users.get(owner)!, -metadata, kind === 'version');
+  }
+  for (const lock of [...(tree?.locks.values() ?? [])]) removeLock(state, lock);
+  for (const record of tree ? [tree, ...tree.rules, ...tree.snapshots] : []) state.records.delete(record);
+  state.removeGroup(group);
+  state.directories.clearCache();
+  if (tree !== null || !group.counts.isBlank) startJob(state, { kind: 'erase', tree: group.number, subject: '' });
+}
+
+/** Deletes rows of a group that has ended, table by table. @returns whether none is left. */
+export function erase(state: State, tree: number): boolean {
+  const { entries, spans, events, directories, sharerSets, tallies, revisions, purges } = state;
+  /** @returns false if the budget is used up. */
+  const drain = <T>(select: (limit: number) => T[], remove: (row: T) => void): boolean => {
+    for (let rows = select(1_000); rows.length > 0; rows = select(1_000)) {
+      for (const row of rows) {
+        if (state.budget <= 0) return false;
+        remove(row);
+        state.budget--;
+      }
+    }
+    return true;
+  };
+  const first = (order: string): string => `tree = ? ORDER BY ${order} ${LIMIT}`;
+  const within = (limit: number): number => Math.max(1, Math.min(limit, state.budget));
+  const from = (table: { delete(row: Receipt): void }) => (row: Receipt) => table.delete(row);
+  const eraseTallies = (id: number): void => tallies.of({ id }).forEach(from(tallies.table));
+  const eraseEntry = (row: EntryRow): void => {
+    entries.table.delete(row);
+    if (row.hash === '') return;
+    entries.contents.delete(row);
+    if (entries.contents.ranks(prefixOf(tree, row.hash), -1, 1).length === 0) state.manifests.delete(row.manifest);
+  };
+  const isErased =
+    drain(
+      (n) => entries.table.select('feed', `retired = 0 AND ${first('revision, dir, name')}`, tree, within(n)),
+      eraseEntry,
+    ) &&
+    drain(
+      (n) => entries.table.select('versions', `stage = 2 AND ${first('retired, dir, name')}`, tree, within(n)),
+      eraseEntry,
+    ) &&
+    drain((n) => spans.table.select('age', first('pinned, ended, dir, name'), tree, within(n)), from(spans.table)) &&
+    drain((n) => events.table.select('age', first('log_index, position'), tree, within(n)), from(events.table)) &&
+    drain((n) => purges.table.select('key', first('hash, path'), tree, within(n)), from(purges.table)) &&
+    drain((n) => directories.moves.select('age', first('revision, dir'), tree, within(n)), from(directories.moves)) &&
+    drain(
+      (n) => sharerSets.table.select('tree', first('left_by, id'), tree, within(n)),
+      (row) => sharerSets.delete(row),
+    ) &&
+    drain(
+      (n) => directories.table.select('tree', first('id'), tree, within(n)),
+      (row) => {
+        eraseTallies(row.id);
+        directories.table.delete(row);
+      },
+    );
+  if (!isErased || !revisions.forget(tree, Number.MAX_SAFE_INTEGER)) return false;
+  eraseTallies(tree);
+  return true;
+}

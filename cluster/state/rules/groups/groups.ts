@@ -1,0 +1,216 @@
+// Groups: creating them, asking to join, accepting, leaving. When a membership ends, the member's shares in this group end too.
+
+import { MtError } from '../../../../codec/errors.ts';
+import {
+  requireGroup,
+  requireManaged,
+  requireManager,
+  requireMember,
+  requireMemberNamed,
+  requireOwner,
+  requireTreeRules,
+} from '../../access/guards.ts';
+import type { Rules, Transaction } from '../../access/transaction.ts';
+import { copyOfText } from '../../base/bytes.ts';
+import { hasOldRules } from '../../base/limits.ts';
+import { oldGroupNumber } from '../../model/directories.ts';
+import { Group, Member, Request, type User } from '../../model/records.ts';
+import { dropAllFiles, endSharesSingly } from '../../old-rules/leaving.ts';
+import { changeTree, raiseRevision, treeOf } from '../../tree/tree.ts';
+import { endInvitationsInto, excludeFromInvitations } from '../accounts/invitations.ts';
+import { endKeeping } from '../files/keeping.ts';
+import { endLocksOf } from '../files/locks.ts';
+import { handOverSpools } from '../gateway/spools.ts';
+import { dissolve } from './dissolving.ts';
+import { endShares } from './leaving.ts';
+import { setRole } from './roles.ts';
+
+export const groupRules = {
+  create_group(tx, { group_id, team }) {
+    const { state } = tx;
+    if (team) requireTreeRules(state, 'A team group');
+    const { user } = tx.session().daemon;
+    if (state.groups.has(group_id)) {
+      throw new MtError(
+        'GROUP_EXISTS',
+        `The group ${group_id} already exists`,
+        `Ask to join it with mt join_group ${group_id}, or choose another name.`,
+      );
+    }
+    const { groupsPerUser } = state.limits;
+    if (user.ownedGroups >= groupsPerUser) {
+      throw new MtError(
+        'FORBIDDEN',
+        `You already own ${user.ownedGroups} groups, and at most ${groupsPerUser} are allowed`,
+        'Leave one that you no longer need (mt leave_group <group_id>), or ask the operators of the trackers for more: mt trackerd limits --groups-per-user N',
+      );
+    }
+    const number = hasOldRules(state) ? oldGroupNumber(state, group_id, tx.now) : 2 * tx.index + 1;
+    const group = new Group({ id: copyOfText(group_id), number, createdAt: tx.now, epoch: tx.index }, user);
+    group.everyoneEdits = team === true;
+    state.addGroup(group);
+    if (team) changeTree(state, treeOf(state, group), { team, revision: tx.index });
+    state.addMember(new Member(group, user, tx.index));
+    tx.emit({ type: 'group_created', group_id: group.id, user_id: user.id });
+    return {};
+  },
+
+  join_group(tx, { group_id }) {
+    const { user } = tx.session().daemon;
+    const group = requireGroup(tx.state, group_id);
+    if (group.members.has(user.id)) {
+      throw new MtError('ALREADY_MEMBER', `You are already a member of ${group.id}`);
+    }
+    if (group.requests.has(user.id)) {
+      throw new MtError(
+        'ALREADY_REQUESTED',
+        `You have already asked to join ${group.id}`,
+        `Wait until its owner, ${group.owner.id}, accepts your request.`,
+      );
+    }
+    tx.state.addRequest(new Request(group, user, tx.now));
+    tx.emit({ type: 'join_requested', group_id: group.id, user_id: user.id });
+    return {};
+  },
+
+  /** Also takes back one's own request. */
+  leave_group(tx, { group_id }) {
+    const { user } = tx.session().daemon;
+    const group = requireGroup(tx.state, group_id);
+    const request = group.requests.get(user.id);
+    if (request !== undefined) {
+      tx.state.removeRequest(request);
+      tx.emit({ type: 'request_withdrawn', group_id: group.id, user_id: user.id });
+      return {};
+    }
+    endMembership(tx, requireMember(group, tx.session().daemon), false);
+    return {};
+  },
+
+  accept_request(tx, payload) {
+    const request = requireRequest(tx, payload);
+    const { group, user } = request;
+    tx.state.removeRequest(request);
+    tx.state.addMember(new Member(group, user, tx.index));
+    tx.emit({ type: 'member_joined', group_id: group.id, user_id: user.id });
+    return {};
+  },
+
+  reject_request(tx, payload) {
+    const request = requireRequest(tx, payload);
+    tx.state.removeRequest(request);
+    tx.emit({ type: 'request_rejected', group_id: request.group.id, user_id: request.user.id });
+    return {};
+  },
+
+  remove_member(tx, { group_id, user_id }) {
+    const { user } = tx.session().daemon;
+    const group = requireGroup(tx.state, group_id);
+    const member = requireManaged(group, user, user_id);
+    if (member.user === group.owner) {
+      throw new MtError(
+        'INVALID_ARGUMENT',
+        'You own this group, so you cannot remove yourself',
+        `You can leave the group, and its oldest member then owns it: mt leave_group ${group.id}`,
+      );
+    }
+    endMembership(tx, member, true);
+    excludeFromInvitations(tx.state, group, member.user);
+    return {};
+  },
+
+  /** Again: nothing changes. */
+  allow_edits(tx, { group_id, everyone }) {
+    const { user } = tx.session().daemon;
+    const group = requireGroup(tx.state, group_id);
+    requireManager(group, user);
+    if (group.everyoneEdits === everyone) return {};
+    tx.state.setEveryoneEdits(group, everyone);
+    raiseRevision(tx.state, group);
+    tx.emit({ type: 'edits_allowed', group_id: group.id, everyone });
+    return {};
+  },
+
+  transfer_ownership(tx, { group_id, user_id }) {
+    const { user: previous } = tx.session().daemon;
+    const group = requireGroup(tx.state, group_id);
+    requireOwner(group, previous);
+    const member = requireMemberNamed(group, user_id);
+    if (member.user === previous) {
+      throw new MtError(
+        'INVALID_ARGUMENT',
+        `You already own ${group.id}`,
+        `List its members with: mt list_members ${group.id}`,
+      );
+    }
+    const { groupsPerUser } = tx.state.limits;
+    if (member.user.ownedGroups >= groupsPerUser) {
+      throw new MtError(
+        'FORBIDDEN',
+        `${member.user.id} already owns ${groupsPerUser} groups, and more are not allowed`,
+      );
+    }
+    endInvitationsInto(tx, group, previous);
+    setRole(tx, member, 'member');
+    tx.state.setOwner(group, member.user);
+    raiseRevision(tx.state, group);
+    tx.emit({ type: 'owner_changed', group_id: group.id, user_id: member.user.id, previous: previous.id });
+    return {};
+  },
+} satisfies Partial<Rules>;
+
+interface OfMember {
+  readonly group_id: string;
+  readonly user_id: string;
+}
+
+/** The pending request that the owner or an admin decides on. */
+function requireRequest(tx: Transaction, { group_id, user_id }: OfMember): Request {
+  const { user } = tx.session().daemon;
+  const group = requireGroup(tx.state, group_id);
+  requireManager(group, user);
+  const request = group.requests.get(user_id);
+  if (request !== undefined) return request;
+  throw new MtError(
+    'NO_SUCH_REQUEST',
+    group.members.has(user_id)
+      ? `${user_id} is already a member of ${group.id}`
+      : `${user_id} has not asked to join ${group.id}`,
+    `List the requests with: mt list_requests ${group.id}`,
+  );
+}
+
+export function endMembership(tx: Transaction, member: Member, removed: boolean): void {
+  const { state } = tx;
+  const { group, user } = member;
+  endInvitationsInto(tx, group, user);
+  endLocksOf(tx, group, user);
+  state.removeMember(member);
+  endKeeping(state, group, user);
+  state.setEpoch(group, tx.index);
+  tx.emit({ type: 'member_left', group_id: group.id, user_id: user.id, removed, epoch: group.epoch });
+  const heir = group.owner === user && group.members.size > 0 ? longestStanding(group) : group.owner;
+  if (heir !== user) handOverSpools(tx, group, { from: user, to: heir });
+  if (hasOldRules(state)) endSharesSingly(tx, group, user);
+  else endShares(tx, group, user);
+  if (group.members.size === 0) {
+    for (const request of [...group.requests.values()]) state.removeRequest(request);
+    if (hasOldRules(state)) dropAllFiles(tx, group);
+    dissolve(state, group);
+    tx.emit({ type: 'group_ended', group_id: group.id });
+  } else if (group.owner === user) {
+    setRole(tx, group.members.get(heir.id)!, 'member');
+    state.setOwner(group, heir);
+    raiseRevision(state, group);
+    tx.emit({ type: 'owner_changed', group_id: group.id, user_id: heir.id, previous: user.id });
+  }
+}
+
+/** Scans every member, but only when an owner leaves. 100,000 members take about a millisecond. */
+function longestStanding(group: Group): User {
+  let heir: Member | undefined;
+  // A reader inherits only a group of readers.
+  const isBefore = (a: Member, b: Member): boolean => (a.isReader === b.isReader ? a.joined < b.joined : b.isReader);
+  for (const member of group.members.values()) if (heir === undefined || isBefore(member, heir)) heir = member;
+  return heir!.user;
+}

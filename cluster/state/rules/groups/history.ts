@@ -1,0 +1,67 @@
+// A group's history as members see it: who published, replaced, fetched and removed what, and who joined and left. expiry.ts ends it after
+// 30 days. The whole log is kept for audits (cluster/store/history.ts).
+
+import type { HistoryType } from '../../../../codec/tracker/file-reads.ts';
+import type { Transaction } from '../../access/transaction.ts';
+import { toHex } from '../../base/bytes.ts';
+import { hasOldRules } from '../../base/limits.ts';
+import type { Command, Payloads, StateEvent } from '../../log/types.ts';
+import type { File } from '../../model/entry.ts';
+import type { State } from '../../model/state.ts';
+import { limitEvents } from '../../old-rules/count-limits.ts';
+import { findAnyContent, VERSIONS_SINCE } from '../../tree/versions.ts';
+
+const TYPE_OF: Partial<Record<StateEvent['type'], HistoryType>> = {
+  file_added: 'published',
+  file_replaced: 'replaced',
+  file_restored: 'restored',
+  file_removed: 'removed',
+  share_started: 'fetched',
+  share_completed: 'fetched',
+  directory_removed: 'removed',
+  directory_added: 'published',
+  file_fetched: 'fetched',
+  files_fetched: 'fetched',
+  path_purged: 'purged',
+  member_joined: 'joined',
+  member_left: 'left',
+  owner_changed: 'owner_changed',
+  publisher_changed: 'publisher_changed',
+  link_made: 'linked',
+  link_ended: 'unlinked',
+};
+
+/** Remembers what a command did, from the events that it told. */
+export function rememberEvents({ state, events, by, causes }: Transaction, command: Command): void {
+  if (state.version < VERSIONS_SINCE || events.length === 0) return;
+  // What ends with an account ends as if its user had left.
+  const doer = command.type === 'remove_user' ? command.payload.user_id : by;
+  for (const [position, event] of events.entries()) {
+    const type = command.type === 'link_upload' && event.type === 'file_added' ? 'received' : TYPE_OF[event.type];
+    if (event.type === 'link_ended' && event.reason !== 'revoked') continue;
+    if (type === undefined || (event.type.startsWith('share_') && command.type !== 'record_share')) continue;
+    const fetched = command.type === 'record_share' ? contentOf(state, command.payload) : undefined;
+    // A copy that stays beside a newer version is told anew: nothing was fetched. Whoever fetches one begins in part.
+    if (event.type === 'share_started' && fetched !== undefined && fetched.retired > 0) continue;
+    const about = event as { group_id: string; file_name?: string; user_id?: string; hidden?: true };
+    const file = about.file_name ?? '';
+    const user = about.user_id ?? causes.get(event) ?? doer;
+    const group = state.groups.get(about.group_id);
+    if (user === null || group === undefined) continue;
+    const files = event.type === 'files_fetched' ? event.files : 0;
+    const version = file === '' ? files : (fetched?.version ?? versionOf(event));
+    const hidden = about.hidden === true;
+    state.events.add(group, { log_index: state.index, position, at: state.now, type, user, file, version, hidden });
+  }
+  if (hasOldRules(state)) limitEvents(state, events);
+}
+
+function contentOf(state: State, { group_id, file_name, manifest_hash }: Payloads['record_share']): File | undefined {
+  const group = state.groups.get(group_id);
+  return group && findAnyContent(state, group, file_name, toHex(manifest_hash));
+}
+
+function versionOf(event: StateEvent): number {
+  if (event.type === 'file_added') return event.version ?? 1;
+  return 'version' in event ? (event.version ?? 0) : 0;
+}

@@ -1,0 +1,47 @@
+// A group's ignore rules: an ordered list of patterns that the owner edits. Daemons apply them; the trackers only store them.
+import { MtError } from '../../../../codec/errors.ts';
+import { IGNORE_RULES_MAX } from '../../../../codec/tracker/tree-rpc.ts';
+import { requireGroup, requireManager, requireTreeRules } from '../../access/guards.ts';
+import type { Rules } from '../../access/transaction.ts';
+import { IGNORE_RULES_LENGTH_MAX } from '../../base/limits.ts';
+import type { State } from '../../model/state.ts';
+import { IgnoreRule } from '../../model/tree-records.ts';
+import { raiseRevision, treeOf } from '../../tree/tree.ts';
+
+export const ignoreRules = {
+  /** Later rules override earlier ones, so adding a rule again moves it to the end. */
+  change_ignore_rules(tx, { group_id, add, remove }) {
+    const { state } = tx;
+    requireTreeRules(state, 'Changing ignore rules');
+    const { user } = tx.session().daemon;
+    const group = requireGroup(state, group_id);
+    requireManager(group, user);
+    const before = group.tree?.rules.map(({ pattern }) => pattern) ?? [];
+    const patterns = new Set(before);
+    for (const pattern of remove) patterns.delete(pattern);
+    for (const pattern of add) {
+      patterns.delete(pattern);
+      patterns.add(pattern);
+    }
+    const after = [...patterns];
+    if (after.length > IGNORE_RULES_MAX || after.join('').length > IGNORE_RULES_LENGTH_MAX) {
+      throw new MtError(
+        'INVALID_ARGUMENT',
+        `A group may have at most ${IGNORE_RULES_MAX} ignore rules, with ${IGNORE_RULES_LENGTH_MAX} characters in all`,
+        `Remove some first: mt ignore ${group.id} --remove <pattern>`,
+      );
+    }
+    if (after.join('\n') === before.join('\n')) return {};
+    const tree = treeOf(state, group);
+    for (const rule of tree.rules.splice(0)) state.records.delete(rule);
+    for (const [position, pattern] of after.entries()) addIgnoreRule(state, new IgnoreRule(tree, position, pattern));
+    raiseRevision(state, group);
+    tx.emit({ type: 'ignore_rules_changed', group_id: group.id, user_id: user.id, added: add, removed: remove });
+    return {};
+  },
+} satisfies Partial<Rules>;
+
+export function addIgnoreRule(state: State, rule: IgnoreRule): void {
+  rule.tree.rules.push(rule);
+  state.records.insert(rule);
+}

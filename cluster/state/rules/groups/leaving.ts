@@ -1,0 +1,128 @@
+// What becomes of a group's files when a member leaves, and of a user's files when the account is removed. Both take effect at once, and a
+// job deals with the files one by one.
+
+import type { Transaction } from '../../access/transaction.ts';
+import { hasOldRules } from '../../base/limits.ts';
+import { byNameAndAge } from '../../model/entries.ts';
+import type { Entry, File } from '../../model/entry.ts';
+import { type Job, type JobKey, startJob } from '../../model/jobs.ts';
+import type { Daemon, Group, User } from '../../model/records.ts';
+import type { State } from '../../model/state.ts';
+import { bequeathAtOnce } from '../../old-rules/leaving.ts';
+import { LIMIT, storedName } from '../../storage/database.ts';
+import { forgetLost } from '../../tree/versions.ts';
+import { loseFile, setPublisher } from '../files/files.ts';
+
+/** What losing a file takes of a command's budget: it leaves a version, a span, a tombstone and an event. */
+const ROWS_PER_ORPHAN = 2;
+
+/** Takes the user's daemons out of the group's sets of sharers, and starts the job for the versions that only they had. */
+export function endShares({ state }: Transaction, group: Group, user: User): void {
+  if (removeSharers(state, group, user.daemons.items(), user))
+    startJob(state, { kind: 'orphans', tree: group.number, subject: user.id }, { by: state.stamp.by || user.id });
+}
+
+/** It rewrites no version. @param leaver as for `SharerSets.remove`. @returns whether the daemons shared anything in the group. */
+export function removeSharers(state: State, group: Group, all: readonly Daemon[], leaver: User | null): boolean {
+  const daemons = all.filter(({ shareCount }) => shareCount > 0);
+  if (daemons.length === 0) return false;
+  state.tidy();
+  const held = new Set<number>();
+  for (const { sharers, kind, count } of state.tallies.of({ id: group.number })) {
+    const set = state.sharerSets.get(sharers);
+    for (const daemon of daemons.filter((one) => set.has(one))) {
+      state.countShares(daemon, -count, kind === 'file');
+      held.add(sharers);
+    }
+  }
+  for (const id of held) state.sharerSets.remove(state.sharerSets.get(id), daemons, leaver);
+  for (const daemon of daemons) state.dropIdle(daemon);
+  return held.size > 0;
+}
+
+/** The job for the versions whose last copy left with a member: each current one falls back to an earlier version, or is removed. */
+export function settleOrphans(tx: Transaction, group: Group, { subject: id }: Job): boolean {
+  const { state } = tx;
+  const limit = Math.ceil(state.budget / ROWS_PER_ORPHAN);
+  const condition = `sharers > 0 AND sharers = ? ORDER BY dir, name, retired ${LIMIT}`;
+  const files: File[] = [];
+  state.tidy();
+  for (const set of state.sharerSets.table.select(
+    'tree',
+    `tree = ? AND left_by = ? ORDER BY id ${LIMIT}`,
+    group.number,
+    id,
+    limit,
+  )) {
+    if (files.length < limit)
+      files.push(...(state.entries.select('sharers', condition, set.id, limit - files.length) as File[]));
+  }
+  for (const file of files) state.entries.update(file, { sharers: state.sharerSets.of(group, file.sharers.values()) });
+  for (const file of files.sort(byNameAndAge)) {
+    if (file.isDeleted) continue;
+    if (file.retired > 0) forgetLost(state, file);
+    else loseFile(tx, file, { id }, true);
+  }
+  state.budget -= files.length * ROWS_PER_ORPHAN;
+  return files.length < limit;
+}
+
+/** The user has no session and no membership any more. Nobody can log in, and the name stays taken until the user's files have passed on. */
+export function closeAccount(tx: Transaction, user: User): void {
+  const { state } = tx;
+  if (hasOldRules(state)) bequeathAtOnce(state, user);
+  state.setPassword(user, { ...user.password, hash: '0'.repeat(user.password.hash.length), version: tx.index });
+  startJob(state, closingOf(user));
+}
+
+export function isClosing(state: State, user: User): boolean {
+  return state.jobs.byKey.has(closingOf(user));
+}
+
+function closingOf({ id }: User): JobKey {
+  return { kind: 'bequeath', tree: 0, subject: id };
+}
+
+/** The group's id; whether its earlier versions are being read; and the last key that was read. */
+type Position = [group: string, isRetired: boolean, age: number, dir: number, name: string];
+
+/** The job that passes a closed account's files, links and directories to the owners of their groups, and then removes the account. */
+export function bequeath(tx: Transaction, job: Job): boolean {
+  const { state } = tx;
+  const user = state.users.get(job.subject)!;
+  let position = job.position<Position>(['', false, 0, 0, '']);
+  while (user.metadataBytes > 0 && state.budget > 0) position = bequeathSome(state, user, position);
+  job.setPosition(position);
+  if (user.metadataBytes > 0) return false;
+  state.removeUser(user);
+  tx.emit({ type: 'user_removed', user_id: user.id });
+  return true;
+}
+
+/** Members may move the user's files meanwhile, so the search goes round until none is left. */
+function bequeathSome(state: State, user: User, [id, isRetired, age, dir, name]: Position): Position {
+  const group = state.groups.get(id);
+  state.settle();
+  state.budget--;
+  if (group === undefined || !state.tallies.of({ id: group.number }).some(({ owner }) => owner === user.id)) {
+    return [state.groupsInOrder.page(id, 1)[0]?.id ?? '', false, 0, 0, ''];
+  }
+  const [index, rows, key] = isRetired
+    ? (['versions', 'stage = 2', 'retired'] as const)
+    : (['feed', 'retired = 0', 'revision'] as const);
+  const condition = `${rows} AND tree = ? AND (${key}, dir, name) > (?, ?, ?) ORDER BY ${key}, dir, name ${LIMIT}`;
+  const entries = state.entries.select(
+    index,
+    condition,
+    group.number,
+    age,
+    dir,
+    storedName(name),
+    Math.max(1, state.budget),
+  );
+  const last: Entry | undefined = entries.at(-1);
+  const next: Position = last ? [id, isRetired, last[key], last.dir.id, last.leaf] : [id, !isRetired, 0, 0, ''];
+  for (const entry of entries) if (entry.publisher === user) setPublisher(state, entry, group.owner);
+  state.budget -= entries.length;
+  return next;
+}

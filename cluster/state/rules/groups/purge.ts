@@ -1,0 +1,83 @@
+// Purging: the owner makes a removed path unrecoverable. Its versions and spans are deleted, and the table `purges` remembers its contents,
+// so that every daemon deletes its own bytes whenever it asks. Tombstones and events stay; they have only names and hashes.
+import { fileNameOfPath, parentOf } from '../../../../codec/group-path.ts';
+import type { KeptContent, PurgeItem, PurgeVerdict } from '../../../../codec/tracker/purge-rpc.ts';
+import { requireSession } from '../../access/guards.ts';
+import type { Rules } from '../../access/transaction.ts';
+import { toHex } from '../../base/bytes.ts';
+import { pastMarkOf } from '../../base/past-contents.ts';
+import type { Actor, Payloads } from '../../log/types.ts';
+import { isHiddenName } from '../../model/entry.ts';
+import type { Group } from '../../model/records.ts';
+import type { State } from '../../model/state.ts';
+import { planPurge, twinOutside } from '../../queries/purge-plan.ts';
+import { membersGroup, type OfGroup } from '../../queries/queries.ts';
+import { changeTree, filesWith, treeOf } from '../../tree/tree.ts';
+import { placeOf } from '../../tree/versions.ts';
+import { memberOf } from '../files/files.ts';
+import { endPurgedLinks } from '../gateway/links.ts';
+
+export const purgeRules = {
+  purge(tx, payload) {
+    const { state } = tx;
+    const { daemon, group } = memberOf(tx, payload.group_id);
+    const { places, files, versions, next } = planPurge(state, group, daemon.user, payload);
+    changeTree(state, treeOf(state, group), { revision: tx.index, purged: tx.index });
+    state.purges.add(group, '', payload.path);
+    for (const place of places) {
+      for (const { hash, path } of place.contents) state.purges.add(group, hash, path);
+      for (const span of place.spans) state.spans.delete(group, span);
+      for (const version of place.versions) state.entries.delete(version);
+    }
+    // Tickets for the purged contents end with the epoch.
+    state.setEpoch(group, tx.index);
+    const name = fileNameOfPath(payload.path);
+    const about = { ...placeOf({ group, name, hidden: isHiddenName(name) }), user_id: daemon.user.id };
+    if (payload.from === null) tx.emit({ type: 'path_purged', ...about });
+    tx.emit({ type: 'contents_purged', group_id: group.id });
+    endPurgedLinks(tx, group, payload.path);
+    return { files, versions, next };
+  },
+} satisfies Partial<Rules>;
+
+export function previewPurge(state: State, actor: Actor, params: Payloads['purge']) {
+  const group = membersGroup(state, actor, params.group_id);
+  const { places, files, versions, next } = planPurge(state, group, requireSession(state, actor).daemon.user, params);
+  const kept = places.flatMap(({ path, contents }): KeptContent[] => {
+    const hashes = new Set(contents.flatMap(({ hash }) => (hash === pastMarkOf(hash) ? [] : hash)));
+    const twins = [...hashes].flatMap((hash) => twinOutside(state, group, hash, params.path) ?? []);
+    // An empty file tells nothing.
+    const others = twins.filter(({ content }) => content.size > 0).sort((a, b) => b.retired - a.retired);
+    return [
+      ...new Map(others.map((twin) => [twin.path, { path, used_by: twin.path, current: twin.retired === 0 }])).values(),
+    ];
+  });
+  return { files, versions, next, kept, bundles: bundlesAbove(state, group, parentOf(params.path)) };
+}
+
+function bundlesAbove(state: State, group: Group, path: string): string[] {
+  if (path === '') return [];
+  const wasBundle = state.entries.versions(state.entries.place(group, path)).some(({ treeSize }) => treeSize !== null);
+  return [...bundlesAbove(state, group, parentOf(path)), ...(wasBundle ? [path] : [])];
+}
+
+export function checkPurged(state: State, actor: Actor, params: OfGroup & { readonly items: readonly PurgeItem[] }) {
+  const group = membersGroup(state, actor, params.group_id);
+  const verdicts = params.items.map(({ path, hash: bytes }): PurgeVerdict => {
+    const hash = toHex(bytes);
+    const at_path = path !== null && state.purges.timeAt(group, hash, path) > 0;
+    const isUnused = !isUsed(state, group, hash);
+    return {
+      purged: isUnused && (at_path || state.purges.hasContent(group, hash)),
+      at_path,
+      path_purged_at: isUnused && path !== null ? state.purges.timeOf(group, path) : 0,
+    };
+  });
+  return { verdicts };
+}
+
+/** Whether a version of any path has the content, or a snapshot. */
+function isUsed(state: State, group: Group, hash: string): boolean {
+  const [version] = filesWith(state, group, hash);
+  return version !== undefined || state.spans.isPinned(group, hash);
+}

@@ -1,0 +1,50 @@
+// The commands that set a member's role. access.ts enforces the reader's, and guards.ts the admin's.
+// Invariants: the owner's role is `member`; a reader holds no lock; every invitation into a group was made by its owner or one of its admins.
+import { MtError } from '../../../../codec/errors.ts';
+import { requireGroup, requireManaged, requirePeopleRules, requireTreeRules } from '../../access/guards.ts';
+import type { Rules, Transaction } from '../../access/transaction.ts';
+import type { Payloads } from '../../log/types.ts';
+import type { Member, Role } from '../../model/records.ts';
+import { raiseRevision } from '../../tree/tree.ts';
+import { endInvitationsInto, excludeFromInvitations } from '../accounts/invitations.ts';
+import { endLocksOf } from '../files/locks.ts';
+
+export const roleRules = {
+  change_role(tx, payload) {
+    requireTreeRules(tx.state, 'A role');
+    assignRole(tx, payload, payload.role);
+    return {};
+  },
+
+  make_admin(tx, payload) {
+    requirePeopleRules(tx.state, 'An admin');
+    assignRole(tx, payload, 'admin');
+    return {};
+  },
+} satisfies Partial<Rules>;
+
+function assignRole(tx: Transaction, { group_id, user_id }: Payloads['make_admin'], role: Role): void {
+  const { user } = tx.session().daemon;
+  const group = requireGroup(tx.state, group_id);
+  const member = requireManaged(group, user, user_id);
+  if (member.user === group.owner) {
+    throw new MtError(
+      'INVALID_ARGUMENT',
+      `You own ${group.id}, so you cannot change your own role`,
+      `Hand the group over first: mt transfer_ownership ${group.id} <user_id>`,
+    );
+  }
+  if (role !== 'admin') endInvitationsInto(tx, group, member.user);
+  excludeFromInvitations(tx.state, group, member.user);
+  setRole(tx, member, role);
+}
+
+export function setRole(tx: Transaction, member: Member, role: Role): void {
+  if (member.role === role) return;
+  const { group, user } = member;
+  tx.state.records.update(member);
+  member.role = role;
+  if (member.isReader) endLocksOf(tx, group, user);
+  raiseRevision(tx.state, group);
+  tx.emit({ type: 'role_changed', group_id: group.id, user_id: user.id, role });
+}

@@ -1,0 +1,20 @@
+// Feed cursors (log rules 4). A tracker that is started from a copy of its data directory keeps its epoch and repeats its log indexes, but
+// not the times at which it made them. So a revision together with its time identifies a log.
+
+import type { Cursor } from '../../../codec/tracker/tree-rpc.ts';
+import type { Group } from '../model/records.ts';
+import type { State } from '../model/state.ts';
+
+/** `at` of the cursor for the tree's present revision. */
+export function revisionTimeOf(state: State, group: Group): number {
+  return state.revisions.nearest(group, Number.MAX_SAFE_INTEGER)?.at ?? 0;
+}
+
+/** Whether the cursor is from another log. One that is older than the group's history passes. */
+export function isForked(state: State, group: Group, { revision, at }: Cursor): boolean {
+  const { tree } = group;
+  if (revision > (tree?.revision ?? 0)) return true;
+  if (group.counts.forgottenAt > 0 && revision < (tree?.start ?? 0)) return false;
+  const nearest = state.revisions.nearest(group, revision);
+  return nearest === undefined ? at !== 0 : nearest.revision !== revision || nearest.at !== at;
+}

@@ -1,0 +1,221 @@
+// Ends a group's history (log rules 4): by age, and earlier only if the group exceeds its own quota. What a snapshot pins stays, and by age
+// no version ends that a computer still has. Age is measured by the log's clock (clock.ts), so a wrong wall clock ends nothing.
+import { RETIRED_MS } from '../../../codec/limits.ts';
+import {
+  DAY_MS,
+  FILE_METADATA_BYTES,
+  HISTORY_ROW_BYTES,
+  hasOldRules,
+  MOVES_KEPT,
+  TOMBSTONES_KEPT,
+} from '../base/limits.ts';
+import type { File } from '../model/entry.ts';
+import { type Job, startJob } from '../model/jobs.ts';
+import { type Group, TABLE } from '../model/records.ts';
+import type { State } from '../model/state.ts';
+import type { Row } from '../storage/content-hash.ts';
+import { LIMIT, storedName } from '../storage/database.ts';
+import { StateRecord } from '../storage/record-store.ts';
+import { changeTree } from './tree.ts';
+import { forgetVersion } from './versions.ts';
+
+/** Where the log stood on one day. When that is 30 days ago, the history before it ends. */
+export class Day extends StateRecord {
+  readonly index: number;
+  /** `State.elapsed` at that index. */
+  readonly elapsed: number;
+
+  constructor(index: number, elapsed: number) {
+    super();
+    this.index = index;
+    this.elapsed = elapsed;
+  }
+
+  row(): Row {
+    return [TABLE.day, this.index, this.elapsed];
+  }
+}
+
+export function addDay(state: State, day: Day): void {
+  state.days.push(day);
+  state.records.insert(day);
+}
+
+export function isDayOver(state: State, elapsedMs: number): boolean {
+  const last = state.days.at(-1);
+  return last !== undefined && elapsedMs - last.elapsed >= DAY_MS;
+}
+
+export function passDay(state: State): void {
+  const { days, elapsed } = state;
+  if (!isDayOver(state, elapsed)) return;
+  addDay(state, new Day(state.index, elapsed));
+  while (elapsed - days[0]!.elapsed >= RETIRED_MS) {
+    const day = days.shift()!;
+    state.records.delete(day);
+    startJob(state, { kind: 'sweep', tree: 0, subject: '' }, { until: day.index });
+  }
+}
+
+/** Unix ms from which the group's history is complete; null if it reaches back to the group's creation. */
+export function historyStartOf({ tree, counts, createdAt }: Group): number | null {
+  const startAt = Math.max(counts.forgottenAt, tree?.startAt ?? 0);
+  return counts.forgottenAt > 0 || startAt > createdAt ? startAt : null;
+}
+
+/** What counts toward the group's quota. */
+export function historyBytesOf({ counts }: Group): number {
+  const { versionBytes, spans, pinnedSpans, tombstones, events, moves } = counts;
+  return versionBytes + (spans + pinnedSpans + tombstones + events + moves) * HISTORY_ROW_BYTES;
+}
+
+/** The least that the group's snapshots take of it. */
+export function pinnedBytesOf({ counts }: Group): number {
+  return counts.pinnedSpans * (HISTORY_ROW_BYTES + FILE_METADATA_BYTES);
+}
+
+/** After each command. */
+export function enforceHistoryQuotas(state: State): void {
+  if (hasOldRules(state)) return;
+  for (const group of state.changedGroups) {
+    const key = { kind: 'quota', tree: group.number, subject: '' } as const;
+    if (isOverQuota(state, group) && !state.jobs.byKey.has(key) && oldestChange(state, group) !== undefined)
+      startJob(state, key);
+  }
+  state.jobs.started.length = 0;
+}
+
+function isOverQuota(state: State, group: Group): boolean {
+  return historyBytesOf(group) > state.policy.historyPerGroup;
+}
+
+/** The daily job: starts the expiry of each group that has a history. */
+export function sweep(state: State, job: Job): boolean {
+  const groups = state.groupsInOrder.page(job.position(''), state.budget);
+  for (const group of groups) {
+    if (historyBytesOf(group) > 0)
+      startJob(state, { kind: 'expire', tree: group.number, subject: '' }, { until: job.until });
+    job.setPosition(group.id);
+  }
+  const isDone = groups.length < state.budget;
+  state.budget -= Math.ceil(groups.length / 2);
+  return isDone;
+}
+
+export function expireGroup(state: State, group: Group, job: Job): boolean {
+  return forgetHistory(state, group, job, false);
+}
+
+/**
+ * The job of a group that is over its quota: ends its history from the old end, one log index at a time. Only pinned rows are skipped, so
+ * whatever is kept is newer than whatever was dropped, and `historyStartOf` describes all of it.
+ */
+export function shrinkToQuota(state: State, group: Group, job: Job): boolean {
+  while (state.budget > 0) {
+    if (job.until === 0) {
+      job.until = (isOverQuota(state, group) && oldestChange(state, group)) || 0;
+      if (job.until === 0) return true;
+      job.setPosition([group.counts.trimmedTo + 1, 0, '']);
+    }
+    if (!forgetHistory(state, group, job, true)) return false;
+    state.records.update(group.counts);
+    // Versions may still be retired at this index, and `retired` may run ahead of the log.
+    group.counts.trimmedTo = Math.max(group.counts.trimmedTo, Math.min(job.until, state.index - 1));
+    job.until = 0;
+    state.budget -= 4;
+  }
+  return false;
+}
+
+/** Called when spans were unpinned: the versions that the quota has skipped may now be the oldest that it can end. */
+export function rewindQuota(state: State, { number, counts }: Group): void {
+  state.records.update(counts);
+  counts.trimmedTo = 0;
+  const key = { kind: 'quota', tree: number, subject: '' } as const;
+  if (state.jobs.byKey.has(key)) startJob(state, key);
+}
+
+/** The least log index at which the quota can end something. */
+function oldestChange(state: State, { number, counts }: Group): number | undefined {
+  state.entries.write();
+  const [index] = state.storage.query(OLDEST_CHANGE, number, number, number, number, counts.trimmedTo)[0]!;
+  return (index as number | null) ?? undefined;
+}
+
+const OLDEST_CHANGE = `SELECT min(oldest) FROM (SELECT min(ended) AS oldest FROM spans WHERE tree = ? AND pinned = 0
+  UNION ALL SELECT min(log_index) FROM events WHERE tree = ?
+  UNION ALL SELECT min(revision) FROM entries INDEXED BY entries_tombstones WHERE stage = 1 AND tree = ?
+  UNION ALL SELECT min(retired) FROM entries INDEXED BY entries_versions WHERE stage = 2 AND tree = ? AND retired > ?)`;
+
+/** Forgets what ended at or before `job.until`. @returns whether all of it is gone. */
+function forgetHistory(state: State, group: Group, job: Job, isForced: boolean): boolean {
+  const { number, counts, tree } = group;
+  const { until } = job;
+  const forgotten = (atMs: number): void => {
+    state.records.update(counts);
+    counts.forgottenAt = Math.max(counts.forgottenAt, atMs);
+  };
+  /** Handles the rows that the budget allows. @returns whether those were all. */
+  const each = <T>(select: (limit: number) => readonly T[], forget: (row: T) => void, most = state.budget): boolean => {
+    const limit = Math.min(state.budget, most);
+    const rows = limit > 0 ? select(limit) : [];
+    for (const row of rows) forget(row);
+    state.budget -= rows.length;
+    return state.budget > 0;
+  };
+  const raiseHorizon = (revision: number): void =>
+    changeTree(state, tree!, { horizon: Math.max(tree!.horizon, revision) });
+  const oldestKnown = (): number =>
+    Math.min(until, tree?.start ?? 0, ...(tree?.snapshots.map(({ revision }) => revision) ?? []));
+  const [retired, dir, name] = job.position<[number, number, string]>([0, 0, '']);
+  return (
+    each(
+      (limit) => state.spans.table.select('age', OLD_SPANS, number, until, limit),
+      (span) => {
+        state.spans.delete(group, span);
+        if (span.ended > tree!.start) changeTree(state, tree!, { start: span.ended, startAt: span.end_at });
+        forgotten(span.end_at);
+      },
+    ) &&
+    each(
+      (limit) => state.events.table.select('age', OLD_EVENTS, number, until, limit),
+      (event) => {
+        state.events.delete(group, event);
+        forgotten(event.at);
+      },
+    ) &&
+    each(
+      (limit) =>
+        state.entries.select('versions', OLD_VERSIONS, number, retired, dir, storedName(name), until, limit) as File[],
+      (file) => {
+        job.setPosition([file.retired, file.dir.id, file.leaf]);
+        const wasHeld = file.completeCount > 0;
+        if (!wasHeld || isForced) forgetVersion(state, file);
+        if (wasHeld && file.isDeleted) forgotten(file.retiredAt);
+      },
+    ) &&
+    each(
+      (limit) => state.entries.select('tombstones', OLD_TOMBSTONES, number, until, limit),
+      (tombstone) => {
+        state.entries.delete(tombstone);
+        raiseHorizon(tombstone.revision);
+      },
+      counts.tombstones - (isForced ? 0 : TOMBSTONES_KEPT),
+    ) &&
+    each(
+      (limit) => state.directories.moves.select('age', OLD_MOVES, number, oldestKnown(), limit),
+      (move) => {
+        state.directories.forgetMove(move);
+        raiseHorizon(move.revision);
+      },
+      counts.moves - (isForced ? 0 : MOVES_KEPT),
+    ) &&
+    (counts.forgottenAt === 0 || state.revisions.forget(number, tree?.start ?? 0))
+  );
+}
+
+const OLD_SPANS = `tree = ? AND pinned = 0 AND ended <= ? ORDER BY ended, dir, name ${LIMIT}`;
+const OLD_EVENTS = `tree = ? AND log_index <= ? ORDER BY log_index, position ${LIMIT}`;
+const OLD_VERSIONS = `stage = 2 AND tree = ? AND (retired, dir, name) > (?, ?, ?) AND retired <= ? ORDER BY retired, dir, name ${LIMIT}`;
+const OLD_TOMBSTONES = `stage = 1 AND tree = ? AND revision <= ? ORDER BY revision, dir, name ${LIMIT}`;
+const OLD_MOVES = `tree = ? AND revision <= ? ORDER BY revision, dir ${LIMIT}`;

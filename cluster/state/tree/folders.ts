@@ -1,0 +1,60 @@
+// Folder records: what each synced folder last reported, and the keeper status that follows from them.
+
+import type { FolderMode } from '../../../codec/tracker/tree-rpc.ts';
+import { FOLDERS_PER_MEMBER_MAX } from '../base/limits.ts';
+import type { File } from '../model/entry.ts';
+import type { Daemon, Group, User } from '../model/records.ts';
+import type { State } from '../model/state.ts';
+import type { Folder } from '../model/tree-records.ts';
+
+/** A folder of this mode fetches the group's files. */
+export function receives(mode: FolderMode): boolean {
+  return mode === 'two-way' || mode === 'receive';
+}
+
+/** Such a daemon serves a content under any name in the group. So does a gateway's spool. */
+export function hasFolder({ folders, session }: Daemon, group: Group): boolean {
+  return session?.gateway?.kind === 'spool' || folders.some((folder) => folder.group === group);
+}
+
+/** Whether every active folder that the daemon has of the group reports that its directory is gone. */
+export function isFolderMissing({ folders }: Daemon, group: Group): boolean {
+  const active = folders.filter((folder) => folder.group === group && folder.mode !== 'off');
+  return active.length > 0 && active.every(({ state }) => state === 'missing');
+}
+
+/** Whether a complete copy of the version would follow it to another name. */
+export function isInFolder({ sharers, group }: Pick<File, 'sharers' | 'group'>): boolean {
+  return sharers.values().some(({ daemon, complete }) => complete && hasFolder(daemon, group));
+}
+
+/** By daemon; only those of one user, when it is named. */
+export function foldersOf(state: State, group: Group, user?: User): Folder[] {
+  const found: Folder[] = [];
+  for (const folder of state.folders.values({ group, daemon: { user: user ?? { id: '' }, fingerprint: '' }, id: '' })) {
+    if (folder.group !== group || (user !== undefined && folder.daemon.user !== user)) break;
+    found.push(folder);
+  }
+  return found;
+}
+
+export function addFolder(state: State, folder: Folder): void {
+  state.folders.insert(folder, folder);
+  folder.daemon.folders = [...folder.daemon.folders, folder];
+  state.records.insert(folder);
+}
+
+export function removeFolder(state: State, folder: Folder): void {
+  state.records.delete(folder);
+  state.folders.delete(folder);
+  folder.daemon.folders = folder.daemon.folders.filter((other) => other !== folder);
+  state.dropIdle(folder.daemon);
+}
+
+/** The record that must go before the member gets another one: an ended folder if there is one, and the longest unseen of those. */
+export function folderToDrop(state: State, group: Group, user: User): Folder | undefined {
+  const own = foldersOf(state, group, user);
+  if (own.length < FOLDERS_PER_MEMBER_MAX) return undefined;
+  const ended = own.filter(({ mode }) => mode === 'off');
+  return (ended.length > 0 ? ended : own).reduce((oldest, other) => (other.seenAt < oldest.seenAt ? other : oldest));
+}

@@ -1,0 +1,170 @@
+// Holding by content (log rules 3): a daemon with a folder has a content under every name and version of it in the group, and is a sharer
+// of each of those.
+
+import type { Transaction } from '../access/transaction.ts';
+import { fromHex } from '../base/bytes.ts';
+import { KEPT_FACTOR } from '../base/limits.ts';
+import { byNameAndAge } from '../model/entries.ts';
+import type { File } from '../model/entry.ts';
+import type { Daemon, Group, User } from '../model/records.ts';
+import type { State } from '../model/state.ts';
+import { TREE_SINCE } from '../model/tree-records.ts';
+import { hasFolder, isFolderMissing } from './folders.ts';
+import { filesWith } from './tree.ts';
+import { forgetLost, makeRoom, ownEarlier, placeOf, succeed } from './versions.ts';
+
+/** How many current versions the user's daemons may share in all. */
+export function shareLimitOf(state: State, user: User, keeps = state.keepers.areOf(user)): number {
+  return state.limits.filesPerUser * (keeps ? KEPT_FACTOR : 1);
+}
+
+/**
+ * A holding beyond the user's limit is not recorded: the group then counts fewer copies than it has, which is safe.
+ * @returns whether the daemon has become a complete sharer.
+ */
+function addHolder(tx: Transaction, file: File, daemon: Daemon): boolean {
+  const { state } = tx;
+  const { user } = daemon;
+  const share = file.sharers.get(daemon);
+  if (share?.complete) return false;
+  const isFull = user.shareCount >= state.limits.filesPerUser && user.shareCount >= shareLimitOf(state, user);
+  if (share === undefined && file.retired === 0 && isFull) return false;
+  shareWhole(tx, file, daemon);
+  return true;
+}
+
+/** The daemon becomes a complete sharer, whatever its limit. */
+export function shareWhole(tx: Transaction, file: File, daemon: Daemon): void {
+  const share = file.sharers.get(daemon);
+  if (share?.complete) return;
+  const about = { ...placeOf(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint };
+  tx.state.entries.setShare(file, daemon, true);
+  tx.emit(share ? { type: 'share_completed', ...about } : { type: 'share_started', ...about, complete: true });
+}
+
+/** @returns the current versions that the daemon did not have before. */
+export function hold(tx: Transaction, group: Group, daemon: Daemon, hash: string): File[] {
+  const files = [...filesWith(tx.state, group, hash)].sort(byNameAndAge);
+  // Of several versions of one name with the same content, the newest counts the holders.
+  const counting = files.filter(({ dir, leaf }, i) => files[i + 1]?.dir !== dir || files[i + 1]?.leaf !== leaf);
+  return counting.filter((file) => addHolder(tx, file, daemon) && file.retired === 0);
+}
+
+/**
+ * Gives a new version the holders that its content has under another name.
+ * @returns the version that they were taken from.
+ */
+export function inheritHolders(tx: Transaction, file: File): File | undefined {
+  for (const other of filesWith(tx.state, file.group, file.content.manifestHash)) {
+    if (other === file || other.completeCount === 0) continue;
+    inheritFrom(tx, file, other);
+    return other;
+  }
+  return undefined;
+}
+
+/** @param source a version with the same content. */
+export function inheritFrom(tx: Transaction, file: File, source: File): void {
+  for (const { daemon, complete } of source.sharers.values()) {
+    if (complete && hasFolder(daemon, file.group)) addHolder(tx, file, daemon);
+  }
+}
+
+/** @returns the current versions whose last copy this was. */
+export function release(tx: Transaction, group: Group, daemon: Daemon, hash: string): File[] {
+  const lost: File[] = [];
+  for (const file of [...filesWith(tx.state, group, hash)]) {
+    const share = file.sharers.get(daemon);
+    if (share === undefined) continue;
+    tx.emit({ type: 'share_stopped', ...placeOf(file), user_id: daemon.user.id, fingerprint: daemon.fingerprint });
+    tx.state.entries.setShare(file, daemon, null);
+    if (file.retired > 0) forgetLost(tx.state, file);
+    else if (share.complete && file.completeCount === 0) lost.push(file);
+  }
+  return lost;
+}
+
+/** The current versions with this content that no daemon has. */
+export function unheldWith(state: State, group: Group, hash: string): File[] {
+  return [...filesWith(state, group, hash)].filter(
+    ({ retired, completeCount }) => retired === 0 && completeCount === 0,
+  );
+}
+
+/** The other daemons with a complete copy of a content, each with one version that it has. */
+export function otherHolders(state: State, group: Group, daemon: Daemon, hash: string): Map<Daemon, File> {
+  const holders = new Map<Daemon, File>();
+  for (const file of filesWith(state, group, hash)) {
+    for (const share of file.sharers.values()) {
+      if (share.complete && share.daemon !== daemon && holders.get(share.daemon)?.retired !== 0)
+        holders.set(share.daemon, file);
+    }
+  }
+  return holders;
+}
+
+/**
+ * Whether an eviction may rely on the daemons that confirmed their copies (log rules 4). A daemon that has evicted something since it was
+ * asked does not count: it may have deleted the file that it confirmed, and hold the content only under another name.
+ */
+export function isProven(
+  state: State,
+  group: Group,
+  daemon: Daemon,
+  hash: string,
+  others: number,
+  proof: { readonly asked_at: number; readonly confirmers: readonly (string | undefined)[] },
+): boolean {
+  const named = new Set(proof.confirmers);
+  if (named.size < Math.max(others, Number(needsCopy(state, [...filesWith(state, group, hash)])))) return false;
+  const isValid = (holder: Daemon): boolean =>
+    named.has(holder.fingerprint) &&
+    !isFolderMissing(holder, group) &&
+    holder.folders.every((folder) => folder.group !== group || folder.evictedAt <= proof.asked_at);
+  const valid = [...otherHolders(state, group, daemon, hash).keys()].filter(isValid);
+  return new Set(valid.map(({ fingerprint }) => fingerprint)).size === named.size;
+}
+
+/** Whether a content must keep a copy: it is a current version, or in a snapshot. @param files versions with that content. */
+export function needsCopy(state: State, files: readonly File[]): boolean {
+  return files.some(
+    ({ retired, group, content }) => retired === 0 || state.spans.isPinned(group, content.manifestHash),
+  );
+}
+
+/** Whether enough other daemons have the content. A current version needs them under its own name, the only one that older daemons serve. */
+export function mayEvict(state: State, group: Group, daemon: Daemon, hash: string, others: number): boolean {
+  const files = [...filesWith(state, group, hash)];
+  const held = files.filter(({ sharers }) => sharers.get(daemon)?.complete);
+  const areEnough = (versions: readonly File[], needed: number) => {
+    const shares = versions.flatMap(({ sharers }) => sharers.values());
+    const holders = new Set(shares.filter((share) => share.complete).map((share) => share.daemon));
+    for (const holder of holders) if (holder === daemon || isFolderMissing(holder, group)) holders.delete(holder);
+    return needed === 0 || (holders.size >= needed && [...holders].some(({ session }) => session?.online));
+  };
+  if (held.length === 0) return true;
+  const current = held.filter(({ retired }) => retired === 0);
+  return (
+    areEnough(files, Math.max(others, Number(state.spans.isPinned(group, hash)))) &&
+    current.every((file) => areEnough([file], Math.max(others, 1)))
+  );
+}
+
+/**
+ * Nobody has the current version any more: publishes the newest earlier one that somebody has. Versions of a deleted file that had the
+ * same name do not count, or that file would come back.
+ * @param cause whose release or leaving lost the version. @returns false when there is no such version.
+ */
+export function fallBack(tx: Transaction, file: File, cause: Pick<User, 'id'>): boolean {
+  if (tx.state.version < TREE_SINCE) return false;
+  const held = ownEarlier(tx.state, file)
+    .filter(({ completeCount }) => completeCount > 0)
+    .at(-1);
+  if (held === undefined) return false;
+  const next = succeed(tx, file, held.content, { id: held.by }, file.publisher, held);
+  const { size, manifestHash } = next.content;
+  const content = { version: next.version, size, manifest_hash: fromHex(manifestHash) };
+  tx.emit({ type: 'file_restored', ...placeOf(next), user_id: cause.id, ...content });
+  makeRoom(tx.state, next);
+  return true;
+}

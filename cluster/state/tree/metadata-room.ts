@@ -1,0 +1,25 @@
+// The per-user metadata quota, which mostly counts piece hashes. Listed files beyond it are refused.
+
+import { MtError } from '../../../codec/errors.ts';
+import { metadataSizeOf } from '../base/limits.ts';
+import type { File } from '../model/entry.ts';
+import type { Content, User } from '../model/records.ts';
+import type { State } from '../model/state.ts';
+
+/** @param instead the listed file that this content replaces. */
+export function hasMetadataRoom({ policy, version }: State, user: User, content: Content, instead?: File): boolean {
+  const more = metadataSizeOf(content) - (instead ? metadataSizeOf(instead.content) : 0);
+  return version < 2 || more <= 0 || user.metadataBytes - user.retiredBytes + more <= policy.metadataPerUser;
+}
+
+/** @throws MtError FORBIDDEN */
+export function requireMetadataRoom(state: State, user: User, content: Content, instead?: File): void {
+  if (hasMetadataRoom(state, user, content, instead)) return;
+  const { metadataPerUser } = state.policy;
+  const kib = (bytes: number) => `${Math.ceil(bytes / 1024)} KiB`;
+  throw new MtError(
+    'FORBIDDEN',
+    `What the trackers keep about your files takes ${kib(user.metadataBytes - user.retiredBytes)}; with this one it would be more than the ${kib(metadataPerUser)} allowed`,
+    'Remove files that nobody needs (mt remove_file <group_id> <file_name>), or ask the people who run the trackers for more: mt trackerd limits --metadata-per-user SIZE',
+  );
+}

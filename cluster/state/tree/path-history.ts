@@ -1,0 +1,323 @@
+/**
+ * What a path has held over time. The tables record that for places, which move with their directories. So a path's history is stitched
+ * together from the directories that were at its parent's path, each for the revisions during which it was there:
+ *
+ *   mv p q at r7:      directory 12 is `p` during [0, 7) and `q` during [7, ∞)
+ */
+import { parentOf, pathProblem } from '../../../codec/group-path.ts';
+import type { Directory, Move } from '../model/directories.ts';
+import { behind, leafOf } from '../model/entries.ts';
+import { ENTRY_KINDS, type Entry, type EntryKind, NO_STAMP, type Stamp, unpackTime } from '../model/entry.ts';
+import type { Group } from '../model/records.ts';
+import type { Span } from '../model/spans.ts';
+import type { State } from '../model/state.ts';
+import { LIMIT, storedName } from '../storage/database.ts';
+import { grouped, mapped, paged } from '../storage/sequences.ts';
+import { type Walk, walk } from './walk.ts';
+
+const FOREVER = Number.MAX_SAFE_INTEGER;
+
+/** What a path holds from `revision` on. Fields that do not apply to its kind are 0, '', false or null. */
+export interface PathState {
+  readonly path: string;
+  readonly revision: number;
+  readonly stamp: Stamp;
+  readonly kind: EntryKind;
+  readonly id: number;
+  /** A file's manifest hash in hex, or a link's target. */
+  readonly content: string;
+  readonly size: number;
+  readonly mtime: number | null;
+  readonly executable: boolean;
+  /** The entry, if it is still in this state, at this path or another. */
+  readonly entry?: Entry;
+}
+
+export interface PastState extends PathState {
+  /** The revision that replaced the state. */
+  readonly ended: number;
+  readonly endStamp: Stamp;
+  /** Below `ended` if the states that followed were thinned out, and this one stands in for them. */
+  readonly exactUntil: number;
+}
+
+export interface PathRecords {
+  readonly path: string;
+  readonly now: PathState | undefined;
+  /** Oldest first. */
+  readonly spans: readonly PastState[];
+}
+
+/** The revisions that a read is about, both included. */
+export interface Window {
+  readonly since: number;
+  readonly until: number;
+  /** Paths that have not changed after `since` may be left out. */
+  readonly onlyChanged?: true;
+}
+export const since = (revision: number): Window => ({ since: revision, until: FOREVER });
+
+/** A directory while it was at some path: from the revision `from` to before `until`. */
+export interface Stay {
+  readonly dir: Directory;
+  readonly from: number;
+  readonly fromStamp: Stamp;
+  readonly until: number;
+  readonly untilStamp: Stamp;
+}
+
+/** A path, and the directories that were there. */
+export interface Scope {
+  readonly path: string;
+  readonly stays: readonly Stay[];
+}
+
+export function wholeTree(state: State, group: Group): Scope {
+  return scopeOfDirectory(state.directories.topOf(group));
+}
+
+/** The directory as if it had always been where it is now. */
+export function scopeOfDirectory(dir: Directory): Scope {
+  return {
+    path: dir.prefix.slice(0, -1),
+    stays: [{ dir, from: 0, fromStamp: NO_STAMP, until: FOREVER, untilStamp: NO_STAMP }],
+  };
+}
+
+/** @param path at or below the scope's. */
+export function narrow(state: State, scope: Scope, path: string, window: Window): Scope {
+  let { stays } = scope;
+  const names = path.split('/').slice(scope.path === '' ? 0 : scope.path.split('/').length);
+  for (const name of path === '' ? [] : names) stays = staysAt(state, stays, name, window);
+  return { path, stays };
+}
+
+function staysAt(state: State, parents: readonly Stay[], name: string, window: Window): Stay[] {
+  return directoriesOf(parents).flatMap((parent) => {
+    const condition = "old_parent = ? AND old_name || '/' = ? AND revision > ? ORDER BY revision, dir";
+    const { moves } = state.directories;
+    const left =
+      parent.group.counts.moves === 0
+        ? []
+        : moves.select('path', condition, parent.id, `${storedName(name)}/`, window.since);
+    return [...left, ...state.directories.allNamed(parent, name)].flatMap((child) =>
+      staysOf(state, parents, child, window),
+    );
+  });
+}
+
+/** The stays of a directory that is in one of the parents now, or was until a move. */
+function staysOf(state: State, parents: readonly Stay[], child: Directory | Move, window: Window): Stay[] {
+  const { directories } = state;
+  const own =
+    'old_parent' in child
+      ? {
+          dir: directories.get(child.dir),
+          parent: child.old_parent,
+          from: child.since,
+          until: child.revision,
+          untilStamp: stampOf(child),
+        }
+      : { dir: child, parent: child.row!.parent, from: child.row!.moved, until: FOREVER, untilStamp: NO_STAMP };
+  const arrival =
+    own.from === 0 ? undefined : directories.moves.first('dir', 'dir = ? AND revision = ?', own.dir.id, own.from);
+  const fromStamp = arrival ? stampOf(arrival) : NO_STAMP;
+  return parents
+    .filter(({ dir }) => dir.id === own.parent)
+    .map((outer): Stay => {
+      const start = outer.from > own.from ? outer : { from: own.from, fromStamp };
+      const end = outer.until < own.until ? outer : own;
+      return {
+        dir: own.dir,
+        from: start.from,
+        fromStamp: start.fromStamp,
+        until: end.until,
+        untilStamp: end.untilStamp,
+      };
+    })
+    .filter(({ from, until }) => from < until && until > window.since && from <= window.until);
+}
+
+/** @param path below the scope's. */
+export function recordsAt(state: State, scope: Scope, path: string, window: Window): PathRecords {
+  const { stays } = narrow(state, scope, parentOf(path), window);
+  const leaf = leafOf(path);
+  const rows = directoriesOf(stays).flatMap((dir): (Span | Entry)[] => {
+    const entry = state.entries.live({ dir, leaf });
+    const spans = state.spans.table.select('place', SPANS_AT, dir.id, storedName(leaf), window.since, window.until);
+    return entry ? [...spans, entry] : spans;
+  });
+  return stitched(path, stays, rows);
+}
+
+/** The history of one entry, as if it had always had its present path. */
+export function recordsOfEntry(state: State, entry: Entry, window: Window): PathRecords {
+  const { path, group, id } = entry;
+  const condition = 'id > 0 AND tree = ? AND id = ? AND ended > ? ORDER BY revision';
+  const spans = state.spans.table.select('id', condition, group.number, id, window.since);
+  return { path, now: stateOf(entry, path), spans: spans.map((span) => stateOfSpan(span, path)) };
+}
+
+/** The paths directly in a directory, sorted, from the name `from` on. */
+export function childrenOf(state: State, { path, stays }: Scope, window: Window, from: string): Iterable<PathRecords> {
+  const prefix = path === '' ? '' : `${path}/`;
+  const sequences = directoriesOf(stays).flatMap((dir): Iterable<Span | Entry>[] => {
+    const hasStayed =
+      window.onlyChanged && stays.length === 1 && stays[0]!.from <= window.since && stays[0]!.until === FOREVER;
+    const entries = paged<Entry>((last, limit) => {
+      const name = storedName(last ? behind(last.leaf) : from);
+      return state.entries.select('place', ENTRIES_IN, dir.id, name, hasStayed ? window.since : -1, limit);
+    });
+    const spans = paged<Span>((last, limit) => {
+      const key = [storedName(last?.name ?? from), last?.revision ?? -1];
+      return state.spans.table.select('place', SPANS_IN, dir.id, ...key, window.since, window.until, limit);
+    });
+    return [spans, entries];
+  });
+  const nameOf = (row: Span | Entry): string => ('leaf' in row ? row.leaf : row.name);
+  return mapped(grouped(sequences, nameOf), (rows) => stitched(prefix + nameOf(rows[0]!), stays, rows));
+}
+
+/** The paths at any depth below a scope, sorted, from `from` on. Some have no records: each directory begins with such a one. */
+export function pathsOf(state: State, scope: Scope, window: Window, from: string): Generator<PathRecords> {
+  const source: Walk<readonly Stay[], PathRecords> = {
+    separator: '/',
+    items: (stays, prefix, name) => childrenOf(state, { path: prefix.slice(0, -1), stays }, window, name),
+    branches: (stays, key) => branchesOf(state, stays, window, key),
+    keyOf: ({ path }) => path,
+    // A space is the least name.
+    opening: (prefix) =>
+      pathProblem(`${prefix} `) === null ? { path: `${prefix} `, now: undefined, spans: [] } : undefined,
+  };
+  return walk(source, scope.stays, scope.path === '' ? '' : `${scope.path}/`, from);
+}
+
+function* branchesOf(
+  state: State,
+  parents: readonly Stay[],
+  window: Window,
+  from: string,
+): Generator<readonly [string, Stay[]]> {
+  const { directories } = state;
+  const sequences = directoriesOf(parents).flatMap((parent): Iterable<Directory | Move>[] => {
+    const left = paged<Move>((last, limit) => {
+      const key = storedName(last ? `${last.old_name}/` : from);
+      return directories.moves.select(
+        'path',
+        MOVES_FROM,
+        parent.id,
+        key,
+        key,
+        last?.revision ?? 0,
+        last?.dir ?? 0,
+        window.since,
+        limit,
+      );
+    });
+    return [parent.group.counts.moves === 0 ? [] : left, directories.childrenOf(parent, '/', from)];
+  });
+  const nameOf = (child: Directory | Move): string => ('old_name' in child ? child.old_name : child.name);
+  for (const children of grouped(sequences, (child) => `${nameOf(child)}/`)) {
+    const stays = children.flatMap((child) => staysOf(state, parents, child, window));
+    if (stays.length > 0) yield [nameOf(children[0]!), stays];
+  }
+}
+
+/** Cuts the rows of one name to the stays of their directories. */
+function stitched(path: string, stays: readonly Stay[], rows: readonly (Span | Entry)[]): PathRecords {
+  let now: PathState | undefined;
+  const spans: PastState[] = [];
+  for (const { dir, from, fromStamp, until, untilStamp } of stays) {
+    for (const row of rows) {
+      const isEntry = 'leaf' in row;
+      if ((isEntry ? row.dir.id : row.dir) !== dir.id || row.revision >= until || (!isEntry && row.ended <= from))
+        continue;
+      // The gap between two spans says the same, and a displaced directory's tombstones overlap those of its successor.
+      if (!isEntry && stays.length > 1 && ENTRY_KINDS[row.kind] === 'removed') continue;
+      const start = row.revision < from ? { revision: from, stamp: fromStamp } : undefined;
+      const end = { ended: until, endStamp: untilStamp };
+      if (!isEntry)
+        spans.push({
+          ...stateOfSpan(row, path),
+          ...start,
+          ...(row.ended > until && { ...end, exactUntil: Math.min(row.exact_until, until) }),
+        });
+      else if (until === FOREVER) now = start ? { ...stateOf(row, path), ...start } : stateOf(row, path);
+      else spans.push({ ...stateOf(row, path), ...start, ...end, exactUntil: until });
+    }
+  }
+  return { path, now, spans: spans.sort((a, b) => a.revision - b.revision) };
+}
+
+export function spanAt({ spans }: PathRecords, revision: number): PastState | undefined {
+  return spans.find((span) => span.revision <= revision && revision < span.ended);
+}
+
+/** Null if the path did not exist then. */
+export function stateAt(records: PathRecords, revision: number): PathState | null {
+  const { now } = records;
+  if (now !== undefined && now.revision <= revision) return now;
+  const span = spanAt(records, revision);
+  return span === undefined || span.kind === 'removed' ? null : span;
+}
+
+export function stateOfPath(state: State, group: Group, path: string, revision: number): PathState | null {
+  return stateAt(recordsAt(state, wholeTree(state, group), path, { since: revision, until: revision }), revision);
+}
+
+/** What the entry with this id was at a revision, wherever it was. Null if it did not exist then, or that is forgotten. */
+export function stateOfEntry(state: State, group: Group, id: number, revision: number, path: string): PathState | null {
+  const entry = state.entries.withId(group, id);
+  if (entry !== undefined && entry.revision <= revision) return stateOf(entry, path);
+  const span = state.spans.ofEntry(group, id, revision);
+  return span !== undefined && revision < span.ended ? stateOfSpan(span, path) : null;
+}
+
+function stateOf(entry: Entry, path: string): PathState {
+  const { revision, stamp, kind, id, content, target, mtime, executable } = entry;
+  return {
+    path,
+    revision,
+    stamp,
+    kind,
+    id,
+    content: content.manifestHash || target,
+    size: content.size,
+    mtime,
+    executable,
+    entry,
+  };
+}
+
+function stateOfSpan(span: Span, path: string): PastState {
+  const { revision, id, hash, target, size, mtime, executable, ended } = span;
+  return {
+    path,
+    revision,
+    stamp: stampOf(span),
+    kind: ENTRY_KINDS[span.kind]!,
+    id,
+    content: hash || target,
+    size,
+    mtime: unpackTime(mtime),
+    executable,
+    ended,
+    endStamp: { by: span.end_author, at: span.end_at },
+    exactUntil: span.exact_until,
+  };
+}
+
+function stampOf({ author, at }: Span | Move): Stamp {
+  return { by: author, at };
+}
+
+export function directoriesOf(stays: readonly Stay[]): Directory[] {
+  return stays.length === 1 ? [stays[0]!.dir] : [...new Map(stays.map(({ dir }) => [dir.id, dir])).values()];
+}
+
+const IN_WINDOW = 'ended > ? AND revision <= ?';
+const SPANS_AT = `dir = ? AND name = ? AND ${IN_WINDOW} ORDER BY revision`;
+const SPANS_IN = `dir = ? AND (name, revision) > (?, ?) AND ${IN_WINDOW} ORDER BY name, revision ${LIMIT}`;
+const ENTRIES_IN = `dir = ? AND stage = 0 AND name >= ? AND revision > ? ORDER BY name ${LIMIT}`;
+const MOVES_FROM = `old_parent = ? AND old_name || '/' >= ? AND (old_name || '/', revision, dir) > (?, ?, ?) AND revision > ?
+  ORDER BY old_name || '/', revision, dir ${LIMIT}`;

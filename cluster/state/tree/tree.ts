@@ -1,0 +1,201 @@
+// Changes of a group's tree. They keep entry ids, revisions and the timeline in step, and check no rights: commit-plan.ts does that for
+// commits, and files.ts for the commands that name one file.
+//
+// Invariant: the parent of every entry has an entry. It is a directory, unless an older command made it a file.
+import { lockOf } from '../access/access.ts';
+import { hasOldRules } from '../base/limits.ts';
+import { compareText } from '../base/ordered.ts';
+import { NO_CONTENT, withPast } from '../base/past-contents.ts';
+import type { Directory } from '../model/directories.ts';
+import type { EntryChange, Place } from '../model/entries.ts';
+import { Entry, type File } from '../model/entry.ts';
+import type { Group, User } from '../model/records.ts';
+import type { State } from '../model/state.ts';
+import type { Tally } from '../model/tallies.ts';
+import { TREE_SINCE, Tree } from '../model/tree-records.ts';
+import { limitTombstones } from '../old-rules/count-limits.ts';
+import { removeLock } from '../rules/files/locks.ts';
+import { endSpan } from './timeline.ts';
+
+/** What new directories get. */
+interface Parents {
+  readonly maker: User | null;
+  readonly origin: number;
+}
+
+export function treeOf(state: State, group: Group): Tree {
+  if (group.tree !== null) return group.tree;
+  const tree = new Tree(group);
+  // The group has had no files, unless this is the upgrade to rules 3.
+  const isEmpty = group.counts.files === 0;
+  tree.revision = tree.start = isEmpty && group.members.size > 0 ? state.index - 1 : state.index;
+  tree.startAt = isEmpty ? group.createdAt : state.now;
+  state.revisions.add(group, tree.revision, state.now);
+  return addTree(state, tree);
+}
+
+export function addTree(state: State, tree: Tree): Tree {
+  tree.group.tree = tree;
+  state.records.insert(tree);
+  return tree;
+}
+
+export function changeTree(
+  state: State,
+  tree: Tree,
+  change: Partial<Pick<Tree, 'revision' | 'horizon' | 'lastId' | 'team' | 'start' | 'startAt' | 'purged'>>,
+): void {
+  state.records.update(tree);
+  Object.assign(tree, change);
+  if (change.revision !== undefined) state.revisions.add(tree.group, change.revision, state.now);
+}
+
+/** The group's tree or settings changed at this log index. */
+export function raiseRevision(state: State, group: Group): void {
+  if (state.version < TREE_SINCE) return;
+  const tree = treeOf(state, group);
+  if (tree.revision !== state.index) changeTree(state, tree, { revision: state.index });
+}
+
+/** Raises the tree's revision. @returns the fields that give it to an entry. */
+export function revised(state: State, group: Group): Pick<Entry, 'revision' | 'stamp'> {
+  raiseRevision(state, group);
+  return { revision: state.index, stamp: state.stamp };
+}
+
+/** Gives an entry the current revision. */
+export function touchEntry(state: State, entry: Entry, change: EntryChange = {}): void {
+  endSpan(state, entry);
+  state.entries.update(entry, { ...change, ...revised(state, entry.group) });
+}
+
+/** Deletes the tombstone, link or implicit directory at a place. @returns what the path held before. */
+export function clearPlace(state: State, place: Place): string {
+  const before = state.entries.current(place);
+  if (before === undefined) return '';
+  endSpan(state, before);
+  state.entries.delete(before);
+  return before.kind === 'link' ? withPast(before.past, NO_CONTENT) : before.past;
+}
+
+/** The fields of a new entry. */
+export function newIdentity(state: State, group: Group): Pick<Entry, 'id' | 'revision' | 'stamp'> {
+  const tree = treeOf(state, group);
+  changeTree(state, tree, { lastId: tree.lastId + 1 });
+  return { id: tree.lastId, ...revised(state, group) };
+}
+
+export function makeParents(state: State, { dir }: Place, parents: Parents): void {
+  const parent = placeOfDirectory(dir);
+  if (parent !== undefined && state.entries.live(parent) === undefined) createDirectory(state, parent, parents);
+}
+
+export function createDirectory(state: State, place: Place, parents: Parents): void {
+  createEntry(state, new Entry(place.dir, place.leaf, 'directory', parents.maker), parents);
+}
+
+export function createLink(state: State, { dir, leaf }: Place, target: string, maker: User): void {
+  createEntry(state, Object.assign(new Entry(dir, leaf, 'link', maker), { target }), { maker, origin: state.index });
+}
+
+function createEntry(state: State, entry: Entry, parents: Parents): void {
+  makeParents(state, entry, parents);
+  const past = clearPlace(state, entry);
+  state.entries.add(Object.assign(entry, { origin: parents.origin, past }, newIdentity(state, entry.group)));
+}
+
+/**
+ * Prepares the place of a version that is about to be listed. A link or a tree of empty directories there is replaced, and the file's
+ * publisher pays for new parent directories. @returns the fields that make the version an entry.
+ */
+export function makeFileEntry(state: State, file: File): EntryChange {
+  treeOf(state, file.group);
+  const before = state.entries.live(file);
+  if (before?.kind === 'directory') {
+    for (const empty of [before, ...descendantsOf(state, before)].reverse()) removeEntry(state, empty);
+  }
+  makeParents(state, file, { maker: file.publisher, origin: file.mtime === null ? 0 : state.index });
+  return { began: state.index, origin: file.version, past: clearPlace(state, file), ...newIdentity(state, file.group) };
+}
+
+/** Ends the span of a listed version. @returns the fields with which the next version continues its entry. */
+export function inheritEntry(state: State, file: File): EntryChange {
+  endSpan(state, file);
+  const { id, origin, past, content, group } = file;
+  return { began: state.index, id, origin, past: withPast(past, content.manifestHash), ...revised(state, group) };
+}
+
+/** Removes a directory or link. */
+export function removeEntry(state: State, entry: Entry): void {
+  vacate(state, entry, NO_CONTENT, () => state.entries.delete(entry));
+}
+
+/**
+ * Leaves a tombstone at an entry's place. A file that has descendants, which the older commands allow, leaves a directory.
+ * @param content what the path held: a manifest hash in hex, or NO_CONTENT; '' records nothing.
+ * @param leave deletes, retires or moves the entry.
+ */
+export function vacate(state: State, entry: Entry, content: string, leave: () => void): void {
+  const { dir, leaf, id, kind, group } = entry;
+  const tombstone = new Entry(dir, leaf, 'removed', null);
+  Object.assign(
+    tombstone,
+    { id: hasOldRules(state) ? 0 : id, past: withPast(entry.past, content) },
+    revised(state, group),
+  );
+  const lock = lockOf(entry);
+  state.gateway.noteVacated(entry);
+  endSpan(state, entry);
+  leave();
+  if (lock !== undefined && lockOf(entry) === undefined) removeLock(state, lock);
+  state.entries.add(tombstone);
+  if (kind === 'file' && hasDescendants(state, tombstone))
+    createDirectory(state, tombstone, { maker: null, origin: 0 });
+  if (hasOldRules(state)) limitTombstones(state, group.tree!);
+}
+
+/** Removes this directory and its ancestors, while they are implicit and empty. Older daemons remove files only, also when a directory goes. */
+export function pruneParents(state: State, directory: Directory): void {
+  const entry = state.entries.live(placeOfDirectory(directory));
+  if (entry?.kind !== 'directory' || entry.origin > 0 || hasDescendants(state, entry)) return;
+  removeEntry(state, entry);
+  pruneParents(state, entry.dir);
+}
+
+/** Where a directory's own entry is. Undefined for the top. */
+export function placeOfDirectory({ parent, name }: Directory): Place | undefined {
+  return parent === null ? undefined : { dir: parent, leaf: name };
+}
+
+/** Where the children of a place are stored. */
+export function directoryAt(state: State, { dir, leaf }: Place): Directory | undefined {
+  return state.directories.child(dir, leaf);
+}
+
+export function talliesBelow(state: State, place: Place): Tally[] {
+  const directory = directoryAt(state, place);
+  state.settle();
+  return directory ? state.tallies.of(directory) : [];
+}
+
+/** All of them, sorted by path. */
+export function descendantsOf(state: State, place: Place): Entry[] {
+  const found: Entry[] = [];
+  const collect = (directory: Directory | undefined): void => {
+    for (const child of directory ? state.entries.children(directory) : []) {
+      found.push(child);
+      collect(directoryAt(state, child));
+    }
+  };
+  collect(directoryAt(state, place));
+  return found.sort((a, b) => compareText(a.path, b.path));
+}
+
+function hasDescendants(state: State, place: Place): boolean {
+  return state.entries.childCount(directoryAt(state, place), 1) > 0;
+}
+
+/** Every version of any file of the group that has this content. Before rules 3, holders are not found by content. */
+export function filesWith(state: State, group: Group, manifestHash: string): Iterable<File> {
+  return group.tree === null ? [] : state.entries.withContent(group, manifestHash);
+}

@@ -1,0 +1,329 @@
+// The versions of a file: which follow which, and who has them. The group lists the newest. The others stay at the same place, those of a
+// removed file too, as long as somebody has one of them. expiry.ts ends them.
+
+import { MtError } from '../../../codec/errors.ts';
+import { pathOfFileName } from '../../../codec/group-path.ts';
+import { leastWorth } from '../../../codec/thinning.ts';
+import { manages } from '../access/guards.ts';
+import type { Transaction } from '../access/transaction.ts';
+import { hasOldRules, LATEST_KEPT, RETIRED_PER_FILE_MAX } from '../base/limits.ts';
+import type { EntryChange, Place } from '../model/entries.ts';
+import type { File } from '../model/entry.ts';
+import { Entry, NO_STAMP } from '../model/entry.ts';
+import type { Attributes, Content, Daemon, Group, User } from '../model/records.ts';
+import type { State } from '../model/state.ts';
+import { TREE_SINCE } from '../model/tree-records.ts';
+import { limitVersions } from '../old-rules/count-limits.ts';
+import { isNeededBySnapshot, mayThinNow } from './timeline.ts';
+import { inheritEntry, makeFileEntry } from './tree.ts';
+
+/** The rules of the log (codec/tracker/logged-commands.ts, RULES_VERSION) that brought versions. */
+export const VERSIONS_SINCE = 2;
+
+/** What is known of a name in a group. */
+export interface Versions {
+  /** Earlier versions of the listed file, oldest first. */
+  readonly earlier: readonly File[];
+  /** What was removed from under this name, of all files that had it, oldest first. */
+  readonly removed: readonly File[];
+}
+
+export function versionsOf(state: State, group: Group, name: string): Versions {
+  return versionsAt(state, state.entries.place(group, pathOfFileName(name)));
+}
+
+export function versionsAt(state: State, place: Place | undefined): Versions {
+  const all = state.entries.versions(place);
+  const removedCount = all.map(({ removed }) => removed).lastIndexOf(true) + 1;
+  return { earlier: all.slice(removedCount), removed: all.slice(0, removedCount) };
+}
+
+/** The earlier versions of a listed file, without those of a deleted file whose name it took. */
+export function ownEarlier(state: State, file: File): File[] {
+  return versionsAt(state, file).earlier.filter(({ version }) => version >= file.origin);
+}
+
+/** The newest version of a listed file that has this content. */
+export function findContent(state: State, group: Group, name: string, manifestHash: string): File | undefined {
+  const listed = state.entries.file(group, name);
+  if (listed === undefined || listed.content.manifestHash === manifestHash) return listed;
+  return newestWith(versionsOf(state, group, name).earlier, manifestHash);
+}
+
+/** Of a removed file too. */
+export function findAnyContent(state: State, group: Group, name: string, manifestHash: string): File | undefined {
+  const { removed } = versionsOf(state, group, name);
+  return findContent(state, group, name, manifestHash) ?? newestWith(removed, manifestHash);
+}
+
+/** It left the group, with the file whose version it is. */
+export function isRemoved(state: State, file: File): boolean {
+  return file.retired > 0 && versionsAt(state, file).removed.some(({ retired }) => retired === file.retired);
+}
+
+/** What was removed is for those who may bring it back, and for keepers; the rest is for every member. */
+export function mayHave(state: State, file: File, daemon: Daemon): boolean {
+  if (!isRemoved(state, file) || state.spans.isPinned(file.group, file.content.manifestHash)) return true;
+  return mayEdit(file, daemon.user) || state.keepers.get(file.group, daemon) !== undefined;
+}
+
+/** Everything under this name that has this content: who has it may be counted with any of them. */
+export function allWith(state: State, group: Group, name: string, manifestHash: string): File[] {
+  const withContent = (place: Place): File[] =>
+    [...state.entries.versions(place), state.entries.live(place)].filter(
+      (file): file is File => file?.content.manifestHash === manifestHash,
+    );
+  const path = pathOfFileName(name);
+  const place = state.entries.place(group, path);
+  const found = place ? withContent(place) : [];
+  return found.length > 0 ? found : displacedPlaces(state, group, path).flatMap(withContent);
+}
+
+/** Where the history of a path is that another directory has displaced. */
+function displacedPlaces(state: State, group: Group, path: string): Place[] {
+  if (hasOldRules(state)) return [];
+  const names = path.split('/');
+  const leaf = names.pop()!;
+  let directories = [state.directories.topOf(group)];
+  for (const name of names) directories = directories.flatMap((parent) => state.directories.allNamed(parent, name));
+  return directories.filter(({ isDisplaced }) => isDisplaced).map((dir) => ({ dir, leaf }));
+}
+
+/** The versions of a removed file whose directory was displaced. */
+export function displacedVersions(state: State, group: Group, name: string): readonly File[] {
+  const found = displacedPlaces(state, group, pathOfFileName(name)).map((place) => state.entries.versions(place));
+  return found.filter(({ length }) => length > 0).at(-1) ?? [];
+}
+
+/** Brings those to the present directory, if the name has no other versions there. */
+export function adoptDisplaced(state: State, group: Group, name: string): void {
+  const { entries } = state;
+  const path = pathOfFileName(name);
+  if (entries.versions(entries.place(group, path)).length > 0) return;
+  for (const file of displacedVersions(state, group, name)) entries.update(file, entries.ensurePlace(group, path));
+}
+
+function newestWith(files: readonly File[], manifestHash: string): File | undefined {
+  return files.filter(({ content }) => content.manifestHash === manifestHash).at(-1);
+}
+
+/** A daemon has this version whole: the one with this content that counts sharers. */
+export function hasCopies(files: readonly File[], { content }: File): boolean {
+  return files.some((file) => file.content.manifestHash === content.manifestHash && file.completeCount > 0);
+}
+
+/** What restore_file means: null is the version before the newest, or of a removed file the newest that this user may bring back. */
+export function versionMeant(
+  state: State,
+  { group, name, version }: { group: Group; name: string; version: number | null },
+  user: User,
+): File | undefined {
+  const { earlier, removed } = versionsOf(state, group, name);
+  const listed = state.entries.file(group, name);
+  const all = listed ? [...earlier, listed] : removed;
+  if (version !== null) return all.find((file) => file.version === version);
+  return listed ? earlier.at(-1) : all.filter((file) => mayEdit(file, user)).at(-1);
+}
+
+/**
+ * Publishes a version after `before`, which may be the listed one or that with which the file was removed.
+ * @param publisher of the file from now on
+ */
+export function succeed(
+  tx: Transaction,
+  before: File,
+  content: Content,
+  by: { readonly id: string },
+  publisher: User,
+  attributes: Attributes,
+): File {
+  const { state } = tx;
+  const next = newVersion(tx, before, content, publisher);
+  next.version = before.version + 1;
+  next.by = by.id;
+  if (before.retired > 0) {
+    state.entries.update(before, { removed: false });
+    addVersion(state, next, attributes);
+  } else {
+    if (state.version >= TREE_SINCE) Object.assign(next, inheritEntry(state, before), storedAttributes(attributes));
+    retireFile(state, before, false);
+    state.entries.add(next);
+  }
+  for (const twin of state.entries.withContent(next.group, content.manifestHash)) {
+    if (twin === next) continue;
+    gatherCopies(state, versionsAt(state, next).earlier, next);
+    break;
+  }
+  return next;
+}
+
+/** Version 1 of a file, which is not listed yet. */
+export function newVersion(tx: Transaction, { dir, leaf }: Place, content: Content, publisher: User): File {
+  const file = new Entry(dir, leaf, 'file', publisher);
+  file.content = content;
+  file.version = 1;
+  file.by = publisher.id;
+  file.publishedAt = tx.now;
+  if (dir.group.tree?.purged) tx.state.purges.withdraw(dir.group, content.manifestHash, file.path);
+  return file as File;
+}
+
+/** Lists a version under a name that has no file, and under rules 3 updates the tree. */
+export function addVersion(state: State, file: File, attributes: Attributes): void {
+  if (state.version >= TREE_SINCE) {
+    Object.assign(file, storedAttributes(attributes));
+    Object.assign(file, makeFileEntry(state, file));
+  }
+  state.entries.add(file);
+}
+
+export function attributesOf({ mtime, executable, hidden }: Attributes): Attributes {
+  return { mtime, executable, hidden };
+}
+
+function storedAttributes({ mtime, executable, hidden }: Attributes): EntryChange {
+  return { mtime, executable, wasHidden: hidden };
+}
+
+/** The group lists it no more, but it and who has it are remembered. @param removed the file left the group with it. */
+function retireFile(state: State, file: File, removed: boolean): void {
+  // One commit may retire several versions of a name.
+  const retired = Math.max(state.index, state.entries.summary(file).lastRetired + 1);
+  const noEntry = { revision: 0, stamp: NO_STAMP, id: 0, origin: 0, past: '' };
+  state.entries.update(file, { retired, retiredAt: state.now, removed, ...noEntry });
+}
+
+/** How events name a file. */
+export function placeOf({ group, name, hidden }: Pick<File, 'group' | 'name' | 'hidden'>): {
+  group_id: string;
+  file_name: string;
+  hidden?: true;
+} {
+  return hidden ? { group_id: group.id, file_name: name, hidden } : { group_id: group.id, file_name: name };
+}
+
+/** Who has the same content from an earlier version has the later one. */
+function gatherCopies(state: State, earlier: readonly File[], next: File): void {
+  for (const file of earlier) {
+    if (file === next || file.content.manifestHash !== next.content.manifestHash) continue;
+    for (const { daemon, complete } of file.sharers.values()) {
+      // In this order the daemon is never idle, and so never forgotten.
+      if (!next.sharers.get(daemon)?.complete) state.entries.setShare(next, daemon, complete);
+      state.entries.setShare(file, daemon, null);
+    }
+  }
+}
+
+/**
+ * The daemon has a newer version now, which took the place of the latest that it had; it says so when that one stays elsewhere. What
+ * it has of older versions, to bring them back, is not touched by that.
+ */
+export function endLatestEarlierShare(state: State, file: File, daemon: Daemon): void {
+  for (const earlier of ownEarlier(state, file).reverse()) {
+    const share = earlier.sharers.get(daemon);
+    if (share !== undefined) state.entries.setShare(earlier, daemon, null);
+    if (share?.complete) return;
+  }
+}
+
+/** The daemon has no version of this file any more, the newest aside. */
+export function endEarlierShares(state: State, file: File, daemon: Daemon): void {
+  for (const earlier of ownEarlier(state, file))
+    if (earlier.sharers.has(daemon)) state.entries.setShare(earlier, daemon, null);
+}
+
+/** The file leaves the group. Its versions can be brought back while somebody has one. */
+export function retire(state: State, file: File): void {
+  for (const { daemon, complete } of file.sharers.values()) if (!complete) state.entries.setShare(file, daemon, null);
+  const { earlier, removed } = versionsAt(state, file);
+  retireFile(state, file, true);
+  const last = removed.at(-1);
+  if (last !== undefined) {
+    // Nobody makes an end of what was removed before by sharing and removing another file of that name.
+    state.entries.update(last, { removed: false });
+    const own = [...earlier, file];
+    for (const one of own) state.entries.update(one, { version: last.version + one.version });
+    for (const one of own.reverse()) gatherCopies(state, removed, one);
+  }
+  forgetLost(state, file);
+  makeRoom(state, file);
+}
+
+/** Of a removed file of which nobody has any version, nothing is left to bring back. */
+export function forgetLost(state: State, file: File): void {
+  if (file.completeCount > 0 && file.removed) return;
+  const { removed } = versionsAt(state, file);
+  if (removed.some(({ completeCount }) => completeCount > 0)) return;
+  if (removed.some(({ content }) => state.spans.isPinned(file.group, content.manifestHash))) return;
+  for (const version of removed) state.entries.delete(version);
+}
+
+/** Keeps the earlier versions of a file within bounds. */
+export function makeRoom(state: State, place: Place): void {
+  if (state.entries.summary(place).count > RETIRED_PER_FILE_MAX && mayThinNow(state, place)) thinVersions(state, place);
+  if (hasOldRules(state)) limitVersions(state);
+}
+
+/** @returns whether a version was forgotten. */
+export function thinVersions(state: State, place: Place): boolean {
+  const { earlier, removed } = versionsAt(state, place);
+  let isThinned = false;
+  for (const versions of [earlier, removed]) {
+    if (versions.length <= RETIRED_PER_FILE_MAX) continue;
+    const free = versions.filter((file) => !isNeededBySnapshot(state, file));
+    if (free.length <= RETIRED_PER_FILE_MAX) continue;
+    state.entries.delete(leastMissed(state, free));
+    isThinned = true;
+  }
+  return isThinned;
+}
+
+/** One that no group lists. */
+export function forgetVersion(state: State, file: File): void {
+  if (file.isDeleted || isNeededBySnapshot(state, file)) return;
+  // Without a last one, the others would count as versions of the next file of that name.
+  const before = file.removed ? versionsAt(state, file).removed.at(-2) : undefined;
+  if (before) state.entries.update(before, { removed: true });
+  state.entries.delete(file);
+  // The versions of a listed file are no concern of `forgetLost`, which would read them all.
+  if (hasOldRules(state) || state.entries.live(file)?.kind !== 'file') forgetLost(state, file);
+}
+
+/** One that nobody has, else the one that was the newest for the shortest time; the latest of them stay in any case. */
+function leastMissed(state: State, versions: readonly File[]): File {
+  const old = versions.slice(0, -LATEST_KEPT);
+  if (state.version >= TREE_SINCE) {
+    const lifetimeOf = ({ publishedAt, retiredAt }: File) => ({ fromMs: publishedAt, untilMs: retiredAt });
+    return old.find(({ completeCount }) => completeCount === 0) ?? leastWorth(old, lifetimeOf, state.now)!;
+  }
+  const lifeOf = ({ completeCount, retiredAt, publishedAt }: File) =>
+    completeCount === 0 ? Number.NEGATIVE_INFINITY : retiredAt - publishedAt;
+  return old.reduce((least, file) => (lifeOf(file) < lifeOf(least) ? file : least));
+}
+
+function looksAfter({ group, publisher }: Pick<File, 'group' | 'publisher'>, user: User): boolean {
+  return publisher === user || manages(group, user);
+}
+
+export function mayEdit(file: Pick<File, 'group' | 'publisher'>, user: User): boolean {
+  return file.group.everyoneEdits || looksAfter(file, user);
+}
+
+/**
+ * For what changes the file: any member, where the group's owner allows that.
+ * @param otherwise what one can do instead. @throws MtError FORBIDDEN
+ */
+export function requireEditor(file: File, daemon: Daemon, todo: string, otherwise?: string): void {
+  if (!mayEdit(file, daemon.user)) requirePublisher(file, daemon, todo, otherwise);
+}
+
+/** @throws MtError FORBIDDEN if the user may not change the file. */
+export function requirePublisher(file: File, { user }: Daemon, todo: string, otherwise?: string): void {
+  if (looksAfter(file, user)) return;
+  const { group, name, publisher } = file;
+  throw new MtError(
+    'FORBIDDEN',
+    `Only the owner of ${group.id} and the publisher of "${name}" can ${todo}`,
+    otherwise ?? `Ask ${publisher.id} or ${group.owner.id} to ${todo}.`,
+  );
+}

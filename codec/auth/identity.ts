@@ -1,0 +1,273 @@
+// Keys and certificates: the cluster key, the certificates of trackers, which it signs, and those of daemons, which sign themselves.
+// This file only computes; the programs read and write the key files. All keys are Ed25519, and all connections are TLS 1.3.
+import {
+  createHash,
+  createPrivateKey,
+  createPublicKey,
+  generateKeyPairSync,
+  KeyObject,
+  randomBytes,
+  sign,
+  verify,
+  webcrypto,
+  X509Certificate,
+} from 'node:crypto';
+import type * as X509 from '@peculiar/x509';
+import { MtError } from '../errors.ts';
+
+/** Loaded lazily (14 MB, 60 ms), since a daemon creates a certificate only once. */
+async function loadX509(): Promise<typeof X509> {
+  await import('reflect-metadata'); // required by the library's dependency injection
+  const x509 = await import('@peculiar/x509');
+  x509.cryptoProvider.set(webcrypto as typeof globalThis.crypto);
+  return x509;
+}
+
+const ALGORITHM = { name: 'Ed25519' };
+const YEAR_MS = 365 * 24 * 3_600_000;
+/** A daemon's certificate is backdated by years, since the clock may be ahead when it is created. */
+const BACKDATE_MS = 5 * YEAR_MS;
+/**
+ * The validity of a tracker's certificates, independent of the clock: a computer without a battery starts in 1970, and
+ * its tracker keeps running once the clock is set. The end is the one that RFC 5280 §4.1.2.5 gives for "no expiry".
+ * Rotating the cluster key revokes them.
+ */
+const ALWAYS_VALID = { notBefore: new Date(0), notAfter: new Date('9999-12-31T23:59:59Z') };
+const CLUSTER_NAME = 'CN=mini-torrent cluster';
+/**
+ * A certificate extension for key rotation. It holds the other live key and that key's signature of this one. The
+ * certificate is itself this key's signature of the other, so trusting either key extends to both. The OID is private,
+ * since nobody else reads these certificates.
+ */
+const COMPANION_OID = '2.25.618853417';
+const COMPANION_DOMAIN = Buffer.from('mini-torrent companion key v1\0');
+const SPKI_SIZE = 44;
+const SIGNATURE_SIZE = 64;
+/** The value of the extension begins as a DER octet string … */
+const COMPANION_HEAD = Buffer.of(0x04, SPKI_SIZE + SIGNATURE_SIZE);
+/** … inside another one, after the OID. Searching for these bytes avoids loading a certificate parser. */
+const COMPANION_MARK = Buffer.concat([
+  encodeOid(COMPANION_OID),
+  Buffer.of(0x04, COMPANION_HEAD.length + SPKI_SIZE + SIGNATURE_SIZE),
+  COMPANION_HEAD,
+]);
+const TRACKER_NAME = /^CN=tracker-(\d{1,9})$/;
+
+/** The key and certificate of a TLS endpoint. */
+export interface TlsIdentity {
+  readonly keyPem: string;
+  /** The leaf, followed by the cluster's certificate for a tracker. */
+  readonly certPem: string;
+  /** The fingerprint of the leaf's public key. */
+  readonly fingerprint: string;
+}
+
+/** The role of the other end, from its certificate alone. */
+export type PeerRole = { role: 'tracker'; number: number } | { role: 'daemon'; fingerprint: string };
+
+/** SHA-256 of the public key in SPKI DER form, in lower-case hex. */
+export function fingerprintOf(key: KeyObject): string {
+  return createHash('sha256').update(spkiOf(key)).digest('hex');
+}
+
+/** A new cluster key as PEM (PKCS #8). */
+export function makeClusterKeyPem(): string {
+  return generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }) as string;
+}
+
+/**
+ * The private keys of a cluster key file: the first signs, a second one is still accepted (rotation).
+ * @throws MtError INVALID_ARGUMENT when it holds none, more than two, or keys of another kind.
+ */
+export function parseClusterKeyPem(pem: string): KeyObject[] {
+  const blocks = pem.match(/-----BEGIN PRIVATE KEY-----[^-]+-----END PRIVATE KEY-----/g) ?? [];
+  if (blocks.length < 1 || blocks.length > 2) {
+    throw new MtError('INVALID_ARGUMENT', `A cluster key file holds one or two private keys, not ${blocks.length}`);
+  }
+  return blocks.map((block) => {
+    let key: KeyObject;
+    try {
+      key = createPrivateKey(block);
+    } catch (cause) {
+      throw new MtError('INVALID_ARGUMENT', 'The cluster key file cannot be read as a key', undefined, { cause });
+    }
+    if (key.asymmetricKeyType !== 'ed25519') throw new MtError('INVALID_ARGUMENT', 'A cluster key is an Ed25519 key');
+    return key;
+  });
+}
+
+/** A daemon's identity: a key, by default a new one, and a self-signed certificate. */
+export async function makeDaemonIdentity(
+  nowMs: number,
+  privateKey = generateKeyPairSync('ed25519').privateKey,
+): Promise<TlsIdentity> {
+  const keys = await toCryptoKeys(privateKey);
+  const x509 = await loadX509();
+  const certificate = await x509.X509CertificateGenerator.createSelfSigned({
+    serialNumber: serial(),
+    name: 'CN=mini-torrent daemon',
+    notBefore: new Date(nowMs - BACKDATE_MS),
+    notAfter: new Date(nowMs + 50 * YEAR_MS), // pinned by key, so expiry is irrelevant
+    signingAlgorithm: ALGORITHM,
+    keys,
+  });
+  return identity(privateKey, [certificate]);
+}
+
+/** A gateway's self-signed certificate, after its key, as PEM. Browsers accept no Ed25519, and Apple's none that lasts over 825 days. */
+export async function makeServerCertificate(host: string, nowMs: number): Promise<string> {
+  const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
+  const keys = await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
+  const x509 = await loadX509();
+  const certificate = await x509.X509CertificateGenerator.createSelfSigned({
+    serialNumber: serial(),
+    name: 'CN=mini-torrent gateway',
+    notBefore: new Date(nowMs - YEAR_MS / 12),
+    notAfter: new Date(nowMs + 2 * YEAR_MS),
+    signingAlgorithm: algorithm,
+    keys,
+    extensions: [
+      new x509.SubjectAlternativeNameExtension([{ type: /^[\d.]+$|:/.test(host) ? 'ip' : 'dns', value: host }]),
+      new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]),
+    ],
+  });
+  return `${KeyObject.from(keys.privateKey).export({ type: 'pkcs8', format: 'pem' })}${certificate.toString('pem')}\n`;
+}
+
+/**
+ * A tracker's identity: a new key whose certificate the cluster key signs. Made anew at every start.
+ * @param companion the cluster's other private key during a rotation.
+ */
+export async function makeTrackerIdentity(
+  clusterKey: KeyObject,
+  number: number,
+  companion: KeyObject | null = null,
+): Promise<TlsIdentity> {
+  const cluster = await toCryptoKeys(clusterKey);
+  const x509 = await loadX509();
+  const authority = await x509.X509CertificateGenerator.createSelfSigned({
+    serialNumber: serial(),
+    name: CLUSTER_NAME,
+    ...ALWAYS_VALID,
+    signingAlgorithm: ALGORITHM,
+    keys: cluster,
+    extensions: [
+      new x509.BasicConstraintsExtension(true, 0, true),
+      ...(companion ? [new x509.Extension(COMPANION_OID, false, vouch(clusterKey, companion))] : []),
+    ],
+  });
+  const { privateKey } = generateKeyPairSync('ed25519');
+  const own = await toCryptoKeys(privateKey);
+  const leaf = await x509.X509CertificateGenerator.create({
+    serialNumber: serial(),
+    subject: `CN=tracker-${number}`,
+    issuer: CLUSTER_NAME,
+    ...ALWAYS_VALID,
+    signingAlgorithm: ALGORITHM,
+    publicKey: own.publicKey,
+    signingKey: cluster.privateKey,
+  });
+  return identity(privateKey, [leaf, authority]);
+}
+
+/**
+ * Tells a tracker of this cluster from a daemon. The role comes from the certificate, never from its holder's claims.
+ * @param clusterKeys public keys of the cluster that are accepted.
+ */
+export function roleOf(leaf: X509Certificate, clusterKeys: readonly KeyObject[], nowMs: number): PeerRole {
+  const number = TRACKER_NAME.exec(leaf.subject)?.[1];
+  if (number && isCurrent(leaf, nowMs) && clusterKeys.some((key) => leaf.verify(key))) {
+    return { role: 'tracker', number: Number(number) };
+  }
+  return { role: 'daemon', fingerprint: fingerprintOf(leaf.publicKey) };
+}
+
+/**
+ * Verifies the tracker that a daemon dialled: the chain must end in a key that `isPinned` accepts.
+ * @param chain the certificates as sent: leaf first, the cluster's second.
+ * @param isPinned of the key that signed, or of its companion during a rotation.
+ * @returns the cluster's public key, its companion if it shows one, and the tracker's number.
+ * @throws MtError UNTRUSTED_CLUSTER, with the fingerprint that was seen.
+ */
+export function verifyTrackerChain(
+  chain: readonly X509Certificate[],
+  isPinned: (fingerprint: string, companion: string | null) => boolean,
+  nowMs: number,
+): { clusterKey: KeyObject; companion: KeyObject | null; number: number } {
+  const [leaf, authority] = chain;
+  const refuse = (why: string): never => {
+    throw new MtError('UNTRUSTED_CLUSTER', why);
+  };
+  if (!leaf || !authority) return refuse('The tracker did not show a cluster certificate');
+  const clusterKey = authority.publicKey;
+  const seen = fingerprintOf(clusterKey);
+  const companion = companionOf(authority);
+  if (!isPinned(seen, companion && fingerprintOf(companion)))
+    refuse(`The tracker belongs to the cluster with key ${seen}, which is not the one trusted here`);
+  const role = roleOf(leaf, [clusterKey], nowMs);
+  if (role.role !== 'tracker') return refuse('The certificate is not one of a tracker of this cluster');
+  return { clusterKey, companion, number: role.number };
+}
+
+export function isCurrent(certificate: X509Certificate, nowMs: number): boolean {
+  return Date.parse(certificate.validFrom) <= nowMs && nowMs <= Date.parse(certificate.validTo);
+}
+
+/** DER of `2.25.N`: 2 · 40 + 25, then N in base 128. */
+function encodeOid(oid: string): Buffer {
+  const digits: number[] = [];
+  for (let rest = BigInt(oid.split('.')[2]!); rest > 0n; rest >>= 7n) {
+    digits.unshift(Number(rest & 127n) | (digits.length > 0 ? 128 : 0));
+  }
+  return Buffer.of(0x06, digits.length + 1, 105, ...digits);
+}
+
+/** The public key in SPKI DER form. Accepts a private key too. */
+function spkiOf(key: KeyObject): Buffer {
+  return (key.type === 'private' ? createPublicKey(key) : key).export({ type: 'spki', format: 'der' });
+}
+
+function vouch(clusterKey: KeyObject, companion: KeyObject): Buffer {
+  const word = sign(null, Buffer.concat([COMPANION_DOMAIN, spkiOf(clusterKey)]), companion);
+  return Buffer.concat([COMPANION_HEAD, spkiOf(companion), word]);
+}
+
+/** The other live key, if each key has signed the other. */
+function companionOf(authority: X509Certificate): KeyObject | null {
+  try {
+    // The position does not matter, since the authority's signature covers the whole certificate.
+    const at = authority.raw.indexOf(COMPANION_MARK);
+    if (at < 0 || !authority.verify(authority.publicKey)) return null;
+    const from = at + COMPANION_MARK.length;
+    const value = authority.raw.subarray(from, from + SPKI_SIZE + SIGNATURE_SIZE);
+    const companion = createPublicKey({ key: value.subarray(0, SPKI_SIZE), type: 'spki', format: 'der' });
+    const signed = Buffer.concat([COMPANION_DOMAIN, spkiOf(authority.publicKey)]);
+    return verify(null, signed, companion, value.subarray(SPKI_SIZE)) ? companion : null;
+  } catch {
+    return null; // a malformed extension vouches for nothing
+  }
+}
+
+function identity(privateKey: KeyObject, chain: X509.X509Certificate[]): TlsIdentity {
+  return {
+    keyPem: privateKey.export({ type: 'pkcs8', format: 'pem' }) as string,
+    certPem: chain.map((certificate) => certificate.toString('pem')).join('\n'),
+    fingerprint: fingerprintOf(new X509Certificate(chain[0]!.toString('pem')).publicKey),
+  };
+}
+
+function serial(): string {
+  const bytes = randomBytes(16);
+  bytes[0]! &= 0x7f; // a positive DER integer
+  return bytes.toString('hex');
+}
+
+async function toCryptoKeys(privateKey: KeyObject): Promise<webcrypto.CryptoKeyPair> {
+  const pkcs8 = privateKey.export({ type: 'pkcs8', format: 'der' });
+  const spki = spkiOf(privateKey);
+  const { subtle } = webcrypto;
+  return {
+    privateKey: await subtle.importKey('pkcs8', pkcs8, ALGORITHM, true, ['sign']),
+    publicKey: await subtle.importKey('spki', spki, ALGORITHM, true, ['verify']),
+  };
+}

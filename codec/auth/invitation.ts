@@ -1,0 +1,203 @@
+// The text form of an invitation code: `mt invite` prints it, and `mt join` reads it. It holds the trackers' addresses,
+// the cluster's fingerprint, and the invitation's id and secret.
+//
+//   mt1 ‖ base58 of: count of trackers ‖ trackers ‖ cluster fingerprint 32 ‖ invitation id 6 ‖ secret 16 ‖ checksum 4
+//
+//   a tracker: 0 ‖ IPv4 address 4 ‖ port 2, or 255 ‖ IPv6 address 16 ‖ port 2, or length 1…253 ‖ host name ‖ port 2
+//   the checksum: the first bytes of SHA-256 over everything before it
+//
+// Base58 has only letters and digits, without 0, O, I and l. A double click selects the whole code, Markdown and URLs
+// leave it alone, and no two characters look alike. With three IPv4 trackers it has 113 characters.
+import { createHash, randomBytes } from 'node:crypto';
+import { isIPv4, isIPv6, SocketAddress } from 'node:net';
+import * as v from 'valibot';
+import { MtError } from '../errors.ts';
+import { type Address, addressSchema } from '../ids.ts';
+import { HOST_LENGTH_MAX } from '../limits.ts';
+
+/** A later format gets another number. */
+const PREFIX = 'mt1';
+/** Bitcoin's alphabet. */
+const DIGITS = '123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz';
+const TRACKERS_MAX = 3;
+const IPV4 = 0;
+const IPV6 = 255;
+const FINGERPRINT_SIZE = 32;
+const ID_SIZE = 6;
+const SECRET_SIZE = 16;
+const CHECKSUM_SIZE = 4;
+/** Enough for a long mail with its headers. */
+export const INVITATION_TEXT_LENGTH_MAX = 65_536;
+/** The digits of a code with three of the longest host names, after the prefix. */
+const DIGITS_MAX = 1_140;
+/** Places in a text that are tried as the start of a code; bounds the work on hostile text. */
+const STARTS_MAX = 64;
+/** The prefix, also broken by a line end or stuck to a word, but not in the middle of another code. */
+const START = /(?<!\w{20})m ?t ?1/gi;
+/** Fewer digits in a row are a word, such as a time zone or a host name, not a code. */
+const LATER_FORM = /\bmt[2-9][1-9A-HJ-NP-Za-km-z]{40}/i;
+
+const COPY_IT = 'Copy all of it, from "mt1" to its end, and try again. Nothing was changed.';
+
+export interface Invitation {
+  /** One to three of them, in the order in which they are tried. */
+  readonly trackers: readonly Address[];
+  /** The fingerprint of the cluster key, in hex. */
+  readonly fingerprint: string;
+  /** 12 hexadecimal digits. Public: it identifies the invitation but does not authorise its use. */
+  readonly id: string;
+  /** Authorises its use. The trackers store only `hashSecret` of it. */
+  readonly secret: Uint8Array<ArrayBuffer>;
+}
+
+/** 6 bytes in lower-case hex. */
+export const invitationIdSchema = v.pipe(v.string(), v.regex(/^[0-9a-f]{12}$/));
+export const secretSchema = v.pipe(
+  v.instance(Uint8Array),
+  v.check((bytes) => bytes.length === SECRET_SIZE, `${SECRET_SIZE} bytes`),
+);
+
+export function generateInvitation(): Pick<Invitation, 'id' | 'secret'> {
+  return { id: randomBytes(ID_SIZE).toString('hex'), secret: Uint8Array.from(randomBytes(SECRET_SIZE)) };
+}
+
+/** The hash that the trackers store. The secret is random, so it needs no slow hash. */
+export function hashSecret({ id, secret }: Pick<Invitation, 'id' | 'secret'>): Uint8Array<ArrayBuffer> {
+  return Uint8Array.from(createHash('sha256').update(`mini-torrent invitation ${id}`).update(secret).digest());
+}
+
+export function encodeInvitation({ trackers, fingerprint, id, secret }: Invitation): string {
+  const told = trackers.slice(0, TRACKERS_MAX);
+  const body = Buffer.concat([
+    Buffer.from([told.length]),
+    ...told.map(encodeTracker),
+    Buffer.from(fingerprint, 'hex'),
+    Buffer.from(id, 'hex'),
+    secret,
+  ]);
+  return PREFIX + toBase58(Buffer.concat([body, checksumOf(body)]));
+}
+
+/**
+ * Finds the code in a text, as it came through chat programs and mail. The words around it are ignored, and so are line breaks, spaces and
+ * quotation marks within it: its checksum tells where it ends.
+ * @throws MtError INVALID_INVITATION when there is no whole code, or more than one; it never repeats the text.
+ */
+export function decodeInvitation(typed: string): Invitation {
+  if (typed.length > INVITATION_TEXT_LENGTH_MAX) {
+    throw new MtError('INVALID_INVITATION', 'This text is too long to search for an invitation code', COPY_IT);
+  }
+  // Collapses whatever separates two words into one space. In quoted-printable mail, `=20` is a space.
+  const text = typed.replaceAll(/(?:=20|[^0-9A-Za-z])+/g, ' ');
+  const starts = [...text.matchAll(START)].slice(0, STARTS_MAX);
+  const bodies = starts.flatMap(({ 0: prefix, index }) => bodyAt(text, index + prefix.length) ?? []);
+  const [body] = bodies;
+  if (body === undefined) throw LATER_FORM.test(text) ? madeLater() : mistyped();
+  if (bodies.every((other) => other.equals(body))) return decodeBody(body);
+  throw new MtError('INVALID_INVITATION', 'This text has more than one invitation code', 'Copy only the one for you.');
+}
+
+/** The bytes before the checksum, if the digits from `start` to the end of some word are a whole code. */
+function bodyAt(text: string, start: number): Buffer | null {
+  let value = 0n;
+  let count = 0;
+  for (let at = start; at <= text.length && count <= DIGITS_MAX; at++) {
+    const character = text[at] ?? ' ';
+    if (character === ' ') {
+      const bytes = toBytes(value);
+      const body = bytes.subarray(0, -CHECKSUM_SIZE);
+      if (bytes.length > CHECKSUM_SIZE && checksumOf(body).equals(bytes.subarray(-CHECKSUM_SIZE))) return body;
+      continue;
+    }
+    const digit = DIGITS.indexOf(character);
+    if (digit < 0) return null;
+    value = value * 58n + BigInt(digit);
+    count++;
+  }
+  return null;
+}
+
+function decodeBody(body: Buffer): Invitation {
+  let at = 0;
+  const take = (size: number): Buffer => {
+    if (at + size > body.length) throw mistyped();
+    at += size;
+    return body.subarray(at - size, at);
+  };
+  const count = take(1)[0]!;
+  if (count < 1 || count > TRACKERS_MAX) throw mistyped();
+  const trackers = Array.from({ length: count }, () => decodeTracker(take));
+  const fingerprint = take(FINGERPRINT_SIZE).toString('hex');
+  const id = take(ID_SIZE).toString('hex');
+  const secret = Uint8Array.from(take(SECRET_SIZE));
+  if (at !== body.length) throw mistyped();
+  return { trackers, fingerprint, id, secret };
+}
+
+function encodeTracker({ host, port }: Address): Buffer {
+  const end = Buffer.from([port >> 8, port & 255]);
+  if (isIPv4(host)) return Buffer.concat([Buffer.from([IPV4, ...host.split('.').map(Number)]), end]);
+  if (isIPv6(host)) return Buffer.concat([Buffer.from([IPV6]), ipv6Bytes(host), end]);
+  return Buffer.concat([Buffer.from([host.length]), Buffer.from(host, 'latin1'), end]);
+}
+
+function decodeTracker(take: (size: number) => Buffer): Address {
+  const kind = take(1)[0]!;
+  if (kind > HOST_LENGTH_MAX && kind !== IPV6) throw mistyped();
+  const host = kind === IPV4 ? take(4).join('.') : kind === IPV6 ? ipv6Text(take(16)) : take(kind).toString('latin1');
+  const address = { host, port: take(2).readUInt16BE() };
+  if (!v.is(addressSchema, address)) throw mistyped();
+  return address;
+}
+
+/** Expands an IPv6 address to its 16 bytes. */
+function ipv6Bytes(host: string): Buffer {
+  // The system's own parser writes an embedded IPv4 address with dots.
+  const text = host.replace(/(\d+)\.(\d+)\.(\d+)\.(\d+)$/, (_, ...parts: string[]) => {
+    const [a, b, c, d] = parts.map(Number) as [number, number, number, number];
+    return `${((a << 8) | b).toString(16)}:${((c << 8) | d).toString(16)}`;
+  });
+  const [head = '', tail = ''] = text.split('::');
+  const groups = (part: string) => (part === '' ? [] : part.split(':').map((group) => Number.parseInt(group, 16)));
+  const [before, after] = [groups(head), groups(tail)];
+  const all = [...before, ...Array.from({ length: 8 - before.length - after.length }, () => 0), ...after];
+  return Buffer.from(all.flatMap((group) => [group >> 8, group & 255]));
+}
+
+function ipv6Text(bytes: Buffer): string {
+  const groups = Array.from({ length: 8 }, (_, i) => bytes.readUInt16BE(i * 2).toString(16));
+  return new SocketAddress({ address: groups.join(':'), family: 'ipv6' }).address;
+}
+
+function checksumOf(body: Uint8Array): Buffer {
+  return createHash('sha256').update(PREFIX).update(body).digest().subarray(0, CHECKSUM_SIZE);
+}
+
+/** The first byte is never 0, so no zeros are lost. */
+function toBase58(bytes: Buffer): string {
+  let text = '';
+  for (let rest = BigInt(`0x${bytes.toString('hex')}`); rest > 0n; rest /= 58n)
+    text = DIGITS[Number(rest % 58n)]! + text;
+  return text;
+}
+
+function toBytes(value: bigint): Buffer {
+  const hex = value.toString(16);
+  return Buffer.from(hex.length % 2 === 0 ? hex : `0${hex}`, 'hex');
+}
+
+function mistyped(): MtError {
+  return new MtError(
+    'INVALID_INVITATION',
+    'This is not a whole invitation code: a part is missing or mistyped',
+    COPY_IT,
+  );
+}
+
+function madeLater(): MtError {
+  return new MtError(
+    'INVALID_INVITATION',
+    'This code was made by a newer version of mini-torrent',
+    'Update mini-torrent on this computer, then try the code again.',
+  );
+}

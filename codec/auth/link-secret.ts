@@ -1,0 +1,60 @@
+// A link's secret, and what is derived from it: the hash that the trackers store, the key for which they sign the link's tickets, and the
+// link's addresses.
+import { createHash, createPrivateKey, type KeyObject, randomBytes } from 'node:crypto';
+import { MtError } from '../errors.ts';
+import { printable } from '../ids.ts';
+import { isLoopback } from './tracker-info.ts';
+
+export const LINK_SECRET_SIZE = 16;
+/** The DER of an Ed25519 private key, up to its 32 bytes (RFC 8410 §7). */
+const PKCS8_HEAD = Buffer.from('302e020100300506032b657004220420', 'hex');
+
+export function generateLinkSecret(): Uint8Array<ArrayBuffer> {
+  return Uint8Array.from(randomBytes(LINK_SECRET_SIZE));
+}
+
+/** Hex, because mail programs and chats leave a closing `-` or `_` out of an address. @returns null unless the text is one. */
+export function parseLinkSecret(text: string): Uint8Array<ArrayBuffer> | null {
+  return /^[0-9a-f]{32}$/.test(text) ? Uint8Array.from(Buffer.from(text, 'hex')) : null;
+}
+
+export function linkUrlsOf(gatewayUrl: string, secret: Uint8Array): { url: string; download_url: string } {
+  const text = Buffer.from(secret).toString('hex');
+  return { url: `${gatewayUrl}/s/${text}`, download_url: `${gatewayUrl}/d/${text}` };
+}
+
+export function hashLinkSecret(secret: Uint8Array): Uint8Array<ArrayBuffer> {
+  return derive('hash', secret);
+}
+
+export function linkKeyOf(secret: Uint8Array): KeyObject {
+  return keyFromSeed(derive('key', secret));
+}
+
+/** What a visitor shows after the password was verified once. It needs both the secret and the stored hash. */
+export function passwordProofOf(secret: Uint8Array, storedHash: string): Uint8Array<ArrayBuffer> {
+  return derive(`password ${storedHash}`, secret);
+}
+
+/** @param seed 32 secret bytes. */
+export function keyFromSeed(seed: Uint8Array): KeyObject {
+  return createPrivateKey({ key: Buffer.concat([PKCS8_HEAD, seed]), format: 'der', type: 'pkcs8' });
+}
+
+/** @returns the origin. @throws MtError INVALID_ARGUMENT */
+export function parseGatewayUrl(option: string, text: string): string {
+  const typed = text.trim();
+  const url = URL.parse(typed.includes('://') ? typed : `https://${typed}`);
+  const example = `For example: ${option} https://files.example.org`;
+  if (!url || !/^https?:\/\/[\w.:[\]-]{1,280}$/.test(url.origin) || url.href !== `${url.origin}/`) {
+    const message = `${option} takes an address without a path, not "${printable(text)}"`;
+    throw new MtError('INVALID_ARGUMENT', message, example);
+  }
+  if (url.protocol === 'https:' || isLoopback(url.hostname.replace(/^\[|\]$/g, ''))) return url.origin;
+  const message = `${option} must begin with https://, or passwords and links would cross the network in clear text`;
+  throw new MtError('INVALID_ARGUMENT', message, example);
+}
+
+function derive(purpose: string, secret: Uint8Array): Uint8Array<ArrayBuffer> {
+  return Uint8Array.from(createHash('sha256').update(`mini-torrent link ${purpose} v1\0`).update(secret).digest());
+}

@@ -1,0 +1,145 @@
+// The relay handshake, for two daemons that cannot reach each other. A pass, signed by a tracker, authorises two keys
+// to meet, and the relay verifies it offline. Everything after the handshake is TLS between the two daemons.
+//
+//   relay  ──▶ challenge {nonce}
+//   daemon ──▶ meet {pass, key, proof}        proof: the key's signature of nonce and pass
+//   relay  ──▶ met {}                         the other daemon has arrived; forwarding begins
+import { createPublicKey, type KeyObject, sign, verify } from 'node:crypto';
+import type { Duplex } from 'node:stream';
+import * as v from 'valibot';
+import { MtError } from '../errors.ts';
+import { bytesSchema, countSchema, fingerprintSchema, idSchema, tokenSchema } from '../ids.ts';
+import { decodeCbor, encodeCbor } from '../wire/cbor.ts';
+import { encodeFrame, encodeFrameHeader, readFrameHeader } from '../wire/frames.ts';
+import { lenient } from '../wire/lenient.ts';
+import { fingerprintOf } from './identity.ts';
+import { CLOCK_SKEW_MS } from './ticket.ts';
+
+const PASS_DOMAIN = Buffer.from('mini-torrent relay pass v1\0');
+const PROOF_DOMAIN = Buffer.from('mini-torrent relay proof v1\0');
+export const PASS_BYTES_MAX = 1_024;
+/** Both daemons get the pass at the same time, and have given up after this long. */
+export const PASS_LIFE_MS = 60_000;
+/** Largest payload of the frames above. */
+const PAYLOAD_BYTES_MAX = PASS_BYTES_MAX + 512;
+const SPKI_SIZE = 44;
+
+const passSchema = v.strictObject({
+  call: tokenSchema,
+  /** The downloader, whose rate limit applies. */
+  user_id: idSchema,
+  /** The two keys. */
+  between: v.strictTuple([fingerprintSchema, fingerprintSchema]),
+  /** Unix ms. */
+  expires_at: countSchema,
+});
+export type Pass = v.InferOutput<typeof passSchema>;
+const envelopeSchema = v.strictTuple([v.instance(Uint8Array), bytesSchema(64)]);
+
+const meetSchema = v.strictObject({
+  pass: v.instance(Uint8Array),
+  key: bytesSchema(SPKI_SIZE),
+  proof: bytesSchema(64),
+});
+const frames = {
+  challenge: v.strictObject({ nonce: bytesSchema(32) }),
+  meet: meetSchema,
+  met: v.strictObject({}),
+} as const;
+type FrameType = keyof typeof frames;
+
+export function writeRelayFrame<T extends FrameType>(
+  stream: Duplex,
+  type: T,
+  payload: v.InferInput<(typeof frames)[T]>,
+): void {
+  stream.write(encodeFrame(type, encodeCbor(payload)));
+}
+
+/**
+ * Reads exactly one frame of the expected type, since TLS may follow it.
+ * @throws MtError PROTOCOL, or CLOSED if the stream ends first.
+ */
+export async function readRelayFrame<T extends FrameType>(
+  stream: Duplex,
+  type: T,
+): Promise<v.InferOutput<(typeof frames)[T]>> {
+  const header = readFrameHeader(await readExactly(stream, encodeFrameHeader(type, 0).length));
+  if (typeof header === 'number' || header.type !== type || header.payloadSize > PAYLOAD_BYTES_MAX) {
+    throw new MtError('PROTOCOL', `expected a frame "${type}"`);
+  }
+  return decodeCbor(await readExactly(stream, header.payloadSize), lenient(frames[type]), type) as never;
+}
+
+function readExactly(stream: Duplex, size: number): Promise<Buffer> {
+  return new Promise((resolve, reject) => {
+    const tryRead = () => {
+      const bytes = stream.read(size) as Buffer | null;
+      if (bytes === null) return;
+      settle();
+      if (bytes.length === size) resolve(bytes);
+      else reject(ended());
+    };
+    const onEnd = () => {
+      settle();
+      reject(ended());
+    };
+    const settle = () => {
+      stream.off('readable', tryRead);
+      stream.off('end', onEnd);
+      stream.off('close', onEnd);
+    };
+    stream.on('readable', tryRead);
+    stream.on('end', onEnd);
+    stream.on('close', onEnd);
+    tryRead();
+  });
+}
+
+function ended(): MtError {
+  return new MtError('CLOSED', 'The other side ended the connection');
+}
+
+export function signPass(pass: Pass, clusterKey: KeyObject): Uint8Array<ArrayBuffer> {
+  const body = Buffer.from(encodeCbor(pass));
+  return Uint8Array.from(encodeCbor([body, sign(null, Buffer.concat([PASS_DOMAIN, body]), clusterKey)]));
+}
+
+/** A daemon's answer to the relay's challenge. */
+export function proveFor(pass: Uint8Array, nonce: Uint8Array, privateKey: KeyObject): v.InferInput<typeof meetSchema> {
+  const key = createPublicKey(privateKey).export({ type: 'spki', format: 'der' });
+  const proof = sign(null, Buffer.concat([PROOF_DOMAIN, nonce, pass]), privateKey);
+  return { pass: Uint8Array.from(pass), key: Uint8Array.from(key), proof: Uint8Array.from(proof) };
+}
+
+/**
+ * Verifies the cluster's signature, the expiry, and that the sender holds one of the pass's two keys.
+ * @returns the pass, and which of the two keys it is.
+ * @throws MtError FORBIDDEN
+ */
+export function openPass(
+  { pass: bytes, key, proof }: v.InferOutput<typeof meetSchema>,
+  nonce: Uint8Array,
+  clusterKeys: readonly KeyObject[],
+  nowMs: number,
+): { pass: Pass; side: 0 | 1 } {
+  const refuse = (why: string) => new MtError('FORBIDDEN', why);
+  if (bytes.length > PASS_BYTES_MAX) throw refuse('The pass is too large');
+  let pass: Pass;
+  let holder: KeyObject;
+  try {
+    const [body, signature] = decodeCbor(bytes, envelopeSchema, 'pass');
+    const signed = Buffer.concat([PASS_DOMAIN, body]);
+    if (!clusterKeys.some((clusterKey) => verify(null, signed, clusterKey, signature))) throw new Error('signature');
+    pass = decodeCbor(body, passSchema, 'pass');
+    holder = createPublicKey({ key: Buffer.from(key), type: 'spki', format: 'der' });
+  } catch (cause) {
+    throw new MtError('FORBIDDEN', 'The pass is not one of this cluster', undefined, { cause });
+  }
+  if (nowMs > pass.expires_at + CLOCK_SKEW_MS) throw refuse('The pass has expired');
+  const side = pass.between.indexOf(fingerprintOf(holder));
+  if (side < 0 || !verify(null, Buffer.concat([PROOF_DOMAIN, nonce, bytes]), holder, proof)) {
+    throw refuse('The pass was given to other daemons');
+  }
+  return { pass, side: side === 0 ? 0 : 1 };
+}

@@ -1,0 +1,108 @@
+// The RPC API between `mt-trackerd <subcommand>` and any tracker, for administering the cluster. It requires the
+// cluster key: the client presents a certificate for tracker number 0, and real trackers count from 1. A follower
+// forwards actions to the leader (tracker-link.ts).
+import * as v from 'valibot';
+import { addressSchema, countSchema, idSchema, passwordSchema } from '../ids.ts';
+import { PAGE_ITEMS_MAX } from '../limits.ts';
+import { gatewayUrlSchema } from '../tracker/link-api.ts';
+import { trackerStatusSchema } from '../tracker/tracker-rpc.ts';
+import type { Api } from '../wire/rpc.ts';
+
+/** Number in the certificate of an administrator. */
+export const ADMIN_NUMBER = 0;
+export const adminHelloSchema = v.strictObject({ role: v.literal('admin') });
+
+const positive = v.pipe(countSchema, v.minValue(1));
+export const adminActionSchema = v.variant('type', [
+  /** Gives a new tracker at that address the next number. */
+  v.strictObject({ type: v.literal('add_member'), address: addressSchema }),
+  v.strictObject({ type: v.literal('remove_member'), number: positive }),
+  /** With null, the leader chooses the best successor. */
+  v.strictObject({ type: v.literal('transfer_leader'), number: v.nullable(positive) }),
+]);
+export type AdminAction = v.InferOutput<typeof adminActionSchema>;
+/** The tracker that was added or removed, or that leads now. */
+export const adminResultSchema = v.strictObject({ number: countSchema });
+export type AdminResult = v.InferOutput<typeof adminResultSchema>;
+
+/** In pages: pass `next` as `after` until it is null. */
+function listing<const R extends v.ObjectEntries>(rows: R) {
+  return {
+    params: v.strictObject({
+      after: v.nullable(v.string()),
+      limit: v.pipe(countSchema, v.minValue(1), v.maxValue(PAGE_ITEMS_MAX)),
+    }),
+    result: v.strictObject({ ...rows, next: v.nullable(v.string()) }),
+  };
+}
+
+/** Enough for the manifest of at least one large file. */
+export const METADATA_PER_USER_MIN = 64 * 1024;
+/** Who may create an account: everybody, or only holders of an invitation. */
+const registrationSchema = v.picklist(['open', 'invited']);
+const userLimit = v.pipe(positive, v.maxValue(999_999_999));
+
+export const adminApi = {
+  members: { params: v.strictObject({}), result: trackerStatusSchema },
+  /** The per-user quotas. Sets those that are not null, and returns all of them. */
+  limits: {
+    params: v.strictObject({
+      groups_per_user: v.nullable(userLimit),
+      files_per_user: v.nullable(userLimit),
+      /** Bytes. */
+      metadata_per_user: v.optional(v.nullable(v.pipe(countSchema, v.minValue(METADATA_PER_USER_MIN)))),
+      registration: v.optional(v.nullable(registrationSchema)),
+      /**
+       * Files, directories and links over all accounts. Sent only when it is to change, because older trackers refuse
+       * it.
+       */
+      entries_total: v.optional(userLimit),
+      history_per_group: v.optional(v.pipe(countSchema, v.minValue(METADATA_PER_USER_MIN))),
+      /** Where links lead; '' for nowhere. */
+      gateway_url: v.optional(v.union([gatewayUrlSchema, v.literal('')])),
+    }),
+    result: v.strictObject({
+      groups_per_user: countSchema,
+      files_per_user: countSchema,
+      metadata_per_user: countSchema,
+      registration: registrationSchema,
+      /** Absent: no limit. */
+      entries_total: v.optional(countSchema),
+      /** Bytes. Since rules 4. */
+      history_per_group: v.optional(countSchema),
+      /** Absent: none. */
+      gateway_url: v.optional(gatewayUrlSchema),
+    }),
+  },
+  /** `groups` owned, `files` shared, and the bytes of their metadata. `last_seen` is in Unix ms; null: never. */
+  users: listing({
+    users: v.array(
+      v.strictObject({
+        user_id: idSchema,
+        groups: countSchema,
+        files: countSchema,
+        metadata_bytes: countSchema,
+        last_seen: v.nullable(countSchema),
+      }),
+    ),
+  }),
+  groups: listing({
+    groups: v.array(v.strictObject({ group_id: idSchema, owner: idSchema, members: countSchema, files: countSchema })),
+  }),
+  remove_user: { params: v.strictObject({ user_id: idSchema }), result: v.strictObject({}) },
+  reset_password: {
+    params: v.strictObject({ user_id: idSchema, password: passwordSchema }),
+    result: v.strictObject({}),
+  },
+  remove_group: { params: v.strictObject({ group_id: idSchema }), result: v.strictObject({}) },
+  /** A relay's periodic registration. With a null host, the tracker uses the address that it sees. */
+  offer_relay: {
+    params: v.strictObject({ host: v.nullable(addressSchema.entries.host), port: addressSchema.entries.port }),
+    /** The cluster's time in Unix ms, against which relay passes expire. */
+    result: v.strictObject({ now: countSchema }),
+  },
+  administer: { params: v.strictObject({ action: adminActionSchema }), result: adminResultSchema },
+} as const satisfies Api;
+export type AdminApi = typeof adminApi;
+export type UserLimits = v.InferOutput<(typeof adminApi)['limits']['result']>;
+export type UserLimitsChange = v.InferOutput<(typeof adminApi)['limits']['params']>;

@@ -1,0 +1,231 @@
+// The conversation between two trackers of a cluster. Each dials the other once: calls, Raft messages and forwarded commands go
+// out on the dialled connection, answers come back on it. Beside the calls below it carries three frames of its own:
+//
+//   raft      one message of the consensus core (raft-messages.ts)
+//   propose   follower → leader: commands of one turn, each a row (byte-rows.ts) of ref, command and manifest
+//   proposed  leader → follower: their outcomes, [[ref, outcome, reply | reason | null] …]
+import * as v from 'valibot';
+import { codeFor, errorWireSchema } from '../errors.ts';
+import { addressSchema, countSchema, fingerprintSchema, ipAddressSchema, tokenSchema } from '../ids.ts';
+import { PIECE_COUNT_MAX, RAFT_PAYLOAD_BYTES_MAX } from '../limits.ts';
+import { callSchema, reachSchema } from '../tracker/reach.ts';
+import { trackerRowSchema } from '../tracker/tracker-rpc.ts';
+import { decodeRows, encodeRows } from '../wire/byte-rows.ts';
+import { decodeCbor, encodeCbor } from '../wire/cbor.ts';
+import { lenient } from '../wire/lenient.ts';
+import type { Api } from '../wire/rpc.ts';
+import { adminActionSchema, adminResultSchema } from './admin-api.ts';
+import { RAFT_FRAME, RAFT_FRAME_BYTES_MAX, snapshotMetaSchema } from './raft-messages.ts';
+
+export const PROPOSE_FRAME = 'propose';
+export const PROPOSED_FRAME = 'proposed';
+/** Live sessions in one report; a tracker with more daemons sends several. */
+export const LEASES_PER_REPORT_MAX = 2_000;
+/** The limit of earlier releases. With a thousand long names added, such a report exceeded a frame. */
+const LEASES_ACCEPTED_MAX = 5_000;
+/** Rows about files in one report, so that it fits a frame; those of one daemon stay together. */
+export const PROGRESS_PER_REPORT_MAX = 1_000;
+/** Each takes at most about 400 bytes. */
+export const REACHES_PER_REPORT_MAX = 1_000;
+
+const bytes = v.custom<Uint8Array>((value) => value instanceof Uint8Array, 'bytes');
+const sha256Schema = v.pipe(
+  bytes,
+  v.check((hash) => hash.length === 32, '32 bytes'),
+);
+const nothing = v.strictObject({});
+/** Session, group, file, pieces. */
+const progressSchema = v.array(
+  v.tuple([tokenSchema, v.string(), v.string(), v.pipe(countSchema, v.maxValue(PIECE_COUNT_MAX))]),
+);
+
+/** One founder: its number, the identity of its data directory, and where the tracker file says it is. */
+export const founderSchema = v.strictObject({
+  number: countSchema,
+  incarnation: tokenSchema,
+  ...addressSchema.entries,
+});
+export type Founder = v.InferOutput<typeof founderSchema>;
+const founders = v.pipe(v.array(founderSchema), v.minLength(1), v.maxLength(64));
+
+const trackerAtSchema = v.strictObject({ number: countSchema, ...addressSchema.entries });
+export type TrackerAt = v.InferOutput<typeof trackerAtSchema>;
+
+export const snapshotHeaderSchema = v.strictObject({
+  meta: snapshotMetaSchema,
+  /** Chain hash of the entry at meta.index. */
+  chain: sha256Schema,
+  chunk_count: countSchema,
+  size: countSchema,
+  /** SHA-256 of all chunks, one after the other. */
+  hash: sha256Schema,
+});
+export type SnapshotHeader = v.InferOutput<typeof snapshotHeaderSchema>;
+
+export const checkpointHeaderSchema = v.pick(snapshotHeaderSchema, ['meta', 'chain', 'size']);
+export type CheckpointHeader = v.InferOutput<typeof checkpointHeaderSchema>;
+
+/** [term, kind, data, SHA-256 of the manifest, size of the manifest] as in the log's table; indexes follow from the first. */
+export const historyRowSchema = v.strictTuple([
+  countSchema,
+  v.pipe(countSchema, v.maxValue(2)),
+  bytes,
+  v.nullable(sha256Schema),
+  countSchema,
+]);
+export type HistoryRow = v.InferOutput<typeof historyRowSchema>;
+
+export const linkApi = {
+  /** From the first tracker of the file: asks the receiver to confirm that it is new and agrees on the founders. */
+  confirm_founding: { params: v.strictObject({ founders }), result: nothing },
+  /** Tells a founder that missed it that the cluster is founded. */
+  founded: { params: v.strictObject({ cluster_id: tokenSchema, founders }), result: nothing },
+  /** From the leader, possibly repeated: makes the receiver a learner of this cluster, and lists the members. */
+  join: {
+    params: v.strictObject({
+      cluster_id: tokenSchema,
+      members: v.optional(v.pipe(v.array(trackerAtSchema), v.maxLength(64)), []),
+    }),
+    result: nothing,
+  },
+
+  /** From the leader: the receiver was permanently removed from this cluster. */
+  removed: { params: v.strictObject({ cluster_id: tokenSchema }), result: nothing },
+  /** To the leader, from the tracker that an administrator talks to. */
+  administer: { params: v.strictObject({ action: adminActionSchema }), result: adminResultSchema },
+
+  /** The newest rules of the log that this tracker knows. One of version 0.1.0 has no such method: it knows rules 1. */
+  rules: { params: nothing, result: v.strictObject({ version: countSchema }) },
+  status: { params: nothing, result: v.omit(trackerRowSchema, ['reachable', 'lag']) },
+  /** Unix ms. */
+  clock: { params: nothing, result: v.strictObject({ now: countSchema }) },
+
+  /** Daemons that were heard since the last report, and the progress of their downloads. */
+  report_leases: {
+    params: v.strictObject({
+      sessions: v.pipe(v.array(v.tuple([tokenSchema, countSchema])), v.maxLength(LEASES_ACCEPTED_MAX)),
+      downloads: progressSchema,
+      /** As in a heartbeat. Older trackers omit it. */
+      shortfalls: v.optional(progressSchema, []),
+    }),
+    result: nothing,
+  },
+
+  /** The daemons' further addresses: changed ones, and a periodic refresh of the others. */
+  report_reach: {
+    params: v.strictObject({
+      reaches: v.pipe(v.array(v.tuple([tokenSchema, reachSchema])), v.maxLength(REACHES_PER_REPORT_MAX)),
+    }),
+    result: nothing,
+  },
+
+  /**
+   * Forwards a connection reversal request. Null if the called daemon is not connected there, or does not support it.
+   */
+  pass_call: {
+    params: v.strictObject({ to: fingerprintSchema, call: callSchema }),
+    result: v.strictObject({
+      heard: v.nullable(v.strictObject({ seen: ipAddressSchema, age_ms: countSchema })),
+    }),
+  },
+
+  /** The leader's state file for a follower (log rules 4): header, bytes in order, end. A new header discards an unfinished one. */
+  checkpoint_begin: { params: checkpointHeaderSchema, result: nothing },
+  checkpoint_chunk: {
+    params: v.strictObject({ index: countSchema, offset: countSchema, data: bytes }),
+    result: nothing,
+  },
+  /** Repeated until the follower has verified every row, and installs it. `term` is the leader's. */
+  checkpoint_end: {
+    params: v.strictObject({ index: countSchema, term: countSchema }),
+    result: v.strictObject({ is_verified: v.boolean() }),
+  },
+
+  /** The same under rules 1 to 3, in the snapshot format of their releases. The follower asks for the manifests. */
+  snapshot_begin: { params: snapshotHeaderSchema, result: nothing },
+  snapshot_chunk: {
+    params: v.strictObject({ index: countSchema, position: countSchema, data: bytes }),
+    result: nothing,
+  },
+  /** Everything has arrived, manifests included: install it. `term` is the leader's. */
+  snapshot_end: { params: v.strictObject({ index: countSchema, term: countSchema }), result: nothing },
+  get_manifest: {
+    params: v.strictObject({ hash: sha256Schema }),
+    result: v.strictObject({ manifest: v.nullable(bytes) }),
+  },
+
+  /** From the leader: the receiver's state hash at that index, or null if it is no longer or not yet known. */
+  state_hash_at: {
+    params: v.strictObject({ index: countSchema }),
+    result: v.strictObject({ hash: v.nullable(sha256Schema) }),
+  },
+  /** From the leader: most voters had this hash at that index. A tracker with another hash must not go on with its state. */
+  majority_hash: { params: v.strictObject({ index: countSchema, hash: sha256Schema }), result: nothing },
+
+  /** Log rows from `from` on, in order, to backfill missing history. Empty if they were deleted. */
+  get_history: {
+    params: v.strictObject({ from: countSchema, to: countSchema }),
+    result: v.strictObject({ rows: v.array(historyRowSchema) }),
+  },
+} as const satisfies Api;
+export type LinkApi = typeof linkApi;
+
+/** The outcome of a forwarded command: applied with a reply, refused with a reason, or unknown. */
+const replySchema = v.variant('ok', [
+  v.strictObject({ ok: v.literal(true), result: v.record(v.string(), v.unknown()) }),
+  v.strictObject({ ok: v.literal(false), error: errorWireSchema }),
+]);
+const outcomeSchema = v.variant('outcome', [
+  v.strictObject({ ref: countSchema, outcome: v.literal('applied'), reply: replySchema }),
+  v.strictObject({ ref: countSchema, outcome: v.literal('refused'), reason: v.pipe(v.string(), v.maxLength(64)) }),
+  v.strictObject({ ref: countSchema, outcome: v.literal('unknown') }),
+]);
+export type Outcome = v.InferOutput<typeof outcomeSchema>;
+export type ForwardedProposal = readonly [ref: number, data: Uint8Array, manifest: Uint8Array | null];
+/** The most commands in one frame: as many as one tracker may have pending. The frame's size is limited too. */
+const PROPOSALS_MAX = 32_768;
+
+/** The most outcomes in one frame. Each has about 15 CBOR items, and 4 KiB with the longest error. */
+const OUTCOMES_MAX = 2_000;
+
+const outcomesSchema = v.array(outcomeSchema);
+
+export function encodeProposals(proposals: readonly ForwardedProposal[]): Uint8Array {
+  return encodeRows(proposals.map(([number, data, attachment]) => ({ number, tag: 0, data, attachment })));
+}
+
+/** Commands are copies; manifests alias `payload`. @throws MtError PROTOCOL */
+export function decodeProposals(payload: Uint8Array): ForwardedProposal[] {
+  const rows = decodeRows(payload, PROPOSALS_MAX, 'forwarded commands');
+  return rows.map(({ number, data, attachment }) => [number, data, attachment]);
+}
+
+/**
+ * Splits outcomes into payloads of `proposed` frames within the size limit. After a pause, all pending commands are
+ * answered at once.
+ * @param version the other side's protocol version.
+ */
+export function* encodeOutcomes(outcomes: readonly Outcome[], version: number): Generator<Uint8Array> {
+  for (let at = 0; at < outcomes.length; at += OUTCOMES_MAX) {
+    yield encodeCbor(outcomes.slice(at, at + OUTCOMES_MAX).map((outcome) => readable(outcome, version)));
+  }
+}
+
+/** Maps the error to a code that the other tracker knows. */
+function readable(outcome: Outcome, version: number): Outcome {
+  if (outcome.outcome !== 'applied' || outcome.reply.ok) return outcome;
+  const { error } = outcome.reply;
+  const code = codeFor(error.code, version);
+  return code === error.code ? outcome : { ...outcome, reply: { ok: false, error: { ...error, code } } };
+}
+
+/** @throws MtError PROTOCOL */
+export function decodeOutcomes(payload: Uint8Array): Outcome[] {
+  return decodeCbor(payload, lenient(outcomesSchema), 'outcomes');
+}
+
+/** Largest payload of the frames beside the calls. */
+export function linkPayloadMax(type: string): number | undefined {
+  if (type === RAFT_FRAME) return RAFT_FRAME_BYTES_MAX;
+  return type === PROPOSE_FRAME || type === PROPOSED_FRAME ? RAFT_PAYLOAD_BYTES_MAX : undefined;
+}

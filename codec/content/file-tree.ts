@@ -1,0 +1,70 @@
+// A group as a read-only tree of files and directories: what `mt cat`, the WebDAV server and previews read. The daemon implements it
+// (daemon/reader/group-tree.ts), and `mt` reaches that over the control socket (cli/read/remote-tree.ts).
+import * as v from 'valibot';
+import { pathTextSchema } from '../entry-order.ts';
+import { countSchema, fileNameSchema } from '../ids.ts';
+
+/** `path` is as it was asked for, even if it leads through a link or into a bundle. `changed_at` is in Unix ms. */
+const common = { path: v.string(), changed_at: countSchema };
+
+/** One version of a file. Reading it yields that version or fails, whatever its path holds by then. */
+export const fileNodeSchema = v.strictObject({
+  ...common,
+  kind: v.literal('file'),
+  size: countSchema,
+  executable: v.boolean(),
+  /** The content that has its bytes: the name to locate it by, its manifest hash in hex, and the file's position in a bundle. */
+  file_name: fileNameSchema,
+  hash: v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/)),
+  offset: countSchema,
+  /** The history no longer has the version of the requested moment, and this is an older one. */
+  thinned: v.boolean(),
+});
+export type FileNode = v.InferOutput<typeof fileNodeSchema>;
+
+export const treeNodeSchema = v.variant('kind', [
+  fileNodeSchema,
+  v.strictObject({ ...common, kind: v.literal('directory') }),
+]);
+export type TreeNode = v.InferOutput<typeof treeNodeSchema>;
+
+/** Where a listing continues. All of its pages show the same revision. */
+export const listCursorSchema = v.strictObject({ revision: countSchema, from: pathTextSchema });
+export type ListCursor = v.InferOutput<typeof listCursorSchema>;
+
+export const treePageSchema = v.strictObject({ nodes: v.array(treeNodeSchema), next: v.nullable(listCursorSchema) });
+export type TreePage = v.InferOutput<typeof treePageSchema>;
+
+export interface ByteRange {
+  readonly first: number;
+  readonly length: number;
+}
+
+/** Receives the next bytes of a read. They are valid until the promise resolves, and the read waits for that. */
+export type ByteSink = (bytes: Uint8Array) => Promise<void>;
+
+export interface FileTree {
+  /** @param path '' for the top. @throws MtError NO_SUCH_FILE */
+  find(path: string, signal: AbortSignal): Promise<TreeNode>;
+  /** One page of a directory's children. @throws MtError NO_SUCH_FILE */
+  list(path: string, cursor: ListCursor | null, signal: AbortSignal): Promise<TreePage>;
+  /**
+   * Sends verified bytes to the sink, in order. If access ends, it fails without waiting for the sink.
+   * @throws MtError NO_SEEDERS, DISK_FULL, or the trackers' refusal; the signal's reason; what the sink throws.
+   */
+  read(file: FileNode, range: ByteRange, sink: ByteSink, signal: AbortSignal): Promise<void>;
+}
+
+/** Identifies a file's bytes. */
+export function versionTagOf({ hash, offset }: FileNode): string {
+  return `${hash}-${offset}`;
+}
+
+export async function* pagesOf(tree: FileTree, path: string, signal: AbortSignal): AsyncGenerator<readonly TreeNode[]> {
+  let cursor: ListCursor | null = null;
+  do {
+    const page: TreePage = await tree.list(path, cursor, signal);
+    yield page.nodes;
+    cursor = page.next;
+  } while (cursor);
+}

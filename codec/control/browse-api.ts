@@ -1,0 +1,63 @@
+// The control API for the page's file manager: listing, searching, changing entries, and the trash.
+import * as v from 'valibot';
+import { entryQueryEntries, pathTextSchema, sortKeySchema } from '../entry-order.ts';
+import { countSchema, idSchema } from '../ids.ts';
+import { listedEntryEntries } from '../tracker/browse-rpc.ts';
+import { ofGroup } from '../tracker/logged-commands.ts';
+import { change, pathSchema, read } from './control-method.ts';
+
+const entryRowSchema = v.strictObject({
+  ...listedEntryEntries,
+  /**
+   * `remote`: only in the group. `here` and `outdated`: this computer has the current or an earlier version, but does not sync it.
+   * A directory has the most urgent state of its descendants.
+   */
+  state: v.picklist(['synced', 'pending', 'conflict', 'problem', 'ignored', 'remote', 'here', 'outdated']),
+  /** The problem, or the ignore rule. */
+  note: v.nullable(v.string()),
+  /** Absolute. null: it is not on this computer. */
+  local_path: v.nullable(v.string()),
+});
+export type EntryRow = v.InferOutput<typeof entryRowSchema>;
+
+/** One deletion: a file, or the files that went with a directory between the times `since` and `at` (Unix ms). */
+const deletionEntries = { path: pathTextSchema, since: countSchema, at: countSchema };
+const trashRowSchema = v.strictObject({
+  ...deletionEntries,
+  is_directory: v.boolean(),
+  files: countSchema,
+  size: countSchema,
+  user_id: v.nullable(idSchema),
+});
+export type TrashRow = v.InferOutput<typeof trashRowSchema>;
+
+const ofEntry = { ...ofGroup, path: pathTextSchema };
+const placed = v.strictObject({ path: v.string() });
+
+export const browseApi = {
+  /** One sorted page. `is_offline`: no tracker answered, so it comes from the synced folder alone. */
+  list_entries: read(
+    { ...ofGroup, ...entryQueryEntries },
+    v.strictObject({
+      entries: v.array(entryRowSchema),
+      total: countSchema,
+      next: v.nullable(sortKeySchema),
+      is_offline: v.boolean(),
+    }),
+  ),
+  /** These four change the two-way folder on the disk, which then publishes the change. */
+  make_directory: change(ofEntry),
+  move_entry: change({ ...ofEntry, to: pathTextSchema }),
+  /** Moves `source` into the folder. `existing` decides what happens if the path is taken. */
+  add_entry: change({ ...ofEntry, source: pathSchema, existing: v.picklist(['refuse', 'replace', 'keep']) }, placed),
+  /** `path` is the conflict copy. The loser is archived. `both` gives the copy an ordinary name. */
+  resolve_conflict: change({ ...ofEntry, keep: v.picklist(['copy', 'original', 'both']) }, placed),
+  /** Needs a two-way folder unless it is a file. `kept`: entries in a directory that do not sync, and so stay on the disk. */
+  delete_entry: change(ofEntry, v.strictObject({ kept: countSchema })),
+  /** Newest first. `total` also counts the rows beyond `limit`. */
+  list_trash: read(
+    { ...ofGroup, limit: countSchema },
+    v.strictObject({ rows: v.array(trashRowSchema), total: countSchema }),
+  ),
+  restore_deleted: change({ ...ofGroup, ...deletionEntries }, v.strictObject({ restored: countSchema })),
+} as const;

@@ -1,0 +1,82 @@
+// The control API for long-lived shares: relocation, scrubbing and watched directories.
+import * as v from 'valibot';
+import { countSchema, idSchema } from '../ids.ts';
+import { ofFile } from '../tracker/logged-commands.ts';
+import { change, pathSchema, rate, read } from './control-method.ts';
+
+export const careApi = {
+  /** Points a share at a new path, and streams the hashing progress. Size and hashes must match the manifest. */
+  relocate: {
+    ...change({ ...ofFile, path: pathSchema }, v.strictObject({ ...ofFile, path: v.string() })),
+    event: v.strictObject({ bytes_done: countSchema, size: countSchema }),
+  },
+  /** Verifies every piece of a share at once, and streams the progress. Repairs follow in the background. */
+  scrub: {
+    ...read(ofFile, v.strictObject({ ...ofFile, pieces: countSchema, damaged_pieces: countSchema })),
+    event: v.strictObject({ bytes_done: countSchema, size: countSchema }),
+  },
+  /** The state of the background scrub. `start` makes all shares due now. */
+  scrub_status: read(
+    { start: v.boolean() },
+    v.strictObject({
+      /** The rate limit in bytes per second; 0 for none. */
+      rate,
+      /** The scrub interval of each share; 0 for only on request. */
+      interval_ms: countSchema,
+      running: v.nullable(v.strictObject({ ...ofFile, bytes_done: countSchema, size: countSchema })),
+      /** Repairs under way. */
+      repairing: countSchema,
+      /** Since the daemon started. */
+      bytes_checked: countSchema,
+      pieces_damaged: countSchema,
+      pieces_repaired: countSchema,
+      shares: v.array(
+        v.strictObject({
+          ...ofFile,
+          /** Unix ms of the last complete scrub; null: never. */
+          checked_at: v.nullable(countSchema),
+          damaged_pieces: countSchema,
+        }),
+      ),
+    }),
+  ),
+  /** Publishes a directory's files, and its later changes. */
+  watch: change(
+    {
+      path: pathSchema,
+      group_id: idSchema,
+      /** Whether to include subdirectories. If absent, the setting stays, and a new watch excludes them. */
+      subdirectories: v.optional(v.boolean()),
+    },
+    v.strictObject({
+      path: v.string(),
+      group_id: idSchema,
+      new_watch: v.boolean(),
+      /** The number of shared subdirectories; null if they are excluded. */
+      subdirectories: v.optional(v.nullable(countSchema)),
+    }),
+  ),
+  /** `null`: for every group. */
+  unwatch: change(
+    { path: pathSchema, group_id: v.nullable(idSchema) },
+    v.strictObject({ path: v.string(), group_ids: v.array(idSchema) }),
+  ),
+  list_watches: read(
+    {},
+    v.strictObject({
+      watches: v.array(
+        v.strictObject({
+          path: v.string(),
+          group_id: idSchema,
+          subdirectories: v.optional(v.boolean()),
+          /** The number of files that are shared from the directory. */
+          shared: countSchema,
+          waiting: countSchema,
+          failed: v.array(v.strictObject({ file: v.string(), code: v.string(), message: v.string() })),
+          /** Why the directory cannot be scanned. */
+          problem: v.nullable(v.string()),
+        }),
+      ),
+    }),
+  ),
+} as const;

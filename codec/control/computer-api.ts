@@ -1,0 +1,35 @@
+// The control API about computers. Part of control-api.ts.
+import * as v from 'valibot';
+import { countSchema, idSchema, tokenSchema } from '../ids.ts';
+import { onlyCopySchema } from '../tracker/computer-rpc.ts';
+import { change, read } from './control-method.ts';
+
+export const COMPUTER_ID_LENGTH = 12;
+
+const computerRowSchema = v.strictObject({
+  computer_id: v.string(),
+  user_id: idSchema,
+  /** Its host name; '' for a daemon of an older release that has no folder. */
+  name: v.string(),
+  online: v.boolean(),
+  /** Unix ms. */
+  last_seen: countSchema,
+  /** As it last reported about its folder of the group; null without a group or a folder. */
+  status: v.nullable(v.picklist(['up_to_date', 'syncing', 'attention', 'paused', 'held', 'missing'])),
+  logged_in: v.boolean(),
+  this_computer: v.boolean(),
+});
+export type ComputerRow = v.InferOutput<typeof computerRowSchema>;
+
+const ofComputer = { group_id: v.nullable(idSchema), computer_id: v.pipe(v.string(), v.length(COMPUTER_ID_LENGTH)) };
+const onlyCopies = v.array(onlyCopySchema);
+
+export const computerApi = {
+  list_computers: read({ group_id: v.nullable(idSchema) }, v.strictObject({ computers: v.array(computerRowSchema) })),
+  /** What `forget_computer` would leave without a copy. */
+  list_only_copies: read(ofComputer, v.strictObject({ only_copies: onlyCopies })),
+  /** The user's own computer is retired from every group and logged out, and another member's from this group. */
+  forget_computer: change(ofComputer, v.strictObject({ logged_out: v.boolean(), only_copies: onlyCopies })),
+  /** Without `only_copies`, the trackers or this daemon are of a release that does not retire the computer. */
+  revoke_session: change({ session: tokenSchema }, v.strictObject({ only_copies: v.optional(onlyCopies) })),
+};

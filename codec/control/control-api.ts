@@ -1,0 +1,387 @@
+// The conversation between `mt` and its daemon over the Unix socket. Each command has a method of the same name. Commands that the
+// daemon only passes on to the trackers are declared in logged-commands.ts. All paths are absolute here: `mt` resolves them against the
+// user's working directory.
+
+import * as v from 'valibot';
+import { invitationIdSchema } from '../auth/invitation.ts';
+import { errorWireSchema } from '../errors.ts';
+import { countSchema, idSchema, passwordSchema, tokenSchema } from '../ids.ts';
+import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from '../limits.ts';
+import { linkIdSchema, linkListEntries, linkPasswordSchema, newLinkEntries } from '../tracker/link-api.ts';
+import { memberRoleSchema, roleSchema } from '../tracker/lock-api.ts';
+import { methodsOf, ofFile, ofGroup, userCommands } from '../tracker/logged-commands.ts';
+import { seederSchema } from '../tracker/reach.ts';
+import {
+  dialVerdictSchema,
+  invitationRowSchema,
+  removalsHoldSchema,
+  trackerStatusSchema,
+} from '../tracker/tracker-rpc.ts';
+import type { Api } from '../wire/rpc.ts';
+import { careApi } from './care-api.ts';
+import { computerApi } from './computer-api.ts';
+import { change, pathSchema, rate, read, wait } from './control-method.ts';
+import { ofKind, versionMethods } from './control-versions.ts';
+import { folderApi } from './folder-api.ts';
+import { keepApi } from './keep-api.ts';
+import { previewApi } from './preview-api.ts';
+import { purgeApi } from './purge-api.ts';
+import { readApi } from './read-api.ts';
+import { rewindApi } from './rewind-api.ts';
+import { spaceApi } from './space-api.ts';
+
+export const controlHelloSchema = v.strictObject({
+  program: v.picklist(['mt', 'mt-peerd']),
+  /** The package version, for messages about version skew. */
+  version: v.pipe(v.string(), v.maxLength(64)),
+});
+
+export const downloadStateSchema = v.picklist(['downloading', 'complete', 'failed', 'paused']);
+export const downloadRowSchema = v.strictObject({
+  ...ofFile,
+  state: downloadStateSchema,
+  /** Bytes of verified pieces. */
+  bytes_done: countSchema,
+  size: countSchema,
+  /** Bytes per second, averaged over the last few seconds. */
+  rate: v.number(),
+  /** The number of peers that are sending pieces. */
+  peers: countSchema,
+  destination: v.string(),
+  /** The group's newest version, if this download is of an earlier one; otherwise null. */
+  newer_version: v.optional(v.nullable(countSchema)),
+  /** Why it is stalled or failed; null while data flows. */
+  reason: v.nullable(v.string()),
+  reason_code: v.nullable(v.string()),
+  /** How its sources are reached: `relay` if all of them are relayed, null if there is none. Older daemons omit it. */
+  via: v.optional(v.nullable(v.picklist(['direct', 'relay']))),
+});
+export type DownloadRow = v.InferOutput<typeof downloadRowSchema>;
+
+export const shareRowSchema = v.strictObject({
+  ...ofFile,
+  path: v.string(),
+  /** `damaged`: some pieces differ on the disk, the others are served. */
+  state: v.picklist(['shared', 'missing', 'changed', 'damaged', 'not_shared', 'pending']),
+  /** The problem, what is being done about it, and advice. */
+  note: v.optional(v.string()),
+});
+export type ShareRow = v.InferOutput<typeof shareRowSchema>;
+
+/** The complete copies on other daemons, the group's online keepers, and how many of those have the file. */
+const copiesSchema = v.strictObject({ copies: countSchema, keepers: countSchema, kept: countSchema });
+export type Copies = v.InferOutput<typeof copiesSchema>;
+
+export const controlApi = {
+  /** `similar`: another account whose name differs only in case. */
+  create_user: change(
+    { user_id: idSchema, password: passwordSchema },
+    v.strictObject({ similar: v.optional(idSchema) }),
+  ),
+  /** `requests` as in `status`. */
+  login: change({ user_id: idSchema, password: passwordSchema }, v.strictObject({ requests: v.optional(countSchema) })),
+  logout: change({}),
+  change_password: change({ old_password: passwordSchema, new_password: passwordSchema }),
+  /** The code contains the invitation's secret. It is returned once and stored nowhere. */
+  invite: change(
+    {
+      group_id: v.nullable(idSchema),
+      uses: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_USES_MAX)),
+      life_ms: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_LIFE_MS_MAX)),
+      role: v.optional(roleSchema),
+    },
+    v.strictObject({
+      code: v.string(),
+      invitation_id: invitationIdSchema,
+      group_id: v.nullable(idSchema),
+      uses: countSchema,
+      expires_at: countSchema,
+      /** The trackers are reachable only from this computer, so the code works only here. */
+      here_only: v.optional(v.boolean()),
+      /** The addresses in the code that others would dial, when none of them answers this daemon. */
+      unanswered: v.optional(v.array(v.string())),
+    }),
+  ),
+  /** The account of that name, and another that differs from it only in case. */
+  find_user: read(
+    { user_id: idSchema },
+    v.strictObject({ user_id: v.nullable(idSchema), similar: v.nullable(idSchema) }),
+  ),
+  /** Describes an invitation: its author and group. `is_over`: it admits no new members. */
+  open_invitation: read(
+    { code: v.string() },
+    v.strictObject({ group_id: v.nullable(idSchema), user_id: idSchema, is_over: v.boolean() }),
+  ),
+  /**
+   * Without a user, it joins as the logged-in one. Otherwise it creates the account or logs in, and then joins the
+   * invitation's group.
+   */
+  join: change(
+    { code: v.string(), user: v.nullable(v.strictObject({ user_id: idSchema, password: passwordSchema })) },
+    v.strictObject({ user_id: idSchema, group_id: v.nullable(idSchema) }),
+  ),
+  list_invitations: read(
+    { group_id: v.nullable(idSchema) },
+    v.strictObject({ invitations: v.array(invitationRowSchema), removals_hold: removalsHoldSchema }),
+  ),
+  whoami: read({}, v.strictObject({ user_id: v.nullable(idSchema) })),
+  status: read(
+    {},
+    v.strictObject({
+      version: v.string(),
+      pid: countSchema,
+      uptime_ms: countSchema,
+      data_dir: v.string(),
+      socket: v.string(),
+      /** Where peers reach this daemon. */
+      address: v.string(),
+      /** Further addresses, all of which peers try. Older daemons omit this field and the next. */
+      other_addresses: v.optional(v.array(v.string())),
+      /**
+       * The bound address, `[::]:port` for all interfaces. null if this computer currently lacks the configured
+       * address.
+       */
+      listening: v.optional(v.nullable(v.string())),
+      /** The port mapping at the router, or why there is none. Absent without --map-port. */
+      router: v.optional(v.strictObject({ address: v.nullable(v.string()), problem: v.nullable(v.string()) })),
+      fingerprint: v.string(),
+      /** The pinned fingerprints of the cluster key. Empty until the daemon has reached a tracker. */
+      cluster_keys: v.optional(v.array(v.string())),
+      user_id: v.nullable(idSchema),
+      /** Whether the daemon is unused, and so can switch to another cluster without loss. Older daemons omit it. */
+      can_move: v.optional(v.boolean()),
+      tracker: v.strictObject({
+        /** The tracker this daemon talks to now. */
+        address: v.nullable(v.string()),
+        connected: v.boolean(),
+        leader: v.nullable(countSchema),
+        /** The number of commands in the outbox. */
+        outbox: countSchema,
+        error: v.nullable(errorWireSchema),
+      }),
+      /** Join requests that wait for this user. Also 0 if no tracker answers, or the daemon is of release 0.1.0. */
+      requests: v.optional(countSchema, 0),
+      /**
+       * The number of shared files of which no other daemon has a complete copy. Without a tracker it is the last known
+       * number, and initially all files.
+       */
+      only_here: v.optional(countSchema),
+      /** The first ONLY_HERE_NAMED of them. Empty without a tracker. */
+      only_here_files: v.optional(v.array(v.strictObject(ofFile))),
+      shares: countSchema,
+      /** The number of shares of which the group has a newer version. */
+      outdated: v.optional(countSchema),
+      /** The same two numbers without the files of folders. Daemons up to release 0.3.0 omit it. */
+      singles: v.optional(v.strictObject({ shares: countSchema, outdated: countSchema })),
+      downloads: v.strictObject({
+        downloading: countSchema,
+        complete: countSchema,
+        failed: countSchema,
+        paused: countSchema,
+      }),
+      upload_rate: v.number(),
+      download_rate: v.number(),
+      /** Content bytes since the daemon started. */
+      bytes_uploaded: countSchema,
+      bytes_downloaded: countSchema,
+    }),
+  ),
+
+  ...methodsOf(userCommands, wait),
+
+  /** The user's own groups come first. `part` filters by a substring of the name. */
+  list_groups: read(
+    { part: v.optional(v.string()) },
+    v.strictObject({
+      groups: v.array(
+        v.strictObject({
+          group_id: idSchema,
+          owner: idSchema,
+          members: countSchema,
+          standing: v.picklist(['owner', 'member', 'requested', 'none']),
+          /** An admin's standing is `member`. */
+          admin: v.optional(v.boolean()),
+        }),
+      ),
+    }),
+  ),
+  list_members: read(
+    ofGroup,
+    v.strictObject({
+      members: v.array(
+        v.strictObject({
+          user_id: idSchema,
+          owner: v.boolean(),
+          online: v.boolean(),
+          role: v.optional(memberRoleSchema),
+        }),
+      ),
+      /** Every member may replace, restore and remove the group's files. */
+      everyone_edits: v.optional(v.boolean()),
+    }),
+  ),
+  /** Without a group: of all groups of which the user is the owner or an admin, each row with its group. */
+  list_requests: read(
+    { group_id: v.optional(idSchema) },
+    v.strictObject({
+      requests: v.array(v.strictObject({ group_id: v.optional(idSchema), user_id: idSchema, at: countSchema })),
+    }),
+  ),
+  ...versionMethods,
+  list_seeders: read(
+    ofFile,
+    v.strictObject({
+      seeders: v.array(seederSchema),
+    }),
+  ),
+  list_sessions: read(
+    {},
+    v.strictObject({
+      sessions: v.array(
+        v.strictObject({
+          session: tokenSchema,
+          this_daemon: v.boolean(),
+          address: v.nullable(v.string()),
+          online: v.boolean(),
+          since: countSchema,
+        }),
+      ),
+    }),
+  ),
+  ...computerApi,
+
+  /** Streams the hashing progress, and answers once the trackers have recorded the file. */
+  upload_file: {
+    ...change(
+      {
+        path: pathSchema,
+        group_id: idSchema,
+        /** It becomes the new version of the listed file. */
+        replace: v.optional(v.boolean()),
+        /** Replace whichever version is the newest, even one that this daemon never had. */
+        force: v.optional(v.boolean()),
+        /** Succeed if it is already shared from here. */
+        or_known: v.optional(v.boolean()),
+      },
+      v.strictObject({
+        ...ofFile,
+        ...ofKind,
+        version: v.optional(countSchema),
+        size: countSchema,
+        sha1: v.string(),
+        piece_count: countSchema,
+        /**
+         * False if the group had a file of this name. With the same content this daemon becomes a seeder; otherwise it
+         * publishes a new version.
+         */
+        new_file: v.boolean(),
+      }),
+    ),
+    event: v.strictObject({ bytes_done: countSchema, size: countSchema }),
+  },
+  /** Streams progress; answers when the file has its final name, or at once with `detach`. Cancelling the call leaves the download running. */
+  download_file: {
+    ...change(
+      {
+        ...ofFile,
+        /** A directory (the file keeps its name) or a file path. */
+        destination: pathSchema,
+        force: v.boolean(),
+        detach: v.boolean(),
+        /** Only from this user's daemons. */
+        peer: v.nullable(idSchema),
+        /** An earlier version; null or absent for the newest. */
+        version: v.optional(v.nullable(countSchema)),
+      },
+      v.strictObject({
+        ...ofFile,
+        destination: v.string(),
+        version: v.optional(countSchema),
+        /** The bytes fetched from peers. The rest was reused from a local basis. */
+        bytes_fetched: v.optional(countSchema),
+        size: countSchema,
+        sha1: v.string(),
+        state: downloadStateSchema,
+        /** A problem that did not fail the download, such as a share that is not recorded yet. */
+        warning: v.nullable(v.string()),
+      }),
+    ),
+    event: downloadRowSchema,
+  },
+  show_downloads: read({}, v.strictObject({ downloads: v.array(downloadRowSchema) })),
+  /** Which parts of a running download are here, and from whom. */
+  show_pieces: read(
+    ofFile,
+    v.strictObject({
+      /** Members who sent something. */
+      users: v.array(idSchema),
+      /**
+       * The file in at most PIECE_CELLS_MAX equal parts: -1 missing, 0 present from the start, n sent by
+       * `users[n - 1]`.
+       */
+      cells: v.array(v.pipe(v.number(), v.safeInteger())),
+    }),
+  ),
+  pause_download: change(ofFile),
+  resume_download: change(ofFile),
+  cancel_download: change(ofFile),
+  /** `null` leaves a limit as it is. */
+  limits: change({ up: v.nullable(rate), down: v.nullable(rate) }, v.strictObject({ up: rate, down: rate })),
+  stop_share: change(ofFile),
+  /** `only_here`: only those of which no other daemon has a complete copy. `singles`: without the files of folders. */
+  show_shares: read(
+    { only_here: v.optional(v.boolean()), singles: v.optional(v.boolean()) },
+    v.strictObject({ shares: v.array(shareRowSchema) }),
+  ),
+  /**
+   * Returns when this many other daemons have a complete copy of a local share. With null, it returns when every keeper
+   * has one, or at the timeout. Streams the intermediate counts.
+   */
+  wait_for_copies: {
+    ...read({ ...ofFile, copies: v.nullable(countSchema) }, copiesSchema),
+    event: copiesSchema,
+  },
+  ...careApi,
+  ...keepApi,
+  ...folderApi,
+  ...previewApi,
+  ...rewindApi,
+  ...readApi,
+  ...spaceApi,
+  /** The daemon draws the secret, which appears in this answer only. */
+  create_link: change(
+    { ...newLinkEntries, password: linkPasswordSchema },
+    v.strictObject({ link_id: linkIdSchema, url: v.string(), download_url: v.string(), expires_at: countSchema }),
+  ),
+  list_links: read(ofGroup, v.strictObject(linkListEntries)),
+  ...purgeApi,
+  tracker_status: read({}, trackerStatusSchema),
+
+  /** Stops the daemon. There is no answer: the connection closes when the process exits. */
+  stop_daemon: change({}),
+  /** On Windows: proves that the server knows the key of the named pipe (codec/system/pipes.ts). */
+  prove_socket: read({ challenge: tokenSchema }, v.strictObject({ proof: v.string() })),
+
+  /** How far each tracker's clock is ahead of this machine's, in ms; wrong by at most `within_ms`. */
+  check_clocks: read(
+    {},
+    v.strictObject({
+      within_ms: countSchema,
+      trackers: v.array(v.strictObject({ number: countSchema, ahead_ms: v.pipe(v.number(), v.safeInteger()) })),
+    }),
+  ),
+  /** Whether a tracker, dialling as a peer would, reaches this daemon. */
+  check_port: read(
+    {},
+    v.strictObject({
+      address: v.string(),
+      tracker: v.string(),
+      verdict: dialVerdictSchema,
+      why: v.nullable(v.string()),
+      /** The number of registered relays. */
+      relays: v.optional(countSchema),
+    }),
+  ),
+} as const satisfies Api;
+
+export type ControlApi = typeof controlApi;

@@ -1,0 +1,31 @@
+// Helpers that declare the methods of the control API (control-api.ts, care-api.ts).
+import { isAbsolute } from 'node:path';
+import * as v from 'valibot';
+import { countSchema } from '../ids.ts';
+import { PATH_LENGTH_MAX } from '../limits.ts';
+import { nothing } from '../tracker/logged-commands.ts';
+
+/** Absolute. */
+export const pathSchema = v.pipe(
+  v.string(),
+  v.check((path) => isAbsolute(path), 'an absolute path'),
+  v.maxLength(PATH_LENGTH_MAX),
+  v.check((path) => !path.includes('\0'), 'a path'),
+);
+/** How long the daemon may wait for a quorum, in ms; absent: its default of 10 s. */
+export const wait = { timeout_ms: v.optional(countSchema) };
+/** Bytes a second; 0 = no limit. */
+export const rate = countSchema;
+
+/** Declares a mutating method. If its answer is lost, the outcome is unknown. */
+export function change<const E extends v.ObjectEntries, R extends v.GenericSchema = typeof nothing>(
+  entries: E,
+  result?: R,
+) {
+  return { params: v.strictObject({ ...wait, ...entries }), result: (result ?? nothing) as R };
+}
+
+/** Declares a read-only or idempotent method, which is safe to repeat. */
+export function read<const E extends v.ObjectEntries, R extends v.GenericSchema>(entries: E, result: R) {
+  return { ...change(entries, result), isRead: true };
+}

@@ -1,0 +1,119 @@
+// The control API for a group's files, their versions and its history. Part of control-api.ts.
+import * as v from 'valibot';
+import { countSchema, fileNameSchema, idSchema, sha1Schema } from '../ids.ts';
+import { historyTypeSchema } from '../tracker/file-reads.ts';
+import { ofFile, ofGroup } from '../tracker/logged-commands.ts';
+import { historySinceSchema } from '../tracker/tree-rpc.ts';
+import { type Columns, columnsSchema, type Row, toColumns, toRows } from '../wire/columns.ts';
+import { browseApi } from './browse-api.ts';
+import { read } from './control-method.ts';
+
+/** For directories only, so that a plain file's row keeps its original shape. */
+export const ofKind = {
+  /** `directory`, or a kind that a newer daemon has added. */
+  kind: v.optional(v.pipe(v.string(), v.maxLength(32))),
+  /** Bytes of all files of the directory. */
+  content_size: v.optional(countSchema),
+};
+
+/** A row of list_files. */
+const listedRow = {
+  file_name: fileNameSchema,
+  ...ofKind,
+  /** The download size. For a directory, it includes the tree document. */
+  size: countSchema,
+  sha1: v.string(),
+  piece_count: countSchema,
+  seeders: countSchema,
+  /** The number of daemons with a complete copy, online or not. */
+  copies: v.optional(countSchema),
+  version: v.optional(countSchema),
+  /** The publisher of version 1; null if the trackers are too old to report it. */
+  publisher: v.optional(v.nullable(idSchema)),
+  /** When the version was published, in Unix ms; null as above. */
+  changed_at: v.optional(v.nullable(countSchema)),
+  /** This daemon has an earlier version. */
+  outdated: v.optional(v.boolean()),
+  /** The local path of this daemon's copy, whichever version it is. */
+  path: v.optional(v.string()),
+};
+
+/** The row's form in a page, where all hashes are concatenated into one byte string. */
+const pagedRow = { ...listedRow, sha1: sha1Schema };
+export type FilesPage = Columns<Row<typeof pagedRow>>;
+
+export function pageOf(files: readonly Row<typeof listedRow>[]): FilesPage {
+  return toColumns(
+    pagedRow,
+    files.map((row) => ({ ...row, sha1: Buffer.from(row.sha1, 'hex') })),
+  );
+}
+
+export function filesIn(page: FilesPage): Row<typeof listedRow>[] {
+  return toRows<Row<typeof pagedRow>>(page).map((row) => ({ ...row, sha1: Buffer.from(row.sha1).toString('hex') }));
+}
+
+export const versionMethods = {
+  ...browseApi,
+  /**
+   * With `in_pages`, the files are streamed as events in columns, so that both sides work on a long list at once. The
+   * result has the remainder.
+   */
+  list_files: {
+    ...read(
+      /** `removed`: lists the restorable files instead. `brief`: pages omit the columns that a table does not show. */
+      {
+        ...ofGroup,
+        removed: v.optional(v.boolean()),
+        in_pages: v.optional(v.boolean()),
+        brief: v.optional(v.boolean()),
+      },
+      v.strictObject({ files: v.array(v.strictObject(listedRow)) }),
+    ),
+    event: columnsSchema(pagedRow),
+  },
+  list_versions: read(
+    ofFile,
+    v.strictObject({
+      versions: v.array(
+        v.strictObject({
+          version: countSchema,
+          size: countSchema,
+          sha1: v.string(),
+          user_id: idSchema,
+          at: countSchema,
+          seeders: countSchema,
+          copies: countSchema,
+        }),
+      ),
+    }),
+  ),
+  /** `after`: the `cursor` of an earlier answer, or as in file-reads.ts. */
+  history: read(
+    {
+      ...ofGroup,
+      file_name: v.nullable(fileNameSchema),
+      after: v.nullable(v.string()),
+      revisions: v.optional(v.boolean()),
+    },
+    v.strictObject({
+      events: v.array(
+        v.strictObject({
+          at: countSchema,
+          type: historyTypeSchema,
+          user_id: idSchema,
+          file_name: v.nullable(fileNameSchema),
+          version: v.nullable(countSchema),
+          /** Of a fetch that names no file: how many files it stands for. */
+          files: v.optional(countSchema),
+          /** With `revisions` (protocol 4): the index of the log entry that caused it. */
+          revision: v.optional(countSchema),
+        }),
+      ),
+      cursor: v.nullable(v.string()),
+      /** The answer is full, and further events follow `cursor`. */
+      more: v.optional(v.literal(true)),
+      history_since: historySinceSchema,
+    }),
+  ),
+};

@@ -1,0 +1,205 @@
+// The control API for synced folders.
+
+import * as v from 'valibot';
+import { groupPathSchema } from '../group-path.ts';
+import { countSchema, idSchema } from '../ids.ts';
+import { lockLifeSchema, lockRowSchema, ofPath, unlockedSchema } from '../tracker/lock-api.ts';
+import { ofGroup } from '../tracker/logged-commands.ts';
+import { historySinceSchema, ignoreRulesSchema } from '../tracker/tree-rpc.ts';
+import { change, pathSchema, read } from './control-method.ts';
+
+export const SELECTED_PATHS_MAX = 1_000;
+/** An empty `only` means everything. So `only` selects nothing by naming this path, which never syncs. */
+export const NO_PATH = '.mt-kept';
+
+/**
+ * The guard holds changes back once the deletions and overwrites within its window reach both this many files and a
+ * third of the folder.
+ */
+export const GUARD_FILES_MIN = 100;
+export const GUARD_SHARE_DIVISOR = 3;
+export const GUARD_WINDOW_MS = 10 * 60_000;
+
+/** The changes that the guard holds back. */
+const holdSchema = v.strictObject({
+  since: countSchema,
+  deleted: countSchema,
+  overwritten: countSchema,
+  /** New and renamed entries. */
+  added: countSchema,
+  /** Deletions and overwrites that were published in the ten minutes before the hold, and the group's revision before the first. */
+  published: countSchema,
+  revision: v.nullable(countSchema),
+});
+export type Hold = v.InferOutput<typeof holdSchema>;
+
+const pathsSchema = v.pipe(v.array(groupPathSchema), v.maxLength(SELECTED_PATHS_MAX));
+/**
+ * A path is selected if it is in `only` (or `only` is empty) and not in `skip`. The most specific entry decides.
+ * `pinned` paths count like those of `only`, but deselect nothing else: they are exceptions inside skipped directories.
+ */
+export const selectionSchema = v.strictObject({
+  only: pathsSchema,
+  skip: pathsSchema,
+  pinned: v.optional(pathsSchema),
+});
+export type Selection = v.InferOutput<typeof selectionSchema>;
+
+const folderEntries = {
+  ...ofGroup,
+  path: v.string(),
+  mode: v.picklist(['two-way', 'send', 'receive']),
+  status: v.picklist(['up_to_date', 'syncing', 'offline', 'paused', 'held', 'attention']),
+  /** The values of release 0.2.0. `complete` only when `status` is `up_to_date`. */
+  state: v.picklist(['complete', 'fetching', 'sharing', 'full', 'waiting']),
+  /** Selected files of the group whose current version is not here. */
+  missing: countSchema,
+  /** Paths that wait to be published or fetched. */
+  pending: countSchema,
+  guard: v.boolean(),
+  held: v.nullable(holdSchema),
+  conflicts: countSchema,
+  ignored: countSchema,
+  /** Every path that should sync and does not. `file` null: the whole folder. */
+  troubles: v.array(v.strictObject({ file: v.nullable(v.string()), message: v.string() })),
+  /** Advice that needs no action, such as a kernel limit on watches that periodic scans compensate for. */
+  notes: v.array(v.string()),
+};
+const folderRowSchema = v.strictObject(folderEntries);
+export type FolderRow = v.InferOutput<typeof folderRowSchema>;
+
+const folderRootSchema = v.strictObject({ ...ofGroup, path: folderEntries.path, mode: folderEntries.mode });
+export type FolderRoot = v.InferOutput<typeof folderRootSchema>;
+
+const ruleSchema = v.strictObject({
+  pattern: v.string(),
+  source: v.picklist(['fixed', 'default', 'gitignore', 'group', 'local']),
+});
+export type IgnoreRule = v.InferOutput<typeof ruleSchema>;
+const rulesSchema = v.strictObject({
+  rules: v.array(ruleSchema),
+  /** Present if the group's .gitignore files count as rules. */
+  gitignore: v.optional(v.literal(true)),
+});
+
+export const folderApi = {
+  /** Starts a two-way folder, or follows one that was moved. `path` null: changes only the selection or the pause of the existing folder. */
+  sync: change(
+    {
+      ...ofGroup,
+      path: v.nullable(pathSchema),
+      selection: v.nullable(selectionSchema),
+      paused: v.nullable(v.boolean()),
+    },
+    v.strictObject({ ...ofGroup, path: v.string(), new_sync: v.boolean() }),
+  ),
+  /** Fetches a directory of the tree once. `fetched` null: the group has no such directory, or has it as one item. */
+  download_subdirectory: {
+    ...change(
+      { ...ofPath, destination: pathSchema, force: v.boolean(), detach: v.boolean(), peer: v.nullable(idSchema) },
+      v.strictObject({
+        fetched: v.nullable(
+          v.strictObject({
+            ...ofPath,
+            file_name: v.string(),
+            destination: v.string(),
+            files: countSchema,
+            size: countSchema,
+            bytes_fetched: countSchema,
+            state: v.picklist(['complete', 'downloading']),
+            warning: v.nullable(v.string()),
+          }),
+        ),
+      }),
+    ),
+    event: v.strictObject({ bytes_done: countSchema, size: countSchema }),
+  },
+  /** `released`: the hold that the action answered. `held`: it continues, because files are still changing. */
+  guard: change(
+    { ...ofGroup, action: v.picklist(['on', 'off', 'confirm', 'undo']) },
+    v.strictObject({
+      ...ofGroup,
+      path: v.string(),
+      guard: v.boolean(),
+      released: v.nullable(holdSchema),
+      /** The edited and new files that `undo` moves to the archive, the latest edit first. */
+      archived: v.optional(v.array(v.string())),
+      /** How many paths `confirm` has released that a .gitignore no longer covers. Absent if none. */
+      uncovered: v.optional(countSchema),
+      held: v.boolean(),
+    }),
+  ),
+  /** Waits for the newest version, without a time limit unless `timeout_ms` is given. `is_here`: a folder of this computer has the file. */
+  lock: change(
+    { ...ofPath, life_ms: lockLifeSchema },
+    v.strictObject({ ...ofGroup, ...lockRowSchema.entries, is_here: v.boolean() }),
+  ),
+  /** Without `force`, it first publishes this computer's last edit. */
+  unlock: change({ ...ofPath, force: v.boolean() }, v.strictObject({ ...ofPath, ...unlockedSchema.entries })),
+  list_locks: read(ofGroup, v.strictObject({ locks: v.array(lockRowSchema) })),
+  unsync: change(ofGroup, v.strictObject({ ...ofGroup, path: v.string() })),
+  /** Folders of all three modes. Empty if nobody is logged in and `or_none` is set. */
+  list_folders: read({ or_none: v.optional(v.boolean()) }, v.strictObject({ folders: v.array(folderRowSchema) })),
+  /** Where the folders are, without their status and so without a tracker. Empty if nobody is logged in. */
+  list_folder_roots: read({}, v.strictObject({ folders: v.array(folderRootSchema) })),
+  /** The group's two-way or receiving folder. */
+  show_folder: read(
+    ofGroup,
+    v.strictObject({
+      ...folderEntries,
+      ...selectionSchema.entries,
+      conflict_files: v.array(v.strictObject({ path: v.string(), original: v.string() })),
+      ignored_paths: v.array(v.strictObject({ path: v.string(), rule: v.string() })),
+      /** Archived files that the trackers cannot restore. `file` is absolute. */
+      archived: v.array(v.strictObject({ path: v.string(), file: v.string(), until: countSchema })),
+      /** Unix ms from which this computer can undo every change of what it syncs, and whether the archive's limit has shortened that. */
+      undo_since: v.optional(v.nullable(countSchema)),
+      undo_limited: v.optional(v.boolean()),
+      /** Null also while no tracker answers. */
+      history_since: historySinceSchema,
+      /** Absent if there are none, or no tracker answers. */
+      locks: v.optional(v.array(lockRowSchema)),
+      /** Empty while no tracker answers. */
+      devices: v.array(
+        v.strictObject({
+          user_id: idSchema,
+          name: v.string(),
+          online: v.boolean(),
+          up_to_date: v.boolean(),
+          /** As that computer last reported it. */
+          status: v.optional(v.picklist([...folderEntries.status.options, 'missing'])),
+          last_seen: countSchema,
+        }),
+      ),
+    }),
+  ),
+  /** Without `timeout_ms` it has no time limit. */
+  wait_for_folder: read(
+    { ...ofGroup, user_id: v.nullable(idSchema), everyone: v.boolean() },
+    v.strictObject({ ...ofGroup, revision: countSchema }),
+  ),
+  /** Adds and removes rules, and lists all that apply. With nothing to add or remove it only lists. */
+  ignore: change({ ...ofGroup, add: ignoreRulesSchema, remove: ignoreRulesSchema, local: v.boolean() }, rulesSchema),
+  /** The group's setting: whether .gitignore files count as rules. */
+  use_gitignore: change({ ...ofGroup, on: v.boolean() }, rulesSchema),
+  /** `path`: in the group, or absolute in its folder. */
+  explain_ignore: read(
+    { ...ofGroup, path: v.union([groupPathSchema, pathSchema]) },
+    v.strictObject({ path: v.string(), ignored: v.boolean(), rule: v.nullable(v.string()) }),
+  ),
+  /** The group's entries at these paths, sorted by path. */
+  list_tree: read(
+    { ...ofGroup, paths: pathsSchema, descendants: v.boolean() },
+    v.strictObject({
+      entries: v.array(
+        v.strictObject({
+          path: groupPathSchema,
+          kind: v.picklist(['file', 'bundle', 'directory', 'link']),
+          size: countSchema,
+          executable: v.boolean(),
+          target: v.string(),
+        }),
+      ),
+    }),
+  ),
+} as const;

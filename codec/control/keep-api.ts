@@ -1,0 +1,48 @@
+// The control API for keepers.
+import * as v from 'valibot';
+import { countSchema, idSchema } from '../ids.ts';
+import { ofGroup } from '../tracker/logged-commands.ts';
+import { change, pathSchema, read } from './control-method.ts';
+
+/** A keeper's options. */
+const how = {
+  /** The quota in bytes, or null for no limit. */
+  room: v.nullable(countSchema),
+  /** Keep only files that fewer than this many other keepers have; null for all. */
+  copies: v.nullable(v.pipe(countSchema, v.minValue(1))),
+  /** The number of earlier versions of each file that are kept regardless of age. */
+  versions: countSchema,
+};
+
+export const keepApi = {
+  /** Repeating it changes the directory or the options. */
+  keep: change(
+    { ...ofGroup, path: pathSchema, ...how },
+    v.strictObject({ ...ofGroup, directory: v.string(), ...how, new_keep: v.boolean() }),
+  ),
+  unkeep: change(ofGroup, v.strictObject({ ...ofGroup, directory: v.string() })),
+  show_kept: read(
+    {},
+    v.strictObject({
+      kept: v.array(
+        v.strictObject({
+          group_id: idSchema,
+          directory: v.string(),
+          /** The complete, current files, and their bytes. */
+          files: countSchema,
+          bytes: countSchema,
+          room: v.nullable(countSchema),
+          /** The bytes counted against the quota, including earlier versions and removed files. */
+          used: countSchema,
+          /** Files of the group that are not here. */
+          missing: countSchema,
+          state: v.picklist(['complete', 'fetching', 'full', 'waiting']),
+          /** Why it is not complete; null if it is complete or making progress. */
+          reason: v.nullable(v.string()),
+          /** Errors of individual files. */
+          troubles: v.array(v.strictObject({ file_name: v.string(), message: v.string() })),
+        }),
+      ),
+    }),
+  ),
+} as const;

@@ -1,0 +1,34 @@
+// What the page and a gateway say to each other, beside the control methods that both of the page's servers answer.
+import * as v from 'valibot';
+import { groupPathSchema } from '../group-path.ts';
+import { countSchema, idSchema, passwordSchema } from '../ids.ts';
+import type { DownloadRow } from './control-api.ts';
+
+/** `code`: an invitation, which creates the account unless it exists. */
+export const pageLoginSchema = v.strictObject({
+  user_id: v.pipe(v.string(), v.maxLength(200)),
+  password: passwordSchema,
+  code: v.optional(v.pipe(v.string(), v.maxLength(4_096))),
+});
+
+export interface PageSession {
+  readonly user_id: string | null;
+  readonly has_quorum: boolean;
+  /** What this browser is downloading, and what it has just finished. */
+  readonly downloads: readonly DownloadRow[];
+}
+
+/** Asked before an upload, because browsers do not show an answer that comes while they are still sending. */
+export const uploadCheckSchema = v.strictObject({ group_id: idSchema, path: groupPathSchema, size: countSchema });
+
+export interface UploadCheck {
+  /** The rule that ignores the path, which then cannot be uploaded. */
+  readonly ignored: string | null;
+  /** What has the name. An upload that names this `revision` replaces it. */
+  readonly existing: {
+    readonly is_file: boolean;
+    readonly revision: number;
+    readonly editor: string | null;
+    readonly changed_at: number | null;
+  } | null;
+}

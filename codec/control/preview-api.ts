@@ -1,0 +1,37 @@
+// The control API that shows the effect of a command before it is given. Nothing here changes anything.
+import * as v from 'valibot';
+import { countSchema, idSchema } from '../ids.ts';
+import { ofGroup } from '../tracker/logged-commands.ts';
+import { ignoreRulesSchema } from '../tracker/tree-rpc.ts';
+import { pathSchema, read } from './control-method.ts';
+
+const firstSyncSchema = v.strictObject({
+  /** The files that no rule ignores, and their bytes. */
+  files: countSchema,
+  size: countSchema,
+  /** False: there are more, which were not counted. */
+  is_complete: v.boolean(),
+  /** The group's members besides the user. */
+  others: countSchema,
+  /** Present if the directory has a .gitignore, and the group does not apply those. */
+  unused_gitignore: v.optional(v.strictObject({ owner: idSchema, may_turn_on: v.boolean() })),
+});
+export type FirstSync = v.InferOutput<typeof firstSyncSchema>;
+
+export const previewApi = {
+  /** What `sync` would publish from this directory. null: it is the group's two-way folder already, here or before a move. */
+  preview_sync: read({ ...ofGroup, path: pathSchema }, v.strictObject({ first: v.nullable(firstSyncSchema) })),
+  /** The archive's contents, and the limit that `default` stands for: null if the disk does not tell its size. */
+  preview_archive: read(
+    ofGroup,
+    v.strictObject({ files: countSchema, size: countSchema, default_limit: v.nullable(countSchema) }),
+  ),
+  /**
+   * How many paths each ignore rule matches, in the folders here or else in the group. A leading `!` is disregarded.
+   * null: none so far, but there are too many paths to try them all.
+   */
+  count_matches: read(
+    { ...ofGroup, patterns: ignoreRulesSchema },
+    v.strictObject({ counts: v.array(v.nullable(countSchema)) }),
+  ),
+} as const;

@@ -1,0 +1,27 @@
+// The control API for removing a directory and for purging. Part of control-api.ts.
+import * as v from 'valibot';
+import { countSchema, idSchema } from '../ids.ts';
+import { ofPath } from '../tracker/lock-api.ts';
+import { keptContentSchema } from '../tracker/purge-rpc.ts';
+import { change, read } from './control-method.ts';
+
+const computers = v.array(v.strictObject({ user_id: idSchema, name: v.string() }));
+
+const purgedSchema = v.strictObject({
+  files: countSchema,
+  versions: countSchema,
+  kept: v.array(keptContentSchema),
+  /** As in `preview_purge` of the trackers. */
+  bundles: v.array(v.string()),
+  /** Computers that sync or keep the group and are offline, paused or missing their folder. They delete their copies later. */
+  waiting: computers,
+  /** Those whose daemon is of a release that does not purge. */
+  older: computers,
+});
+export type Purged = v.InferOutput<typeof purgedSchema>;
+
+export const purgeApi = {
+  remove_directory: change(ofPath, v.strictObject({ files: countSchema })),
+  preview_purge: read(ofPath, purgedSchema),
+  purge: change(ofPath, purgedSchema),
+};

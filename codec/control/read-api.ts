@@ -1,0 +1,28 @@
+// The control API for reading without syncing: `FileTree` (file-tree.ts) over the daemon's socket.
+import * as v from 'valibot';
+import { fileNodeSchema, listCursorSchema, treeNodeSchema, treePageSchema } from '../content/file-tree.ts';
+import { pathTextSchema } from '../entry-order.ts';
+import { countSchema } from '../ids.ts';
+import { nothing, ofGroup } from '../tracker/logged-commands.ts';
+import { momentSchema } from '../tracker/rewind-rpc.ts';
+import { read } from './control-method.ts';
+
+/** The type of the raw frames that carry the answer to `read_file`. */
+export const BYTES_FRAME = 'bytes';
+
+/** `revision` null is the newest. */
+const ofPath = { ...ofGroup, path: pathTextSchema, revision: v.nullable(countSchema) };
+
+export const readApi = {
+  resolve_moment: read({ ...ofGroup, moment: momentSchema }, v.strictObject({ revision: countSchema })),
+  /** `version`: of the file, or of the bundle that contains it. */
+  find_path: read({ ...ofPath, version: v.optional(countSchema) }, treeNodeSchema),
+  list_path: read({ ...ofPath, cursor: v.nullable(listCursorSchema) }, treePageSchema),
+  /**
+   * Sends the range in `bytes` frames, and then answers. The frames carry no call id and the socket is the back-pressure, so each read needs
+   * a connection of its own. `timeout_ms` also bounds each wait for a holder.
+   */
+  read_file: read({ ...ofGroup, file: fileNodeSchema, first: countSchema, length: countSchema }, nothing),
+  /** Sets the size of the read cache in bytes, for later runs too. */
+  resize_cache: read({ size: countSchema }, nothing),
+} as const;

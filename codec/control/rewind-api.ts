@@ -1,0 +1,75 @@
+// The control API for rewinds and named snapshots.
+import * as v from 'valibot';
+import { pathTextSchema } from '../entry-order.ts';
+import { groupPathSchema } from '../group-path.ts';
+import { countSchema, idSchema } from '../ids.ts';
+import { ofGroup } from '../tracker/logged-commands.ts';
+import { momentSchema, snapshotRowSchema } from '../tracker/rewind-rpc.ts';
+import { historySinceSchema } from '../tracker/tree-rpc.ts';
+import { change, pathSchema, read } from './control-method.ts';
+
+const pathsSchema = v.array(v.string());
+
+const rewoundSchema = v.strictObject({
+  /** The revision that the moment means, and the tree's revision before the rewind. */
+  revision: countSchema,
+  undo: countSchema,
+  history_since: historySinceSchema,
+  /** Files and links, and then directories. A file that gets its old name back is restored, not removed. */
+  restored: countSchema,
+  removed: countSchema,
+  directories: countSchema,
+  /** The first changes, for a preview. */
+  examples: v.array(
+    v.strictObject({ action: v.picklist(['restore', 'remove']), path: v.string(), from: v.nullable(v.string()) }),
+  ),
+  /** No computer has the earlier content, so the present file stays. */
+  unavailable: pathsSchema,
+  /** Left alone because of a later change. */
+  skipped: pathsSchema,
+  /** Restored to an older version than the exact one, which was thinned out. */
+  thinned: pathsSchema,
+});
+export type Rewound = v.InferOutput<typeof rewoundSchema>;
+
+const ofSnapshot = { ...ofGroup, name: idSchema };
+
+export const rewindApi = {
+  /** `until`: the `undo` of a dry run. Paths that changed after it are skipped, so that only the previewed changes are made. */
+  rewind: change(
+    {
+      ...ofGroup,
+      path: v.nullable(groupPathSchema),
+      to: momentSchema,
+      by: v.nullable(idSchema),
+      until: v.nullable(countSchema),
+      dry_run: v.boolean(),
+    },
+    rewoundSchema,
+  ),
+  /** Protocol 5: restores what was deleted below `path` ('' for all). It fails with the first refusal only if nothing came back. */
+  restore_directory: change(
+    { ...ofGroup, path: pathTextSchema },
+    v.strictObject({
+      files: pathsSchema,
+      links: pathsSchema,
+      directories: pathsSchema,
+      /** Nothing came back, because what was deleted at `path` has moved with its directory to this path. */
+      moved_to: v.optional(v.string()),
+      refused: v.nullable(v.strictObject({ count: countSchema, first_reason: v.string() })),
+    }),
+  ),
+  /** `bytes` null: the default. */
+  limit_archive: change({ ...ofGroup, bytes: v.nullable(countSchema) }),
+  snapshot: change(ofSnapshot, snapshotRowSchema),
+  /** Unix ms by the leader's clock, which dates the changes, when the request arrived. */
+  tracker_time: read({}, v.strictObject({ now: countSchema })),
+  /** Unlike `list_snapshots`, it does not read the snapshots. */
+  list_snapshot_names: read(ofGroup, v.strictObject({ names: v.array(idSchema) })),
+  list_snapshots: read(ofGroup, v.strictObject({ snapshots: v.array(snapshotRowSchema) })),
+  /** `check`: only compares, and fails with INTEGRITY if the directory differs. */
+  download_snapshot: change(
+    { ...ofSnapshot, directory: pathSchema, check: v.boolean() },
+    v.strictObject({ files: countSchema, size: countSchema }),
+  ),
+} as const;

@@ -1,0 +1,333 @@
+// The conversation between two daemons about one file. The one that wants the file opens the connection; the content flows in the other
+// direction.
+//
+//   dialler                                       acceptor
+//     hello {versions, group, file, manifest, ticket, have} ──▶      TLS 1.3 came before: both know the other's key
+//     ◀── hello {versions}, or refused {error} and the end      no other frame before this one
+//     ◀─▶ bitfield, have, getting, want, ping, pong             notifications, both ways
+//     ◀── offer, block, withdraw, alive
+//     accept, decline, got, cancel, ticket ──▶                  ticket: a fresh one before the old runs out
+//     describe, parts ──▶   ◀── outline, block                  of a piece whose older version the dialler has: codec/content/chunk-signatures.ts
+//     batch {number, ticket, hashes, wanted} ──▶                on a link for small files: many of them (codec/tracker/batch.ts)
+//     confirm {number, copies} ──▶   ◀── confirmed {answers}    on such a link too: fresh proof (codec/tracker/proof.ts)
+//     join {link} ──▶   ◀── block                                on another connection: from then on, blocks come there
+//
+// A block frame carries raw bytes behind a fixed header, never copied into an encoder:
+//
+//   0            13            17            21
+//   ┌────────────┬─────────────┬─────────────┬───────────────────────────┐
+//   │frame header│ piece, u32  │ offset, u32 │ 1 to BLOCK_SIZE bytes     │   offset: within the piece, in bytes
+//   └────────────┴─────────────┴─────────────┴───────────────────────────┘
+//
+// A block (BLOCK_SIZE bytes of a piece) may come in several consecutive frames, so that notifications can interleave.
+// If the hello has `runs`, one frame may also hold a whole piece, and `offer`, `accept` and `got` may end with a number of pieces.
+import * as v from 'valibot';
+import { TICKET_BYTES_MAX } from '../auth/ticket.ts';
+import { SIGNATURES_SIZE_MAX } from '../content/chunk-signatures.ts';
+import { errorWireSchema, MtError } from '../errors.ts';
+import { groupPathSchema } from '../group-path.ts';
+import { countSchema, fileNameSchema, idSchema, tokenSchema } from '../ids.ts';
+import { BLOCK_SIZE, PEER_PAYLOAD_BYTES_MAX, PIECE_COUNT_MAX, RUN_PIECES_MAX } from '../limits.ts';
+import { HASH_SIZE } from '../tracker/batch.ts';
+import { CONFIRM_BYTES_MAX } from '../tracker/proof.ts';
+import { BATCH_ITEMS_MAX } from '../tracker/tree-rpc.ts';
+import { decodeCbor, encodeCbor } from '../wire/cbor.ts';
+import { encodeFrame, encodeFrameHeader, FRAME_PRELUDE_SIZE } from '../wire/frames.ts';
+import { versionRangeSchema } from '../wire/hello.ts';
+import { lenient } from '../wire/lenient.ts';
+import { decodePlain, encodePlainInto, type Plain, plainSizeMax } from '../wire/plain-cbor.ts';
+
+const byteString = v.custom<Uint8Array>((value) => value instanceof Uint8Array, 'bytes');
+const ticketBytes = v.pipe(
+  byteString,
+  v.check((bytes) => bytes.length <= TICKET_BYTES_MAX, 'a ticket'),
+);
+const bitfieldBytes = v.pipe(
+  byteString,
+  v.check((bytes) => bytes.length <= PIECE_COUNT_MAX / 8, 'a bitfield'),
+);
+/**
+ * The dialler's hello: the wanted content and its ticket. `have`: its bitfield, so that content can follow the welcome
+ * at once. `link`: the number by which parallel streams join. `small_files`: the link is for the group's small files,
+ * and this file is not to be offered. `ranges`: the link only sends `parts`, and does not replace the dialler's other link for this
+ * file. `runs`: the dialler takes runs of pieces. Release 0.1.0 accepts none of these.
+ */
+export const wantHelloSchema = v.strictObject({
+  versions: versionRangeSchema,
+  group_id: idSchema,
+  file_name: fileNameSchema,
+  manifest_hash: v.pipe(
+    byteString,
+    v.check((bytes) => bytes.length === 32, 'a SHA-256'),
+  ),
+  ticket: ticketBytes,
+  have: v.optional(bitfieldBytes),
+  link: v.optional(countSchema),
+  small_files: v.optional(v.boolean()),
+  runs: v.optional(v.boolean()),
+  ranges: v.optional(v.boolean()),
+});
+/**
+ * The first frame of a reversed connection (codec/tracker/tracker-rpc.ts, call_peer): the call that it answers, and whether it
+ * is relayed. From then on the requester acts as the dialler, and sends the hello.
+ */
+export const calledSchema = v.strictObject({ call: tokenSchema, relayed: v.boolean() });
+/**
+ * The acceptor's hello, sent once the ticket is valid. `describes`: it supports `describe` and `parts`. `batches`: it
+ * serves small files, as requested. Older releases omit both. `link`: parallel streams may join, by the dialler's
+ * number. `modified_at` (Unix ms) and `executable`: the attributes of a complete file.
+ */
+export const welcomeSchema = v.strictObject({
+  versions: versionRangeSchema,
+  describes: v.optional(v.boolean()),
+  batches: v.optional(v.boolean()),
+  /** It knows `confirm`. */
+  confirms: v.optional(v.boolean()),
+  /** It knows the hello's `ranges`, and answers `parts` for pieces of any size. */
+  ranges: v.optional(v.boolean()),
+  link: v.optional(countSchema),
+  modified_at: v.optional(countSchema),
+  executable: v.optional(v.boolean()),
+});
+/** The first frame of a parallel stream, which joins an existing link. */
+export const joinSchema = v.strictObject({ link: countSchema });
+export type WantHello = v.InferOutput<typeof wantHelloSchema>;
+export type Welcome = v.InferOutput<typeof welcomeSchema>;
+
+const piece = v.pipe(v.number(), v.safeInteger(), v.minValue(0), v.maxValue(PIECE_COUNT_MAX - 1));
+const pieces = v.pipe(v.array(piece), v.minLength(1), v.maxLength(PIECE_COUNT_MAX));
+const signaturesSchema = v.pipe(
+  byteString,
+  v.check((bytes) => bytes.length <= SIGNATURES_SIZE_MAX, 'an outline'),
+);
+/** The most byte ranges of one piece; they fit the largest payload. */
+const PARTS_MAX = 512;
+/** Offset in the piece, and bytes. */
+const part = v.tuple([countSchema, v.pipe(countSchema, v.minValue(1))]);
+const BATCH_HASHES_BYTES_MAX = BATCH_ITEMS_MAX * HASH_SIZE;
+const batchHashes = v.pipe(
+  byteString,
+  v.check(({ length }) => length <= BATCH_HASHES_BYTES_MAX && length % HASH_SIZE === 0, 'a list of hashes'),
+);
+const runCount = v.optional(v.pipe(countSchema, v.minValue(1), v.maxValue(RUN_PIECES_MAX)));
+const blockRange = v.tuple([countSchema, v.pipe(countSchema, v.minValue(1))]);
+const manifestHashBytes = v.pipe(
+  byteString,
+  v.check(({ length }) => length === HASH_SIZE, 'a SHA-256'),
+);
+
+/** Payload of each frame but `block`. The code that knows the file checks the pieces against it. */
+const payloads = {
+  refused: errorWireSchema,
+  ticket: v.tuple([ticketBytes]),
+  ping: v.tuple([countSchema]),
+  pong: v.tuple([countSchema]),
+  bitfield: v.tuple([bitfieldBytes]),
+  have: pieces,
+  getting: pieces,
+  want: pieces,
+  offer: v.tuple([piece, v.boolean(), runCount]),
+  accept: v.tuple([piece, piece, v.array(blockRange), v.boolean(), runCount]),
+  decline: v.tuple([piece]),
+  got: v.tuple([piece, runCount]),
+  cancel: v.tuple([piece]),
+  withdraw: v.tuple([piece]),
+  alive: v.tuple([]),
+  describe: v.tuple([piece]),
+  outline: v.tuple([piece, signaturesSchema]),
+  parts: v.tuple([piece, v.pipe(v.array(part), v.minLength(1), v.maxLength(PARTS_MAX))]),
+  confirm: v.tuple([piece, v.array(v.tuple([manifestHashBytes, v.nullable(groupPathSchema)]))]),
+  confirmed: v.tuple([piece, v.array(v.boolean())]),
+  batch: v.tuple([piece, ticketBytes, batchHashes, bitfieldBytes]),
+} as const;
+export type PeerFrameType = keyof typeof payloads;
+
+const NOTIFICATIONS = ['ping', 'pong', 'bitfield', 'have', 'getting', 'want'] as const;
+const FROM_DIALLER: ReadonlySet<string> = new Set([
+  ...NOTIFICATIONS,
+  'ticket',
+  'accept',
+  'decline',
+  'got',
+  'cancel',
+  'describe',
+  'parts',
+  'batch',
+  'confirm',
+]);
+const FROM_ACCEPTOR: ReadonlySet<string> = new Set([
+  ...NOTIFICATIONS,
+  'refused',
+  'offer',
+  'withdraw',
+  'alive',
+  'block',
+  'outline',
+  'confirmed',
+]);
+/** Payloads that grow with the number of pieces or blocks; all others are a few numbers. */
+const LONG: ReadonlySet<string> = new Set(['have', 'getting', 'want', 'accept', 'bitfield']);
+/** Payloads of numbers, booleans and lists of them only: see codec/wire/plain-cbor.ts. */
+const PLAIN: ReadonlySet<string> = new Set('have getting want offer accept decline got cancel withdraw'.split(' '));
+const headers = new Map<PeerFrameType, Buffer>();
+const SHORT_BYTES_MAX = 32;
+const REFUSED_BYTES_MAX = 16 * 1024;
+const HELLO_BYTES_MAX = 8_192;
+const CALLED_BYTES_MAX = 128;
+
+/** Bytes before the content in a block frame. */
+export const BLOCK_FRAME_HEADER_SIZE = FRAME_PRELUDE_SIZE + 'block'.length + 4 + 8;
+/** The piece and offset at the start of a block frame's payload. */
+export const BLOCK_HEADER_SIZE = 8;
+
+/**
+ * The largest payload of a frame type from that side; undefined if that side may not send it. Only a hello may come
+ * first.
+ */
+export function peerPayloadMax(type: string, from: 'dialler' | 'acceptor', helloSeen: boolean): number | undefined {
+  if (!helloSeen) {
+    if (type === 'hello') return HELLO_BYTES_MAX;
+    if ((type === 'called' || type === 'join') && from === 'dialler') return CALLED_BYTES_MAX;
+    return type === 'refused' && from === 'acceptor' ? REFUSED_BYTES_MAX : undefined;
+  }
+  if (!(from === 'dialler' ? FROM_DIALLER : FROM_ACCEPTOR).has(type)) return undefined;
+  if (type === 'block') return BLOCK_HEADER_SIZE + BLOCK_SIZE;
+  if (type === 'refused') return REFUSED_BYTES_MAX;
+  if (type === 'ticket') return TICKET_BYTES_MAX + SHORT_BYTES_MAX;
+  if (type === 'confirm' || type === 'confirmed') return CONFIRM_BYTES_MAX + SHORT_BYTES_MAX;
+  if (type === 'batch') return TICKET_BYTES_MAX + BATCH_HASHES_BYTES_MAX + BATCH_ITEMS_MAX / 8 + SHORT_BYTES_MAX;
+  if (type === 'outline' || type === 'parts') return SIGNATURES_SIZE_MAX + SHORT_BYTES_MAX;
+  return LONG.has(type) ? PEER_PAYLOAD_BYTES_MAX : SHORT_BYTES_MAX;
+}
+
+export function encodePeerFrame<T extends PeerFrameType>(type: T, payload: v.InferInput<(typeof payloads)[T]>): Buffer {
+  if (!PLAIN.has(type)) return encodeFrame(type, encodeCbor(payload));
+  const header = headers.get(type) ?? encodeFrameHeader(type, 0);
+  headers.set(type, header);
+  // An absent count is left out.
+  const items = payload as readonly (Plain | undefined)[];
+  const plain = (items.at(-1) === undefined ? items.slice(0, -1) : items) as Plain;
+  const frame = Buffer.allocUnsafe(header.length + plainSizeMax(plain));
+  frame.set(header);
+  const end = encodePlainInto(frame, header.length, plain);
+  frame.writeUInt32BE(end - header.length, header.length - 4);
+  return frame.subarray(0, end);
+}
+
+/**
+ * Reads the payload of any frame but `hello` and `block`; byte strings alias it.
+ * @throws MtError PROTOCOL when it is not what that type carries.
+ */
+export function decodePeerFrame<T extends PeerFrameType>(
+  type: T,
+  payload: Uint8Array,
+): v.InferOutput<(typeof payloads)[T]> {
+  const plain = PLAIN.has(type) ? decodePlain(payload) : null;
+  if (plain && isPlainPayload(type, plain)) return plain as v.InferOutput<(typeof payloads)[T]>;
+  return decodeCbor(payload, payloads[type], type) as v.InferOutput<(typeof payloads)[T]>;
+}
+
+/** A fast equivalent of the type's schema. What it rejects is passed to the schema. */
+function isPlainPayload(type: PeerFrameType, payload: readonly Plain[]): boolean {
+  switch (type) {
+    case 'have':
+    case 'getting':
+    case 'want':
+      return payload.length > 0 && payload.length <= PIECE_COUNT_MAX && payload.every(isPiece);
+    case 'offer':
+      return hasLength(payload, 2) && isPiece(payload[0]!) && typeof payload[1] === 'boolean';
+    case 'accept': {
+      const [offered, accepted, ranges, reverse] = payload;
+      const arePieces = hasLength(payload, 4) && isPiece(offered!) && isPiece(accepted!);
+      return arePieces && Array.isArray(ranges) && ranges.every(isRange) && typeof reverse === 'boolean';
+    }
+    case 'got':
+      return hasLength(payload, 1) && isPiece(payload[0]!);
+    default:
+      return payload.length === 1 && isPiece(payload[0]!);
+  }
+}
+
+/** Whether it has this many items, or one more that is the count of a run. */
+function hasLength(payload: readonly Plain[], length: number): boolean {
+  const count = payload.length === length ? 1 : payload[length];
+  return payload.length <= length + 1 && typeof count === 'number' && count >= 1 && count <= RUN_PIECES_MAX;
+}
+
+function isPiece(value: Plain): boolean {
+  return typeof value === 'number' && value < PIECE_COUNT_MAX;
+}
+
+function isRange(value: Plain): boolean {
+  if (typeof value !== 'object' || value.length !== 2) return false;
+  return typeof value[0] === 'number' && typeof value[1] === 'number' && value[1] >= 1;
+}
+
+export function isPeerFrameType(type: string): type is PeerFrameType {
+  return Object.hasOwn(payloads, type);
+}
+
+export function encodePeerHello(hello: WantHello | Welcome): Buffer {
+  return encodeFrame('hello', encodeCbor(hello));
+}
+
+export function encodeCalled(called: v.InferOutput<typeof calledSchema>): Buffer {
+  return encodeFrame('called', encodeCbor(called));
+}
+
+export function encodeJoin(join: v.InferOutput<typeof joinSchema>): Buffer {
+  return encodeFrame('join', encodeCbor(join));
+}
+
+/** @throws MtError PROTOCOL. */
+export function decodeJoin(payload: Uint8Array): v.InferOutput<typeof joinSchema> {
+  return decodeCbor(payload, lenient(joinSchema), 'join');
+}
+
+/** @throws MtError PROTOCOL. */
+export function decodeCalled(payload: Uint8Array): v.InferOutput<typeof calledSchema> {
+  return decodeCbor(payload, lenient(calledSchema), 'called');
+}
+
+/** @throws MtError PROTOCOL. */
+export function decodePeerHello<S extends typeof wantHelloSchema | typeof welcomeSchema>(
+  payload: Uint8Array,
+  schema: S,
+): v.InferOutput<S> {
+  return decodeCbor(payload, lenient(schema), 'hello');
+}
+
+const BLOCK_FRAME_HEADER = encodeFrameHeader('block', 0);
+
+/** Writes the header of a block frame at `at` of a pooled buffer; the `size` bytes of content follow it. */
+export function writeBlockFrameHeader(
+  into: Buffer,
+  block: { piece: number; offset: number; size: number },
+  at = 0,
+): void {
+  BLOCK_FRAME_HEADER.copy(into, at);
+  const fields = at + BLOCK_FRAME_HEADER.length;
+  into.writeUInt32BE(BLOCK_HEADER_SIZE + block.size, fields - 4);
+  into.writeUInt32BE(block.piece, fields);
+  into.writeUInt32BE(block.offset, fields + 4);
+}
+
+/**
+ * Reads piece and offset of a block frame and checks what needs no knowledge of the file.
+ * @param payloadSize as the frame header says.
+ * @throws MtError PROTOCOL
+ */
+export function readBlockHeader(
+  bytes: Buffer,
+  at: number,
+  payloadSize: number,
+): { piece: number; offset: number; size: number } {
+  const size = payloadSize - BLOCK_HEADER_SIZE;
+  const header = { piece: bytes.readUInt32BE(at), offset: bytes.readUInt32BE(at + 4), size };
+  const withinBlock = header.offset % BLOCK_SIZE;
+  // The frame's size limit decides whether it may hold a whole piece.
+  if (size < 1 || (header.offset > 0 && withinBlock + size > BLOCK_SIZE)) {
+    throw new MtError('PROTOCOL', `block: ${size} bytes at offset ${header.offset} do not lie in one block`);
+  }
+  return header;
+}

@@ -1,0 +1,86 @@
+// Reads sizes and rates as people type them, in all programs: `64K`, `1.5GiB`, `1,5 GB`, `2M/s`, `100Mbit`. Units of bytes are powers of
+// 1024. Units of bits are powers of 1000, as in the speed of a line.
+import { MtError } from '../errors.ts';
+import { printable } from '../ids.ts';
+import { type Warn, warnOnStderr } from './warning.ts';
+
+const PREFIXES = ['', 'K', 'M', 'G', 'T', 'P'];
+const UNIT = /^(?:([KMGTP])(i|ilo|ega|iga|era|eta)?)?\s?(b|bytes?|bits?)?(ps|\s?\/\s?s(?:ec)?)?$/i;
+const NUMBER_AND_UNIT = /^([\d.,](?:[\d.,_'’ ]*\d)?)\s*(\D*)$/;
+/** `1,500`: one and a half in German, fifteen hundred in English. */
+const AMBIGUOUS_NUMBER = /^[1-9]\d{0,2},\d{3}$/;
+const NO_LIMIT = /^(none|off|unlimited|no limit)$/i;
+/** Nobody means fewer bytes than this, so a letter after a smaller number is its unit, not a group or a directory. */
+const BARE_BYTES_MIN = 10_000;
+
+/**
+ * Bytes, rounded up: only 0 is 0, which means "no limit" at many places.
+ * @param name of the option that it was typed for.
+ * @throws MtError INVALID_ARGUMENT
+ */
+export function parseSize(name: string, typed: string, warn: Warn = warnOnStderr): number {
+  return parse({ name, typed, isRate: false }, warn);
+}
+
+/** Bytes a second, as `parseSize`; 0 is no limit. */
+export function parseRate(name: string, typed: string, warn: Warn = warnOnStderr): number {
+  return meansNoLimit(typed) ? 0 : parse({ name, typed, isRate: true }, warn);
+}
+
+export function meansNoLimit(typed: string): boolean {
+  return NO_LIMIT.test(typed.trim());
+}
+
+/**
+ * Joins what the shell split in `--room 500 GB`.
+ * @param takesSize whether the option of that name, without its dashes, takes a size or a rate.
+ */
+export function joinUnits(argv: readonly string[], takesSize: (option: string) => boolean): string[] {
+  const joined: string[] = [];
+  for (const word of argv) {
+    const [, option = '', number = ''] = /(?:^|\0)--([\w-]+)[=\0]([\d.,]+)$/.exec(joined.slice(-2).join('\0')) ?? [];
+    const bytes = Number.parseFloat(number.replace(',', '.'));
+    const isUnit = UNIT.test(word) && (word.length > 1 || (word !== '' && bytes > 0 && bytes < BARE_BYTES_MIN));
+    joined.push(isUnit && takesSize(option) && !joined.includes('--') ? `${joined.pop()} ${word}` : word);
+  }
+  return joined;
+}
+
+function parse({ name, typed, isRate }: { name: string; typed: string; isRate: boolean }, warn: Warn): number {
+  const text = typed.trim().replaceAll(/\s/g, ' ');
+  const shown = printable(text);
+  const [, digits = '', unitText = ''] = NUMBER_AND_UNIT.exec(text) ?? [];
+  const unit = UNIT.exec(unitText);
+  if (unit && AMBIGUOUS_NUMBER.test(digits)) {
+    throw new MtError(
+      'INVALID_ARGUMENT',
+      `${name} ${shown} is ambiguous: the comma may separate thousands or decimals`,
+      `Write ${digits.replace(',', '')}${unitText} or ${Number(digits.replace(',', '.'))}${unitText}.`,
+    );
+  }
+  const [, prefix = '', infix = '', base = '', perSecond = ''] = unit ?? [];
+  const isBits = /^bit/i.test(base) || (base === 'b' && /^ps$/i.test(perSecond));
+  const step = isBits && infix.toLowerCase() !== 'i' ? 1000 : 1024;
+  const number = numberOf(digits);
+  const bytes = Math.ceil((number * step ** PREFIXES.indexOf(prefix.toUpperCase())) / (isBits ? 8 : 1));
+  if (!unit || !Number.isSafeInteger(bytes)) {
+    throw new MtError(
+      'INVALID_ARGUMENT',
+      `${name} takes a size such as 20M or 512K, not "${shown}"`,
+      `Units are K, M, G and T (×1024)${isRate ? ', or Kbit, Mbit and Gbit for bits' : ''}.`,
+    );
+  }
+  // `500gb` for a disk means bytes, not bits.
+  if (base === 'b' && !isBits && prefix !== '' && (isRate || prefix === prefix.toUpperCase())) {
+    const [inBytes, inBits] = ['B', 'bit'].map((name) => `${number}${prefix.toUpperCase()}${name}`);
+    warn(`${name} ${shown} means bytes, not bits. Write ${inBytes} for bytes, or ${inBits} for bits.`);
+  }
+  return bytes;
+}
+
+/** With a decimal point or comma, and separators between thousands; NaN when it is no number. */
+function numberOf(text: string): number {
+  if (/^\d*[.,]?\d+$/.test(text)) return Number(text.replace(',', '.'));
+  const [, whole, , fraction = '0'] = /^(\d{1,3}([.,_'’ ])\d{3}(?:\2\d{3})*)(?:(?!\2)[.,](\d+))?$/.exec(text) ?? [];
+  return whole === undefined ? Number.NaN : Number(`${whole.replaceAll(/\D/g, '')}.${fraction}`);
+}

@@ -1,0 +1,78 @@
+// Batches of small files: one tracker read locates them all, and one stream from each source carries them. A batch travels on a link for
+// small files (peer-messages.ts):
+//
+//   batch {number, ticket, hashes, wanted} ──▶     hashes: the contents that the ticket names; wanted: a bitfield over them
+//   ◀── block, block …                             piece: the batch's number; offset: 0
+//   cancel {number} ──▶
+//
+// The blocks of one batch form a stream with a record for each wanted content, in order. A header never spans two blocks.
+//
+//   0       1                  7          11
+//   ┌───────┬──────────────────┬──────────┬──────────────┐   flags: 1 executable
+//   │ flags │ mtime, Unix ms   │ size u32 │ size bytes   │   size 0: the source does not have the content
+//   └───────┴──────────────────┴──────────┴──────────────┘
+//
+// No manifest travels: the receiver computes it from the bytes and compares its hash.
+import { hash } from 'node:crypto';
+import * as v from 'valibot';
+import { fileNameSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
+import type { Api } from '../wire/rpc.ts';
+import { peerSchema } from './reach.ts';
+import { BATCH_ITEMS_MAX } from './tree-rpc.ts';
+
+export const HASH_SIZE = 32;
+export const RECORD_HEADER_SIZE = 11;
+/** Unanswered batches on one link. Each may hold an open file at the sender and a partial file at the receiver. */
+export const LINK_BATCHES_MAX = 4;
+/** Peers in one answer of `locate_batch`: at about 1,100 bytes each they fit a frame. */
+export const BATCH_PEERS_MAX = 300;
+const EXECUTABLE = 1;
+const MTIME_MS_MAX = 2 ** 48 - 1;
+
+export const batchReads = {
+  /** `locate_file` for many small files, each named by its content. */
+  locate_batch: {
+    params: v.strictObject({
+      session: tokenSchema,
+      group_id: idSchema,
+      items: v.pipe(
+        v.array(v.strictObject({ file_name: fileNameSchema, manifest_hash: sha256Schema })),
+        v.maxLength(BATCH_ITEMS_MAX),
+      ),
+    }),
+    result: v.strictObject({
+      /** One byte for each item: log2 of its piece size, or 0 if the group has no such small file for the caller. */
+      piece_shifts: v.instance(Uint8Array),
+      /** Online daemons with complete copies. `items` is a bitfield over the request's items, highest bit first. */
+      sources: v.array(v.strictObject({ peer: peerSchema, items: v.instance(Uint8Array) })),
+      /** A batch ticket for the items whose shift is not 0, in their order. */
+      ticket: v.instance(Uint8Array),
+    }),
+  },
+} as const satisfies Api;
+
+/** How a batch ticket names its contents. @param hashes manifest hashes, concatenated. */
+export function contentsDigest(hashes: Uint8Array): Uint8Array<ArrayBuffer> {
+  return new Uint8Array(hash('sha256', hashes, 'buffer'));
+}
+
+export interface RecordHeader {
+  readonly sizeBytes: number;
+  readonly modifiedAtMs: number;
+  readonly isExecutable: boolean;
+}
+
+export function writeRecordHeader(into: Buffer, at: number, header: RecordHeader): void {
+  into[at] = header.isExecutable ? EXECUTABLE : 0;
+  into.writeUIntBE(Math.min(MTIME_MS_MAX, header.modifiedAtMs), at + 1, 6);
+  into.writeUInt32BE(header.sizeBytes, at + 7);
+}
+
+/** `bytes` must have RECORD_HEADER_SIZE bytes from `at` on. */
+export function readRecordHeader(bytes: Buffer, at: number): RecordHeader {
+  return {
+    isExecutable: (bytes[at]! & EXECUTABLE) !== 0,
+    modifiedAtMs: bytes.readUIntBE(at + 1, 6),
+    sizeBytes: bytes.readUInt32BE(at + 7),
+  };
+}

@@ -1,0 +1,112 @@
+// The trackers' reads for a file manager (log rules 3). Part of file-reads.ts. Each call examines a bounded range of the group, so that
+// no search holds a tracker up: the caller passes `resume` as `from` until it is null.
+import * as v from 'valibot';
+import { entryQueryEntries, pathTextSchema } from '../entry-order.ts';
+import { countSchema, idSchema, tokenSchema } from '../ids.ts';
+import { FLAT_NAME_BYTES_MAX } from '../limits.ts';
+import type { Api } from '../wire/rpc.ts';
+
+/** What the trackers know of a file's current version. */
+export const fileFactsSchema = v.strictObject({
+  version: countSchema,
+  publisher: idSchema,
+  /** Hex. */
+  sha1: v.pipe(v.string(), v.maxLength(40)),
+  piece_count: countSchema,
+  copies: countSchema,
+  seeders: countSchema,
+});
+
+const amountEntries = { files: countSchema, size: countSchema };
+/** The current files at any depth of a directory. `copies` is the least number of any of them; null without files. */
+export const directoryTotalsSchema = v.strictObject({ ...amountEntries, copies: v.nullable(countSchema) });
+export type DirectoryTotals = v.InferOutput<typeof directoryTotalsSchema>;
+
+export const copyCountsSchema = v.strictObject({
+  ...directoryTotalsSchema.entries,
+  no_copy: v.strictObject(amountEntries),
+  single_copy: v.strictObject(amountEntries),
+  /** The computers that have the single copies, those with most first. `name` is as in `list_computers`, and may be ''. */
+  single_holders: v.array(
+    v.strictObject({ user_id: idSchema, name: v.string(), is_caller: v.boolean(), ...amountEntries }),
+  ),
+});
+export type CopyCounts = v.InferOutput<typeof copyCountsSchema>;
+
+export const listedEntryEntries = {
+  path: pathTextSchema,
+  kind: v.picklist(['file', 'bundle', 'directory', 'link']),
+  size: countSchema,
+  /** Unix ms: the modification time, or else when the version was published. */
+  changed_at: v.nullable(countSchema),
+  /** Who published the current version. */
+  editor: v.nullable(idSchema),
+  file: v.nullable(fileFactsSchema),
+  /** Of a directory. Trackers before protocol 5 omit it. */
+  totals: v.optional(directoryTotalsSchema),
+};
+const listedEntrySchema = v.strictObject({
+  ...listedEntryEntries,
+  revision: countSchema,
+});
+export type ListedEntry = v.InferOutput<typeof listedEntrySchema>;
+
+const deletedEntries = {
+  path: pathTextSchema,
+  /** Its outermost ancestor that the group no longer has; else `path`. */
+  top: pathTextSchema,
+  /** Unix ms. */
+  at: countSchema,
+  /** null: the history no longer reaches back that far. */
+  user_id: v.nullable(idSchema),
+};
+/** `revert` restores the entry with that id as it was at that revision. A file that was deleted before the history begins has neither. */
+const deletedFileSchema = v.strictObject({
+  ...deletedEntries,
+  version: countSchema,
+  size: countSchema,
+  entry: v.optional(countSchema),
+  revision: v.optional(countSchema),
+});
+export type DeletedFile = v.InferOutput<typeof deletedFileSchema>;
+
+/** A link, or a directory that was empty. */
+const deletedEntrySchema = v.strictObject({
+  ...deletedEntries,
+  kind: v.picklist(['link', 'directory']),
+  entry: countSchema,
+  revision: countSchema,
+});
+export type DeletedEntry = v.InferOutput<typeof deletedEntrySchema>;
+
+const cursorSchema = v.nullable(v.pipe(v.string(), v.maxLength(FLAT_NAME_BYTES_MAX)));
+const range = { session: tokenSchema, group_id: idSchema, from: cursorSchema };
+
+export const browseReads = {
+  /** The first page of the matches in one range of paths. `total` counts all matches in that range. */
+  browse: {
+    params: v.strictObject({ ...range, ...entryQueryEntries }),
+    result: v.strictObject({
+      entries: v.array(listedEntrySchema),
+      has_more: v.boolean(),
+      total: countSchema,
+      resume: cursorSchema,
+    }),
+  },
+  /** The deleted files at or below `path` ('' for all) whose name is free, and whose last version some computer has. `others` since rules 4. */
+  list_deleted: {
+    params: v.strictObject({ ...range, path: pathTextSchema }),
+    result: v.strictObject({
+      files: v.array(deletedFileSchema),
+      others: v.optional(v.array(deletedEntrySchema)),
+      /** Since rules 4: nothing is deleted at `path`, but something is at this path, to which a move of its directory has taken it. */
+      moved_to: v.optional(pathTextSchema),
+      resume: cursorSchema,
+    }),
+  },
+  /** Protocol 5: the totals of a directory ('' for the top), and its files that no computer has, or only one. It reads no file. */
+  directory_totals: {
+    params: v.strictObject({ session: tokenSchema, group_id: idSchema, path: pathTextSchema }),
+    result: copyCountsSchema,
+  },
+} as const satisfies Api;

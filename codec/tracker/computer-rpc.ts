@@ -1,0 +1,38 @@
+// The trackers' reads about computers. Part of tracker-rpc.ts; logged-commands.ts has `retire_computer` and `name_computer`.
+import * as v from 'valibot';
+import { groupPathSchema } from '../group-path.ts';
+import { countSchema, fingerprintSchema, idSchema } from '../ids.ts';
+import type { Api } from '../wire/rpc.ts';
+import { listing } from './file-reads.ts';
+import { folderStateSchema } from './tree-rpc.ts';
+
+/** A current version of which one computer has the only complete copy. */
+export const onlyCopySchema = v.strictObject({ group_id: idSchema, path: groupPathSchema, version: countSchema });
+export type OnlyCopy = v.InferOutput<typeof onlyCopySchema>;
+
+const computerSchema = v.strictObject({
+  user_id: idSchema,
+  fingerprint: fingerprintSchema,
+  /** '' if it has told none. */
+  name: v.string(),
+  logged_in: v.boolean(),
+  online: v.boolean(),
+  /** Unix ms. */
+  last_seen: countSchema,
+  /** Of its folder of the group that was named; null without one. */
+  state: v.nullable(folderStateSchema),
+});
+export type TrackedComputer = v.InferOutput<typeof computerSchema>;
+
+export const computerReads = {
+  /**
+   * The user's computers that are logged in or have copies. With a group: the members' computers that have a folder or a copy there, and
+   * for the owner and admins also the others that can read it.
+   */
+  list_computers: listing({ group_id: v.nullable(idSchema) }, { computers: v.array(computerSchema) }),
+  /** With `group_id` null, over all groups of the caller, whose computer it must then be. */
+  list_only_copies: listing(
+    { group_id: v.nullable(idSchema), user_id: idSchema, fingerprint: fingerprintSchema },
+    { files: v.array(onlyCopySchema) },
+  ),
+} as const satisfies Api;

@@ -1,0 +1,180 @@
+// The tracker API for reading a group's files, their versions and its history. Part of tracker-rpc.ts.
+import * as v from 'valibot';
+import { countSchema, fileNameSchema, idSchema, sha1Schema, sha256Schema, tokenSchema } from '../ids.ts';
+import { FILES_NAMED_MAX, PAGE_ITEMS_MAX } from '../limits.ts';
+import { columnsSchema } from '../wire/columns.ts';
+import { browseReads } from './browse-rpc.ts';
+import { ofFile, ofGroup } from './logged-commands.ts';
+import { historySinceSchema } from './tree-rpc.ts';
+
+/** A read by a session, in pages: pass `next` as `after` until it is null. */
+export function listing<const E extends v.ObjectEntries, const R extends v.ObjectEntries>(entries: E, rows: R) {
+  return {
+    params: v.strictObject({
+      session: tokenSchema,
+      after: v.nullable(v.string()),
+      limit: v.pipe(countSchema, v.minValue(1), v.maxValue(PAGE_ITEMS_MAX)),
+      ...entries,
+    }),
+    result: v.strictObject({ ...rows, next: v.nullable(v.string()) }),
+  };
+}
+
+/** For listings that may have 100,000 rows: a daemon that asks for columns gets them instead of rows. */
+const asColumns = { columns: v.optional(v.boolean()) };
+
+/** Restricts a listing to these files. */
+export const fileNamesSchema = v.pipe(v.array(fileNameSchema), v.maxLength(FILES_NAMED_MAX));
+
+/** A row of a listing of files. */
+export const listedFile = {
+  file_name: fileNameSchema,
+  size: countSchema,
+  /** For a directory: the size of its tree document (codec/content/tree.ts), which `size` includes. */
+  tree_size: v.optional(countSchema),
+  sha1: sha1Schema,
+  piece_count: countSchema,
+  seeders: countSchema,
+  /**
+   * The number of daemons with a complete copy, online or not. Older trackers omit this field and the following ones.
+   */
+  copies: v.optional(countSchema),
+  version: v.optional(countSchema),
+  /** The publisher of version 1. */
+  publisher: v.optional(idSchema),
+  /** When the version was published. */
+  changed_at: v.optional(countSchema),
+  /** Only sent on request. */
+  manifest_hash: v.optional(sha256Schema),
+};
+
+export const fileListing = listing(
+  { ...ofGroup, ...asColumns, manifest_hashes: v.optional(v.boolean()) },
+  { files: v.array(v.strictObject(listedFile)), columns: v.optional(columnsSchema(listedFile)) },
+);
+
+/** As many as release 0.3.0 kept: its daemons read them all into one answer. */
+export const HISTORY_LATEST_EVENTS = 32_768;
+/** The key before all events. */
+export const HISTORY_START = '0.0';
+
+export const historyTypeSchema = v.picklist([
+  'published',
+  'replaced',
+  'restored',
+  'removed',
+  'fetched',
+  'joined',
+  'left',
+  'owner_changed',
+  'publisher_changed',
+  'linked',
+  'unlinked',
+  'received',
+  'purged',
+]);
+export type HistoryType = v.InferOutput<typeof historyTypeSchema>;
+
+/** One content of a group, as listed for keepers. */
+export const groupContent = {
+  file_name: fileNameSchema,
+  version: countSchema,
+  manifest_hash: sha256Schema,
+  size: countSchema,
+  tree_size: listedFile.tree_size,
+  sha1: sha1Schema,
+  /** Whether it is the current version under this name. */
+  listed: v.boolean(),
+  /** Unix ms: when it was replaced or removed; null while it is listed. */
+  retired_at: v.nullable(countSchema),
+  /** The number of other daemons with a complete copy, online or not; and how many of them can send it now. */
+  copies: countSchema,
+  seeders: countSchema,
+  /** How many of those are keepers, and how many of these are online. */
+  keepers: countSchema,
+  keepers_online: countSchema,
+  /** Whether the caller has a complete copy. */
+  here: v.boolean(),
+};
+
+export const copyReads = {
+  /**
+   * For keepers: every content of which a complete copy exists, sorted by name and then oldest first. The contents of a
+   * removed file precede those of the current file of that name.
+   */
+  list_contents: listing(
+    { ...ofGroup, ...asColumns, file_names: v.optional(fileNamesSchema) },
+    { contents: v.array(v.strictObject(groupContent)), columns: v.optional(columnsSchema(groupContent)) },
+  ),
+  /** The caller's shares of which no other daemon has a complete copy. */
+  list_only_here: listing({}, { files: v.array(v.strictObject(ofFile)) }),
+  /** A summary for `mt status`: files that exist only on this daemon, and pending join requests. */
+  overview: {
+    params: v.strictObject({ session: tokenSchema }),
+    result: v.strictObject({
+      /** As list_only_here: their number, and the first ONLY_HERE_NAMED of them. */
+      only_here: countSchema,
+      files: v.array(v.strictObject(ofFile)),
+      /** Join requests that wait for the user, over all groups. */
+      requests: countSchema,
+    }),
+  },
+  /** Counts the other copies of a content. */
+  count_copies: {
+    params: v.strictObject({ session: tokenSchema, ...ofFile, manifest_hash: sha256Schema }),
+    result: v.strictObject({
+      /** Other daemons with a complete copy, online or not. */
+      copies: countSchema,
+      /** Other keepers that are online, and how many of them have a complete copy. */
+      keepers: countSchema,
+      kept: countSchema,
+    }),
+  },
+};
+
+export const versionReads = {
+  ...browseReads,
+  /** Removed files that restore_file can restore, because some daemon still has a version. */
+  list_removed: fileListing,
+  /** Newest first. For a removed file, only the restorable versions. */
+  list_versions: {
+    /** `own` (protocol 4; always so before): without the versions of a deleted file whose name the listed one took. */
+    params: v.strictObject({ session: tokenSchema, ...ofFile, own: v.optional(v.boolean()) }),
+    result: v.strictObject({
+      versions: v.array(
+        v.strictObject({
+          version: countSchema,
+          size: countSchema,
+          sha1: sha1Schema,
+          /** Who published it, and when. */
+          user_id: idSchema,
+          at: countSchema,
+          seeders: countSchema,
+          copies: countSchema,
+        }),
+      ),
+    }),
+  },
+  /**
+   * A group's history, oldest first. `after` is the key of the last known event, even if `next` was null, or HISTORY_START. Without
+   * `after` and `file_name`, it begins at the latest HISTORY_LATEST_EVENTS.
+   */
+  history: listing(
+    { ...ofGroup, file_name: v.nullable(fileNameSchema) },
+    {
+      events: v.array(
+        v.strictObject({
+          key: v.string(),
+          at: countSchema,
+          type: historyTypeSchema,
+          user_id: idSchema,
+          file_name: v.nullable(fileNameSchema),
+          version: v.nullable(countSchema),
+          /** Of a fetch that names no file: how many files it stands for. */
+          files: v.optional(countSchema),
+        }),
+      ),
+      history_since: historySinceSchema,
+    },
+  ),
+};

@@ -1,0 +1,252 @@
+// The conversation between a gateway and the trackers (protocol 5, log rules 4). Part of tracker-rpc.ts. A gateway has no rights of its
+// own, and the trackers do not know its key. Each call shows one of three things:
+//
+//   a session       of a browser, bound to a key of its own. It also opens every method of a daemon
+//   a link's pass   for that link's content
+//   the caller's key, for the spools that uploads have created under it: it holds those uploads, and can read nothing
+import * as v from 'valibot';
+import { invitationIdSchema, secretSchema } from '../auth/invitation.ts';
+import { pathTextSchema } from '../entry-order.ts';
+import { groupPathSchema } from '../group-path.ts';
+import {
+  addressSchema,
+  bytesSchema,
+  countSchema,
+  fileNameSchema,
+  fingerprintSchema,
+  idSchema,
+  ipAddressSchema,
+  passwordSchema,
+  sha256Schema,
+  tokenSchema,
+} from '../ids.ts';
+import { MANIFEST_BYTES_MAX, OTHER_ADDRESSES_MAX, PAGE_ITEMS_MAX } from '../limits.ts';
+import type { Api } from '../wire/rpc.ts';
+import {
+  gatewayUrlSchema,
+  linkIdSchema,
+  linkListEntries,
+  linkModeSchema,
+  linkPasswordSchema,
+  newLinkEntries,
+} from './link-api.ts';
+import { pathReads } from './path-rpc.ts';
+import { callSchema, meetingSchema, peerSchema, reachSchema } from './reach.ts';
+import { BATCH_ITEMS_MAX, commitEntries, ignoreRulesSchema } from './tree-rpc.ts';
+
+/** The log rules that brought the gateway. */
+export const GATEWAY_SINCE = 4;
+
+/** The address of a browser, as the gateway reports it. It only divides the gateway's own address, for throttling. */
+export const visitorSchema = v.pipe(v.string(), v.regex(/^[0-9a-f.:]{1,45}$/));
+
+/** The session that a login through a gateway asks for. */
+export const browserSchema = v.strictObject({
+  kind: v.picklist(['browser', 'webdav']),
+  /** Of the key that the session is bound to. The gateway derives it from the browser's cookie. */
+  fingerprint: fingerprintSchema,
+  /** For people: `Firefox on Android`. */
+  name: v.pipe(v.string(), v.regex(/^[\w .-]{1,64}$/)),
+  visitor: visitorSchema,
+});
+export type BrowserLogin = v.InferOutput<typeof browserSchema>;
+
+const secretOfLinkSchema = bytesSchema(16);
+/** `proof`: from `open_link`, for a link with a password. */
+const passSchema = v.strictObject({ secret: secretOfLinkSchema, proof: v.nullable(sha256Schema) });
+export type LinkPass = v.InferOutput<typeof passSchema>;
+
+const linkViewSchema = v.strictObject({
+  link_id: linkIdSchema,
+  user_id: idSchema,
+  group_id: idSchema,
+  path: pathTextSchema,
+  mode: linkModeSchema,
+  /** Of a fixed link. */
+  revision: v.nullable(countSchema),
+  /** The link is older than the group's history, so files that have changed since are missing. */
+  is_partial: v.boolean(),
+  expires_at: countSchema,
+  /** Of an upload link: what it still takes, and what decides whether a name is ignored. */
+  room: v.nullable(
+    v.strictObject({ files: countSchema, bytes: countSchema, team: v.boolean(), rules: ignoreRulesSchema }),
+  ),
+});
+export type LinkView = v.InferOutput<typeof linkViewSchema>;
+
+/** Where peers fetch an upload. */
+export const holderSchema = v.strictObject({ fingerprint: fingerprintSchema, address: addressSchema });
+/** `expect`: the revision of the file that the upload replaces; 0 if there must be none. */
+export const uploadEntries = {
+  group_id: idSchema,
+  path: groupPathSchema,
+  expect: countSchema,
+  mtime_ms: countSchema,
+  holder: holderSchema,
+};
+
+const hashesSchema = v.pipe(v.array(sha256Schema), v.maxLength(BATCH_ITEMS_MAX));
+const ofSpool = { user_id: idSchema, group_id: idSchema };
+
+/** The commands of a spool that go into the log as they came. */
+export const spoolPayloads = {
+  /** Marks all spools of the caller's key online. */
+  resume_spools: v.strictObject({ address: addressSchema }),
+  /** As in a commit. `release`: the gateway no longer has these. `hold` counts only for current files that nobody has. */
+  release_spooled: v.strictObject({
+    ...ofSpool,
+    release: hashesSchema,
+    hold: hashesSchema,
+    evict: commitEntries.evict,
+    proof: v.unwrap(commitEntries.proof),
+  }),
+  /** Has no effect while the spool holds something. */
+  end_spool: v.strictObject({ user_id: idSchema }),
+};
+
+/** The content of a ticket that opens a link for fresh proof and grants no content. */
+export const NO_CONTENT_HASH: Uint8Array<ArrayBuffer> = new Uint8Array(32);
+
+const manifestSchema = v.pipe(
+  v.instance(Uint8Array),
+  v.check((bytes) => bytes.length <= MANIFEST_BYTES_MAX, 'a manifest'),
+);
+const nothing = v.strictObject({});
+const ofLinkPath = { pass: passSchema, path: pathTextSchema, revision: v.nullable(countSchema) };
+const ofLinkContent = { pass: passSchema, file_name: fileNameSchema, manifest_hash: sha256Schema };
+/** As `call_peer`. `addresses`: where the gateway listens for peers. */
+const callEntries = {
+  fingerprint: fingerprintSchema,
+  call: tokenSchema,
+  ticket: callSchema.entries.ticket,
+  addresses: v.pipe(v.array(addressSchema), v.maxLength(OTHER_ADDRESSES_MAX + 1)),
+};
+const calledSchema = v.strictObject({ seen: ipAddressSchema, meeting: v.nullable(meetingSchema) });
+
+/** @param request the schema of a request id. @param located the result of `locate_file`. */
+export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSchema>(request: R, located: L) {
+  const login = {
+    request,
+    user_id: idSchema,
+    password: passwordSchema,
+    address: addressSchema,
+    browser: browserSchema,
+  };
+  const session = { session: tokenSchema, epoch: countSchema };
+  return {
+    /** As `login` and `join`, for another key than the caller's. */
+    browser_login: { params: v.strictObject(login), result: v.strictObject(session) },
+    browser_join: {
+      params: v.strictObject({ ...login, invitation_id: invitationIdSchema, secret: secretSchema }),
+      result: v.strictObject({ ...session, group_id: v.nullable(idSchema) }),
+    },
+
+    /** The maker's daemon draws the secret. `fingerprint`: of the link's key (link-secret.ts). */
+    create_link: {
+      params: v.strictObject({
+        ...{ request, session: tokenSchema, ...newLinkEntries },
+        ...{ secret_hash: sha256Schema, fingerprint: fingerprintSchema, password: linkPasswordSchema },
+      }),
+      result: v.strictObject({ link_id: linkIdSchema, expires_at: countSchema, gateway_url: gatewayUrlSchema }),
+    },
+    list_links: {
+      params: v.strictObject({ session: tokenSchema, group_id: idSchema, from: v.nullable(linkIdSchema) }),
+      result: v.strictObject({ ...linkListEntries, next: v.nullable(linkIdSchema) }),
+    },
+    /** The link, or null if it has a password and the pass has no valid proof. NO_SUCH_LINK for a wrong, expired or revoked one. */
+    open_link: {
+      params: v.strictObject({ pass: passSchema }),
+      result: v.strictObject({ link: v.nullable(linkViewSchema) }),
+    },
+    /** Verifies a link's password. A wrong one is logged, and throttled like a login. */
+    unlock_link: {
+      params: v.strictObject({ request, secret: secretOfLinkSchema, password: passwordSchema, visitor: visitorSchema }),
+      result: v.strictObject({ proof: sha256Schema }),
+    },
+    /** As the reads of a session, but only at or below the link's path. Rows name no other path. */
+    link_find_entry: { params: v.strictObject(ofLinkPath), result: pathReads.find_entry.result },
+    link_list_directory: {
+      params: v.strictObject({ ...ofLinkPath, from: v.nullable(pathTextSchema) }),
+      result: pathReads.list_directory.result,
+    },
+    link_locate_file: { params: v.strictObject(ofLinkContent), result: located },
+    link_get_manifest: {
+      params: v.strictObject(ofLinkContent),
+      result: v.strictObject({ manifest: v.instance(Uint8Array) }),
+    },
+    link_call_peer: { params: v.strictObject({ ...ofLinkContent, ...callEntries }), result: calledSchema },
+
+    /** Publishes a file for the session's user, and makes `holder` that user's spool. */
+    upload: {
+      params: v.strictObject({ request, session: tokenSchema, ...uploadEntries, manifest: manifestSchema }),
+      result: nothing,
+    },
+    /** The same for the maker of an upload link, with the caller as holder. A name that is taken gets a number. */
+    link_upload: {
+      params: v.strictObject({
+        ...{ request, pass: passSchema, name: fileNameSchema },
+        ...{ manifest: manifestSchema, address: addressSchema },
+      }),
+      result: nothing,
+    },
+
+    /** Renews the leases of the caller's spools. If one is not `online`, the gateway must `resume_spools`. */
+    gateway_heartbeat: {
+      params: v.strictObject({ address: addressSchema, reach: reachSchema }),
+      result: v.strictObject({
+        now: countSchema,
+        seen: ipAddressSchema,
+        gateway_url: v.nullable(gatewayUrlSchema),
+        /** Changes whenever content is purged in any group. */
+        purge_index: countSchema,
+        trackers: v.array(v.strictObject({ number: countSchema, address: addressSchema })),
+        spools: v.array(v.strictObject({ user_id: idSchema, online: v.boolean() })),
+      }),
+    },
+    resume_spools: { params: v.strictObject({ request, ...spoolPayloads.resume_spools.entries }), result: nothing },
+    release_spooled: {
+      params: v.strictObject({ request, ...spoolPayloads.release_spooled.entries }),
+      /** The indexes in `evict` that were refused. */
+      result: v.strictObject({ kept: v.array(countSchema) }),
+    },
+    end_spool: { params: v.strictObject({ request, ...spoolPayloads.end_spool.entries }), result: nothing },
+    /** What `check_contents` and `locate_holders` tell a folder. */
+    check_spooled: {
+      params: v.strictObject({ ...ofSpool, hashes: v.pipe(v.array(sha256Schema), v.maxLength(SPOOLED_CHECKED_MAX)) }),
+      result: v.strictObject({
+        index: countSchema,
+        contents: v.array(
+          v.strictObject({
+            retired_at: v.nullable(countSchema),
+            pinned: v.boolean(),
+            purged: v.boolean(),
+            copies: countSchema,
+            /** Current files that the gateway holds with this content. */
+            paths: v.array(groupPathSchema),
+          }),
+        ),
+        holders: v.array(v.strictObject({ peer: peerSchema, items: v.array(countSchema) })),
+        /** For NO_CONTENT_HASH under the name PROOF_FILE_NAME. Empty if there is no holder to ask. */
+        ticket: v.instance(Uint8Array),
+      }),
+    },
+    spool_call_peer: { params: v.strictObject({ ...ofSpool, ...callEntries }), result: calledSchema },
+    /** As `check_holders`, for the groups in which the caller has a spool. */
+    spool_check_holders: {
+      params: v.strictObject({
+        holders: v.pipe(
+          v.array(v.strictObject({ user_id: idSchema, fingerprint: fingerprintSchema, group_id: idSchema })),
+          v.maxLength(PAGE_ITEMS_MAX),
+        ),
+      }),
+      result: v.strictObject({ standings: v.array(v.picklist(['valid', 'logged_out', 'left'])) }),
+    },
+    /** Connection reversal requests for the caller's key. */
+    watch_calls: { params: nothing, event: callSchema, result: nothing },
+  } as const satisfies Api;
+}
+
+export const PROOF_FILE_NAME = 'proof';
+/** With two of the longest paths for each, an answer fits a frame. */
+export const SPOOLED_CHECKED_MAX = 64;
+export const SPOOLED_PATHS_MAX = 2;

@@ -1,0 +1,29 @@
+// The schemas of file locks, for the trackers' log, their reads and the control API.
+import * as v from 'valibot';
+import { groupPathSchema } from '../group-path.ts';
+import { countSchema, idSchema } from '../ids.ts';
+
+export const LOCK_HOURS_DEFAULT = 8;
+/** A forgotten lock blocks a team for at most 30 days. */
+export const LOCK_HOURS_MAX = 720;
+export const HOUR_MS = 3_600_000;
+
+/** The roles of `change_role` and `invite`. `make_admin` assigns the third. */
+export const roleSchema = v.picklist(['member', 'reader']);
+export const memberRoleSchema = v.picklist(['owner', 'admin', 'member', 'reader']);
+
+export const ofPath = { group_id: idSchema, path: groupPathSchema };
+export const lockLifeSchema = v.pipe(countSchema, v.minValue(1), v.maxValue(LOCK_HOURS_MAX * HOUR_MS));
+
+/** Times are Unix ms. `automatic`: taken because an office program opened the file. */
+export const lockRowSchema = v.strictObject({
+  path: groupPathSchema,
+  user_id: idSchema,
+  since: countSchema,
+  expires_at: countSchema,
+  automatic: v.boolean(),
+});
+export type LockRow = v.InferOutput<typeof lockRowSchema>;
+
+/** `user_id`: whose lock has ended; null if none has. */
+export const unlockedSchema = v.strictObject({ user_id: v.nullable(idSchema) });

@@ -1,0 +1,172 @@
+// Commands that go into the trackers' log as the user gave them. Each is declared here, once. From this table come
+//
+//   - the tracker's method, with a request id so that a retry is applied once (tracker-rpc.ts, cluster/node/server/commands.ts);
+//   - the payload of the log entry (cluster/state/log/payloads.ts);
+//   - for what people say with `mt`: the daemon's method, and its way through the daemon (control-api.ts, daemon/control/commands.ts).
+//
+// What a command does to the state is a function of the same name in cluster/state/. CONTRIBUTING.md, "Add a command", has the steps.
+
+import * as v from 'valibot';
+import { invitationIdSchema } from '../auth/invitation.ts';
+import { groupPathSchema } from '../group-path.ts';
+import {
+  addressSchema,
+  countSchema,
+  fileNameSchema,
+  fingerprintSchema,
+  idSchema,
+  sha256Schema,
+  tokenSchema,
+} from '../ids.ts';
+import { INVITATION_LIFE_MS_MAX, INVITATION_USES_MAX } from '../limits.ts';
+import type { Schema } from '../wire/rpc-types.ts';
+import { linkIdSchema, linkMakersSchema } from './link-api.ts';
+import { lockLifeSchema, lockRowSchema, ofPath, roleSchema, unlockedSchema } from './lock-api.ts';
+import { purgeEntries, purgeResultSchema } from './purge-rpc.ts';
+import { revertEntries, revertResultSchema } from './rewind-rpc.ts';
+import { ignoreChangeEntries } from './tree-rpc.ts';
+
+/**
+ * The newest rules of the log that this program knows. A cluster follows rules N once every member knows them (cluster/node/membership/upgrade.ts),
+ * so that no tracker meets an entry that it cannot apply. The first new command after a release raises it; later ones share the number.
+ */
+export const RULES_VERSION = 4;
+
+export const ofGroup = { group_id: idSchema };
+export const ofMember = { group_id: idSchema, user_id: idSchema };
+export const ofFile = { group_id: idSchema, file_name: fileNameSchema };
+const ofContent = { ...ofFile, manifest_hash: sha256Schema };
+
+/** The empty result. */
+export const nothing = v.strictObject({});
+
+interface LoggedCommand<E extends v.ObjectEntries = v.ObjectEntries, R extends Schema = Schema> {
+  readonly payload: v.StrictObjectSchema<E, undefined>;
+  readonly result: R;
+  /** The rules version (RULES_VERSION) that introduced it. */
+  readonly since: number;
+}
+
+/** @param entries its fields. Released ones never change, since old logs are replayed. An optional one may be added. */
+function command<const E extends v.ObjectEntries, R extends Schema = typeof nothing>(
+  entries: E,
+  { result, since = 1 }: { result?: R; since?: number } = {},
+): LoggedCommand<E, R> {
+  return { payload: v.strictObject(entries), result: (result ?? nothing) as R, since };
+}
+
+/** The commands that users issue with `mt`. */
+export const userCommands = {
+  remove_snapshot: command({ ...ofGroup, name: idSchema }, { since: 3 }),
+  /** `team` (since rules 3): a group for a shared folder, in which every member may edit. */
+  create_group: command({ ...ofGroup, team: v.optional(v.boolean()) }),
+  join_group: command(ofGroup),
+  leave_group: command(ofGroup),
+  accept_request: command(ofMember),
+  reject_request: command(ofMember),
+  remove_member: command(ofMember),
+  transfer_ownership: command(ofMember),
+  /** Whether every member may replace, restore and remove the group's files, or only their publisher and the owner. */
+  allow_edits: command({ ...ofGroup, everyone: v.boolean() }, { since: 2 }),
+  change_role: command({ ...ofMember, role: roleSchema }, { since: 3 }),
+  /** Not a value of `change_role`: an older tracker would pass an unknown role on to the leader, and then halt at its entry. */
+  make_admin: command(ofMember, { since: 4 }),
+  remove_file: command(ofFile),
+  /** Makes a member the file's publisher, who may replace, restore and remove it. */
+  change_publisher: command({ ...ofFile, user_id: idSchema }, { since: 2 }),
+  revoke_link: command({ ...ofGroup, link_id: linkIdSchema }, { since: 4 }),
+  allow_links: command({ ...ofGroup, allow: linkMakersSchema }, { since: 4 }),
+  revoke_invitation: command({ invitation_id: invitationIdSchema }, { since: 2 }),
+  /** With `version` null, it restores the last version of a removed file, and the previous version of any other. */
+  restore_file: command(
+    { ...ofFile, version: v.nullable(countSchema) },
+    { result: v.strictObject({ version: countSchema }), since: 2 },
+  ),
+};
+
+/** The commands that a daemon issues itself, or whose parameters it computes. */
+const daemonCommands = {
+  create_snapshot: command({ ...ofGroup, name: idSchema }, { since: 3 }),
+  /** For a browser, which has no folder. With `to` null it makes a directory; otherwise it moves an entry. */
+  edit_tree: command({ ...ofGroup, path: groupPathSchema, to: v.nullable(groupPathSchema) }, { since: 4 }),
+  /** Removes some of a directory's entries, and with the last one the directory. Repeat it until it is `done`. */
+  remove_directory: command(ofPath, { since: 4, result: v.strictObject({ files: countSchema, done: v.boolean() }) }),
+  purge: command(purgeEntries, { since: 4, result: purgeResultSchema }),
+  /** One batch of a rewind. */
+  revert: command(revertEntries, { since: 3, result: revertResultSchema }),
+  /**
+   * Marks the daemon online after a restart, an expired lease or an address change. The result is the presence epoch
+   * for heartbeats.
+   */
+  resume: command({ address: addressSchema }, { result: v.strictObject({ user_id: idSchema, epoch: countSchema }) }),
+  logout: command({}),
+  /** Since rules 4 it also retires the computer. */
+  revoke_session: command({ target: tokenSchema }),
+  /** With `group_id` null: one of the user's own, from every group. It is also logged out. */
+  retire_computer: command(
+    { group_id: v.nullable(idSchema), user_id: idSchema, fingerprint: fingerprintSchema },
+    { since: 4 },
+  ),
+  name_computer: command({ name: v.pipe(v.string(), v.maxLength(64)) }, { since: 4 }),
+  /** The daemon generates the secret, so that no tracker sees it before it is used. */
+  invite: command(
+    {
+      invitation_id: invitationIdSchema,
+      secret_hash: sha256Schema,
+      /** Null: it creates an account and joins no group. */
+      group_id: v.nullable(idSchema),
+      uses: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_USES_MAX)),
+      life_ms: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_LIFE_MS_MAX)),
+      /** Since rules 3: whoever joins by it is a reader. */
+      reader: v.optional(v.literal(true)),
+    },
+    { since: 2, result: v.strictObject({ expires_at: countSchema }) },
+  ),
+  /** Makes this daemon a partial source while it downloads. */
+  begin_download: command(ofContent),
+  /** Makes this daemon a seeder after a complete download. */
+  record_share: command(ofContent),
+  /** Ends a share or a cancelled download. */
+  stop_share: command(ofFile),
+  /** Ends the share of one content only, while the file has others. */
+  drop_copy: command(ofContent, { since: 2 }),
+  /** As remove_file, but only while this is the newest version, so that a later one is not removed. */
+  remove_version: command(ofContent, { since: 2 }),
+  /** Makes this daemon a keeper of the group, until it unregisters or its user leaves the group. */
+  keep_group: command(ofGroup, { since: 2 }),
+  unkeep_group: command(ofGroup, { since: 2 }),
+  /**
+   * As drop_copy, but only while at least `others` other daemons have a complete copy. Of two concurrent requests, one
+   * is refused.
+   */
+  give_up_copy: command({ ...ofContent, others: countSchema }, { since: 2 }),
+  /** By the owner or an admin. Removes, then appends; a pattern that the group has already moves to the end. */
+  change_ignore_rules: command(ignoreChangeEntries, { since: 3 }),
+  /** Takes or renews a file's lock. */
+  lock: command({ ...ofPath, life_ms: lockLifeSchema, automatic: v.boolean() }, { result: lockRowSchema, since: 3 }),
+  unlock: command({ ...ofPath, force: v.boolean(), automatic: v.boolean() }, { result: unlockedSchema, since: 3 }),
+};
+
+export const loggedCommands = { ...userCommands, ...daemonCommands };
+
+type Commands = Readonly<Record<string, LoggedCommand>>;
+type EntriesOf<C> = C extends LoggedCommand<infer E> ? E : never;
+
+/** Derives an RPC method from each of these commands. `header` has the fields that precede the command's own. */
+export function methodsOf<C extends Commands, H extends v.ObjectEntries>(commands: C, header: H) {
+  const methods = Object.entries(commands).map(([name, { payload, result }]) => [
+    name,
+    { params: v.strictObject({ ...header, ...payload.entries }), result },
+  ]);
+  return Object.fromEntries(methods) as {
+    readonly [N in keyof C]: {
+      readonly params: v.StrictObjectSchema<H & EntriesOf<C[N]>, undefined>;
+      readonly result: C[N]['result'];
+    };
+  };
+}
+
+export function payloadsOf<C extends Commands>(commands: C) {
+  const payloads = Object.entries(commands).map(([name, { payload }]) => [name, payload]);
+  return Object.fromEntries(payloads) as { readonly [N in keyof C]: C[N]['payload'] };
+}

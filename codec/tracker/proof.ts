@@ -1,0 +1,43 @@
+// Fresh proof (log rules 4): before a daemon deletes a content that the group needs, it asks other daemons to check their copies.
+//
+//   locate_holders ──▶ tracker        who is listed, and the log index at which that was so
+//   confirm ──▶ each holder           peer-messages.ts
+//   commit {evict, proof} ──▶ log     tree-rpc.ts: refused unless the confirming daemons still hold the content
+import * as v from 'valibot';
+import { countSchema, fileNameSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
+import type { Api } from '../wire/rpc.ts';
+import { peerSchema } from './reach.ts';
+import { BATCH_ITEMS_MAX } from './tree-rpc.ts';
+
+/** The protocol version that brought `locate_holders` and feed cursors. */
+export const PROOF_PROTOCOL = 5;
+/** The copies of one `confirm` frame: each takes its path and at most this many bytes more. */
+export const CONFIRM_ITEM_BYTES = 40;
+export const CONFIRM_BYTES_MAX = 16 * 1024;
+
+export const proofReads = {
+  locate_holders: {
+    params: v.strictObject({
+      session: tokenSchema,
+      group_id: idSchema,
+      hashes: v.pipe(v.array(sha256Schema), v.maxLength(BATCH_ITEMS_MAX)),
+    }),
+    result: v.strictObject({
+      /** The log index that this answer reflects. */
+      index: countSchema,
+      /** For each content, how many other daemons are listed with a complete copy, online or not. */
+      copies: v.array(countSchema),
+      /** At most CONFIRMERS_MAX online ones, those with the most contents first. */
+      holders: v.array(
+        v.strictObject({
+          peer: peerSchema,
+          /** Indexes in `hashes`. */
+          items: v.array(countSchema),
+          /** One version that it has. Its ticket opens a link to the peer. */
+          file_name: fileNameSchema,
+          manifest_hash: sha256Schema,
+        }),
+      ),
+    }),
+  },
+} as const satisfies Api;

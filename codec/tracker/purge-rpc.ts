@@ -1,0 +1,59 @@
+// Purging, between a daemon and the trackers (log rules 4). Part of tracker-rpc.ts; logged-commands.ts has the command `purge`.
+import * as v from 'valibot';
+import { groupPathSchema } from '../group-path.ts';
+import { countSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
+import type { Api } from '../wire/rpc.ts';
+
+/** The items of one `check_purged`. With the longest paths they still fit a request. */
+export const PURGE_CHECKS_MAX = 180;
+
+/** One step of a purge, of bounded size. Pass `next` as `from` until it is null. */
+export const purgeEntries = {
+  group_id: idSchema,
+  path: groupPathSchema,
+  from: v.nullable(v.pipe(v.string(), v.maxLength(8_192))),
+};
+export const purgeResultSchema = v.strictObject({
+  /** The paths that have had a file or a link. */
+  files: countSchema,
+  versions: countSchema,
+  next: v.nullable(v.string()),
+});
+
+/** The content of `path` stays, because `used_by` has it: as its current version, or as an earlier or removed one. */
+export const keptContentSchema = v.strictObject({ path: v.string(), used_by: v.string(), current: v.boolean() });
+export type KeptContent = v.InferOutput<typeof keptContentSchema>;
+
+const verdictSchema = v.strictObject({
+  /** The content was purged, and the group has no use for it. Its bytes are to be deleted. */
+  purged: v.boolean(),
+  /** The content was purged from this path. Only a user's action publishes it there again. */
+  at_path: v.boolean(),
+  /** For a content that the trackers do not know: the Unix ms of the latest purge of this path or an ancestor. Else 0. */
+  path_purged_at: countSchema,
+});
+export type PurgeVerdict = v.InferOutput<typeof verdictSchema>;
+
+const itemSchema = v.strictObject({ path: v.nullable(groupPathSchema), hash: sha256Schema });
+export type PurgeItem = v.InferOutput<typeof itemSchema>;
+
+export const purgeReads = {
+  /** What that step of `purge` would do. It fails as the command would. */
+  preview_purge: {
+    params: v.strictObject({ session: tokenSchema, ...purgeEntries }),
+    result: v.strictObject({
+      ...purgeResultSchema.entries,
+      kept: v.array(keptContentSchema),
+      /** Ancestors that were once shared as one item. Those versions may contain the path, and stay. */
+      bundles: v.array(v.string()),
+    }),
+  },
+  check_purged: {
+    params: v.strictObject({
+      session: tokenSchema,
+      group_id: idSchema,
+      items: v.pipe(v.array(itemSchema), v.maxLength(PURGE_CHECKS_MAX)),
+    }),
+    result: v.strictObject({ verdicts: v.array(verdictSchema) }),
+  },
+} as const satisfies Api;

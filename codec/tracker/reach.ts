@@ -1,0 +1,82 @@
+// The schemas of reachability: the addresses that daemons report, and the connection reversal requests that trackers
+// forward.
+import * as v from 'valibot';
+import { PASS_BYTES_MAX } from '../auth/relay.ts';
+import { TICKET_BYTES_MAX } from '../auth/ticket.ts';
+import {
+  type Address,
+  addressSchema,
+  countSchema,
+  fingerprintSchema,
+  idSchema,
+  ipAddressSchema,
+  tokenSchema,
+} from '../ids.ts';
+import { OTHER_ADDRESSES_MAX } from '../limits.ts';
+import { ofFile } from './logged-commands.ts';
+
+/** A daemon's further addresses, besides the one in the log. They are leased: each heartbeat repeats them. */
+export const reachSchema = v.strictObject({
+  /** Its other listening addresses. */
+  addresses: v.pipe(v.array(ipAddressSchema), v.maxLength(OTHER_ADDRESSES_MAX)),
+  /**
+   * Whether a tracker could dial it; null or absent if unknown. If false, peers request a connection reversal at once.
+   */
+  open: v.optional(v.nullable(v.boolean())),
+});
+export type Reach = v.InferOutput<typeof reachSchema>;
+
+/** A daemon that has a file, as others dial it. */
+export const peerSchema = v.strictObject({
+  user_id: idSchema,
+  /** The fingerprint of the daemon's TLS key. */
+  fingerprint: fingerprintSchema,
+  address: addressSchema,
+  complete: v.boolean(),
+  /** Daemons and trackers of release 0.1.0 omit it. */
+  reach: v.optional(reachSchema),
+});
+export type PeerInfo = v.InferOutput<typeof peerSchema>;
+
+/** All known addresses of a peer, the likeliest first. */
+export function addressesOf({ address, reach }: PeerInfo): Address[] {
+  return [address, ...(reach?.addresses ?? [])];
+}
+
+/** A relay for both daemons, and the signed pass that admits them (codec/auth/relay.ts). */
+export const meetingSchema = v.strictObject({
+  address: addressSchema,
+  pass: v.pipe(
+    v.instance(Uint8Array),
+    v.check((bytes) => bytes.length <= PASS_BYTES_MAX, 'a pass'),
+  ),
+});
+export type Meeting = v.InferOutput<typeof meetingSchema>;
+
+/** A connection reversal request: a peer wants a file but cannot reach this daemon, and asks to be dialled. */
+export const callSchema = v.strictObject({
+  /** Chosen by the caller. It is sent back in the first frame, so that the caller can match the connection. */
+  call: tokenSchema,
+  ...ofFile,
+  /** The fingerprint of the caller's key. */
+  fingerprint: fingerprintSchema,
+  ticket: v.pipe(
+    v.instance(Uint8Array),
+    v.check((bytes) => bytes.length <= TICKET_BYTES_MAX, 'a ticket'),
+  ),
+  /** The caller's listening addresses, limited to those at which the trackers see it. */
+  addresses: v.pipe(v.array(ipAddressSchema), v.maxLength(OTHER_ADDRESSES_MAX + 1)),
+  /** The source address of the caller's tracker connection, from which it attempts hole punching now. */
+  seen: ipAddressSchema,
+  meeting: v.nullable(meetingSchema),
+});
+export type PeerCall = v.InferOutput<typeof callSchema>;
+
+/** A row of list_seeders. */
+export const seederSchema = v.strictObject({
+  user_id: idSchema,
+  pieces: countSchema,
+  complete: v.boolean(),
+  /** Whether others can dial it. If false, they use connection reversal; null if unknown. Older trackers omit it. */
+  open: v.optional(v.nullable(v.boolean())),
+});

@@ -1,0 +1,130 @@
+// The conversation between a daemon and the trackers about earlier states of a group's tree (log rules 3): rewinds and named snapshots.
+// Part of tracker-rpc.ts.
+import * as v from 'valibot';
+import { groupPathSchema } from '../group-path.ts';
+import { countSchema, fileNameSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
+import type { Api } from '../wire/rpc.ts';
+import { historySinceSchema, mtimeSchema } from './tree-rpc.ts';
+
+/** The most reverts in one command. Its stored reply may refuse each one. */
+export const REVERTS_MAX = 500;
+
+/** An earlier state of a tree. `at` is in Unix ms. */
+export const momentSchema = v.union([
+  v.strictObject({ snapshot: idSchema }),
+  v.strictObject({ revision: countSchema }),
+  v.strictObject({ at: countSchema }),
+]);
+export type Moment = v.InferOutput<typeof momentSchema>;
+
+const expected = { path: groupPathSchema, expect: countSchema };
+/** Makes `path` as it was at `revision`. `expect` is as in a commit. `from`: the entry has that name now, and moves back. */
+const revertSchema = v.strictObject({
+  ...expected,
+  revision: countSchema,
+  from: v.nullable(v.strictObject(expected)),
+  /** Since rules 4: `path` becomes what the entry with this id was at `revision`, wherever that was; with 0, nothing. `from` may be that directory. */
+  entry: v.optional(countSchema),
+});
+export type Revert = v.InferOutput<typeof revertSchema>;
+
+export const revertEntries = {
+  group_id: idSchema,
+  reverts: v.pipe(v.array(revertSchema), v.maxLength(REVERTS_MAX)),
+};
+/** The other reverts were applied. */
+export const revertResultSchema = v.strictObject({
+  refused: v.array(v.strictObject({ index: countSchema, reason: v.string() })),
+});
+
+const stateSchema = v.nullable(v.strictObject({ kind: v.picklist(['file', 'directory', 'link']), id: countSchema }));
+
+/** A path that has changed since the moment. */
+const differenceSchema = v.strictObject({
+  ...expected,
+  /** The revision to return it to. */
+  revision: countSchema,
+  now: stateSchema,
+  before: stateSchema,
+  /**
+   * `thinned`: revert it, but to an older version than the exact one, which is forgotten. `unavailable`: no computer has the content.
+   * `overridden`: somebody else changed it later. `others`: only other users changed it.
+   */
+  verdict: v.picklist(['revert', 'thinned', 'unavailable', 'overridden', 'others']),
+});
+export type Difference = v.InferOutput<typeof differenceSchema>;
+
+export const snapshotRowSchema = v.strictObject({
+  name: idSchema,
+  sha256: v.string(),
+  revision: countSchema,
+  files: countSchema,
+  size: countSchema,
+  user_id: idSchema,
+  at: countSchema,
+  /** Daemons that have every file of it, online or not. */
+  copies: countSchema,
+  /** Files of it that no daemon has. */
+  unavailable: countSchema,
+});
+export type SnapshotRow = v.InferOutput<typeof snapshotRowSchema>;
+
+const snapshotEntrySchema = v.strictObject({
+  path: groupPathSchema,
+  kind: v.picklist(['file', 'bundle', 'directory', 'link']),
+  size: countSchema,
+  hash: v.nullable(sha256Schema),
+  /** The name under which the content can be located. Null if no daemon has it. */
+  source: v.nullable(fileNameSchema),
+  mtime_ms: v.nullable(mtimeSchema),
+  executable: v.boolean(),
+  target: v.string(),
+});
+export type SnapshotEntry = v.InferOutput<typeof snapshotEntrySchema>;
+
+const ofGroup = { session: tokenSchema, group_id: idSchema };
+/** Pass `next` as `after` until it is null. */
+const cursor = v.nullable(groupPathSchema);
+
+export const rewindReads = {
+  /** `revision` is the moment's, `current` the tree's. */
+  resolve_moment: {
+    params: v.strictObject({ ...ofGroup, moment: momentSchema }),
+    result: v.strictObject({
+      revision: countSchema,
+      current: countSchema,
+      history_since: historySinceSchema,
+      /** The trackers follow rules 4, so they take `by_entry` and `entry`. */
+      by_entry: v.optional(v.literal(true)),
+    }),
+  },
+  /**
+   * The paths at or below `path` that differ from `revision`, sorted. A path that changed after `until` is `overridden`.
+   * Fails with FORBIDDEN or LOCKED if the caller may not revert one of them.
+   */
+  list_differences: {
+    params: v.strictObject({
+      ...ofGroup,
+      path: v.nullable(groupPathSchema),
+      revision: countSchema,
+      until: countSchema,
+      by: v.nullable(idSchema),
+      after: cursor,
+      /** The caller reverts by entry id. If `path` had another name at `revision`, it is compared with what had that name. */
+      by_entry: v.optional(v.boolean()),
+    }),
+    result: v.strictObject({ differences: v.array(differenceSchema), next: cursor }),
+  },
+  /** Oldest first. */
+  list_snapshot_names: { params: v.strictObject(ofGroup), result: v.strictObject({ names: v.array(idSchema) }) },
+  /** Null: the tracker is still reading the snapshot; ask again. */
+  describe_snapshot: {
+    params: v.strictObject({ ...ofGroup, name: idSchema }),
+    result: v.strictObject({ snapshot: v.nullable(snapshotRowSchema) }),
+  },
+  /** Sorted by path. */
+  list_snapshot_entries: {
+    params: v.strictObject({ ...ofGroup, name: idSchema, after: cursor }),
+    result: v.strictObject({ revision: countSchema, entries: v.array(snapshotEntrySchema), next: cursor }),
+  },
+} as const satisfies Api;

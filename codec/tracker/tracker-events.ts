@@ -1,0 +1,76 @@
+// The event streams from trackers to daemons: for one file, and for a session. Part of codec/tracker/tracker-rpc.ts.
+import * as v from 'valibot';
+import { addressSchema, countSchema, fingerprintSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
+import type { Api } from '../wire/rpc.ts';
+import { fileNamesSchema } from './file-reads.ts';
+import { nothing, ofFile } from './logged-commands.ts';
+import { callSchema, peerSchema } from './reach.ts';
+
+/** Selects a content: by `manifest_hash`, which works for removed files too, else by `version`, else the newest. */
+export const ofVersion = {
+  ...ofFile,
+  version: v.optional(countSchema),
+  manifest_hash: v.optional(sha256Schema),
+};
+
+export const eventMethods = {
+  /** One file's events, for a downloader. The first has `reset` and all peers; later ones have only changes. */
+  watch_file: {
+    params: v.strictObject({ session: tokenSchema, ...ofVersion }),
+    event: v.strictObject({
+      index: countSchema,
+      reset: v.boolean(),
+      up: v.array(peerSchema),
+      /** Fingerprints of daemons that stopped sharing or went offline. */
+      down: v.array(fingerprintSchema),
+      /** The file was removed from the group, or another version replaced it. */
+      removed: v.boolean(),
+    }),
+    result: nothing,
+  },
+  /** The events that every logged-in daemon needs. The first has `reset`, and the epochs of all the user's groups. */
+  watch_session: {
+    params: v.strictObject({ session: tokenSchema }),
+    event: v.strictObject({
+      index: countSchema,
+      reset: v.boolean(),
+      /** Whoever held tickets of an older epoch of this group must renew. */
+      epochs: v.array(v.strictObject({ group_id: idSchema, epoch: countSchema })),
+      /**
+       * Disconnect this user at once: only one daemon if a fingerprint is given, and in all groups if the group is
+       * null.
+       */
+      revoked: v.array(
+        v.strictObject({
+          user_id: idSchema,
+          fingerprint: v.nullable(fingerprintSchema),
+          group_id: v.nullable(idSchema),
+        }),
+      ),
+      /** Files that left a group of the user: stop serving them. */
+      removed_files: v.array(v.strictObject(ofFile)),
+      /** Files that have a newer version or were restored. This daemon's copies may be outdated. */
+      changed_files: v.optional(
+        v.array(v.strictObject({ ...ofFile, version: countSchema, manifest_hash: sha256Schema })),
+      ),
+      /**
+       * Kept groups in which files were added, changed or removed, or lost copies. `file_names` is null if any file may
+       * be affected; list_contents has the details. Sent at most four times a second.
+       */
+      changed_groups: v.optional(
+        v.array(v.strictObject({ group_id: idSchema, file_names: v.nullable(fileNamesSchema) })),
+      ),
+      /** Groups in which something was purged: just now, or with `reset` ever. */
+      purged_groups: v.optional(v.array(idSchema)),
+      /** Groups the user is no longer a member of: its shares there have ended. */
+      left_groups: v.array(idSchema),
+      /** This very session was ended (logout elsewhere, revoked). */
+      session_ended: v.boolean(),
+      /** The cluster's members when they changed, else null. */
+      trackers: v.nullable(v.array(v.strictObject({ number: countSchema, address: addressSchema }))),
+      /** Connection reversal requests, sent only to daemons that reported their `reach`. */
+      calls: v.optional(v.array(callSchema)),
+    }),
+    result: nothing,
+  },
+} as const satisfies Api;

@@ -1,0 +1,390 @@
+// The conversation between a daemon and any tracker: every method, its parameters and its result. Logged commands carry a request id, so
+// that a repeated one is applied only once; most are declared in logged-commands.ts. A read sees everything that was acknowledged before
+// it. The TLS key says which daemon is calling, and `session` says which user is logged in there.
+
+import * as v from 'valibot';
+import { invitationIdSchema, secretSchema } from '../auth/invitation.ts';
+import {
+  addressSchema,
+  countSchema,
+  fileNameSchema,
+  fingerprintSchema,
+  idSchema,
+  ipAddressSchema,
+  passwordSchema,
+  sha1Schema,
+  sha256Schema,
+  tokenSchema,
+} from '../ids.ts';
+import { MANIFEST_BYTES_MAX, PAGE_ITEMS_MAX, PARTIALS_MAX, PIECE_COUNT_MAX, SHORTFALLS_MAX } from '../limits.ts';
+import type { Api } from '../wire/rpc.ts';
+import { batchReads } from './batch.ts';
+import { computerReads } from './computer-rpc.ts';
+import { copyReads, fileListing, listing, versionReads } from './file-reads.ts';
+import { gatewayMethods } from './gateway-rpc.ts';
+import { lockRowSchema } from './lock-api.ts';
+import { loggedCommands, methodsOf, nothing, ofFile, ofGroup } from './logged-commands.ts';
+import { pathReads } from './path-rpc.ts';
+import { proofReads } from './proof.ts';
+import { purgeReads } from './purge-rpc.ts';
+import { callSchema, meetingSchema, peerSchema, reachSchema, seederSchema } from './reach.ts';
+import { rewindReads } from './rewind-rpc.ts';
+import { eventMethods, ofVersion } from './tracker-events.ts';
+import { commitEntries, commitResultSchema, treeReads } from './tree-rpc.ts';
+
+/** A tracker's hello. One that has not joined a cluster yet has no cluster id. */
+export const trackerHelloSchema = v.strictObject({
+  role: v.literal('tracker'),
+  number: countSchema,
+  /** Unique to each data directory. It distinguishes a wiped tracker from its predecessor of the same number. */
+  incarnation: tokenSchema,
+  cluster_id: v.nullable(tokenSchema),
+});
+export const daemonHelloSchema = v.strictObject({ role: v.literal('daemon') });
+export type TrackerHello = v.InferOutput<typeof trackerHelloSchema>;
+
+/** Exactly-once: `client_id` from register_client, `seq` from 1 upwards, `acked`: every reply below it has arrived. */
+export const requestIdSchema = v.strictObject({ client_id: tokenSchema, seq: countSchema, acked: countSchema });
+export type RequestId = v.InferOutput<typeof requestIdSchema>;
+
+export const fileInfoSchema = v.strictObject({
+  file_name: fileNameSchema,
+  size: countSchema,
+  sha1: sha1Schema,
+  piece_size: countSchema,
+  piece_count: countSchema,
+  manifest_hash: sha256Schema,
+  /** The publisher of this version. */
+  publisher: idSchema,
+  published_at: countSchema,
+  /** Absent: 1. */
+  version: v.optional(countSchema),
+});
+export type FileInfo = v.InferOutput<typeof fileInfoSchema>;
+
+export const trackerRowSchema = v.strictObject({
+  number: countSchema,
+  address: v.string(),
+  role: v.picklist(['leader', 'follower', 'candidate', 'learner', 'removed', 'unreachable']),
+  term: v.nullable(countSchema),
+  last_index: v.nullable(countSchema),
+  commit_index: v.nullable(countSchema),
+  applied_index: v.nullable(countSchema),
+  lag: v.nullable(countSchema),
+  reachable: v.boolean(),
+  /** A description of anything unusual about it. */
+  note: v.optional(v.pipe(v.string(), v.maxLength(1_000))),
+});
+export const trackerStatusSchema = v.strictObject({
+  trackers: v.array(trackerRowSchema),
+  leader: v.nullable(countSchema),
+});
+export type TrackerStatus = v.InferOutput<typeof trackerStatusSchema>;
+
+/** The result of dialling a daemon: it answered, nobody did, another key did, or the tracker did not try. */
+export const dialVerdictSchema = v.picklist(['reachable', 'unreachable', 'somebody_else', 'not_tried']);
+export type DialVerdict = v.InferOutput<typeof dialVerdictSchema>;
+
+const standing = v.picklist(['owner', 'member', 'requested', 'none']);
+const admin = v.optional(v.boolean());
+const piecesOfFile = { ...ofFile, pieces: v.pipe(countSchema, v.maxValue(PIECE_COUNT_MAX)) };
+
+/** The secret itself: the tracker hashes it and keeps nothing else. */
+const ofInvitation = { invitation_id: invitationIdSchema, secret: secretSchema };
+/** See codec/content/manifest.ts; it carries the size, all hashes and the piece size. */
+const manifestSchema = v.pipe(
+  v.instance(Uint8Array),
+  v.check((bytes) => bytes.length <= MANIFEST_BYTES_MAX, 'a manifest'),
+);
+
+const ofSession = { request: requestIdSchema, session: tokenSchema };
+
+export const invitationRowSchema = v.strictObject({
+  invitation_id: invitationIdSchema,
+  group_id: v.nullable(idSchema),
+  /** Its author. */
+  user_id: idSchema,
+  uses_left: countSchema,
+  expires_at: countSchema,
+});
+
+/** Rules 4: an invitation does not admit a user who was removed, or given a role, after it was made. */
+export const removalsHoldSchema = v.optional(v.boolean());
+
+const locatedSchema = v.strictObject({
+  file: fileInfoSchema,
+  peers: v.array(peerSchema),
+  ticket: v.instance(Uint8Array),
+  ticket_expires_at: countSchema,
+  /** Log index that this answer reflects. */
+  index: countSchema,
+});
+
+export const trackerApi = {
+  /** Makes an exactly-once client session. Logged; not idempotent, but an unused one only waits for its expiry. */
+  register_client: { params: nothing, result: v.strictObject({ client_id: tokenSchema }) },
+
+  create_user: {
+    params: v.strictObject({ request: requestIdSchema, user_id: idSchema, password: passwordSchema }),
+    result: nothing,
+  },
+  login: {
+    params: v.strictObject({
+      request: requestIdSchema,
+      user_id: idSchema,
+      password: passwordSchema,
+      address: addressSchema,
+    }),
+    result: v.strictObject({ session: tokenSchema, epoch: countSchema }),
+  },
+  /** Uses an invitation in one log entry: creates the account or logs in to it, and makes it a member. */
+  join: {
+    params: v.strictObject({
+      request: requestIdSchema,
+      ...ofInvitation,
+      user_id: idSchema,
+      password: passwordSchema,
+      address: addressSchema,
+    }),
+    result: v.strictObject({ session: tokenSchema, epoch: countSchema, group_id: v.nullable(idSchema) }),
+  },
+  /** The same for a daemon that is logged in. */
+  accept_invitation: {
+    params: v.strictObject({ ...ofSession, ...ofInvitation }),
+    result: v.strictObject({ group_id: v.nullable(idSchema) }),
+  },
+  /**
+   * Describes an invitation: its author and group. `is_over`: it admits no new members. The secret replaces a session.
+   */
+  open_invitation: {
+    params: v.strictObject(ofInvitation),
+    result: v.strictObject({ group_id: v.nullable(idSchema), user_id: idSchema, is_over: v.boolean() }),
+  },
+  /** The account of that name, and another that differs from it only in case. Needs no session, and tells little more than `create_user`. */
+  find_user: {
+    params: v.strictObject({ user_id: idSchema }),
+    result: v.strictObject({ user_id: v.nullable(idSchema), similar: v.nullable(idSchema) }),
+  },
+  change_password: {
+    params: v.strictObject({ ...ofSession, old_password: passwordSchema, new_password: passwordSchema }),
+    result: nothing,
+  },
+  ...methodsOf(loggedCommands, ofSession),
+
+  /** Makes this daemon a seeder. `new_file` is false when the group had this very content under this name already. */
+  share_file: {
+    params: v.strictObject({
+      ...ofSession,
+      ...ofFile,
+      manifest: manifestSchema,
+    }),
+    result: v.strictObject({ new_file: v.boolean() }),
+  },
+  /**
+   * Publishes a new version. `replaces` is the manifest hash of the version that this daemon knows, so that nobody
+   * overwrites an unseen one; null replaces any. `new_file`: the group had no file of that name. With unchanged
+   * content, the daemon only becomes a seeder.
+   */
+  replace_file: {
+    params: v.strictObject({
+      ...ofSession,
+      ...ofFile,
+      manifest: manifestSchema,
+      replaces: v.nullable(sha256Schema),
+    }),
+    result: v.strictObject({ new_file: v.boolean(), version: countSchema }),
+  },
+
+  /** Since rules 3: see tree-rpc.ts. */
+  commit: { params: v.strictObject({ ...ofSession, ...commitEntries }), result: commitResultSchema },
+  ...treeReads,
+  ...proofReads,
+  ...rewindReads,
+  ...pathReads,
+  ...computerReads,
+  ...gatewayMethods(requestIdSchema, locatedSchema),
+  ...purgeReads,
+
+  list_groups: listing(
+    {},
+    {
+      groups: v.array(v.strictObject({ group_id: idSchema, owner: idSchema, members: countSchema, standing, admin })),
+    },
+  ),
+  list_members: listing(ofGroup, {
+    members: v.array(
+      v.strictObject({
+        user_id: idSchema,
+        owner: v.boolean(),
+        online: v.boolean(),
+        reader: v.optional(v.boolean()),
+        admin,
+      }),
+    ),
+    /** When the group was created, in Unix ms. It distinguishes the group from an earlier one of the same name. */
+    created_at: v.optional(countSchema),
+    /** Every member may replace, restore and remove its files. */
+    everyone_edits: v.optional(v.boolean()),
+  }),
+  list_locks: listing(ofGroup, { locks: v.array(lockRowSchema) }),
+  list_requests: listing(ofGroup, { requests: v.array(v.strictObject({ user_id: idSchema, at: countSchema })) }),
+  /** Over all groups of which the user is the owner or an admin. */
+  list_own_requests: listing(
+    {},
+    {
+      requests: v.array(v.strictObject({ group_id: idSchema, user_id: idSchema, at: countSchema })),
+    },
+  ),
+  /** The invitations that are still valid: the user's own, or all into one group. */
+  list_invitations: listing(
+    { group_id: v.nullable(idSchema) },
+    { invitations: v.array(invitationRowSchema), removals_hold: removalsHoldSchema },
+  ),
+  list_files: fileListing,
+  ...versionReads,
+  ...copyReads,
+  list_seeders: listing(ofFile, {
+    seeders: v.array(seederSchema),
+  }),
+  list_sessions: listing(
+    {},
+    {
+      sessions: v.array(
+        v.strictObject({
+          session: tokenSchema,
+          fingerprint: fingerprintSchema,
+          address: v.nullable(addressSchema),
+          online: v.boolean(),
+          since: countSchema,
+        }),
+      ),
+    },
+  ),
+
+  /** Everything that a download needs except the manifest: up to PEERS_TOLD_MAX sources, and a ticket for them. */
+  locate_file: {
+    params: v.strictObject({ session: tokenSchema, ...ofVersion }),
+    result: locatedSchema,
+  },
+  ...batchReads,
+  get_manifest: {
+    params: v.strictObject({ session: tokenSchema, ...ofVersion }),
+    result: v.strictObject({ manifest: v.instance(Uint8Array) }),
+  },
+
+  /**
+   * For a seeder that may have missed events: whether each ticket holder, in order, is still logged in on that daemon
+   * and a member of that group. For groups that the caller is not a member of, the answer is `left`.
+   */
+  check_holders: {
+    params: v.strictObject({
+      session: tokenSchema,
+      holders: v.pipe(
+        v.array(v.strictObject({ user_id: idSchema, fingerprint: fingerprintSchema, group_id: idSchema })),
+        v.maxLength(PAGE_ITEMS_MAX),
+      ),
+    }),
+    result: v.strictObject({ standings: v.array(v.picklist(['valid', 'logged_out', 'left'])) }),
+  },
+  /**
+   * Reports a source that this daemon banned for a file. It is only written to the tracker's log for operators, so a
+   * false report harms nobody. Only members of the group may report, and duplicates are ignored.
+   */
+  report_peer: {
+    params: v.strictObject({
+      session: tokenSchema,
+      ...ofFile,
+      user_id: idSchema,
+      fingerprint: fingerprintSchema,
+      /** `corrupt`: pieces that did not match their hash; `protocol`: impossible messages; `stalls`: accepted and never sent. */
+      reason: v.picklist(['corrupt', 'protocol', 'stalls']),
+    }),
+    result: nothing,
+  },
+
+  /**
+   * Connection reversal: asks a seeder, through the trackers, to dial the caller, since either may be behind NAT. It
+   * works only between members of the group and only to the address at which the trackers see the caller, and it does
+   * not reveal who is reachable.
+   */
+  call_peer: {
+    params: v.strictObject({
+      session: tokenSchema,
+      ...ofVersion,
+      fingerprint: fingerprintSchema,
+      call: tokenSchema,
+      ticket: callSchema.entries.ticket,
+    }),
+    result: v.strictObject({
+      /** The source address of the seeder's tracker connection, from which it attempts hole punching now. */
+      seen: ipAddressSchema,
+      meeting: v.nullable(meetingSchema),
+    }),
+  },
+
+  /** Renews the daemon's lease. If `online` is false, the lease has expired and the daemon must `resume`. */
+  heartbeat: {
+    params: v.strictObject({
+      session: tokenSchema,
+      epoch: countSchema,
+      /** Verified pieces of the downloads under way. */
+      downloads: v.pipe(v.array(v.strictObject(piecesOfFile)), v.maxLength(PARTIALS_MAX)),
+      /**
+       * Shares that this daemon cannot serve completely, with the number of pieces that it can: 0 if the file is
+       * missing or changed. Absent if there are none.
+       */
+      shortfalls: v.optional(v.pipe(v.array(v.strictObject(piecesOfFile)), v.maxLength(SHORTFALLS_MAX))),
+      reach: v.optional(reachSchema),
+    }),
+    result: v.strictObject({
+      online: v.boolean(),
+      /** Unix ms at the trackers. */
+      now: v.optional(countSchema),
+      /**
+       * The daemon's address as the tracker sees it: behind NAT, the router's. Sent only to daemons that report their
+       * `reach`.
+       */
+      seen: v.optional(ipAddressSchema),
+      /** Another daemon with this identity has resumed the session since, and is online. Since protocol 4. */
+      superseded: v.optional(v.literal(true)),
+    }),
+  },
+
+  /** A planned stop: marks the daemon offline without waiting for its lease to expire. Ignored for an earlier epoch. */
+  goodbye: { params: v.strictObject({ session: tokenSchema, epoch: countSchema }), result: nothing },
+
+  ...eventMethods,
+
+  tracker_status: { params: nothing, result: trackerStatusSchema },
+
+  /** The clocks of this tracker and of those that it reaches, for a daemon that doubts its own. Needs no quorum. */
+  read_clocks: {
+    params: nothing,
+    result: v.strictObject({
+      /** Unix ms when the answer was sent. */
+      now: countSchema,
+      /** How far the clock of another tracker is ahead of this one's, in ms. */
+      others: v.array(v.strictObject({ number: countSchema, ahead_ms: v.pipe(v.number(), v.safeInteger()) })),
+    }),
+  },
+  /**
+   * Dials the address that the caller's session announces, as a peer would. It cannot serve as a port scanner: it dials
+   * only the caller's own host, at a limited rate, and reports only whether the caller's key answered.
+   */
+  dial_back: {
+    params: v.strictObject({
+      session: tokenSchema,
+      /** Another one of its addresses, under the same rules. */
+      address: v.optional(ipAddressSchema),
+    }),
+    result: v.strictObject({
+      address: addressSchema,
+      verdict: dialVerdictSchema,
+      why: v.nullable(v.string()),
+      /** Relays that the tracker knows of. */
+      relays: v.optional(countSchema),
+    }),
+  },
+} as const satisfies Api;
+
+export type TrackerApi = typeof trackerApi;

@@ -1,0 +1,328 @@
+// The conversation between a synced folder and the trackers (log rules 3): batched commits, the change feed, and the queries that a folder
+// needs. Part of tracker-rpc.ts.
+//
+// A revision is the log index of a change. It is comparable only within one epoch, which is the cluster's id: a recovery from a backup
+// starts a new epoch. Since rules 4 a cursor also tells a log from an earlier copy of itself, which has the same epoch.
+import * as v from 'valibot';
+import { groupPathSchema } from '../group-path.ts';
+import { countSchema, fingerprintSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
+import { MANIFEST_BYTES_MAX, MTIME_MS_MIN, TREE_PATH_BYTES_MAX } from '../limits.ts';
+import type { Api } from '../wire/rpc.ts';
+
+/** Steps of one commit, and contents or paths of one list. */
+export const BATCH_ITEMS_MAX = 1_000;
+/** A daemon ends a commit after this many steps. A tracker answers nobody while it applies one, for about 0.1 ms a step. */
+export const COMMIT_STEPS_USUAL = 500;
+/** The sum of `stepBytes` over a commit. One step always fits, and the rest of a request stays below the RPC limit. */
+export const COMMIT_BYTES_MAX = 384 * 1024;
+/** The daemons that one eviction commit may name, and that one answer of `locate_holders` lists. */
+export const CONFIRMERS_MAX = 32;
+export const IGNORE_RULES_MAX = 1_000;
+export const IGNORE_RULE_LENGTH_MAX = 256;
+
+const batchOf = <S extends v.GenericSchema>(item: S) => v.pipe(v.array(item), v.maxLength(BATCH_ITEMS_MAX));
+const targetSchema = v.pipe(v.string(), v.maxLength(TREE_PATH_BYTES_MAX));
+const manifestSchema = v.pipe(
+  v.instance(Uint8Array),
+  v.check((bytes) => bytes.length <= MANIFEST_BYTES_MAX, 'a manifest'),
+);
+/** `expect`: the revision of the entry at `path` before this commit; 0 if there must be none, or an earlier step took it away. */
+const at = { path: groupPathSchema, expect: countSchema };
+/** Since rules 4: the revision of the directory that gets a new entry, before this commit. With it, no missing parent is created. */
+const into = { parent: v.optional(countSchema) };
+/** Unix ms. It may be negative since rules 4, and a daemon before protocol 5 is told 0 instead. */
+export const mtimeSchema = v.pipe(v.number(), v.safeInteger(), v.minValue(MTIME_MS_MIN));
+const attributes = { mtime_ms: mtimeSchema, executable: v.boolean() };
+
+/** Every step that creates an entry also creates its missing parent directories. */
+export const stepSchema = v.variant('op', [
+  /** A new file or the next version of one. It may replace a link. */
+  v.strictObject({ op: v.literal('put'), ...at, ...into, manifest: manifestSchema, ...attributes }),
+  /** Changes the attributes of a file without making a version. */
+  v.strictObject({ op: v.literal('touch'), ...at, ...attributes }),
+  /** Succeeds if the directory exists already. It may replace a file, a link or a bundle, which counts as an edit of that entry. */
+  v.strictObject({ op: v.literal('mkdir'), ...at, ...into }),
+  /** It may replace a link or a file. */
+  v.strictObject({ op: v.literal('link'), ...at, ...into, target: targetSchema }),
+  /** Moves an entry with its versions, and a directory with its descendants. Nothing may exist at `to`. */
+  v.strictObject({ op: v.literal('move'), ...at, ...into, to: groupPathSchema }),
+  /** A directory must be empty. */
+  v.strictObject({ op: v.literal('remove'), ...at }),
+]);
+export type CommitStep = v.InferOutput<typeof stepSchema>;
+
+/** An upper bound of a step's encoded size. */
+export function stepBytes(step: CommitStep): number {
+  const second = step.op === 'move' ? step.to : step.op === 'link' ? step.target : '';
+  return 112 + 3 * (step.path.length + second.length) + (step.op === 'put' ? step.manifest.length : 0);
+}
+
+/** `off`: the folder was ended with unsync, unkeep or unwatch, and only seeds. */
+export const folderModeSchema = v.picklist(['two-way', 'send', 'receive', 'off']);
+export type FolderMode = v.InferOutput<typeof folderModeSchema>;
+
+/**
+ * What a folder says about itself. `unpublished`: a change of one of the group's files cannot be published. `attention`: any other problem
+ * that needs a person. `missing`: its directory or marker is gone.
+ */
+export const folderStateSchema = v.picklist([
+  'up_to_date',
+  'syncing',
+  'attention',
+  'unpublished',
+  'paused',
+  'held',
+  'missing',
+]);
+export type FolderState = v.InferOutput<typeof folderStateSchema>;
+
+/** A revision of one particular log. `at`: the Unix ms at which that log made it; 0 for a revision from before rules 4. */
+export const cursorSchema = v.strictObject({ revision: countSchema, at: countSchema });
+export type Cursor = v.InferOutput<typeof cursorSchema>;
+
+/** A commit's report on the folder that sends it. The trackers keep one record for each group, daemon and folder id. */
+export const folderReportSchema = v.strictObject({
+  id: tokenSchema,
+  mode: folderModeSchema,
+  /** The computer's name, for people. */
+  name: v.pipe(v.string(), v.maxLength(64)),
+  /**
+   * A commit replaces the record's token `previous` with `next`. So a folder learns whether an unanswered commit was applied, and notices
+   * another copy of itself.
+   */
+  previous: countSchema,
+  next: countSchema,
+  /** The folder has every change up to this revision, as far as it selects them. */
+  applied: countSchema,
+  /** Since rules 4. */
+  state: v.optional(folderStateSchema),
+  /** Since rules 4: the folder keeps this many earlier versions of each file (`mt keep --versions`), so they must not expire. */
+  versions: v.optional(countSchema),
+});
+
+const evictionSchema = v.strictObject({
+  hash: sha256Schema,
+  others: countSchema,
+  /** Since rules 4: the daemons that confirmed their copy, as indexes in `proof.confirmers`. */
+  by: v.optional(v.pipe(v.array(countSchema), v.maxLength(CONFIRMERS_MAX))),
+});
+
+/** The parameters of `commit`, besides request id and session. */
+export const commitEntries = {
+  group_id: idSchema,
+  /** When the group was created: a later group of the same name refuses the commit with NO_SUCH_GROUP. */
+  created_at: countSchema,
+  /** Another epoch refuses the commit with VERSION_CONFLICT. */
+  epoch: tokenSchema,
+  folder: folderReportSchema,
+  steps: batchOf(stepSchema),
+  /** Contents that this daemon can serve, under whatever name and as whatever version. A `put` implies its own. */
+  hold: batchOf(sha256Schema),
+  /** Contents that this daemon no longer has. No entry ends because of that, but an earlier version may replace one that nobody has. */
+  release: batchOf(sha256Schema),
+  /**
+   * The reason for `release` is not that the files are gone: a user's change has taken their place, and is ignored, held or still being
+   * written. No earlier version becomes current.
+   */
+  ignored: v.optional(v.literal(true)),
+  /** As `release`, but only if `others` other daemons have the content, one of them online; at least one for a current version. */
+  evict: batchOf(evictionSchema),
+  /**
+   * Since rules 4. With it, only the daemons that an eviction names count. Each must still hold the content, and must have evicted nothing
+   * on proof after the log index `asked_at`, so that two daemons never act on each other's word.
+   */
+  proof: v.optional(
+    v.strictObject({
+      asked_at: countSchema,
+      confirmers: v.pipe(v.array(fingerprintSchema), v.maxLength(CONFIRMERS_MAX)),
+    }),
+  ),
+  /** Since rules 4: the feed position that the steps rely on. A log that does not have it refuses the commit with VERSION_CONFLICT. */
+  cursor: v.optional(cursorSchema),
+};
+export type Commit = v.InferOutput<v.StrictObjectSchema<typeof commitEntries, undefined>>;
+
+/** `stale`: the tree is not as the step expects. `unmovable`: publish the move as a creation and a removal. */
+export const refusalSchema = v.strictObject({
+  step: countSchema,
+  reason: v.picklist(['stale', 'forbidden', 'locked', 'limit', 'unmovable']),
+  message: v.string(),
+});
+export type Refusal = v.InferOutput<typeof refusalSchema>;
+
+export const commitResultSchema = v.variant('outcome', [
+  /** `is_new`: the trackers had no record of this folder. `kept`: indexes in `evict` that were refused. */
+  v.strictObject({
+    outcome: v.literal('applied'),
+    revision: countSchema,
+    is_new: v.boolean(),
+    kept: v.array(countSchema),
+  }),
+  /** Nothing changed, not even the token. At least the first refused step is named. */
+  v.strictObject({ outcome: v.literal('refused'), refusals: v.array(refusalSchema) }),
+  /** Nothing changed: the record's token is not `previous`. `revision` is that of the commit that set `token`. */
+  v.strictObject({ outcome: v.literal('other_token'), token: countSchema, revision: countSchema }),
+]);
+export type CommitResult = v.InferOutput<typeof commitResultSchema>;
+
+/** One row of the change feed: the present state of a path. Fields that do not apply to its kind are 0, '', false or null. */
+export const changeSchema = v.strictObject({
+  path: groupPathSchema,
+  /** `bundle`: a directory that `upload_file` shared as one content. */
+  kind: v.picklist(['file', 'bundle', 'directory', 'link', 'removed']),
+  /** The last change of any kind at this path. */
+  revision: countSchema,
+  /** The entry's identity in its group. It stays through versions and moves, and is never reused. */
+  id: countSchema,
+  /** The revision at which this version was published or restored. A move or a `touch` keeps it. */
+  began: countSchema,
+  version: countSchema,
+  size: countSchema,
+  hash: v.nullable(sha256Schema),
+  /** null: a command that carries no attributes published this version. */
+  mtime_ms: v.nullable(mtimeSchema),
+  executable: v.boolean(),
+  target: targetSchema,
+  publisher: v.pipe(v.string(), v.maxLength(64)),
+  /** Who holds the file's lock. */
+  locked_by: v.optional(idSchema),
+});
+export type Change = v.InferOutput<typeof changeSchema>;
+
+const directoryMoveSchema = v.strictObject({ from: groupPathSchema, to: groupPathSchema, revision: countSchema });
+export type DirectoryMove = v.InferOutput<typeof directoryMoveSchema>;
+
+export const ignoreRulesSchema = v.pipe(
+  v.array(v.pipe(v.string(), v.minLength(1), v.maxLength(IGNORE_RULE_LENGTH_MAX))),
+  v.maxLength(IGNORE_RULES_MAX),
+);
+
+/**
+ * Among a group's rules, this line makes the folder's .gitignore files count as rules. It is a comment in .gitignore syntax, so trackers
+ * of 0.3.0 store it, and daemons of 0.3.0 skip it.
+ */
+export const GITIGNORE_DIRECTIVE = '#include .gitignore';
+
+/** The parameters of `change_ignore_rules`. A pattern is one line of a .gitignore file. */
+const patternsSchema = v.pipe(
+  ignoreRulesSchema,
+  v.check((patterns) => patterns.every((pattern) => pattern.isWellFormed() && !/\p{Cc}/u.test(pattern)), 'patterns'),
+);
+export const ignoreChangeEntries = { group_id: idSchema, add: patternsSchema, remove: patternsSchema };
+
+export const groupSettingsSchema = v.strictObject({
+  created_at: countSchema,
+  owner: idSchema,
+  team: v.boolean(),
+  everyone_edits: v.boolean(),
+  /** The caller is a reader. */
+  reader: v.optional(v.boolean()),
+  /** The caller is an admin. */
+  admin: v.optional(v.boolean()),
+  rules: ignoreRulesSchema,
+});
+export type GroupSettings = v.InferOutput<typeof groupSettingsSchema>;
+
+/** Since rules 4: the Unix ms from which the trackers have a group's whole history; null if that is the group's creation. */
+export const historySinceSchema = v.optional(v.nullable(countSchema));
+
+const ofGroup = { session: tokenSchema, group_id: idSchema };
+
+export const treeReads = {
+  /**
+   * Paths that changed after the revision `since`, in the order of their changes. Pass `next` as `after` until it is null; then the reader
+   * has the tree at `revision`. A path that changes between two pages comes again.
+   */
+  changes: {
+    params: v.strictObject({
+      ...ofGroup,
+      since: countSchema,
+      after: v.nullable(v.string()),
+      /** Since protocol 5: the reader has exactly the tree at `since`, so it can take a `move` in place of rows for a directory's entries. */
+      whole_move: v.optional(v.boolean()),
+      cursor: v.optional(cursorSchema),
+    }),
+    result: v.strictObject({
+      epoch: tokenSchema,
+      /** The group's latest change of its tree or settings. */
+      revision: countSchema,
+      /** With `revision`, the reader's next cursor. Present exactly when rules 4 are in force. */
+      revision_at: v.optional(countSchema),
+      /** The log does not have `cursor`: the trackers went back in time. The reader treats that like another epoch. */
+      forked: v.optional(v.literal(true)),
+      /** The revision of the group's latest purge, if there was one. */
+      purged: v.optional(countSchema),
+      /** Removals up to this revision are forgotten: a reader whose `since` is older starts again from 0. */
+      horizon: countSchema,
+      /** The log index at which the caller's user joined, or this computer was retired. When it changes, the trackers have forgotten its folders and copies. */
+      joined: countSchema,
+      /** Only on the first page. */
+      settings: v.nullable(groupSettingsSchema),
+      /**
+       * Only with `whole_move`, and on a page that is the first and the last. Before `changes` apply, every entry below `from` moves below
+       * `to`, and gets at least this revision. A reader that has entries below `to` asks again without `whole_move`.
+       */
+      move: v.optional(directoryMoveSchema),
+      changes: v.array(changeSchema),
+      next: v.nullable(v.string()),
+    }),
+  },
+  /** Whether each path once had that content, before an edit, a move or a removal. `hash` null: a directory or link there was removed or moved. */
+  check_past: {
+    params: v.strictObject({
+      ...ofGroup,
+      items: batchOf(
+        v.strictObject({
+          path: groupPathSchema,
+          hash: v.nullable(sha256Schema),
+          /** A `revision_at` of the feed, of any log, at which the path had this content. Nothing earlier makes it past. Since protocol 5. */
+          listed_at: v.optional(countSchema),
+        }),
+      ),
+    }),
+    result: v.strictObject({ past: v.array(v.boolean()) }),
+  },
+  /** What the group knows of each content: 0 if nothing, null if it is a current version, else when it was last replaced or removed (Unix ms). */
+  check_contents: {
+    params: v.strictObject({ ...ofGroup, hashes: batchOf(sha256Schema) }),
+    result: v.strictObject({
+      retired_at: v.array(v.nullable(countSchema)),
+      /** No daemon holds it, online or offline. */
+      lost: v.array(v.boolean()),
+      /** It has holders, and each of them reports that its file or its folder is missing. Since protocol 5. */
+      missing: v.optional(v.array(v.boolean())),
+      /** A snapshot needs it at a path that has changed since. */
+      pinned: v.array(v.boolean()),
+    }),
+  },
+  /** The computers that sync or keep the group. A daemon of an older release has `applied` null. */
+  list_devices: {
+    params: v.strictObject(ofGroup),
+    result: v.strictObject({
+      revision: countSchema,
+      history_since: historySinceSchema,
+      devices: v.array(
+        v.strictObject({
+          user_id: idSchema,
+          name: v.string(),
+          is_caller: v.boolean(),
+          online: v.boolean(),
+          applied: v.nullable(countSchema),
+          /** As it last reported; absent for a daemon of an older release. */
+          state: v.optional(folderStateSchema),
+          /** Unix ms. */
+          last_seen: countSchema,
+        }),
+      ),
+    }),
+  },
+  /**
+   * Notifies of changes in a group, at once and then at most 20 times a second. `sources`: a member's daemon came online, or the holders
+   * of some content or a folder record changed.
+   */
+  watch_tree: {
+    params: v.strictObject(ofGroup),
+    event: v.strictObject({ revision: countSchema, sources: v.boolean() }),
+    result: v.strictObject({}),
+  },
+} as const satisfies Api;

@@ -1,0 +1,25 @@
+// The first frame of every conversation, in both directions. Each side says which versions of the protocol it speaks. If they have none
+// in common, the connection ends with a clear error.
+import * as v from 'valibot';
+import { MtError } from '../errors.ts';
+import { countSchema } from '../ids.ts';
+import { PROTOCOL_VERSION_MAX, PROTOCOL_VERSION_MIN } from '../limits.ts';
+
+export const versionRangeSchema = v.strictObject({ min: countSchema, max: countSchema });
+export type VersionRange = v.InferOutput<typeof versionRangeSchema>;
+
+export const OWN_VERSIONS: VersionRange = { min: PROTOCOL_VERSION_MIN, max: PROTOCOL_VERSION_MAX };
+
+/**
+ * The highest version both sides speak.
+ * @throws MtError PROTOCOL_VERSION when there is none.
+ */
+export function agreeOnVersion(own: VersionRange, other: VersionRange): number {
+  const version = Math.min(own.max, other.max);
+  if (version >= own.min && version >= other.min) return version;
+  throw new MtError(
+    'PROTOCOL_VERSION',
+    `The versions of the two programs are too far apart (protocol ${own.min} to ${own.max} here, ${other.min} to ${other.max} there)`,
+    other.max < own.min ? 'Install the newer version there too.' : 'Install the newer version here.',
+  );
+}

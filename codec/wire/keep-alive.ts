@@ -1,0 +1,101 @@
+// Keepalives: detects a peer that no longer answers probes, or no longer reads. It knows no frames, and only tells its
+// owner when to probe and when to close.
+import {
+  FRAME_BYTES_PER_MS_MIN,
+  FRAME_MS_MAX,
+  KEEP_ALIVE_LOST_MS,
+  KEEP_ALIVE_MS,
+  RPC_UNSENT_STUCK_MS,
+} from '../limits.ts';
+
+export interface KeepAliveTimes {
+  readonly probeMs: number;
+  readonly lostMs: number;
+}
+
+export interface KeepAliveOwner {
+  probe(): void;
+  giveUp(why: string): void;
+  /** True while this side does not read. Silence is then ignored. */
+  isPaused(): boolean;
+  unsentBytes(): number;
+  /** The incomplete frame: the number of frames before it, and how many of its bytes have arrived. */
+  unfinished(): { readonly frame: number; readonly bytes: number };
+}
+
+export class KeepAlive {
+  readonly #owner: KeepAliveOwner;
+  readonly #times: KeepAliveTimes;
+  readonly #timer: NodeJS.Timeout;
+  #heardAt = performance.now();
+  /** When output last drained, or began to queue. */
+  #sentAt = performance.now();
+  #probed = false;
+  /** The frame that was incomplete at the last check, and since when. */
+  #slow: { frame: number; sinceMs: number } | null = null;
+
+  constructor(owner: KeepAliveOwner, times: KeepAliveTimes = { probeMs: KEEP_ALIVE_MS, lostMs: KEEP_ALIVE_LOST_MS }) {
+    this.#owner = owner;
+    this.#times = times;
+    this.#timer = setInterval(() => this.#check(), times.probeMs);
+    this.#timer.unref();
+  }
+
+  /** When data last arrived, on the clock of performance.now(). */
+  get heardAtMs(): number {
+    return this.#heardAt;
+  }
+
+  /** Called when data arrives or reading resumes. */
+  heard(): void {
+    this.#heardAt = performance.now();
+    this.#probed = false;
+  }
+
+  /** Called when output drains or begins to queue. */
+  sent(): void {
+    this.#sentAt = performance.now();
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+  }
+
+  /**
+   * Whether a frame arrives below the minimum byte rate. This is sampled, so a frame that starts and ends between two
+   * checks passes.
+   */
+  #isTooSlow(nowMs: number): boolean {
+    const { frame, bytes } = this.#owner.unfinished();
+    if (bytes === 0 || this.#owner.isPaused()) {
+      this.#slow = null;
+      return false;
+    }
+    if (this.#slow?.frame !== frame) this.#slow = { frame, sinceMs: nowMs };
+    return nowMs - this.#slow.sinceMs > FRAME_MS_MAX + bytes / FRAME_BYTES_PER_MS_MIN;
+  }
+
+  /**
+   * A silent peer gets a probe and one more interval, so that a process that was suspended can first read its pending
+   * input.
+   */
+  #check(): void {
+    const now = performance.now();
+    if (this.#owner.unsentBytes() > 0 && now - this.#sentAt > RPC_UNSENT_STUCK_MS) {
+      this.#owner.giveUp('The other side stopped reading');
+      return;
+    }
+    const silentMs = now - this.#heardAt;
+    if (this.#isTooSlow(now)) {
+      this.#owner.giveUp('The other side sends a frame too slowly');
+      return;
+    }
+    if (this.#owner.isPaused() || silentMs < this.#times.probeMs) return;
+    if (silentMs > this.#times.lostMs && this.#probed) {
+      this.#owner.giveUp('The other side went silent');
+      return;
+    }
+    this.#probed = true;
+    this.#owner.probe();
+  }
+}

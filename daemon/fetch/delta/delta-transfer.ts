@@ -1,0 +1,93 @@
+// The entry point of delta transfer. Before a download joins the swarm, it reuses pieces of a local basis: usually an
+// earlier version, or the same content under another name. The basis is only read.
+
+import { decodeManifest } from '../../../codec/content/manifest.ts';
+import { isMtError } from '../../../codec/errors.ts';
+import type { FileRef } from '../../../codec/ids.ts';
+import type { PieceFile } from '../../disk/piece-file.ts';
+import type { DownloadRecord } from '../../store/download-store.ts';
+import type { ServableShare } from '../../store/share-store.ts';
+import { fileError } from '../../system/disk-error.ts';
+import type { LocatedFile, SharePort } from '../../transfer/ports.ts';
+import { type OpenContext, versionRef } from '../context.ts';
+import { fetchInto } from '../piece-fetch.ts';
+import { Basis } from './basis.ts';
+import { BasisReferences } from './basis-references.ts';
+import { DeltaLinks } from './delta-links.ts';
+import { Patcher } from './patcher.ts';
+import type { OnGained } from './piece-pipeline.ts';
+import { reuseBasis } from './reuse.ts';
+
+/** After this long without a piece, the download continues as an ordinary one. */
+const STALL_MS_MAX = 5_000;
+
+interface ReuseCall {
+  /** The local copy to search, if any. */
+  readonly basis: ServableShare | null;
+  /** Called for each newly verified piece. */
+  readonly onGained: OnGained;
+  readonly signal: AbortSignal;
+  readonly located: LocatedFile | null;
+}
+
+/**
+ * @param opened the download's file and its verified pieces.
+ * @returns the bytes fetched from peers and, for a directory, the references into its basis.
+ * @throws MtError DISK_FULL, PERMISSION
+ */
+export async function reuseEarlier(
+  context: OpenContext,
+  record: DownloadRecord,
+  { file, verified }: { file: PieceFile; verified: readonly number[] },
+  { basis, onGained, signal, located }: ReuseCall,
+): Promise<{ bytesFetched: number; references: BasisReferences | null }> {
+  const { manifest, manifestHash } = file.content;
+  const isWhole = verified.length === manifest.pieceCount;
+  const share = isWhole ? null : basis;
+  const old = share && (await Basis.open(share));
+  if (!share || !old) return { bytesFetched: 0, references: null };
+  const { disk, pool } = context.resources;
+  const willBeRemoved = share.path === record.destination;
+  const wanted = { file: versionRef(record), manifest, manifestHash, peer: record.peer };
+  // Peers are dialled while the basis is searched.
+  const links = new DeltaLinks(context, wanted, located);
+  const giveUp = () => links.giveUp();
+  signal.addEventListener('abort', giveUp, { once: true });
+  const patcher = new Patcher({ links, old, file, disk, pool, signal });
+  let bytesFetched = 0;
+  const fetch = async (pieces: readonly number[]): Promise<boolean> => {
+    const request = { ...wanted, pieces, partPath: record.partPath, signal, onStall: () => {} };
+    try {
+      bytesFetched += await fetchInto(file, context, request, STALL_MS_MAX);
+      return true;
+    } catch (error) {
+      if (isMtError(error, 'DISK_FULL', 'PERMISSION') || !isMtError(error)) throw error;
+      return false; // the download itself reports unreachable peers
+    }
+  };
+  let references: BasisReferences | null = null;
+  try {
+    if (old.tree && manifest.treeSize) references = await BasisReferences.of(old, { file, disk, willBeRemoved });
+    // The file closes the basis.
+    if (references) await file.useReferences(references);
+    const oldManifest = decodeManifest(share.manifest);
+    await reuseBasis({ old, references, oldManifest, file, disk, verified, fetch, patcher, onGained, pool, signal });
+    return { bytesFetched: bytesFetched + links.bytesFetched, references };
+  } catch (error) {
+    throw isMtError(error) ? error : fileError(error, record.partPath);
+  } finally {
+    signal.removeEventListener('abort', giveUp);
+    links.close();
+    if (!references) await old.close();
+  }
+}
+
+/** The local copy that is most likely to resemble the content. */
+export function findCopy(shares: SharePort, file: FileRef, manifestHash: Uint8Array): ServableShare | null {
+  const { groupId } = file;
+  for (const fileName of [file.fileName, ...shares.namesOf(groupId, manifestHash)]) {
+    const same = shares.find({ groupId, fileName }, manifestHash);
+    if (same) return same;
+  }
+  return shares.copyOf(file);
+}

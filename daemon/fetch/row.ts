@@ -1,0 +1,34 @@
+// Builds a download's row for listings. A pure function.
+import type { DownloadRow } from '../../codec/control/control-api.ts';
+import type { DownloadRecord } from '../store/download-store.ts';
+import type { Reason } from './reasons.ts';
+
+/** A download's live figures: bytes on disk, bytes per second, and active sources. */
+export interface Seen {
+  readonly bytesVerified: number;
+  readonly rate: number;
+  readonly peers: number;
+  readonly via: 'direct' | 'relay' | null;
+  /** Why it is stalled; null if it is not. */
+  readonly reason: Reason | null;
+  readonly newerVersion: number | null;
+}
+
+export function downloadRow(record: DownloadRecord, seen: Seen): DownloadRow {
+  const { groupId, fileName, destination, phase, sizeBytes } = record;
+  const isRunning = phase === 'downloading' || phase === 'finishing';
+  return {
+    group_id: groupId,
+    file_name: fileName,
+    state: phase === 'finishing' ? 'downloading' : phase,
+    bytes_done: phase === 'complete' ? sizeBytes : seen.bytesVerified,
+    size: sizeBytes,
+    rate: isRunning ? seen.rate : 0,
+    peers: isRunning ? seen.peers : 0,
+    destination,
+    newer_version: seen.newerVersion,
+    reason: seen.reason?.text ?? null,
+    reason_code: seen.reason?.code ?? null,
+    via: isRunning ? seen.via : null,
+  };
+}

@@ -1,0 +1,257 @@
+// One attempt to fetch a specific content from the swarm into a folder's staging area. Unlike a user's download, it has
+// no row in the database, follows no newer version and does not retry: its caller handles errors.
+import { rm } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { decodeManifest } from '../../../codec/content/manifest.ts';
+import type { DownloadRow } from '../../../codec/control/control-api.ts';
+import { isMtError, MtError } from '../../../codec/errors.ts';
+import { LocalContents } from '../../copies/local-contents.ts';
+import { BasisChanged } from '../../disk/referenced-content.ts';
+import { findSpaceProblem } from '../../download/destination.ts';
+import { isDirectory, roomToFinish } from '../../download/finish-tree.ts';
+import type { DownloadRecord } from '../../store/download-store.ts';
+import type { ServableShare } from '../../store/share-store.ts';
+import { fileError, isErrno } from '../../system/disk-error.ts';
+import type { StagedContent, StagingRequest } from '../../transfer/folder-ports.ts';
+import type { LocatedFile } from '../../transfer/ports.ts';
+import type { OpenContext } from '../context.ts';
+import { type Found, locate } from '../locating.ts';
+import { noSeeders } from '../reasons.ts';
+import { downloadRow } from '../row.ts';
+import { OpenDownload, type OpenDownloadEvents } from '../swarm/open-download.ts';
+import type { PieceMap } from '../swarm/piece-map.ts';
+import { storedBytesOf } from '../swarm/zero-pieces.ts';
+import { areKeptPiecesIntact, finishDirectory, finishFile } from './finish-staged.ts';
+import { PART_SUFFIX, type StagingFiles } from './staging-files.ts';
+
+const CHECK_MS = 250;
+/** Without a useful source for this long, the download fails. A source that restarts is back by then. */
+const SOURCELESS_MS_MAX = 3_000;
+/** The same limit while the first connection attempt runs, which may need a relay. */
+const CONNECTING_MS_MAX = 20_000;
+/** A download that ends sooner helps no other peer, and saves the trackers a log entry. */
+const ANNOUNCE_AFTER_MS = 1_000;
+const RETRACT_MS_MAX = 1_000;
+/** Verified pieces that change on the disk are fetched again, but not forever. */
+const PASSES_MAX = 3;
+
+export class StagedDownload {
+  readonly userId: string;
+  readonly request: StagingRequest;
+  readonly result: Promise<StagedContent>;
+  readonly #context: OpenContext;
+  readonly #files: StagingFiles;
+  readonly #contents: LocalContents;
+  readonly #stop = new AbortController();
+  /** null until the trackers have answered. It is never stored. */
+  #record: DownloadRecord | null = null;
+  #open: OpenDownload | null = null;
+  #bytesFound = 0;
+  #isPaused = false;
+  #isAnnounced = false;
+  #isCancelled = false;
+  /** Ends the current wait of the transfer loop. */
+  #wake: () => void = () => {};
+
+  /** @param after settles when no other download uses the destination. */
+  constructor(
+    context: OpenContext,
+    files: StagingFiles,
+    { userId, request, after }: { userId: string; request: StagingRequest; after: Promise<unknown> },
+  ) {
+    this.#context = context;
+    this.#files = files;
+    this.#contents = new LocalContents(context.ports);
+    this.userId = userId;
+    this.request = request;
+    const onAbort = () => this.stop(new MtError('CANCELLED', 'The download was stopped'));
+    request.signal.addEventListener('abort', onAbort, { once: true });
+    if (request.signal.aborted) onAbort();
+    this.result = after.then(() => this.#run()).finally(() => request.signal.removeEventListener('abort', onAbort));
+  }
+
+  /** Ends it with this error, and keeps its verified pieces. */
+  stop(error: MtError): void {
+    this.#stop.abort(error);
+    this.#wake();
+  }
+
+  /** Cancels it on the user's command, and deletes what was fetched. */
+  async cancel(): Promise<void> {
+    this.#isCancelled = true;
+    this.stop(new MtError('CANCELLED', 'The download was cancelled'));
+    await this.result.catch(() => {});
+  }
+
+  pause(): void {
+    this.#isPaused = true;
+    this.#wake();
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    this.#wake();
+  }
+
+  renewTicket(): void {
+    this.#open?.renewTicket();
+  }
+
+  pieceMap(): PieceMap {
+    return this.#open?.pieceMap() ?? { users: [], cells: [] };
+  }
+
+  /** null while it does not transfer. */
+  get piecesVerified(): number | null {
+    return this.#open?.isConnected ? this.#open.swarm.stats.piecesVerified : null;
+  }
+
+  /** null until the trackers have answered. */
+  row(): DownloadRow | null {
+    if (!this.#record) return null;
+    const open = this.#open;
+    return downloadRow(
+      { ...this.#record, phase: this.#isPaused ? 'paused' : 'downloading' },
+      {
+        bytesVerified: open?.swarm.stats.bytesVerified ?? this.#bytesFound,
+        rate: open?.swarm.meter.rate() ?? 0,
+        ...(open?.sourcesNow ?? { peers: 0, via: null }),
+        reason: open?.stallReason() ?? null,
+        newerVersion: null,
+      },
+    );
+  }
+
+  async #run(): Promise<StagedContent> {
+    const { groupId, fileName, hash, destination } = this.request;
+    const { signal } = this.#stop;
+    const file = { groupId, fileName, manifestHash: Buffer.from(hash, 'hex') };
+    try {
+      signal.throwIfAborted();
+      const found = await locate(this.#context.ports.trackers, file, undefined, signal);
+      if (!file.manifestHash.equals(found.located.file.manifest_hash)) {
+        throw new MtError('NO_SUCH_FILE', `"${fileName}" in ${groupId} does not have that content`);
+      }
+      this.#record = recordOf(this.userId, this.request, found);
+      for (let pass = 0; pass < PASSES_MAX; pass++) {
+        const content = await this.#pass(this.#record, found.located);
+        if (content) return content;
+      }
+      throw new MtError('DISK_FAILED', `"${destination}" keeps changing on the disk`, 'Check the disk.');
+    } catch (error) {
+      if (this.#isCancelled) await this.#files.discardOne(destination);
+      await this.#retract(file.manifestHash);
+      if (signal.aborted) throw signal.reason;
+      throw isErrno(error) && !isMtError(error) ? fileError(error, destination) : error;
+    }
+  }
+
+  /** @returns null if verified pieces turned out damaged. */
+  async #pass(record: DownloadRecord, located: LocatedFile): Promise<StagedContent | null> {
+    const { signal } = this.#stop;
+    const manifest = decodeManifest(record.manifest);
+    const { fingerprint } = this.#context.ports.identity;
+    const hasPeers = located.peers.some((peer) => peer.fingerprint !== fingerprint);
+    const basis = this.#findBasis(record, hasPeers);
+    const isHopeless = !hasPeers && !basis && manifest.size > 0 && !(await this.#files.hasContent(record.destination));
+    if (isHopeless) throw noSeeders(record.fileName);
+    this.#context.resources.disk.warmUp(manifest.size, { hashesWhole: false });
+    await this.#files.inherit(record.destination, this.request.predecessors ?? [], manifest);
+    if (this.request.claimSpace) {
+      const missingBytes = (await storedBytesOf(manifest)) - (await this.#files.allocatedBytes(record.destination));
+      this.request.claimSpace(Math.max(0, missingBytes) + roomToFinish(record, null));
+    }
+    await this.#files.prepare(record.destination, manifest);
+    const open = await OpenDownload.open(this.#context, record, manifest, this.#events(), { signal, located, basis });
+    this.#open = open;
+    try {
+      if (!open.isWhole && !hasPeers) throw noSeeders(record.fileName);
+      await this.#transfer(record, open, located);
+      if (!(await areKeptPiecesIntact(open, this.#context.resources.disk))) return null;
+      signal.throwIfAborted();
+      const tree = isDirectory(record) ? await finishDirectory(record, open, signal) : null;
+      if (!tree) await finishFile(record, open);
+      await rm(this.#context.mapPath(record), { force: true });
+      return { manifest: record.manifest, attributes: open.attributes, tree };
+    } catch (error) {
+      if (error instanceof BasisChanged) return null;
+      throw error;
+    } finally {
+      this.#open = null;
+      this.#isAnnounced ||= open.isAnnounced;
+      await open.close();
+    }
+  }
+
+  /** Returns when every piece is verified. */
+  async #transfer(record: DownloadRecord, open: OpenDownload, located: LocatedFile): Promise<void> {
+    const problem = await findSpaceProblem(record.partPath, (await open.bytesToCome()) + roomToFinish(record, null));
+    if (problem) throw problem;
+    let fresh: LocatedFile | null = located;
+    let sourcelessMs = 0;
+    for (;;) {
+      await open.requireNames();
+      this.#stop.signal.throwIfAborted();
+      if (open.isWhole) return open.disconnect();
+      if (this.#isPaused && open.isConnected) open.disconnect();
+      if (!this.#isPaused && !open.isConnected) open.connect(fresh, ANNOUNCE_AFTER_MS);
+      fresh = null;
+      // Counted in checks, not by the clock: a process that was frozen gives its sources the full time again.
+      const reason = open.swarm.stats.sources > 0 ? null : open.stallReason();
+      sourcelessMs = reason ? sourcelessMs + CHECK_MS : 0;
+      if (reason && sourcelessMs > (open.isConnecting ? CONNECTING_MS_MAX : SOURCELESS_MS_MAX)) {
+        throw noSeeders(record.fileName, reason.text);
+      }
+      const woken = new AbortController();
+      this.#wake = () => woken.abort();
+      await sleep(CHECK_MS, null, { signal: woken.signal }).catch(() => {});
+    }
+  }
+
+  #events(): OpenDownloadEvents {
+    return {
+      takesAnything: true,
+      onOpened: async () => {},
+      onFound: (bytesVerified) => {
+        this.#bytesFound = bytesVerified;
+      },
+      onList: () => this.#wake(),
+      onWhole: () => this.#wake(),
+      onDiskError: (error) => this.stop(error),
+      onReplaced: () => {},
+      onRefused: (error) => this.stop(error),
+    };
+  }
+
+  /**
+   * A local copy of the same content if there is one. Otherwise a similar content, which is useful only with a peer.
+   */
+  #findBasis(record: DownloadRecord, hasPeers: boolean): ServableShare | null {
+    const { basis } = this.request;
+    const same = this.#contents.find(record, record.manifestHash);
+    const similar = same || !basis || !hasPeers ? null : this.#contents.find(record, Buffer.from(basis, 'hex'));
+    return (same ?? similar)?.share ?? null;
+  }
+
+  /**
+   * Tells the trackers that this daemon is no longer a partial source. If that fails, peers are refused when they dial.
+   */
+  async #retract(manifestHash: Uint8Array): Promise<void> {
+    const { groupId, fileName } = this.request;
+    const file = { groupId, fileName };
+    if (!this.#isAnnounced || this.#context.serving.has(file, manifestHash)) return;
+    await this.#context.ports.trackers.dropCopy(file, manifestHash, { timeoutMs: RETRACT_MS_MAX }).catch(() => {});
+  }
+}
+
+/** `isKept` and `isEarlier` make the shared code yield to users' downloads, skip the whole-file SHA-1, and name the content by its hash. */
+function recordOf(userId: string, request: StagingRequest, { located: { file }, manifest }: Found): DownloadRecord {
+  const { groupId, fileName, destination } = request;
+  return {
+    ...{ id: 0, userId, groupId, fileName, destination, partPath: destination + PART_SUFFIX },
+    ...{ manifest, manifestHash: file.manifest_hash, sizeBytes: file.size },
+    ...{ publisher: file.publisher, version: file.version ?? 1, isKept: true, isEarlier: true, isRemoved: false },
+    ...{ force: false, peer: null, phase: 'downloading', reasonCode: null, reason: null },
+    ...{ inode: null, settled: false, bootId: null, bytesFetched: 0, createdAt: Date.now() },
+  };
+}

@@ -1,0 +1,301 @@
+// Gives up copies. Each goes through the trackers' log, and one that the group needs only on fresh proof, which is gathered in the
+// background:
+//
+//   row `leaving` ──▶ proof ──▶ log ──▶ the file moves to the archive ──▶ destroyer
+//   archived file ──▶ proof, if it is current or pinned ──▶ log ──▶ destroyer
+//
+// A file that cannot be deleted at once, because it is large or in use, stays in the archive until a collection gets new proof for it.
+
+import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
+import type { Need, Proof } from '../../../proof/gather.ts';
+import { gatherProof } from '../../../proof/gather.ts';
+import { ancestorsOf } from '../../core/ancestors.ts';
+import type { Row } from '../../core/entries.ts';
+import { isIdentical } from '../../core/entries.ts';
+import { STAYS } from '../../core/messages.ts';
+import type { Standing } from '../../core/retention.ts';
+import { UNDER_WAY } from '../../core/states.ts';
+import { hashBytesOf } from '../../ports/trackers.ts';
+import { newName } from '../archive/archive.ts';
+import type { Destroyer } from '../archive/destroyer.ts';
+import type { Archived } from '../store/archive-store.ts';
+import type { Workspace } from '../workspace/workspace.ts';
+import { attempt } from './attempt.ts';
+import { type Committer, NO_STEPS } from './committer.ts';
+import type { Executor, ExecutorParts } from './executor.ts';
+
+/** A keeper does not plan with a refused eviction for this long. */
+const REFUSAL_MS = 60_000;
+
+export interface ArchiveEviction {
+  readonly file: Archived;
+  readonly standing: Standing;
+  /** How many other daemons must confirm a content that the group needs. Default: 1. */
+  readonly others?: number;
+}
+
+interface Job {
+  readonly rows: readonly Row[];
+  readonly files: readonly ArchiveEviction[];
+  readonly needs: ReadonlyMap<string, Need>;
+  outcome: { readonly proof: Proof } | { readonly error: unknown } | null;
+}
+
+export interface EvictorParts extends Pick<ExecutorParts, 'space' | 'archive' | 'preconditions' | 'scanner'> {
+  readonly committer: Committer;
+  readonly executor: Executor;
+  readonly destroyer: Destroyer;
+}
+
+export class Evictor {
+  /** Rises whenever an archived file has been deleted or refused. */
+  outcomeCount = 0;
+  readonly #space: Workspace;
+  readonly #parts: EvictorParts;
+  /** By name: archived files that wait for proof. */
+  readonly #queue = new Map<string, ArchiveEviction>();
+  /** By hash, when the eviction of an archived file was refused. */
+  readonly #refusedAtMs = new Map<string, number>();
+  /** By name, how many daemons had to confirm an evicted file that is still in the archive. */
+  readonly #others = new Map<string, number>();
+  #job: Job | null = null;
+
+  constructor(parts: EvictorParts) {
+    this.#space = parts.space;
+    this.#parts = parts;
+  }
+
+  get isBusy(): boolean {
+    return this.#job !== null || this.#queue.size > 0;
+  }
+
+  get hasRefusals(): boolean {
+    return this.#refusedAtMs.size > 0;
+  }
+
+  isRefused(hash: string): boolean {
+    return this.#space.clock.monotonicMs() - (this.#refusedAtMs.get(hash) ?? Number.NEGATIVE_INFINITY) < REFUSAL_MS;
+  }
+
+  /** The engine starts afresh. */
+  stop(): void {
+    this.#job = null;
+    this.#queue.clear();
+  }
+
+  /** Deletes the archived files that have a reason now, and asks for proof for those that only lack that. @throws MtError */
+  async evict(evictions: readonly ArchiveEviction[]): Promise<void> {
+    const { destroyer } = this.#parts;
+    for (const hash of this.#refusedAtMs.keys()) if (!this.isRefused(hash)) this.#refusedAtMs.delete(hash);
+    const nowMs = this.#space.clock.surelyMs();
+    const unneeded: ArchiveEviction[] = [];
+    for (const eviction of evictions) {
+      const { file, standing } = eviction;
+      if (destroyer.wouldDestroy(file, standing, nowMs)) unneeded.push(eviction);
+      else if (destroyer.wouldDestroy(file, { ...standing, isProven: true }, nowMs))
+        this.#queue.set(file.name, eviction);
+    }
+    for (let start = 0; start < unneeded.length; start += BATCH_ITEMS_MAX) {
+      const batch = this.#withoutWriters(unneeded.slice(start, start + BATCH_ITEMS_MAX));
+      // Through the log, because a rewind or a snapshot may need a version by now.
+      const evict = batch.map(({ file }) => ({ hash: file.local.content, others: 0, by: [] }));
+      await this.#release(evict, { asked_at: 0, confirmers: [] }, (released) => this.#destroy(batch, released, false));
+    }
+  }
+
+  /** Acts on the proof that has arrived, and asks for the next. @throws MtError */
+  async step(): Promise<void> {
+    const job = this.#job;
+    if (job && !job.outcome) return;
+    this.#job = null;
+    const outcome = job?.outcome;
+    if (outcome && 'error' in outcome) throw outcome.error;
+    if (job && outcome?.proof.isFresh()) await this.#apply(job, outcome.proof);
+    else if (job) for (const eviction of job.files) this.#queue.set(eviction.file.name, eviction);
+    this.#start();
+  }
+
+  #start(): void {
+    const { trees, quota, wake, ports, inUse } = this.#space;
+    if (!trees.has('leaving') && this.#queue.size === 0) return;
+    inUse.reset();
+    const rows = trees.inState('leaving', BATCH_ITEMS_MAX).filter((row) => !row.local || this.#mayLeave(row));
+    const queued = [...this.#queue.values()].slice(0, BATCH_ITEMS_MAX - rows.length);
+    for (const { file } of queued) this.#queue.delete(file.name);
+    const files = this.#withoutWriters(queued);
+    const needs = new Map<string, Need>();
+    const add = (hash: string, paths: Need['paths'], others: number): void => {
+      const before = needs.get(hash);
+      needs.set(hash, {
+        hash,
+        paths: [...(before?.paths ?? []), ...paths],
+        others: Math.max(before?.others ?? 1, others),
+      });
+    };
+    for (const { path, base, local } of rows)
+      add(base!.local.content, local ? [path] : [], quota?.othersFor(base!.local.content) ?? 1);
+    for (const { file, others } of files)
+      add(file.local.content, this.#pathsOf(file), others ?? this.#others.get(file.name) ?? 1);
+    if (needs.size === 0) return wake();
+    const job: Job = { rows, files, needs, outcome: null };
+    this.#job = job;
+    const end = (outcome: Job['outcome']): void => {
+      job.outcome = outcome;
+      wake();
+    };
+    gatherProof(ports.proof, [...needs.values()]).then(
+      (proof) => end({ proof }),
+      (error: unknown) => end({ error }),
+    );
+  }
+
+  /** An archived file may be the copy that others rely on, for every path that has its content and that this folder lacks. */
+  #pathsOf({ local }: Archived): Need['paths'] {
+    const paths = this.#space.trees.pathsWanting(local.content);
+    return paths.length > 0 ? paths : [null];
+  }
+
+  async #apply(job: Job, { commit, verdicts, isFresh }: Proof): Promise<void> {
+    const { trees, db, inUse } = this.#space;
+    const { preconditions } = this.#parts;
+    inUse.reset();
+    preconditions.reset();
+    const rows: Row[] = [];
+    for (const row of job.rows
+      .map(({ path }) => trees.get(path))
+      .filter((now, index) => isSameRow(now, job.rows[index]!))) {
+      const verdict = verdicts.get(row.base!.local.content)!;
+      if (!row.local) this.#onDeleted(row, verdict === 'last_copy');
+      else if (typeof verdict === 'string') this.#keep(row, 'LAST_COPY', STAYS[verdict]);
+      else if (this.#mayLeave(row)) rows.push(row);
+    }
+    // A row that is in progress may want the content too, and is not among the paths that were asked for.
+    const isAtRest = !UNDER_WAY.some((state) => state !== 'leaving' && trees.has(state));
+    const isCovered = ({ file }: ArchiveEviction): boolean => {
+      const asked = new Set(job.needs.get(file.local.content)!.paths);
+      return (
+        Array.isArray(verdicts.get(file.local.content)) &&
+        isAtRest &&
+        this.#pathsOf(file).every((path) => asked.has(path))
+      );
+    };
+    const files = job.files.filter(isCovered);
+    for (const { file } of job.files.filter((eviction) => !files.includes(eviction))) this.#onRefused(file);
+    const hashes = new Set([
+      ...rows.map(({ local }) => local!.content),
+      ...files.map(({ file }) => file.local.content),
+    ]);
+    const evict = [...hashes].map((hash) => ({
+      hash,
+      others: job.needs.get(hash)!.others,
+      by: verdicts.get(hash) as number[],
+    }));
+    const names = new Map(rows.map((row) => [row, newName(row.local!)]));
+    // The commit stores this first. Without it, a crash after a move would look like the user's deletion.
+    if (rows.length > 0) db.progress.evicting = Object.fromEntries(rows.map((row) => [names.get(row), row.path]));
+    await this.#release(evict, commit, async (released) => {
+      preconditions.reset();
+      inUse.reset();
+      const moved = rows.flatMap((row) => this.#moveOut(row, names.get(row)!, released, job.needs));
+      delete db.progress.evicting;
+      await this.#space.checkpoint();
+      this.#destroy([...moved, ...files], released, isFresh());
+    });
+  }
+
+  /** @param act runs before any other daemon can be told of these contents again. */
+  async #release(
+    evictions: readonly { hash: string; others: number; by: number[] }[],
+    proof: Proof['commit'],
+    act: (released: ReadonlySet<string>) => Promise<void> | void,
+  ): Promise<void> {
+    if (evictions.length === 0) return;
+    const { contents, evicting, db } = this.#space;
+    const hasProofRules = db.progress.cursor !== undefined;
+    const evict = evictions.map(({ hash, others, by }) => ({
+      hash: hashBytesOf(hash),
+      others,
+      ...(hasProofRules && { by }),
+    }));
+    try {
+      // Whatever stays after all is declared again. Claimed before, for a crash, and after, because the commit consumes the claims.
+      for (const { hash } of evictions) contents.claim(hash);
+      for (const { hash } of evictions) evicting.add(hash);
+      const result = await this.#parts.committer.send({ ...NO_STEPS, evict, ...(hasProofRules && { proof }) });
+      const kept = new Set(result.outcome === 'applied' ? result.kept : evictions.keys());
+      const released = new Set(evictions.flatMap(({ hash }, index) => (kept.has(index) ? [] : hash)));
+      for (const hash of released) contents.claim(hash);
+      await act(released);
+    } finally {
+      evicting.clear();
+    }
+  }
+
+  /** @returns the archived file, if the row's file has left the folder. */
+  #moveOut(row: Row, name: string, released: ReadonlySet<string>, needs: Job['needs']): ArchiveEviction[] {
+    const { archive, executor } = this.#parts;
+    const { content } = row.local!;
+    if (!released.has(content)) this.#keep(row, 'LAST_COPY', STAYS.unconfirmed);
+    if (!released.has(content) || !this.#mayLeave(row)) return [];
+    attempt(this.#parts, row.path, () => executor.evict(row, name));
+    const file = this.#space.archived.get(name);
+    if (!file) return [];
+    archive.verifyOne(file);
+    this.#others.set(name, needs.get(content)!.others);
+    return [{ file, standing: { retiredAtMs: null } }];
+  }
+
+  #destroy(evictions: readonly ArchiveEviction[], released: ReadonlySet<string>, isProven: boolean): void {
+    this.#space.inUse.reset();
+    for (const { file, standing } of evictions) {
+      if (!released.has(file.local.content)) this.#onRefused(file);
+      else if (this.#parts.destroyer.destroy(file, { ...standing, isProven })) this.#others.delete(file.name);
+      this.outcomeCount++;
+    }
+  }
+
+  /** The log is not asked about a file that could not be deleted anyway. */
+  #withoutWriters(evictions: readonly ArchiveEviction[]): ArchiveEviction[] {
+    const { inUse } = this.#space;
+    inUse.reset();
+    return evictions.filter(({ file }) => {
+      const isOpen = inUse.handleOf(this.#parts.archive.diskPathOf(file)) === 'write';
+      if (isOpen) this.#onRefused(file);
+      return !isOpen;
+    });
+  }
+
+  /** @returns false if the file has changed or is in use. The row then says so. */
+  #mayLeave(row: Row): boolean {
+    const { inUse, trees } = this.#space;
+    attempt(this.#parts, row.path, () => {
+      this.#parts.preconditions.require(row);
+      const obstacle = inUse.obstacle(this.#space.diskPath(row.path), 'evict');
+      if (obstacle) this.#keep(row, 'IN_USE', obstacle);
+    });
+    return trees.get(row.path).state === 'leaving';
+  }
+
+  #keep({ path }: Row, code: 'LAST_COPY' | 'IN_USE', message: string): void {
+    this.#space.trees.update(path, { state: 'problem', problem: { code, message, retry: 'source' } });
+  }
+
+  /** The user has deleted a file that was waiting to leave. If it was the last copy, that is published, with its deleted directories. */
+  #onDeleted(row: Row, isLastCopy: boolean): void {
+    const { trees } = this.#space;
+    if (!isLastCopy) return void trees.update(row.path, { base: null, problem: null, state: 'dirty' });
+    for (const { path, base, local, marks } of [...ancestorsOf(row.path, trees), row]) {
+      if (base && !local)
+        trees.update(path, { marks: { ...marks, deselected: 'stays' }, problem: null, state: 'dirty' });
+    }
+  }
+
+  #onRefused({ local }: Archived): void {
+    this.#refusedAtMs.set(local.content, this.#space.clock.monotonicMs());
+    this.outcomeCount++;
+  }
+}
+
+function isSameRow(now: Row, asked: Row): boolean {
+  return now.state === 'leaving' && isIdentical(now.local, asked.local) && isIdentical(now.remote, asked.remote);
+}

@@ -1,0 +1,241 @@
+// One batch of the engine: reconciles dirty rows, and hands each step to the part that applies it.
+
+import { MtError } from '../../../../codec/errors.ts';
+import { parentOf } from '../../../../codec/group-path.ts';
+import type { PurgeItem } from '../../../../codec/tracker/purge-rpc.ts';
+import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
+import { formerRows, mayPrecedeScan } from '../../core/during-scan.ts';
+import { type Base, hasContent, isDelayedEviction, isSame, lastingMarks, type Row } from '../../core/entries.ts';
+import { isCurrentElsewhere } from '../../core/moves.ts';
+import { baseAfterAsking, reconcile, unconfirmed } from '../../core/reconcile.ts';
+import { isRemoval, type PublishStep, rest, type Step } from '../../core/steps.ts';
+import { StaleScan } from '../../ports/disk.ts';
+import { hashBytesOf } from '../../ports/trackers.ts';
+import { attempt } from '../apply/attempt.ts';
+import { adoptMove } from '../apply/rebase.ts';
+import { Strays } from '../scan/strays.ts';
+import type { Parts } from './parts.ts';
+
+/** A row needs at most a step for each missing ancestor, and a few of its own. */
+const STEPS_PER_ROW_MAX = 80;
+/** @param removals whether to take the rows in the state `removing`, children first, instead of the dirty ones. */
+export async function runBatch(parts: Parts, removals: boolean): Promise<void> {
+  await parts.guard.review();
+  await new Batch(parts, removals).run();
+}
+
+class Batch {
+  readonly #parts: Parts;
+  readonly #removals: boolean;
+  readonly #asked: Row[] = [];
+  readonly #strays: Strays;
+
+  constructor(parts: Parts, removals: boolean) {
+    this.#parts = parts;
+    this.#removals = removals;
+    this.#strays = new Strays(parts.space);
+  }
+
+  async run(): Promise<void> {
+    const { space, publisher, preconditions, guard, directoryMoves } = this.#parts;
+    preconditions.reset();
+    space.inUse.reset();
+    const stepper = { reconcile: (path: string) => this.#reconcile(path), pause: () => this.#pause() };
+    const { deferredMove } = space.db.progress;
+    if (deferredMove) directoryMoves.runDeferred(deferredMove, stepper);
+    else if (this.#removals || space.fullScan.isRunning || !(await directoryMoves.run(stepper)))
+      await this.#reconcileRows();
+    if (guard.admitsCommit()) await publisher.flush();
+    else for (const { paths } of publisher.clear()) for (const path of paths) space.trees.setState(path, 'dirty');
+    if (this.#asked.length > 0) await this.#ask();
+  }
+
+  async #reconcileRows(): Promise<void> {
+    const { space, publisher } = this.#parts;
+    const state = this.#removals ? 'removing' : 'dirty';
+    for (const { path } of space.trees.inState(state, BATCH_ITEMS_MAX, this.#removals ? 'DESC' : 'ASC')) {
+      if (space.trees.get(path).state === state) this.#reconcile(path);
+      if (publisher.isFull) break;
+      if (space.clock.isSliceOver()) await this.#pause();
+    }
+  }
+
+  async #pause(): Promise<void> {
+    const { space, preconditions } = this.#parts;
+    await space.pause();
+    preconditions.reset();
+    space.inUse.reset();
+  }
+
+  /** During a full scan, a row waits for the next step to read its directories, or else for the scan's end. */
+  #awaitsScan(row: Row): boolean {
+    const { fullScan, trees } = this.#parts.space;
+    const sources = formerRows(row, trees);
+    if ([row, ...sources].filter(({ path }) => fullScan.hurry(path)).length > 0) return true;
+    if (mayPrecedeScan(row, trees, (path) => fullScan.isReported(path))) return false;
+    trees.update(row.path, { state: 'unsettled' });
+    // The source of the group's move waits too, or its file would be removed before it can be renamed.
+    for (const { path, state } of sources)
+      if (state === 'dirty' || state === 'removing') trees.update(path, { state: 'unsettled' });
+    return true;
+  }
+
+  #reconcile(path: string): void {
+    const { space, fetcher } = this.#parts;
+    if (space.fullScan.isRunning && this.#awaitsScan(space.trees.get(path))) return;
+    attempt(this.#parts, path, () => {
+      for (let count = 0; count < STEPS_PER_ROW_MAX; count++) {
+        const row = space.trees.get(path);
+        const step = space.isActive ? reconcile(row, space.trees, space.policy) : onlySeed(row);
+        if (step.op !== 'pull' && step.op !== 'record' && !(step.op === 'rest' && step.state === 'waiting'))
+          fetcher.drop(path);
+        if (!this.#apply(row, step)) return;
+      }
+      throw new Error(`the reconciler does not come to rest at ${path}`);
+    });
+  }
+
+  /** @returns whether the row is to be reconciled again at once. */
+  #apply(row: Row, step: Step): boolean {
+    const { space, executor } = this.#parts;
+    const { trees } = space;
+    const { path } = row;
+    if (isRemoval(step, row) && !this.#removals) {
+      trees.setState(path, 'removing');
+      return false;
+    }
+    switch (step.op) {
+      case 'rest':
+        this.#rest(step.state === 'synced' ? this.#checkUse(row) : row, step);
+        return false;
+      case 'problem':
+        trees.update(path, { state: 'problem', problem: step.problem, marks: { ...row.marks, rule: undefined } });
+        return false;
+      case 'record':
+        this.#record(row, step.base);
+        return true;
+      case 'rebase':
+        adoptMove(space, step.from, step.to ?? path);
+        return true;
+      case 'ask':
+        this.#asked.push(row);
+        trees.setState(path, 'publishing');
+        return false;
+      case 'ignore':
+        this.#ignore(row, step.rule);
+        return false;
+      case 'unbundle':
+        this.#parts.bundles.unbundle(row);
+        this.#parts.guard.invalidate();
+        return true;
+      case 'pull':
+      case 'attributes':
+      case 'rename':
+      case 'delete':
+        return executor.apply(row, step);
+      default:
+        this.#publish(row, step);
+        return false;
+    }
+  }
+
+  #publish(row: Row, step: PublishStep): void {
+    const { space, guard, publisher, scanner } = this.#parts;
+    if (!row.remote && step.op !== 'move' && this.#awaitsRules(row)) return;
+    const mayBeRenamed =
+      step.op === 'remove' && !row.local && (scanner.hasUnreadRename || this.#strays.has(row.base!.local));
+    const state = mayBeRenamed ? 'waiting' : guard.blocks(step);
+    if (state) space.trees.update(row.path, { state, problem: null });
+    else publisher.add(row, step);
+    if (space.trees.get(row.path).state === 'publishing') guard.onPublishing(row, step);
+  }
+
+  /** A new entry is published only once the .gitignore files above it are fetched and read. @throws StaleScan */
+  #awaitsRules({ path, local }: Row): boolean {
+    const { space, scanner } = this.#parts;
+    for (const directory of space.exclusions.refreshAbove(path)) scanner.request(directory, true);
+    if (space.policy.ignoredBy(path, local?.kind === 'directory' || local?.kind === 'bundle'))
+      throw new StaleScan(path);
+    const isWaiting = space.exclusions.awaitsGitignore(path);
+    if (!isWaiting) return false;
+    space.trees.update(path, { state: 'waiting', problem: null });
+    space.exclusions.reviewGitignores(parentOf(path));
+    return true;
+  }
+
+  /** @returns the row without a mark that has ended. @throws MtError while its database has unpublished changes; StaleScan */
+  #checkUse(row: Row): Row {
+    const { space, preconditions } = this.#parts;
+    const obstacle = space.isActive && space.inUse.obstacleToRest(row);
+    if (obstacle) throw new MtError('OVERLOADED', obstacle);
+    if (!row.marks.replacedWhileOpen || space.inUse.mayBeInEditor(row.path)) return row;
+    // The editor may have saved just before it closed.
+    preconditions.require(row);
+    return { ...row, marks: { ...row.marks, replacedWhileOpen: undefined } };
+  }
+
+  #rest(row: Row, { state, forget, rule }: Extract<Step, { op: 'rest' }>): void {
+    const marks = forget ? { spelling: row.marks.spelling, rule } : { ...row.marks, rule };
+    // An eviction that is tried again keeps its reason meanwhile.
+    const problem = state === 'leaving' && row.problem && isDelayedEviction(row.problem) ? row.problem : null;
+    this.#parts.space.trees.update(row.path, { state, problem, marks, ...(forget && { base: null }) });
+    if (state === 'lingering') this.#parts.space.exclusions.reviewGitignores(row.path);
+  }
+
+  /** The base is unconfirmed, so that a file that is deleted while it is ignored is fetched again. */
+  #ignore(row: Row, rule: string): void {
+    const { space, scanner } = this.#parts;
+    const base = row.base && (row.local || row.remote) ? unconfirmed(row.base) : null;
+    const marks = base ? { ...row.marks, rule } : { spelling: row.marks.spelling, rule };
+    space.trees.update(row.path, { state: 'ignored', problem: null, marks, base });
+    // A move may have brought the base to a path that the scanner did not read.
+    if (base && row.local?.kind === 'ignored') scanner.request(row.path, true);
+  }
+
+  #record(row: Row, base: Base | null): void {
+    const { space } = this.#parts;
+    // The user's file becomes the base, so it must survive a power cut as it is.
+    const isKnown = base && row.base && isSame(row.base.local, base.local) && row.base.local.inode === base.local.inode;
+    if (!isKnown) space.relyOn(space.diskPath(row.path), row.local?.kind === 'file');
+    space.trees.update(row.path, { base, marks: lastingMarks(row.marks) });
+  }
+
+  async #ask(): Promise<void> {
+    const { space } = this.#parts;
+    const items = this.#asked.map(({ path, base, local, marks: { listedAtMs } }) => ({
+      path,
+      hash: hasContent(local) ? hashBytesOf(local!.content) : null,
+      ...(listedAtMs && space.db.progress.cursor && isSame(local, base?.local) && { listed_at: listedAtMs }),
+    }));
+    space.disk.release();
+    const past = [...(await space.trackers.checkPast(items))];
+    if (space.policy.mode === 'send' && space.db.progress.purged !== undefined) await this.#keepOnlyPurged(items, past);
+    for (const [index, { path }] of this.#asked.entries()) {
+      const row = space.trees.get(path);
+      if (!row.local) continue;
+      past[index] &&= !isCurrentElsewhere(row, space.trees);
+      const outdated = past[index] ? true : undefined;
+      if (outdated) space.relyOn(space.diskPath(path), row.local.kind === 'file');
+      const marks = { ...row.marks, unverified: undefined, listedAtMs: undefined, outdated } as const;
+      space.trees.update(path, { base: baseAfterAsking(row, past[index]!), marks, state: 'dirty' });
+    }
+    this.#parts.guard.invalidate();
+  }
+
+  /** For a watch, a file without a base is an old copy only if it was purged. */
+  async #keepOnlyPurged(
+    items: readonly { path: string; hash: PurgeItem['hash'] | null }[],
+    past: boolean[],
+  ): Promise<void> {
+    const doubtful = [...items.keys()].filter((index) => past[index] && !this.#asked[index]!.base);
+    const files = doubtful.filter((index) => items[index]!.hash !== null);
+    const verdicts = await this.#parts.space.trackers.checkPurged(files.map((index) => items[index] as PurgeItem));
+    for (const index of doubtful) past[index] = false;
+    for (const [at, index] of files.entries()) past[index] = verdicts[at]!.at_path;
+  }
+}
+
+/** The step of a folder that was ended: it reports which of its files are unchanged, and nothing else. */
+function onlySeed({ base, local }: Row): Step {
+  return rest(base && isSame(base.local, local) ? 'synced' : 'unselected');
+}

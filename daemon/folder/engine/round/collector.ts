@@ -1,0 +1,127 @@
+// Applies the retention policy to the whole archive: gathers the facts about each file, and hands those with a reason to the evictor.
+
+import type { Lifetime } from '../../../../codec/thinning.ts';
+import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
+import { mtimeMsOf } from '../../core/entries.ts';
+import type { Standing } from '../../core/retention.ts';
+import { ARCHIVE_SHARE_DEFAULT, chooseEvicted, chooseThinned, isUnreceived } from '../../core/retention.ts';
+import { hashBytesOf } from '../../ports/trackers.ts';
+import type { Archived } from '../store/archive-store.ts';
+import type { Parts } from './parts.ts';
+
+interface Candidate extends Lifetime, Standing {
+  readonly file: Archived;
+  readonly sizeBytes: number;
+}
+
+/** @throws MtError */
+export async function collectArchive(parts: Parts): Promise<void> {
+  const { space, evictor, destroyer, budget, hasher, archive } = parts;
+  const { record, clock, quota } = space;
+  const nowMs = clock.surelyMs();
+  const all = await withoutDuplicates(parts, await readCandidates(parts));
+  const isOptional = (one: Candidate): boolean => one.retiredAtMs !== null && !one.isPinned;
+  const [kept, thinned] = [new Set<Candidate>(), new Set<Candidate>()];
+  for (const versions of Map.groupBy(all.filter(isOptional), ({ file }) => file.path).values()) {
+    versions.sort((a, b) => b.untilMs - a.untilMs);
+    for (const one of versions.slice(0, quota ? record.keep.versions : 0)) kept.add(one);
+    for (const one of chooseThinned(versions, nowMs)) thinned.add(one);
+  }
+  // A keeper's planner decides about the versions that the trackers know, and about its quota.
+  const own = quota
+    ? all.filter(({ retiredAtMs, file }) => retiredAtMs === 0 || (retiredAtMs === null && file.fate === 'evicted'))
+    : all;
+  const judged = own.map((one) => ({ ...one, isKeptVersion: kept.has(one), isThinned: thinned.has(one) }));
+  const staying = judged.filter((one) => !destroyer.wouldDestroy(one.file, one, nowMs));
+  const over = new Set(quota ? [] : chooseOverLimit(parts, staying, nowMs));
+  await evictor.evict(judged.map((one) => ({ file: one.file, standing: { ...one, isOverLimit: over.has(one) } })));
+  const isBeingHashed = ({ file }: Candidate): boolean => !file.isVerified && hasher.has(archive.diskPathOf(file));
+  budget.onCollected(![...over].some(isBeingHashed));
+}
+
+async function readCandidates({ space, archive }: Parts): Promise<Candidate[]> {
+  const candidates: Candidate[] = [];
+  for (const files of space.archived.pages(BATCH_ITEMS_MAX)) {
+    space.disk.release();
+    const answer = await space.trackers.checkContents(files.map(({ local }) => hashBytesOf(local.content)));
+    archive.check(files);
+    for (const [index, file] of files.entries()) {
+      const { local, archivedAtMs: untilMs } = file;
+      const retiredAtMs = answer.retired_at[index] ?? null;
+      space.archived.setOrphan(file, retiredAtMs === 0);
+      candidates.push({
+        file,
+        retiredAtMs,
+        isPinned: answer.pinned[index]!,
+        sizeBytes: local.size,
+        // A bundle's mtime is a digest.
+        fromMs: local.kind === 'file' ? mtimeMsOf(local) : 0,
+        untilMs,
+      });
+    }
+  }
+  return candidates;
+}
+
+/** Of several files with one content, the one that stays inherits the longest protection. */
+async function withoutDuplicates(
+  { space, archive, destroyer }: Parts,
+  all: readonly Candidate[],
+): Promise<Candidate[]> {
+  const { inUse, archived, clock } = space;
+  const left: Candidate[] = [];
+  inUse.reset();
+  for (const twins of Map.groupBy(all, ({ file }) => file.local.content).values()) {
+    const isSafe = ({ file }: Candidate): boolean =>
+      file.isVerified && inUse.handleOf(archive.diskPathOf(file)) !== 'write' && archive.check([file]);
+    const first = twins.length > 1 ? twins.toSorted((a, b) => b.untilMs - a.untilMs).find(isSafe) : undefined;
+    const gone = first
+      ? twins.filter((one) => one !== first && destroyer.destroy(one.file, { retiredAtMs: null, hasDuplicate: true }))
+      : [];
+    left.push(...twins.filter((one) => one !== first && !gone.includes(one)));
+    if (!first) continue;
+    const merged = [first, ...gone].map(({ file }) => file);
+    const fate = (['unreceived', 'retired', 'evicted'] as const).find((one) =>
+      merged.some((file) => file.fate === one),
+    )!;
+    const file = {
+      ...first.file,
+      fate,
+      archivedAtMs: merged.reduce((latest, one) => Math.max(latest, one.archivedAtMs), 0),
+    };
+    archived.put(file);
+    left.push({ ...first, file, untilMs: file.archivedAtMs });
+    // The open handles stay as they were read: nobody opens a file in the archive by its name.
+    if (clock.isSliceOver()) await space.pause();
+  }
+  return left;
+}
+
+/** Current versions go first and cost no history, but only on proof, so earlier versions do not make up for them. */
+function chooseOverLimit<T extends Candidate>(
+  { space: { disk, db }, budget }: Parts,
+  files: readonly T[],
+  nowMs: number,
+): T[] {
+  const { capacityBytes } = disk.space();
+  const sum = (some: readonly T[]): number => some.reduce((total, { sizeBytes }) => total + sizeBytes, 0);
+  const limitBytes =
+    db.progress.archiveLimitBytes ?? (capacityBytes ?? Number.POSITIVE_INFINITY) * ARCHIVE_SHARE_DEFAULT;
+  const free = files.filter(({ isPinned }) => !isPinned);
+  const current = free.filter(({ retiredAtMs }) => retiredAtMs === null);
+  const earlier = free.filter(
+    ({ retiredAtMs, file }) => retiredAtMs !== null && !isUnreceived({ ...file, retiredAtMs }),
+  );
+  const spareBytes = budget.measure();
+  const onDisk = (some: readonly T[]): (T & { of: T })[] =>
+    some.map((one) => ({ ...one, sizeBytes: budget.allocated(one.sizeBytes), of: one }));
+  const [currentBytes, stored] = [sum(onDisk(current)), onDisk(earlier)];
+  const lackingBytes = budget.wantedBytes(spareBytes + currentBytes + sum(stored)) - spareBytes;
+  const excessBytes = sum(files) - limitBytes;
+  if (excessBytes <= 0 && lackingBytes <= 0) return [];
+  return [
+    ...current,
+    ...chooseEvicted(earlier, excessBytes - sum(current), nowMs),
+    ...chooseEvicted(stored, lackingBytes - currentBytes, nowMs).map(({ of }) => of),
+  ];
+}

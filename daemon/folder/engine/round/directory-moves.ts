@@ -1,0 +1,112 @@
+// Makes the moves of whole directories before any other step. A step at a directory's old or new path would otherwise create that path, and
+// the directory would end as two. This file only decides the order: the reconciler decides each step, and a directory that cannot move now
+// is reconciled like any other row.
+
+import { parentOf } from '../../../../codec/group-path.ts';
+import { ancestorsOf } from '../../core/ancestors.ts';
+import type { Row } from '../../core/entries.ts';
+import { hasLeftDisk, remoteMove } from '../../core/moves.ts';
+import { reconcile } from '../../core/reconcile.ts';
+import { WAITING } from '../../core/states.ts';
+import type { DeferredMove } from '../store/folder-db.ts';
+import type { Workspace } from '../workspace/workspace.ts';
+import type { Guard } from './guard.ts';
+
+export interface Stepper {
+  /** Reconciles a dirty row, and applies its steps or queues them for the next commit. */
+  reconcile(path: string): void;
+  pause(): Promise<void>;
+}
+
+/** `queued`: for the next commit. `later`: it may still turn out to be a move. */
+type Outcome = 'moved' | 'queued' | 'later' | 'none';
+
+export class DirectoryMoves {
+  readonly #space: Workspace;
+  readonly #guard: Guard;
+  /** The trees' `changeCount` after the last run. A refused move is not sent again until that has risen. */
+  #ranAt = -1;
+
+  constructor(space: Workspace, guard: Guard) {
+    this.#space = space;
+    this.#guard = guard;
+  }
+
+  /**
+   * Renames the directories that the group has moved, and then queues one that the user has moved.
+   * @returns whether a move is queued. No other step may be decided before its commit.
+   */
+  async run(stepper: Stepper): Promise<boolean> {
+    const { trees, isActive } = this.#space;
+    const later = new Set<string>();
+    let outcome: Outcome = isActive ? 'moved' : 'none';
+    // One move may free the name that another one needs.
+    while (outcome === 'moved') {
+      later.clear();
+      outcome = await this.#search(stepper, later, (row) => this.#followGroup(row, stepper));
+      if (outcome === 'none') outcome = await this.#search(stepper, later, (row) => this.#followUser(row, stepper));
+    }
+    this.#ranAt = trees.changeCount;
+    if (outcome === 'queued') return true;
+    for (const path of trees.arrivals) if (!later.has(path)) trees.arrivals.delete(path);
+    return false;
+  }
+
+  /** Renames the directory of the deferred move, or queues that move, unless the reconciler decides on another step. */
+  runDeferred({ side, from, to }: DeferredMove, stepper: Stepper): void {
+    const { trees, policy } = this.#space;
+    const row = trees.get(to);
+    if (row.base || row.state !== 'dirty') return;
+    const step =
+      side === 'disk' ? reconcile(row, trees, policy) : row.remote && remoteMove(row, row.remote, trees, policy);
+    if (step?.op === 'move' && step.from === from) this.#step(row, stepper);
+    if (step?.op === 'rename' && step.from === from) this.#followGroup(row, stepper);
+  }
+
+  /** Parents first. @param later collects the paths with that outcome, and those below them. */
+  async #search(stepper: Stepper, later: Set<string>, follow: (row: Row) => Outcome): Promise<Outcome> {
+    const { trees, clock } = this.#space;
+    let hasMoved = false;
+    for (const path of [...trees.arrivals].sort()) {
+      if (clock.isSliceOver()) await stepper.pause();
+      const row = trees.get(path);
+      if (row.base || (row.state !== 'dirty' && !WAITING.includes(row.state))) continue;
+      const isDue = !later.has(parentOf(path)) && (row.state === 'dirty' || this.#ranAt !== trees.changeCount);
+      const outcome = isDue ? follow(row) : 'later';
+      if (outcome === 'queued') return outcome;
+      if (outcome === 'later') later.add(path);
+      hasMoved ||= outcome === 'moved';
+    }
+    return hasMoved ? 'moved' : 'none';
+  }
+
+  #followGroup(row: Row, stepper: Stepper): Outcome {
+    const { trees, policy } = this.#space;
+    const step = row.remote && !row.local ? remoteMove(row, row.remote, trees, policy) : null;
+    if (!step) return 'none';
+    const ancestors = ancestorsOf(row.path, trees);
+    // The user's move of the new parent comes first.
+    if (step.op === 'rest' || ancestors.some(hasLeftDisk)) return 'later';
+    for (const { path, local, state } of ancestors) if (!local && state === 'dirty') stepper.reconcile(path);
+    return this.#step(row, stepper);
+  }
+
+  #followUser(row: Row, stepper: Stepper): Outcome {
+    const { trees, policy } = this.#space;
+    if (row.local?.kind !== 'directory') return 'none';
+    const step = reconcile(row, trees, policy);
+    if (step.op === 'rest' && step.state === 'moving') return 'later';
+    if (step.op !== 'move' && step.op !== 'rebase') return 'none';
+    // The guard may be waiting for the entries that are missing in a new directory of the old name. They are part of this move.
+    if (trees.get(step.from).local) this.#guard.invalidate();
+    return this.#step(row, stepper);
+  }
+
+  #step({ path }: Row, stepper: Stepper): Outcome {
+    const { trees } = this.#space;
+    trees.setState(path, 'dirty');
+    stepper.reconcile(path);
+    const { base, state } = trees.get(path);
+    return state === 'publishing' ? 'queued' : base ? 'moved' : 'later';
+  }
+}

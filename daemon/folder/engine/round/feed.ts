@@ -1,0 +1,162 @@
+// Keeps the remote tree equal to the group's tree, from the trackers' change feed.
+
+import { isBelow } from '../../../../codec/group-path.ts';
+import type { Change, DirectoryMove } from '../../../../codec/tracker/tree-rpc.ts';
+import { hexOf } from '../../../system/hex.ts';
+import { isSame, type Remote } from '../../core/entries.ts';
+import { unconfirmed } from '../../core/reconcile.ts';
+import { GroupReplaced } from '../../rules/failures.ts';
+import { anchorSelection, followAnchors, moveAnchors } from '../apply/anchors.ts';
+import { completeInGroup, expand, rowPathOf } from '../apply/deferred-move.ts';
+import type { Scanner } from '../scan/scanner.ts';
+import { setRemote } from '../workspace/remote-tree.ts';
+import type { Workspace } from '../workspace/workspace.ts';
+
+const PAGES_PER_CHECKPOINT = 20;
+
+/** Reads the feed to its end. The reconciler must not run before this has succeeded once after every commit. */
+export async function readFeed(space: Workspace, scanner: Scanner): Promise<void> {
+  const { db, trackers } = space;
+  if (db.progress.deferredMove?.side === 'group') await expand(space, scanner);
+  let wantsWholeMove = mayTakeWholeMove(space);
+  let since = db.progress.revision;
+  let after: string | null = null;
+  /** Removals after this revision are needed. */
+  let needed = since;
+  for (let pageCount = 1; ; pageCount++) {
+    space.disk.release();
+    const { epoch, joined, cursor, isForgotten: hasLostCommits } = db.progress;
+    const page = await trackers.changes({
+      since,
+      after,
+      ...(cursor && { cursor }),
+      ...(wantsWholeMove && { whole_move: true }),
+    });
+    wantsWholeMove = false;
+    const madeAt = db.progress.settings?.created_at ?? space.record.groupMadeAt;
+    if (page.settings && madeAt !== null && page.settings.created_at !== madeAt) throw new GroupReplaced(space.groupId);
+    // Older trackers know no cursor, and are noticed only until they have passed the revision.
+    const isOtherLog = page.epoch !== epoch || page.forked === true || page.revision < since || hasLostCommits === true;
+    const isForgotten = epoch !== null && (isOtherLog || page.joined !== joined);
+    const move = isForgotten || page.horizon > needed ? undefined : page.move;
+    if (move) anchorSelection(space);
+    const isMoveTaken = move && (completeInGroup(space, move) || deferMove(space, move, page.changes));
+    if (!isMoveTaken && db.progress.deferredMove) await expand(space, scanner);
+    if (move && !isMoveTaken) continue;
+    if (isForgotten) await distrustGroup(space, isOtherLog);
+    const next = page.revision_at === undefined ? undefined : { revision: page.revision, at: page.revision_at };
+    Object.assign(db.progress, { epoch: page.epoch, joined: page.joined, cursor: next, purged: page.purged });
+    const isFirstOfLoad = since === 0 && after === null;
+    if (!isFirstOfLoad && (isForgotten || page.horizon > needed)) {
+      db.progress.revision = 0;
+      [since, after] = [0, null];
+      continue;
+    }
+    if (isFirstOfLoad || page.changes.length > 0) anchorSelection(space);
+    if (isFirstOfLoad) {
+      needed = page.revision;
+      await forgetRemote(space);
+    }
+    db.progress.settings = page.settings ?? db.progress.settings;
+    delete db.progress.isRemoteExact;
+    for (const change of page.changes) setRemote(space, rowPathOf(space, change.path), remoteOf(change));
+    recordLocks(space, page.changes, move);
+    moveAnchors(space, page.changes, move);
+    after = page.next;
+    if (after === null) {
+      Object.assign(db.progress, { revision: page.revision, revisionAtMs: page.revision_at, isRemoteExact: true });
+      if (db.progress.anchors) followAnchors(space);
+      return;
+    }
+    if (pageCount % PAGES_PER_CHECKPOINT === 0) await space.checkpoint();
+  }
+}
+
+/** A whole move is of use only to a folder that may rename the directory in this round. */
+function mayTakeWholeMove({ db, record, fullScan, isDetached }: Workspace): boolean {
+  const { isRemoteExact, cursor, revision, intent, firstScan } = db.progress;
+  if (!isRemoteExact || !cursor || revision === 0 || intent || firstScan) return false;
+  return record.isActive && record.mode === 'two-way' && !record.isPaused && !fullScan.isRunning && !isDetached;
+}
+
+/** @returns whether the group's move has become the deferred one. The rows below its old path must all belong to it. */
+function deferMove({ db, trees }: Workspace, move: DirectoryMove, changes: readonly Change[]): boolean {
+  const { state, local, remote } = trees.get(move.from);
+  if (db.progress.deferredMove || state !== 'synced' || local?.kind !== 'directory') return false;
+  const isSameDirectory = changes.some(({ path, id }) => path === move.to && id === remote?.id);
+  if (!isSameDirectory || trees.hasBelow(move.to) || changes.some(({ path }) => isBelow(path, move.from))) return false;
+  db.progress.deferredMove = { ...move, side: 'group' };
+  return true;
+}
+
+function recordLocks({ db }: Workspace, changes: readonly Change[], move?: DirectoryMove): void {
+  const locks = db.progress.locks ?? {};
+  for (const [id, { path, holder }] of Object.entries(locks))
+    if (move && isBelow(path, move.from)) locks[Number(id)] = { path: move.to + path.slice(move.from.length), holder };
+  const idAt = new Map(Object.entries(locks).map(([id, { path }]) => [path, Number(id)]));
+  for (const { path, id, locked_by: holder } of changes) {
+    // After a move the lock may have its new path already.
+    const before = idAt.get(path) ?? 0;
+    if (locks[before]?.path === path) delete locks[before];
+    if (holder !== undefined) locks[id] = { path, holder };
+  }
+  db.progress.locks = locks;
+}
+
+function remoteOf(change: Change): Remote | null {
+  const { kind, revision, id, began, version, size, executable, publisher } = change;
+  if (kind === 'removed') return null;
+  const content = change.hash ? hexOf(change.hash) : change.target;
+  return { kind, content, revision, id, began, version, size, mtimeMs: change.mtime_ms, executable, publisher };
+}
+
+/** Before the whole tree is loaded again. The base stays trusted. */
+async function forgetRemote(space: Workspace): Promise<void> {
+  space.db.progress.locks = {};
+  for (const row of space.trees.below('')) {
+    setRemote(space, row.path, null);
+    if (space.clock.isSliceOver()) await space.pause();
+  }
+}
+
+/**
+ * The group may have lost files that nobody deleted: the trackers went back to a backup, or the user left and took the only copies along.
+ * No file is deleted here until the trackers have been asked about it.
+ * @param isOtherLog revisions of the base mean nothing any more, so no deletion is published either.
+ */
+async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<void> {
+  const { db, trees, archived, clock } = space;
+  Object.assign(db.progress, { revision: 0, intent: null, applied: 0, reported: '', token: 0 });
+  delete db.progress.isForgotten;
+  delete db.progress.cleanAfter;
+  space.purgeBacklog.reset();
+  if (isOtherLog) Object.assign(db.progress, { hasStaleClaims: true, isCorrectingClaims: true });
+  // Another log may have given the same ids to other entries.
+  if (isOtherLog) delete db.progress.anchors;
+  else anchorSelection(space);
+  // A crashed run may have installed files that no row knows yet.
+  db.progress.firstScan ??= 'new';
+  for (const row of trees.below('')) {
+    const isListed = row.remote !== null && isSame(row.remote, row.base?.local);
+    const doubt = { unverified: true as const, ...(isListed && { listedAtMs: db.progress.revisionAtMs }) };
+    const marks = { ...row.marks, incoming: undefined, ...(row.local && doubt) };
+    trees.update(row.path, {
+      base: row.base && isOtherLog ? unconfirmed(row.base) : row.base,
+      remote: null,
+      marks,
+      state: 'dirty',
+    });
+    if (clock.isSliceOver()) await space.pause();
+  }
+  for (const page of archived.pages(1_000)) {
+    for (const file of page) archived.put({ ...file, fate: 'unreceived' });
+  }
+  space.contents.claimAll();
+}
+
+/** Has every content declared again for which the trackers count this daemon. @throws MtError */
+export async function claimCounted({ db, trackers, contents }: Workspace): Promise<void> {
+  for await (const page of trackers.listVersions())
+    for (const { hash, isCounted } of page) if (isCounted) contents.claim(hash);
+  delete db.progress.hasStaleClaims;
+}

@@ -1,0 +1,249 @@
+// The guard against mass changes: it reviews the pending changes before each batch, and stops publishing once too many of them delete or
+// overwrite files. The hold is stored in the folder's database. core/guard.ts has the decisions.
+
+import {
+  GUARD_FILES_MIN,
+  GUARD_SHARE_DIVISOR,
+  GUARD_WINDOW_MS,
+  type Hold,
+} from '../../../../codec/control/folder-api.ts';
+import { hasContent, mtimeMsOf, type Row } from '../../core/entries.ts';
+import {
+  classify,
+  confirmationOf,
+  destroys,
+  isAddition,
+  isMass,
+  isUnsettled,
+  undone,
+  type Verdict,
+  verdictOf,
+} from '../../core/guard.ts';
+import { localMove, successorsOf } from '../../core/moves.ts';
+import type { RowState } from '../../core/states.ts';
+import { UNPUBLISHED } from '../../core/states.ts';
+import type { Step } from '../../core/steps.ts';
+import { adoptMove } from '../apply/rebase.ts';
+import { Strays } from '../scan/strays.ts';
+import { RecentAdditions } from '../store/recent-additions.ts';
+import { RecentChanges } from '../store/recent-changes.ts';
+import type { Workspace } from '../workspace/workspace.ts';
+
+export class Guard {
+  readonly #space: Workspace;
+  readonly #recent: RecentChanges;
+  readonly #additions: RecentAdditions;
+  readonly #weight: number;
+  /** null: the disk or the policy has changed since the last review. Publishing only moves files from `pending` to `published`. */
+  #verdict: Exclude<Verdict, 'hold'> | null = null;
+  #addedCount = 0;
+  /** By path, the steps of the next commit that destroy a file: whether each is a deletion. */
+  #queued = new Map<string, boolean>();
+
+  constructor(space: Workspace) {
+    this.#space = space;
+    this.#recent = new RecentChanges(space.db);
+    this.#additions = new RecentAdditions(space.db);
+    this.#weight = space.ports.guardWeight ?? 1;
+  }
+
+  get isOn(): boolean {
+    const { isGuarded, settings } = this.#space.db.progress;
+    return isGuarded ?? settings?.team ?? false;
+  }
+
+  get isHolding(): boolean {
+    return this.#space.db.progress.heldAtMs !== undefined;
+  }
+
+  /** A reader's changes are never published, so they can be undone without a hold. */
+  get isUndoable(): boolean {
+    const { db, record } = this.#space;
+    return this.isHolding || (db.progress.settings?.reader === true && record.mode === 'two-way');
+  }
+
+  get hold(): Hold | null {
+    const { db, trees } = this.#space;
+    if (db.progress.heldAtMs === undefined) return null;
+    const { files: published, revision } = this.#recent.totals();
+    return { since: db.progress.heldAtMs, ...trees.countUnpublished(), published, revision };
+  }
+
+  invalidate(): void {
+    this.#verdict = null;
+  }
+
+  /** Runs before each batch. */
+  async review(): Promise<void> {
+    this.#queued.clear();
+    if (this.isHolding || !this.#isActive()) return;
+    const { clock, db } = this.#space;
+    const nowMs = clock.wallMs();
+    const window = { fromMs: nowMs - GUARD_WINDOW_MS, toMs: nowMs + GUARD_WINDOW_MS };
+    if (this.#verdict === null || this.#addedCount > 0) this.#recent.advance(window, this.#addedCount);
+    if (this.#verdict === null) this.#additions.expire(window);
+    this.#addedCount = 0;
+    const verdict = this.#verdict ?? (await this.#judge());
+    if (verdict === 'hold') db.progress.heldAtMs = Math.floor(nowMs);
+    else this.#verdict = verdict;
+  }
+
+  /** The state in which a row rests instead of publishing this step; null if it may be published. */
+  blocks({ op }: Step): RowState | null {
+    if (!this.isHolding && !(this.#verdict === 'wait' && this.#isActive())) return null;
+    // The source of a move then keeps waiting for it, and does not pass for a deletion.
+    if (op === 'move') return 'moving';
+    // A file that was put back has a new mtime, which is no reason to keep holding.
+    if (!this.isHolding || op === 'touch') return 'waiting';
+    return 'held';
+  }
+
+  /** The step is in the next commit. */
+  onPublishing(row: Row, step: Step): void {
+    if (!this.#isActive()) return;
+    if (step.op === 'put' && !row.remote) this.#addedCount++;
+    const { trees, clock } = this.#space;
+    if (step.op === 'put' && isAddition(row, trees)) this.#additions.add(row.path, row.local!.content, clock.wallMs());
+    if (!destroys(row, step, trees)) return;
+    if (row.local || !this.#additions.spendOn(row.path, row.remote!.content))
+      this.#queued.set(row.path, !hasContent(row.local));
+  }
+
+  /** Judges the steps that the next commit really contains, whatever the review has foreseen. @returns false if it holds them. */
+  admitsCommit(): boolean {
+    const { clock, db, trees } = this.#space;
+    const queued = this.#queued;
+    this.#queued = new Map();
+    if (queued.size === 0) return true;
+    const recent = this.#recent.totals();
+    const count = recent.files + [...queued.keys()].filter((path) => !this.#recent.has(path)).length;
+    const weight = this.#weight;
+    const files =
+      count * weight < GUARD_FILES_MIN ? 0 : trees.fileCount(count * GUARD_SHARE_DIVISOR + 1) + recent.shrinkage;
+    if (isMass(count * weight, files * weight)) {
+      db.progress.heldAtMs = Math.floor(clock.wallMs());
+      return false;
+    }
+    for (const [path, isDeletion] of queued)
+      this.#recent.add(path, { atMs: clock.wallMs(), revision: db.progress.revision, isDeletion });
+    return true;
+  }
+
+  /** Ends a hold whose changes are gone, because the user has undone them or put the files back. */
+  releaseIfEmpty(): void {
+    const isLeft = (state: RowState): boolean => state !== 'waiting' && this.#space.trees.has(state);
+    if (!this.isHolding || UNPUBLISHED.some(isLeft)) return;
+    this.#release();
+    // Removals that wait for a problem would start the same hold again. Their commit is still judged.
+    this.#verdict = 'publish';
+  }
+
+  /** Turning it off publishes what is held. This and the following two are called within a transaction. */
+  turn(isOn: boolean): void {
+    this.#space.db.progress.isGuarded = isOn;
+    if (!isOn) this.#recent.clear();
+    if (isOn) this.invalidate();
+    else this.#release();
+  }
+
+  /** Publishes the changes that the scanner has seen so far. They do not count toward the next hold. */
+  async confirm(): Promise<void> {
+    const { trees } = this.#space;
+    await this.#forEach(trees.changedHere(), (row) => {
+      // The edit of a renamed file is published under its new name.
+      for (const one of row.base && !row.local ? [row, ...successorsOf(row, trees)] : [row])
+        trees.update(one.path, { marks: { ...one.marks, confirmed: confirmationOf(one) } });
+    });
+    this.#recent.clear();
+    this.#release();
+  }
+
+  /**
+   * Gives up every unpublished change, also one that a reader may not publish. The hold stays while files are unsettled, because whatever
+   * changes them may still be running. @returns the files that move to the archive, the latest edit first.
+   */
+  async undo(): Promise<string[]> {
+    const space = this.#space;
+    const { trees, policy } = space;
+    await this.#forEach(trees.unpublished(), (row) => {
+      const move = row.local && !row.base ? localMove(row, row.local, trees, policy) : null;
+      if (move?.op === 'move') adoptMove(space, move.from, row.path);
+    });
+    let isChanging = false;
+    const archived: Row[] = [];
+    const refused = policy.isReader ? trees.withProblem().filter(({ state }) => state === 'problem') : [];
+    await this.#forEach([...trees.unpublished(), ...refused.map(({ path }) => path)], (row) => {
+      isChanging ||= isUnsettled(row);
+      const change = undone(row, trees, policy);
+      if (change?.marks.outdated && hasContent(row.local)) archived.push(row);
+      if (change && row.local) space.relyOn(space.diskPath(row.path), row.local.kind === 'file');
+      if (change) trees.update(row.path, { ...change, state: 'dirty' });
+    });
+    if (!isChanging) this.#release();
+    const writtenAt = ({ local }: Row): number => (local!.kind === 'file' ? mtimeMsOf(local!) : 0);
+    return archived.sort((a, b) => writtenAt(b) - writtenAt(a)).map(({ path }) => path);
+  }
+
+  #isActive(): boolean {
+    return this.isOn && this.#space.isActive && this.#space.policy.mode === 'two-way';
+  }
+
+  async #judge(): Promise<Verdict> {
+    const { trees, policy } = this.#space;
+    const weight = this.#weight;
+    const candidates = trees.changedHereCount();
+    if (candidates === 0) return 'publish';
+    const recent = this.#recent.totals();
+    const countMax = candidates + recent.files;
+    if (countMax * weight < GUARD_FILES_MIN) return 'publish';
+    // Counting stops where the exact number no longer matters, so a small change in a large folder stays cheap.
+    const files = (trees.fileCount(countMax * GUARD_SHARE_DIVISOR + 1) + recent.shrinkage) * weight;
+    if (!isMass(countMax * weight, files)) return 'publish';
+    // The rest of the scan may show that missing files were renamed.
+    if (this.#space.fullScan.isRunning) return 'wait';
+    const strays = new Strays(this.#space);
+    const tally = { published: recent.files * weight, pending: 0, unsettled: 0, files };
+    const offset = await this.#readOffsets();
+    await this.#forEach(trees.changedHere(), (row) => {
+      let kind = !row.local && strays.has(row.base!.local) ? null : classify(row, trees, policy);
+      if (kind === 'pending' && !row.local) kind = offset(row);
+      if (kind) tally[kind] += weight;
+      if (kind && this.#recent.has(row.path)) tally.published -= weight;
+    });
+    return verdictOf(tally);
+  }
+
+  /** @returns how each deletion in turn counts, after the added files have made up for theirs. One that is not hashed yet may be a copy. */
+  async #readOffsets(): Promise<(deleted: Row) => 'pending' | 'unsettled' | null> {
+    const { trees } = this.#space;
+    const balance = new Map<string, number>();
+    const balanceOf = (hash: string): number => balance.get(hash) ?? this.#additions.count(hash);
+    let unsettledCount = 0;
+    await this.#forEach(trees.unpublished(), (row) => {
+      if (!isAddition(row, trees)) return;
+      if (isUnsettled(row)) unsettledCount++;
+      else if (hasContent(row.local)) balance.set(row.local!.content, balanceOf(row.local!.content) + 1);
+    });
+    return ({ path, remote }) => {
+      const hash = remote!.content;
+      if (this.#additions.isSpentOn(path, hash)) return null;
+      const left = balanceOf(hash);
+      if (left === 0) return unsettledCount-- > 0 ? 'unsettled' : 'pending';
+      balance.set(hash, left - 1);
+      return null;
+    };
+  }
+
+  #release(): void {
+    delete this.#space.db.progress.heldAtMs;
+    this.#space.trees.wake(['held', 'waiting', 'moving']);
+    this.invalidate();
+  }
+
+  async #forEach(paths: readonly string[], visit: (row: Row) => void): Promise<void> {
+    for (const path of paths) {
+      visit(this.#space.trees.get(path));
+      if (this.#space.clock.isSliceOver()) await this.#space.pause();
+    }
+  }
+}

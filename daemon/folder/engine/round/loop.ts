@@ -1,0 +1,454 @@
+// One round of the engine: it proves the root, reads the change feed, scans what was requested, reconciles one batch of dirty rows and
+// applies its steps. A scan of the whole folder advances by one step in each round. The loop has no timer, and no two of its calls may
+// overlap: turns.ts runs them one at a time.
+
+import type { Selection } from '../../../../codec/control/folder-api.ts';
+import { isMtError } from '../../../../codec/errors.ts';
+import { ancestorsOf, isMissingMount } from '../../core/ancestors.ts';
+import type { Problem, Row } from '../../core/entries.ts';
+import { MESSAGES } from '../../core/messages.ts';
+import { hasLeftGroup } from '../../core/moves.ts';
+import { unconfirmed } from '../../core/reconcile.ts';
+import { isSelected } from '../../core/selection.ts';
+import { RESTING, UNDER_WAY, WAITING } from '../../core/states.ts';
+import { FolderCloned, FolderMissing } from '../../rules/failures.ts';
+import { policyOf, rulesOf } from '../../rules/policy.ts';
+import type { FolderRecord, FolderSettings } from '../../rules/settings.ts';
+import { type Committer, NO_STEPS } from '../apply/committer.ts';
+import { expand } from '../apply/deferred-move.ts';
+import { resolveLost } from '../apply/lost-versions.ts';
+import type { DeferredMove } from '../store/folder-db.ts';
+import type { Workspace } from '../workspace/workspace.ts';
+import { runBatch } from './batch.ts';
+import { collectArchive } from './collector.ts';
+import { claimCounted, readFeed } from './feed.ts';
+import type { Parts } from './parts.ts';
+import { deletePurged } from './purger.ts';
+
+export class Loop {
+  readonly space: Workspace;
+  readonly parts: Parts;
+  readonly #committer: Committer;
+  /** What the policy was built from, and the part of it that decides what is ignored. */
+  #policyKey = '';
+  #rulesKey = '';
+  #needsRestart = true;
+  #wokenAt = -1;
+  #probeCount = 0;
+
+  constructor(parts: Parts) {
+    this.parts = parts;
+    this.space = parts.space;
+    this.#committer = parts.committer;
+  }
+
+  /** Whether the trees are known to be current and no step is under way. Rows may still wait, or have a problem. */
+  get isSettled(): boolean {
+    const { scanner, bundles, evictor } = this.parts;
+    const isBusy =
+      scanner.hasRequests ||
+      (this.space.isActive && this.space.exclusions.gitignores.hasChanges) ||
+      bundles.isBusy ||
+      evictor.isBusy ||
+      this.#needsRestart ||
+      this.space.purgeBacklog.hasUnchecked ||
+      UNDER_WAY.some((state) => this.space.trees.has(state));
+    return !isBusy && this.#committer.isFeedCurrent && this.#wokenAt === this.space.trees.changeCount;
+  }
+
+  /**
+   * Tells the trackers that the folder has failed, without touching its directory. An ended folder whose directory is missing also
+   * releases every content. They are claimed again when it is back.
+   */
+  async reportFailure(): Promise<void> {
+    const { db, contents, isActive, failure } = this.space;
+    const report = async (): Promise<void> => {
+      if (!isActive && failure?.code === 'PATH_NOT_FOUND' && !db.progress.isWithdrawn) {
+        contents.claimAll();
+        db.progress.isWithdrawn = true;
+      }
+      await this.#withTrackers(async () => {
+        await this.#catchUp();
+        while (this.#committer.hasUnreported) {
+          await this.#committer.send(NO_STEPS);
+          await this.#catchUp();
+        }
+      });
+    };
+    this.space.isDetached = true;
+    try {
+      if (db.progress.settings) await this.transact(report);
+    } finally {
+      this.space.isDetached = false;
+    }
+  }
+
+  /**
+   * @param isOnline whether a tracker is connected. Without one, the round only scans.
+   * @param before runs once the root is proven.
+   * @returns whether another round has work to do. @throws MtError if the whole folder cannot go on; the next round starts afresh.
+   */
+  round(isOnline: boolean, before?: () => Promise<void>): Promise<boolean> {
+    return this.transact(async () => {
+      await this.#enter();
+      await before?.();
+      const isCurrent = isOnline && (await this.#withTrackers(() => this.#catchUp()));
+      if (!this.space.db.progress.settings) return false;
+      this.#updatePolicy();
+      const { fullScanCount } = this.space;
+      // A first sync has no base to go by, and an ended folder takes no steps.
+      const extent = this.space.db.progress.firstScan === null && this.space.isActive ? 'step' : 'all';
+      await this.#scan(extent, isCurrent && !this.space.record.isPaused);
+      const mayStep = isCurrent && !this.space.record.isPaused && this.space.db.progress.firstScan !== 'restored';
+      const hasStepped = mayStep && (await this.#withTrackers(() => this.#step()));
+      if (this.space.db.progress.deferredMove && (await this.#expandMove()) === 'disk') await this.#scan(extent);
+      if (isCurrent && !mayStep && !this.space.purgeBacklog.isClean)
+        await this.#withTrackers(() => deletePurged(this.parts));
+      if (isCurrent && !mayStep && this.#committer.isReportDue) await this.#withTrackers(() => this.#report());
+      // The trackers tell a former member nothing more, not even the end of a lock.
+      if (isMtError(this.space.trackerError, 'NOT_MEMBER', 'NO_SUCH_GROUP')) this.space.db.progress.locks = {};
+      await this.parts.protection.update(this.space.fullScanCount !== fullScanCount);
+      const isUnverified = this.space.hasMarker && (await this.parts.archive.verify());
+      return isUnverified || this.parts.scanner.isDue || (hasStepped && this.#hasWork());
+    });
+  }
+
+  /** Runs work on the trees and makes it durable. After a failure the engine continues as after a crash. No two calls may overlap. */
+  async transact<T>(work: () => Promise<T> | T): Promise<T> {
+    try {
+      // A crash or a rollback may have left one.
+      if (this.space.db.progress.deferredMove) await this.#expandMove();
+      const result = await work();
+      if (this.space.db.progress.deferredMove) await this.#expandMove();
+      await this.space.checkpoint();
+      return result;
+    } catch (error) {
+      this.space.rollback();
+      this.parts.publisher.clear();
+      this.parts.fetcher.stop();
+      this.parts.evictor.stop();
+      this.#committer.isFeedCurrent = false;
+      this.#needsRestart = true;
+      throw error;
+    } finally {
+      this.space.disk.release();
+    }
+  }
+
+  /** Applies the archive's retention rules. @returns false if that has to wait. */
+  async collectArchive(): Promise<boolean> {
+    const { hasMarker, db, record } = this.space;
+    const mayRun = hasMarker && this.isSettled && !db.progress.intent && !record.isPaused;
+    return mayRun && (await this.transact(() => this.#withTrackers(() => collectArchive(this.parts))));
+  }
+
+  /** Scans what has been requested, so that a command knows what was there before it. Call it within `transact`. */
+  async scanPending(): Promise<void> {
+    if (this.#needsRestart || this.space.failure || this.space.record.movingFrom) return;
+    await this.#enter();
+    if (!this.#needsRestart && this.#policyKey !== '') await this.#scan('all');
+  }
+
+  /** Tries again the steps that failed for a reason of this kind. Call it within `transact`. */
+  retry(kind: NonNullable<Problem['retry']>): void {
+    const all = this.space.trees.withProblem();
+    // No event tells what happens below a name that cannot be scanned, and a removal may wait for that.
+    if (kind === 'source' && all.some(({ local }) => local?.kind === 'problem')) this.#wokenAt = -1;
+    // Every attempt at a refused step is a log entry, so one row tries for all. Its success wakes the others.
+    const isRefused = ({ problem }: Row): boolean => problem!.retry === 'tracker' && problem!.code === 'FORBIDDEN';
+    const refused = all.filter(isRefused);
+    const probe = kind === 'tracker' ? refused[this.#probeCount++ % refused.length] : undefined;
+    for (const row of all.filter((other) => !isRefused(other) || other === probe)) {
+      const isOfScan = row.local?.kind === 'problem' || isMissingMount(row);
+      if (kind === 'disk' && isOfScan) this.parts.scanner.request(row.path, true);
+      else if (row.problem!.retry === kind && row.state === 'problem') this.space.trees.setState(row.path, 'dirty');
+    }
+  }
+
+  /** Call it within `transact`, before the new settings are stored. Only `select` changes the selection. */
+  configure(settings: FolderSettings): void {
+    const [before, after] = [this.space.record, settings.record];
+    const isTwoWay = ({ mode, isActive }: FolderRecord): boolean => mode === 'two-way' && isActive;
+    // Files that went missing while deletions were not published are fetched, not deleted.
+    if (isTwoWay(after) && !isTwoWay(before)) this.unconfirmBases();
+    if (after.mode !== 'send' && before.mode === 'send') this.space.db.progress.generation = 0;
+    if (after.mode === 'send' && after.isActive && !before.isActive) this.#forgetRemoved();
+    this.parts.fetcher.stop();
+    this.parts.evictor.stop();
+    this.space.settings = settings;
+    this.#needsRestart = true;
+  }
+
+  /** No absence is published until the entry has been seen again. Call it within `transact`. */
+  unconfirmBases(): void {
+    const { trees } = this.space;
+    for (const { path, base } of trees.below(''))
+      if (base) trees.update(path, { base: unconfirmed(base), state: 'dirty' });
+  }
+
+  /**
+   * The user has named the directory again. If it lacks the marker, it gets a safe first sync; so does every directory whose disk is
+   * missing. Call it within `transact`.
+   */
+  async accept(): Promise<void> {
+    const { disk, db, marker, trees, hasMarker } = this.space;
+    await disk.open();
+    this.#needsRestart = true;
+    if (hasMarker && db.progress.generation > 0 && marker.compare(db.progress.generation) === 'missing') {
+      return this.#distrustDisk('new', db.progress.root === this.#rootIdentity());
+    }
+    for (const { path, problem } of trees.withProblem()) {
+      if (problem!.message !== MESSAGES.notMounted) continue;
+      for (const row of [trees.get(path), ...trees.below(path)])
+        trees.update(row.path, { base: null, local: null, state: 'dirty' });
+      db.progress.firstScan = 'new';
+    }
+  }
+
+  /**
+   * A change from before the selection is published as if the path were still selected, but keeps nothing on this disk. Call it within
+   * `transact`.
+   */
+  select(after: Selection): void {
+    const { trees, db } = this.space;
+    const before = this.space.record.selection;
+    db.progress.selection = after;
+    const isMissing = ({ local }: Row): boolean => !local || (local.kind === 'unsettled' && local.inode === '');
+    for (const row of trees.below('')) {
+      const { path, base, local, marks } = row;
+      const isSelectedNow = isSelected(path, after);
+      if (!isSelectedNow && !isSelected(path, before)) continue;
+      // While a missing directory is debounced, the rows below it keep their last known entries.
+      const isDeleted = base && [row, ...ancestorsOf(path, trees)].some(isMissing);
+      const deselected = isSelectedNow
+        ? undefined
+        : isDeleted
+          ? 'stays'
+          : local?.kind === 'unsettled'
+            ? 'leaves'
+            : undefined;
+      if (deselected !== marks.deselected) trees.update(path, { marks: { ...marks, deselected } });
+    }
+  }
+
+  /** Watching a directory anew shares again what was removed from the group, unless it was purged. */
+  #forgetRemoved(): void {
+    const { trees, db } = this.space;
+    const unverified = db.progress.purged === undefined ? undefined : true;
+    for (const { path, base, remote, marks } of trees.below(''))
+      if (base && !remote) trees.update(path, { base: null, marks: { ...marks, unverified }, state: 'dirty' });
+  }
+
+  #rootIdentity(): string {
+    const stat = this.space.disk.stat('');
+    return `${stat?.inode} ${stat?.birth}`;
+  }
+
+  /** Proves that the directory is the folder, and takes up whatever an earlier run left. */
+  async #enter(): Promise<void> {
+    const { disk, db, marker, trees, hasMarker } = this.space;
+    await disk.open();
+    if (hasMarker && db.progress.generation > 0) {
+      const found = marker.compare(db.progress.generation);
+      if (found === 'missing') throw new FolderMissing();
+      if (found === 'other') this.#distrustDisk('restored');
+    }
+    if (hasMarker && db.progress.generation === 0) {
+      if (this.space.record.isUpgraded && !disk.stat(this.space.archiveDirectory)) throw new FolderMissing();
+      // The base goes first: a marker must never vouch for a base that describes another directory.
+      await this.space.checkpoint();
+      // Starting at the time keeps an old backup from matching a later generation.
+      const generation = Math.floor(this.space.clock.wallMs());
+      await marker.create(generation);
+      db.progress.generation = generation;
+      db.progress.archiveSinceMs = generation;
+    }
+    if (hasMarker) db.progress.root = this.#rootIdentity();
+    if (db.progress.isWithdrawn) this.space.contents.claimAll();
+    delete db.progress.isWithdrawn;
+    if (!this.#needsRestart) return;
+    this.#needsRestart = false;
+    this.parts.protection.reset();
+    this.parts.fetcher.stop();
+    if (hasMarker) this.parts.fetcher.prepare();
+    if (hasMarker) this.parts.names.restart();
+    if (hasMarker) this.parts.archive.sweep();
+    trees.wake([...UNDER_WAY.filter((state) => state !== 'dirty'), ...WAITING, ...RESTING]);
+    this.parts.scanner.request('', true);
+    this.#policyKey = '';
+  }
+
+  /**
+   * Starts a safe first sync, in which nothing counts as deleted.
+   * @param isSameRoot only the marker is gone, so the base still tells an edit from a conflict.
+   */
+  #distrustDisk(firstScan: 'new' | 'restored', isSameRoot = false): void {
+    const { trees, db, archived } = this.space;
+    for (const { path, base, marks } of trees.below('')) {
+      const kept = isSameRoot && base && ({ base: unconfirmed(base), marks: { ...marks, unverified: true } } as const);
+      trees.update(path, { ...(kept || { base: null, local: null, marks: {} }), problem: null, state: 'dirty' });
+    }
+    for (const page of archived.pages(1_000)) for (const file of page) archived.put({ ...file, isVerified: false });
+    const intent = db.progress.intent && { ...db.progress.intent, effects: [] };
+    Object.assign(db.progress, { generation: 0, firstScan, intent, applied: 0, hasStaleClaims: true });
+    this.#needsRestart = true;
+  }
+
+  async #catchUp(): Promise<void> {
+    const { space } = this;
+    const committer = this.#committer;
+    // The feed comes first, because it tells of a new epoch, in which the intent means nothing.
+    while (!committer.isFeedCurrent || space.db.progress.intent) {
+      committer.isFeedCurrent = true;
+      await readFeed(space, this.parts.scanner);
+      if (space.db.progress.intent) await committer.settle();
+      // After a gap the token shows whether the trackers still have this folder's last commit. No step may come before that.
+      else if (space.db.progress.reported === '' && space.db.progress.token !== 0) await committer.send(NO_STEPS);
+    }
+    if (space.db.progress.hasStaleClaims) await claimCounted(space);
+  }
+
+  #updatePolicy(): void {
+    const { db, trees, settings } = this.space;
+    const group = db.progress.settings!;
+    const { mode, localRules, isDeep, selection } = settings.record;
+    const key = JSON.stringify([group, settings.nested, { ...settings.record, inode: null }]);
+    if (key === this.#policyKey) return;
+    this.#policyKey = key;
+    const policy = policyOf(
+      settings,
+      group,
+      this.space.exclusions.adopt(rulesOf(settings, group)),
+      () => this.space.quota,
+      (id) => db.progress.locks?.[id]?.holder,
+      (directory) => trees.below(directory),
+    );
+    this.space.policy = policy;
+    this.parts.guard.invalidate();
+    trees.wake([...WAITING, ...RESTING]);
+    const rulesKey = JSON.stringify([group.team, group.rules, mode, localRules, settings.nested, isDeep]);
+    if (rulesKey !== this.#rulesKey) this.parts.scanner.request('', true);
+    this.#rulesKey = rulesKey;
+    if (selection.only.length + selection.skip.length === 0) return;
+    for (const row of trees.below('')) {
+      const { path, state, marks } = row;
+      if (state === 'synced' && policy.want(row) === 'evict') trees.setState(path, 'dirty');
+      if (marks.deselected !== 'stays' || !policy.isSelected(path)) continue;
+      // The selection has followed a rename. After the user's, the file is not in a deselected place after all. After the group's, the
+      // row is still at its old path.
+      if (![row, ...ancestorsOf(path, trees)].some(hasLeftGroup))
+        trees.update(path, { marks: { ...marks, deselected: undefined } });
+    }
+  }
+
+  async #expandMove(): Promise<DeferredMove['side']> {
+    const { side } = this.space.db.progress.deferredMove!;
+    await expand(this.space, this.parts.scanner);
+    this.parts.guard.invalidate();
+    return side;
+  }
+
+  /** @param mayDefer a step follows in this round. */
+  async #scan(extent: 'step' | 'all', mayDefer = false): Promise<void> {
+    const { scanner } = this.parts;
+    const { fullScan } = this.space;
+    const { progress } = this.space.db;
+    const { changeCount } = this.space.trees;
+    this.parts.bundles.collect();
+    const wasRunning = fullScan.isRunning;
+    await scanner.scan(extent, mayDefer);
+    const isFull = fullScan.isRunning && !fullScan.hasUnread;
+    if (isFull) {
+      fullScan.end();
+      this.space.fullScanCount++;
+    }
+    if (isFull && wasRunning) this.space.trees.wake(['unsettled', ...WAITING]);
+    if (fullScan.isRunning !== wasRunning) this.parts.guard.invalidate();
+    if (!scanner.hasRequests && !scanner.hasUnreadRename) this.space.exclusions.onScanned(isFull);
+    if (this.space.trees.changeCount !== changeCount) this.parts.guard.invalidate();
+    const isCopying = progress.firstScan === 'restored' && scanner.debounce.isWaiting;
+    if (!isCopying) progress.firstScan = null;
+  }
+
+  async #step(): Promise<void> {
+    const { space } = this;
+    const { trees, contents } = space;
+    const { fetcher } = this.parts;
+    // The remote tree is durable before a step installs any of it, so that a crashed run's files can be recognised.
+    if (trees.isRemoteChanged) await space.checkpoint();
+    if (space.db.progress.deferredMove) return await this.#stepDeferred();
+    const sourceless = fetcher.collect();
+    if (await resolveLost(space, sourceless)) this.parts.guard.invalidate();
+    if (!trees.has('dirty') && this.#wokenAt !== trees.changeCount) {
+      this.#wokenAt = trees.changeCount;
+      trees.wake(WAITING);
+    }
+    if (trees.has('dirty')) await runBatch(this.parts, false);
+    else if (trees.has('removing')) await runBatch(this.parts, true);
+    fetcher.start();
+    if (this.#committer.isFeedCurrent) await this.parts.evictor.step();
+    if (!this.#committer.isFeedCurrent) return;
+    // After the dirty rows, whose transfers have then ended.
+    if (!trees.has('dirty') && !space.purgeBacklog.isClean) await deletePurged(this.parts);
+    if (!space.fullScan.isRunning) await this.#noteApplied();
+    const isDrained = !trees.has('dirty') && !trees.has('removing');
+    if (isDrained) {
+      if (this.#wokenAt === trees.changeCount && !space.fullScan.isRunning) this.parts.guard.releaseIfEmpty();
+      for (const hash of contents.abandoned)
+        if (!this.parts.holdings.has(hash) && !trees.withholds(hash)) contents.delete(hash);
+      contents.abandoned.clear();
+      space.stale.clear();
+    }
+    if (isDrained && this.#wokenAt === trees.changeCount && this.#committer.hasUnreported) await this.#report();
+  }
+
+  /** The user's move is complete once the feed has it. */
+  async #stepDeferred(): Promise<void> {
+    const { db, fullScan } = this.space;
+    if (!fullScan.isRunning) await runBatch(this.parts, false);
+    const move = db.progress.deferredMove;
+    if (move?.side === 'disk' && move.isCommitted) await this.#catchUp();
+  }
+
+  /** Records the revision if the disk has all of it, and deletes the partial transfers that are no longer needed. */
+  async #noteApplied(): Promise<void> {
+    const { trees, db, quota, purgeBacklog, hasMarker } = this.space;
+    const { fetcher } = this.parts;
+    // The first test is cheap. The second reads every row in progress, which may be the whole folder.
+    if (!trees.has('dirty') && !trees.isBehind() && !quota?.isBehind && purgeBacklog.isClean) {
+      db.progress.applied = db.progress.revision;
+      if (hasMarker) await fetcher.tidy();
+    } else if (hasMarker) await fetcher.tidySuperseded();
+  }
+
+  async #report(): Promise<void> {
+    await this.#committer.send(NO_STEPS);
+  }
+
+  #hasWork(): boolean {
+    const { trees } = this.space;
+    const isWaking = this.#wokenAt !== trees.changeCount;
+    return (
+      trees.has('dirty') ||
+      trees.has('removing') ||
+      isWaking ||
+      !this.#committer.isFeedCurrent ||
+      this.#committer.hasUnreported
+    );
+  }
+
+  /** @returns false if the trackers failed. What was done before stays valid. */
+  async #withTrackers(work: () => Promise<void>): Promise<boolean> {
+    try {
+      await work();
+      this.space.trackerError = null;
+      return true;
+    } catch (error) {
+      if (!isMtError(error) || error instanceof FolderCloned || this.space.signal.aborted) throw error;
+      this.space.trackerError = error;
+      this.#committer.isFeedCurrent = false;
+      if (!this.space.db.progress.intent) this.space.trees.wake(['publishing']);
+      return false;
+    }
+  }
+}

@@ -1,0 +1,184 @@
+// The periodic work of a folder: retrying failed steps, the safety scan, and checking and collecting the archive. It runs before and after
+// the engine's rounds.
+
+import type { Workspace } from '../workspace/workspace.ts';
+import type { Loop } from './loop.ts';
+
+const SECOND_MS = 1_000;
+const MINUTE_MS = 60 * SECOND_MS;
+const HOUR_MS = 60 * MINUTE_MS;
+
+/** Pauses between two attempts, by what failed. With many failed rows a pause grows, so that retrying takes a small share of the time. */
+const RETRY_MS = { disk: 1.5 * SECOND_MS, source: 15 * SECOND_MS, tracker: 5 * SECOND_MS } as const;
+const RETRY_MS_PER_ROW = 2;
+/** Rows may wait for another computer for days, and a notification usually ends that wait. */
+const SOURCE_POLL_MS_PER_ROW = 20;
+/** After a notification that sources have changed. */
+const SOURCE_RETRY_MS = 200;
+/** The root is proven this often without any event: unmounting a disk may cause none. */
+const ROOT_CHECK_MS = 10 * SECOND_MS;
+/** Safety scans take at most this share of the time. */
+const SCAN_SHARE = 1 / 50;
+/** Files that were archived this recently are polled, since a program may still have them open. */
+const POLL_AGE_MS = 10 * MINUTE_MS;
+/** The pause between two polls, as a share of the age of the newest of these files. */
+const POLL_BACKOFF = 1 / 10;
+const POLLED_MAX = 100;
+/** The archive is collected this long after it has grown, and every hour. */
+const COLLECT_MS = 10 * SECOND_MS;
+
+type RetryKind = keyof typeof RETRY_MS;
+
+export class Maintenance {
+  readonly #loop: Loop;
+  readonly #space: Workspace;
+  /** All times are on the monotonic clock. */
+  readonly #retryAtMs: Record<RetryKind, number> = { disk: 0, source: 0, tracker: 0 };
+  #sourceRetriedAtMs = 0;
+  #roundAtMs = 0;
+  #scanAtMs = Number.POSITIVE_INFINITY;
+  #scanCount = 0;
+  #collectAtMs: number;
+  #collectedAtMs = 0;
+  #collectCostMs = 0;
+  #archivedCount = 0;
+  #evictedCount = 0;
+  #archiveLimitBytes: number | undefined;
+  #problemCount = 0;
+  #pollAtMs = 0;
+  #isPolling = false;
+  #mustReport = true;
+  /** Paths with events. A write through the handle of a replaced file is reported under its old name. */
+  readonly #eventPaths = new Set<string>();
+
+  constructor(loop: Loop) {
+    this.#loop = loop;
+    this.#space = loop.space;
+    this.#collectAtMs = loop.space.clock.monotonicMs() + COLLECT_MS;
+  }
+
+  isDue(): boolean {
+    const nowMs = this.#space.clock.monotonicMs();
+    const isRetryDue = this.#problemCount > 0 && Object.values(this.#retryAtMs).some((atMs) => atMs <= nowMs);
+    return (
+      isRetryDue ||
+      (this.#isPolling && nowMs >= this.#pollAtMs) ||
+      nowMs >= Math.min(this.#roundAtMs + ROOT_CHECK_MS, this.#scanAtMs, this.#collectAtMs)
+    );
+  }
+
+  onEvent(diskPath: string): void {
+    if (this.#eventPaths.size < POLLED_MAX) this.#eventPaths.add(diskPath.normalize());
+  }
+
+  /** @returns when failed fetches are to be tried again. */
+  onSources(): number {
+    if (this.#loop.parts.evictor.hasRefusals) this.#collectSoon(COLLECT_MS);
+    const atMs = this.#sourceRetriedAtMs + SOURCE_RETRY_MS + this.#problemCount * RETRY_MS_PER_ROW;
+    this.#retryAtMs.source = Math.min(this.#retryAtMs.source, atMs);
+    return this.#problemCount > 0 ? atMs : Number.POSITIVE_INFINITY;
+  }
+
+  onGap(): void {
+    this.#mustReport = true;
+  }
+
+  /** Makes everything due that can reveal or unblock a change. */
+  hurry(): void {
+    Object.assign(this.#retryAtMs, { disk: 0, source: 0, tracker: 0 });
+    this.#scanAtMs = 0;
+  }
+
+  /** A person waits for space. Evicted files that are still in the archive get a new proof, however long the last collection took. */
+  hurryCollection(): void {
+    this.#collectCostMs = 0;
+    if (this.#space.archived.hasEvicted()) this.#collectSoon(0);
+  }
+
+  /** One round of the engine, with the work that is due. @returns whether more work is left. */
+  async round(isOnline: boolean): Promise<boolean> {
+    const loop = this.#loop;
+    const beganMs = this.#space.clock.monotonicMs();
+    const hasMore = await loop.round(isOnline, () => this.#before(beganMs));
+    const nowMs = this.#space.clock.monotonicMs();
+    this.#roundAtMs = nowMs;
+    this.#problemCount = this.#space.trees.problemCount();
+    const { fullScan, fullScanCount } = this.#space;
+    if (fullScanCount !== this.#scanCount && this.#scanAtMs !== 0) {
+      const costMs = Math.max(nowMs - beganMs, fullScan.costMs);
+      this.#scanAtMs = nowMs + Math.max(this.#scanIntervalMs(), costMs / SCAN_SHARE);
+    }
+    this.#scanCount = fullScanCount;
+    if (loop.parts.archive.addedCount !== this.#archivedCount) {
+      this.#archivedCount = loop.parts.archive.addedCount;
+      this.#collectSoon(COLLECT_MS);
+      loop.parts.budget.onArchived();
+      this.#isPolling = true;
+      this.#pollAtMs = Math.min(this.#pollAtMs, nowMs + SECOND_MS);
+    }
+    if (loop.parts.archive.evictedCount !== this.#evictedCount) {
+      this.#evictedCount = loop.parts.archive.evictedCount;
+      if (this.#space.archived.hasEvicted()) this.#collectSoon(0);
+    }
+    if (loop.parts.budget.isAwaitingCollection && loop.isSettled && isOnline && !this.#space.record.isPaused)
+      this.#collectSoon(0);
+    const { archiveLimitBytes } = this.#space.db.progress;
+    if (archiveLimitBytes !== this.#archiveLimitBytes) this.#collectAtMs = 0;
+    this.#archiveLimitBytes = archiveLimitBytes;
+    if (hasMore || !isOnline || nowMs < this.#collectAtMs) return hasMore;
+    const isCollected = await loop.collectArchive();
+    this.#collectCostMs = this.#space.clock.monotonicMs() - nowMs;
+    this.#collectedAtMs = nowMs;
+    this.#collectAtMs = nowMs + (isCollected ? HOUR_MS : COLLECT_MS);
+    return isCollected;
+  }
+
+  /** Collections take a small share of the time, however often they are asked for. */
+  #collectSoon(delayMs: number): void {
+    const earliestMs = this.#collectedAtMs + this.#collectCostMs / SCAN_SHARE;
+    this.#collectAtMs = Math.min(this.#collectAtMs, Math.max(earliestMs, this.#space.clock.monotonicMs() + delayMs));
+  }
+
+  async #before(nowMs: number): Promise<void> {
+    const loop = this.#loop;
+    // The trackers may have forgotten this folder, because its user has left the group and come back.
+    if (this.#mustReport) this.#space.db.progress.reported = '';
+    this.#mustReport = false;
+    for (const kind of ['disk', 'source', 'tracker'] as const) {
+      if (this.#problemCount === 0 || nowMs < this.#retryAtMs[kind]) continue;
+      const perRowMs = kind === 'source' ? SOURCE_POLL_MS_PER_ROW : RETRY_MS_PER_ROW;
+      this.#retryAtMs[kind] = nowMs + RETRY_MS[kind] + this.#problemCount * perRowMs;
+      if (kind === 'source') this.#sourceRetriedAtMs = nowMs;
+      loop.retry(kind);
+    }
+    const isScanDue = this.#scanAtMs === 0 || (nowMs >= this.#scanAtMs && !this.#space.fullScan.isRunning);
+    if (isScanDue) {
+      this.#scanAtMs = Number.POSITIVE_INFINITY;
+      loop.parts.scanner.request('', true);
+    }
+    if (this.#space.hasMarker) await this.#checkArchive(nowMs, isScanDue);
+  }
+
+  async #checkArchive(nowMs: number, isAll: boolean): Promise<void> {
+    const { space, parts } = this.#loop;
+    const { archive, scanner } = parts;
+    for (const path of this.#eventPaths) archive.check(space.archived.from(path));
+    this.#eventPaths.clear();
+    for (const page of isAll ? space.archived.pages(1_000) : []) {
+      archive.check(page);
+      await space.pause();
+    }
+    if (!this.#isPolling || nowMs < this.#pollAtMs) return;
+    const recent = space.archived.since(space.clock.wallMs() - POLL_AGE_MS, POLLED_MAX);
+    const ageMs = recent[0] && archive.returned.size === 0 ? space.clock.wallMs() - recent[0].archivedAtMs : 0;
+    this.#pollAtMs = nowMs + Math.max(SECOND_MS, ageMs * POLL_BACKOFF);
+    archive.check(recent);
+    for (const path of archive.returned) scanner.request(path);
+    this.#isPolling = recent.length + archive.returned.size > 0;
+  }
+
+  /** Events are trusted on a local disk that is completely watched. Elsewhere scanning has to find the changes. */
+  #scanIntervalMs(): number {
+    return { exact: HOUR_MS, coarse: MINUTE_MS, none: 10 * SECOND_MS }[this.#space.disk.events];
+  }
+}

@@ -1,0 +1,80 @@
+// Builds the parts of one folder's engine, each from those below it.
+
+import { Committer } from '../apply/committer.ts';
+import { Evictor } from '../apply/evictor.ts';
+import { ExactNames } from '../apply/exact-names.ts';
+import { Executor } from '../apply/executor.ts';
+import { Fetcher } from '../apply/fetcher.ts';
+import { Preconditions } from '../apply/preconditions.ts';
+import { Publisher } from '../apply/publisher.ts';
+import { SpaceBudget } from '../apply/space-budget.ts';
+import { WriteProtection } from '../apply/write-protection.ts';
+import { Archive } from '../archive/archive.ts';
+import { Destroyer } from '../archive/destroyer.ts';
+import { Bundles } from '../scan/bundles.ts';
+import { Hasher } from '../scan/hasher.ts';
+import { Scanner } from '../scan/scanner.ts';
+import { Holdings } from '../workspace/holdings.ts';
+import type { Workspace } from '../workspace/workspace.ts';
+import { DirectoryMoves } from './directory-moves.ts';
+import { Guard } from './guard.ts';
+
+export interface Parts {
+  readonly space: Workspace;
+  readonly scanner: Scanner;
+  readonly archive: Archive;
+  readonly holdings: Holdings;
+  readonly preconditions: Preconditions;
+  readonly hasher: Hasher;
+  readonly names: ExactNames;
+  readonly budget: SpaceBudget;
+  readonly fetcher: Fetcher;
+  readonly committer: Committer;
+  readonly protection: WriteProtection;
+  readonly executor: Executor;
+  readonly publisher: Publisher;
+  readonly bundles: Bundles;
+  readonly destroyer: Destroyer;
+  readonly evictor: Evictor;
+  readonly guard: Guard;
+  readonly directoryMoves: DirectoryMoves;
+}
+
+export function buildParts(space: Workspace): Parts {
+  const hasher = new Hasher(space);
+  const bundles = new Bundles(space);
+  const scanner = new Scanner(space, hasher, bundles);
+  const archive = new Archive(space, hasher, scanner);
+  const holdings = new Holdings(space);
+  const preconditions = new Preconditions(space);
+  const budget = new SpaceBudget(space);
+  const fetcher = new Fetcher(space, holdings, budget);
+  const committer = new Committer(space, holdings, scanner);
+  const protection = new WriteProtection(space);
+  const destroyer = new Destroyer(space, archive);
+  const lower = {
+    space,
+    scanner,
+    bundles,
+    destroyer,
+    archive,
+    holdings,
+    preconditions,
+    hasher,
+    names: new ExactNames(space),
+    budget,
+    fetcher,
+    committer,
+    protection,
+  };
+  const executor = new Executor(lower);
+  const guard = new Guard(space);
+  return {
+    ...lower,
+    executor,
+    publisher: new Publisher(space, preconditions, committer),
+    evictor: new Evictor({ ...lower, executor }),
+    guard,
+    directoryMoves: new DirectoryMoves(space, guard),
+  };
+}

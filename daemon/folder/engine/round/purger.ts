@@ -1,0 +1,58 @@
+// Deletes purged contents from the archive and the staging area. The reconciler first archives a visible file, as it does any removed one.
+// Each file is deleted right after the trackers were asked about it, so a content that was published again meanwhile stays.
+import { pathProblem } from '../../../../codec/group-path.ts';
+import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
+import { join } from '../../core/paths.ts';
+import { isPurged } from '../../core/retention.ts';
+import { hashBytesOf } from '../../ports/trackers.ts';
+import type { Archived } from '../store/archive-store.ts';
+import type { Workspace } from '../workspace/workspace.ts';
+import type { Parts } from './parts.ts';
+
+const STAGED_NAME = /^[0-9a-f]{64}/;
+
+/** @throws MtError */
+export async function deletePurged(parts: Parts): Promise<void> {
+  const { space } = parts;
+  const { purgeBacklog: backlog, archived } = space;
+  const { names } = backlog;
+  const stuck = new Map<string, string>();
+  const pages = names ? [names.flatMap((name) => archived.get(name) ?? [])] : archived.pages(BATCH_ITEMS_MAX);
+  for (const files of pages) for (const { name, path } of await purgeArchived(parts, files)) stuck.set(name, path);
+  if (names === null && space.hasMarker) await purgeStaged(space);
+  backlog.onChecked(stuck);
+}
+
+/** @returns the purged files that are still there. */
+async function purgeArchived({ space, archive, destroyer }: Parts, files: readonly Archived[]): Promise<Archived[]> {
+  const { disk, trackers, inUse, archived, clock } = space;
+  disk.release();
+  const items = files.map(({ path, local }) => ({
+    path: pathProblem(path) === null ? path : null,
+    hash: hashBytesOf(local.content),
+  }));
+  const verdicts = await trackers.checkPurged(items);
+  const purged = files.filter((file, index) => isPurged(file, verdicts[index]!));
+  inUse.reset();
+  for (const file of purged) {
+    if (file.isVerified || archive.verifyOne(file)) destroyer.destroy(file, { retiredAtMs: 0, isPurged: true });
+    space.relyOn(archive.diskPathOf(file));
+    if (!clock.isSliceOver()) continue;
+    await space.pause();
+    inUse.reset();
+  }
+  return purged.filter(({ name }) => archived.get(name) !== undefined);
+}
+
+/** Unfinished transfers are named by their hash. A keeper has those for its archive in a subdirectory. */
+async function purgeStaged({ disk, trackers, stagingDirectory }: Workspace): Promise<void> {
+  const staged = [stagingDirectory, join(stagingDirectory, 'archive')].flatMap((directory) =>
+    (disk.stat(directory) ? disk.list(directory) : []).flatMap((name) => {
+      const hash = STAGED_NAME.exec(name)?.[0];
+      return hash ? { diskPath: join(directory, name), item: { path: null, hash: hashBytesOf(hash) } } : [];
+    }),
+  );
+  disk.release();
+  const verdicts = await trackers.checkPurged(staged.map(({ item }) => item));
+  for (const [index, { diskPath }] of staged.entries()) if (verdicts[index]!.purged) disk.removeTree(diskPath);
+}

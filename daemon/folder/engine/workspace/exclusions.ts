@@ -1,0 +1,313 @@
+// What this folder ignores, and that it stays ignored. Rules match paths, so a rename or another member's change of a .gitignore can leave
+// an ignored entry without a rule. Until the next scan has finished, a path is therefore also judged as it was before. Each entry that
+// only this catches is retained: it is stored with its old rule, which holds until a person says otherwise, even while the entry
+// is absent: editors save by deleting and renaming, and a directory may return from another disk or a backup.
+
+import type { IgnoreRule } from '../../../../codec/control/folder-api.ts';
+import { isBelow, isInsideLink, parentOf } from '../../../../codec/group-path.ts';
+import { isSame, isSameFile, type Local, type Row } from '../../core/entries.ts';
+import { MESSAGES } from '../../core/messages.ts';
+import { join, lastName } from '../../core/paths.ts';
+import { GITIGNORE, type GitignoreLookup, listGitignore } from '../../rules/gitignore.ts';
+import { type IgnoreRules, isWithinDepth, type Rules } from '../../rules/ignore.ts';
+import { firstOfLevels, Matcher } from '../../rules/matcher.ts';
+import { PathRecords } from '../store/path-records.ts';
+import type { FolderContext } from './folder-context.ts';
+import { GitignoreFiles } from './gitignore-files.ts';
+import { isOnOneBranch, isUnreadable, UnreadPaths } from './unread-paths.ts';
+
+interface Retained {
+  readonly rule: string;
+  /** The path that the rule matched. */
+  readonly origin: string;
+  readonly isDirectory: boolean;
+  /** `uncovered`: by a .gitignore that another member has changed since, so it waits for `mt sync --confirm`. */
+  readonly cause: 'rules' | 'gitignore' | 'uncovered' | 'link';
+  /** Only this many of the origin's last levels count. Default: all. */
+  readonly depth?: number | undefined;
+}
+
+interface Move {
+  readonly from: string;
+  /** A later move may start below the destination of an earlier one. */
+  readonly order: number;
+  /** The user has renamed an ignored directory, and so means to sync it. Only the rules that match below it are inherited. */
+  readonly wasIgnored?: boolean;
+}
+
+export class Exclusions {
+  readonly gitignores: GitignoreFiles;
+  readonly #space: FolderContext;
+  readonly #retained: PathRecords<Retained>;
+  /** By destination, the renames below which a scan has not finished. */
+  readonly #moves: PathRecords<readonly Move[]>;
+  readonly #unread: UnreadPaths;
+  /** Set before the first scan. */
+  #rules!: IgnoreRules;
+  #lastOrder = 0;
+  /** A row may rest as ignored because of a former path, or of a former pattern of a .gitignore. */
+  #hasInherited = false;
+  #isRuleChanged = false;
+
+  constructor(space: FolderContext) {
+    this.#space = space;
+    this.gitignores = new GitignoreFiles(space);
+    this.#retained = new PathRecords(space.db, 'retained');
+    this.#moves = new PathRecords(space.db, 'move');
+    this.#unread = new UnreadPaths(space);
+    for (const moves of this.#moves.all.values()) this.#lastOrder = Math.max(this.#lastOrder, moves.at(-1)!.order);
+  }
+
+  /** These rules, with the folder's .gitignore files and what it has retained. */
+  over(rules: IgnoreRules): Rules {
+    const { gitignores } = this;
+    return {
+      usesGitignore: rules.usesGitignore,
+      get rules() {
+        const files = rules.usesGitignore ? [...gitignores.records.all].sort(([a], [b]) => (a < b ? -1 : 1)) : [];
+        const isBuiltIn = ({ source }: IgnoreRule): boolean => source === 'fixed' || source === 'default';
+        const listed = files.flatMap(([directory, { patterns }]) => listGitignore(directory, patterns));
+        return [...rules.rules.filter(isBuiltIn), ...listed, ...rules.rules.filter((rule) => !isBuiltIn(rule))];
+      },
+      ignoredBy: (path, isDirectory) =>
+        rules.ignoredBy(path, isDirectory, gitignores.current) ??
+        (this.#retainedAt(path) ?? this.#inherited(rules, path, isDirectory))?.rule ??
+        (gitignores.hasChanges ? rules.ignoredBy(path, isDirectory, gitignores.beforeAll) : null),
+    };
+  }
+
+  /** Only people change these rules. That releases an entry whose rule has gone, or that a new `!` rule matches. */
+  adopt(rules: IgnoreRules): Rules {
+    const { progress } = this.#space.db;
+    const negations = rules.rules.flatMap(({ pattern, source }) =>
+      source !== 'default' && pattern.startsWith('!') ? pattern.slice(1) : [],
+    );
+    const added = new Matcher(negations.filter((pattern) => !progress.negations?.includes(pattern)));
+    progress.negations = negations;
+    this.#rules = rules;
+    if (!rules.usesGitignore) this.gitignores.clear();
+    this.#unread.records.deleteIf(() => !rules.usesGitignore);
+    this.#retained.deleteIf(({ cause, origin, isDirectory, depth }, path) => {
+      if (added.judge(path, isDirectory)) return true;
+      return cause === 'rules'
+        ? rules.ignoredBy(origin, isDirectory, undefined, depth) === null
+        : cause !== 'link' && !rules.usesGitignore;
+    });
+    return this.over(rules);
+  }
+
+  /** An entry was renamed on the disk. The caller has everything at and below `to` scanned. */
+  onMoved(from: string, to: string, wasIgnored = false): void {
+    this.#moves.set(to, [...(this.#moves.all.get(to) ?? []), { from, order: ++this.#lastOrder, wasIgnored }]);
+  }
+
+  /** The scanner has found a directory that the row did not have. The user may have renamed it, or a run that crashed. */
+  onDirectoryFound({ path, remote }: Row, found: Local): void {
+    const { trees, policy } = this.#space;
+    const isIt = (local: Local | null | undefined): boolean => local?.kind === 'directory' && isSameFile(local, found);
+    const sources = [
+      ...trees.withInode(found.inode).filter(({ base, local }) => isIt(base?.local) || isIt(local)),
+      ...(remote?.kind === 'directory' ? trees.withBaseId(remote.id) : []),
+    ];
+    for (const { path: from } of sources) {
+      const isKnown = from === path || this.#formerPaths(path).some((former) => former.from === from);
+      if (!isKnown) this.onMoved(from, path, policy.ignoredBy(from, true) !== null);
+    }
+  }
+
+  /** Whether a directory's rename takes an ignored entry away from its rule. Only a scan of the new path can retain that entry. */
+  wouldUncover(from: string, to: string): boolean {
+    const { trees, policy } = this.#space;
+    const moved: GitignoreLookup = (directory) =>
+      this.gitignores.current(
+        directory === to || isBelow(directory, to) ? from + directory.slice(to.length) : directory,
+      );
+    // The row of an ignored entry does not tell its kind.
+    const isUncovered = (path: string, isDirectory: boolean): boolean =>
+      policy.ignoredBy(path, isDirectory) !== null &&
+      this.#rules.ignoredBy(to + path.slice(from.length), isDirectory, moved) === null;
+    return trees.ignoredBelow(from).some((path) => isUncovered(path, false) || isUncovered(path, true));
+  }
+
+  /** The scanner has found an ignored entry. @param isSynced the group has it as it is. */
+  onIgnored(path: string, isDirectory: boolean, isSynced: boolean): void {
+    const { trees } = this.#space;
+    // After a new rule or a deferred move, the row of an unchanged entry is still synced.
+    const { state, base } = trees.get(path);
+    if (state === 'synced' && base) trees.setState(path, 'dirty');
+    const retained = this.#retained.all.get(path);
+    const inherited = this.#inherited(this.#rules, path, isDirectory);
+    if (retained?.cause !== 'uncovered' && (retained || !inherited)) return;
+    const rule = this.#rules.ignoredBy(path, isDirectory, this.gitignores.current);
+    if (retained || !inherited) {
+      if (rule || isSynced) this.#retained.delete(path);
+      return;
+    }
+    const isCovered = rule !== null && (rule === inherited.rule || inherited.cause !== 'rules');
+    if (isCovered || this.#retainedAt(path) || (isSynced && inherited.cause === 'uncovered')) return;
+    this.#retained.set(path, inherited);
+  }
+
+  /** Whether a link led out of the folder before its directory was moved. It is retained then. */
+  retainsLink(path: string, target: string): boolean {
+    const origin = this.#formerPaths(path).find(({ from }) => !isInsideLink(from, target))?.from;
+    if (origin === undefined) return false;
+    this.#retained.set(path, { rule: MESSAGES.outsideLinkRule, origin, isDirectory: false, cause: 'link' });
+    return true;
+  }
+
+  /** Reads the directory's .gitignore if it counts and has changed. @returns whether everything below must be scanned again. */
+  refresh(directory: string): boolean {
+    const { gitignores } = this;
+    if (!this.#rules.usesGitignore) return false;
+    const release = (): void =>
+      this.#retained.deleteIf(
+        ({ cause, origin, isDirectory, depth }) =>
+          cause === 'gitignore' &&
+          this.#rules.ignoredBy(origin, isDirectory, gitignores.beforeAll, depth) !== null &&
+          this.#rules.ignoredBy(origin, isDirectory, gitignores.current, depth) === null,
+      );
+    const isChanged = gitignores.refresh(directory, release);
+    this.#isRuleChanged ||= isChanged;
+    return isChanged;
+  }
+
+  /** Whether the group has a .gitignore above this path that is still to be fetched. A new entry is not published before that. */
+  awaitsGitignore(path: string): boolean {
+    const { trees, hasMarker } = this.#space;
+    if (!this.#rules.usesGitignore || !hasMarker || lastName(path) === GITIGNORE) return false;
+    return directoriesAbove(path).some((directory) => {
+      const { base, local, remote, state } = trees.get(join(directory, GITIGNORE));
+      if (remote?.kind !== 'file' || state === 'ignored' || isSame(local, remote)) return false;
+      return !isSame(remote, base?.remote) && (!local || state !== 'problem');
+    });
+  }
+
+  /** Has the .gitignore files at and above a directory reconciled again if the entries that stay in a deselected place have changed. */
+  reviewGitignores(directory: string): void {
+    const { trees, policy } = this.#space;
+    if (!this.#rules.usesGitignore || policy.mode !== 'two-way') return;
+    for (const level of directoriesAbove(join(directory, GITIGNORE))) {
+      const row = trees.get(join(level, GITIGNORE));
+      const isLeftOut = row.state === 'unselected' || row.state === 'leaving';
+      if (row.remote?.kind !== 'file' || !(isLeftOut || (row.state === 'synced' && row.local))) continue;
+      if (isLeftOut !== (policy.want(row) === 'evict')) trees.setState(row.path, 'dirty');
+    }
+  }
+
+  /** @returns the directories above a path whose .gitignore has changed since the scan. */
+  refreshAbove(path: string): string[] {
+    return this.#rules.usesGitignore ? directoriesAbove(path).filter((directory) => this.refresh(directory)) : [];
+  }
+
+  /** Every requested scan has finished. @param isFull one of the whole folder. */
+  onScanned(isFull: boolean): void {
+    const { trees, isActive } = this.#space;
+    // An ended folder does not look at ignored entries.
+    if (!isActive) return;
+    const unread = this.#moves.all.size > 0 ? trees.withProblem().filter(isUnreadable) : [];
+    // What this scan could not read has no problem until it is reconciled.
+    const isRead = (to: string): boolean =>
+      trees.get(to).local?.kind !== 'unsettled' &&
+      !unread.some(({ path }) => path === to || isBelow(path, to)) &&
+      ![trees.get(to), ...trees.unscannedBelow(to)].some(isUnreadable);
+    const finished = [...this.#moves.all].filter(([to]) => isRead(to));
+    const sources = new Set(finished.flatMap(([, moves]) => moves.map(({ from }) => from)));
+    for (const [to] of finished) this.#moves.delete(to);
+    const isMoving = (path: string): boolean =>
+      [...this.#moves.all.values()].flat().some(({ from }) => isOnOneBranch(from, path));
+    const hasRead = this.#unread.dropRead(isMoving);
+    const hasDropped = this.gitignores.dropChangesOfOthers(this.#unread) || hasRead;
+    for (const root of isFull ? [''] : sources) this.gitignores.prune(root, isMoving);
+    if ((this.#hasInherited && finished.length > 0) || this.#isRuleChanged || hasDropped) trees.wake(['ignored']);
+    this.#hasInherited &&= this.#moves.all.size > 0;
+    this.#isRuleChanged = false;
+  }
+
+  /** The entries that wait for `mt sync --confirm`. */
+  *uncovered(): Generator<{ path: string; rule: string }> {
+    if (this.#space.record.mode === 'receive') return;
+    for (const [path, { cause, rule }] of this.#retained.all)
+      if (cause === 'uncovered' && this.#space.trees.get(path).local) yield { path, rule };
+  }
+
+  /** Lets those entries sync. An absent one, which the status did not name, stays retained unless the group has its path. @returns their paths, which must be scanned again. */
+  confirm(): string[] {
+    const paths = [...this.uncovered()].map(({ path }) => path);
+    for (const [path, { cause }] of this.#retained.all) {
+      const { local, remote } = this.#space.trees.get(path);
+      if (cause !== 'uncovered' || !(local || remote)) continue;
+      this.#retained.delete(path);
+      this.#unread.records.delete(path);
+    }
+    this.#space.trees.wake(['ignored']);
+    return paths;
+  }
+
+  onRollback(): void {
+    for (const records of [this.gitignores, this.#retained, this.#moves, this.#unread.records]) records.reload();
+  }
+
+  #retainedAt(path: string, depth?: number): Retained | null {
+    const { all } = this.#retained;
+    if (all.size === 0) return null;
+    return firstOfLevels(path, false, (level) => (isWithinDepth(level, path, depth) && all.get(level)) || null);
+  }
+
+  /**
+   * How the path was ignored before the changes that have not been scanned.
+   * @param before only moves of a lower order count. @param depthMax only this many of the path's last levels count.
+   */
+  #inherited(
+    rules: IgnoreRules,
+    path: string,
+    isDirectory: boolean,
+    before = Number.POSITIVE_INFINITY,
+    depthMax?: number,
+  ): Retained | null {
+    const { gitignores } = this;
+    for (const { from: origin, root, order, wasIgnored } of this.#formerPaths(path, before)) {
+      const below = wasIgnored ? origin.split('/').length - root.split('/').length : null;
+      const depth = below === null ? depthMax : Math.min(below, depthMax ?? below);
+      const rule = rules.ignoredBy(origin, isDirectory, gitignores.current, depth);
+      const found = rule
+        ? { rule, origin, isDirectory, depth, cause: this.#causeOf(rules, origin, isDirectory, root, depth) }
+        : (this.#retainedAt(origin, depth) ?? this.#inherited(rules, origin, isDirectory, order, depth));
+      this.#hasInherited ||= found !== null;
+      if (found) return found;
+    }
+    const judge = (lookup: GitignoreLookup): string | null => rules.ignoredBy(path, isDirectory, lookup, depthMax);
+    const rule = (gitignores.hasChanges ? judge(gitignores.beforeOthers) : null) ?? this.#unread.ruleOf(path, judge);
+    return rule === null ? null : { rule, origin: path, isDirectory, cause: 'uncovered' };
+  }
+
+  /** A .gitignore inside the moved directory `root` has moved along, so it stops covering a path only if it was changed too. */
+  #causeOf(rules: IgnoreRules, origin: string, isDirectory: boolean, root: string, depth?: number): Retained['cause'] {
+    if (rules.ignoredBy(origin, isDirectory, undefined, depth)) return 'rules';
+    const outer: GitignoreLookup = (directory) =>
+      isBelow(root, directory) ? this.gitignores.current(directory) : undefined;
+    // Nobody else changes a watch's files, and it has no --confirm.
+    return !this.#space.hasMarker || rules.ignoredBy(origin, isDirectory, outer, depth) ? 'gitignore' : 'uncovered';
+  }
+
+  /** Where the path was before each move of it or of an ancestor. */
+  #formerPaths(path: string, before = Number.POSITIVE_INFINITY): (Move & { readonly root: string })[] {
+    const { all } = this.#moves;
+    if (all.size === 0) return [];
+    const formers: (Move & { readonly root: string })[] = [];
+    const add = (level: string): void => {
+      for (const { from: root, order, wasIgnored = false } of all.get(level) ?? [])
+        if (order < before) formers.push({ from: root + path.slice(level.length), root, order, wasIgnored });
+    };
+    directoriesAbove(path).forEach(add);
+    add(path);
+    return formers;
+  }
+}
+
+/** Innermost first, with the root. */
+function directoriesAbove(path: string): string[] {
+  const directories: string[] = [];
+  for (let level = path; level !== ''; directories.push(level)) level = parentOf(level);
+  return directories;
+}

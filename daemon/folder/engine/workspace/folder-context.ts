@@ -1,0 +1,20 @@
+// What the parts that belong to the workspace itself may use of it.
+import type { Policy } from '../../core/steps.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Disk } from '../../ports/disk.ts';
+import type { FolderRecord } from '../../rules/settings.ts';
+import type { FolderDb } from '../store/folder-db.ts';
+import type { Trees } from '../store/trees.ts';
+
+export interface FolderContext {
+  readonly userId: string;
+  readonly record: FolderRecord;
+  readonly isActive: boolean;
+  readonly hasMarker: boolean;
+  readonly db: FolderDb;
+  readonly trees: Trees;
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly policy: Policy;
+  diskPath(path: string): string;
+}

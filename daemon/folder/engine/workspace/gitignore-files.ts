@@ -1,0 +1,144 @@
+// The .gitignore files that a folder has read. A changed file keeps its former patterns for a while: after a change by the user until the
+// file is quiet, since an editor may empty it first; after any other change until a scan has found what they covered.
+
+import { isBelow } from '../../../../codec/group-path.ts';
+import { isErrno } from '../../../system/disk-error.ts';
+import { isSame } from '../../core/entries.ts';
+import { join } from '../../core/paths.ts';
+import { hasStamp, type Stat } from '../../ports/disk.ts';
+import { GITIGNORE, GITIGNORE_BYTES_MAX, type GitignoreLookup, parseGitignore } from '../../rules/gitignore.ts';
+import { PathRecords } from '../store/path-records.ts';
+import { Debounce } from './debounce.ts';
+import type { FolderContext } from './folder-context.ts';
+import type { UnreadPaths } from './unread-paths.ts';
+
+interface GitignoreFile {
+  /** null: it is gone. */
+  readonly stat: Stat | null;
+  readonly patterns: readonly string[];
+  readonly former?: { readonly patterns: readonly string[]; readonly isOwnChange: boolean };
+}
+
+const NO_FILE: GitignoreFile = { stat: null, patterns: [] };
+
+export class GitignoreFiles {
+  readonly debounce: Debounce;
+  /** By directory. */
+  readonly records: PathRecords<GitignoreFile>;
+  readonly current: GitignoreLookup = (directory) => this.records.all.get(directory)?.patterns;
+  /** As they were before the changes that other members have made. */
+  readonly beforeOthers: GitignoreLookup = (directory) => {
+    const file = this.records.all.get(directory);
+    return file?.former?.isOwnChange === false ? file.former.patterns : file?.patterns;
+  };
+  readonly beforeAll: GitignoreLookup = (directory) => {
+    const file = this.records.all.get(directory);
+    return (file?.former ?? file)?.patterns;
+  };
+  readonly #space: FolderContext;
+  /** The directories whose file has former patterns. */
+  readonly #changed = new Set<string>();
+
+  constructor(space: FolderContext) {
+    this.#space = space;
+    this.debounce = new Debounce(space.clock);
+    this.records = new PathRecords(space.db, 'gitignore');
+    this.reload();
+  }
+
+  get hasChanges(): boolean {
+    return this.#changed.size > 0;
+  }
+
+  reload(): void {
+    this.records.reload();
+    this.#changed.clear();
+    for (const [directory, { former }] of this.records.all) if (former) this.#changed.add(directory);
+  }
+
+  /**
+   * Reads a directory's file if it has changed. Call it before the scanner updates the file's row.
+   * @param onOwnChange called just before a change by the user takes effect. @returns whether the directory must be scanned again.
+   */
+  refresh(directory: string, onOwnChange: () => void): boolean {
+    const path = join(directory, GITIGNORE);
+    const known = this.records.all.get(directory) ?? NO_FILE;
+    const found = this.#read(path, known);
+    const isChanged = found.patterns !== known.patterns;
+    if (isChanged) {
+      const isOwnChange = known.former?.isOwnChange !== false && this.#isOwnChange(path, known);
+      this.#store(directory, { ...found, former: { patterns: (known.former ?? known).patterns, isOwnChange } });
+    } else if (found !== known) this.#store(directory, found);
+    if (!this.records.all.get(directory)?.former?.isOwnChange) {
+      this.debounce.forget(path);
+      return isChanged;
+    }
+    const quiet = found.stat ? this.debounce.changed(path, found.stat) : this.debounce.missing(path);
+    if (quiet !== 'quiet') return isChanged;
+    onOwnChange();
+    this.#store(directory, { stat: found.stat, patterns: found.patterns });
+    return true;
+  }
+
+  /** A scan has found what the former patterns covered, except below the paths that it could not read. */
+  dropChangesOfOthers(unread: UnreadPaths): boolean {
+    const { all } = this.records;
+    const changed = [...this.#changed].filter((directory) => !all.get(directory)!.former!.isOwnChange);
+    if (changed.length === 0) return false;
+    const before = [...all.keys()].map((directory) => [directory, this.beforeOthers(directory)!] as const);
+    for (const directory of changed) {
+      const { stat, patterns } = all.get(directory)!;
+      unread.keep(directory, [before]);
+      this.#store(directory, { stat, patterns });
+    }
+    return true;
+  }
+
+  /** Forgets the files that are no longer on the disk, at or below a directory. @param isMoving a rename of it is not scanned yet. */
+  prune(root: string, isMoving: (directory: string) => boolean): void {
+    for (const [directory, { former }] of this.records.all) {
+      if ((directory !== root && !isBelow(directory, root)) || isMoving(directory)) continue;
+      const { local } = this.#space.trees.get(join(directory, GITIGNORE));
+      const isHidden = directory !== '' && this.#space.trees.get(directory).local?.kind !== 'directory';
+      if (!local && (!former || isHidden)) this.#store(directory, NO_FILE);
+    }
+  }
+
+  clear(): void {
+    for (const directory of this.records.all.keys()) this.#store(directory, NO_FILE);
+  }
+
+  /** A file that cannot be read keeps its patterns. As in git, a link has none. */
+  #read(path: string, known: GitignoreFile): GitignoreFile {
+    const { disk } = this.#space;
+    const diskPath = this.#space.diskPath(path);
+    try {
+      const found = disk.stat(diskPath);
+      const stat = found?.kind === 'file' ? found : null;
+      if (stat ? hasStamp(known.stat, stat) : known.stat === null) return known;
+      const patterns = stat ? parseGitignore(disk.readHead(diskPath, Math.min(stat.size, GITIGNORE_BYTES_MAX))) : [];
+      return patterns.join('\n') === known.patterns.join('\n') ? { ...known, stat } : { stat, patterns };
+    } catch (error) {
+      if (isErrno(error)) return known;
+      throw error;
+    }
+  }
+
+  /** The daemon records its own steps in the row, and takes one only while the group's entry differs from the base. */
+  #isOwnChange(path: string, { stat }: GitignoreFile): boolean {
+    const { trees, hasMarker } = this.#space;
+    const { base, local, remote, state, marks } = trees.get(path);
+    if (!hasMarker || state === 'ignored') return true;
+    const isAsRead = local?.kind === 'unsettled' || (stat ? hasStamp(local, stat) : local === null);
+    // A run that crashed may have applied a change that the group has taken back since.
+    return isAsRead && isSame(remote, base?.remote) && remote?.began === base?.remote.began && !marks.incoming;
+  }
+
+  #store(directory: string, file: GitignoreFile): void {
+    if (file.former) this.#changed.add(directory);
+    else this.#changed.delete(directory);
+    if (!file.former) this.debounce.forget(join(directory, GITIGNORE));
+    if (file.stat || file.former) this.records.set(directory, file);
+    else this.records.delete(directory);
+  }
+}

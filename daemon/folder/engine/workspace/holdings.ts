@@ -1,0 +1,104 @@
+// Finds a content by its hash among a folder's files and in its archive.
+
+import type { Copy } from '../../../proof/gather.ts';
+import { heldBy } from '../../core/copies.ts';
+import type { Row } from '../../core/entries.ts';
+import { isIntact, isSame, type Local } from '../../core/entries.ts';
+import { join } from '../../core/paths.ts';
+import { hasStamp } from '../../ports/disk.ts';
+import { bundleStamp } from './bundle-stamp.ts';
+import type { Workspace } from './workspace.ts';
+
+export interface Holding {
+  readonly diskPath: string;
+  /** Its path in the trees; null if it is archived. */
+  readonly path: string | null;
+  readonly local: Local;
+}
+
+export class Holdings {
+  readonly #space: Workspace;
+
+  constructor(space: Workspace) {
+    this.#space = space;
+  }
+
+  /** Whether the trackers should count this folder as a copy. */
+  counts(hash: string): boolean {
+    return !this.#space.db.progress.isWithdrawn && this.has(hash);
+  }
+
+  has(hash: string): boolean {
+    return this.#space.trees.holding(hash).length > 0 || this.#space.archived.withContent(hash).length > 0;
+  }
+
+  /** The places that had the content when they were last scanned. Unpublished files are never among them. */
+  *find(hash: string): Generator<Holding> {
+    const space = this.#space;
+    for (const { path, local, base } of space.trees.holding(hash)) {
+      if (isSame(local, base!.local)) yield { diskPath: space.diskPath(path), path, local: local! };
+    }
+    for (const { name, local } of space.archived.withContent(hash)) {
+      yield { diskPath: join(space.archiveDirectory, name), path: null, local };
+    }
+  }
+
+  /** Fresh proof for another daemon: whether the disk has each copy now, readable and with its stamp. */
+  confirm(copies: readonly Copy[]): boolean[] {
+    const { record, failure, fullScanCount, hasMarker, marker, db, disk, evicting } = this.#space;
+    try {
+      disk.release();
+      const isProven = !hasMarker || marker.compare(db.progress.generation) === 'same';
+      if (record.isPaused || record.movingFrom || failure || fullScanCount === 0 || !isProven) return [];
+    } catch {
+      return [];
+    }
+    return copies.map(
+      ({ hash, path }) => !evicting.has(hash) && this.#witnesses(hash, path).some((one) => this.#isSound(one)),
+    );
+  }
+
+  /** An ignored file is none, since its user may change it without publishing anything. */
+  #witnesses(hash: string, path: string | null): Pick<Holding, 'diskPath' | 'local'>[] {
+    const space = this.#space;
+    const rows = path === null ? space.trees.holding(hash) : [space.trees.get(path)];
+    // A new rule marks a synced row only once its file changes.
+    const isIgnored = (row: Row): boolean =>
+      row.marks.rule !== undefined || space.policy.ignoredBy(row.path, row.local!.kind === 'bundle') !== null;
+    const isWitness = (row: Row): boolean => heldBy(row) === hash && isIntact(row) && !isIgnored(row);
+    const files = space.archived.withContent(hash).filter(({ isVerified }) => isVerified);
+    return [
+      ...rows.filter(isWitness).map((row) => ({ diskPath: space.diskPath(row.path), local: row.local! })),
+      ...files.map(({ name, local }) => ({ diskPath: join(space.archiveDirectory, name), local })),
+    ];
+  }
+
+  #isSound({ diskPath, local }: Pick<Holding, 'diskPath' | 'local'>): boolean {
+    try {
+      if (local.kind === 'file') this.#space.disk.readHead(diskPath, 1);
+      return this.isUnchanged(diskPath, local);
+    } catch {
+      return false;
+    }
+  }
+
+  /** Whether the disk has this file or bundle with its stamp now. @throws NodeJS.ErrnoException */
+  isUnchanged(diskPath: string, local: Local): boolean {
+    const { disk } = this.#space;
+    return local.kind === 'bundle' ? bundleStamp(disk, diskPath) === local.mtime : hasStamp(disk.stat(diskPath), local);
+  }
+
+  /** The bytes of a small file that had the content. The caller verifies them. */
+  read(hash: string): Uint8Array | null {
+    const { disk } = this.#space;
+    for (const { diskPath, local } of this.find(hash)) {
+      try {
+        const stat = disk.stat(diskPath);
+        if (stat?.kind === 'file' && stat.size === local.size && stat.mtime === local.mtime) return disk.read(diskPath);
+      } catch {
+        // Another place or a peer has it.
+      }
+    }
+    return null;
+  }
+}

@@ -1,0 +1,234 @@
+// The one answer to "is this file in use?", from open handles, SQLite's sidecar files and office lock files.
+import { isBelow, parentOf } from '../../../../codec/group-path.ts';
+import { isErrno } from '../../../system/disk-error.ts';
+import { isSame, type Row } from '../../core/entries.ts';
+import { MESSAGES } from '../../core/messages.ts';
+import { documentsOf, isLockFile, lockFilesOf } from '../../core/office-names.ts';
+import { join, lastName } from '../../core/paths.ts';
+import type { OpenHandles } from '../../ports/disk.ts';
+import type { FolderContext } from './folder-context.ts';
+
+// From SQLite's "Database File Format". An encrypted database has no such header, but its sidecars have theirs.
+const SQLITE_HEADER = 'SQLite format 3\0';
+const SIDECAR_MAGIC = { '-journal': '\xd9\xd5\x05\xf9\x20\xa1\x63\xd7', '-wal': '\x37\x7f\x06' } as const;
+/** `journal_mode=PERSIST` ends a transaction by zeroing these. */
+const JOURNAL_HEADER_BYTES = 28;
+/** Every page size is a multiple of it. */
+const PAGE_BYTES_MIN = 512;
+const SIDECAR = /-(?:journal|wal)$/;
+/** Every name of a sidecar or a lock file, also as a disk that ignores case may list it. */
+const COMPANION = /-(?:journal|wal|shm)$|^\.~lock\.|^~\$/i;
+/** A larger directory takes longer to list after each pause than its files take to be probed one by one. */
+const LISTED_NAMES_MAX = 4_000;
+
+/** `replace`: another version takes its name, or it is renamed or removed. `evict`: it leaves this computer. */
+export type Action = 'publish' | 'replace' | 'evict';
+
+export class InUse {
+  readonly #space: FolderContext;
+  /** The paths of the journals and logs that the scanner has seen. */
+  readonly #sidecars = new Set<string>();
+  /** undefined: not read since `reset`. Reading them takes milliseconds. */
+  #handles: OpenHandles | null | undefined;
+  /** The directory that was last listed since `reset`, and whether it has neither a sidecar nor a lock file. */
+  #listed: { readonly directory: string; readonly isPlain: boolean } | null = null;
+  /** The last directory that had too many names. */
+  #large: string | null = null;
+
+  constructor(space: FolderContext) {
+    this.#space = space;
+  }
+
+  /** After a pause. */
+  reset(): void {
+    this.#handles = undefined;
+    this.#listed = null;
+  }
+
+  /** How another program has a file open, or any file of a bundle. null also where the system does not show that. */
+  handleOf(diskPath: string): 'read' | 'write' | null {
+    const { disk } = this.#space;
+    if (disk.stat(diskPath)?.kind !== 'directory') {
+      const handle = this.#openHandles()?.find(diskPath);
+      return handle ? (handle.isWriting ? 'write' : 'read') : null;
+    }
+    const handles = disk.list(diskPath).map((name) => this.handleOf(join(diskPath, name)));
+    return handles.includes('write') ? 'write' : handles.includes('read') ? 'read' : null;
+  }
+
+  /**
+   * A writer does not delay a replacement: what it writes afterwards returns from the archive as a conflict copy.
+   * @returns why the action must wait; null if it need not.
+   */
+  obstacle(diskPath: string, action: Action): string | null {
+    const database = this.#databaseObstacle(diskPath, action);
+    if (database || action === 'publish') return database;
+    const lockFile = this.#lockFileOfUnedited(diskPath.normalize());
+    if (action === 'replace') return lockFile && MESSAGES.documentOpen(lastName(lockFile));
+    return lockFile || this.handleOf(diskPath) === 'write' ? MESSAGES.inUse : null;
+  }
+
+  /**
+   * As `obstacle` for `replace`. If the group has removed the file's whole directory, one listing stands for the six names that would be
+   * probed beside each file. The caller checks the stamp afterwards, and with it the size.
+   */
+  obstacleToReplacing({ path, local }: Row): string | null {
+    const [space, parent] = [this.#space, parentOf(path)];
+    const mayBeDatabase = local!.size > 0 && local!.size % PAGE_BYTES_MIN === 0;
+    const isLeaving = parent !== '' && space.trees.get(parent).remote === null;
+    if (!mayBeDatabase && isLeaving && this.#isPlain(space.diskPath(parent))) return null;
+    return this.obstacle(space.diskPath(path), 'replace');
+  }
+
+  #isPlain(directory: string): boolean {
+    if (this.#listed?.directory !== directory) {
+      const names = directory === this.#large ? null : this.#orNull(() => this.#space.disk.list(directory));
+      if (names && names.length > LISTED_NAMES_MAX) this.#large = directory;
+      this.#listed = { directory, isPlain: names !== null && !names.some((name) => COMPANION.test(name)) };
+    }
+    return this.#listed.isPlain;
+  }
+
+  /** Why no file may arrive at a free name: SQLite would apply another database's journal to it. */
+  obstacleToArrival(diskPath: string): string | null {
+    const ending = this.#sidecarByMagic(diskPath);
+    return ending && MESSAGES.straySidecar(ending);
+  }
+
+  /** Why a file that equals the group's version is not in sync: its sidecar has changes. */
+  obstacleToRest({ path, local }: Row): string | null {
+    const hasSidecar =
+      local?.kind === 'file' && (this.#sidecars.has(`${path}-wal`) || this.#sidecars.has(`${path}-journal`));
+    return hasSidecar ? this.obstacle(this.#space.diskPath(path), 'publish') : null;
+  }
+
+  /** SQLite finds a sidecar by its path, so it could not end a transaction in a directory that was renamed meanwhile. */
+  hasOpenDatabaseBelow(directory: string): boolean {
+    const databases = [...this.#sidecars].flatMap((path) =>
+      isBelow(path, directory) ? path.replace(SIDECAR, '') : [],
+    );
+    // An idle connection has no sidecar.
+    const candidates = databases.concat(this.#space.trees.pathsOfSizeMultiple(directory, PAGE_BYTES_MIN));
+    return candidates.some((path) => this.#databaseObstacle(this.#space.diskPath(path), 'replace'));
+  }
+
+  /** The scanner has seen an ignored entry, or found it gone. That may change what its database or document waits for. */
+  onIgnoredSeen(path: string, exists: boolean): void {
+    const { trees } = this.#space;
+    const wake = ({ path: one, state, local }: Row): void => {
+      if (state === 'synced' && local?.kind === 'file') trees.setState(one, 'dirty');
+    };
+    if (SIDECAR.test(path)) {
+      if (exists) wake(trees.get(path.replace(SIDECAR, '')));
+      if (exists) this.#sidecars.add(path);
+      else this.#sidecars.delete(path);
+    } else if (!exists && isLockFile(lastName(path))) {
+      for (const row of trees.children(parentOf(path))) if (row.marks.replacedWhileOpen) wake(row);
+    }
+  }
+
+  /** Whether an office program may have the document open, and an older version of it in memory. */
+  mayBeInEditor(path: string): boolean {
+    return this.#lockFilesBeside(path).some((lockFile) => {
+      const open = this.openDocuments(lockFile);
+      return open.length === 0 || open.includes(path);
+    });
+  }
+
+  /** The documents that a lock file stands for. Of several that fit, those that are open, or else those that were saved here since. */
+  openDocuments(lockFile: string): string[] {
+    const { trees, disk, userId } = this.#space;
+    const directory = parentOf(lockFile);
+    const siblings = (): string[] =>
+      trees.children(directory).flatMap(({ path, local }) => (local ? lastName(path) : []));
+    const fitting = documentsOf(lastName(lockFile), siblings).map((name) => join(directory, name));
+    if (fitting.length < 2) return fitting;
+    const open = fitting.filter((path) => this.handleOf(this.#space.diskPath(path)) !== null);
+    const since = disk.stat(this.#space.diskPath(lockFile))?.mtime;
+    if (open.length > 0 || since === undefined) return open;
+    return fitting.filter((path) => {
+      const { base, local, remote } = trees.get(path);
+      const isOwn = !isSame(local, base?.local) || remote?.publisher === userId;
+      return isOwn && BigInt(disk.stat(this.#space.diskPath(path))?.mtime ?? 0) > BigInt(since);
+    });
+  }
+
+  /** An edited document need not wait: it becomes a conflict copy, and so does what its editor saves later. */
+  #lockFileOfUnedited(path: string): string | null {
+    const { base, local } = this.#space.trees.get(path);
+    if (local?.kind !== 'file' || !isSame(local, base?.local)) return null;
+    return this.#lockFilesBeside(path).find((lockFile) => this.openDocuments(lockFile).includes(path)) ?? null;
+  }
+
+  /** Without those that sync, which may be another computer's, and those whose program was seen to crash. */
+  #lockFilesBeside(path: string): string[] {
+    const { disk, policy, db } = this.#space;
+    const directory = this.#space.diskPath(parentOf(path));
+    return lockFilesOf(lastName(this.#space.diskPath(path))).flatMap((name) => {
+      const lockFile = join(parentOf(path), name.normalize());
+      const stat = this.#orNull(() => disk.stat(join(directory, name)));
+      if (stat?.kind !== 'file' || policy.ignoredBy(lockFile, false) === null) return [];
+      const known = db.progress.documents?.find(
+        (one) => one.path === path && one.stamp === `${stat.inode} ${stat.mtime}`,
+      );
+      const hasCrashed = known?.isAbandoned && known.wasOpen && this.handleOf(this.#space.diskPath(path)) === null;
+      return hasCrashed ? [] : lockFile;
+    });
+  }
+
+  #databaseObstacle(diskPath: string, action: Action): string | null {
+    const size = this.#sizeOf(diskPath) ?? 0;
+    const [logSize, journalSize] = [this.#sizeOf(`${diskPath}-wal`), this.#sizeOf(`${diskPath}-journal`)];
+    const hasSidecar = Boolean(logSize || journalSize);
+    const hasSharedMemory = (): boolean => action !== 'publish' && this.#sizeOf(`${diskPath}-shm`) !== null;
+    // Most files need not be opened: a database has whole pages.
+    if (!hasSidecar && (size === 0 || size % PAGE_BYTES_MIN !== 0) && !hasSharedMemory()) return null;
+    const isDatabase = this.#head(diskPath, SQLITE_HEADER.length) === SQLITE_HEADER;
+    if (!isDatabase && !(hasSidecar && this.#sidecarByMagic(diskPath))) return null;
+    const handles = this.#openHandles();
+    const handle = handles?.find(diskPath) ?? null;
+    // SQLite writes a journal's first bytes last, before it touches the database. Only then does a crash leave something to roll back.
+    const header = journalSize ? this.#head(`${diskPath}-journal`, JOURNAL_HEADER_BYTES) : '';
+    const [isHot, isBegun] = [/^[^\0]/.test(header), /[^\0]/.test(header)];
+    if (handle && action !== 'publish') return MESSAGES.databaseInUse;
+    if (logSize) return handle ? MESSAGES.databaseLog : MESSAGES.databaseUnclean('-wal');
+    // With `journal_mode=MEMORY` or `OFF`, only the lock shows a transaction.
+    if (handle && (isBegun || handle.isLocked)) return MESSAGES.databaseTransaction;
+    if (isHot) return MESSAGES.databaseUnclean('-journal');
+    if (action === 'publish' || handles?.isComplete) return null;
+    if (isBegun) return MESSAGES.databaseUnclean('-journal');
+    return hasSharedMemory() ? MESSAGES.databaseUnclean('-shm') : null;
+  }
+
+  /** The ending of a sidecar that has content, and is one beyond doubt. */
+  #sidecarByMagic(diskPath: string): string | null {
+    const fits = ([ending, magic]: [string, string]): boolean =>
+      Boolean(this.#sizeOf(diskPath + ending)) && this.#head(diskPath + ending, magic.length) === magic;
+    return Object.entries(SIDECAR_MAGIC).find(fits)?.[0] ?? null;
+  }
+
+  #sizeOf(diskPath: string): number | null {
+    const stat = this.#orNull(() => this.#space.disk.stat(diskPath));
+    return stat?.kind === 'file' ? stat.size : null;
+  }
+
+  /** As latin1. An unreadable file gives one byte that is not zero, so that such a journal counts as hot. */
+  #head(diskPath: string, size: number): string {
+    return this.#orNull(() => Buffer.from(this.#space.disk.readHead(diskPath, size)).toString('latin1')) ?? '?';
+  }
+
+  /** A sidecar's name may be too long for the disk. */
+  #orNull<T>(read: () => T): T | null {
+    try {
+      return read();
+    } catch (error) {
+      if (isErrno(error)) return null;
+      throw error;
+    }
+  }
+
+  #openHandles(): OpenHandles | null {
+    if (this.#handles === undefined) this.#handles = this.#space.disk.openHandles();
+    return this.#handles;
+  }
+}

@@ -1,0 +1,15 @@
+// What a folder says about itself. Its status and its report to the trackers both come from here, so that they agree.
+import type { FolderState } from '../../../../codec/tracker/tree-rpc.ts';
+import { PENDING } from '../../core/states.ts';
+import type { Workspace } from './workspace.ts';
+
+export function ownStateOf(space: Workspace): FolderState {
+  const { trees, db, record, failure, quota, purgeBacklog, exclusions, fullScan } = space;
+  if (failure) return failure.code === 'PATH_NOT_FOUND' ? 'missing' : 'attention';
+  if (record.isPaused) return 'paused';
+  if (db.progress.heldAtMs !== undefined) return 'held';
+  if (trees.isBlocked()) return trees.hasBlockedChange() ? 'unpublished' : 'attention';
+  if (!exclusions.uncovered().next().done) return 'attention';
+  const isPending = [...PENDING, 'held' as const, 'problem' as const].some((state) => trees.has(state));
+  return quota?.lack ?? (isPending || fullScan.isRunning || !purgeBacklog.isClean ? 'syncing' : 'up_to_date');
+}

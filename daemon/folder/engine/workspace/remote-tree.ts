@@ -1,0 +1,19 @@
+// Writes an entry of the group's tree into its row.
+
+import { isIdentical, isSame, type Remote } from '../../core/entries.ts';
+import { stateAfterLoss } from '../../core/steps.ts';
+import type { Workspace } from './workspace.ts';
+
+/** Superseded entries that a row remembers until it is reconciled: the oldest ones, and the latest. */
+const INCOMING_MAX = 4;
+
+export function setRemote({ trees }: Workspace, path: string, remote: Remote | null): void {
+  const row = trees.get(path);
+  if (isIdentical(row.remote, remote)) return;
+  const isUnapplied = row.remote !== null && !isSame(row.remote, row.base?.remote) && row.state !== 'unselected';
+  const incoming = isUnapplied
+    ? [...(row.marks.incoming ?? []).slice(0, INCOMING_MAX - 1), row.remote!]
+    : row.marks.incoming;
+  const state = remote ? 'dirty' : stateAfterLoss({ ...row, remote });
+  trees.update(path, { remote, marks: { ...row.marks, incoming }, state });
+}

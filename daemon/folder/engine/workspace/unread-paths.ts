@@ -1,0 +1,85 @@
+// The .gitignore patterns that applied to a path which a scan could not read when another member changed them. They still count at and
+// below that path until a scan has found what they covered.
+
+import { isBelow } from '../../../../codec/group-path.ts';
+import { ancestorsOf, isMissingMount } from '../../core/ancestors.ts';
+import type { Row } from '../../core/entries.ts';
+import type { GitignoreLookup } from '../../rules/gitignore.ts';
+import { firstOfLevels } from '../../rules/matcher.ts';
+import { PathRecords } from '../store/path-records.ts';
+import type { FolderContext } from './folder-context.ts';
+
+/** The patterns of .gitignore files at one time. */
+export type PatternSet = readonly (readonly [directory: string, patterns: readonly string[]])[];
+
+export class UnreadPaths {
+  /** By path, one set for each change. */
+  readonly records: PathRecords<readonly PatternSet[]>;
+  readonly #space: FolderContext;
+
+  constructor(space: FolderContext) {
+    this.#space = space;
+    this.records = new PathRecords(space.db, 'unread');
+  }
+
+  /** The first rule that `judge` finds in the sets that are kept for the path or an ancestor. */
+  ruleOf(path: string, judge: (lookup: GitignoreLookup) => string | null): string | null {
+    const { all } = this.records;
+    if (all.size === 0) return null;
+    return firstOfLevels(path, false, (level) => {
+      const rules = (all.get(level) ?? []).map((set) =>
+        judge((directory) => set.find(([at]) => at === directory)?.[1]),
+      );
+      return rules.find((rule) => rule !== null) ?? null;
+    });
+  }
+
+  /** Keeps the sets for whatever is unread at or below a directory. */
+  keep(root: string, sets: readonly PatternSet[]): void {
+    const { trees } = this.#space;
+    const rows = root !== '' && this.#isHidden(root) ? [trees.get(root)] : [];
+    if (rows.length === 0) for (const row of trees.below(root)) if (isUnread(row)) rows.push(row);
+    for (const { path } of rows) {
+      const relevant = sets.map((set) => set.filter(([directory]) => isOnOneBranch(directory, path)));
+      const all = [...(this.records.all.get(path) ?? []), ...relevant];
+      this.records.set(path, [...new Map(all.map((set) => [JSON.stringify(set), set])).values()]);
+    }
+  }
+
+  /**
+   * Forgets the paths that have been read. One that is absent or ignored has not been.
+   * @param isMoving whether entries from that path may be unread elsewhere. @returns whether it forgot any.
+   */
+  dropRead(isMoving: (path: string) => boolean): boolean {
+    const read = [...this.records.all].filter(([path]) => {
+      const { local } = this.#space.trees.get(path);
+      return local && local.kind !== 'ignored' && !this.#isHidden(path) && !isMoving(path);
+    });
+    for (const [path, sets] of read) {
+      this.records.delete(path);
+      this.keep(path, sets);
+    }
+    return read.length > 0;
+  }
+
+  #isHidden(path: string): boolean {
+    const { trees } = this.#space;
+    return [...ancestorsOf(path, trees), trees.get(path)].some(isUnread);
+  }
+}
+
+/** Whether the paths are equal, or one is below the other. */
+export function isOnOneBranch(a: string, b: string): boolean {
+  return a === b || isBelow(a, b) || isBelow(b, a);
+}
+
+/** Unlike a name that the group refuses, this can end without a rename. */
+export function isUnreadable({ local }: Row): boolean {
+  return local?.kind === 'problem' && local.content !== 'INVALID_NAME';
+}
+
+/** An unsettled file has an inode, and was judged by the rules. An unsettled directory has just disappeared. */
+function isUnread(row: Row): boolean {
+  const isVanishing = row.local?.kind === 'unsettled' && row.local.inode === '' && row.base?.local.kind !== 'file';
+  return isVanishing || isUnreadable(row) || isMissingMount(row);
+}

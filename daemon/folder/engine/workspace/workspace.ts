@@ -1,0 +1,185 @@
+// The state that the parts of one folder's engine share: the stores, the disk, the clock and the current policy.
+
+import type { MtError } from '../../../../codec/errors.ts';
+import { parentOf } from '../../../../codec/group-path.ts';
+import type { ConflictAuthor } from '../../../system/conflict-name.ts';
+import { localDate } from '../../../system/local-date.ts';
+import { isAscii, join, lastName } from '../../core/paths.ts';
+import type { Policy } from '../../core/steps.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Disk } from '../../ports/disk.ts';
+import type { EnginePorts } from '../../ports/engine-ports.ts';
+import type { FolderTrackers } from '../../ports/trackers.ts';
+import { PRIVATE_DIRECTORY, type Rules } from '../../rules/ignore.ts';
+import type { Quota } from '../../rules/policy.ts';
+import { rulesOf } from '../../rules/policy.ts';
+import type { FolderRecord, FolderSettings } from '../../rules/settings.ts';
+import { ArchiveStore } from '../store/archive-store.ts';
+import { Contents } from '../store/contents.ts';
+import { FolderDb } from '../store/folder-db.ts';
+import { Trees } from '../store/trees.ts';
+import { Exclusions } from './exclusions.ts';
+import { FullScan } from './full-scan.ts';
+import { InUse } from './in-use.ts';
+import { Marker } from './marker.ts';
+import { PurgeBacklog } from './purge-backlog.ts';
+
+export class Workspace {
+  readonly ports: EnginePorts;
+  readonly groupId: string;
+  readonly userId: string;
+  readonly db: FolderDb;
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly trackers: FolderTrackers;
+  /** Aborts when the folder closes. */
+  readonly signal: AbortSignal;
+  /** Asks for another round: background work has finished. */
+  readonly wake: () => void;
+  readonly contents: Contents;
+  readonly trees: Trees;
+  readonly archived: ArchiveStore;
+  readonly purgeBacklog: PurgeBacklog;
+  readonly marker: Marker;
+  readonly inUse: InUse;
+  readonly exclusions: Exclusions;
+  readonly fullScan = new FullScan();
+  readonly archiveDirectory: string;
+  readonly stagingDirectory: string;
+  /** Set by the engine before the first scan. */
+  policy!: Policy;
+  /** Set while the folder is a keeper. */
+  quota: Quota | null = null;
+  /** Why the whole folder cannot go on. */
+  failure: MtError | null = null;
+  /** Why the trackers could not be used in the last round. */
+  trackerError: MtError | null = null;
+  /** Counts the scans of the whole folder that have finished. */
+  fullScanCount = 0;
+  /** Contents whose eviction is on its way through the log. No other daemon may rely on them. */
+  readonly evicting = new Set<string>();
+  /** The root cannot be reached, and only the database changes. */
+  isDetached = false;
+  /** Paths whose step has failed its precondition since the engine was last at rest. */
+  readonly stale = new Set<string>();
+  /** As they were given, and with the selection of the progress. */
+  #given: FolderSettings;
+  #settings: FolderSettings;
+  readonly #unflushedFiles = new Set<string>();
+  readonly #unflushedDirectories = new Set<string>();
+
+  constructor(settings: FolderSettings, ports: EnginePorts, life: Pick<Workspace, 'signal' | 'wake'>) {
+    const { id, groupId, userId } = settings.record;
+    this.#given = settings;
+    this.#settings = settings;
+    this.ports = ports;
+    this.groupId = groupId;
+    this.userId = userId;
+    this.db = new FolderDb(ports.database);
+    this.disk = ports.disk;
+    this.clock = ports.clock;
+    this.trackers = ports.trackers;
+    this.signal = life.signal;
+    this.wake = life.wake;
+    this.contents = new Contents(this.db);
+    this.trees = new Trees(this.db, this.contents, (err) =>
+      ports.log.error({ err, group: groupId }, 'folder sync has a bug'),
+    );
+    this.archived = new ArchiveStore(this.db, this.contents);
+    this.purgeBacklog = new PurgeBacklog(this.db);
+    this.archiveDirectory = `${PRIVATE_DIRECTORY}/${this.groupId}`;
+    this.stagingDirectory = `${this.archiveDirectory}/.staging-${id}`;
+    this.inUse = new InUse(this);
+    this.exclusions = new Exclusions(this);
+    this.marker = new Marker(this.disk, this.groupId, id);
+  }
+
+  get settings(): FolderSettings {
+    const { record } = this.#given;
+    const selection = this.db.progress.selection ?? record.selection;
+    if (selection !== this.#settings.record.selection)
+      this.#settings = { ...this.#given, record: { ...record, selection } };
+    return this.#settings;
+  }
+
+  set settings(settings: FolderSettings) {
+    this.#given = settings;
+    this.#settings = settings;
+  }
+
+  get record(): FolderRecord {
+    return this.settings.record;
+  }
+
+  /** False for a folder that only seeds what it has. */
+  get isActive(): boolean {
+    return this.record.isActive;
+  }
+
+  /** False for a sending folder, which writes nothing into its directory. */
+  get hasMarker(): boolean {
+    return this.record.mode !== 'send';
+  }
+
+  /** Without the group's settings, the rules are those of release 0.2.0. */
+  rules(group = this.db.progress.settings ?? this.ports.firstGroup): Rules {
+    return this.exclusions.over(rulesOf(this.settings, group ?? { team: false, rules: [] }));
+  }
+
+  /** A path of the trees as the disk spells it. */
+  diskPath(path: string): string {
+    if (isAscii(path)) return path;
+    return join(this.diskPath(parentOf(path)), this.trees.get(path).marks.spelling ?? lastName(path));
+  }
+
+  conflictAuthor(userId = this.userId): ConflictAuthor {
+    return { userId, date: localDate(this.clock.wallMs()) };
+  }
+
+  /** The entry at this disk path, or its absence, must be durable before the next checkpoint stores a base that relies on it. */
+  relyOn(diskPath: string, isFileContent = false): void {
+    if (isFileContent) this.#unflushedFiles.add(diskPath);
+    // An ancestor may be as new as the entry.
+    for (let path = diskPath; path !== ''; ) {
+      path = parentOf(path);
+      if (this.#unflushedDirectories.has(path)) break;
+      this.#unflushedDirectories.add(path);
+    }
+  }
+
+  /** Makes everything so far durable: first the files, then the marker, then the database. @throws RootChanged */
+  async checkpoint(): Promise<void> {
+    const { db, trees } = this;
+    if (!this.isDetached) await this.#flushDisk();
+    trees.flush();
+    db.commit();
+    trees.isBaseChanged = false;
+    trees.isRemoteChanged = false;
+  }
+
+  async #flushDisk(): Promise<void> {
+    const { db, disk, trees } = this;
+    if (this.#unflushedDirectories.size > 0) await disk.flush(this.#unflushedFiles, this.#unflushedDirectories);
+    this.#unflushedFiles.clear();
+    this.#unflushedDirectories.clear();
+    if (trees.isBaseChanged && this.hasMarker && db.progress.generation > 0) {
+      await this.marker.advance(db.progress.generation);
+      db.progress.generation++;
+    }
+  }
+
+  /** Returns to the last checkpoint, as a crash would. */
+  rollback(): void {
+    this.db.rollback();
+    this.trees.onRollback();
+    this.exclusions.onRollback();
+    this.purgeBacklog.reset();
+  }
+
+  /** Lets other work run. @throws the abort reason if the folder has closed meanwhile. */
+  async pause(): Promise<void> {
+    this.disk.release();
+    await this.clock.pause();
+    this.signal.throwIfAborted();
+  }
+}

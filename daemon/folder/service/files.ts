@@ -1,0 +1,163 @@
+// A folder's files by their name in the group, for the commands about single files. Every answer is read from the
+// folder's trees.
+
+import { join } from 'node:path';
+import type { ShareRow } from '../../../codec/control/control-api.ts';
+import { isMtError } from '../../../codec/errors.ts';
+import { fileNameOfPath, pathOfFileName } from '../../../codec/group-path.ts';
+import type { FileRef } from '../../../codec/ids.ts';
+import type { LocalVersion, ServableShare } from '../../store/share-store.ts';
+import { hexOf } from '../../system/hex.ts';
+import { hasContent, isIntact, isSame, type Local, type Row } from '../core/entries.ts';
+import { hashBytesOf } from '../ports/trackers.ts';
+import { sentenceOf } from '../rules/failures.ts';
+import type { FolderRecord } from '../rules/settings.ts';
+import type { Folder } from './folder.ts';
+
+/** A file that a folder has published or received. It may have changed since. */
+export interface FolderFile {
+  readonly folder: Folder;
+  readonly row: Row;
+}
+
+export class FolderFiles {
+  readonly #all: () => readonly Folder[];
+
+  constructor(all: () => readonly Folder[]) {
+    // Nothing is shared with a group that the user has left.
+    const isMember = ({ view }: Folder): boolean => !isMtError(view.trackerError, 'NOT_MEMBER', 'NO_SUCH_GROUP');
+    this.#all = () => all().filter((folder) => !folder.signal.aborted && isMember(folder));
+  }
+
+  /** In every folder of the group; unchanged and current ones first, and of those the one in a watched directory. */
+  named({ groupId, fileName }: FileRef): FolderFile[] {
+    const rank = ({ folder, row }: FolderFile): number =>
+      4 * Number(isIntact(row)) + 2 * Number(!isOutdated(row)) + Number(folder.record.mode === 'send');
+    return this.#of(groupId)
+      .map((folder) => ({ folder, row: folder.view.rows.get(pathOfFileName(fileName)) }))
+      .filter(({ row }) => isShared(row))
+      .sort((a, b) => rank(b) - rank(a));
+  }
+
+  /** The best of them, if it was unchanged at the last scan. */
+  intact(file: FileRef): FolderFile | undefined {
+    return this.named(file).find(({ folder, row }) => isIntact(row) && folder.view.failure?.code !== 'PATH_NOT_FOUND');
+  }
+
+  /** The shared files below a directory. */
+  *below(groupId: string, path: string): Generator<FolderFile> {
+    for (const folder of this.#of(groupId)) {
+      for (const row of folder.view.rows.below(path)) if (isShared(row)) yield { folder, row };
+    }
+  }
+
+  /** How many names the folders share, and of how many they have only an earlier version. */
+  counts(): { shared: number; outdated: number } {
+    const counts = { shared: 0, outdated: 0 };
+    for (const [groupId, folders] of Map.groupBy(this.#all(), ({ record }) => record.groupId)) {
+      const trees = folders.map(({ view }) => view.rows);
+      const pathsOf = (which: 'all' | 'outdated') => new Set(trees.flatMap((one) => one.sharedPaths(which)));
+      counts.shared += trees.length === 1 ? trees[0]!.sharedCount() : pathsOf('all').size;
+      for (const path of pathsOf('outdated')) {
+        const [best] = this.named({ groupId, fileName: fileNameOfPath(path) });
+        if (best && isOutdated(best.row)) counts.outdated++;
+      }
+    }
+    return counts;
+  }
+
+  /** The rows of `show_shares`, one for each name. */
+  async list(): Promise<ShareRow[]> {
+    const rows: ShareRow[] = [];
+    for (const folder of this.#all()) {
+      const { groupId } = folder.record;
+      const { rows: trees, clock } = folder.view;
+      const isAlone = this.#of(groupId).length === 1;
+      for (const row of trees.below('')) {
+        const fileName = fileNameOfPath(row.path);
+        if (isShared(row) && (isAlone || this.named({ groupId, fileName })[0]?.folder === folder)) {
+          rows.push({
+            group_id: groupId,
+            file_name: fileName,
+            path: placeOf({ folder, row }),
+            ...stateOf(folder, row),
+          });
+        }
+        if (clock.isSliceOver()) await clock.pause();
+        if (folder.signal.aborted) break;
+      }
+    }
+    return rows;
+  }
+
+  /**
+   * Ends the sharing of a name until its file changes. The caller tells the trackers.
+   * @returns whether a folder shared it.
+   */
+  async stop(file: FileRef): Promise<boolean> {
+    const found = this.named(file);
+    for (const { folder, row } of found) await folder.engine.stopSharing(row.path);
+    return found.length > 0;
+  }
+
+  #of(groupId: string): Folder[] {
+    return this.#all().filter(({ record }) => record.groupId === groupId);
+  }
+}
+
+/** The rows of `show_shares` for a folder whose user is logged out. */
+export function listStopped(all: Iterable<Row>, { groupId, path: root }: FolderRecord): ShareRow[] {
+  const rows: ShareRow[] = [];
+  for (const row of all) {
+    if (!isShared(row)) continue;
+    const { path } = row;
+    rows.push({ group_id: groupId, file_name: fileNameOfPath(path), path: join(root, path), state: 'not_shared' });
+  }
+  return rows;
+}
+
+export function placeOf({ folder, row }: FolderFile): string {
+  return join(folder.disk.root, folder.view.diskPath(row.path));
+}
+
+/** The file as it was when the group last agreed on it. The folder may no longer have its manifest. */
+export function versionOf(file: FolderFile): LocalVersion {
+  const { folder, row } = file;
+  const ref = { groupId: folder.record.groupId, fileName: fileNameOfPath(row.path) };
+  return describe(folder, ref, placeOf(file), isIntact(row) ? row.local! : row.base!.local);
+}
+
+export function describe({ view }: Folder, file: FileRef, path: string, local: Local): LocalVersion {
+  const isFile = local.kind === 'file';
+  const tree = isFile ? null : (view.contents.get(local.content)?.tree ?? null);
+  const identity = { inode: BigInt(local.inode), sizeBytes: local.size, mtimeNs: isFile ? BigInt(local.mtime) : 0n };
+  return { ...file, path, manifestHash: hashBytesOf(local.content), tree, ...identity };
+}
+
+export function withManifest({ view }: Folder, version: LocalVersion): ServableShare | null {
+  const content = view.contents.get(hexOf(version.manifestHash));
+  return content && { ...version, manifest: content.manifest };
+}
+
+export function isOutdated({ base, remote }: Row): boolean {
+  return remote !== null && !isSame(remote, base?.remote);
+}
+
+/** A dirty row without a remote entry is still being compared with the group. */
+function isShared({ base, remote, state, marks }: Row): boolean {
+  return hasContent(base?.local) && !marks.stopped && (remote !== null || state === 'dirty');
+}
+
+function stateOf({ view: { failure }, record }: Folder, row: Row): Pick<ShareRow, 'state' | 'note'> {
+  if (failure?.code === 'PATH_NOT_FOUND') return { state: 'missing', note: sentenceOf(failure) };
+  if (record.isPaused) return { state: 'not_shared', note: 'Its folder is paused' };
+  const note = row.problem?.message;
+  if (row.marks.corrupt) return { state: 'damaged', note: note ?? 'Its content is damaged on the disk' };
+  if (isIntact(row)) return { state: 'shared' };
+  const isGone = row.local === null || (row.local.kind === 'unsettled' && row.local.inode === '');
+  const what = isGone ? 'is gone from its folder' : 'has changed in its folder';
+  return {
+    state: isGone ? 'missing' : 'changed',
+    note: note ?? `This file ${what}, so nobody can fetch this version from you`,
+  };
+}

@@ -1,0 +1,14 @@
+// Implements the reader's `PathPort` (reader/ports.ts) with the tracker client and its session.
+
+import type { TrackerClient } from '../trackers/client.ts';
+import { ofVersion } from '../trackers/tracker-port.ts';
+import type { GroupPath, PathPort } from './ports.ts';
+
+export function makePathPort(client: Pick<TrackerClient, 'read'>): PathPort {
+  const ofPath = ({ groupId, path, revision }: GroupPath) => ({ group_id: groupId, path, revision });
+  return {
+    findEntry: (at, wait) => client.read('find_entry', ofPath(at), wait),
+    listDirectory: (at, from, wait) => client.read('list_directory', { ...ofPath(at), from }, wait),
+    listHolders: async (file, wait) => (await client.read('list_holders', ofVersion(file), wait)).holders,
+  };
+}

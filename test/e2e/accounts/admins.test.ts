@@ -1,0 +1,74 @@
+// Admins, and removals that hold against earlier invitations.
+import * as assert from 'uvu/assert';
+import { expectEverywhere, runSideBySide, startFrom } from '../../harness/folders.ts';
+import { unpackRelease } from '../../harness/release.ts';
+
+interface Invitation {
+  code: string;
+  invitation_id: string;
+}
+
+runSideBySide('admins', [
+  {
+    name: "an admin invites, edits others' files in a folder, and cannot touch the owner",
+    async run(scene) {
+      const { bob, group } = scene;
+      const [a, b] = await scene.pair({ plan: 'first' }, { team: false });
+      await bob.fails('NOT_OWNER', 'invite', group);
+      await a.ok('change_role', 'bob', 'admin');
+      const { members } = await b.ok<{ members: { role: string }[] }>('list_members');
+      assert.equal(
+        members.map(({ role }) => role),
+        ['owner', 'admin'],
+      );
+      await b.ok('invite');
+      b.write({ plan: 'second' });
+      await expectEverywhere([b, a], { plan: 'second' });
+      await bob.fails('NOT_OWNER', 'remove_member', group, 'ann');
+      await bob.fails('NOT_OWNER', 'transfer_ownership', group, 'bob');
+      assert.equal((await a.ok('change_role', 'bob', 'member')).open_invitations, []);
+    },
+  },
+  {
+    name: 'a removed or demoted member does not return with the ten-use code, which the answer lists',
+    async run({ ann, bob, group }) {
+      await ann.ok('create_group', group, '--team');
+      const first = await ann.ok<Invitation>('invite', group, '--uses', '10');
+      await bob.ok('join', first.code);
+      const removed = await ann.mt('remove_member', group, 'bob');
+      assert.match(removed.stderr, `mt revoke_invitation ${first.invitation_id}  # 9 uses`);
+      assert.match(removed.stderr, 'not by the account bob');
+      await bob.fails('INVALID_INVITATION', 'join', first.code);
+
+      const second = await ann.ok<Invitation>('invite', group, '--uses', '10');
+      await bob.ok('join', second.code);
+      const { open_invitations } = await ann.ok<{ open_invitations: Invitation[] }>(
+        'change_role',
+        group,
+        'bob',
+        'reader',
+      );
+      assert.equal(
+        open_invitations.map((row) => row.invitation_id),
+        [first.invitation_id, second.invitation_id].sort(),
+      );
+      await bob.ok('leave_group', group);
+      await bob.fails('INVALID_INVITATION', 'join', second.code);
+    },
+  },
+  {
+    name: 'an admin with a daemon of 0.3.0 or 0.2.0 invites and removes',
+    async run(scene) {
+      const { world, ann, bob, group } = scene;
+      await ann.ok('create_group', group);
+      for (const release of ['0.3.0', '0.2.0']) {
+        const old = await startFrom(world, unpackRelease(release, ann.dir), world.daemon(`old-${release}`));
+        await scene.admit(ann, await old.enter());
+        await ann.ok('change_role', group, old.name, 'admin');
+        await bob.ok('join', (await old.ok<Invitation>('invite', group)).code);
+        await old.ok('remove_member', group, 'bob');
+        await old.fails('DAEMON_VERSION', 'change_role', group, 'ann', 'admin');
+      }
+    },
+  },
+]);

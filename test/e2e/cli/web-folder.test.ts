@@ -1,0 +1,402 @@
+// The page as a file manager, in a real browser, on a folder that two real daemons sync. With SHOTS=directory it saves screenshots.
+import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Page } from 'playwright-core';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { type Content, Folder, Scene, settle } from '../../harness/folders.ts';
+import type { Program } from '../../harness/program.ts';
+import { testOrSkip } from '../../harness/skip.ts';
+import { until } from '../../harness/until.ts';
+import { inWorld, type World } from '../../harness/world.ts';
+import { findBrowser } from '../../web/browser.ts';
+import { pdfWith, SCRIPT } from '../../web/pdf.ts';
+import { isAccessible, visit } from '../../web/visit.ts';
+
+const test = suite('web folder');
+const reason = findBrowser() === null ? 'there is no browser here (install chromium)' : null;
+
+interface Setting {
+  readonly page: Page;
+  readonly a: Folder;
+  readonly b: Folder;
+  readonly world: World;
+  readonly tracker: Program;
+}
+
+/** Opens ann's page. Its `xdg-open` only writes its argument to the file `opened`. */
+function atPage(name: string, content: Content, body: (setting: Setting) => Promise<void>): void {
+  const run = inWorld(async (world) => {
+    const tracker = await world.startTracker(1);
+    const [a, b] = await new Scene(world, 'lab', await world.people('ann', 'bob')).pair(content);
+    const bin = join(world.dir, 'bin');
+    mkdirSync(bin);
+    writeFileSync(join(bin, 'xdg-open'), `#!/bin/sh\necho "$1" >> '${join(world.dir, 'opened')}'\n`);
+    chmodSync(join(bin, 'xdg-open'), 0o755);
+    world.env.PATH = `${bin}:${world.env.PATH}`;
+    await visit(world, a.member, async ({ page }) => {
+      await page.getByText(': up to date').waitFor();
+      await body({ page, a, b, world, tracker });
+    });
+  }, 1);
+  if (name.includes(process.env.CASE ?? '')) testOrSkip(test, name, reason, run);
+}
+
+const click = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).last().click();
+const follow = (page: Page, name: string) => page.getByRole('link', { name, exact: true }).click();
+const row = (page: Page, name: string) => page.locator('.row', { hasText: name });
+
+async function inspect(page: Page, view: string): Promise<void> {
+  await isAccessible(page);
+  for (const [width, colorScheme] of [
+    [390, 'dark'],
+    [1280, 'light'],
+  ] as const) {
+    await page.setViewportSize({ width, height: 800 });
+    await page.emulateMedia({ colorScheme });
+    assert.is(await page.evaluate('document.documentElement.scrollWidth - innerWidth'), 0, `${view} fits ${width} px`);
+    if (process.env.SHOTS) await page.screenshot({ path: join(process.env.SHOTS, `${view}-${width}.png`) });
+  }
+}
+
+const NOTES = {
+  'docs/Résumé of the field trip to the northern coast.txt': 'cv',
+  'docs/old/a.txt': 'a',
+  'n10.txt': 'ten',
+  'n2.txt': 'second',
+};
+
+atPage(
+  'browse, search, edit, restore from Trash, select, ignore, go offline',
+  NOTES,
+  async ({ page, a, b, tracker }) => {
+    const names = () => page.locator('.row .by-name').allInnerTexts();
+    await row(page, 'n2.txt').getByText('Synced').waitFor();
+    assert.equal(await names(), ['docs', 'n2.txt', 'n10.txt']);
+    await click(page, 'Name');
+    await until('the order is reversed', async () => (await names()).join() === 'docs,n10.txt,n2.txt');
+    await follow(page, 'docs');
+    await row(page, 'Résumé').waitFor();
+    await inspect(page, 'files');
+    await page.goBack();
+    await row(page, 'n2.txt').waitFor();
+    await page.getByLabel('Find a file').fill('COAST resume');
+    await page.getByText('1 result').waitFor();
+    await page.getByLabel('Find a file').fill('');
+
+    await click(page, 'New folder');
+    await page.getByRole('dialog').getByLabel('Name').fill('drafts');
+    await page.keyboard.press('Enter');
+    await page.getByLabel('Select n2.txt').check();
+    await click(page, 'Rename');
+    await page.getByRole('dialog').getByLabel('Name').fill('n10.txt');
+    await page.keyboard.press('Enter');
+    await page.getByText('n10.txt already exists').waitFor();
+    await page.getByRole('dialog').getByLabel('Name').fill('n3.txt');
+    await page.keyboard.press('Enter');
+    for (const name of ['n3.txt', 'n10.txt']) await page.getByLabel(`Select ${name}`).check();
+    await click(page, 'Move');
+    await click(page, 'drafts');
+    await click(page, 'Move here');
+    await b.untilHas('drafts/n3.txt', 'second');
+    await follow(page, 'drafts');
+    await row(page, 'n10.txt').waitFor();
+    await page
+      .locator('input[type=file]')
+      .setInputFiles({ name: 'n10.txt', mimeType: 'text/plain', buffer: Buffer.from('new') });
+    await click(page, 'Replace it');
+    await b.untilHas('drafts/n10.txt', 'new');
+
+    await follow(page, 'All files');
+    await page.getByLabel('Select docs').check();
+    await click(page, 'Delete docs');
+    await click(page, 'Delete');
+    await until('bob has lost the directory', () => !existsSync(b.path('docs')));
+    await follow(page, 'Trash');
+    await page.getByText(/2 files, 3 B · deleted by ann/).waitFor();
+    await click(page, 'Restore docs');
+    for (const folder of [a, b]) await folder.untilHas('docs/old/a.txt', 'a');
+
+    await follow(page, 'Settings');
+    await page.getByRole('checkbox', { name: 'drafts' }).click();
+    await a.untilHas('drafts/n3.txt', null);
+    await page.getByLabel('New rule').fill('*.log');
+    await page.keyboard.press('Enter');
+    await page.getByRole('button', { name: 'Remove the rule *.log' }).waitFor();
+    await page.getByText('The rule *.log matches nothing now').waitFor();
+    await page.getByLabel('New rule').fill(a.path('docs\\old'));
+    await page.keyboard.press('Enter');
+    await page.getByText('Added /docs/old (matches 2 paths)').waitFor();
+    await inspect(page, 'settings');
+    a.write({ 'run.log': 'noise' });
+    await follow(page, 'Files');
+    await row(page, 'drafts').getByText('Only in the group').waitFor();
+    await row(page, 'run.log').getByText('Ignored by the rule *.log').waitFor();
+
+    await tracker.kill();
+    a.write({ 'offline.txt': 'later' });
+    await page.getByText(': offline').waitFor();
+    await row(page, 'offline.txt').getByText('Pending').waitFor();
+    await row(page, 'docs').waitFor();
+    await page.goto(new URL('/#/', page.url()).href);
+    await page.reload();
+    await row(page, 'offline.txt').waitFor();
+    await follow(page, 'This computer');
+    await page.getByText(/synced · offline/).waitFor();
+    assert.is(await page.getByRole('button', { name: /^Stop/ }).count(), 0, "a folder's files are not shares");
+    await inspect(page, 'computer');
+  },
+);
+
+atPage('free up space, keep on this computer, sizes and copies', NOTES, async ({ page, a, b }) => {
+  await row(page, 'docs').getByText('2 copies').waitFor();
+  await row(page, 'docs').getByText('3 B').waitFor();
+  await b.ok('free', 'docs/old');
+  await page.getByText('1 file (1 B) has only one copy: on this computer').waitFor();
+  await row(page, 'docs').getByText('1 copy').waitFor();
+  for (const name of ['docs', 'n2.txt']) await page.getByLabel(`Select ${name}`).check();
+  await inspect(page, 'copies');
+  await click(page, 'Free up space');
+  await page.getByRole('dialog').getByText('docs/old/a.txt: It stays on this computer until another one').waitFor();
+  assert.equal(a.content(), { 'docs/old/a.txt': 'a', 'n10.txt': 'ten' });
+  await inspect(page, 'kept');
+  await click(page, 'OK');
+  await row(page, 'n2.txt').getByText('Only in the group').waitFor();
+  await click(page, 'n2.txt');
+  await page.getByText('This file is not on this computer').waitFor();
+  await inspect(page, 'keep');
+  await click(page, 'Keep on this computer');
+  await a.untilHas('n2.txt', 'second');
+});
+
+const MANY = Object.fromEntries(Array.from({ length: 120 }, (_, index) => [`data/${index}.txt`, `${index}`]));
+
+atPage(
+  'resolve conflicts and answer the guard',
+  { ...MANY, 'a.txt': '', 'b.txt': '', 'c.txt': '' },
+  async ({ page, a, b }) => {
+    const all = (text: string) => ({ 'a.txt': text, 'b.txt': text, 'c.txt': text });
+    await click(page, 'Pause');
+    await page.getByText(': paused').waitFor();
+    a.write(all('Plan\nann\nEnd'));
+    b.write(all('Plan\nbob\nEnd'));
+    await b.ok('wait');
+    await click(page, 'Resume');
+    await page.getByText('3 conflict copies').waitFor();
+    await settle(a, b);
+    for (const [name, choice] of Object.entries({ a: 'mine', b: 'theirs', c: 'both' })) {
+      await page.getByRole('button', { name: `Compare ${name} (ann` }).click();
+      await page.locator('mark').first().waitFor();
+      assert.equal(
+        (await page.locator('mark').allInnerTexts()).map((line) => line.trim()),
+        ['bob', 'ann'],
+      );
+      if (name === 'a') await inspect(page, 'conflict');
+      await click(page, `Keep ${choice}`);
+      await page.getByRole('dialog').waitFor({ state: 'detached' });
+    }
+    await settle(a, b);
+    assert.equal(b.content(), {
+      ...MANY,
+      ...all('Plan\nbob\nEnd'),
+      'a.txt': 'Plan\nann\nEnd',
+      'c (ann).txt': 'Plan\nann\nEnd',
+    });
+    a.remove('data');
+    await page.getByText('Did you mean to change so many files?').waitFor();
+    await inspect(page, 'guard');
+    await click(page, 'Get the files back');
+    await a.untilHas('data/7.txt', '7');
+    await click(page, '2 of 2 computers current');
+    await page.getByRole('dialog').getByText('bob', { exact: false }).waitFor();
+  },
+);
+
+atPage('locks and roles', { 'a.txt': 'a', 'b.txt': 'b' }, async ({ page, b }) => {
+  await b.ok('lock', 'b.txt');
+  await row(page, 'b.txt').getByText('Locked by bob').waitFor();
+  await click(page, 'a.txt');
+  await click(page, 'Lock');
+  await row(page, 'a.txt').getByText('Locked by you').waitFor();
+  await b.member.fails('LOCKED', 'lock', 'lab', 'a.txt');
+  await page.keyboard.press('Escape');
+  await inspect(page, 'locks');
+  await follow(page, 'People');
+  await click(page, 'Manage bob');
+  await page.getByLabel('bob may add and change files').click();
+  await page.getByText('reader, online').waitFor();
+});
+
+atPage('rewind from the history and to a snapshot', { 'a.txt': 'one' }, async ({ page, a, b }) => {
+  b.write({ 'a.txt': 'two' });
+  await a.untilHas('a.txt', 'two');
+  await follow(page, 'History');
+  await click(page, 'Take a snapshot');
+  await page.getByRole('dialog').getByLabel('Name').fill('second');
+  await page.keyboard.press('Enter');
+  await click(page, 'Rewind to here: before bob replaced a.txt (version 2)');
+  await page.getByText('This restores 1 file and removes 0').waitFor();
+  await isAccessible(page);
+  await click(page, 'Rewind');
+  await b.untilHas('a.txt', 'one');
+  await click(page, 'Rewind: the snapshot second');
+  await click(page, 'Rewind');
+  await b.untilHas('a.txt', 'two');
+});
+
+/** A tenth of a second of silence: PCM, mono, 8 kHz, 8 bits. */
+const WAV = Buffer.concat([
+  Buffer.from('524946464403000057415645666d74201000000001000100401f0000401f0000010008006461746120030000', 'hex'),
+  Buffer.alloc(800, 128),
+]);
+
+atPage(
+  'drop a file and play it, publish what the guard holds, stop and start syncing',
+  MANY,
+  async ({ page, a, b, world }) => {
+    const file = join(world.dir, 'tone.wav');
+    writeFileSync(file, WAV);
+    await follow(page, 'data');
+    const { x, y } = (await row(page, '0.txt').first().boundingBox())!;
+    const devtools = await page.context().newCDPSession(page);
+    const drag = { x: x + 100, y: y + 10, data: { items: [], files: [file], dragOperationsMask: 1 } };
+    for (const type of ['dragEnter', 'dragOver', 'drop'] as const)
+      await devtools.send('Input.dispatchDragEvent', { type, ...drag });
+    await until('bob has the dropped file', () => existsSync(b.path('data/tone.wav')));
+    await page.getByLabel('Find a file').fill('tone');
+    await page.getByRole('button', { name: 'tone.wav' }).first().click();
+    await page.locator('audio').evaluate((player: HTMLAudioElement) => {
+      player.muted = true;
+      return player.play();
+    });
+    await until('it has played', () => page.locator('audio').evaluate((player: HTMLAudioElement) => player.ended));
+    await page.keyboard.press('Escape');
+
+    a.remove('data');
+    await click(page, 'Publish these changes');
+    await click(page, 'Publish');
+    await until('bob has lost the directory', () => !existsSync(b.path('data')));
+
+    await follow(page, 'Settings');
+    await page.getByRole('button', { name: 'Stop syncing' }).click();
+    await click(page, 'Stop');
+    b.write({ 'later.txt': 'text' });
+    new Folder(a.member, 'lab', join(world.env.HOME!, 'Work')).write({ 'mine.txt': 'abc', 'mine.tmp': 'ignored' });
+    await click(page, 'Sync a folder');
+    await click(page, 'Work');
+    await page.getByRole('button', { name: /^mine\.txt/ }).waitFor();
+    await click(page, 'Use this folder');
+    await page.getByText('publishes 1 file (3 B) to 1 other person in lab').waitFor();
+    await inspect(page, 'first-sync');
+    await click(page, 'Go back');
+    await click(page, 'Sync a folder');
+    await page.getByRole('button', { name: 'New folder “lab” here' }).click();
+    await page.getByText(': up to date').waitFor();
+    const { synced } = await a.member.ok('sync');
+    await until('the new folder has the file', () => existsSync(join(synced[0].path, 'later.txt')));
+  },
+);
+
+const HOSTILE = {
+  'page.html': '<script>alert(localStorage.length)</script>',
+  'logo.svg':
+    '<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9" onload="alert(1)"><script>alert(2)</script></svg>',
+  'notes.txt': '0123456789',
+  'script.txt': '#!/bin/sh\n',
+};
+
+/** Records the reply to each preview request by path. Chromium does not always keep a streamed response's body for Playwright. */
+const RECORD_PREVIEWS = `{
+  const realFetch = fetch;
+  window.previews = {};
+  window.fetch = async (url, request) => {
+    const response = await realFetch(url, request);
+    if (url === '/preview') previews[JSON.parse(request.body).path] = await response.clone().json();
+    return response;
+  };
+  null;
+}`;
+
+atPage('previews run nothing, and Open launches no program', HOSTILE, async ({ page, a, b, world }) => {
+  writeFileSync(b.path('plain.pdf'), pdfWith());
+  writeFileSync(b.path('script.pdf'), pdfWith(SCRIPT));
+  const tab = await page.context().newPage();
+  const alerts: string[] = [];
+  page.context().on('dialog', (dialog) => {
+    alerts.push(dialog.message());
+    void dialog.dismiss();
+  });
+  await page.bringToFront();
+  await page.evaluate(RECORD_PREVIEWS);
+  const show = async (name: string): Promise<string> => {
+    await page.keyboard.press('Escape');
+    await row(page, name).getByText('Synced').waitFor();
+    await click(page, name);
+    const reply = await until(`${name} has a preview reply`, () => page.evaluate(`previews['${name}']`));
+    return new URL(reply.result?.url ?? '/', page.url()).href;
+  };
+  await tab.goto(await show('page.html'));
+  assert.is(await page.getByLabel('Text of page.html').inputValue(), HOSTILE['page.html']);
+  assert.is(await page.getByRole('button', { name: 'Open', exact: true }).count(), 0);
+  await tab.goto(await show('logo.svg'));
+  assert.is(await tab.evaluate('origin'), 'null');
+  await page.getByAltText('Preview of logo.svg').waitFor();
+  await show('script.pdf');
+  await page.getByText('may contain scripts').waitFor();
+  assert.is((await fetch(await show('plain.pdf'))).headers.get('content-type'), 'application/pdf');
+  await page.locator('iframe').waitFor();
+  await show('script.txt');
+  await click(page, 'Open');
+  await page.getByText('could run a program').waitFor();
+  const url = await show('notes.txt');
+  const part = await fetch(url, { headers: { range: 'bytes=2-4' } });
+  assert.equal([part.status, await part.text()], [206, '234']);
+  assert.is((await fetch(`${url}x`)).status, 401);
+  await inspect(page, 'preview');
+  await click(page, 'Open');
+  const opened = join(world.dir, 'opened');
+  await until(
+    'only that file was opened',
+    () => existsSync(opened) && readFileSync(opened, 'utf8') === `${a.path('notes.txt')}\n`,
+  );
+  assert.equal(alerts, []);
+});
+
+/** Silence, which a browser plays and seeks in like a film: 16 KB a second. */
+function wavOf(size: number): Buffer {
+  const wav = Buffer.alloc(size);
+  Buffer.from('524946460000000057415645666d74201000000001000100401f0000803e00000200100064617461', 'hex').copy(wav);
+  wav.writeUInt32LE(size - 8, 4);
+  wav.writeUInt32LE(size - 44, 40);
+  return wav;
+}
+
+atPage('files that are only in the group are previewed, and a recording seeks', { a: 'a' }, async ({ page, a, b }) => {
+  const size = 96 * 2 ** 20;
+  const files = { 'far.txt': 'only in the group', 'far.pdf': pdfWith(), 'long.wav': wavOf(size), 'late.txt': 'late' };
+  await a.ok('sync', ...Object.keys(files).flatMap((name) => ['--skip', name]));
+  for (const [name, content] of Object.entries(files)) writeFileSync(b.path(name), content);
+  await settle(b, a);
+  const show = async (name: string) => {
+    await page.keyboard.press('Escape');
+    await click(page, name);
+  };
+  await show('far.txt');
+  assert.is(await page.getByLabel('Text of far.txt').inputValue(), files['far.txt']);
+  await inspect(page, 'remote-preview');
+  await show('far.pdf');
+  await page.locator('iframe').waitFor();
+  await show('long.wav');
+  const audio = page.locator('audio');
+  await until('the length is known', () => audio.evaluate(({ duration }) => duration > 6_000));
+  await audio.evaluate((player) => (player.currentTime = 6_000));
+  await until('it has sought', () => audio.evaluate(({ seeking, readyState }) => !seeking && readyState >= 2));
+  assert.is(await audio.evaluate(({ currentTime }) => currentTime), 6_000);
+  assert.ok((await a.member.ok('status')).bytes_downloaded < size * 0.75);
+  await b.member.program.stop();
+  await show('late.txt');
+  await page.getByText('Who has it: bob (offline)').waitFor();
+  await inspect(page, 'remote-offline');
+});
+
+test.run();

@@ -1,0 +1,281 @@
+// Folders of release 0.2.0 are upgraded in place, and its programs work beside today's.
+import { copyFileSync, mkdirSync, readdirSync, renameSync, rmdirSync } from 'node:fs';
+import Database from 'better-sqlite3';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { FolderRow } from '../../../codec/control/folder-api.ts';
+import { expectEverywhere, Folder, settle, startFrom } from '../../harness/folders.ts';
+import { BINS } from '../../harness/program.ts';
+import { unpackRelease } from '../../harness/release.ts';
+import { filesOf, restoreFolders, savedWorldOf } from '../../harness/released-folders.ts';
+import { until } from '../../harness/until.ts';
+import { inWorld } from '../../harness/world.ts';
+
+const test = suite('folder upgrade');
+const RELEASE = '0.2.0';
+const SAVED = savedWorldOf(RELEASE);
+/** Release 0.2.0 left out of a folder what its user shared from elsewhere. It is now copied from there. */
+const FROM_OUTBOX = { 'scans/scan.txt': 'scanned' };
+
+/** What the group's members see of it, through the given `mt`. */
+async function groupState(world: World, bins: Bins, member: Daemon): Promise<unknown[]> {
+  const ask = async (...words: string[]) => {
+    const before = world.bins;
+    world.bins = bins;
+    const asked = member.mt(...words, '--json', '--timeout', '60');
+    world.bins = before;
+    return JSON.parse((await asked).stdout);
+  };
+  const rows = ({ files }: { files: object[] }) => files.map((row) => ({ ...row, seeders: null }));
+  return [
+    rows(await ask('list_files', 'lab')),
+    rows(await ask('list_files', 'lab', '--removed')),
+    await ask('history', 'lab'),
+  ];
+}
+
+test(
+  'the first run fetches, deletes, publishes and moves nothing, and archived versions can be restored',
+  inWorld(async (world) => {
+    const old = unpackRelease(RELEASE, world.dir);
+    const { team, outbox, bobs, kept } = restoreFolders(world, RELEASE);
+    const folders = [team, outbox, bobs, kept];
+    const members = [team, bobs, kept].map(({ member }) => member);
+    world.bins = old;
+    await world.startTrackers();
+    await Promise.all(members.map((member) => member.start()));
+    const stateBefore = await groupState(world, old, team.member);
+    for (const { program } of members) await program.stop();
+    await world.trackers.get(1)!.stop();
+    const [filesBefore, contentBefore] = [folders.map(filesOf), folders.map((folder) => folder.content())];
+
+    world.bins = BINS;
+    await world.startTrackers();
+    await Promise.all(members.map((member) => member.start()));
+    await settle(team, bobs, kept);
+    assert.equal(await groupState(world, old, team.member), stateBefore);
+    assert.equal(
+      folders.map((folder) => folder.content()),
+      contentBefore.with(0, { ...contentBefore[0], ...FROM_OUTBOX }),
+    );
+    const filesAfter = new Set(folders.flatMap(filesOf));
+    assert.equal(
+      filesBefore.flat().filter((file) => !filesAfter.has(file)),
+      [],
+    );
+    const modes: string[] = [];
+    for (const member of members) {
+      const status = await member.ok<{ folders: FolderRow[]; bytes_downloaded: number }>('status');
+      assert.is(status.bytes_downloaded, 0, member.name);
+      modes.push(...status.folders.map(({ mode, status }) => `${member.name} ${mode} ${status}`).sort());
+    }
+    const expected = ['ann send', 'ann two-way', 'bob two-way', 'kim receive'];
+    assert.equal(
+      modes,
+      expected.map((mode) => `${mode} up_to_date`),
+    );
+    assert.is((await kept.member.ok<{ kept: { room: number }[] }>('show_kept')).kept[0]!.room, 10 * 2 ** 20);
+
+    await team.ok('restore_file', 'plan.txt', '--version', '1');
+    await team.ok('restore_file', 'gone.txt');
+    outbox.write({ 'scans/scan.txt': 'scanned again' });
+    bobs.remove('from-bob.txt');
+    await settle(team, bobs, kept);
+    for (const folder of [team, bobs, kept]) {
+      assert.equal(
+        ['plan.txt', 'gone.txt', 'from-bob.txt'].map((path) => folder.read(path)),
+        ['first plan', 'deleted later', null],
+      );
+    }
+    assert.equal([bobs.read('scans/scan.txt'), bobs.read('.env')], ['scanned again', null]);
+  }, SAVED),
+);
+
+test(
+  'an import that a crash kept from finishing is repeated, and leaves no single share',
+  inWorld(async (world) => {
+    const { bobs } = restoreFolders(world, RELEASE);
+    const { member } = bobs;
+    const [store, saved] = [member.path('data/peerd.sqlite'), member.path('saved.sqlite')];
+    const inStore = <T>(work: (db: Database.Database) => T): T => {
+      const db = new Database(store);
+      try {
+        return work(db);
+      } finally {
+        db.close();
+      }
+    };
+    const countSingles = () =>
+      inStore((db) =>
+        db.prepare('SELECT count(*) FROM (SELECT 1 FROM shares UNION ALL SELECT 1 FROM earlier_copies)').pluck().get(),
+      );
+    assert.is(countSingles(), 6);
+    copyFileSync(store, saved);
+    const before = filesOf(bobs);
+    await world.startTrackers();
+    for (const isRepeated of [false, true]) {
+      // The folder's database has the files, and the registry still has their shares.
+      const copy = (table: string) => `INSERT INTO ${table} SELECT * FROM saved.${table};`;
+      if (isRepeated)
+        inStore((db) => db.exec(`ATTACH '${saved}' AS saved; ${copy('shares')} ${copy('earlier_copies')}`));
+      await member.start();
+      await settle(bobs);
+      assert.is((await member.ok('status')).shares, 5);
+      await member.program.kill();
+      assert.equal([countSingles(), filesOf(bobs)], [0, before]);
+    }
+  }, SAVED),
+);
+
+test(
+  'with old trackers a new daemon pauses its folders and says why, then publishes what changed meanwhile',
+  inWorld(async (world) => {
+    const { team, bobs } = restoreFolders(world, RELEASE);
+    world.bins = unpackRelease(RELEASE, world.dir);
+    await world.startTrackers();
+    world.bins = BINS;
+    team.write({ 'plan.txt': 'edited before the upgrade' });
+    const before = team.content();
+    await team.member.start();
+    await until('it says why', async () =>
+      (await team.status()).troubles.some(({ message }) =>
+        /trackers?\b.*(older|upgrade)|(older|upgrade).*tracker/i.test(message),
+      ),
+    );
+    assert.is.not((await team.status()).status, 'up_to_date');
+    await team.member.fails('PROTOCOL_VERSION', 'create_group', 'other', '--team');
+    assert.ok((await team.listed()).includes('plan.txt'), 'other commands work');
+    assert.equal(team.content(), before);
+
+    await world.trackers.get(1)!.stop();
+    await world.startTrackers();
+    await bobs.member.start();
+    await bobs.untilHas('plan.txt', 'edited before the upgrade');
+    await expectEverywhere([team], { ...before, ...FROM_OUTBOX });
+  }, SAVED),
+);
+
+test(
+  'directories, ended shares, edits and an unmounted keeper survive the upgrade',
+  inWorld(async (world) => {
+    world.bins = unpackRelease(RELEASE, world.dir);
+    await world.startTrackers();
+    const { ann, kim } = await world.people('ann', 'kim');
+    await world.group('lab', ann, kim);
+    const [out, kept] = [new Folder(ann, 'lab'), new Folder(kim, 'lab')];
+    out.write({ 'photos/cat': 'meow', 'old/dog': 'woof', edited: 'one', removed: 'r', stopped: 's' });
+    for (const path of ['photos', 'old']) await ann.ok('upload_file', out.path(path), 'lab');
+    await ann.ok('watch', out.root, 'lab');
+    const names = async () =>
+      (await out.ok<{ files: { file_name: string }[] }>('list_files')).files.map(({ file_name }) => file_name);
+    await until('all are shared', async () => (await names()).length === 5);
+    await out.ok('stop_share', 'stopped');
+    await kept.ok('keep', kept.root);
+    await until('all are kept', () => Object.keys(kept.content()).length === 4);
+    for (const name of ['removed', 'old']) await out.ok('remove_file', name);
+    await Promise.all([kept.untilHas('removed', null), kept.untilHas('old/dog', null)]);
+    for (const { program } of [ann, kim]) await program.stop();
+    await world.trackers.get(1)!.stop();
+    const filesBefore = filesOf(kept);
+    out.write({ edited: 'two' });
+    renameSync(kept.root, kim.path('disk'));
+    mkdirSync(kept.root);
+
+    world.bins = BINS;
+    await world.startTrackers();
+    await Promise.all([ann.start(), kim.start()]);
+    await kept.untilStatus('attention');
+    assert.equal(readdirSync(kept.root), []);
+    const failed = async () => {
+      const [watch] = (await ann.ok<{ watches: { waiting: number; failed: { file: string }[] }[] }>('watch')).watches;
+      return watch!.waiting === 0 && watch!.failed.map(({ file }) => file).join() === 'old,removed,stopped';
+    };
+    await until('ended shares stay ended', failed, { everyMs: 200 });
+    await until('the edit is published', async () => (await out.versionsOf('edited')).length === 2);
+    assert.equal(await names(), ['edited', 'photos']);
+
+    rmdirSync(kept.root);
+    renameSync(kim.path('disk'), kept.root);
+    await kept.untilHas('edited', 'two');
+    await expectEverywhere([kept], { edited: 'two', 'photos/cat': 'meow' });
+    const filesAfter = new Set(filesOf(kept));
+    assert.equal(
+      filesBefore.filter((file) => !filesAfter.has(file) && !file.startsWith('edited ')),
+      [],
+    );
+    await ann.ok('unwatch', out.root);
+    out.remove('old');
+    await out.ok('restore_file', 'old');
+    await kept.untilHas('old/dog', 'woof');
+  }, 1),
+);
+
+test(
+  'an old daemon syncs beside a new one through new trackers, and gets the rest when it is upgraded',
+  inWorld(async (world) => {
+    const old = unpackRelease(RELEASE, world.dir);
+    await world.startTrackers();
+    const { ann } = await world.people('ann');
+    const bob = await (await startFrom(world, old, world.daemon('bob'))).enter();
+    await ann.ok('create_group', 'lab', '--team');
+    await bob.ok('join_group', 'lab');
+    await ann.ok('accept_request', 'lab', 'bob');
+    const [a, b] = [new Folder(ann, 'lab'), new Folder(bob, 'lab')];
+    const unseen = { '.hidden/file': 'h', empty: null, [`${'d'.repeat(200)}/${'f'.repeat(200)}`]: 'long' };
+    a.write({ 'docs/plan': 'one', 'docs/gone': 'x', ...unseen });
+    b.write({ 'mine/note': 'by bob', 'mine/gone': 'y' });
+    await a.sync();
+    await b.ok('keep', b.root);
+    await bob.ok('watch', b.root, 'lab');
+    await Promise.all([b.untilHas('docs/plan', 'one'), b.untilHas('docs/gone', 'x'), a.untilHas('mine/gone', 'y')]);
+
+    b.write({ 'docs/plan': 'two' });
+    b.remove('mine/gone');
+    a.remove('docs/gone');
+    await Promise.all([a.untilHas('docs/plan', 'two'), a.untilHas('mine/gone', null), b.untilHas('docs/gone', null)]);
+    a.rename('docs', 'notes');
+    a.write({ 'mine/note': 'by ann' });
+    await Promise.all([
+      b.untilHas('notes/plan', 'two'),
+      b.untilHas('docs/plan', null),
+      b.untilHas('mine/note', 'by ann'),
+    ]);
+    const seen = { 'notes/plan': 'two', 'mine/note': 'by ann' };
+    await until('the old daemon has only what it can represent', () => Object.keys(b.content()).length === 2);
+    await expectEverywhere([a], { ...seen, ...unseen });
+    assert.not.ok('folders' in (await bob.ok('status')), 'mt status works with the old daemon');
+
+    await bob.program.stop();
+    await bob.start();
+    await expectEverywhere([b, a], { ...seen, ...unseen });
+  }, 1),
+);
+
+test(
+  "the old mt's sync, which is a keep and a watch, makes a two-way folder in a new daemon",
+  inWorld(async (world) => {
+    await world.startTrackers();
+    const { ann, bob } = await world.people('ann', 'bob');
+    await world.group('lab', ann, bob);
+    const [a, b] = [new Folder(ann, 'lab'), new Folder(bob, 'lab')];
+    a.write({ f: 'of ann' });
+    b.write({ g: 'of bob', gone: 'x' });
+    await a.sync();
+    const old = unpackRelease(RELEASE, world.dir);
+    world.bins = old;
+    await b.sync();
+    world.bins = BINS;
+    await settle(b, a);
+    b.remove('gone');
+    await expectEverywhere([b, a], { f: 'of ann', g: 'of bob' });
+    world.bins = old;
+    assert.equal(await bob.ok('sync'), {
+      synced: [{ group_id: 'lab', path: b.root, state: 'complete', missing: 0, troubles: [] }],
+    });
+    await b.ok('unsync');
+    world.bins = BINS;
+    assert.equal((await bob.ok('status')).folders, []);
+  }, 1),
+);
+
+test.run();

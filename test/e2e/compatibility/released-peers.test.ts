@@ -1,0 +1,64 @@
+// Daemons of every release exchange files with today's, in both directions.
+import { randomBytes } from 'node:crypto';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { sha1Of } from '../../harness/files.ts';
+import { Folder, startFrom } from '../../harness/folders.ts';
+import { unpackRelease } from '../../harness/release.ts';
+import { until } from '../../harness/until.ts';
+import { type Daemon, inWorld } from '../../harness/world.ts';
+
+const MIB = 1024 * 1024;
+/** Large enough for a fast link to use runs, with a short last piece. */
+const LARGE_BYTES = 100 * MIB + 5;
+const test = suite('released peers');
+
+async function exchange(from: Daemon, to: Daemon, group: string): Promise<void> {
+  const name = `${from.name}-for-${to.name}`;
+  const { path, sha1 } = from.file(name, LARGE_BYTES);
+  await from.ok('upload_file', path, group);
+  await to.ok('download_file', group, name, to.path(name));
+  assert.is(sha1Of(to.path(name)), sha1, name);
+}
+
+/** A file of each size class arrives, and then an edit of each. */
+async function syncFiles(from: Folder, to: Folder): Promise<void> {
+  const files = [5_000, 300_000, 3 * MIB].map((size) => ({
+    name: `${from.member.name}-${size}`,
+    bytes: randomBytes(size),
+  }));
+  for (const edit of ['first', 'second']) {
+    for (const { name, bytes } of files) writeFileSync(from.path(name), bytes.fill(edit, 1_000, 1_010));
+    const isThere = ({ name, bytes }: (typeof files)[number]) =>
+      existsSync(to.path(name)) && readFileSync(to.path(name)).equals(bytes);
+    await until(`${to.root} has the ${edit} versions`, () => files.every(isThere), { everyMs: 50 });
+  }
+}
+
+test(
+  'single files with 0.1.0, 0.2.0 and 0.3.0, and folders with the last two',
+  inWorld(async (world) => {
+    await world.startTrackers();
+    const { ann } = await world.people('ann');
+    const withRelease = async (release: string, index: number) => {
+      const bins = unpackRelease(release, world.dir);
+      const old = await (await startFrom(world, bins, world.daemon(`old${index}`))).enter();
+      const [shared, synced] = [`shared${index}`, `synced${index}`];
+      await world.group(shared, ann, old);
+      await exchange(ann, old, shared);
+      await exchange(old, ann, shared);
+      if (release === '0.1.0') return;
+      await world.group(synced, ann, old);
+      const [a, b] = [await new Folder(ann, synced).sync(), new Folder(old, synced)];
+      b.write({});
+      if (release === '0.2.0') await b.ok('keep', b.root).then(() => old.ok('watch', b.root, synced));
+      else await b.sync();
+      await Promise.all([syncFiles(a, b), syncFiles(b, a)]);
+    };
+    await Promise.all(['0.1.0', '0.2.0', '0.3.0'].map(withRelease));
+    assert.not.match(world.logs(), /banned|broke the protocol/);
+  }, 1),
+);
+
+test.run();

@@ -1,0 +1,137 @@
+// Readers and locks through the real programs, and automatic locks with LibreOffice.
+import { spawn, spawnSync } from 'node:child_process';
+import { chmodSync, existsSync, statSync } from 'node:fs';
+import * as assert from 'uvu/assert';
+import type { LockRow } from '../../../codec/tracker/lock-api.ts';
+import { expectEverywhere, type Folder, runSideBySide, undated } from '../../harness/folders.ts';
+import { until } from '../../harness/until.ts';
+
+const NO_OFFICE = spawnSync('soffice', ['--version']).status === 0 ? null : 'LibreOffice is not installed';
+
+const modeOf = (folder: Folder, path: string) => statSync(folder.path(path)).mode & 0o777;
+const untilWritable = (folder: Folder, path: string, wanted: boolean) =>
+  until(`${path} is ${wanted ? 'writable' : 'read-only'}`, () => ((modeOf(folder, path) & 0o222) !== 0) === wanted);
+
+async function untilLocks(folder: Folder, ...wanted: string[]): Promise<void> {
+  const shown = ({ path, user_id, automatic }: LockRow) => `${path} ${user_id}${automatic ? ' automatic' : ''}`;
+  const locks = async () => (await folder.ok<{ locks: LockRow[] }>('list_locks')).locks.map(shown).join();
+  await until(`the locks are [${wanted}]`, async () => (await locks()) === wanted.join());
+}
+
+runSideBySide('folder locks', [
+  {
+    name: "a reader's edits stay on its computer, and its deletions come back",
+    run: async (scene) => {
+      const content = { 'plan.txt': 'one', 'docs/old.txt': 'old' };
+      const [a, b] = await scene.pair(content);
+      await a.ok('change_role', 'bob', 'reader');
+      const { members } = await b.ok<{ members: { role: string }[] }>('list_members');
+      assert.equal(
+        members.map(({ role }) => role),
+        ['owner', 'reader'],
+      );
+      await b.member.fails('FORBIDDEN', 'lock', b.group, 'plan.txt');
+      await b.member.fails('FORBIDDEN', 'remove_file', b.group, 'plan.txt');
+      b.write({ 'plan.txt': 'two', 'new.txt': 'new' });
+      b.remove('docs');
+      await b.untilHas('docs/old.txt', 'old');
+      await until('both edits are reported', async () => (await b.status()).troubles.length === 2);
+      await a.ok('wait');
+      assert.equal(a.content(), content);
+      await a.ok('change_role', 'bob', 'member');
+      await a.untilHas('plan.txt', 'two');
+      await expectEverywhere([a, b], { ...content, 'plan.txt': 'two', 'new.txt': 'new' });
+    },
+  },
+  {
+    name: 'an invitation brings in a reader',
+    run: async (scene) => {
+      const [a, b] = await scene.pair({ 'plan.txt': 'one' });
+      await b.ok('leave_group');
+      const { code } = await a.ok<{ code: string }>('invite', '--role', 'reader');
+      await b.member.ok('join', code);
+      await b.member.fails('FORBIDDEN', 'remove_file', b.group, 'plan.txt');
+    },
+  },
+  {
+    name: 'a lock makes other copies read-only, and an edit made anyway becomes a conflict copy',
+    run: async (scene) => {
+      const [a, b] = await scene.pair({ 'docs/plan.txt': 'one' });
+      const path = 'docs/plan.txt';
+      const mode = modeOf(b, path);
+      await a.member.fails('NO_SUCH_FILE', 'lock', a.group, 'missing');
+      await a.member.fails('INVALID_ARGUMENT', 'lock', a.group, 'docs');
+      await a.ok('lock', a.path(path));
+      await untilWritable(b, path, false);
+      for (const command of ['lock', 'unlock', 'remove_file']) await b.member.fails('LOCKED', command, b.group, path);
+      assert.is((await b.status()).locks?.[0]?.user_id, 'ann');
+      await a.ok('wait');
+      assert.is(modeOf(a, path), mode, "the holder's own copy stays writable");
+      a.write({ [path]: 'two' });
+      await b.untilHas(path, 'two');
+      await untilWritable(b, path, false);
+
+      chmodSync(b.path(path), mode);
+      b.write({ [path]: 'anyway' });
+      assert.match((await b.untilStatus('attention')).troubles[0]!.message, 'ann has locked it');
+      a.write({ [path]: 'three' });
+      await a.ok('unlock', path);
+      assert.is((await a.versionsOf(path)).length, 3, 'unlock publishes the last edit, and a mode is no version');
+      await b.untilHas(path, 'three');
+      await untilWritable(b, path, true);
+      assert.equal(Object.values(undated(b.content())).sort(), ['anyway', 'three']);
+      for (const name of Object.keys(b.content())) assert.is(modeOf(b, name), mode);
+    },
+  },
+  {
+    name: 'lock fetches the newest version, and a lock ends by force, by expiry and by leaving',
+    run: async (scene) => {
+      const [a, b] = await scene.pair({ 'plan.txt': 'one' });
+      a.write({ 'plan.txt': 'two' });
+      await a.ok('wait');
+      await b.ok('lock', 'plan.txt');
+      assert.is(b.read('plan.txt'), 'two');
+      await a.ok('unlock', 'plan.txt', '--force');
+      await untilLocks(a);
+      await b.ok('lock', 'plan.txt', '--hours', '0.0003');
+      await untilLocks(a);
+      await b.ok('lock', 'plan.txt');
+      await untilWritable(a, 'plan.txt', false);
+      await b.ok('leave_group');
+      await untilWritable(a, 'plan.txt', true);
+    },
+  },
+  {
+    name: "Word's lock file locks the document, and removing it publishes and unlocks",
+    run: async (scene) => {
+      const [a, b] = await scene.pair({ 'Proposal.docx': 'one' });
+      b.write({ '~$oposal.docx': 'bob' });
+      await untilLocks(a, 'Proposal.docx bob automatic');
+      b.write({ 'Proposal.docx': 'two' });
+      b.remove('~$oposal.docx');
+      await untilLocks(a);
+      assert.is((await a.versionsOf('Proposal.docx')).length, 2);
+    },
+  },
+  {
+    name: 'LibreOffice locks a document while it is open, and a crash ends the lock',
+    skip: NO_OFFICE,
+    run: async (scene) => {
+      const [a, b] = await scene.pair({ 'notes.rtf': '{\\rtf1 one}' });
+      const profile = `-env:UserInstallation=file://${b.root}-office`;
+      const office = spawn('soffice', [profile, '--headless', '--norestore', b.path('notes.rtf')], {
+        detached: true,
+        stdio: 'ignore',
+      });
+      try {
+        await untilLocks(a, 'notes.rtf bob automatic');
+        await untilWritable(a, 'notes.rtf', false);
+      } finally {
+        process.kill(-office.pid!, 'SIGKILL');
+      }
+      await untilLocks(a);
+      await untilWritable(a, 'notes.rtf', true);
+      assert.ok(existsSync(b.path('.~lock.notes.rtf#')), 'the crash has left the lock file');
+    },
+  },
+]);

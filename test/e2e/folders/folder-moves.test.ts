@@ -1,0 +1,69 @@
+// What follows a renamed directory, with real programs. test/folder-sim/directory-moves.test.ts has many more combinations.
+
+import { existsSync } from 'node:fs';
+import * as assert from 'uvu/assert';
+import { expectEverywhere, type Folder, runSideBySide, settle } from '../../harness/folders.ts';
+
+async function selectionOf(folder: Folder) {
+  const { only, skip, pinned = [] } = await folder.status();
+  return { only, skip, pinned };
+}
+
+runSideBySide('renamed directories', [
+  {
+    name: 'a selection follows a rename by another member, and one made here while the daemon was off',
+    async run(scene) {
+      const members = [scene.ann, await scene.member('bob')] as const;
+      const content = { 'docs/a': 'a', 'docs/video/big': 'big', 'docs/video/small': 'small', other: 'other' };
+      const [a, b] = await scene.join({ members });
+      a.write(content);
+      await settle(await a.sync(), await b.sync('--only', 'docs', '--skip', 'docs/video'));
+      a.rename('docs', 'papers');
+      await settle(a, b);
+      assert.equal(b.content(), { 'papers/a': 'a' });
+      assert.equal(await selectionOf(b), { only: ['papers'], skip: ['papers/video'], pinned: [] });
+
+      await b.member.program.stop();
+      b.rename('papers', 'mine');
+      a.write({ 'papers/new': 'new' });
+      await a.ok('wait');
+      await b.member.start();
+      await settle(b, a);
+      assert.equal(b.content(), { 'mine/a': 'a', 'mine/new': 'new' });
+      assert.equal(await selectionOf(b), { only: ['mine'], skip: ['mine/video'], pinned: [] });
+      assert.equal(await a.listed(), ['mine/a', 'mine/new', 'mine/video/big', 'mine/video/small', 'other']);
+      assert.not.ok(existsSync(a.path('papers')));
+    },
+  },
+  {
+    name: 'a lock refuses the rename of a directory, which is taken back whole',
+    async run(scene) {
+      const content = { 'p/plan.odt': 'plan', 'p/sub/b': 'b' };
+      const [a, b] = await scene.pair(content);
+      await a.ok('lock', 'p/plan.odt');
+      const inode = b.inodeOf('p');
+      b.rename('p', 'q');
+      b.write({ 'q/new': 'new' });
+      await settle(b);
+      await expectEverywhere([b, a], { ...content, 'p/new': 'new' });
+      assert.is(b.inodeOf('p'), inode);
+    },
+  },
+  {
+    name: 'ignored files, deleted files and history move along when a new directory takes the old name',
+    async run(scene) {
+      const [a, b] = await scene.pair({ 'current/notes': 'old', 'current/gone': 'gone' });
+      b.write({ 'current/.git/HEAD': 'ref' });
+      a.remove('current/gone');
+      await settle(a, b);
+      a.rename('current', 'y2026');
+      a.write({ 'current/notes': 'new' });
+      await settle(a, b);
+      await b.ok('restore_file', 'y2026/');
+      await settle(a, b);
+      const shared = { 'current/notes': 'new', 'y2026/gone': 'gone', 'y2026/notes': 'old' };
+      assert.equal([a.content(), b.content()], [shared, { ...shared, 'y2026/.git/HEAD': 'ref' }]);
+      assert.is((await a.versionsOf('current/notes')).length, 1);
+    },
+  },
+]);

@@ -1,0 +1,236 @@
+// Purging and removing a directory. The oracle searches every file of a folder and of its daemon for the secret's bytes.
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import * as assert from 'uvu/assert';
+import type { Purged } from '../../../codec/control/purge-api.ts';
+import {
+  ARCHIVE,
+  expectEverywhere,
+  Folder,
+  manyFiles,
+  runSideBySide,
+  type Scene,
+  settle,
+  startFrom,
+} from '../../harness/folders.ts';
+import { unpackRelease } from '../../harness/release.ts';
+import { until } from '../../harness/until.ts';
+import type { Daemon } from '../../harness/world.ts';
+
+const secretOf = ({ group }: { group: string }, version = 1) => `secret of ${group}, version ${version}\n`;
+
+function tracesOf({ member, group, root }: Folder): string[] {
+  const has = (path: string) => {
+    try {
+      return readFileSync(path).includes(`secret of ${group},`);
+    } catch {
+      return false;
+    }
+  };
+  return [root, member.path('data')]
+    .flatMap((top) => (existsSync(top) ? readdirSync(top, { recursive: true, withFileTypes: true }) : []))
+    .flatMap((entry) => (entry.isFile() ? join(entry.parentPath, entry.name) : []))
+    .filter(has);
+}
+
+async function untilClean(folder: Folder): Promise<void> {
+  await until('no trace is left', () => tracesOf(folder).length === 0, { everyMs: 300 }).catch(() =>
+    assert.equal(tracesOf(folder), []),
+  );
+}
+
+async function removeAndPurge(owner: Folder, path: string): Promise<Purged> {
+  await owner.ok('remove_file', path);
+  return owner.ok<Purged>('purge', path, '--yes');
+}
+
+async function releasedMember({ world, group }: Scene, release: string): Promise<Daemon> {
+  const daemon = world.daemon(`old-${group}`);
+  return (await startFrom(world, unpackRelease(release, daemon.dir), daemon)).enter();
+}
+
+/** The folder of a new member, with a copy of another folder's files. */
+async function restoredFrom(scene: Scene, { root }: Folder, member: Daemon): Promise<Folder> {
+  const restored = new Folder(member, scene.group);
+  cpSync(root, restored.root, { recursive: true, filter: (path) => !path.endsWith(ARCHIVE) });
+  await scene.admit(scene.ann, member);
+  return restored;
+}
+
+/** Two versions of `keys` in the folders of ann and the member. */
+async function leak(scene: Scene, member: Daemon): Promise<[Folder, Folder]> {
+  const [a, b] = await scene.pair({ keys: secretOf(scene), plan: 'stays' }, { members: [scene.ann, member] });
+  a.write({ keys: secretOf(scene, 2) });
+  await settle(a, b);
+  assert.is(tracesOf(b).length, 2);
+  return [a, b];
+}
+
+async function requireUpgrade(owner: Folder, old: Folder): Promise<void> {
+  const { older } = await owner.ok<Purged>('purge', 'keys', '--yes');
+  assert.equal([older.map(({ user_id }) => user_id), tracesOf(old).length], [[old.member.name], 1]);
+  assert.match((await old.member.mt('history', old.group)).stdout, 'ann purged keys');
+  await old.member.program.stop();
+  await old.member.start();
+  await untilClean(old);
+}
+
+runSideBySide('purge', [
+  {
+    name: 'archives, a paused folder and the cache lose it, and nothing brings it back',
+    async run(scene) {
+      const [a, b] = await leak(scene, scene.bob);
+      const reader = new Folder(await scene.member('dan'), scene.group);
+      await scene.admit(a.member, reader.member);
+      assert.is((await reader.member.mt('cat', scene.group, 'keys')).stdout, secretOf(scene, 2));
+      await until('it is cached', () => tracesOf(reader).length > 0);
+      await a.member.fails('FILE_EXISTS', 'purge', a.group, 'keys', '--yes');
+      await a.ok('snapshot', 'march');
+      await b.ok('sync', '--pause');
+      await a.ok('remove_file', 'keys');
+      await a.member.fails('SNAPSHOT_EXISTS', 'purge', a.group, 'keys', '--yes');
+      await a.ok('remove_snapshot', 'march');
+      await b.member.fails('NOT_OWNER', 'purge', a.group, 'keys', '--yes');
+      assert.match((await a.member.fails('USAGE', 'purge', a.group, 'keys')).message, '1 file with 2 versions');
+      await a.untilSees(b, 'paused');
+
+      const { files, versions, waiting, older } = await a.ok<Purged>('purge', 'keys', '--yes');
+      assert.equal([files, versions, waiting.map(({ user_id }) => user_id), older], [1, 2, [b.member.name], []]);
+      await untilClean(reader);
+      await b.ok('sync', '--resume');
+      await a.ok('wait', '--everyone');
+      assert.equal([a, b].flatMap(tracesOf), []);
+      await b.member.fails('NO_SUCH_FILE', 'restore_file', b.group, 'keys');
+      await a.ok('rewind', '--to', '0s', '--yes');
+      await expectEverywhere([a, b], { plan: 'stays' });
+      assert.match((await b.member.mt('history', b.group)).stdout, /purged keys/);
+    },
+  },
+  {
+    name: 'a computer that was offline deletes its file, its archive and its cache, and keeps its own edit',
+    async run(scene) {
+      const [a, b] = await leak(scene, await scene.member('cat'));
+      a.write({ 'd/more': secretOf(scene, 3), 'd/edited': 'theirs', 'd/.edited.swp': 'ignored' });
+      await settle(a, b);
+      await b.member.mt('cat', b.group, 'keys', '--version', '1');
+      await b.member.program.stop();
+      b.write({ 'd/edited': 'mine' });
+      await removeAndPurge(a, 'keys');
+      assert.is((await removeAndPurge(a, 'd/')).files, 2);
+      await b.member.start();
+      await settle(b, a);
+      assert.equal([b.content(), a.read('d/.edited.swp')], [{ 'd/edited': 'mine', plan: 'stays' }, 'ignored']);
+      for (const folder of [a, b]) await untilClean(folder);
+    },
+  },
+  {
+    name: 'neither a restored backup of a folder nor a lost database publishes it again, but a user can',
+    async run(scene) {
+      const [a, b] = await leak(scene, await scene.member('cat'));
+      const restored = await restoredFrom(scene, b, scene.bob);
+      await b.member.program.stop();
+      rmSync(b.member.path('data', 'folders'), { recursive: true });
+      await removeAndPurge(a, 'keys');
+      await b.member.start();
+      await expectEverywhere([await restored.sync(), b, a], { plan: 'stays' });
+      assert.equal([a, b, restored].flatMap(tracesOf), []);
+      b.write({ keys: secretOf(scene) });
+      await expectEverywhere([b, a], { keys: secretOf(scene), plan: 'stays' });
+    },
+  },
+  {
+    name: 'an unfinished download is deleted',
+    async run(scene) {
+      const slow = await (await scene.world.daemon(`slow-${scene.group}`).start('--download-limit', '500K')).enter();
+      const [a, b] = await scene.pair({ plan: 'stays' }, { members: [scene.ann, slow] });
+      a.write({ dump: secretOf(scene).repeat(200_000) });
+      await until('a part has arrived', () => tracesOf(b).length > 0, { everyMs: 300 });
+      await slow.program.stop();
+      await removeAndPurge(a, 'dump');
+      await slow.start();
+      await b.ok('wait');
+      assert.equal(tracesOf(b), []);
+    },
+  },
+  {
+    name: 'content that another path uses stays, and the answer names that path',
+    async run(scene) {
+      const [a, b] = await scene.pair({ keys: secretOf(scene), 'old/copy': secretOf(scene) });
+      await a.ok('remove_file', 'keys');
+      assert.match((await a.member.mt('purge', a.group, 'keys', '--yes')).stdout, 'keys: also at old/copy');
+      await expectEverywhere([a, b], { 'old/copy': secretOf(scene) });
+      await removeAndPurge(a, 'old/');
+      await expectEverywhere([a, b], {});
+      assert.equal([a, b].flatMap(tracesOf), []);
+    },
+  },
+  {
+    name: 'an ignored file stays in the folders, and the answer names the rule',
+    async run(scene) {
+      const [a, b] = await scene.pair({ 'private/keys': secretOf(scene) });
+      await a.ok('ignore', 'private/');
+      await settle(a, b);
+      await a.ok('remove_file', 'private/');
+      assert.match(`${(await a.ok('purge', 'private/', '--yes')).ignored_by}`, 'private/');
+      await expectEverywhere([a, b], { 'private/keys': secretOf(scene) });
+      await a.ok('ignore', 'private/', '--remove');
+      await expectEverywhere([a, b], {});
+      assert.equal([a, b].flatMap(tracesOf), []);
+    },
+  },
+  {
+    name: "a keeper loses it, and a watch neither shares its owner's file again nor deletes it",
+    async run(scene) {
+      const { ann, bob, cat } = await scene.lab(['ann', 'bob', 'cat']);
+      const watched = { keys: secretOf(scene), plan: 'stays' };
+      cat.write(watched);
+      await cat.member.ok('watch', cat.root, cat.group);
+      await bob.ok('keep', bob.root);
+      await bob.untilHas('keys', watched.keys);
+      await removeAndPurge(ann, 'keys');
+      await untilClean(bob);
+      await cat.member.ok('unwatch', cat.root);
+      await cat.member.ok('watch', cat.root, cat.group);
+      writeFileSync(cat.path('later'), 'text');
+      await bob.untilHas('later', 'text');
+      assert.equal([await ann.listed(), cat.read('keys')], [['later', 'plan'], watched.keys]);
+    },
+  },
+  {
+    name: 'remove_file takes a directory only with its slash, and restore_file brings it back',
+    async run(scene) {
+      const content = { ...manyFiles('dist/a', 20), 'dist/.hidden': 'text', 'dist/empty': null, dist2: 'stays' };
+      const [a, b] = await scene.pair(content);
+      assert.match((await b.member.fails('NO_SUCH_FILE', 'remove_file', b.group, 'dist')).suggestion!, 'dist/');
+      assert.is((await b.ok('remove_file', 'dist/')).files, 21);
+      await expectEverywhere([a, b], { dist2: 'stays' });
+      await b.ok('restore_file', 'dist/');
+      await expectEverywhere([a, b], content);
+    },
+  },
+  {
+    name: 'a daemon of 0.3.0 does not publish it again, and keeps it in its archive until its upgrade',
+    async run(scene) {
+      const [a] = await leak(scene, scene.bob);
+      const b = await restoredFrom(scene, a, await releasedMember(scene, '0.3.0'));
+      await removeAndPurge(a, 'keys');
+      await expectEverywhere([await b.sync(), a], { plan: 'stays' });
+      await requireUpgrade(a, b);
+    },
+  },
+  {
+    name: 'so does a keeper of 0.2.0',
+    async run(scene) {
+      const [a, b] = await scene.join({ members: [scene.ann, await releasedMember(scene, '0.2.0')] });
+      a.write({ keys: secretOf(scene), plan: 'stays' });
+      await a.sync();
+      await b.ok('keep', b.root);
+      await b.untilHas('keys', secretOf(scene));
+      await removeAndPurge(a, 'keys');
+      await b.untilHas('keys', null);
+      writeFileSync(b.member.path('keys'), secretOf(scene));
+      await b.member.fails('FORBIDDEN', 'upload_file', b.member.path('keys'), b.group);
+      await requireUpgrade(a, b);
+    },
+  },
+]);

@@ -1,0 +1,334 @@
+// The gateway's pages in a real browser as wide as a phone, with axe. With SHOTS=directory it saves screenshots.
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { Finding } from '../../../cli/doctor/checks.ts';
+import { contentOf, expectEverywhere, type Folder, Scene, settle } from '../../harness/folders.ts';
+import { Gateway, LARGE, linkTo, MIB, runTool, whyNo } from '../../harness/gateway.ts';
+import { testOrSkip } from '../../harness/skip.ts';
+import { until } from '../../harness/until.ts';
+import { World } from '../../harness/world.ts';
+import { findBrowser, openBrowser } from '../../web/browser.ts';
+import { isAccessible, visit } from '../../web/visit.ts';
+
+const test = suite('the pages of the gateway');
+const reason = findBrowser() === null ? 'there is no browser here (install chromium)' : whyNo('unzip');
+const PHONE = { viewport: { width: 390, height: 780 }, ignoreHTTPSErrors: true };
+const ODD = '<img src=x onerror=alert(1)>.txt';
+const photo = (fill: string) =>
+  `<svg xmlns="http://www.w3.org/2000/svg" width="600" height="400"><rect width="600" height="400" fill="${fill}"/><script>document.title='ran'</script></svg>`;
+
+const world = new World({ trackerCount: 1 });
+let [gateway, browser, a] = [] as unknown as [Gateway, Browser, Folder];
+
+test.before(async () => {
+  if (reason) return;
+  await world.startTrackers();
+  const content = {
+    'Photos/1.svg': photo('teal'),
+    'Photos/2.svg': photo('orange'),
+    'plan.txt': 'first plan',
+    [ODD]: 'odd',
+  };
+  const scene = new Scene(world, 'lab', await world.people('ann', 'bob'));
+  [gateway, browser, [a]] = await Promise.all([Gateway.of(world), openBrowser(findBrowser()!), scene.pair(content)]);
+});
+test.after(async () => {
+  await browser?.close();
+  await world.close();
+});
+
+function onPhone(name: string, body: (page: Page) => Promise<void>, options: BrowserContextOptions = {}): void {
+  if (!name.includes(process.env.CASE ?? '')) return;
+  testOrSkip(test, name, reason, async () => {
+    const context = await browser.newContext({ ...PHONE, baseURL: gateway.url, ...options });
+    const page = await context.newPage();
+    const complaints: string[] = [];
+    page.setDefaultTimeout(60_000);
+    page.on('console', (message) => message.type() === 'error' && complaints.push(message.text()));
+    page.on('pageerror', (error) => complaints.push(String(error)));
+    page.on('dialog', (dialog) => complaints.push(dialog.message()));
+    await body(page)
+      .catch(async (error) => {
+        console.error(`${await page.locator('body').textContent()}\n${gateway.program.log()}`);
+        throw error;
+      })
+      .finally(() => context.close());
+    assert.equal(
+      complaints.filter((text) => !/status of 4|Blocked script execution/.test(text)),
+      [],
+    );
+  });
+}
+
+const click = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).last().click();
+const follow = (page: Page, name: string) => page.getByRole('link', { name, exact: true }).click();
+const row = (page: Page, name: string) => page.locator('.row', { hasText: name });
+const fileOf = (name: string, buffer: string | Buffer) => ({
+  name,
+  mimeType: 'text/plain',
+  buffer: Buffer.from(buffer),
+});
+
+async function inspect(page: Page, view: string): Promise<void> {
+  if (process.env.SHOTS) await page.screenshot({ path: join(process.env.SHOTS, `gateway-${view}.png`) });
+  await isAccessible(page);
+  assert.is(await page.evaluate('document.documentElement.scrollWidth - innerWidth'), 0, `${view} fits`);
+}
+
+async function doctorOf({ member }: Folder): Promise<string[]> {
+  const { checks } = JSON.parse((await member.mt('doctor', '--json')).stdout) as { checks: Finding[] };
+  return checks.flatMap(({ check, level, detail }) => (check === 'gateway' ? [level, detail] : []));
+}
+
+async function logIn(page: Page, name: string, password = `pw-${name}`): Promise<void> {
+  await page.getByLabel('User name').fill(name);
+  await page.getByLabel('Password', { exact: true }).fill(password);
+  await click(page, 'Log in');
+}
+
+async function openLab(page: Page): Promise<void> {
+  await page.goto('/#/group/lab');
+  await logIn(page, 'bob');
+  await row(page, 'Photos').waitFor();
+}
+
+async function saved(page: Page, act: () => Promise<unknown>): Promise<{ name: string; path: string }> {
+  const [download] = await Promise.all([page.waitForEvent('download'), act()]);
+  return { name: download.suggestedFilename(), path: await download.path() };
+}
+
+onPhone('log in, browse, search, preview, download, log out', async (page) => {
+  await page.goto('/');
+  await logIn(page, 'bob', 'wrong');
+  await page.getByText(/password is wrong/i).waitFor();
+  await inspect(page, 'login');
+  await logIn(page, 'bob');
+  await page.getByRole('link', { name: /^lab/ }).waitFor();
+  await inspect(page, 'groups');
+  await page.getByRole('link', { name: /^lab/ }).click();
+  await row(page, ODD).waitFor();
+  await inspect(page, 'files');
+  assert.is(await page.evaluate('document.cookie + JSON.stringify([localStorage, sessionStorage])'), '[{},{}]');
+  const plan = await saved(page, () => click(page, 'Download plan.txt'));
+  assert.equal([plan.name, readFileSync(plan.path, 'utf8')], ['plan.txt', 'first plan']);
+  const archive = await saved(page, () => click(page, 'Download Photos'));
+  await runTool('unzip', ['-q', archive.path, '-d', join(world.dir, 'unpacked')]);
+  assert.equal(Object.keys(contentOf(join(world.dir, 'unpacked'))), ['Photos/1.svg', 'Photos/2.svg']);
+
+  await click(page, 'plan.txt');
+  assert.is(await page.getByLabel('Text of plan.txt').inputValue(), 'first plan');
+  await page.keyboard.press('Escape');
+  await page.getByLabel('Find a file').fill('svg');
+  await page.getByText('2 results').waitFor();
+  await click(page, '1.svg');
+  await click(page, 'Next');
+  await page.getByText('2 of 2').waitFor();
+  const image = page.locator('dialog img[src*="2.svg"]');
+  await until('the photo is shown', () => image.evaluate((one: { naturalWidth: number }) => one.naturalWidth === 600));
+  await inspect(page, 'photo');
+  const opened = await page.context().newPage();
+  await opened.goto((await image.getAttribute('src'))!);
+  assert.is.not(await opened.title(), 'ran');
+  await opened.close();
+  await page.keyboard.press('Escape');
+  await click(page, 'Log out');
+  await page.getByLabel('User name').waitFor();
+});
+
+onPhone('upload, make a directory, rename, delete, Trash, versions and history', async (page) => {
+  await openLab(page);
+  const before = a.content();
+  const pick = (...files: ReturnType<typeof fileOf>[]) => page.locator('input[type=file]').setInputFiles(files);
+  await pick(fileOf('plan.txt', 'second plan'));
+  await page.getByText('plan.txt exists already, from ann').waitFor();
+  await inspect(page, 'replace');
+  await click(page, 'Replace it');
+  await a.untilHas('plan.txt', 'second plan');
+  await click(page, 'plan.txt');
+  assert.is(readFileSync((await saved(page, () => click(page, 'Download version 1'))).path, 'utf8'), 'first plan');
+  await click(page, 'plan.txt');
+  await page.getByText('Version 2').waitFor();
+  await inspect(page, 'versions');
+  await click(page, 'Restore version 1');
+  await a.untilHas('plan.txt', 'first plan');
+  await page.keyboard.press('Escape');
+
+  await click(page, 'New folder');
+  await page.getByRole('dialog').getByLabel('Name').fill('drafts');
+  await page.keyboard.press('Enter');
+  await follow(page, 'drafts');
+  await page.getByText('No files yet').waitFor();
+  await pick(fileOf('größe.txt', 'size'));
+  await row(page, 'größe.txt').waitFor();
+  await follow(page, 'All files');
+  await page.getByLabel('Select drafts').check();
+  await inspect(page, 'selection');
+  await click(page, 'Rename');
+  await page.getByRole('dialog').getByLabel('Name').fill('final');
+  await page.keyboard.press('Enter');
+  await a.untilHas('final/größe.txt', 'size');
+  await page.getByLabel('Select final').check();
+  await page.getByRole('button', { name: /^Delete/ }).click();
+  await page
+    .getByRole('dialog')
+    .getByRole('button', { name: /^Delete/ })
+    .click();
+  await row(page, 'final').waitFor({ state: 'detached' });
+  await expectEverywhere([a], before);
+  await follow(page, 'Trash');
+  await page.getByRole('button', { name: /^Restore/ }).waitFor();
+  await inspect(page, 'trash');
+  await page.getByRole('button', { name: /^Restore/ }).click();
+  await a.untilHas('final/größe.txt', 'size');
+  await follow(page, 'History');
+  await page.getByText('größe.txt').first().waitFor();
+  await inspect(page, 'history');
+});
+
+onPhone('uploads and downloads show their progress', async (page) => {
+  await openLab(page);
+  const network = await page.context().newCDPSession(page);
+  const limit = (uploadThroughput: number) =>
+    network.send('Network.emulateNetworkConditions', {
+      offline: false,
+      latency: 0,
+      downloadThroughput: -1,
+      uploadThroughput,
+    });
+  await limit(MIB / 8);
+  await page.locator('input[type=file]').setInputFiles(fileOf('slow.bin', Buffer.alloc(8 * MIB)));
+  await page.locator('progress[value]:not([value="0"])').waitFor();
+  await inspect(page, 'uploading');
+  await limit(-1);
+  await row(page, 'slow.bin').waitFor();
+  a.file('large.bin', LARGE);
+  await settle(a);
+  const visitor = gateway.visitor();
+  visitor.cookie = (await page.context().cookies()).map(({ name, value }) => `${name}=${value}`).join();
+  const download = await visitor.stall('/api/download?group_id=lab&path=large.bin');
+  await page.getByLabel('Being downloaded').locator('progress').waitFor();
+  await inspect(page, 'downloading');
+  download.destroy();
+});
+
+onPhone('an invitation code creates an account', async (page) => {
+  const { code } = await a.ok<{ code: string }>('invite');
+  await page.goto('/');
+  await click(page, 'I have an invitation code');
+  await page.getByLabel('Invitation code').fill(` ${code}\n`);
+  await page.getByLabel('User name').fill('carol');
+  await page.getByLabel('Password', { exact: true }).fill('a long password');
+  await inspect(page, 'join');
+  await click(page, 'Join');
+  await page.getByRole('link', { name: /^lab/ }).click();
+  await row(page, 'Photos').waitFor();
+});
+
+onPhone('a member makes a link, an outsider sends files through it, and the member revokes it', async (page) => {
+  await openLab(page);
+  await page.getByLabel('Select Photos').check();
+  await click(page, 'Make a link');
+  await page.getByLabel('Visitors can').selectOption('upload');
+  await inspect(page, 'new-link');
+  await click(page, 'Create link');
+  const url = await page.getByLabel('Address of the link').inputValue();
+  await inspect(page, 'made-link');
+  const outsider = await page.context().newPage();
+  await outsider.goto(url);
+  await outsider.getByLabel('Files').setInputFiles([fileOf('sent.txt', 'sent'), fileOf('.hidden', 'no')]);
+  await click(outsider, 'Upload');
+  await outsider.getByText('A file cannot have this name here').waitFor();
+  await inspect(outsider, 'upload-link');
+  await a.untilHas('Photos/sent.txt', 'sent');
+  await page.keyboard.press('Escape');
+  await follow(page, 'Links');
+  await page.getByRole('button', { name: /^Revoke/ }).waitFor();
+  await inspect(page, 'links');
+  await page.getByRole('button', { name: /^Revoke/ }).click();
+  await page
+    .getByRole('dialog')
+    .getByRole('button', { name: /^Revoke/ })
+    .click();
+  await page.getByText('No links').waitFor();
+  await outsider.reload();
+  await outsider.getByText('This link does not exist or has ended').waitFor();
+  await inspect(outsider, 'ended-link');
+});
+
+onPhone('the local page makes a link with a QR code, whose pages are accessible', async (phone) => {
+  let url = '';
+  const make = async ({ page }: { page: Page }) => {
+    await page.getByRole('link', { name: /^lab/ }).click();
+    await page.getByLabel('Select Photos').check();
+    await click(page, 'Make a link');
+    await page.getByLabel('Password (optional)').fill('sesame');
+    await click(page, 'Create link');
+    url = await page.getByLabel('Address of the link').inputValue();
+    await page.getByRole('img', { name: 'The link, for a camera' }).waitFor();
+    await inspect(page, 'local-link');
+  };
+  await visit(world, a.member, make, PHONE);
+  await phone.goto(url);
+  await inspect(phone, 'link-password');
+  await phone.getByLabel('Password').fill('sesame');
+  await click(phone, 'Open');
+  await phone.getByText('1.svg').waitFor();
+  await inspect(phone, 'link-directory');
+  await phone.goto((await linkTo(a, ODD)).page);
+  await inspect(phone, 'link-file');
+});
+
+onPhone(
+  "a link's pages work without scripts",
+  async (page) => {
+    await page.goto((await linkTo(a, 'plan.txt', 'password=sesame')).page);
+    await page.getByLabel('Password').fill('sesame');
+    await page.keyboard.press('Enter');
+    assert.is(readFileSync((await saved(page, () => follow(page, 'Download'))).path, 'utf8'), 'first plan');
+    await page.goto((await linkTo(a, '/', '--upload')).page);
+    writeFileSync(join(world.dir, 'ohne "Skript" ü.txt'), 'plain');
+    await page.getByLabel('Files').setInputFiles(join(world.dir, 'ohne "Skript" ü.txt'));
+    await click(page, 'Upload');
+    await page.getByText('has arrived').waitFor();
+    await a.untilHas('ohne "Skript" ü.txt', 'plain');
+  },
+  { javaScriptEnabled: false },
+);
+
+onPhone('on loopback, a browser logs in without TLS, and mt doctor checks the gateway', async (page) => {
+  assert.match((await doctorOf(a)).join(), /^warning,.*browsers will warn of its certificate/);
+  const plain = await new Gateway(world, [], 'http').start();
+  await page.goto(`${plain.url}/#/group/lab`);
+  await logIn(page, 'bob');
+  await row(page, 'Photos').waitFor();
+  assert.equal(await doctorOf(a), ['good', `${plain.url} answers`]);
+  await page.close();
+  await plain.program.stop();
+  assert.equal(await doctorOf(a), ['warning', `no gateway answers at ${plain.url} (ECONNREFUSED)`]);
+});
+
+onPhone('without a holder or a quorum, the page says so, and no download begins', async (page) => {
+  await openLab(page);
+  const link = await linkTo(a, 'plan.txt');
+  assert.is(await gateway.visitor().status(link.bytes), 200);
+  await Promise.all(world.daemons.map(({ program }) => program.stop()));
+  await click(page, `Download ${ODD}`);
+  await page.getByText(/online/).waitFor();
+  await inspect(page, 'no-holder');
+  await world.trackers.get(1)!.kill();
+  const [{ status, text }] = await Promise.all([
+    gateway.visitor().send(link.bytes),
+    page
+      .getByText(/Too few trackers answer/)
+      .first()
+      .waitFor(),
+  ]);
+  assert.equal([status, text.trim()], [503, 'The servers behind this link do not answer. Try again later.']);
+  await inspect(page, 'no-quorum');
+  assert.equal([await gateway.visitor().status('/healthz'), await gateway.metric('quorum')], [200, 0]);
+});
+
+test.run();

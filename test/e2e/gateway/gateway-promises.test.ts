@@ -1,0 +1,563 @@
+// What SECURITY.md promises of the gateway, by the numbers that it has there.
+import { readdirSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import type { IncomingMessage } from 'node:http';
+import { connect } from 'node:net';
+import { join } from 'node:path';
+import * as assert from 'uvu/assert';
+import { STRANGERS_PER_ADDRESS_MAX } from '../../../daemon/gateway/http/limits.ts';
+import { sha1Of } from '../../harness/files.ts';
+import { Folder, runSideBySide, type Scene, settle } from '../../harness/folders.ts';
+import { basic, Gateway, LARGE, linkTo, MIB, replyTo, uploadPath, type Visitor } from '../../harness/gateway.ts';
+import { Leecher } from '../../harness/hostile-leecher.ts';
+import { Member } from '../../harness/hostile-member.ts';
+import { mountRefusal, withMount } from '../../harness/mount.ts';
+import { tamper, whyNoTampering } from '../../harness/syscalls.ts';
+import { until } from '../../harness/until.ts';
+
+interface Computers {
+  readonly computers: { computer_id: string; name: string; this_computer: boolean }[];
+}
+
+/** Ann's folder, and a member with a daemon and a user of its own. */
+async function withCarol(scene: Scene, content: Record<string, string | null>) {
+  const carol = await scene.member('carol');
+  const [a, c] = await scene.join({ members: [scene.ann, carol] });
+  a.write(content);
+  await settle(await a.sync());
+  return { a, c, carol };
+}
+
+function downloadPath(group_id: string, path: string): string {
+  return `/api/download?${new URLSearchParams({ group_id, path })}`;
+}
+
+async function isCutShort(response: IncomingMessage): Promise<boolean> {
+  if (!response.destroyed) await new Promise((resolve) => response.resume().once('close', resolve));
+  return !response.complete;
+}
+
+async function revisionOf(browser: Visitor, group_id: string, path: string): Promise<number> {
+  return JSON.parse((await browser.post('/api/upload', { group_id, path, size: 1 })).text).result.existing.revision;
+}
+
+function socketOf({ gateway: { host, port }, address }: Visitor) {
+  const socket = connect({ host, port, localAddress: address }).on('error', () => {});
+  return Object.assign(socket.resume(), { ended: new Promise((resolve) => socket.once('close', resolve)) });
+}
+
+runSideBySide('the promises of the gateway', [
+  {
+    name: '7: slow and endless requests are cut off, and a flood of connections keeps nobody out',
+    async run(scene) {
+      const [gateway, [a]] = await Promise.all([
+        new Gateway(scene.world, [], 'http').start(),
+        scene.pair({ in: null }),
+      ]);
+      const [visitor, link] = [gateway.visitor(), await linkTo(a, 'in', '--upload')];
+      const heads = [
+        '',
+        'GET / HTTP/1.1\r\nHost: x\r\nX: ',
+        `POST /api/login HTTP/1.1\r\nHost: x\r\nOrigin: ${gateway.url}\r\nContent-Length: 9000\r\n\r\n`,
+        `PUT ${link.bytes}/slow HTTP/1.1\r\nHost: x\r\nContent-Length: 900000\r\n\r\n`,
+        'GET / HTTP/1.1\r\nHost: x\r\nContent-Length: 900000\r\n\r\n',
+      ];
+      const slow = heads.map((head) => {
+        const socket = socketOf(visitor);
+        const timer = setInterval(() => head && socket.write('x'), 500).unref();
+        socket.write(head);
+        return socket.once('close', () => clearInterval(timer));
+      });
+      slow.push(socketOf(visitor));
+      slow.at(-1)!.write('GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n');
+      assert.is(await visitor.status('/', { headers: { x: 'x'.repeat(17_000) } }), 431);
+      const endless = visitor.begin('/api/login', { method: 'POST' });
+      endless.write('x'.repeat(20_000));
+      assert.match((await replyTo(endless)).text, 'TOO_LARGE');
+
+      const flooder = gateway.visitor();
+      const flood = Array.from({ length: STRANGERS_PER_ADDRESS_MAX + 40 }, () => socketOf(flooder));
+      await Promise.race(flood.map(({ ended }) => ended));
+      assert.is(await flooder.status('/healthz'), 200);
+      assert.ok(flood.some(({ destroyed }) => !destroyed) && !slow[3]!.destroyed);
+      assert.ok((await gateway.metric('connections')) <= STRANGERS_PER_ADDRESS_MAX + 10);
+      for (const socket of flood) socket.destroy();
+
+      const statuses = new Set<number>();
+      for (let round = 0; round < 40 && !statuses.has(429); round++) {
+        const batch = await Promise.all(Array.from({ length: 50 }, () => flooder.status('/healthz').catch(() => 0)));
+        for (const status of batch) statuses.add(status);
+      }
+      assert.ok(statuses.has(429));
+      assert.is(await visitor.status('/healthz'), 200);
+      await until('every slow request is cut off', () => slow.every(({ destroyed }) => destroyed), { everyMs: 100 });
+      await until('the spool is empty', () => gateway.filesIn('spool').length === 0);
+    },
+  },
+  {
+    name: '4 and 7: a removal ends running downloads within 5 s, and a stalled one is not read ahead',
+    async run(scene) {
+      const [gateway, { a, c, carol }] = await Promise.all([new Gateway(scene.world).start(), withCarol(scene, {})]);
+      a.file('d/large.bin', LARGE);
+      await settle(a);
+      const [file, directory] = [await linkTo(a, 'd/large.bin'), await linkTo(a, 'd')];
+      const [ofCarol, inbox] = [await linkTo(c, 'd/large.bin'), await linkTo(a, 'd', '--upload')];
+      const [visitor, phone] = [gateway.visitor(), await gateway.browserOf(carol)];
+      const { computers } = await carol.ok<Computers>('computers');
+      const tablet = await gateway.browserOf(carol);
+      const dav = { headers: basic(carol.name, `pw-${carol.name}`) };
+      const path = downloadPath(a.group, 'd/large.bin');
+      const stalled = await Promise.all([
+        ...[file, directory, ofCarol].map(({ bytes }) => visitor.stall(bytes)),
+        ...[phone.stall(path), tablet.stall(path), visitor.stall(`/dav/${a.group}/d/large.bin`, dav)],
+      ]);
+      const arriving = visitor.begin(`${inbox.bytes}/late`, { method: 'PUT', headers: { 'content-length': 2 * MIB } });
+      arriving.write(Buffer.alloc(MIB));
+      const refusal = replyTo(arriving);
+      const ends = async (left: number, removal: Promise<unknown>) => {
+        await removal;
+        await until(`${left} are left`, async () => (await gateway.metric('downloads')) === left, { timeoutMs: 5_000 });
+      };
+      assert.is(await gateway.metric('downloads'), 6);
+      await ends(4, Promise.all([file, directory, inbox].map(({ id }) => a.ok('link', '--revoke', id))));
+      assert.is((await refusal).status, 404);
+      await ends(3, carol.ok('computers', '--forget', computers.find((one) => !one.this_computer)!.computer_id));
+      assert.equal(
+        [await phone.status(path), await tablet.status(path, { headers: { range: 'bytes=0-0' } })],
+        [401, 206],
+      );
+      await ends(0, a.ok('remove_member', carol.name));
+      assert.equal(await Promise.all(stalled.map(isCutShort)), Array(6).fill(true));
+      assert.ok((await gateway.metric('sent_bytes_total')) < (6 * LARGE) / 3);
+      // The first pieces are in the cache.
+      assert.ok(gateway.filesIn('cache').length > 0);
+      const again = [
+        tablet.status(path),
+        visitor.status(`/dav/${a.group}/d/large.bin`, dav),
+        visitor.status(ofCarol.bytes),
+      ];
+      assert.equal(await Promise.all(again), [403, 403, 404]);
+    },
+  },
+  {
+    name: "4: a link's expiry ends its running downloads within 5 s",
+    async run(scene) {
+      const [gateway, { ann: a }] = await Promise.all([new Gateway(scene.world).start(), scene.lab(['ann'])]);
+      await a.upload(a.file('large.bin', LARGE).path);
+      const visitor = gateway.visitor();
+      let days = 1 / 86_400;
+      const { link, stalled } = await until('downloads begin before their link expires', async () => {
+        days *= 2;
+        const link = await linkTo(a, '/', '--days', days.toFixed(6));
+        const begun = [link.bytes, `${link.bytes}/large.bin`].map((path) => visitor.stall(path));
+        return await Promise.all(begun).then(
+          (stalled) => ({ link, stalled }),
+          () => null,
+        );
+      });
+      await until('it has expired', async () => (await visitor.status(link.page)) === 404, { everyMs: 200 });
+      await until('both have ended', async () => (await gateway.metric('downloads')) === 0, { timeoutMs: 5_000 });
+      assert.equal(await Promise.all(stalled.map(isCutShort)), [true, true]);
+    },
+  },
+  {
+    name: '1 and 4: the spool serves members only, whatever ticket a removed one still has',
+    async run(scene) {
+      const { world, group: group_id } = scene;
+      const [gateway, { ann: a }] = await Promise.all([new Gateway(world).start(), scene.lab(['ann'])]);
+      assert.is((await (await gateway.browserOf(scene.ann)).upload(group_id, 'plan.txt', 'plan')).status, 200);
+      const enter = async (name: string) => {
+        const { name: user, address } = world.daemon(`${name}-${group_id}`);
+        const member = await Member.join({ tracker: world.trackerAddress(1), address, user, isNew: true });
+        await member.joinGroup(group_id);
+        await a.ok('accept_request', user);
+        const { ticket, file, peers } = await member.locate(group_id, 'plan.txt');
+        member.close();
+        const hello = { group_id, file_name: 'plan.txt', manifest_hash: file.manifest_hash, ticket };
+        const dial = async () => {
+          const leecher = new Leecher({ to: peers[0]!.address, identity: member.identity, hello, isIdle: true });
+          await until('the gateway answers', () => leecher.isIn || leecher.isClosed);
+          return leecher.isIn && leecher;
+        };
+        return { dial, remove: () => a.ok('remove_member', user) };
+      };
+      const [late, connected] = await Promise.all([enter('eve'), enter('fay')]);
+      const waiting = await until('a member is admitted', connected.dial);
+      await late.remove();
+      assert.not.ok(await late.dial());
+      await connected.remove();
+      await until('her connection has ended', () => waiting.isClosed, { timeoutMs: 5_000 });
+    },
+  },
+  {
+    name: "5: an upload whose file is missing takes nothing from another user's upload of the same bytes",
+    async run(scene) {
+      const starting = new Gateway(scene.world).start();
+      const [gateway, { ann: a }] = await Promise.all([starting, scene.lab(['ann', 'bob'])]);
+      const [ofAnn, ofBob] = [await gateway.browserOf(scene.ann), await gateway.browserOf(scene.bob)];
+      await ofBob.upload(a.group, 'lost.txt', 'same');
+      const spool = join(gateway.dataDir, 'spool');
+      const lost = readdirSync(spool).find((name) => name !== 'incoming')!;
+      await ofAnn.upload(a.group, 'deleted.txt', 'same');
+      await a.ok('remove_file', 'deleted.txt');
+      // As after a crash between the row and the rename, or a rescue.
+      rmSync(join(spool, lost));
+      await until('the gateway has noticed', async () => (await gateway.metric('spool_files')) === 1);
+      await a.ok('restore_file', 'deleted.txt');
+      assert.is((await ofAnn.send(downloadPath(a.group, 'deleted.txt'))).text, 'same');
+    },
+  },
+  {
+    name: '5: an acknowledged upload survives kill -9 with no other computer online, and leaves only on proof',
+    async run(scene) {
+      const [gateway, carol] = await Promise.all([new Gateway(scene.world).start(), scene.member('carol')]);
+      await carol.ok('create_group', scene.group, '--team');
+      const c = new Folder(carol, scene.group);
+      c.write({ in: null });
+      await settle(await c.sync());
+      const link = await linkTo(c, 'in', '--upload');
+      await carol.program.stop();
+      const [browser, source] = [await gateway.browserOf(carol), carol.file('source', 2 * MIB + 5)];
+      assert.is((await browser.upload(c.group, 'new/member.bin', readFileSync(source.path))).status, 200);
+      assert.is((await gateway.visitor().put(`${link.bytes}/visitor.txt`, 'from outside')).status, 201);
+      await gateway.program.kill();
+      // As under the systemd unit, where the data directory is a symbolic link.
+      renameSync(gateway.dataDir, `${gateway.dataDir}.private`);
+      symlinkSync(`${gateway.dataDir}.private`, gateway.dataDir);
+      await gateway.start();
+      assert.is((await browser.send(downloadPath(c.group, 'in/visitor.txt'))).text, 'from outside');
+      assert.is(gateway.filesIn('spool').length, 2);
+      await carol.start();
+      await settle(c);
+      assert.equal([sha1Of(c.path('new/member.bin')), c.read('in/visitor.txt')], [source.sha1, 'from outside']);
+      await until('the spool is empty', () => gateway.filesIn('spool').length === 0);
+    },
+  },
+  {
+    name: "5: an upload arrives, and a purge reaches one, after the link's maker has left",
+    hasOwnCluster: true,
+    async run(scene) {
+      const [gateway, carol, dave] = await Promise.all([
+        new Gateway(scene.world).start(),
+        scene.member('carol'),
+        scene.member('dave'),
+      ]);
+      await carol.ok('create_group', scene.group, '--team');
+      await scene.admit(carol, dave);
+      const [c, d] = [new Folder(carol, scene.group), new Folder(dave, scene.group)];
+      const link = await linkTo(d, '/', '--upload');
+      for (const name of ['kept', 'purged'])
+        assert.is((await gateway.visitor().put(`${link.bytes}/${name}`, name)).status, 201);
+      await d.ok('leave_group');
+      await c.ok('remove_file', 'purged');
+      await c.ok('purge', 'purged', '--yes');
+      await until('the purged one has left', () => gateway.filesIn('spool').join() === '4');
+      await settle(await c.sync());
+      assert.is(c.read('kept'), 'kept');
+      await until('the spool is empty', () => gateway.filesIn('spool').length === 0);
+    },
+  },
+  {
+    name: '5: a stranded upload is reported, and returns with the next upload; a part of a file is refused',
+    async run(scene) {
+      const [gateway, { carol: c }] = await Promise.all([new Gateway(scene.world).start(), scene.lab(['carol'])]);
+      const [browser, link] = [await gateway.browserOf(c.member), await linkTo(c, '/', '--upload')];
+      for (const path of [uploadPath(c.group, 'part'), `${link.bytes}/part`]) {
+        const part = { method: 'PUT', headers: { 'content-range': 'bytes 6-9/10' }, body: 'tail' };
+        assert.is(await browser.status(path, part), 400);
+      }
+      await browser.upload(c.group, 'plan.txt', 'plan');
+      const { stdout } = await c.member.mt('computers', '--forget', 'Uploads at the gateway');
+      assert.match(stdout, `arrives if ${c.member.name} uploads any file through the gateway`);
+      await until('it is stranded', async () => (await gateway.metric('spool_stranded_files')) === 1);
+      const warning = await until('it is logged', () =>
+        gateway.program.stderr.split('\n').find((line) => line.includes('stranded')),
+      );
+      const file = readdirSync(join(gateway.dataDir, 'spool')).find((name) => name !== 'incoming')!;
+      for (const part of [c.group, 'plan.txt', join(gateway.dataDir, 'spool', file)]) assert.match(warning, part);
+      await browser.upload(c.group, 'next.txt', 'next');
+      await until('it is served', async () => (await browser.send(downloadPath(c.group, 'plan.txt'))).text === 'plan');
+      await until('none is stranded', async () => (await gateway.metric('spool_stranded_files')) === 0);
+    },
+  },
+  {
+    name: '5: a copy that the trackers list is no proof',
+    async run(scene) {
+      const [gateway, { carol: c }] = await Promise.all([new Gateway(scene.world).start(), scene.lab(['carol'])]);
+      const browser = await gateway.browserOf(c.member);
+      const lost = c.file('lost.bin', 1_000).path;
+      const bytes = readFileSync(lost);
+      await c.upload(lost);
+      c.member.program.freeze();
+      rmSync(lost);
+      assert.is(
+        (await browser.upload(c.group, 'lost.bin', bytes, await revisionOf(browser, c.group, 'lost.bin'))).status,
+        200,
+      );
+      c.member.program.thaw();
+      // Once a later upload has left the spool, the earlier one has been considered too.
+      await browser.upload(c.group, 'later.txt', 'later');
+      await c.ok('download_file', 'later.txt', c.root);
+      await until('the later upload has left', () => !gateway.filesIn('spool').includes(5));
+      assert.equal(gateway.filesIn('spool'), [1_000]);
+    },
+  },
+  {
+    name: '5: an upload that cannot be flushed is neither acknowledged nor published',
+    skip: whyNoTampering,
+    async run(scene) {
+      const [gateway, [a]] = await Promise.all([new Gateway(scene.world).start(), scene.pair({})]);
+      const browser = await gateway.browserOf(scene.ann);
+      const [spool, incoming] = [join(gateway.dataDir, 'spool'), join(gateway.dataDir, 'spool', 'incoming')];
+      for (const flushed of ['file', 'directory']) {
+        const request = browser.begin(uploadPath(a.group, 'plan.txt'), { method: 'PUT' });
+        const reply = replyTo(request);
+        request.write(Buffer.alloc(MIB));
+        const name = await until('the upload has begun', () => readdirSync(incoming)[0]);
+        const path = flushed === 'file' ? join(incoming, name) : spool;
+        const end = await tamper(gateway.program.pid, 'fsync:error=EIO:when=1', path);
+        request.end();
+        const { status, text } = await reply.finally(end);
+        assert.equal([status, await a.listed(), gateway.filesIn('spool')], [500, [], []]);
+        assert.not.match(text, scene.world.dir);
+      }
+    },
+  },
+  {
+    name: '5: an upload replaces only the version that its sender saw, and a full spool refuses before the body',
+    async run(scene) {
+      const starting = new Gateway(scene.world, ['--spool', '4M']).start();
+      const [gateway, [a, b]] = await Promise.all([starting, scene.pair({ 'plan.txt': 'first', in: null })]);
+      const browser = await gateway.browserOf(scene.bob);
+      const seen = await revisionOf(browser, a.group, 'plan.txt');
+      assert.is((await browser.upload(a.group, 'plan.txt', 'blind')).status, 409);
+      const late = browser.begin(uploadPath(a.group, 'plan.txt', seen), { method: 'PUT' });
+      late.write('la');
+      await until('the upload has begun', () => gateway.filesIn('spool').length === 1);
+      a.write({ 'plan.txt': 'second' });
+      await settle(a);
+      assert.is((await replyTo(late.end('te'))).status, 409);
+      assert.equal(gateway.filesIn('spool'), []);
+      await browser.upload(a.group, 'plan.txt', 'third', await revisionOf(browser, a.group, 'plan.txt'));
+      await settle(a, b);
+      assert.equal([a.read('plan.txt'), (await a.versionsOf('plan.txt')).length], ['third', 3]);
+
+      const link = await linkTo(a, 'in', '--upload');
+      for (const path of [uploadPath(a.group, 'large'), `${link.bytes}/large`]) {
+        const request = browser.begin(path, {
+          method: 'PUT',
+          headers: { 'content-length': 5 * MIB, expect: '100-continue' },
+        });
+        request.on('continue', () => request.destroy(new Error('The body was asked for'))).flushHeaders();
+        assert.is((await replyTo(request)).status, 507);
+      }
+      const endless = browser.begin(uploadPath(a.group, 'endless'), { method: 'PUT' });
+      endless.write(Buffer.alloc(5 * MIB));
+      assert.is((await replyTo(endless)).status, 507);
+    },
+  },
+  {
+    name: '1: the trackers decide every listing and change, for a session that mt computers lists',
+    async run(scene) {
+      const [gateway, { a, carol }, dave] = await Promise.all([
+        ...([Gateway.of(scene.world), withCarol(scene, { 'plan.txt': 'plan', 'd/x': 'x' })] as const),
+        scene.member('dave'),
+      ]);
+      const group_id = a.group;
+      const [member, stranger] = [await gateway.browserOf(carol), await gateway.browserOf(dave)];
+      const path = downloadPath(group_id, 'plan.txt');
+      assert.is((await member.send(path)).text, 'plan');
+      assert.equal([await stranger.status(path), await gateway.visitor().status(path)], [403, 401]);
+      assert.is(
+        await stranger.status(`/dav/${group_id}/plan.txt`, { headers: basic(dave.name, `pw-${dave.name}`) }),
+        403,
+      );
+      assert.is((await stranger.list(group_id)).error?.code, 'NOT_MEMBER');
+      assert.is((await stranger.upload(group_id, 'new', 'new')).status, 403);
+      const forged = gateway.visitor();
+      forged.cookie = member.cookie!.replace(carol.name, 'ann');
+      assert.is(await forged.status(path), 401);
+      assert.is((await carol.ok<Computers>('computers')).computers.length, 2);
+
+      await a.ok('lock', 'plan.txt');
+      const revision = await revisionOf(member, group_id, 'plan.txt');
+      assert.is((await member.upload(group_id, 'plan.txt', 'mine', revision)).status, 423);
+      assert.is((await member.ask('delete_entry', { group_id, path: 'plan.txt' })).error?.code, 'LOCKED');
+      assert.is((await member.ask('move_entry', { group_id, path: 'plan.txt', to: 'x' })).error?.code, 'LOCKED');
+      await a.ok('change_role', carol.name, 'reader');
+      assert.is((await member.upload(group_id, 'new', 'new')).status, 403);
+      const terms = { mode: 'fixed', life_ms: 60_000, password: null, files_max: 0, bytes_max: 0 };
+      for (const [method, params] of Object.entries({
+        ...{ make_directory: { path: 'e' }, move_entry: { path: 'd', to: 'e' }, delete_entry: { path: 'd' } },
+        create_link: { path: 'd', ...terms },
+      })) {
+        assert.is((await member.ask(method, { group_id, ...params })).error?.code, 'FORBIDDEN', method);
+      }
+
+      const { cookie } = member;
+      await member.post('/api/logout', {});
+      assert.is(await gateway.visitor().status(path, { headers: { cookie } }), 401);
+      assert.is((await carol.ok<Computers>('computers')).computers.length, 1);
+    },
+  },
+  {
+    name: '2: no route of the local page, and no method of a daemon',
+    async run(scene) {
+      const gateway = await Gateway.of(scene.world);
+      const browser = await gateway.browserOf(scene.ann);
+      const own = scene.ann.file(`${scene.group}.txt`, 10).path;
+      const methods = ['status', 'upload_file', 'download_file', 'add_entry', 'set_limits', 'start_sync', 'shutdown'];
+      const routes = ['open-file', 'reveal', 'folders', 'computer', 'events', 'ask/constructor', 'ask/__proto__'];
+      for (const path of [...methods.map((method) => `ask/${method}`), ...routes]) {
+        assert.is((await browser.post(`/api/${path}`, { path: own })).status, 405, path);
+      }
+      for (const path of ['/metrics', '/index.html', '/../daemon/gateway.js', '/page.js.map', '/constructor', own]) {
+        assert.is(await browser.status(path), 404, path);
+      }
+    },
+  },
+  {
+    name: "3: members' content is an attachment or in a sandbox, and never sniffed",
+    async run(scene) {
+      const script = '<svg xmlns="http://www.w3.org/2000/svg"><script>alert(1)</script></svg>';
+      const names = ['a.html', 'a.svg', 'a.js', 'a.xml', 'a.png', 'a'];
+      const content = Object.fromEntries(names.map((name) => [name, script]));
+      const [gateway, [a]] = await Promise.all([Gateway.of(scene.world), scene.pair(content)]);
+      const [browser, link] = [await gateway.browserOf(scene.bob), await linkTo(a, '/')];
+      for (const path of names) {
+        const preview = JSON.parse((await browser.post('/api/preview', { group_id: a.group, path })).text).result.url;
+        for (const address of [
+          downloadPath(a.group, path),
+          `${link.bytes}/${path}`,
+          `/dav/${a.group}/${path}`,
+          preview,
+        ]) {
+          const { text, headers } = await browser.send(address, {
+            headers: address.startsWith('/dav') ? basic('bob', 'pw-bob') : {},
+          });
+          assert.equal([text, headers['x-content-type-options']], [script, 'nosniff'], address);
+          assert.match(String(headers['content-security-policy']), /(^|; )sandbox(;|$)/, address);
+          assert.not.match(headers['content-type']!, /html|javascript/, address);
+          if (address !== preview) assert.match(headers['content-disposition']!, /^attachment/, address);
+        }
+      }
+    },
+  },
+  {
+    name: '6: cookies are guarded, changes check Origin, and no secret reaches a log or a disk',
+    async run(scene) {
+      const { world } = scene;
+      const [gateway, { a, carol }] = await Promise.all([Gateway.of(world), withCarol(scene, { 'in/x': 'x' })]);
+      const [visitor, login] = [gateway.visitor(), { user_id: carol.name, password: `pw-${carol.name}` }];
+      const [cookie] = (await visitor.post('/api/login', login)).headers['set-cookie']!;
+      assert.match(cookie!, /^__Host-.*; HttpOnly; Secure; SameSite=Strict$/);
+      visitor.cookie = cookie!.split(';')[0];
+      const link = await linkTo(a, 'in', '--upload', 'password=link-password');
+      const unlocked = basic('', 'link-password');
+      for (const origin of ['https://other.example', 'null', `${gateway.url}.other.example`, undefined]) {
+        assert.is((await visitor.post('/api/login', login, { origin })).status, 403);
+        assert.is(
+          (await visitor.post('/api/ask/delete_entry', { group_id: a.group, path: 'in' }, { origin })).status,
+          403,
+        );
+        assert.is(await visitor.status(uploadPath(a.group, 'y'), { method: 'PUT', headers: { origin } }), 403);
+        const sent = { method: 'PUT', headers: { origin, ...unlocked }, body: 'y' };
+        assert.is(await visitor.status(`${link.bytes}/y`, sent), origin ? 403 : 201);
+      }
+      assert.equal(await a.listed(), ['in/x', 'in/y']);
+
+      await visitor.post('/api/login', { user_id: 'typed-as-name', password: 'wrong-password' });
+      await visitor.send(`${link.bytes}/%`, { headers: basic('', 'wrong-password') });
+      await visitor.send('/dav/', {
+        method: 'PROPFIND',
+        headers: { depth: '1', ...basic(carol.name, login.password) },
+      });
+      const secrets = [link.secret, 'link-password', 'wrong-password', login.password, visitor.cookie!.slice(15, 47)];
+      const files = [gateway.dataDir, join(world.dir, 'state')].flatMap((root) =>
+        readdirSync(root, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile()),
+      );
+      const logs = [gateway.program, world.trackers.get(1)!, scene.ann.program].map((one) => one.stdout + one.stderr);
+      const stored = files.flatMap(({ parentPath, name }) =>
+        /db|sqlite/.test(name) ? readFileSync(join(parentPath, name)) : [],
+      );
+      assert.ok(stored.some((bytes) => bytes.includes(link.id)));
+      for (const bytes of [...stored, Buffer.from(logs.join())]) {
+        for (const secret of secrets) assert.not.ok(bytes.includes(secret), secret);
+        assert.not.ok(bytes.includes(Buffer.from(link.secret, 'hex')));
+      }
+      assert.not.match(logs[0]!, 'typed-as-name');
+    },
+  },
+  {
+    name: "6: guesses are throttled by the visitor's address, which only a configured proxy can name",
+    async run(scene) {
+      const [proxy, { a, carol }] = await Promise.all([
+        Gateway.of(scene.world).then((gateway) => gateway.visitor()),
+        withCarol(scene, { 'plan.txt': 'plan' }),
+      ]);
+      const gateway = await new Gateway(
+        scene.world,
+        ['--trust-proxy', proxy.address, '--url', 'https://files.example'],
+        'http',
+      ).start();
+      const [guesser, proxied] = [gateway.visitor(), Object.assign(gateway.visitor(), { address: proxy.address })];
+      const from = (address: string) => ({ 'x-forwarded-for': address });
+      const link = await linkTo(a, 'plan.txt', 'password=link-password');
+      const logIn = async (visitor: Visitor, password: string, address: string): Promise<string> =>
+        JSON.parse((await visitor.post('/api/login', { user_id: carol.name, password }, from(address))).text).error
+          ?.code ?? 'in';
+      const unlock = (visitor: Visitor, password: string, address: string) =>
+        visitor.status(link.bytes, { headers: { ...basic('', password), ...from(address) } });
+      const untilThrottled = async (guess: (count: number) => Promise<unknown>) => {
+        for (let count = 0; count < 40; count++)
+          if ([429, 'TOO_MANY_ATTEMPTS'].includes((await guess(count)) as number)) return;
+        assert.unreachable('no throttle');
+      };
+      await untilThrottled((count) => logIn(guesser, `guess ${count}`, `192.0.2.${count}`));
+      await untilThrottled((count) => logIn(proxied, `guess ${count}`, `192.0.2.${count}, 198.51.100.1`));
+      assert.is(await logIn(proxied, `pw-${carol.name}`, '198.51.100.2'), 'in');
+      await untilThrottled((count) => unlock(guesser, `guess ${count}`, `192.0.2.${count}`));
+      assert.is(await unlock(proxied, 'link-password', '198.51.100.2'), 200);
+      await untilThrottled((count) => guesser.status(`/d/${String(count).padStart(32, '0')}`));
+      assert.is(await guesser.status((await linkTo(a, 'plan.txt')).bytes), 200);
+      await carol.ok('logout');
+      await carol.ok('login', carol.name, `pw-${carol.name}`);
+      assert.is(await proxied.status('/', { headers: { 'x-forwarded-proto': 'http' } }), 403);
+    },
+  },
+  {
+    name: 'downloads continue when the disk of the cache is full',
+    skip: mountRefusal(),
+    async run(scene) {
+      const [gateway, { ann: a }] = await Promise.all([new Gateway(scene.world).start(), scene.lab(['ann'])]);
+      const { path } = a.file('three.bin', 3 * MIB);
+      await a.upload(path);
+      const [link, saved] = [await linkTo(a, 'three.bin'), a.member.path(`saved-${a.group}`)];
+      await withMount(join(gateway.dataDir, 'cache'), 'size=64k', async () => {
+        assert.is((await gateway.visitor().curl('-fo', saved, link.bytes)).code, 0);
+      });
+      assert.is(sha1Of(saved), sha1Of(path));
+      await until('it has warned', () => gateway.program.stderr.includes('the cache cannot be written'));
+      assert.is(gateway.program.stderr.split('the cache cannot be written').length, 2);
+    },
+  },
+  {
+    name: 'a purge ends the links to a path, and empties the cache and the spool',
+    hasOwnCluster: true,
+    async run(scene) {
+      const [gateway, { carol: c }] = await Promise.all([new Gateway(scene.world).start(), scene.lab(['carol'])]);
+      const [visitor, browser] = [gateway.visitor(), await gateway.browserOf(c.member)];
+      await c.upload(c.file('cached.bin', 1_000).path);
+      await browser.upload(c.group, 'spooled.txt', 'spooled');
+      const [link, ofAll] = [await linkTo(c, 'cached.bin'), await linkTo(c, '/')];
+      assert.is(await visitor.status(link.bytes), 200);
+      await until('it is cached', () => gateway.filesIn('cache').includes(1_000));
+      for (const name of ['cached.bin', 'spooled.txt']) await c.ok('remove_file', name);
+      assert.is(await visitor.status(`${ofAll.bytes}/spooled.txt`), 200);
+      for (const name of ['cached.bin', 'spooled.txt']) await c.ok('purge', name, '--yes');
+      const isEmpty = () => gateway.filesIn('cache').length + gateway.filesIn('spool').length === 0;
+      await until('both are empty', isEmpty);
+      assert.equal([await visitor.status(link.bytes), await visitor.status(`${ofAll.bytes}/spooled.txt`)], [404, 404]);
+      assert.is((await c.ok<{ links: unknown[] }>('link')).links.length, 1);
+    },
+  },
+]);

@@ -1,0 +1,59 @@
+// Uploads that only the gateway's spool has, after the tracker was restored to a time before them. It follows docs/gateway.md.
+import { copyFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { Folder, settle } from '../../harness/folders.ts';
+import { Gateway, linkTo } from '../../harness/gateway.ts';
+import { BINS } from '../../harness/program.ts';
+import { until } from '../../harness/until.ts';
+import { inWorld } from '../../harness/world.ts';
+
+const test = suite('a gateway after a restore');
+
+test(
+  'uploads from after the backup are kept and reported, and can be rescued',
+  inWorld(async (world) => {
+    const trackerd = async (...args: string[]) => {
+      const program = world.spawn(`mt-trackerd ${args[0]}`, BINS.trackerd, args);
+      assert.is((await program.exit()).code, 0, program.stderr);
+    };
+    const tracker = await world.startTracker(1);
+    const [gateway, { ann, bob }] = await Promise.all([new Gateway(world).start(), world.people('ann', 'bob')]);
+    await world.group('lab', ann, bob);
+    const a = new Folder(ann, 'lab');
+    const [browser, link] = [await gateway.browserOf(ann), await linkTo(new Folder(bob, 'lab'), '/', '--upload')];
+    // The backup has a spool of ann's, and none of bob's.
+    assert.is((await browser.upload('lab', 'before.txt', 'before')).status, 200);
+    const backup = join(world.dir, 'lab.backup');
+    await trackerd('backup', backup, '--with-key');
+    assert.is((await browser.upload('lab', 'member.txt', 'member')).status, 200);
+    assert.is((await gateway.visitor().put(`${link.bytes}/visitor.txt`, 'visitor')).status, 201);
+
+    await tracker.kill();
+    rmSync(join(world.dir, 'state', 'mini-torrent'), { recursive: true });
+    await trackerd('restore', backup, world.trackerInfo, '1');
+    await world.startTracker(1);
+    await until('both are stranded', async () => (await gateway.metric('spool_stranded_files')) === 2);
+    await settle(await a.sync());
+    await until('the one that the backup has is fetched', () => gateway.filesIn('spool').length === 2);
+
+    const lines = gateway.program.stderr.split('\n').filter((line) => line.includes('an upload is stranded'));
+    const warnings = lines.map((line) => JSON.parse(line));
+    assert.equal(warnings.map(({ group, path, user }) => `${group} ${path} ${user}`).sort(), [
+      'lab member.txt ann',
+      'lab visitor.txt bob',
+    ]);
+    for (const { file, path } of warnings) {
+      copyFileSync(file, a.path(path));
+      rmSync(file, { force: true });
+    }
+    await settle(a);
+    for (const name of ['before', 'member', 'visitor'])
+      assert.is((await bob.mt('cat', 'lab', `${name}.txt`, '--timeout', '60')).stdout, name);
+    for (const name of ['spool_stranded_files', 'spool_bytes'])
+      await until(`${name} is 0`, async () => (await gateway.metric(name)) === 0);
+  }, 1),
+);
+
+test.run();

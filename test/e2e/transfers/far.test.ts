@@ -1,0 +1,72 @@
+// Peers on far lines, in namespaces whose lines are shaped: a lone far source is read over several connections, and is one peer all the same.
+import { execFileSync } from 'node:child_process';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { sha1Of } from '../../harness/files.ts';
+import { Meter } from '../../harness/meter.ts';
+import { BINS } from '../../harness/program.ts';
+import { testOrSkip } from '../../harness/skip.ts';
+import { WideNetwork, wideRefusal } from '../../harness/wide-network.ts';
+import { type Daemon, World } from '../../harness/world.ts';
+
+const test = suite('far');
+const [TRACKER, SEEDER, LEECHER] = [1, 2, 3];
+const SIZE = 12 * 1024 * 1024;
+const ESTABLISHED = '01';
+/** A source that owes a piece for so long loses it. */
+const GIVEN_UP_MS = 30_000;
+
+/** TCP connections that others opened to this port of the host. */
+function connectionsTo(network: WideNetwork, host: number, port: number): number {
+  const files = ['/proc/net/tcp', '/proc/net/tcp6'];
+  const table = execFileSync('ip', ['netns', 'exec', network.netns(host), 'cat', ...files], { encoding: 'utf8' });
+  const local = `:${port.toString(16).toUpperCase().padStart(4, '0')}`;
+  const rows = table.split('\n').map((line) => line.trim().split(/\s+/));
+  return rows.filter(([, from, , state]) => from?.endsWith(local) && state === ESTABLISHED).length;
+}
+
+async function inNetwork(work: (network: WideNetwork, seeder: Daemon, leecher: Daemon) => Promise<void>) {
+  const network = await WideNetwork.open(3);
+  const addresses = [{ host: network.address(TRACKER), port: 5353 }];
+  const world = new World({ trackerCount: 1, addresses, netns: network.netns(TRACKER) });
+  try {
+    await world.spawn('init', BINS.trackerd, ['init']).exit();
+    await world.startTracker(1);
+    const enter = async (name: string, host: number) =>
+      (await world.daemon(name, network.netns(host)).start('--trust-first-use')).enter();
+    const [seeder, leecher] = await Promise.all([enter('seeder', SEEDER), enter('leecher', LEECHER)]);
+    await world.group('lab', seeder!, leecher!);
+    await work(network, seeder!, leecher!);
+  } finally {
+    await world.close();
+    network.close();
+  }
+}
+
+testOrSkip(test, 'a far lone source has several connections, a near one has one', await wideRefusal(), () =>
+  inNetwork(async (network, seeder, leecher) => {
+    const meter = await Meter.of(leecher);
+    const { address } = await seeder.ok<{ address: string }>('status');
+    const port = Number(address.split(':').at(-1));
+    for (const { rttMs, loss, connections } of [
+      { rttMs: 10, loss: 0, connections: 1 },
+      // With losses, content overtakes its offer.
+      { rttMs: 160, loss: 1, connections: 5 },
+    ]) {
+      network.set(0, { delay: rttMs / 4, up: 4_000_000, queue: 100, loss });
+      const name = `from ${rttMs} ms`;
+      const { path, sha1 } = seeder.file(name, SIZE);
+      await seeder.ok('upload_file', path, 'lab');
+      await leecher.ok('download_file', 'lab', name, '.', '--detach');
+      const row = await meter.when('half of it is there', name, ({ bytes_done }) => bytes_done > SIZE / 2);
+      assert.is(connectionsTo(network, SEEDER, port), connections, name);
+      assert.is(row.peers, 1);
+      const { ms } = await meter.when('it is complete', name, ({ state }) => state === 'complete');
+      assert.ok(ms < GIVEN_UP_MS, `no piece is waited for in vain: ${ms} ms`);
+      assert.is(sha1Of(leecher.path(name)), sha1);
+    }
+    meter.close();
+  }),
+);
+
+test.run();
