@@ -1,5 +1,6 @@
 // The data plane of one daemon: the peer listener, disk workers, buffers, rate limits, and the downloads and shares
 // that use them. This file only wires the parts together and forwards events.
+
 import { createPrivateKey } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -9,6 +10,7 @@ import { MtError, notLoggedIn } from '../codec/errors.ts';
 import type { Address, FileRef } from '../codec/ids.ts';
 import type { AdmissionLimits } from '../codec/service/admission.ts';
 import type { PeerCall } from '../codec/tracker/reach.ts';
+import type { Claim } from './copies/holder.ts';
 import type { PieceFile } from './disk/piece-file.ts';
 import { removeKeeperLeftovers } from './download/keeper-leftovers.ts';
 import { DownloadManager } from './download/manager.ts';
@@ -26,10 +28,9 @@ import { ReversalResponder } from './peer/nat/reversal-responder.ts';
 import { Serving } from './peer/serve/serving.ts';
 import { closeResources, makeResources } from './peer/swarm/resources.ts';
 import { askForProof } from './proof/asker.ts';
-import type { Copy, Holder } from './proof/gather.ts';
 import { DownloadStore } from './store/download-store.ts';
 import type { Sqlite } from './store/store.ts';
-import type { BatchRequest, StagedContent, StagingRequest } from './transfer/folder-ports.ts';
+import type { BatchRequest, RemoteHolder, StagedContent, StagingRequest } from './transfer/folder-ports.ts';
 import type {
   DataPlane,
   DataPlanePorts,
@@ -178,7 +179,7 @@ class PeerDataPlane implements DataPlane {
     return this.#staged.fetch(request);
   }
 
-  askForProof(groupId: string, holder: Holder, copies: readonly Copy[], signal: AbortSignal) {
+  askForProof(groupId: string, holder: RemoteHolder, copies: readonly Claim[], signal: AbortSignal) {
     return askForProof(this.#fetching, groupId, holder, copies, signal);
   }
 

@@ -2,17 +2,13 @@
 // file name, which has passed its schema (codec/ids.ts).
 import { randomBytes } from 'node:crypto';
 import type { Stats } from 'node:fs';
-import { access, constants, lstat, mkdir, realpath, stat, statfs } from 'node:fs/promises';
+import { access, constants, lstat, mkdir, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
 import { pathOfFileName } from '../../codec/group-path.ts';
 import { FILE_NAME_BYTES_MAX } from '../../codec/limits.ts';
-import { freeBytes } from '../../codec/system/disks.ts';
 import { DirectoryHandle } from '../system/directory-handle.ts';
 import { fileError } from '../system/disk-error.ts';
-
-/** Space left free on a nearly full disk, for databases and logs. */
-const SPARE_BYTES = 4 * 1024 * 1024;
 
 /** Where the finished file goes. */
 export interface Destination {
@@ -128,22 +124,6 @@ export async function makePart({ directory, name }: Destination): Promise<string
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw fileError(error, partPath);
     }
-  }
-}
-
-/** Checks that `bytes` more fit on the file system of `path`. @returns the error, or null. */
-export async function findSpaceProblem(path: string, bytes: number): Promise<MtError | null> {
-  try {
-    const free = freeBytes(await statfs(dirname(path)));
-    // If the free space is unknown, a write will fail instead.
-    if (free === null || free >= bytes + (bytes > 0 ? SPARE_BYTES : 0)) return null;
-    return new MtError(
-      'DISK_FULL',
-      `The disk has no room for "${path}": it needs ${bytes} more bytes, and ${free} are free`,
-      'Free some space. The download then continues by itself.',
-    );
-  } catch (error) {
-    return fileError(error, path);
   }
 }
 

@@ -4,6 +4,7 @@
 //   running ⇄ halted (by the user, a disk, logout) ──▶ finishing ──▶ complete        failed: nothing is left behind
 //
 // A halt caused by the disk, or by the file's removal from its group, is retried automatically. A user's pause is not.
+
 import { rm } from 'node:fs/promises';
 import type { Manifest } from '../../codec/content/manifest.ts';
 import type { DownloadRow } from '../../codec/control/control-api.ts';
@@ -14,14 +15,15 @@ import { findCopy } from '../fetch/delta/delta-transfer.ts';
 import { removePart } from '../fetch/directory.ts';
 import { askAgain, type Reason, reasonOf } from '../fetch/reasons.ts';
 import { downloadRow } from '../fetch/row.ts';
+import { findSpaceProblem } from '../fetch/space.ts';
 import { OpenDownload } from '../fetch/swarm/open-download.ts';
+import { roomToFinish } from '../fetch/swarm/packed-tree.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
 import { fileError, isErrno } from '../system/disk-error.ts';
 import type { LocatedFile } from '../transfer/ports.ts';
-import { findSpaceProblem } from './destination.ts';
 import { flushLate, flushNow } from './durability.ts';
 import { finishWhole, giveFinalName, hadFinalName, shareOf } from './finish.ts';
-import { discardStaging, referencedContentOf, roomToFinish } from './finish-tree.ts';
+import { discardStaging, referencedContentOf } from './finish-tree.ts';
 import { beginNewer, newerVersion } from './newer-version.ts';
 import { Waiters } from './outcome.ts';
 import { putBack } from './replace.ts';

@@ -2,11 +2,12 @@
 // the next start continues after a crash between any two.
 //
 //   content complete ──▶ unpacked, hidden ──▶ renamed ──▶ shared ──▶ flushed, part file deleted
-import { constants, lstat, rename, rm } from 'node:fs/promises';
+
+import { lstat, rename, rm } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import type { Logger } from 'pino';
 import { decodeManifest } from '../../codec/content/manifest.ts';
-import { isMtError, MtError } from '../../codec/errors.ts';
+import { isMtError } from '../../codec/errors.ts';
 import { syncDirectory } from '../../codec/system/durable.ts';
 import type { BasisFiles } from '../disk/make-entries.ts';
 import type { ReferencedContent } from '../disk/referenced-content.ts';
@@ -16,8 +17,6 @@ import {
   asideName,
   indexUnpacked,
   moveTreeIntoPlace,
-  type PackedTree,
-  readDocument,
   removeStaging,
   requireSameLinks,
   type Staging,
@@ -25,24 +24,14 @@ import {
   type Unpacked,
   unpackTree,
 } from '../disk/unpack.ts';
-import type { BasisReferences } from '../fetch/delta/basis-references.ts';
 import { inPlaceOf, removePart, wasReplaced } from '../fetch/directory.ts';
+import { findSpaceProblem } from '../fetch/space.ts';
+import { blamingPublisher, documentOf, isDirectory, packedOf } from '../fetch/swarm/packed-tree.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
 import type { ServableShare } from '../store/share-store.ts';
 import { DirectoryHandle } from '../system/directory-handle.ts';
-import { findSpaceProblem } from './destination.ts';
-import { requireNames } from './names.ts';
 import { isContent } from './old-content.ts';
 import { tidyUp } from './replace.ts';
-
-export function isDirectory(record: DownloadRecord): boolean {
-  return record.manifest.length > 0 && decodeManifest(record.manifest).treeSize !== undefined;
-}
-
-/** An upper bound on the extra disk space for unpacking. Unchanged files are shared with the basis. */
-export function roomToFinish(record: DownloadRecord, references: BasisReferences | null): number {
-  return isDirectory(record) ? record.sizeBytes - (references?.willBeRemoved ? references.sizeBytes : 0) : 0;
-}
 
 /**
  * Unpacks the verified content into its hidden directory.
@@ -65,30 +54,6 @@ export async function unpackDownload(
       unpackTree(packedOf(record, fd), basisFiles, stagingOf(record, place), { ...call, requireRoom }),
     ),
   );
-}
-
-/**
- * Checks the names in the tree document, which is fetched before the rest.
- * @throws MtError INVALID_NAME if the destination's file system rejects a name; INTEGRITY as `unpackDownload`.
- */
-export async function requireListedNames(record: DownloadRecord): Promise<void> {
-  const { tree } = await blamingPublisher(record, () => documentOf(record));
-  const paths = tree.entries.map(({ path }) => path);
-  await inPlaceOf(record, (place) => requireNames(place, record.destination, paths));
-}
-
-/** A content that is no valid directory is an INTEGRITY error of its publisher. */
-export async function blamingPublisher<T>({ fileName, publisher }: DownloadRecord, work: () => Promise<T>): Promise<T> {
-  try {
-    return await work();
-  } catch (error) {
-    if (!isMtError(error, 'PROTOCOL')) throw error;
-    throw new MtError(
-      'INTEGRITY',
-      `"${fileName}" cannot be unpacked: ${error.message}`,
-      `Ask ${publisher} to share it again.`,
-    );
-  }
 }
 
 /**
@@ -191,17 +156,6 @@ async function inFinished<T>(record: DownloadRecord, work: (root: DirectoryHandl
   } finally {
     await root.close();
   }
-}
-
-async function documentOf(record: DownloadRecord): ReturnType<typeof readDocument> {
-  return await inPlaceOf(record, async (place) => {
-    const part = await place.openFile(basename(record.partPath), constants.O_RDONLY);
-    return await readDocument(packedOf(record, part.fd)).finally(() => part.close());
-  });
-}
-
-export function packedOf(record: DownloadRecord, fd: number): PackedTree {
-  return { fd, size: record.sizeBytes, treeSize: decodeManifest(record.manifest).treeSize! };
 }
 
 function stagingOf(record: DownloadRecord, parent: DirectoryHandle): Staging {

@@ -16,6 +16,7 @@ import type { DownloadContext } from '../fetch/context.ts';
 import { inPlaceOf, removePart, wasReplaced } from '../fetch/directory.ts';
 import { checkPieces, openPartFile } from '../fetch/part-file.ts';
 import type { OpenDownload } from '../fetch/swarm/open-download.ts';
+import { isDirectory } from '../fetch/swarm/packed-tree.ts';
 import type { DownloadRecord } from '../store/download-store.ts';
 import type { ServableShare } from '../store/share-store.ts';
 import { fileError } from '../system/disk-error.ts';
@@ -25,7 +26,6 @@ import {
   flushTree,
   giveTreeFinalName,
   hiddenName,
-  isDirectory,
   recheckTree,
   requireUnwritten,
   shareOfTree,

@@ -10,8 +10,9 @@ import { verifiedBytes } from '../disk/resume.ts';
 import { compareShare } from '../disk/tree/tree-index.ts';
 import { requireFree } from '../disk/unpack.ts';
 import type { DownloadContext } from '../fetch/context.ts';
-import { chooseVersion, locate } from '../fetch/locating.ts';
+import { locate } from '../fetch/locating.ts';
 import { noSourceError } from '../fetch/reasons.ts';
+import { requireNames } from '../fetch/swarm/names.ts';
 import type { PieceMap } from '../fetch/swarm/piece-map.ts';
 import { every, type Ticker } from '../system/ticks.ts';
 import type {
@@ -23,9 +24,9 @@ import type {
   VersionStanding,
 } from '../transfer/ports.ts';
 import { answerOf, beingDownloaded, storedError } from './answers.ts';
+import { chooseVersion } from './choose-version.ts';
 import { type Destination, type EarlierCopy, leadsTo, makePart, resolveDestination } from './destination.ts';
 import { Download } from './download.ts';
-import { requireNames } from './names.ts';
 import { isEnding, isReplaced } from './newer-version.ts';
 import type { Outcome } from './outcome.ts';
 

@@ -1,13 +1,14 @@
 // The persistent record of one download and its state transitions. download.ts decides when they happen.
+
 import type { Logger } from 'pino';
 import { decodeManifest, type Manifest } from '../../codec/content/manifest.ts';
 import type { MtError } from '../../codec/errors.ts';
 import { bootId } from '../../codec/system/boot.ts';
 import type { PieceFile } from '../disk/piece-file.ts';
+import { isDirectory } from '../fetch/swarm/packed-tree.ts';
 import type { DownloadChange, DownloadRecord, DownloadStore, NewContent } from '../store/download-store.ts';
 import { isDiskFull } from '../system/disk-error.ts';
 import type { VersionStanding } from '../transfer/ports.ts';
-import { isDirectory } from './finish-tree.ts';
 
 /** The error codes for a file that is no longer available. */
 export const WITHDRAWN = ['NO_SUCH_FILE', 'NO_SUCH_GROUP', 'NOT_MEMBER'] as const;

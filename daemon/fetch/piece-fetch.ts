@@ -1,8 +1,8 @@
 // Fetches selected pieces to repair a share. They go into a separate file that is not served, and the trackers are not
 // told, because this daemon already shares the content.
+
 import { MtError } from '../../codec/errors.ts';
 import { PieceFile } from '../disk/piece-file.ts';
-import { findSpaceProblem } from '../download/destination.ts';
 import { Swarm } from '../peer/swarm/swarm.ts';
 import { Bitfield } from '../pieces/bitfield.ts';
 import { fileError } from '../system/disk-error.ts';
@@ -10,6 +10,7 @@ import type { FetchRequest } from '../transfer/ports.ts';
 import type { FetchContext } from './context.ts';
 import { explainStall } from './reasons.ts';
 import { joining, Sources } from './sources.ts';
+import { findSpaceProblem } from './space.ts';
 
 const CHECK_INTERVAL_MS = 250;
 /** After this long without a piece, other repairs get their turn. */

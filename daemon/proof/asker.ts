@@ -2,11 +2,13 @@
 
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
 import { CONFIRM_BYTES_MAX, CONFIRM_ITEM_BYTES } from '../../codec/tracker/proof.ts';
+import type { Claim } from '../copies/holder.ts';
 import type { FetchContext } from '../fetch/context.ts';
 import { dial } from '../peer/dial.ts';
 import type { Detail } from '../peer/link/link-messages.ts';
 import type { LinkOwner, PeerLink } from '../peer/link/peer-link.ts';
-import type { Copy, Holder, ProofPorts } from './gather.ts';
+import type { RemoteHolder } from '../transfer/folder-ports.ts';
+import type { ProofPorts } from './gather.ts';
 
 /** For one frame. The holder checks a few hundred files, or walks a bundle. */
 const ANSWER_MS_MAX = 20_000;
@@ -15,8 +17,8 @@ const ANSWER_MS_MAX = 20_000;
 export async function askForProof(
   context: FetchContext,
   groupId: string,
-  holder: Holder,
-  copies: readonly Copy[],
+  holder: RemoteHolder,
+  copies: readonly Claim[],
   signal: AbortSignal,
   ticket?: Uint8Array,
 ): ReturnType<ProofPorts['ask']> {
@@ -38,8 +40,8 @@ export async function askForProof(
   return answers;
 }
 
-function framesOf(copies: readonly Copy[]): Copy[][] {
-  const frames: Copy[][] = [];
+function framesOf(copies: readonly Claim[]): Claim[][] {
+  const frames: Claim[][] = [];
   let bytes = Number.POSITIVE_INFINITY;
   for (const copy of copies) {
     const size = CONFIRM_ITEM_BYTES + Buffer.byteLength(copy.path ?? '');
@@ -69,7 +71,7 @@ class Conversation implements LinkOwner {
   async open(
     { ports, dialler }: FetchContext,
     groupId: string,
-    { peer, file_name, manifest_hash }: Holder,
+    { peer, file_name, manifest_hash }: RemoteHolder,
     given: Uint8Array | undefined,
   ): Promise<boolean> {
     const opener = { groupId, fileName: file_name, manifestHash: manifest_hash };
@@ -94,7 +96,7 @@ class Conversation implements LinkOwner {
   }
 
   /** @throws MtError */
-  async confirm(copies: readonly Copy[]): Promise<readonly boolean[]> {
+  async confirm(copies: readonly Claim[]): Promise<readonly boolean[]> {
     const answer = this.#next();
     this.#link!.tell({
       type: 'confirm',

@@ -4,16 +4,8 @@
 import type { TrackerApi } from '../../codec/tracker/tracker-rpc.ts';
 import type { Commit } from '../../codec/tracker/tree-rpc.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
-
-export type Holder = Result<TrackerApi, 'locate_holders'>['holders'][number];
-
-/** A copy that another daemon is asked about. A file of another name does not count, because its user may edit it. */
-export interface Copy {
-  /** Manifest hash, in hex. */
-  readonly hash: string;
-  /** The daemon must have the content at this path, or in its archive. null: anywhere. */
-  readonly path: string | null;
-}
+import type { Claim } from '../copies/holder.ts';
+import type { RemoteHolder } from '../transfer/folder-ports.ts';
 
 /** For one group. */
 export interface ProofPorts {
@@ -21,8 +13,8 @@ export interface ProofPorts {
   nowMs(): number;
   /** @returns null if the trackers are of an older release. @throws MtError */
   locate(hashes: readonly string[]): Promise<Result<TrackerApi, 'locate_holders'> | null>;
-  /** Never fails: a daemon that cannot be reached confirms nothing. @returns `older` for a daemon of an older release. */
-  ask(holder: Holder, copies: readonly Copy[]): Promise<readonly boolean[] | 'older'>;
+  /** As `ProofTransfers.askForProof`. */
+  ask(holder: RemoteHolder, copies: readonly Claim[]): Promise<readonly boolean[] | 'older'>;
 }
 
 export interface Need {

@@ -6,9 +6,9 @@
 import type { ByteRange, ByteSink } from '../../codec/content/file-tree.ts';
 import { decodeManifest, type Manifest } from '../../codec/content/manifest.ts';
 import { MtError } from '../../codec/errors.ts';
-import { LocalContents } from '../copies/local-contents.ts';
 import { locate } from '../fetch/locating.ts';
 import { hexOf } from '../system/hex.ts';
+import { LocalContents } from '../transfer/local-contents.ts';
 import { Bans } from './bans.ts';
 import { OpenContent } from './open-content.ts';
 import { type ContentRef, type ReadAccess, versionRefOf, type Wait } from './ports.ts';

@@ -1,8 +1,11 @@
 // The interfaces between synced folders and the data plane. A folder asks for content and serves content; the data plane never changes a
 // folder's files or rows, and registers no share for them.
+
 import type { MtError } from '../../codec/errors.ts';
 import type { FileRef } from '../../codec/ids.ts';
-import type { Copy, Holder, ProofPorts } from '../proof/gather.ts';
+import type { TrackerApi } from '../../codec/tracker/tracker-rpc.ts';
+import type { Result } from '../../codec/wire/rpc.ts';
+import type { Claim } from '../copies/holder.ts';
 import type { ServableShare } from '../store/share-store.ts';
 import type { FileAttributes } from '../system/attributes.ts';
 import type { FileIdentity } from '../system/file-identity.ts';
@@ -59,14 +62,17 @@ export interface FolderTransfers {
   discardStaging(directory: string, wanted: ReadonlySet<string>): Promise<void>;
 }
 
+/** Another daemon that the trackers list for a content. */
+export type RemoteHolder = Result<TrackerApi, 'locate_holders'>['holders'][number];
+
 export interface ProofTransfers {
-  /** As `ProofPorts.ask`. */
+  /** Never fails: a daemon that cannot be reached confirms nothing. @returns `older` for a daemon of an older release. */
   askForProof(
     groupId: string,
-    holder: Holder,
-    copies: readonly Copy[],
+    holder: RemoteHolder,
+    copies: readonly Claim[],
     signal: AbortSignal,
-  ): ReturnType<ProofPorts['ask']>;
+  ): Promise<readonly boolean[] | 'older'>;
 }
 
 /** A file that held a content when it was last scanned. */
@@ -87,7 +93,7 @@ export interface FolderContents {
   /** Whether a folder that receives files has bytes at this absolute path that its group does not have. */
   isUnpublished(path: string): boolean;
   /** Fresh proof for another daemon: whether a folder has each copy on its disk now. */
-  confirm(groupId: string, copies: readonly Copy[]): boolean[];
+  confirm(groupId: string, copies: readonly Claim[]): boolean[];
   /** The file was not as `findFile` or `findShare` described it. */
   reportChanged(groupId: string, hash: string): void;
 }

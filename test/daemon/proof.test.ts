@@ -1,7 +1,10 @@
 // Gathering fresh proof from holders that a test plays.
+
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Copy, gatherProof, type Holder, type Need } from '../../daemon/proof/gather.ts';
+import type { Claim } from '../../daemon/copies/holder.ts';
+import { gatherProof, type Need } from '../../daemon/proof/gather.ts';
+import type { RemoteHolder } from '../../daemon/transfer/folder-ports.ts';
 
 const test = suite('proof');
 
@@ -15,7 +18,7 @@ async function gather(needs: readonly Need[], holders: Record<string, readonly s
     copies: needs.map(() => names.length),
     holders: names.map((fingerprint) => ({ peer: { fingerprint }, items })),
   };
-  const ask = async ({ peer }: Holder, copies: readonly Copy[]) => {
+  const ask = async ({ peer }: RemoteHolder, copies: readonly Claim[]) => {
     const has = holders[peer.fingerprint];
     asked.push(`${peer.fingerprint} ${copies.map(({ path }) => path)}`);
     return has === 'older' ? has : copies.map(({ path }) => has.includes(path!));

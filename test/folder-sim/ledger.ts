@@ -1,9 +1,10 @@
 // What the users did to each text, and the oracles that are checked at the moment of a step. Every text is written once, so it identifies
 // a content.
+
 import { RETIRED_MS } from '../../codec/limits.ts';
+import type { Claim } from '../../daemon/copies/holder.ts';
 import { isSelected } from '../../daemon/folder/core/selection.ts';
 import { hashBytes } from '../../daemon/folder/disk/hash-bytes.ts';
-import type { Copy } from '../../daemon/proof/gather.ts';
 import { isInBundle } from './bundles.ts';
 import type { Computer } from './computer.ts';
 import type { Node } from './file-system.ts';
@@ -84,7 +85,7 @@ export class Ledger {
   }
 
   /** @param confirmer undefined: the owner. */
-  onConfirmed(asker: Computer, confirmer: Computer | undefined, { hash, path }: Copy): void {
+  onConfirmed(asker: Computer, confirmer: Computer | undefined, { hash, path }: Claim): void {
     const isThere = ([name, { text }]: [string, Node]) =>
       hashOf(text) === hash && (path === null || name.normalize() === path || name.startsWith('.mt-kept/'));
     const isTrue =

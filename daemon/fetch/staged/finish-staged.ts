@@ -1,4 +1,5 @@
 // Moves a complete staged download to its destination. The content is durable before the rename.
+
 import { lstat, rename, unlink } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';
 import { decodeTree } from '../../../codec/content/tree.ts';
@@ -6,12 +7,12 @@ import { syncDirectory } from '../../../codec/system/durable.ts';
 import type { PieceDisk } from '../../disk/piece-disk.ts';
 import { readTreeIndex } from '../../disk/tree/tree-index.ts';
 import { syncTree, unpackTree } from '../../disk/unpack.ts';
-import { findSpaceProblem } from '../../download/destination.ts';
-import { blamingPublisher, packedOf } from '../../download/finish-tree.ts';
 import type { DownloadRecord } from '../../store/download-store.ts';
 import { wasReplaced } from '../directory.ts';
 import { checkPieces } from '../part-file.ts';
+import { findSpaceProblem } from '../space.ts';
 import type { OpenDownload } from '../swarm/open-download.ts';
+import { blamingPublisher, packedOf } from '../swarm/packed-tree.ts';
 import { inStaging, PART_SUFFIX, UNPACK_SUFFIX } from './staging-files.ts';
 
 /**

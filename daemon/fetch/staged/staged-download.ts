@@ -1,24 +1,25 @@
 // One attempt to fetch a specific content from the swarm into a folder's staging area. Unlike a user's download, it has
 // no row in the database, follows no newer version and does not retry: its caller handles errors.
+
 import { rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { decodeManifest } from '../../../codec/content/manifest.ts';
 import type { DownloadRow } from '../../../codec/control/control-api.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
-import { LocalContents } from '../../copies/local-contents.ts';
 import { BasisChanged } from '../../disk/referenced-content.ts';
-import { findSpaceProblem } from '../../download/destination.ts';
-import { isDirectory, roomToFinish } from '../../download/finish-tree.ts';
 import type { DownloadRecord } from '../../store/download-store.ts';
 import type { ServableShare } from '../../store/share-store.ts';
 import { fileError, isErrno } from '../../system/disk-error.ts';
 import type { StagedContent, StagingRequest } from '../../transfer/folder-ports.ts';
+import { LocalContents } from '../../transfer/local-contents.ts';
 import type { LocatedFile } from '../../transfer/ports.ts';
 import type { OpenContext } from '../context.ts';
 import { type Found, locate } from '../locating.ts';
 import { noSeeders } from '../reasons.ts';
 import { downloadRow } from '../row.ts';
+import { findSpaceProblem } from '../space.ts';
 import { OpenDownload, type OpenDownloadEvents } from '../swarm/open-download.ts';
+import { isDirectory, roomToFinish } from '../swarm/packed-tree.ts';
 import type { PieceMap } from '../swarm/piece-map.ts';
 import { storedBytesOf } from '../swarm/zero-pieces.ts';
 import { areKeptPiecesIntact, finishDirectory, finishFile } from './finish-staged.ts';

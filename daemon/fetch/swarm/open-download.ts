@@ -1,11 +1,11 @@
 // The runtime resources of a download: its part file, swarm and sources. They are rebuilt from the record and the
 // resume map, so closing them loses nothing. download.ts decides when they are open.
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Manifest } from '../../../codec/content/manifest.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { type PieceFile, partIsGone } from '../../disk/piece-file.ts';
 import { WholeHash } from '../../disk/whole-hash.ts';
-import { requireListedNames } from '../../download/finish-tree.ts';
 import type { PeerLink } from '../../peer/link/peer-link.ts';
 import { Swarm } from '../../peer/swarm/swarm.ts';
 import { Bitfield } from '../../pieces/bitfield.ts';
@@ -21,6 +21,7 @@ import type { OnGained } from '../delta/piece-pipeline.ts';
 import { isAt, openPartFile, restorePart } from '../part-file.ts';
 import { explainStall, type Reason } from '../reasons.ts';
 import { joining, Sources } from '../sources.ts';
+import { requireListedNames } from './packed-tree.ts';
 import { makePieceMap, type PieceMap } from './piece-map.ts';
 import { takeZeroPieces } from './zero-pieces.ts';
 

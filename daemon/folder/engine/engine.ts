@@ -8,7 +8,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Hold } from '../../../codec/control/folder-api.ts';
 import { MtError } from '../../../codec/errors.ts';
-import type { Copy } from '../../proof/gather.ts';
+import type { Claim } from '../../copies/holder.ts';
 import type { Row } from '../core/entries.ts';
 import { RootChanged } from '../ports/disk.ts';
 import type { EnginePorts } from '../ports/engine-ports.ts';
@@ -227,7 +227,7 @@ export class Engine {
   }
 
   /** Fresh proof for another daemon. A folder that is missing, paused or not yet scanned confirms nothing, and its answer is empty. */
-  confirm(copies: readonly Copy[]): boolean[] {
+  confirm(copies: readonly Claim[]): boolean[] {
     return this.signal.aborted ? [] : this.#parts.holdings.confirm(copies);
   }
 

@@ -4,7 +4,7 @@ import { lstatSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { FileRef } from '../../../codec/ids.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
-import type { Copy } from '../../proof/gather.ts';
+import type { Claim } from '../../copies/holder.ts';
 import type { Shares } from '../../shares/registry.ts';
 import type { ServableShare } from '../../store/share-store.ts';
 import type { FileAttributes } from '../../system/attributes.ts';
@@ -76,7 +76,7 @@ export class ServedContents implements FolderContents {
     for (const { engine } of this.#foldersOf(groupId)) engine.reportChanged(hash);
   }
 
-  confirm(groupId: string, copies: readonly Copy[]): boolean[] {
+  confirm(groupId: string, copies: readonly Claim[]): boolean[] {
     const answers = this.#foldersOf(groupId).map(({ engine }) => engine.confirm(copies));
     return copies.map((_, index) => answers.some((answer) => answer[index] === true));
   }

@@ -6,13 +6,13 @@ import { isMtError } from '../../../codec/errors.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
 import { AS_PLACE, CAN_HOLD, rootOf } from '../../../codec/system/open-files.ts';
 import { RECORD_HEADER_SIZE, type RecordHeader, writeRecordHeader } from '../../../codec/tracker/batch.ts';
-import type { LocalContents } from '../../copies/local-contents.ts';
 import { attributesOf } from '../../system/attributes.ts';
 import { Descent } from '../../system/directory-handle.ts';
 import { isErrno, transientError } from '../../system/disk-error.ts';
 import { type FileIdentity, identityOf, sameFile } from '../../system/file-identity.ts';
 import { hexOf } from '../../system/hex.ts';
 import type { ContentFile, FolderContents } from '../../transfer/folder-ports.ts';
+import type { LocalContents } from '../../transfer/local-contents.ts';
 
 /** Commands and other transfers wait at most this long, plus one file. */
 const SLICE_MS = 4;

@@ -4,8 +4,8 @@ import { access, constants } from 'node:fs/promises';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { MtError } from '../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../codec/group-path.ts';
+import type { Claim } from '../../copies/holder.ts';
 import { compareShare } from '../../disk/tree/tree-index.ts';
-import type { Copy } from '../../proof/gather.ts';
 import { hexOf } from '../../system/hex.ts';
 import type { DataPlanePorts } from '../../transfer/ports.ts';
 import type { Detail } from '../link/link-messages.ts';
@@ -39,7 +39,7 @@ export class Confirmer {
     );
   }
 
-  async #check(groupId: string, copies: readonly Copy[]): Promise<boolean[]> {
+  async #check(groupId: string, copies: readonly Claim[]): Promise<boolean[]> {
     const answers: boolean[] = [];
     for (let start = 0; start < copies.length; start += SLICE_COPIES) {
       const slice = copies.slice(start, start + SLICE_COPIES);
@@ -51,7 +51,7 @@ export class Confirmer {
     return answers;
   }
 
-  async #isShared(groupId: string, { hash, path }: Copy): Promise<boolean> {
+  async #isShared(groupId: string, { hash, path }: Claim): Promise<boolean> {
     const { shares } = this.#ports;
     const manifestHash = Buffer.from(hash, 'hex');
     for (const fileName of path === null ? shares.namesOf(groupId, manifestHash) : [fileNameOfPath(path)]) {

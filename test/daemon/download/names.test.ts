@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isMtError } from '../../../codec/errors.ts';
-import { requireNames, trialsFor } from '../../../daemon/download/names.ts';
+import { requireNames, trialsFor } from '../../../daemon/fetch/swarm/names.ts';
 import { DirectoryHandle } from '../../../daemon/system/directory-handle.ts';
 
 const test = suite('names at a destination');

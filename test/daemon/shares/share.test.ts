@@ -1,4 +1,5 @@
 // Shares: what is remembered when trackers fail, answer late, or this process dies in between.
+
 import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { lstatSync, mkdirSync, renameSync, rmdirSync, unlinkSync, writeFileSync } from 'node:fs';
@@ -11,7 +12,7 @@ import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { Handlers } from '../../../codec/wire/rpc.ts';
 import { FileHasher } from '../../../daemon/disk/hash.ts';
 import { HashPool } from '../../../daemon/disk/hash-pool.ts';
-import { chooseVersion } from '../../../daemon/fetch/locating.ts';
+import { chooseVersion } from '../../../daemon/download/choose-version.ts';
 import { announceShares, forgetRemoved } from '../../../daemon/shares/announcer.ts';
 import { listShares } from '../../../daemon/shares/listing.ts';
 import { Uploads } from '../../../daemon/shares/upload.ts';

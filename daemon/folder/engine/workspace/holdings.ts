@@ -1,6 +1,6 @@
 // Finds a content by its hash among a folder's files and in its archive.
 
-import type { Copy } from '../../../proof/gather.ts';
+import type { Claim } from '../../../copies/holder.ts';
 import { heldBy } from '../../core/copies.ts';
 import type { Row } from '../../core/entries.ts';
 import { isIntact, isSame, type Local } from '../../core/entries.ts';
@@ -44,7 +44,7 @@ export class Holdings {
   }
 
   /** Fresh proof for another daemon: whether the disk has each copy now, readable and with its stamp. */
-  confirm(copies: readonly Copy[]): boolean[] {
+  confirm(copies: readonly Claim[]): boolean[] {
     const { record, failure, fullScanCount, hasMarker, marker, db, disk, evicting } = this.#space;
     try {
       disk.release();

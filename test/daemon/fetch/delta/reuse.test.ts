@@ -1,4 +1,5 @@
 // A file is brought up to date with what its basis has of it: nothing waits that could go on.
+
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,9 +9,9 @@ import { encodeManifest, manifestHash } from '../../../../codec/content/manifest
 import { PieceDisk } from '../../../../daemon/disk/piece-disk.ts';
 import { SLOT_SIZE_MAX, SlotPool } from '../../../../daemon/disk/slots.ts';
 import { SLOTS_HELD_MAX } from '../../../../daemon/disk/whole-hash.ts';
+import { chooseVersion } from '../../../../daemon/download/choose-version.ts';
 import { type OnGained, passPieces } from '../../../../daemon/fetch/delta/piece-pipeline.ts';
 import { reuseBasis } from '../../../../daemon/fetch/delta/reuse.ts';
-import { chooseVersion } from '../../../../daemon/fetch/locating.ts';
 import { checkPieces } from '../../../../daemon/fetch/part-file.ts';
 import { makeFile, manifestOf } from '../../../harness/files.ts';
 import { until } from '../../../harness/until.ts';

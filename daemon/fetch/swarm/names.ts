@@ -4,11 +4,11 @@
 // test.
 import { hash } from 'node:crypto';
 import { lstat, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
-import { MtError } from '../../codec/errors.ts';
-import { isRefusedName } from '../../codec/system/names.ts';
-import { removeStaging } from '../disk/unpack.ts';
-import type { DirectoryHandle } from '../system/directory-handle.ts';
-import { fileError } from '../system/disk-error.ts';
+import { MtError } from '../../../codec/errors.ts';
+import { isRefusedName } from '../../../codec/system/names.ts';
+import { removeStaging } from '../../disk/unpack.ts';
+import type { DirectoryHandle } from '../../system/directory-handle.ts';
+import { fileError } from '../../system/disk-error.ts';
 
 const PLAIN = /^[A-Za-z0-9_](?:[A-Za-z0-9_.-]*[A-Za-z0-9_-])?$/;
 /** Windows reserves these names, with any extension, and some drivers do the same. */

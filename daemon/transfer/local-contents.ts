@@ -9,7 +9,7 @@ import type { ServableShare } from '../store/share-store.ts';
 import { isErrno, transientError } from '../system/disk-error.ts';
 import { sameFile } from '../system/file-identity.ts';
 import { hexOf } from '../system/hex.ts';
-import type { DataPlanePorts } from '../transfer/ports.ts';
+import type { DataPlanePorts } from './ports.ts';
 
 export interface LocalContent {
   readonly share: ServableShare;
