@@ -1,9 +1,11 @@
 // Runs one line of words (`list_files lab --json`), prints its errors and returns its exit number. The shell uses it as `main` does. It
 // never ends the process, and never throws for a mistake of a user or the daemon.
+
 import { CLIError } from '@oclif/core/errors';
 import { isMtError, type MtError, toMtError } from '../codec/errors.ts';
 import { VERSION } from './client/version.ts';
 import { commandNamed, loadCommand } from './command-table.ts';
+import { hasFlag } from './input/arguments.ts';
 import type { Line } from './near-names.ts';
 import { oclifConfig } from './oclif-config.ts';
 import { escapeForTerminal } from './render/escape.ts';
@@ -67,12 +69,6 @@ async function dispatch(words: readonly string[], signal: AbortSignal): Promise<
 async function withNearName(error: MtError, line: Line, socket: string): Promise<MtError> {
   const [near, { daemonLists }] = await Promise.all([import('./near-names.ts'), import('./daemon-lists.ts')]);
   return near.withNearName(error, line, () => daemonLists(socket));
-}
-
-/** Whether a flag occurs before `--`, alone or as `--flag=value`. */
-export function hasFlag(words: readonly string[], flag: string): boolean {
-  const end = words.indexOf('--');
-  return (end === -1 ? words : words.slice(0, end)).some((word) => word === flag || word.startsWith(`${flag}=`));
 }
 
 function reportError(thrown: unknown, { json, inShell = false }: RunOptions & { json: boolean }): number {

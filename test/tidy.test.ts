@@ -1,11 +1,37 @@
 // The house rules that neither compiler nor linter can hold: purity, direction of imports, names, markers.
 // It works on text, not on a syntax tree.
 import { existsSync, globSync, readFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { join, relative } from 'node:path';
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
+import { findCycle, hasLayer, importsIn, importsUpward, isExempt } from './layers.ts';
 
 const ROOT = join(import.meta.dirname, '..');
+
+/**
+ * For each directory that has subdirectories, their order, lowest first. `.` stands for the directory's own files.
+ * A file may import from its own layer and from lower ones; imports of types count.
+ */
+const LAYERS: Record<string, string> = {
+  codec: '. text wire content auth tracker peer cluster control http bin system service',
+  cluster: 'raft state store node relay process admin . bin',
+  'cluster/state': 'base log storage model access tree queries rules .',
+  'cluster/state/rules': 'accounts files gateway groups cluster',
+  'cluster/node': 'base transport replication maintenance membership presence server .',
+  daemon:
+    'pieces system store process disk copies transfer trackers peer fetch proof download reader shares session folder subtree rewind browse space control gateway . bin',
+  'daemon/disk': 'tree .',
+  'daemon/peer': 'link auth nat swarm . serve',
+  'daemon/fetch': '. delta swarm staged batch',
+  'daemon/shares': '. integrity',
+  'daemon/folder': 'core ports rules disk engine locks service scrub',
+  'daemon/folder/engine': 'store workspace scan archive apply round commands keeper .',
+  'daemon/gateway': 'peers process access spool http .',
+  cli: 'bin render client input common read doctor . shell web commands man packaging',
+  'cli/packaging': 'inside .',
+  'cli/web': '. page',
+  'cli/web/page': 'api widgets state transfers files folder people views gateway .',
+};
 
 const PURE = ['cluster/raft/', 'cluster/state/', 'daemon/pieces/', 'daemon/folder/core/'];
 const IMPURE =
@@ -69,46 +95,61 @@ test('pure folders know no clock, randomness, process, socket or Buffer', () => 
   assert.equal(found, []);
 });
 
-test('imports go one way: codec, pure folders, shells', () => {
-  const wrong: string[] = [];
-  for (const file of sources) {
-    const allowed = MAY_IMPORT[part(file)];
-    if (!allowed) continue;
-    for (const [, specifier] of read(file).matchAll(/(?:from|import\(?) ?'(\.[^']+)'/g)) {
-      const target = relative(ROOT, join(ROOT, dirname(file), specifier!));
-      if (target === 'package.json' || allowed.includes(part(target))) continue;
-      wrong.push(`${file} imports ${target}`);
-    }
-  }
-  assert.equal(wrong, []);
+const layered = all.filter((file) => /^(cli|daemon|cluster|codec)\/.*\.(tsx?|cjs)$/.test(file) && !isExempt(file));
+const imports = new Map(layered.map((file) => [file, importsIn(file, read(file))]));
+const importsOf = (file: string): string[] => imports.get(file)?.map(({ target }) => target) ?? [];
+const wrongImports = (isWrong: (file: string, target: string) => boolean): string[] =>
+  layered.flatMap((file) =>
+    importsOf(file).flatMap((target) => (isWrong(file, target) ? `${file} imports ${target}` : [])),
+  );
+
+test('the programs import only codec, and pure folders nothing of a shell', () => {
+  const isWrong = (file: string, target: string) =>
+    target !== 'package.json' && !MAY_IMPORT[part(file)]!.includes(part(target));
+  assert.equal(wrongImports(isWrong), []);
 });
 
-const importsOf = (file: string): string[] =>
-  [...read(file).matchAll(/(?:from|import\(?) ?'(\.[^']+)'/g)].map(([, to]) =>
-    relative(ROOT, join(ROOT, dirname(file), to!)),
+test('every directory of the source has a layer', () => {
+  assert.ok(layered.length > 500);
+  assert.equal(
+    layered.filter((file) => !hasLayer(LAYERS, file)),
+    [],
   );
+  const named = Object.entries(LAYERS).flatMap(([dir, order]) => order.split(' ').map((name) => join(dir, name)));
+  assert.equal(
+    named.filter((dir) => !existsSync(join(ROOT, dir))),
+    [],
+  );
+});
+
+test('imports go only to lower layers', () => {
+  const pending =
+    /^daemon\/(fetch\/.* daemon\/download|(transfer|peer)\/.* daemon\/proof|copies\/.* daemon\/transfer)\//;
+  assert.equal(
+    wrongImports((file, target) => !isExempt(target) && importsUpward(LAYERS, file, target)).filter(
+      (line) => !pending.test(line),
+    ),
+    [],
+  );
+});
+
+test('no files import values from each other in a cycle', () => {
+  const valuesOf = (file: string) => imports.get(file)!.flatMap(({ target, isTypeOnly }) => (isTypeOnly ? [] : target));
+  assert.equal(findCycle(layered, valuesOf), null);
+});
 
 test("nothing outside a folder's engine imports its internals, and the engine imports none of its callers", () => {
   const engine = 'daemon/folder/engine/';
-  const callers = /^daemon\/(folder\/(service|shares|locks|scrub)|control|browse)\//;
+  const callers = /^daemon\/(folder\/(service|locks|scrub)|control|browse)\//;
   const isWrong = (file: string, target: string): boolean =>
     file.startsWith(engine) ? callers.test(target) : target.startsWith(engine) && target !== `${engine}engine.ts`;
-  const wrong = sources
-    .filter((file) => file.startsWith('daemon/'))
-    .flatMap((file) => importsOf(file).flatMap((target) => (isWrong(file, target) ? `${file} imports ${target}` : [])));
-  assert.equal(wrong, []);
+  assert.equal(wrongImports(isWrong), []);
 });
 
 test('the files of daemon/folder have no import cycle, not even of types', () => {
-  const done = new Set<string>();
-  const visit = (file: string, path: readonly string[]): void => {
-    assert.not(path.includes(file), [...path.slice(path.indexOf(file)), file].join(' → '));
-    if (done.has(file) || !file.startsWith('daemon/folder/')) return;
-    for (const target of importsOf(file)) visit(target, [...path, file]);
-    done.add(file);
-  };
-  for (const file of sources) visit(file, []);
-  assert.ok(done.size > 50);
+  const files = layered.filter((file) => file.startsWith('daemon/folder/'));
+  assert.ok(files.length > 50);
+  assert.equal(findCycle(files, importsOf), null);
 });
 
 test('what differs between Linux, macOS and Windows is in codec/system alone', () => {

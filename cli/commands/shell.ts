@@ -1,7 +1,7 @@
 import { socketPath } from '../client/socket-path.ts';
 import { BaseCommand } from '../common/base-command.ts';
+import { hasFlag } from '../input/arguments.ts';
 import { onlyHere, waitingRequests } from '../render/units.ts';
-import { hasFlag } from '../run.ts';
 
 export default class Shell extends BaseCommand {
   static override description =

@@ -3,8 +3,7 @@ import { MtError } from '../../codec/errors.ts';
 import { requireId } from '../../codec/ids.ts';
 import { BaseCommand } from '../common/base-command.ts';
 import { READ_ERRORS } from '../common/error-sets.ts';
-import { groupArg } from '../input/arguments.ts';
-import { hasFlag } from '../run.ts';
+import { groupArg, hasFlag } from '../input/arguments.ts';
 
 export default class Wait extends BaseCommand {
   static override description = `Waits until a group's folder is up to date.

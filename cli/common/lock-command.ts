@@ -1,7 +1,6 @@
 // The common part of `mt lock` and `mt unlock`.
 import { requireId } from '../../codec/ids.ts';
-import { groupArg, pathArg } from '../input/arguments.ts';
-import { hasFlag } from '../run.ts';
+import { groupArg, hasFlag, pathArg } from '../input/arguments.ts';
 import { BaseCommand } from './base-command.ts';
 
 export const lockArgs = { group_id: groupArg, path: pathArg };

@@ -68,3 +68,9 @@ export function positionalsOf(words: readonly string[], flags: Interfaces.FlagIn
   }
   return found;
 }
+
+/** Whether a flag occurs before `--`, alone or as `--flag=value`. */
+export function hasFlag(words: readonly string[], flag: string): boolean {
+  const end = words.indexOf('--');
+  return (end === -1 ? words : words.slice(0, end)).some((word) => word === flag || word.startsWith(`${flag}=`));
+}

@@ -8,9 +8,9 @@ import { fromHex } from './base/bytes.ts';
 import type { Actor, PasswordHash } from './log/types.ts';
 import type { File } from './model/entry.ts';
 import type { Link } from './model/gateway-records.ts';
+import { addressOf } from './model/records.ts';
 import type { State } from './model/state.ts';
 import { peerInfo, type ShortfallOf } from './queries/queries.ts';
-import { addressOf } from './rules/accounts/accounts.ts';
 
 export { isKnownDevice, loginWaitMs, tooManyAttempts } from './access/attempts.ts';
 export { elapsedAfter } from './model/clock.ts';

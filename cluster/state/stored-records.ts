@@ -24,14 +24,14 @@ import {
   User,
 } from './model/records.ts';
 import type { State } from './model/state.ts';
-import { Folder, IgnoreRule, Lock, Tree, TreeSnapshot } from './model/tree-records.ts';
+import { Day, Folder, IgnoreRule, Lock, Tree, TreeSnapshot } from './model/tree-records.ts';
 import { addLock } from './rules/files/locks.ts';
 import { addSnapshot } from './rules/files/tree-snapshots.ts';
 import { addRetirement } from './rules/groups/computers.ts';
 import { addIgnoreRule } from './rules/groups/ignore-rules.ts';
 import { StateDamageError } from './storage/database.ts';
 import type { StateRecord } from './storage/record-store.ts';
-import { addDay, Day } from './tree/expiry.ts';
+import { addDay } from './tree/expiry.ts';
 import { addFolder } from './tree/folders.ts';
 import { addTree } from './tree/tree.ts';
 

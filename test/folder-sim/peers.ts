@@ -1,7 +1,7 @@
 // The data plane between the simulated computers.
 import { MtError } from '../../codec/errors.ts';
 import { hashBytes } from '../../daemon/folder/disk/hash-bytes.ts';
-import type { EnginePorts } from '../../daemon/folder/ports/engine-ports.ts';
+import type { EnginePorts } from '../../daemon/folder/engine/workspace/engine-ports.ts';
 import { unpack } from './bundles.ts';
 import type { Computer } from './computer.ts';
 import type { Sim } from './sim.ts';

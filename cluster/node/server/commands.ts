@@ -15,12 +15,12 @@ import {
   requireSession,
 } from '../../state/access/guards.ts';
 import { toHex } from '../../state/base/bytes.ts';
+import { quotedName } from '../../state/base/quoting.ts';
 import type { CommandType, Payloads, Reply, ResultOf } from '../../state/log/types.ts';
 import { mayUse, sessionInfo } from '../../state/lookups.ts';
 import { TREE_SINCE } from '../../state/model/tree-records.ts';
 import { leftOf, type OfFile } from '../../state/queries/queries.ts';
 import { listVersions } from '../../state/queries/version-queries.ts';
-import { shellWord } from '../../state/rules/files/files.ts';
 import { needsCopy } from '../../state/tree/holding.ts';
 import { requireDirectoriesAbove } from '../../state/tree/places.ts';
 import { allWith, requireEditor, VERSIONS_SINCE, versionMeant } from '../../state/tree/versions.ts';
@@ -236,7 +236,7 @@ const restoreFile: Handler<'restore_file'> = async (context, caller, params, cal
     throw new MtError(
       'NO_SEEDERS',
       `Nobody has version ${wanted.version} of "${params.file_name}" any more`,
-      `See who has which: mt list_versions ${params.group_id} ${shellWord(params.file_name)}`,
+      `See who has which: mt list_versions ${params.group_id} ${quotedName(params.file_name)}`,
     );
   }
   return asSaid.restore_file(context, caller, params, call);

@@ -1,6 +1,7 @@
 // The reads of codec/tracker/purge-rpc.ts.
 import type { purgeReads } from '../../../codec/tracker/purge-rpc.ts';
-import { checkPurged, previewPurge } from '../../state/rules/groups/purge.ts';
+import { checkPurged } from '../../state/queries/purge-plan.ts';
+import { previewPurge } from '../../state/rules/groups/purge.ts';
 import type { HandlerTable } from './context.ts';
 import { reading } from './tree.ts';
 

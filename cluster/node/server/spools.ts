@@ -14,7 +14,7 @@ import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
 import { inOwnTurn } from '../../../codec/turns.ts';
 import type { Payloads } from '../../state/log/types.ts';
 import { isMember, standingOfHolder } from '../../state/lookups.ts';
-import { addressOf } from '../../state/rules/accounts/accounts.ts';
+import { addressOf } from '../../state/model/records.ts';
 import { checkSpooled, mayReachMembers, requireSpool } from '../../state/rules/gateway/spools.ts';
 import { placeCall } from './call-peer.ts';
 import { proposeAs, requireMember, requireRules } from './commands.ts';

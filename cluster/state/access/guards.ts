@@ -9,9 +9,14 @@ import { type Daemon, type Group, keyOfDaemon, type Member, type Session, type U
 import type { State } from '../model/state.ts';
 import { TREE_SINCE } from '../model/tree-records.ts';
 
+/** An actor that brings its own session. It is for reads only, and never comes from the wire. */
+export interface Delegate extends Actor {
+  readonly delegate: Session;
+}
+
 /** The session that is named, if it is this daemon's. A gateway's spool has none of its user's rights. */
-export function findSession(state: State, actor: Actor): Session | undefined {
-  if (actor.delegate) return actor.delegate;
+export function findSession(state: State, actor: Actor | Delegate): Session | undefined {
+  if ('delegate' in actor) return actor.delegate;
   const session = actor.session === null ? undefined : state.sessions.get(actor.session);
   return session?.daemon.fingerprint === actor.fingerprint && session.gateway?.kind !== 'spool' ? session : undefined;
 }
@@ -135,4 +140,22 @@ export function needsNewerTrackers(what: string): MtError {
     `${what} needs newer trackers: one of them still runs an older version, or has not answered yet`,
     'Update all trackers; see which answer with: mt tracker_status. Then it works by itself.',
   );
+}
+
+export function noSuchComputer(groupId: string | null): MtError {
+  const command = groupId === null ? 'mt computers' : `mt computers ${groupId}`;
+  return new MtError('NO_SUCH_COMPUTER', 'There is no such computer', `List them with: ${command}`);
+}
+
+/** @param groupId the group in which it was looked for. */
+export function requireComputer(user: User, fingerprint: string, groupId: string | null): Daemon {
+  const daemon = user.daemons.get(fingerprint);
+  if (daemon === undefined) throw noSuchComputer(groupId);
+  return daemon;
+}
+
+export function mayLink(state: State, group: Group, user: User): boolean {
+  const makers = state.gateway.makersIn(group.id);
+  if (group.members.get(user.id)?.isReader !== false) return false;
+  return makers === 'members' || (makers === 'admins' && manages(group, user));
 }

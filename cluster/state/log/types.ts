@@ -22,7 +22,6 @@ import type { Address } from '../../../codec/ids.ts';
 import type { LinkMakers } from '../../../codec/tracker/link-api.ts';
 import type { TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { Result } from '../../../codec/wire/rpc-types.ts';
-import type { Role, Session } from '../model/records.ts';
 import type { CommandType, Payloads } from './payloads.ts';
 
 export type { CommandType, PasswordHash, Payloads } from './payloads.ts';
@@ -39,8 +38,6 @@ export interface Actor {
   readonly fingerprint: string | null;
   /** The session that the request names; `apply` checks that it is this daemon's. */
   readonly session: string | null;
-  /** For reads only, and never from the wire: `delegateOf` in rules/accounts/browser-sessions.ts. */
-  readonly delegate?: Session;
 }
 
 /** The actor of a read. */
@@ -231,3 +228,6 @@ export interface UserLimits {
   readonly groupsPerUser: number;
   readonly filesPerUser: number;
 }
+
+/** `reader` since rules 3, `admin` since rules 4. The owner's role is `member`. */
+export type Role = 'admin' | 'member' | 'reader';

@@ -8,7 +8,9 @@
  *    └──< Member >── Group ──< Entry
  */
 
+import type { Address } from '../../../codec/ids.ts';
 import { type Compare, compareText, Ordered } from '../base/ordered.ts';
+import type { Role } from '../log/types.ts';
 import type { Row } from '../storage/content-hash.ts';
 import { StateRecord } from '../storage/record-store.ts';
 import type { GatewaySession } from './gateway-records.ts';
@@ -200,9 +202,6 @@ export class GroupCounts extends StateRecord implements Counts {
     return [TABLE.counts, this.group.id, this.forgottenAt, this.trimmedTo, ...COUNTED.map((name) => this[name])];
   }
 }
-
-/** `reader` since rules 3, `admin` since rules 4. The owner's role is `member`. */
-export type Role = 'admin' | 'member' | 'reader';
 
 export class Member extends StateRecord {
   readonly group: Group;
@@ -414,4 +413,9 @@ export class Session extends StateRecord {
     const row = [TABLE.session, id, daemon.user.id, daemon.fingerprint, since, host, port, online, epoch];
     return gateway ? [...row, gateway.kind, gateway.name, gateway.endsAt, gateway.isInherited] : row;
   }
+}
+
+/** Where peers reach a daemon, while it is online. */
+export function addressOf(session: Session): Address {
+  return { host: session.host, port: session.port };
 }

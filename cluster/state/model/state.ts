@@ -17,11 +17,10 @@ import type { Sha256, UserLimits } from '../log/types.ts';
 import type { Database } from '../storage/database.ts';
 import { RecordStore } from '../storage/record-store.ts';
 import { Storage } from '../storage/storage.ts';
-import type { Day } from '../tree/expiry.ts';
 import { Callers } from './callers.ts';
 import { Directories } from './directories.ts';
 import { Entries } from './entries.ts';
-import { NO_STAMP } from './entry.ts';
+import { type File, NO_STAMP } from './entry.ts';
 import { Events } from './events.ts';
 import { GatewayRecords } from './gateway-records.ts';
 import { Jobs } from './jobs.ts';
@@ -52,6 +51,7 @@ import { Revisions } from './revisions.ts';
 import { SharerSets } from './sharers.ts';
 import { Spans } from './spans.ts';
 import { Tallies } from './tallies.ts';
+import type { Day } from './tree-records.ts';
 import { byFolder, byLockEnd, type Folder, type FolderKey, type Lock } from './tree-records.ts';
 
 /** What the stored head has besides the tables' sums. */
@@ -422,4 +422,9 @@ export function stateHash(state: State, sha256: Sha256): Uint8Array {
   const digests = state.storage.tables.map(({ digest }) => digest).filter((digest) => digest > 0);
   const head = [index, now, elapsed, version, groupsPerUser, filesPerUser, state.directories.lastNumber];
   return sha256(encodeCbor(['mini-torrent state', ...head, a >>> 0, b >>> 0, ...digests]));
+}
+
+/** Every version of any file of the group that has this content. Before rules 3, holders are not found by content. */
+export function filesWith(state: State, group: Group, manifestHash: string): Iterable<File> {
+  return group.tree === null ? [] : state.entries.withContent(group, manifestHash);
 }

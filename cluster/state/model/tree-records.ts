@@ -161,3 +161,20 @@ export class Folder extends StateRecord implements FolderKey {
     return [TABLE.folder, ...fields, this.state ?? '', this.versions, this.evictedAt];
   }
 }
+
+/** Where the log stood on one day. When that is 30 days ago, the history before it ends. */
+export class Day extends StateRecord {
+  readonly index: number;
+  /** `State.elapsed` at that index. */
+  readonly elapsed: number;
+
+  constructor(index: number, elapsed: number) {
+    super();
+    this.index = index;
+    this.elapsed = elapsed;
+  }
+
+  row(): Row {
+    return [TABLE.day, this.index, this.elapsed];
+  }
+}

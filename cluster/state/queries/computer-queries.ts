@@ -1,14 +1,21 @@
 // The reads of codec/tracker/computer-rpc.ts. Each checks who asks and changes nothing.
 import type { OnlyCopy, TrackedComputer } from '../../../codec/tracker/computer-rpc.ts';
 import type { FolderState } from '../../../codec/tracker/tree-rpc.ts';
-import { isBarred, manages, requireManaged, requirePeopleRules, requireSession } from '../access/guards.ts';
+import {
+  isBarred,
+  manages,
+  noSuchComputer,
+  requireComputer,
+  requireManaged,
+  requirePeopleRules,
+  requireSession,
+} from '../access/guards.ts';
 import { compareText } from '../base/ordered.ts';
 import type { Actor } from '../log/types.ts';
 import { behind } from '../model/entries.ts';
 import type { File } from '../model/entry.ts';
 import { type Daemon, type Group, keyOfDaemon } from '../model/records.ts';
 import type { State } from '../model/state.ts';
-import { noSuchComputer, requireComputer } from '../rules/groups/computers.ts';
 import { receives } from '../tree/folders.ts';
 import { aloneByGroup } from './copy-queries.ts';
 import { FilePage } from './file-pages.ts';

@@ -5,12 +5,11 @@ import { isBelow, pathOfFileName, pathProblem } from '../../../codec/group-path.
 import type { LinkView } from '../../../codec/tracker/gateway-rpc.ts';
 import { LINK_ID_LENGTH, type LinkRow } from '../../../codec/tracker/link-api.ts';
 import type { PathRow } from '../../../codec/tracker/path-rpc.ts';
-import { requireSession } from '../access/guards.ts';
+import { mayLink, requireSession } from '../access/guards.ts';
 import { toHex } from '../base/bytes.ts';
 import type { Actor } from '../log/types.ts';
 import type { Link } from '../model/gateway-records.ts';
 import type { State } from '../model/state.ts';
-import { mayLink } from '../rules/gateway/links.ts';
 import { recordsAt, since, spanAt, stateAt, wholeTree } from '../tree/path-history.ts';
 import type { OfContent } from './locating.ts';
 import { directoryIn, entryIn } from './path-queries.ts';

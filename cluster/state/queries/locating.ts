@@ -6,12 +6,12 @@ import type { PeerInfo } from '../../../codec/tracker/reach.ts';
 import type { FileInfo } from '../../../codec/tracker/tracker-rpc.ts';
 import { requireFile, requireGroup, requireMember, requireSession } from '../access/guards.ts';
 import { fromHex, toHex } from '../base/bytes.ts';
+import { quotedName } from '../base/quoting.ts';
 import type { Actor } from '../log/types.ts';
 import type { File } from '../model/entry.ts';
 import type { Daemon } from '../model/records.ts';
 import type { Sharer } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
-import { shellWord } from '../rules/files/files.ts';
 import { allWith, findContent, mayHave, versionsOf } from '../tree/versions.ts';
 import { noShortfall, type OfFile, peerInfo } from './queries.ts';
 
@@ -91,12 +91,12 @@ export function fileMeant(
     manifest_hash === undefined
       ? `"${file_name}" in "${group.id}" has no version ${version}; the newest is ${newest.version}`
       : `"${file_name}" in "${group.id}" never had that content, or nobody has it any more`,
-    `See which there are: mt list_versions ${group.id} ${shellWord(file_name)}`,
+    `See which there are: mt list_versions ${group.id} ${quotedName(file_name)}`,
   );
 }
 
 function wasRemoved({ group, name, version }: File): MtError {
-  const words = `${group.id} ${shellWord(name)}`;
+  const words = `${group.id} ${quotedName(name)}`;
   return new MtError(
     'NO_SUCH_FILE',
     `"${name}" was removed from "${group.id}"`,

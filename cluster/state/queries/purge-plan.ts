@@ -1,17 +1,22 @@
 // What one step of a purge covers, and why it may be refused. It changes nothing: the command (purge.ts) and its preview both begin here.
+
 import { MtError } from '../../../codec/errors.ts';
 import { isBelow } from '../../../codec/group-path.ts';
+import type { PurgeItem, PurgeVerdict } from '../../../codec/tracker/purge-rpc.ts';
 import { requireOwner, requirePeopleRules } from '../access/guards.ts';
+import { toHex } from '../base/bytes.ts';
 import { HISTORY_ROW_BYTES, JOB_ROWS_PER_COMMAND } from '../base/limits.ts';
 import { marksOf, NO_CONTENT, pastMarkOf } from '../base/past-contents.ts';
-import type { Payloads } from '../log/types.ts';
+import { quotedName } from '../base/quoting.ts';
+import type { Actor, Payloads } from '../log/types.ts';
 import type { Place } from '../model/entries.ts';
 import { ENTRY_KINDS, type File } from '../model/entry.ts';
 import type { Group, User } from '../model/records.ts';
 import type { Span } from '../model/spans.ts';
 import type { State } from '../model/state.ts';
+import { filesWith } from '../model/state.ts';
 import type { TreeSnapshot } from '../model/tree-records.ts';
-import { shellWord } from '../rules/files/files.ts';
+import { membersGroup, type OfGroup } from './queries.ts';
 import { deletedAt } from './trash.ts';
 
 /** The versions of one content that are searched for another path's. Current versions come first. */
@@ -91,7 +96,7 @@ export function twinOutside(state: State, group: Group, hash: string, root: stri
 function requireRemoved(state: State, group: Group, path: string): void {
   const entry = state.entries.at(group, path);
   if (entry === undefined) return;
-  const word = shellWord(entry.kind === 'directory' ? `${path}/` : path);
+  const word = quotedName(entry.kind === 'directory' ? `${path}/` : path);
   throw new MtError(
     'FILE_EXISTS',
     `"${path}" is still in ${group.id}, and only what was removed can be purged`,
@@ -110,7 +115,7 @@ function requireNotRenamed(state: State, group: Group, path: string): void {
     throw new MtError(
       'NO_SUCH_FILE',
       `"${path}" was renamed to "${newPath}", and its deleted files and earlier versions moved along`,
-      `Purge them under that name. They are listed by: mt history ${group.id} ${shellWord(`${newPath}/`)}`,
+      `Purge them under that name. They are listed by: mt history ${group.id} ${quotedName(`${newPath}/`)}`,
     );
   }
 }
@@ -165,4 +170,25 @@ function requireInNoSnapshot({ id, tree }: Group, path: string, spans: readonly 
     `${isCopy ? 'The content of ' : ''}"${path}" is in the snapshot${names.length > 1 ? 's' : ''} ${names.join(', ')}, so it cannot be purged`,
     `First remove ${names.length > 1 ? 'each' : 'it'}: mt remove_snapshot ${id} ${names[0]}`,
   );
+}
+
+export function checkPurged(state: State, actor: Actor, params: OfGroup & { readonly items: readonly PurgeItem[] }) {
+  const group = membersGroup(state, actor, params.group_id);
+  const verdicts = params.items.map(({ path, hash: bytes }): PurgeVerdict => {
+    const hash = toHex(bytes);
+    const at_path = path !== null && state.purges.timeAt(group, hash, path) > 0;
+    const isUnused = !isUsed(state, group, hash);
+    return {
+      purged: isUnused && (at_path || state.purges.hasContent(group, hash)),
+      at_path,
+      path_purged_at: isUnused && path !== null ? state.purges.timeOf(group, path) : 0,
+    };
+  });
+  return { verdicts };
+}
+
+/** Whether a version of any path has the content, or a snapshot. */
+function isUsed(state: State, group: Group, hash: string): boolean {
+  const [version] = filesWith(state, group, hash);
+  return version !== undefined || state.spans.isPinned(group, hash);
 }

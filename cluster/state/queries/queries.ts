@@ -15,16 +15,15 @@ import {
   requireNotBarred,
   requireSession,
 } from '../access/guards.ts';
+import { invitationsInto, isOver } from '../access/open-invitations.ts';
 import { fromHex } from '../base/bytes.ts';
 import { PEOPLE_SINCE } from '../base/limits.ts';
 import type { Actor, Reader } from '../log/types.ts';
 import type { Directory } from '../model/directories.ts';
 import type { Entry, File } from '../model/entry.ts';
-import { type Daemon, type Group, keyOfDaemon, type User } from '../model/records.ts';
+import { addressOf, type Daemon, type Group, keyOfDaemon, type User } from '../model/records.ts';
 import type { Sharer } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
-import { addressOf } from '../rules/accounts/accounts.ts';
-import { invitationsInto, isOver } from '../rules/accounts/invitations.ts';
 import type { Walk } from '../tree/walk.ts';
 import { flatBranches, walk } from '../tree/walk.ts';
 import { FilePage } from './file-pages.ts';

@@ -11,6 +11,7 @@ import type { Entry, File } from '../model/entry.ts';
 import { isReachable } from '../model/entry.ts';
 import type { Daemon, Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
+import { filesWith } from '../model/state.ts';
 import type { TreeSnapshot } from '../model/tree-records.ts';
 import { historyStartOf } from '../tree/expiry.ts';
 import { isInFolder } from '../tree/folders.ts';
@@ -29,7 +30,7 @@ import {
   stateOfPath,
   wholeTree,
 } from '../tree/path-history.ts';
-import { directoryAt, filesWith } from '../tree/tree.ts';
+import { directoryAt } from '../tree/tree.ts';
 import { mayEdit } from '../tree/versions.ts';
 import type { OfGroup } from './queries.ts';
 import { syncedGroup } from './tree-queries.ts';

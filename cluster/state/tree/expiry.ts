@@ -1,5 +1,6 @@
 // Ends a group's history (log rules 4): by age, and earlier only if the group exceeds its own quota. What a snapshot pins stays, and by age
 // no version ends that a computer still has. Age is measured by the log's clock (clock.ts), so a wrong wall clock ends nothing.
+
 import { RETIRED_MS } from '../../../codec/limits.ts';
 import {
   DAY_MS,
@@ -11,30 +12,12 @@ import {
 } from '../base/limits.ts';
 import type { File } from '../model/entry.ts';
 import { type Job, startJob } from '../model/jobs.ts';
-import { type Group, TABLE } from '../model/records.ts';
+import type { Group } from '../model/records.ts';
 import type { State } from '../model/state.ts';
-import type { Row } from '../storage/content-hash.ts';
+import { Day } from '../model/tree-records.ts';
 import { LIMIT, storedName } from '../storage/database.ts';
-import { StateRecord } from '../storage/record-store.ts';
 import { changeTree } from './tree.ts';
 import { forgetVersion } from './versions.ts';
-
-/** Where the log stood on one day. When that is 30 days ago, the history before it ends. */
-export class Day extends StateRecord {
-  readonly index: number;
-  /** `State.elapsed` at that index. */
-  readonly elapsed: number;
-
-  constructor(index: number, elapsed: number) {
-    super();
-    this.index = index;
-    this.elapsed = elapsed;
-  }
-
-  row(): Row {
-    return [TABLE.day, this.index, this.elapsed];
-  }
-}
 
 export function addDay(state: State, day: Day): void {
   state.days.push(day);

@@ -8,9 +8,9 @@ import { byNameAndAge } from '../model/entries.ts';
 import type { File } from '../model/entry.ts';
 import type { Daemon, Group, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
+import { filesWith } from '../model/state.ts';
 import { TREE_SINCE } from '../model/tree-records.ts';
 import { hasFolder, isFolderMissing } from './folders.ts';
-import { filesWith } from './tree.ts';
 import { forgetLost, makeRoom, ownEarlier, placeOf, succeed } from './versions.ts';
 
 /** How many current versions the user's daemons may share in all. */

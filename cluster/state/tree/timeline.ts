@@ -7,9 +7,9 @@ import { type Job, startJob } from '../model/jobs.ts';
 import type { Group } from '../model/records.ts';
 import type { Span, SpanFields } from '../model/spans.ts';
 import type { State } from '../model/state.ts';
+import { filesWith } from '../model/state.ts';
 import { limitSpans } from '../old-rules/count-limits.ts';
 import { LIMIT, storedName } from '../storage/database.ts';
-import { filesWith } from './tree.ts';
 
 /** What reading the 200 spans or versions of a place takes of a command's budget. */
 export const THINNING_ROWS = 25;

@@ -14,7 +14,7 @@ import type { State } from '../model/state.ts';
 import type { Tally } from '../model/tallies.ts';
 import { TREE_SINCE, Tree } from '../model/tree-records.ts';
 import { limitTombstones } from '../old-rules/count-limits.ts';
-import { removeLock } from '../rules/files/locks.ts';
+import { removeLock } from './lock-records.ts';
 import { endSpan } from './timeline.ts';
 
 /** What new directories get. */
@@ -193,9 +193,4 @@ export function descendantsOf(state: State, place: Place): Entry[] {
 
 function hasDescendants(state: State, place: Place): boolean {
   return state.entries.childCount(directoryAt(state, place), 1) > 0;
-}
-
-/** Every version of any file of the group that has this content. Before rules 3, holders are not found by content. */
-export function filesWith(state: State, group: Group, manifestHash: string): Iterable<File> {
-  return group.tree === null ? [] : state.entries.withContent(group, manifestHash);
 }

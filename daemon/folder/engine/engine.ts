@@ -11,7 +11,6 @@ import { MtError } from '../../../codec/errors.ts';
 import type { Claim } from '../../copies/holder.ts';
 import type { Row } from '../core/entries.ts';
 import { RootChanged } from '../ports/disk.ts';
-import type { EnginePorts } from '../ports/engine-ports.ts';
 import { CLONED, explainFailure, FolderCloned } from '../rules/failures.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
 import { Edits } from './commands/edits.ts';
@@ -28,11 +27,13 @@ import type { FolderStatus } from './status.ts';
 import { statusOf } from './status.ts';
 import type { Progress } from './store/folder-db.ts';
 import { FolderView } from './view.ts';
+import type { EnginePorts } from './workspace/engine-ports.ts';
 import { Workspace } from './workspace/workspace.ts';
 
 export { type FolderStatus, rowOf } from './status.ts';
 export type { OfficeDocument, ScrubCursor } from './store/folder-db.ts';
 export { type FolderView, readRows } from './view.ts';
+export type { EnginePorts, MovePorts } from './workspace/engine-ports.ts';
 export type { Holding } from './workspace/holdings.ts';
 
 /** The pause before a round that finds out what has taken the root's place. */

@@ -2,17 +2,15 @@
 // hashed or checked the password. A check counts here only if the password has not changed since.
 
 import { MtError } from '../../../../codec/errors.ts';
-import type { Address } from '../../../../codec/ids.ts';
 import { countFailure, forgive, requireNoWait } from '../../access/attempts.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
 import { DEVICES_PER_USER_MAX, SESSIONS_PER_USER_MAX, USERS_MAX } from '../../base/limits.ts';
-import type { PasswordHash, Payloads, ResultOf, SessionEnd } from '../../log/types.ts';
+import type { PasswordHash, Payloads, ResultOf } from '../../log/types.ts';
 import { type Daemon, Device, Session, type StoredPassword, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
-import { expireLocks } from '../files/locks.ts';
-import { expireLinksAndBrowsers } from '../gateway/links.ts';
 import { browsersOf, logInBrowser } from './browser-sessions.ts';
+import { endSession } from './end-session.ts';
 
 export const accountRules = {
   create_user(tx, { user_id, password }) {
@@ -57,20 +55,6 @@ export const accountRules = {
 
   logout(tx) {
     endSession(tx, tx.session(), 'logout');
-    return {};
-  },
-
-  /** A session that came back meanwhile has a newer epoch and is left alone. */
-  expire(tx, { sessions }) {
-    expireLocks(tx);
-    expireLinksAndBrowsers(tx);
-    for (const { session: id, epoch } of sessions) {
-      const session = tx.state.sessions.get(id);
-      if (session === undefined || !session.online || session.epoch !== epoch) continue;
-      tx.state.setOffline(session);
-      const { user, fingerprint } = session.daemon;
-      tx.emit({ type: 'daemon_offline', user_id: user.id, fingerprint, reason: 'expired' });
-    }
     return {};
   },
 
@@ -177,18 +161,4 @@ export function rememberDevice(state: State, daemon: Daemon): void {
     state.removeDevice(others.reduce((oldest, other) => (other.usedIndex < oldest.usedIndex ? other : oldest)));
   }
   state.addDevice(new Device(daemon, state.index));
-}
-
-export function endSession(tx: Transaction, session: Session, reason: SessionEnd): void {
-  const { user, fingerprint } = session.daemon;
-  const ofDaemon = { user_id: user.id, fingerprint };
-  const wasOnline = session.online;
-  tx.state.removeSession(session);
-  if (wasOnline && reason !== 'renewed') tx.emit({ type: 'daemon_offline', ...ofDaemon, reason });
-  tx.emit({ type: 'session_ended', ...ofDaemon, reason });
-}
-
-/** Where peers reach a daemon, while it is online. */
-export function addressOf(session: Session): Address {
-  return { host: session.host, port: session.port };
 }

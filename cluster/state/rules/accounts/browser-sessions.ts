@@ -3,11 +3,12 @@
 import { MtError } from '../../../../codec/errors.ts';
 import { BROWSER_LIFE_MS, BROWSERS_PER_USER_MAX, WEBDAV_LIFE_MS } from '../../../../codec/limits.ts';
 import type { BrowserLogin } from '../../../../codec/tracker/gateway-rpc.ts';
+import type { Delegate } from '../../access/guards.ts';
 import type { Transaction } from '../../access/transaction.ts';
-import type { Actor, Payloads } from '../../log/types.ts';
+import type { Payloads } from '../../log/types.ts';
 import { Daemon, Session, type User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
-import { endSession } from './accounts.ts';
+import { endSession } from './end-session.ts';
 
 /** A password was verified for another key than the caller's. A WebDAV client that logs in again keeps its session. */
 export function logInBrowser(tx: Transaction, user: User, login: Payloads['login'], browser: BrowserLogin): Session {
@@ -42,7 +43,7 @@ export function browsersOf(user: User): Session[] {
 }
 
 /** An actor for reads on a user's behalf. The caller has checked a link or a spool, and confines what it asks and answers. */
-export function delegateOf(user: User, fingerprint: string): Actor {
+export function delegateOf(user: User, fingerprint: string): Delegate {
   const daemon = user.daemons.get(fingerprint) ?? new Daemon(user, fingerprint);
   return { fingerprint, session: null, delegate: new Session('', daemon, 0, '', 0, 0) };
 }

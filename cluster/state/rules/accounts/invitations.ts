@@ -5,9 +5,11 @@
 //      └──revoked; its maker no longer manages the group───────────▲
 //
 // One that is over still tells who came in by it before: joining twice ends as joining once.
+
 import { MtError } from '../../../../codec/errors.ts';
 import { requireNoWait } from '../../access/attempts.ts';
 import { manages, requireGroup, requireManager, requireNotBarred, requireTreeRules } from '../../access/guards.ts';
+import { invitationsInto, isOver } from '../../access/open-invitations.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
 import { INVITATIONS_PER_USER_MAX, PEOPLE_SINCE } from '../../base/limits.ts';
@@ -96,10 +98,6 @@ export function isIn({ group }: Invitation, user: User): boolean {
   return group === null || group.members.has(user.id);
 }
 
-export function isOver({ usesLeft, endsAt }: Invitation, elapsedMs: number): boolean {
-  return usesLeft === 0 || endsAt <= elapsedMs;
-}
-
 /** @throws MtError INVALID_INVITATION when it has expired or was used up. */
 export function requireUsable(state: State, invitation: Invitation): void {
   const { usesLeft } = invitation;
@@ -120,11 +118,6 @@ function requireAdmits(state: State, invitation: Invitation, userId: string): vo
     `This invitation no longer admits ${userId}: it was made before ${userId} was removed from ${invitation.group!.id} or given another role`,
     `Ask for a new one, or ask to join: mt join_group ${invitation.group!.id}`,
   );
-}
-
-export function invitationsInto(group: Group): Invitation[] {
-  const managers = group.members.items().filter(({ user, role }) => user === group.owner || role === 'admin');
-  return managers.flatMap(({ user }) => [...user.invitations.values()].filter((one) => one.group === group));
 }
 
 /** Makes a removal or a role last: the user cannot undo it by joining with a code that exists now. */

@@ -1,13 +1,16 @@
-// Commands of the cluster itself: the limits for users, and the version of these rules.
+// Commands of the cluster itself: the limits for users, periodic expiry, and the version of these rules.
 
 import { RULES_VERSION } from '../../../../codec/tracker/logged-commands.ts';
 import type { Rules } from '../../access/transaction.ts';
 import { BOUNDED_SINCE } from '../../base/limits.ts';
 import { UnknownCommandError } from '../../log/commands.ts';
 import { Policy } from '../../model/policy.ts';
+import { Day } from '../../model/tree-records.ts';
 import { beginRules2 } from '../../old-rules/rules-2.ts';
 import { beginRules3 } from '../../old-rules/rules-3.ts';
-import { addDay, Day } from '../../tree/expiry.ts';
+import { addDay } from '../../tree/expiry.ts';
+import { expireLocks } from '../files/locks.ts';
+import { expireLinksAndBrowsers } from '../gateway/links.ts';
 
 export const clusterRules = {
   /** Holds for what is made from now on; nothing that exists is taken away. */
@@ -19,6 +22,20 @@ export const clusterRules = {
     if (Object.keys(more).length > 0)
       state.setPolicy(new Policy(metadata_per_user, by_invitation, entries_total, history_per_group));
     tx.emit({ type: 'limits_changed', groups_per_user, files_per_user, ...more });
+    return {};
+  },
+
+  /** A session that came back meanwhile has a newer epoch and is left alone. */
+  expire(tx, { sessions }) {
+    expireLocks(tx);
+    expireLinksAndBrowsers(tx);
+    for (const { session: id, epoch } of sessions) {
+      const session = tx.state.sessions.get(id);
+      if (session === undefined || !session.online || session.epoch !== epoch) continue;
+      tx.state.setOffline(session);
+      const { user, fingerprint } = session.daemon;
+      tx.emit({ type: 'daemon_offline', user_id: user.id, fingerprint, reason: 'expired' });
+    }
     return {};
   },
 

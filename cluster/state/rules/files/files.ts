@@ -9,6 +9,7 @@ import { isProtectedFrom } from '../../access/access.ts';
 import { requireFile, requireGroup, requireMember, requireMemberNamed } from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { fromHex, toHex } from '../../base/bytes.ts';
+import { quotedName } from '../../base/quoting.ts';
 import type { Payloads } from '../../log/types.ts';
 import type { Entry, File } from '../../model/entry.ts';
 import type { Attributes, Content, Daemon, Group, User } from '../../model/records.ts';
@@ -61,7 +62,7 @@ export const fileRules = {
       throw new MtError(
         'FILE_EXISTS',
         `The group ${group.id} already has a different file named "${listed.name}", published by ${listed.publisher.id}`,
-        `Rename your file, or remove the other one first: mt remove_file ${group.id} ${shellWord(listed.name)}`,
+        `Rename your file, or remove the other one first: mt remove_file ${group.id} ${quotedName(listed.name)}`,
       );
     }
     if (listed.sharers.get(daemon)?.complete) {
@@ -129,7 +130,7 @@ export const fileRules = {
       throw new MtError(
         'NO_SEEDERS',
         `Nobody has version ${target.version} of "${file_name}" any more`,
-        `See who has which: mt list_versions ${group.id} ${shellWord(file_name)}`,
+        `See who has which: mt list_versions ${group.id} ${quotedName(file_name)}`,
       );
     }
     const { publisher } = listed ?? target;
@@ -272,7 +273,7 @@ function bringBack(state: State, file: File): void {
 }
 
 function remove(tx: Transaction, file: File, daemon: Daemon): void {
-  const own = file.sharers.has(daemon) ? `mt stop_share ${file.group.id} ${shellWord(file.name)}` : undefined;
+  const own = file.sharers.has(daemon) ? `mt stop_share ${file.group.id} ${quotedName(file.name)}` : undefined;
   requireEditor(file, daemon, 'remove it', own && `You can stop sharing it yourself: ${own}`);
   dropAndPrune(tx, file, 'removed');
 }
@@ -353,7 +354,7 @@ function conflict({ group, name, version, by }: File): MtError {
   return new MtError(
     'VERSION_CONFLICT',
     `"${name}" in "${group.id}" was replaced meanwhile: ${by} published version ${version}, which this daemon has not had`,
-    `Look at it first: mt download_file ${group.id} ${shellWord(name)} <destination_path>. Or replace it all the same, with --force.`,
+    `Look at it first: mt download_file ${group.id} ${quotedName(name)} <destination_path>. Or replace it all the same, with --force.`,
   );
 }
 
@@ -361,7 +362,7 @@ function nameTaken({ group, name, by }: File): MtError {
   return new MtError(
     'FILE_EXISTS',
     `"${group.id}" now has a different file "${name}", published by ${by}`,
-    `For an earlier version of that one: mt restore_file ${group.id} ${shellWord(name)} --version <number>`,
+    `For an earlier version of that one: mt restore_file ${group.id} ${quotedName(name)} --version <number>`,
   );
 }
 
@@ -371,7 +372,7 @@ function noSuchVersion({ group, name, version }: File, asked: number | null): Mt
     asked === null
       ? `"${name}" in "${group.id}" has no earlier version that could be restored`
       : `"${name}" in "${group.id}" has no version ${asked}; the newest is ${version}`,
-    `See which there are: mt list_versions ${group.id} ${shellWord(name)}`,
+    `See which there are: mt list_versions ${group.id} ${quotedName(name)}`,
   );
 }
 
@@ -418,7 +419,7 @@ function contentOf(
   throw new MtError(
     'NO_SUCH_FILE',
     `"${file.name}" in ${group.id} is a different file now, published by ${file.publisher.id}`,
-    `Fetch the new one with: mt download_file ${group.id} ${shellWord(file.name)} <destination_path>`,
+    `Fetch the new one with: mt download_file ${group.id} ${quotedName(file.name)} <destination_path>`,
   );
 }
 
@@ -430,9 +431,4 @@ function requireRoom(tx: Transaction, daemon: Daemon): void {
     `You already share ${daemon.user.shareCount} files, and at most ${filesPerUser} are allowed`,
     'Stop sharing some of them: mt stop_share <group_id> <file_name>',
   );
-}
-
-/** A name as it can be pasted into a shell. */
-export function shellWord(name: string): string {
-  return /^[\w.@%+=:,/-]+$/.test(name) && !name.startsWith('-') ? name : `'${name.replaceAll("'", `'\\''`)}'`;
 }

@@ -14,6 +14,7 @@ import type { Group, User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { Lock } from '../../model/tree-records.ts';
 import { membersGroup, type OfGroup, type PageParams } from '../../queries/queries.ts';
+import { removeLock, withFiles } from '../../tree/lock-records.ts';
 import { touchEntry } from '../../tree/tree.ts';
 import { requireEditor } from '../../tree/versions.ts';
 import { memberOf } from './files.ts';
@@ -71,12 +72,6 @@ export function addLock(state: State, lock: Lock): void {
   state.records.insert(lock);
 }
 
-export function removeLock(state: State, lock: Lock): void {
-  lock.tree.locks.delete(lock.entry);
-  state.locks.delete(lock);
-  state.records.delete(lock);
-}
-
 /** Whether a lock's time is over. @param elapsedMs as `State.elapsed` */
 export function hasExpiredLock(state: State, elapsedMs: number): boolean {
   return state.locks.page(null, 1).some(({ endsAt }) => endsAt <= elapsedMs);
@@ -104,13 +99,6 @@ export function listLocks(state: State, actor: Actor, { group_id, after, limit }
     locks: page.map(({ file, lock }) => rowOf(state, file.path, lock)),
     next: page.length === size ? page.at(-1)!.file.path : null,
   };
-}
-
-/** Ordered by `compare`, then by path. */
-export function withFiles(state: State, locks: readonly Lock[], compare = (_a: Lock, _b: Lock) => 0) {
-  return locks
-    .map((lock) => ({ lock, file: state.entries.withId(lock.tree.group, lock.entry)! }))
-    .sort((a, b) => compare(a.lock, b.lock) || compareText(a.file.path, b.file.path));
 }
 
 function endLocks(tx: Transaction, locks: readonly Lock[], compare?: (a: Lock, b: Lock) => number): void {

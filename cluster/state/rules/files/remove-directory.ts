@@ -8,10 +8,10 @@ import { JOB_ROWS_PER_COMMAND } from '../../base/limits.ts';
 import type { Entry, File } from '../../model/entry.ts';
 import type { User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
+import { withFiles } from '../../tree/lock-records.ts';
 import { directoryAt, pruneParents, removeEntry, talliesBelow } from '../../tree/tree.ts';
 import { mayEdit } from '../../tree/versions.ts';
 import { dropFile, memberOf } from './files.ts';
-import { withFiles } from './locks.ts';
 
 /** A removal leaves a version, a span, a tombstone and an event. */
 const ENTRIES_PER_COMMAND = JOB_ROWS_PER_COMMAND / 2;

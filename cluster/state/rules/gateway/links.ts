@@ -3,13 +3,14 @@
 //   made ──revoked; its time is over; its maker may no longer make links; its content is purged──▶ gone
 //
 // A link that follows its path (`newest`, `upload`) also ends when that path is deleted or moved away.
+
 import { MtError } from '../../../../codec/errors.ts';
 import { fileNameOfPath, isBelow, parentOf } from '../../../../codec/group-path.ts';
 import { printable } from '../../../../codec/ids.ts';
 import { LINKS_PER_GROUP_MAX, LINKS_PER_USER_MAX } from '../../../../codec/limits.ts';
 import { LINK_ID_LENGTH, type LinkMode } from '../../../../codec/tracker/link-api.ts';
 import { countFailure, requireNoWait } from '../../access/attempts.ts';
-import { manages, requireManager } from '../../access/guards.ts';
+import { manages, mayLink, requireManager } from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
 import { EXPIRED_PER_COMMAND_MAX } from '../../base/limits.ts';
@@ -20,7 +21,8 @@ import type { State } from '../../model/state.ts';
 import { hasTarget } from '../../queries/link-queries.ts';
 import { findEntry } from '../../queries/path-queries.ts';
 import { directoryAt } from '../../tree/tree.ts';
-import { endSession, storedPassword } from '../accounts/accounts.ts';
+import { storedPassword } from '../accounts/accounts.ts';
+import { endSession } from '../accounts/end-session.ts';
 import { memberOf } from '../files/files.ts';
 
 export const linkRules = {
@@ -85,12 +87,6 @@ export const linkRules = {
     return {};
   },
 } satisfies Partial<Rules>;
-
-export function mayLink(state: State, group: Group, user: User): boolean {
-  const makers = state.gateway.makersIn(group.id);
-  if (group.members.get(user.id)?.isReader !== false) return false;
-  return makers === 'members' || (makers === 'admins' && manages(group, user));
-}
 
 /** After each command, so that no rule about members has to know of links. An ended link does not return with the right. */
 export function endForfeitedLinks(tx: Transaction): void {

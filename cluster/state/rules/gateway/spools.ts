@@ -9,15 +9,15 @@ import type { Rules, Transaction } from '../../access/transaction.ts';
 import { toHex } from '../../base/bytes.ts';
 import type { Payloads } from '../../log/types.ts';
 import type { File } from '../../model/entry.ts';
-import { type Daemon, type Group, Session, type User } from '../../model/records.ts';
+import { addressOf, type Daemon, type Group, Session, type User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
+import { filesWith } from '../../model/state.ts';
 import { locateHolders } from '../../queries/proof-queries.ts';
+import { checkPurged } from '../../queries/purge-plan.ts';
 import { checkContents } from '../../queries/tree-queries.ts';
 import { isProven, release, shareWhole, unheldWith } from '../../tree/holding.ts';
-import { filesWith } from '../../tree/tree.ts';
-import { addressOf, endSession } from '../accounts/accounts.ts';
 import { delegateOf, requireUnusedKey } from '../accounts/browser-sessions.ts';
-import { checkPurged } from '../groups/purge.ts';
+import { endSession } from '../accounts/end-session.ts';
 
 /** The spools of one user. Anybody with an upload link can bring a key, so visitors leave room for the user's own uploads. */
 const SPOOLS_MAX = { member: 64, visitor: 32 } as const;

@@ -1,15 +1,22 @@
 // Retiring a computer: a group forgets its folders and copies, so that nobody waits for it. Unlike a member's leaving, it changes no file,
 // also where the last copy goes. The computer's next login finds another `joined` in the change feed, and declares its copies again.
+
 import { MtError } from '../../../../codec/errors.ts';
-import { requireGroup, requireManaged, requirePeopleRules } from '../../access/guards.ts';
+import {
+  noSuchComputer,
+  requireComputer,
+  requireGroup,
+  requireManaged,
+  requirePeopleRules,
+} from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { PEOPLE_SINCE, RETIREMENTS_PER_GROUP_MAX } from '../../base/limits.ts';
 import { compareText } from '../../base/ordered.ts';
 import { removeKeeper } from '../../model/keepers.ts';
-import { type Daemon, type Group, keyOfDaemon, Retirement, type User } from '../../model/records.ts';
+import { type Daemon, type Group, keyOfDaemon, Retirement } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { removeFolder } from '../../tree/folders.ts';
-import { endSession } from '../accounts/accounts.ts';
+import { endSession } from '../accounts/end-session.ts';
 import { removeSharers } from './leaving.ts';
 
 export const computerRules = {
@@ -44,18 +51,6 @@ export const computerRules = {
     return {};
   },
 } satisfies Partial<Rules>;
-
-/** @param groupId the group in which it was looked for. */
-export function requireComputer(user: User, fingerprint: string, groupId: string | null): Daemon {
-  const daemon = user.daemons.get(fingerprint);
-  if (daemon === undefined) throw noSuchComputer(groupId);
-  return daemon;
-}
-
-export function noSuchComputer(groupId: string | null): MtError {
-  const command = groupId === null ? 'mt computers' : `mt computers ${groupId}`;
-  return new MtError('NO_SUCH_COMPUTER', 'There is no such computer', `List them with: ${command}`);
-}
 
 /** It may be lost or stolen, so it is also logged out and a stranger to the account again (attempts.ts). */
 function retireOwn(tx: Transaction, daemon: Daemon): void {

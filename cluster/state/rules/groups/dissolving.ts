@@ -7,7 +7,7 @@ import type { Group } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { LIMIT } from '../../storage/database.ts';
 import type { Receipt } from '../../storage/table.ts';
-import { removeLock } from '../files/locks.ts';
+import { removeLock } from '../../tree/lock-records.ts';
 
 /** Its members and their shares must have gone before. */
 export function dissolve(state: State, group: Group): void {

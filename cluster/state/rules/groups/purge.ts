@@ -1,18 +1,17 @@
 // Purging: the owner makes a removed path unrecoverable. Its versions and spans are deleted, and the table `purges` remembers its contents,
 // so that every daemon deletes its own bytes whenever it asks. Tombstones and events stay; they have only names and hashes.
 import { fileNameOfPath, parentOf } from '../../../../codec/group-path.ts';
-import type { KeptContent, PurgeItem, PurgeVerdict } from '../../../../codec/tracker/purge-rpc.ts';
+import type { KeptContent } from '../../../../codec/tracker/purge-rpc.ts';
 import { requireSession } from '../../access/guards.ts';
 import type { Rules } from '../../access/transaction.ts';
-import { toHex } from '../../base/bytes.ts';
 import { pastMarkOf } from '../../base/past-contents.ts';
 import type { Actor, Payloads } from '../../log/types.ts';
 import { isHiddenName } from '../../model/entry.ts';
 import type { Group } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { planPurge, twinOutside } from '../../queries/purge-plan.ts';
-import { membersGroup, type OfGroup } from '../../queries/queries.ts';
-import { changeTree, filesWith, treeOf } from '../../tree/tree.ts';
+import { membersGroup } from '../../queries/queries.ts';
+import { changeTree, treeOf } from '../../tree/tree.ts';
 import { placeOf } from '../../tree/versions.ts';
 import { memberOf } from '../files/files.ts';
 import { endPurgedLinks } from '../gateway/links.ts';
@@ -59,25 +58,4 @@ function bundlesAbove(state: State, group: Group, path: string): string[] {
   if (path === '') return [];
   const wasBundle = state.entries.versions(state.entries.place(group, path)).some(({ treeSize }) => treeSize !== null);
   return [...bundlesAbove(state, group, parentOf(path)), ...(wasBundle ? [path] : [])];
-}
-
-export function checkPurged(state: State, actor: Actor, params: OfGroup & { readonly items: readonly PurgeItem[] }) {
-  const group = membersGroup(state, actor, params.group_id);
-  const verdicts = params.items.map(({ path, hash: bytes }): PurgeVerdict => {
-    const hash = toHex(bytes);
-    const at_path = path !== null && state.purges.timeAt(group, hash, path) > 0;
-    const isUnused = !isUsed(state, group, hash);
-    return {
-      purged: isUnused && (at_path || state.purges.hasContent(group, hash)),
-      at_path,
-      path_purged_at: isUnused && path !== null ? state.purges.timeOf(group, path) : 0,
-    };
-  });
-  return { verdicts };
-}
-
-/** Whether a version of any path has the content, or a snapshot. */
-function isUsed(state: State, group: Group, hash: string): boolean {
-  const [version] = filesWith(state, group, hash);
-  return version !== undefined || state.spans.isPinned(group, hash);
 }

@@ -3,8 +3,8 @@
 import { MtError } from '../../../../codec/errors.ts';
 import { requireGroup, requireManaged, requirePeopleRules, requireTreeRules } from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
-import type { Payloads } from '../../log/types.ts';
-import type { Member, Role } from '../../model/records.ts';
+import type { Payloads, Role } from '../../log/types.ts';
+import type { Member } from '../../model/records.ts';
 import { raiseRevision } from '../../tree/tree.ts';
 import { endInvitationsInto, excludeFromInvitations } from '../accounts/invitations.ts';
 import { endLocksOf } from '../files/locks.ts';

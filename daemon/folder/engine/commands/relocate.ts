@@ -15,13 +15,13 @@ import { Mover } from '../../disk/mover.ts';
 import type { RealDisk } from '../../disk/real-disk.ts';
 import { hasFilesApartFrom, hasMarker, pathWithin } from '../../disk/root.ts';
 import { fileEntry, hasStamp, type Stat } from '../../ports/disk.ts';
-import type { MovePorts } from '../../ports/engine-ports.ts';
 import { FolderMissing } from '../../rules/failures.ts';
 import { GIT_EXCLUSION, markerPath, PRIVATE_DIRECTORY } from '../../rules/ignore.ts';
 import type { MoveSource } from '../../rules/settings.ts';
 import type { Loop } from '../round/loop.ts';
 import type { Turns } from '../round/turns.ts';
 import { bundleStamp } from '../workspace/bundle-stamp.ts';
+import type { MovePorts } from '../workspace/engine-ports.ts';
 import { makeDirectoryOnce } from '../workspace/marker.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 

@@ -1,18 +1,18 @@
 // Everything that one folder's engine is given. service/folder.ts supplies the real parts, and the simulator its own.
 
 import type { Logger } from 'pino';
-import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
-import type { ProofPorts } from '../../proof/gather.ts';
-import type { Shares } from '../../shares/registry.ts';
-import type { Sqlite } from '../../store/store.ts';
-import type { FileAttributes } from '../../system/attributes.ts';
-import type { DirectoryIdentity } from '../../system/directory-handle.ts';
-import type { FolderTransfers } from '../../transfer/folder-ports.ts';
-import type { RealDisk } from '../disk/real-disk.ts';
-import type { MoveSource, StoppedFile } from '../rules/settings.ts';
-import type { Clock } from './clock.ts';
-import type { Disk } from './disk.ts';
-import type { FolderTrackers } from './trackers.ts';
+import type { GroupSettings } from '../../../../codec/tracker/tree-rpc.ts';
+import type { ProofPorts } from '../../../proof/gather.ts';
+import type { Shares } from '../../../shares/registry.ts';
+import type { Sqlite } from '../../../store/store.ts';
+import type { FileAttributes } from '../../../system/attributes.ts';
+import type { DirectoryIdentity } from '../../../system/directory-handle.ts';
+import type { FolderTransfers } from '../../../transfer/folder-ports.ts';
+import type { RealDisk } from '../../disk/real-disk.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Disk } from '../../ports/disk.ts';
+import type { FolderTrackers } from '../../ports/trackers.ts';
+import type { MoveSource, StoppedFile } from '../../rules/settings.ts';
 
 /** The daemon's single shares, which a folder takes over if they are stored inside it. */
 export interface SingleShares {

@@ -1,0 +1,18 @@
+// The records of locks, which follow their entries through changes of the tree. The commands are in rules/files/locks.ts.
+
+import { compareText } from '../base/ordered.ts';
+import type { State } from '../model/state.ts';
+import type { Lock } from '../model/tree-records.ts';
+
+/** Ordered by `compare`, then by path. */
+export function withFiles(state: State, locks: readonly Lock[], compare = (_a: Lock, _b: Lock) => 0) {
+  return locks
+    .map((lock) => ({ lock, file: state.entries.withId(lock.tree.group, lock.entry)! }))
+    .sort((a, b) => compare(a.lock, b.lock) || compareText(a.file.path, b.file.path));
+}
+
+export function removeLock(state: State, lock: Lock): void {
+  lock.tree.locks.delete(lock.entry);
+  state.locks.delete(lock);
+  state.records.delete(lock);
+}
