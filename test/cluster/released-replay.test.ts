@@ -20,7 +20,7 @@ import { batchesOf } from './publisher.ts';
 const SEEDS = Number(process.env.SEEDS ?? 3);
 /** Beyond 8,192, rules 3 forget events. Beyond 100,000 they forget versions, and beyond 500,000 spans: SAVES=520000. */
 const SAVES = Number(process.env.SAVES ?? 9_000);
-const RULES = { '0.1.0': 1, '0.2.0': 2, '0.3.0': 3 };
+const RULES = { '0.1.0': 1, '0.2.0': 2, '0.3.0': 3, '0.4.0': 4 };
 const dir = mkdtempSync(join(tmpdir(), 'mt-replay-'));
 const programs = Object.keys(RULES).map((version) => unpackRelease(version, dir).trackerd);
 const test = suite(`released programs replay the same (SEED=${SEED})`);
@@ -58,10 +58,13 @@ function stored({ log }: World, name: string): string {
   return dataDir;
 }
 
-/** With the latest release, since the hash covers the wording of stored refusals. */
+/** With the latest release that has this form of the hash, since the hash covers the wording of stored refusals. */
 async function compareStates(world: World, dataDir: string): Promise<void> {
-  const { index, state_hash } = JSON.parse(await output(programs.at(-1)!, 'replay', '--data-dir', dataDir));
-  assert.equal([index, state_hash], [world.index, releasedHashOf(world.state)], dataDir);
+  const replayBy = async (bin: string) => JSON.parse(await output(bin, 'replay', '--data-dir', dataDir));
+  const isOldForm = world.state.version <= 3;
+  const { index, state_hash } = await replayBy(isOldForm ? programs[2]! : programs.at(-1)!);
+  const ours = isOldForm ? releasedHashOf(world.state) : (await replayBy(BINS.trackerd)).state_hash;
+  assert.equal([index, state_hash], [world.index, ours], dataDir);
   closeState(world.state);
 }
 
@@ -84,7 +87,7 @@ for (const [version, newest] of Object.entries(RULES)) {
     }
   });
 
-  if (newest < 3) continue;
+  if (newest !== 3) continue;
   test(`${version}: the limits by count`, async () => {
     const world = World.ofToday(newest).people('ann').group('g', 'ann');
     const ann = new TestFolder(world, 'ann');

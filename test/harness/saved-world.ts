@@ -17,6 +17,9 @@ import { join } from 'node:path';
 import { brotliCompressSync, brotliDecompressSync } from 'node:zlib';
 import Database from 'better-sqlite3';
 
+/** The unpacked release, and what belongs to one run. */
+const NOT_SAVED = /^release-|^home$|(^|\/)(run|started|running\.json)$/;
+
 interface SavedEntry {
   readonly path: string;
   readonly mode: number;
@@ -33,14 +36,14 @@ interface SavedWorld {
   readonly entries: readonly SavedEntry[];
 }
 
-/** Saves the directories and regular files below `root`. No program may be running there. @param keeps takes a path relative to `root`. */
-export function saveWorld(root: string, archive: string, keeps: (path: string) => boolean): void {
+/** Saves the directories and regular files below `root`. No program may be running there. */
+export function saveWorld(root: string, archive: string): void {
   const entries: SavedEntry[] = [];
   const visit = (directory: string) => {
     for (const name of readdirSync(join(root, directory)).sort()) {
       const path = join(directory, name);
       const stats = lstatSync(join(root, path), { bigint: true });
-      if (!keeps(path) || !(stats.isFile() || stats.isDirectory())) continue;
+      if (NOT_SAVED.test(path) || !(stats.isFile() || stats.isDirectory())) continue;
       const content = stats.isFile() ? readFileSync(join(root, path), 'base64') : null;
       const mode = Number(stats.mode) & 0o777;
       entries.push({ path, mode, inode: String(stats.ino), mtimeNs: String(stats.mtimeNs), content });

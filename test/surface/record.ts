@@ -1,13 +1,16 @@
-// Lists what scripts can rely on in the programs of a world, one line each: commands, flags, configuration keys and JSON fields. It only
-// runs the programs, so it works for any release.
+// Lists what scripts can rely on in the programs of a world, one line each: commands, flags, configuration keys, JSON fields, and the
+// gateway's routes and metrics. It only runs the programs, so it works for any release.
 import { spawn } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
+import { Folder } from '../harness/folders.ts';
+import { basic, Gateway, linkTo } from '../harness/gateway.ts';
 import { describe, parseError, resultOf } from '../harness/mt.ts';
+import { metricsPort } from '../harness/program.ts';
 import { makeTree } from '../harness/trees.ts';
 import type { Daemon, World } from '../harness/world.ts';
 
-/** Without a JSON answer of their own; `web` needs the page, which a kept release lacks (test/e2e/cli/web.test.ts reads its `url`). */
-const NOT_IN_TOUR = ['completion', 'help', 'shell', 'web'];
+/** Without a JSON answer of their own; the tests of `gateway`, `mount` and `web`, which keep running, read their `url`. */
+const NOT_IN_TOUR = ['cat', 'completion', 'gateway', 'help', 'mount', 'shell', 'web'];
 /** Other names of commands; the completion script does not list them all. */
 const ALIASES = ['list_file', 'get', 'put'];
 const FLAG = /(?<![\w-])--[a-z][\w-]*/g;
@@ -21,7 +24,7 @@ export async function recordSurface(world: World): Promise<{ lines: string[]; un
   await world.startTracker(1);
   const [ann, bob] = await Promise.all([world.daemon('ann').start(), world.daemon('bob').start()]);
   await surface.readHelp(ann);
-  for (const tour of [accounts, files, folders, teams, programs, endings]) await tour(surface, ann, bob);
+  for (const tour of [accounts, files, folders, teams, space, links, programs, endings]) await tour(surface, ann, bob);
   const unvisited = [...surface.commands].filter((name) => !surface.visited.has(name) && !NOT_IN_TOUR.includes(name));
   return { lines: [...surface.lines].sort(), unvisited };
 }
@@ -204,6 +207,62 @@ async function teams(surface: Surface, ann: Daemon, bob: Daemon): Promise<void> 
   ];
   for (const line of lines) await surface.run(ann, line);
   for (const who of [ann, bob]) await surface.run(who, 'unsync team');
+}
+
+/** What release 0.4.0 added to folders. */
+async function space(surface: Surface, ann: Daemon, bob: Daemon): Promise<void> {
+  if (!surface.commands.has('purge')) return;
+  await surface.run(ann, 'create_group space --team');
+  await surface.run(bob, 'join_group space');
+  await surface.run(ann, 'accept_request space bob');
+  makeTree(ann.path('space'), { 'plan.txt': 'plan', 'old/a.txt': 'a', 'video/film': 'frames' });
+  for (const who of [bob, ann]) await surface.run(who, 'sync space space --yes');
+  const lines = [
+    'wait space --everyone',
+    'ls space video',
+    'free space video',
+    'pin space video',
+    'ignore space --gitignore on',
+    'change_role space bob admin',
+    'remove_file space old/',
+    'wait space --everyone',
+    'purge space old --yes',
+    'computers',
+    'computers space',
+  ];
+  for (const line of lines) await surface.run(ann, line);
+}
+
+async function links(surface: Surface, ann: Daemon, bob: Daemon): Promise<void> {
+  if (!surface.commands.has('gateway')) return;
+  const gateway = await new Gateway(surface.world).start();
+  const made = await surface.run<{ link_id: string }>(ann, 'link space plan.txt --days 1');
+  for (const words of ['video --newest', 'video --upload', '', `--revoke ${made!.link_id}`, '--allow members'])
+    await surface.run(ann, `link space ${words}`.trim());
+  const folder = new Folder(ann, 'space');
+  const [file, directory] = [await linkTo(folder, 'plan.txt'), await linkTo(folder, 'video')];
+  const inbox = await linkTo(folder, 'video', '--upload');
+  const paths = { FILE: file.secret, DIRECTORY: directory.secret, UPLOAD: inbox.secret };
+  const routes = [
+    ...['GET /', 'GET /healthz', 'GET /s/FILE', 'GET /d/FILE', 'HEAD /d/FILE', 'GET /s/DIRECTORY', 'GET /d/DIRECTORY'],
+    ...['GET /d/DIRECTORY/film', 'GET /s/UPLOAD', 'PUT /d/UPLOAD/new.txt'],
+    ...['OPTIONS /dav/', 'PROPFIND /dav/', 'PROPFIND /dav/space/', 'GET /dav/space/plan.txt'],
+  ];
+  const visitor = gateway.visitor();
+  for (const route of routes) {
+    const [method, pattern] = route.split(' ') as [string, string];
+    const path = pattern.replace(/FILE|DIRECTORY|UPLOAD/, (name) => paths[name as keyof typeof paths]);
+    const headers = path.startsWith('/dav') ? { ...basic('bob', 'pw'), depth: '1' } : {};
+    const status = await visitor.status(path, { method, headers, body: method === 'PUT' ? 'new' : '' });
+    surface.lines.add(`mt gateway ${route} ${status}`);
+  }
+  const metrics = await (await fetch(`http://127.0.0.1:${await metricsPort(gateway.program)}/metrics`)).text();
+  for (const [, metric] of metrics.matchAll(/^# TYPE (mt_.+)$/gm)) surface.lines.add(`mt gateway metric ${metric}`);
+  const own = await surface.run<{ computers: { computer_id: string; name: string }[] }>(bob, 'computers');
+  await gateway.program.stop();
+  const client = own!.computers.find(({ name }) => /webdav/i.test(name))!;
+  await surface.run(bob, `computers --forget ${client.computer_id} --yes`);
+  for (const who of [ann, bob]) await surface.run(who, 'unsync space');
 }
 
 async function programs(surface: Surface, ann: Daemon): Promise<void> {

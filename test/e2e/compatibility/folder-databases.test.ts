@@ -1,4 +1,4 @@
-// Folders of release 0.3.0 are upgraded in place, and its programs work beside today's.
+// Folders of releases 0.3.0 and 0.4.0 are upgraded in place, and the programs of 0.3.0 work beside today's.
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
 import { expectEverywhere, Folder, manyFiles, Scene, settle, startFrom } from '../../harness/folders.ts';
@@ -7,54 +7,58 @@ import { unpackRelease } from '../../harness/release.ts';
 import { filesOf, restoreFolders, savedWorldOf } from '../../harness/released-folders.ts';
 import { inWorld } from '../../harness/world.ts';
 
-const test = suite('folder upgrade from 0.3.0');
-const RELEASE = '0.3.0';
+const test = suite('folder databases of releases');
 
-test(
-  'its stored data opens whole: nothing is fetched, published or destroyed, and what was archived or ignored is known',
-  inWorld(async (world) => {
-    const old = unpackRelease(RELEASE, world.dir);
-    const { team, outbox, bobs, kept } = restoreFolders(world, RELEASE);
-    const folders = [team, outbox, bobs, kept];
-    const members = [team, bobs, kept].map(({ member }) => member);
-    const before = folders.map(filesOf);
-    world.bins = old;
-    await world.startTrackers();
-    world.bins = BINS;
-    // One daemon is upgraded before the tracker, and the others after it.
-    await team.member.start();
-    await settle(team);
-    const stateOf = async () => [await team.listed(), await team.listed('--removed'), (await team.ok('wait')).revision];
-    const state = await stateOf();
-    await world.trackers.get(1)!.stop();
-    await world.startTrackers();
-    await Promise.all([bobs, kept].map(({ member }) => member.start()));
-    await settle(team, bobs, kept);
-    assert.equal(await stateOf(), state);
-    assert.equal(folders.map(filesOf), before);
-    for (const member of members) assert.is((await member.ok('status')).bytes_downloaded, 0, member.name);
-    const { archived, skip, guard } = await bobs.status();
-    assert.equal([archived.map(({ path }) => path), skip, guard], [['undone.txt'], ['video'], true]);
-    assert.is((await team.member.ok<{ files: unknown[] }>('list_files', 'other')).files.length, 1);
+for (const release of ['0.3.0', '0.4.0'])
+  test(
+    `${release}: its stored data opens whole: nothing is fetched, published or destroyed, and what was archived or ignored is known`,
+    inWorld(async (world) => {
+      const old = unpackRelease(release, world.dir);
+      const { team, outbox, bobs, kept } = restoreFolders(world, release);
+      const folders = [team, outbox, bobs, kept];
+      const members = [team, bobs, kept].map(({ member }) => member);
+      const before = folders.map(filesOf);
+      world.bins = old;
+      await world.startTrackers();
+      world.bins = BINS;
+      // One daemon is upgraded before the tracker, and the others after it.
+      await team.member.start();
+      await settle(team);
+      const stateOf = async () => [
+        await team.listed(),
+        await team.listed('--removed'),
+        (await team.ok('wait')).revision,
+      ];
+      const state = await stateOf();
+      await world.trackers.get(1)!.stop();
+      await world.startTrackers();
+      await Promise.all([bobs, kept].map(({ member }) => member.start()));
+      await settle(team, bobs, kept);
+      assert.equal(await stateOf(), state);
+      assert.equal(folders.map(filesOf), before);
+      for (const member of members) assert.is((await member.ok('status')).bytes_downloaded, 0, member.name);
+      const { archived, skip, guard } = await bobs.status();
+      assert.equal([archived.map(({ path }) => path), skip, guard], [['undone.txt'], ['video'], true]);
+      assert.is((await team.member.ok<{ files: unknown[] }>('list_files', 'other')).files.length, 1);
 
-    bobs.write({ 'build/edited': 'second build' });
-    await bobs.ok('ignore', '--local', '--remove', 'build/');
-    await bobs.ok('sync', '--all');
-    await team.ok('restore_file', 'plan.txt', '--version', '1');
-    await team.ok('restore_file', 'gone.txt');
-    await settle(bobs, team);
-    assert.equal(
-      ['plan.txt', 'gone.txt', 'build/edited', 'video/film'].map((path) => bobs.read(path)),
-      ['first plan', 'deleted later', 'second build', 'frames'],
-    );
-    assert.equal([team.read('build/edited'), (await bobs.status()).conflicts], ['second build', 0]);
-  }, savedWorldOf(RELEASE)),
-);
+      bobs.write({ 'build/edited': 'second build' });
+      await bobs.ok('ignore', '--local', '--remove', 'build/');
+      await bobs.ok('sync', '--all');
+      await team.ok('restore_file', 'plan.txt', '--version', '1');
+      await team.ok('restore_file', 'gone.txt');
+      await settle(bobs, team);
+      assert.equal(
+        ['plan.txt', 'gone.txt', 'build/edited', 'video/film'].map((path) => bobs.read(path)),
+        ['first plan', 'deleted later', 'second build', 'frames'],
+      );
+      assert.equal([team.read('build/edited'), (await bobs.status()).conflicts], ['second build', 0]);
+    }, savedWorldOf(release)),
+  );
 
 test(
   'beside older trackers and daemons no file leaves, and the status says why; changes made during the upgrade are published',
   inWorld(async (world) => {
-    const old = unpackRelease(RELEASE, world.dir);
+    const old = unpackRelease('0.3.0', world.dir);
     world.bins = old;
     await world.startTrackers();
     world.bins = BINS;

@@ -37,7 +37,7 @@ async function syncFiles(from: Folder, to: Folder): Promise<void> {
 }
 
 test(
-  'single files with 0.1.0, 0.2.0 and 0.3.0, and folders with the last two',
+  'single files with every release, and folders with all but 0.1.0',
   inWorld(async (world) => {
     await world.startTrackers();
     const { ann } = await world.people('ann');
@@ -56,7 +56,7 @@ test(
       else await b.sync();
       await Promise.all([syncFiles(a, b), syncFiles(b, a)]);
     };
-    await Promise.all(['0.1.0', '0.2.0', '0.3.0'].map(withRelease));
+    await Promise.all(['0.1.0', '0.2.0', '0.3.0', '0.4.0'].map(withRelease));
     assert.not.match(world.logs(), /banned|broke the protocol/);
   }, 1),
 );

@@ -1,4 +1,4 @@
-// A script that was written against a release keeps working: no command, flag, configuration key or JSON field of one disappears.
+// A script that was written against a release keeps working: no command, flag, configuration key, JSON field, metric or route of one disappears.
 import { globSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { suite } from 'uvu';
@@ -13,7 +13,7 @@ test(
   inWorld(async (world) => {
     const today = new Set((await recordSurface(world)).lines);
     const releases = globSync(join(import.meta.dirname, '../..', 'surface', 'release-*.txt'));
-    assert.ok(releases.length >= 3);
+    assert.ok(releases.length >= 4);
     const gone = releases.flatMap((file) => {
       const lines = readFileSync(file, 'utf8').trimEnd().split('\n');
       return lines.filter((line) => !today.has(line)).map((line) => `${basename(file)}: ${line}`);
