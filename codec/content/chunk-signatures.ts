@@ -6,6 +6,8 @@
 //   chunks × ┌──────────────┬──────┐
 //            │first bytes, 8│CRC-32│     a short last chunk is padded with zeros
 //            └──────────────┴──────┘
+//
+// The seeder sends the signatures, not the downloader as in rsync, so that any peer can serve any piece.
 import { crc32 } from 'node:zlib';
 
 const CHUNK_SIZE_MIN = 4 * 1024;

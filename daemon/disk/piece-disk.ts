@@ -14,6 +14,7 @@ import { type HashAlgorithm, type PieceAnswer, type PieceJob, PieceJobs } from '
 import type { Slot, SlotPool } from './slots.ts';
 
 const MIB = 1024 * 1024;
+/** A thread costs 40 to 50 ms and up to 20 MiB to start, so smaller downloads use none. */
 const WITHOUT_THREAD_BYTES_MAX = 256 * MIB;
 const ONE_THREAD_BYTES_MAX = 512 * MIB;
 const UPDATE_WITHOUT_THREAD_BYTES_MAX = 32 * MIB;

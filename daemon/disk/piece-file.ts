@@ -16,7 +16,7 @@ import { type Owner, ResumeMap, type ResumeState } from './resume.ts';
 import { readTreeIndex } from './tree/tree-index.ts';
 import { TreeSource } from './tree/tree-source.ts';
 
-/** Power loss costs at most what was verified in this time (ARCHITECTURE.md, "A crash is the normal stop"). */
+/** Power loss costs at most what was verified in this time (resume.ts). */
 const SYNC_INTERVAL_MS = 2_000;
 
 export interface PieceFileContent {

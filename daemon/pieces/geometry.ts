@@ -4,6 +4,8 @@
  *
  *     file   |------ piece 0 ------|------ piece 1 ------|-- piece 2 --|      the last piece may be short
  *     piece  |-block 0-|-block 1-|…                                           the last block may be short
+ *
+ * A piece costs each peer about the same CPU whatever its size, so a file has about 256 of them.
  */
 import { BLOCK_SIZE, PIECE_COUNT_MAX, PIECE_SIZE_MIN } from '../../codec/limits.ts';
 

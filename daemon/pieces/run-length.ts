@@ -1,6 +1,9 @@
 /**
  * Sizes the runs for one receiver. A run is a series of consecutive pieces that share one offer, accept, `got` and disk job. On a fast
  * link those events, not the bytes, are most of the CPU time.
+ *
+ * Each event runs JavaScript with cold caches. The policy still keeps each piece's state, so a run only stands for a series of single
+ * messages.
  */
 import { RUN_PIECES_MAX } from '../../codec/limits.ts';
 import type { Geometry } from './geometry.ts';

@@ -1,5 +1,7 @@
 // Fetches unverified slices of one content from its holders. Each slice comes from the one holder that is expected to deliver it first, so a
 // wrong slice has one culprit. A holder that fails or falls far behind is replaced. fetch/sources.ts finds and dials them.
+//
+// A reader does not join the swarm: it needs certain pieces in order, and offers none.
 
 import type { Manifest } from '../../codec/content/manifest.ts';
 import { MtError } from '../../codec/errors.ts';

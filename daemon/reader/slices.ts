@@ -1,4 +1,6 @@
 // The unit of reading, and how it is verified. A slice is a piece, or one MiB of a larger piece, so memory does not depend on the piece size.
+//
+// For a large piece, the states of its SHA-256 between the slices verify each slice later.
 import { createHash, type Hash } from 'node:crypto';
 import { type Manifest, pieceSha256 } from '../../codec/content/manifest.ts';
 

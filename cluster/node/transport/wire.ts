@@ -1,5 +1,7 @@
 // Translates between the messages of the consensus core and their form on the wire (codec/cluster/raft-messages.ts), where manifests travel with
 // the entries.
+//
+// Entries travel as plain rows, because generic CBOR would cost more than the consensus.
 import { hash } from 'node:crypto';
 import type { RaftMessageWire, WireEntry } from '../../../codec/cluster/raft-messages.ts';
 import type { InstallSnapshot, Message } from '../../raft/messages.ts';

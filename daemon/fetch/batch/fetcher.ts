@@ -1,5 +1,8 @@
 // Fetches many small files for a folder, in batch streams (round.ts). A file that only peers of a release without batches have is fetched
 // by a swarm download.
+//
+// One tracker read, one ticket and one stream carry hundreds of files. Each travels whole: a delta would save little, and cost a ticket and
+// round trips of its own.
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { forEachConcurrently } from '../../system/concurrently.ts';
 import type { BatchRequest } from '../../transfer/folder-ports.ts';

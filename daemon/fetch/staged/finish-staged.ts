@@ -1,4 +1,7 @@
 // Moves a complete staged download to its destination. The content is durable before the rename.
+//
+// A folder checks pieces, not the whole file. The manifest's hash fixes each piece's SHA-256, so the SHA-1 would only check the publisher
+// and the part file; the pieces of an earlier run are hashed again instead. `mt download_file` still checks the SHA-1, which users compare.
 
 import { lstat, rename, unlink } from 'node:fs/promises';
 import { basename, dirname } from 'node:path';

@@ -3,6 +3,8 @@
 //   held       the bytes are here, or may be: the file is unchanged, unreadable, or its change has not been judged yet
 //   withheld   a user's change has replaced them and may still be published: it is ignored, held, being written or refused for now
 //   gone       anything else. Only this lets the trackers make an earlier version current
+//
+// Holdings are declared by content, and archived versions count, so neither a move nor the archiving of a deleted file needs a declaration.
 
 import type { Row } from './entries.ts';
 import { hasContent, isIntact, isSame } from './entries.ts';

@@ -7,6 +7,9 @@
 //   queued, queued-large ──▶ fetching ──▶ problem
 //   publishing ──▶ waiting, problem         a refused commit
 //   leaving ──▶ problem                     no proof, or the file is in use
+//
+// Rows in `removing` run after all others, children first. Each of their files is still checked, archived and hashed, because a write
+// through mmap may leave its stamp unchanged.
 
 export type RowState =
   /** To be reconciled. `removing` rows come after all others, so that a move is recognised before its source is removed. */

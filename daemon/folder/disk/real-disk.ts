@@ -1,4 +1,8 @@
 // The engine's `Disk` on the real file system. Every path is reached from the open root, one directory at a time and through no link.
+//
+// System calls are synchronous, and the engine yields every 15 ms: for a small file, a round trip through Node's thread pool costs more
+// than the call. That also keeps a precondition and its step in one turn of the event loop. Flushes and the hashing of large files run in
+// the background.
 
 import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';

@@ -1,5 +1,7 @@
 // The reading side of one download connection. It reports received bytes to the link's owner, and pauses the socket for
 // lack of memory or for the rate limit.
+//
+// The callback for a TLS record only counts bytes, since it runs 65,000 times for each GiB.
 import type { OnReadOpts, Socket } from 'node:net';
 import { type ConnectionOptions, type SecureContext, type TLSSocket, connect as tlsConnect } from 'node:tls';
 import { isMtError, type MtError } from '../../../codec/errors.ts';

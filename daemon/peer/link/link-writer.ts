@@ -1,5 +1,7 @@
 // The writing side of one connection. The control frames of one event loop turn are written together, then one block at
 // a time.
+//
+// Only one block may wait in the TLS stream, because Node copies several waiting blocks into new memory.
 import type { TLSSocket } from 'node:tls';
 import { RUN_PIECE_SIZE_MAX } from '../../../codec/limits.ts';
 

@@ -1,5 +1,8 @@
 // Stripes a link's blocks over its connections: one, or several on a high-latency path. Each block takes the connection
 // with the earliest expected arrival, so that the slowest one does not finish last on its own.
+//
+// One TCP connection starts too slowly over a long round trip. Several distant receivers get one connection each and are paced, because
+// together they would overflow the router's queue.
 import { BLOCK_SIZE } from '../../../codec/limits.ts';
 import type { LinkWriter } from './link-writer.ts';
 

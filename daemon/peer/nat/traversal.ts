@@ -1,4 +1,6 @@
 // TCP connection methods for NAT traversal: direct, hole punching and relay. Each returns a raw socket, before TLS.
+//
+// Each hole punch uses an extra connection to the tracker, because a pair of ports carries only one TCP connection.
 import type { KeyObject } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';

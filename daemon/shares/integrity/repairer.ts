@@ -1,5 +1,7 @@
 // Repairs shares with corrupt pieces. It fetches those pieces into a separate file, verifies them, and writes them into
 // the user's file unless that was edited. Without a source it retries later.
+//
+// A piece that differs without a sign of a write could also be a write through mmap, so the file is copied before it is repaired.
 
 import { mkdir, realpath, rm } from 'node:fs/promises';
 import { join } from 'node:path';
