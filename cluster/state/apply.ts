@@ -76,6 +76,12 @@ export function apply(state: State, index: number, command: Command, manifests =
   return state.change(manifests, () => applyCommand(state, command));
 }
 
+/** An entry that is malformed (log/gate.ts). It changes nothing, like an entry without a command. */
+export function refuse(state: State, index: number, error: MtError): Applied {
+  advance(state, index);
+  return { index, at: state.now, by: null, reply: { ok: false, error: error.toWire() }, events: [], repeated: false };
+}
+
 function applyCommand(state: State, command: Command): Applied {
   passTime(state, command.at);
   state.stamp = { by: findSession(state, command.actor)?.daemon.user.id ?? '', at: state.now };

@@ -1,17 +1,14 @@
 // Applies the log of a database to a state again, with every checksum and the chain verified: at a tracker's start, for listing events,
 // for verifying.
 
-import { advance, apply } from '../state/apply.ts';
-import { toHex } from '../state/base/bytes.ts';
-import { decodeCommand } from '../state/log/commands.ts';
+import { advance } from '../state/apply.ts';
 import type { Applied, Command, Sha256 } from '../state/log/types.ts';
-import type { ManifestSource } from '../state/model/manifests.ts';
 import type { State } from '../state/model/state.ts';
+import { applyEntry } from './apply-entry.ts';
 import type { Archive } from './archive.ts';
 import { CHAIN_START, chainRow, KIND_NAME } from './checksum.ts';
 import { DamageError } from './database.ts';
 import { contentOf, type EntryRow, type EventLog } from './event-log.ts';
-import { unpackManifests } from './manifest-pack.ts';
 import { extractImage, importSnapshot, isImage, requireSaved } from './snapshot-forms.ts';
 import type { Snapshot } from './snapshot-table.ts';
 import { holdsState } from './snapshot-table.ts';
@@ -20,7 +17,7 @@ import { copyStateFile, type StateFile } from './state-file.ts';
 
 export interface Replayed {
   readonly row: EntryRow;
-  /** Null for entries that carry no command. */
+  /** Null for entries that carry no command, or a malformed one. */
   readonly command: Command | null;
   readonly applied: Applied | null;
 }
@@ -131,25 +128,14 @@ export function* applyRows(
       yield { row, command: null, applied: null };
       continue;
     }
-    const command = decodeCommand(row.data);
     const attachment = tables.log.attachmentOf(row);
     if (attachment === null && row.manifest_hash !== null && manifests === 'required') {
       throw new DamageError(`the manifest of log row ${row.log_index} is missing`);
     }
     // The earlier releases deleted a pack after their next snapshot, and kept the manifests that were still in use.
-    const source = attachment
-      ? manifestsOf(command, attachment)
-      : (hash: string) => tables.manifests.get(Buffer.from(hash, 'hex'));
-    yield { row, command, applied: apply(state, row.log_index, command, source) };
+    const stored = (hash: string) => tables.manifests.get(Buffer.from(hash, 'hex'));
+    yield { row, ...applyEntry(state, row.log_index, row.data, attachment ?? stored) };
   }
-}
-
-/** The manifests in a command's attachment. */
-export function manifestsOf({ type, payload }: Command, attachment: Uint8Array): ManifestSource {
-  if (type !== 'commit') return () => attachment;
-  const hashes = payload.steps.flatMap((step) => (step.op === 'put' ? toHex(step.manifest_hash) : []));
-  const byHash = new Map(unpackManifests(attachment).map((manifest, at) => [hashes[at], manifest]));
-  return (hash) => byHash.get(hash) ?? null;
 }
 
 /** Checksums and chain of rows that are not applied: `from` … `to`. @returns the chain at `to`. @throws DamageError */

@@ -32,6 +32,7 @@ import {
 } from './link-api.ts';
 import { pathReads } from './path-rpc.ts';
 import { callSchema, meetingSchema, peerSchema, reachSchema } from './reach.ts';
+import { since } from './since.ts';
 import { BATCH_ITEMS_MAX, commitEntries, ignoreRulesSchema } from './tree-rpc.ts';
 
 /** The log rules that brought the gateway. */
@@ -91,17 +92,20 @@ const ofSpool = { user_id: idSchema, group_id: idSchema };
 /** The commands of a spool that go into the log as they came. */
 export const spoolPayloads = {
   /** Marks all spools of the caller's key online. */
-  resume_spools: v.strictObject({ address: addressSchema }),
+  resume_spools: since(4, v.strictObject({ address: addressSchema })),
   /** As in a commit. `release`: the gateway no longer has these. `hold` counts only for current files that nobody has. */
-  release_spooled: v.strictObject({
-    ...ofSpool,
-    release: hashesSchema,
-    hold: hashesSchema,
-    evict: commitEntries.evict,
-    proof: v.unwrap(commitEntries.proof),
-  }),
+  release_spooled: since(
+    4,
+    v.strictObject({
+      ...ofSpool,
+      release: hashesSchema,
+      hold: hashesSchema,
+      evict: commitEntries.evict,
+      proof: v.unwrap(commitEntries.proof),
+    }),
+  ),
   /** Has no effect while the spool holds something. */
-  end_spool: v.strictObject({ user_id: idSchema }),
+  end_spool: since(4, v.strictObject({ user_id: idSchema })),
 };
 
 /** The content of a ticket that opens a link for fresh proof and grants no content. */

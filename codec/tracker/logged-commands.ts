@@ -15,6 +15,7 @@ import {
   fileNameSchema,
   fingerprintSchema,
   idSchema,
+  isValidFileName,
   sha256Schema,
   tokenSchema,
 } from '../ids.ts';
@@ -24,6 +25,7 @@ import { linkIdSchema, linkMakersSchema } from './link-api.ts';
 import { lockLifeSchema, lockRowSchema, ofPath, roleSchema, unlockedSchema } from './lock-api.ts';
 import { purgeEntries, purgeResultSchema } from './purge-rpc.ts';
 import { revertEntries, revertResultSchema } from './rewind-rpc.ts';
+import { since } from './since.ts';
 import { ignoreChangeEntries } from './tree-rpc.ts';
 
 /**
@@ -34,7 +36,7 @@ export const RULES_VERSION = 5;
 
 export const ofGroup = { group_id: idSchema };
 export const ofMember = { group_id: idSchema, user_id: idSchema };
-export const ofFile = { group_id: idSchema, file_name: fileNameSchema };
+export const ofFile = { group_id: idSchema, file_name: since(3, fileNameSchema, (name) => !isValidFileName(name)) };
 const ofContent = { ...ofFile, manifest_hash: sha256Schema };
 
 /** The empty result. */
@@ -47,19 +49,20 @@ interface LoggedCommand<E extends v.ObjectEntries = v.ObjectEntries, R extends S
   readonly since: number;
 }
 
-/** @param entries its fields. Released ones never change, since old logs are replayed. An optional one may be added. */
+/** @param entries its fields. Released ones never change, since old logs are replayed. An optional one may be added with `since`. */
 function command<const E extends v.ObjectEntries, R extends Schema = typeof nothing>(
   entries: E,
-  { result, since = 1 }: { result?: R; since?: number } = {},
+  { result, since: rules = 1 }: { result?: R; since?: number } = {},
 ): LoggedCommand<E, R> {
-  return { payload: v.strictObject(entries), result: (result ?? nothing) as R, since };
+  const payload = v.strictObject(entries);
+  return { payload: rules > 1 ? since(rules, payload) : payload, result: (result ?? nothing) as R, since: rules };
 }
 
 /** The commands that users issue with `mt`. */
 export const userCommands = {
   remove_snapshot: command({ ...ofGroup, name: idSchema }, { since: 3 }),
-  /** `team` (since rules 3): a group for a shared folder, in which every member may edit. */
-  create_group: command({ ...ofGroup, team: v.optional(v.boolean()) }),
+  /** `team`: a group for a shared folder, in which every member may edit. */
+  create_group: command({ ...ofGroup, team: since(3, v.optional(v.boolean())) }),
   join_group: command(ofGroup),
   leave_group: command(ofGroup),
   accept_request: command(ofMember),
@@ -117,8 +120,8 @@ const daemonCommands = {
       group_id: v.nullable(idSchema),
       uses: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_USES_MAX)),
       life_ms: v.pipe(countSchema, v.minValue(1), v.maxValue(INVITATION_LIFE_MS_MAX)),
-      /** Since rules 3: whoever joins by it is a reader. */
-      reader: v.optional(v.literal(true)),
+      /** Whoever joins by it is a reader. */
+      reader: since(3, v.optional(v.literal(true))),
     },
     { since: 2, result: v.strictObject({ expires_at: countSchema }) },
   ),

@@ -4,6 +4,7 @@ import * as v from 'valibot';
 import { groupPathSchema } from '../group-path.ts';
 import { countSchema, fileNameSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
 import type { Api } from '../wire/rpc.ts';
+import { since } from './since.ts';
 import { historySinceSchema, mtimeSchema } from './tree-rpc.ts';
 
 /** The most reverts in one command. Its stored reply may refuse each one. */
@@ -23,8 +24,8 @@ const revertSchema = v.strictObject({
   ...expected,
   revision: countSchema,
   from: v.nullable(v.strictObject(expected)),
-  /** Since rules 4: `path` becomes what the entry with this id was at `revision`, wherever that was; with 0, nothing. `from` may be that directory. */
-  entry: v.optional(countSchema),
+  /** `path` becomes what the entry with this id was at `revision`, wherever that was; with 0, nothing. `from` may be that directory. */
+  entry: since(4, v.optional(countSchema)),
 });
 export type Revert = v.InferOutput<typeof revertSchema>;
 

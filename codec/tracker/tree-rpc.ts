@@ -8,6 +8,7 @@ import { groupPathSchema } from '../group-path.ts';
 import { countSchema, fingerprintSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
 import { MANIFEST_BYTES_MAX, MTIME_MS_MIN, TREE_PATH_BYTES_MAX } from '../limits.ts';
 import type { Api } from '../wire/rpc.ts';
+import { since } from './since.ts';
 
 /** Steps of one commit, and contents or paths of one list. */
 export const BATCH_ITEMS_MAX = 1_000;
@@ -28,11 +29,11 @@ const manifestSchema = v.pipe(
 );
 /** `expect`: the revision of the entry at `path` before this commit; 0 if there must be none, or an earlier step took it away. */
 const at = { path: groupPathSchema, expect: countSchema };
-/** Since rules 4: the revision of the directory that gets a new entry, before this commit. With it, no missing parent is created. */
-const into = { parent: v.optional(countSchema) };
+/** The revision of the directory that gets a new entry, before this commit. With it, no missing parent is created. */
+const into = { parent: since(4, v.optional(countSchema)) };
 /** Unix ms. It may be negative since rules 4, and a daemon before protocol 5 is told 0 instead. */
 export const mtimeSchema = v.pipe(v.number(), v.safeInteger(), v.minValue(MTIME_MS_MIN));
-const attributes = { mtime_ms: mtimeSchema, executable: v.boolean() };
+const attributes = { mtime_ms: since(4, mtimeSchema, (ms) => ms < 0), executable: v.boolean() };
 
 /** Every step that creates an entry also creates its missing parent directories. */
 export const stepSchema = v.variant('op', [
@@ -94,17 +95,16 @@ export const folderReportSchema = v.strictObject({
   next: countSchema,
   /** The folder has every change up to this revision, as far as it selects them. */
   applied: countSchema,
-  /** Since rules 4. */
-  state: v.optional(folderStateSchema),
-  /** Since rules 4: the folder keeps this many earlier versions of each file (`mt keep --versions`), so they must not expire. */
-  versions: v.optional(countSchema),
+  state: since(4, v.optional(folderStateSchema)),
+  /** The folder keeps this many earlier versions of each file (`mt keep --versions`), so they must not expire. */
+  versions: since(4, v.optional(countSchema)),
 });
 
 const evictionSchema = v.strictObject({
   hash: sha256Schema,
   others: countSchema,
-  /** Since rules 4: the daemons that confirmed their copy, as indexes in `proof.confirmers`. */
-  by: v.optional(v.pipe(v.array(countSchema), v.maxLength(CONFIRMERS_MAX))),
+  /** The daemons that confirmed their copy, as indexes in `proof.confirmers`. */
+  by: since(4, v.optional(v.pipe(v.array(countSchema), v.maxLength(CONFIRMERS_MAX)))),
 });
 
 /** The parameters of `commit`, besides request id and session. */
@@ -128,17 +128,20 @@ export const commitEntries = {
   /** As `release`, but only if `others` other daemons have the content, one of them online; at least one for a current version. */
   evict: batchOf(evictionSchema),
   /**
-   * Since rules 4. With it, only the daemons that an eviction names count. Each must still hold the content, and must have evicted nothing
+   * With it, only the daemons that an eviction names count. Each must still hold the content, and must have evicted nothing
    * on proof after the log index `asked_at`, so that two daemons never act on each other's word.
    */
-  proof: v.optional(
-    v.strictObject({
-      asked_at: countSchema,
-      confirmers: v.pipe(v.array(fingerprintSchema), v.maxLength(CONFIRMERS_MAX)),
-    }),
+  proof: since(
+    4,
+    v.optional(
+      v.strictObject({
+        asked_at: countSchema,
+        confirmers: v.pipe(v.array(fingerprintSchema), v.maxLength(CONFIRMERS_MAX)),
+      }),
+    ),
   ),
-  /** Since rules 4: the feed position that the steps rely on. A log that does not have it refuses the commit with VERSION_CONFLICT. */
-  cursor: v.optional(cursorSchema),
+  /** The feed position that the steps rely on. A log that does not have it refuses the commit with VERSION_CONFLICT. */
+  cursor: since(4, v.optional(cursorSchema)),
 };
 export type Commit = v.InferOutput<v.StrictObjectSchema<typeof commitEntries, undefined>>;
 

@@ -7,12 +7,12 @@ import { createRaft } from '../../raft/core.ts';
 import { decodeMembership } from '../../raft/membership.ts';
 import type { Message } from '../../raft/messages.ts';
 import type { Entry, Index, Input, Membership, Output, Raft, RaftConfig, Status, Write } from '../../raft/types.ts';
-import { advance, apply } from '../../state/apply.ts';
+import { advance } from '../../state/apply.ts';
 import { hasOldRules } from '../../state/base/limits.ts';
-import { decodeCommand } from '../../state/log/commands.ts';
 import type { Applied } from '../../state/log/types.ts';
 import type { State } from '../../state/model/state.ts';
-import { applyRows, manifestsOf } from '../../store/replay.ts';
+import { applyEntry } from '../../store/apply-entry.ts';
+import { applyRows } from '../../store/replay.ts';
 import type { Snapshot } from '../../store/snapshot-table.ts';
 import type { Image } from '../../store/state-file.ts';
 import { removeStateFile, replaceStateFile, StateFile } from '../../store/state-file.ts';
@@ -294,11 +294,8 @@ export class Driver {
   #applyEntry(entry: Entry): void {
     this.appliedBytes += entry.sizeBytes;
     if (entry.kind === 'command') {
-      const command = decodeCommand(entry.data);
-      const attachment = this.#store.log.attachment(entry);
-      this.#host.onApplied(
-        apply(this.state, entry.index, command, attachment ? manifestsOf(command, attachment) : undefined),
-      );
+      const attachment = this.#store.log.attachment(entry) ?? undefined;
+      this.#host.onApplied(applyEntry(this.state, entry.index, entry.data, attachment).applied);
     } else {
       if (entry.kind === 'config') this.#appliedMembership = membershipIn(entry);
       advance(this.state, entry.index);

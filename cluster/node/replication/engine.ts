@@ -18,6 +18,7 @@ export interface Engine {
   /**
    * Brings a command into the log, on whichever tracker leads, and waits until it is applied.
    * @throws MtError NO_QUORUM when nobody took it, OUTCOME_UNKNOWN when its fate is not known, OVERLOADED, DISK_FULL, TOO_LARGE.
+   * Before the log: PROTOCOL when it is malformed, PROTOCOL_VERSION when the log rules in force do not have all that it uses.
    */
   propose(command: Proposed, options: ProposeOptions): Promise<Reply>;
   /**

@@ -1,7 +1,7 @@
 // Sends commands from a follower to the leader: the follower packs them into frames, and the leader reads and checks them.
 import { hash } from 'node:crypto';
 import type { ForwardedProposal } from '../../../codec/cluster/tracker-link.ts';
-import { decodeCommand } from '../../state/log/commands.ts';
+import { checkForLog } from '../../state/log/gate.ts';
 import { attach } from '../../store/attachments.ts';
 import { FORWARD_BYTES_MAX } from '../base/settings.ts';
 import type { Outgoing } from './pending-commands.ts';
@@ -24,13 +24,16 @@ export function* inFrames(outgoing: readonly Outgoing[]): Generator<ForwardedPro
   if (batch.length > 0) yield batch;
 }
 
-/** Links a received command to its manifest. @returns false when it cannot be read: it must not enter the log. */
-export function receive(data: Uint8Array, manifest: Uint8Array | null): boolean {
+/** Links a received command to its manifest. @returns why it must not enter a log under these rules, or null if it may. */
+export function receive(
+  data: Uint8Array,
+  manifest: Uint8Array | null,
+  rules: number,
+): 'malformed' | 'old_rules' | null {
   if (manifest) attach(data, { hash: hash('sha256', manifest, 'buffer'), bytes: manifest });
   try {
-    decodeCommand(data);
-    return true;
+    return checkForLog(data).rules <= rules ? null : 'old_rules';
   } catch {
-    return false;
+    return 'malformed';
   }
 }

@@ -5,6 +5,7 @@
 import type { Outcome } from '../../../codec/cluster/tracker-link.ts';
 import { MtError, noQuorum } from '../../../codec/errors.ts';
 import type { Ref, RefusalReason } from '../../raft/types.ts';
+import { needsNewerTrackers } from '../../state/access/guards.ts';
 import type { Reply } from '../../state/log/types.ts';
 import { type Attachment, attach, attachmentOf } from '../../store/attachments.ts';
 import { COMMAND_MS_DEFAULT, PENDING_COMMANDS_MAX } from '../base/settings.ts';
@@ -226,6 +227,7 @@ function deadlineError(own: Own, diskFull: boolean): MtError {
       'Free some space there. The tracker then continues by itself.',
     );
   }
+  if (own.refusal === 'old_rules') return needsNewerTrackers('This command');
   if (own.refusal === 'overloaded') return new MtError('OVERLOADED', 'The trackers are overloaded', 'Try again soon.');
   return noQuorum();
 }

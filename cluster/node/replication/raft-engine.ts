@@ -25,7 +25,8 @@ import type {
   Role,
   RoleChange,
 } from '../../raft/types.ts';
-import { encodeCommand, stampCommand } from '../../state/log/commands.ts';
+import { stampCommand } from '../../state/log/commands.ts';
+import { encodeForLog } from '../../state/log/gate.ts';
 import type { Applied, Command, Reply } from '../../state/log/types.ts';
 import type { State } from '../../state/model/state.ts';
 import type { StateFile } from '../../store/state-file.ts';
@@ -39,6 +40,7 @@ import { inFrames, receive } from './forwarding.ts';
 import { PendingCommands, sizeOf } from './pending-commands.ts';
 import { ReadBarriers } from './read-barriers.ts';
 import { rosterOf } from './roster.ts';
+import { waitForRules } from './rules.ts';
 
 const DRAIN_POLL_MS = 5;
 
@@ -116,8 +118,10 @@ export class RaftEngine implements Engine, DriverHost {
     this.driver.stop();
   }
 
-  propose(command: Proposed, { timeoutMs, manifest }: ProposeOptions): Promise<Reply> {
-    const data = encodeCommand({ ...command, at: 0 } as Command);
+  async propose(command: Proposed, { timeoutMs, manifest }: ProposeOptions): Promise<Reply> {
+    // The rules only rise, so a command that passes now is valid at whatever index it gets.
+    const { data, rules } = encodeForLog({ ...command, at: 0 } as Command, this.state.version);
+    if (rules > this.state.version) await waitForRules(() => this.state, rules, `This ${command.type}`, timeoutMs);
     const reply = this.#commands.add(data, manifest ?? null, timeoutMs);
     this.driver.wake();
     return reply;
@@ -181,8 +185,9 @@ export class RaftEngine implements Engine, DriverHost {
   onProposals(from: AcceptedLink, proposals: ForwardedProposal[]): void {
     for (const [remoteRef, data, manifest] of proposals) {
       const ref = this.#commands.addForwarded(from, remoteRef);
-      if (receive(data, manifest)) this.#forwarded.push({ ref, data, sizeBytes: sizeOf(data) });
-      else this.#commands.refused(ref, 'malformed');
+      const refusal = receive(data, manifest, this.state.version);
+      if (refusal) this.#commands.refused(ref, refusal);
+      else this.#forwarded.push({ ref, data, sizeBytes: sizeOf(data) });
     }
     this.driver.wake();
   }

@@ -1,5 +1,4 @@
 // Methods that become commands of the log. This file adds who is calling; it decides nothing.
-import { setTimeout as sleep } from 'node:timers/promises';
 import { decodeManifest, manifestHash } from '../../../codec/content/manifest.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { pathOfFileName } from '../../../codec/group-path.ts';
@@ -8,12 +7,7 @@ import { loggedCommands } from '../../../codec/tracker/logged-commands.ts';
 import { PROOF_PROTOCOL } from '../../../codec/tracker/proof.ts';
 import type { RequestId, TrackerApi } from '../../../codec/tracker/tracker-rpc.ts';
 import type { Params } from '../../../codec/wire/rpc.ts';
-import {
-  needsNewerTrackers,
-  requireGroup,
-  requireMember as requireMemberOf,
-  requireSession,
-} from '../../state/access/guards.ts';
+import { requireGroup, requireMember as requireMemberOf, requireSession } from '../../state/access/guards.ts';
 import { toHex } from '../../state/base/bytes.ts';
 import { quotedName } from '../../state/base/quoting.ts';
 import type { CommandType, Payloads, Reply, ResultOf } from '../../state/log/types.ts';
@@ -26,6 +20,7 @@ import { requireDirectoriesAbove } from '../../state/tree/places.ts';
 import { allWith, requireEditor, VERSIONS_SINCE, versionMeant } from '../../state/tree/versions.ts';
 import { randomToken } from '../base/tokens.ts';
 import type { Engine, Proposed, ProposeOptions } from '../replication/engine.ts';
+import { waitForRules } from '../replication/rules.ts';
 import type { Caller, Handler, HandlerTable, ServerContext } from './context.ts';
 
 type AsSaid = keyof typeof loggedCommands;
@@ -64,24 +59,12 @@ export function resultOf(reply: Reply): ResultOf<CommandType> {
   throw MtError.fromWire(reply.error);
 }
 
-/** A cluster that has just formed agrees on its rules within a second or two. */
-const RULES_MS_MAX = 3_000;
-const POLL_MS = 20;
-
 /**
- * A command enters the log only once every tracker can apply it (cluster/node/membership/upgrade.ts).
- * @throws MtError PROTOCOL_VERSION until then.
+ * Refuses a request early, and in the user's words. The engine checks every command against the rules anyway.
+ * @throws MtError PROTOCOL_VERSION until every tracker knows these rules (cluster/node/membership/upgrade.ts).
  */
-export async function requireRules(
-  { state }: ServerContext,
-  since: number,
-  what: string,
-  timeoutMs: number,
-): Promise<void> {
-  const deadlineMs = performance.now() + Math.min(timeoutMs, RULES_MS_MAX);
-  while (state().version < since && performance.now() < deadlineMs) await sleep(POLL_MS);
-  if (state().version >= since) return;
-  throw needsNewerTrackers(what);
+export function requireRules({ state }: ServerContext, since: number, what: string, timeoutMs: number): Promise<void> {
+  return waitForRules(state, since, what, timeoutMs);
 }
 
 /** An older tracker would halt at an entry with a name that it cannot read. */

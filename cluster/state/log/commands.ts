@@ -90,7 +90,7 @@ export function stampCommand(bytes: Uint8Array, atMs: number): void {
 
 /**
  * Reads an entry. Byte strings in the payload alias `bytes`.
- * @throws MtError PROTOCOL when it is malformed: a leader refuses to propose it; from the log it means damage.
+ * @throws MtError PROTOCOL when it is malformed: gate.ts keeps it out of the log, or refuses its entry.
  * @throws UnknownCommandError when a newer program wrote it: from the log, halt.
  */
 export function decodeCommand(bytes: Uint8Array): Command {

@@ -1,9 +1,10 @@
 // The log's form of a commit. As for share_file, the entry says what each manifest says and the manifests travel beside it; the epoch is
 // checked by the receiving tracker.
 
+import * as v from 'valibot';
 import { decodeManifest, manifestHash } from '../../../codec/content/manifest.ts';
 import { printable } from '../../../codec/ids.ts';
-import type { Commit, CommitStep } from '../../../codec/tracker/tree-rpc.ts';
+import { type Commit, type CommitStep, folderStateSchema } from '../../../codec/tracker/tree-rpc.ts';
 import type { Payloads } from './payloads.ts';
 
 export type LoggedStep = Payloads['commit']['steps'][number];
@@ -12,6 +13,8 @@ export type LoggedStep = Payloads['commit']['steps'][number];
 export function payloadOfCommit(commit: Omit<Commit, 'epoch'>): Payloads['commit'] {
   const { group_id, created_at, folder, steps, hold, release, evict } = commit;
   const report = { ...folder, name: printable(folder.name) };
+  // The state only informs, so a later release's daemon keeps working with one that is unknown here.
+  if (report.state !== undefined && !v.is(folderStateSchema, report.state)) report.state = 'attention';
   const payload = { group_id, created_at, folder: report, steps: steps.map(logged), hold, release, evict };
   const { ignored, proof, cursor } = commit;
   return { ...payload, ...(ignored && { ignored }), ...(proof && { proof }), ...(cursor && { cursor }) };

@@ -1,5 +1,5 @@
 // What every command of the log carries beside its envelope, as schemas. Those that say the same as the daemon's request are declared in
-// codec/tracker/logged-commands.ts. A schema that has been released only gains optional fields: logs live on.
+// codec/tracker/logged-commands.ts. A schema that has been released only gains what is marked with `since`: logs live on.
 // No payload holds a password, a key or a ticket; manifests travel beside the entry, here is only what they say.
 import * as v from 'valibot';
 import { invitationIdSchema } from '../../../codec/auth/invitation.ts';
@@ -18,6 +18,7 @@ import { HOST_LENGTH_MAX, PIECE_COUNT_MAX, PIECE_SIZE_MAX, PIECE_SIZE_MIN } from
 import { browserSchema, spoolPayloads, uploadEntries, visitorSchema } from '../../../codec/tracker/gateway-rpc.ts';
 import { gatewayUrlSchema, linkIdSchema, newLinkEntries } from '../../../codec/tracker/link-api.ts';
 import { loggedCommands, ofFile, payloadsOf } from '../../../codec/tracker/logged-commands.ts';
+import { since } from '../../../codec/tracker/since.ts';
 import { BATCH_ITEMS_MAX, commitEntries, stepSchema } from '../../../codec/tracker/tree-rpc.ts';
 import { EXPIRED_PER_COMMAND_MAX } from '../base/limits.ts';
 
@@ -66,32 +67,35 @@ export const payloads = {
     /** Where peers reach this daemon. */
     address: addressSchema,
     remote: remoteSchema,
-    /** Since rules 4: through a gateway. */
-    browser: v.optional(browserSchema),
+    /** Through a gateway. */
+    browser: since(4, v.optional(browserSchema)),
   }),
   /** A wrong password, or an unknown user: both look the same and count the same. */
   login_failed: v.strictObject({
     user_id: idSchema,
     remote: remoteSchema,
-    /** Since rules 2: its secret was shown. */
-    invitation_id: v.optional(invitationIdSchema),
-    /** Since rules 4: through a gateway. */
-    visitor: v.optional(visitorSchema),
+    /** Its secret was shown. */
+    invitation_id: since(2, v.optional(invitationIdSchema)),
+    /** Through a gateway. */
+    visitor: since(4, v.optional(visitorSchema)),
   }),
   /** `login`, and into a group; the secret was hashed by the receiving tracker. A password: of a new account, else null. */
-  join: v.strictObject({
-    invitation_id: invitationIdSchema,
-    secret_hash: sha256Schema,
-    user_id: idSchema,
-    password: v.nullable(passwordHashSchema),
-    password_version: countSchema,
-    session: tokenSchema,
-    address: addressSchema,
-    remote: remoteSchema,
-    /** Since rules 4: through a gateway. */
-    browser: v.optional(browserSchema),
-  }),
-  accept_invitation: v.strictObject({ invitation_id: invitationIdSchema, secret_hash: sha256Schema }),
+  join: since(
+    2,
+    v.strictObject({
+      invitation_id: invitationIdSchema,
+      secret_hash: sha256Schema,
+      user_id: idSchema,
+      password: v.nullable(passwordHashSchema),
+      password_version: countSchema,
+      session: tokenSchema,
+      address: addressSchema,
+      remote: remoteSchema,
+      /** Through a gateway. */
+      browser: since(4, v.optional(browserSchema)),
+    }),
+  ),
+  accept_invitation: since(2, v.strictObject({ invitation_id: invitationIdSchema, secret_hash: sha256Schema })),
   /** From the leader: these daemons were reported by no tracker for a lease's length. */
   expire: v.strictObject({
     sessions: v.pipe(
@@ -105,46 +109,52 @@ export const payloads = {
 
   share_file: v.strictObject(ofManifest),
   /** `replaces`: the content that it takes the place of; null: whatever is there. */
-  replace_file: v.strictObject({ ...ofManifest, replaces: v.nullable(sha256Schema) }),
-  /** Since rules 3: commit-payload.ts. */
-  commit: v.strictObject({ ...ofCommit, steps: v.pipe(v.array(loggedStepSchema), v.maxLength(BATCH_ITEMS_MAX)) }),
+  replace_file: since(2, v.strictObject({ ...ofManifest, replaces: v.nullable(sha256Schema) })),
+  /** See commit-payload.ts. */
+  commit: since(
+    3,
+    v.strictObject({ ...ofCommit, steps: v.pipe(v.array(loggedStepSchema), v.maxLength(BATCH_ITEMS_MAX)) }),
+  ),
 
-  // Since rules 4: codec/tracker/gateway-rpc.ts.
-  create_link: v.strictObject({
-    ...newLinkEntries,
-    secret_hash: sha256Schema,
-    fingerprint: fingerprintSchema,
-    password: v.nullable(passwordHashSchema),
-  }),
-  unlock_failed: v.strictObject({ link_id: linkIdSchema, remote: remoteSchema, visitor: visitorSchema }),
-  upload: v.strictObject({ ...uploadEntries, ...ofContent }),
+  // The gateway's: codec/tracker/gateway-rpc.ts.
+  create_link: since(
+    4,
+    v.strictObject({
+      ...newLinkEntries,
+      secret_hash: sha256Schema,
+      fingerprint: fingerprintSchema,
+      password: v.nullable(passwordHashSchema),
+    }),
+  ),
+  unlock_failed: since(4, v.strictObject({ link_id: linkIdSchema, remote: remoteSchema, visitor: visitorSchema })),
+  upload: since(4, v.strictObject({ ...uploadEntries, ...ofContent })),
   /** The receiving tracker has checked the proof of the link's password. */
-  link_upload: v.strictObject({
-    secret_hash: sha256Schema,
-    name: fileNameSchema,
-    address: addressSchema,
-    ...ofContent,
-  }),
+  link_upload: since(
+    4,
+    v.strictObject({
+      secret_hash: sha256Schema,
+      name: fileNameSchema,
+      address: addressSchema,
+      ...ofContent,
+    }),
+  ),
   ...spoolPayloads,
   /** From an operator. */
-  set_gateway_url: v.strictObject({ url: v.nullable(gatewayUrlSchema) }),
+  set_gateway_url: since(4, v.strictObject({ url: v.nullable(gatewayUrlSchema) })),
 
   /** From an operator, who holds the cluster key: how much one user may have. */
   set_limits: v.strictObject({
     groups_per_user: countSchema,
     files_per_user: countSchema,
-    /** Since rules 2. */
-    metadata_per_user: v.optional(countSchema),
-    by_invitation: v.optional(v.boolean()),
-    /** Since rules 3. */
-    entries_total: v.optional(countSchema),
-    /** Since rules 4. */
-    history_per_group: v.optional(countSchema),
+    metadata_per_user: since(2, v.optional(countSchema)),
+    by_invitation: since(2, v.optional(v.boolean())),
+    entries_total: since(3, v.optional(countSchema)),
+    history_per_group: since(4, v.optional(countSchema)),
   }),
   /** From an operator, who holds the cluster key. */
-  remove_user: v.strictObject({ user_id: idSchema }),
-  reset_password: v.strictObject({ user_id: idSchema, password: passwordHashSchema }),
-  remove_group: v.strictObject({ group_id: idSchema }),
+  remove_user: since(2, v.strictObject({ user_id: idSchema })),
+  reset_password: since(2, v.strictObject({ user_id: idSchema, password: passwordHashSchema })),
+  remove_group: since(2, v.strictObject({ group_id: idSchema })),
   /** From the leader, once every member runs a program that knows these rules (RULES_VERSION). */
   upgrade: v.strictObject({ version: v.pipe(countSchema, v.minValue(1)) }),
 } as const;

@@ -1,0 +1,83 @@
+// Declares from which version of the log rules a command, a field or a value exists. The declaration is part of the schema, and changes
+// nothing in what the schema parses: the trackers read it before the log (cluster/state/log/gate.ts) and when they apply an entry.
+import * as v from 'valibot';
+import type { Schema } from '../wire/rpc-types.ts';
+
+interface Mark {
+  readonly rules: number;
+  /** Without it, every value is new. */
+  readonly isNew: ((value: never) => boolean) | undefined;
+}
+
+/** The fields of valibot's schemas that contain other schemas. A pipe has those of its first schema. */
+interface Parts {
+  readonly type: string;
+  readonly marks?: readonly Mark[];
+  readonly entries?: Readonly<Record<string, Schema>>;
+  readonly wrapped?: Schema;
+  readonly item?: Schema;
+  readonly items?: readonly Schema[];
+  readonly value?: Schema;
+  readonly options?: readonly Schema[];
+  readonly key?: unknown;
+  readonly literal?: unknown;
+}
+
+/**
+ * The schema, marked as existing since these rules.
+ *
+ *   a command   since(5, v.strictObject({ … }))
+ *   a field     live: since(5, v.optional(v.boolean()))
+ *   a value     mode: since(5, modeSchema, (mode) => mode === 'live')
+ */
+export function since<S extends Schema>(
+  rules: number,
+  schema: S,
+  isNew?: (value: Exclude<v.InferOutput<S>, undefined>) => boolean,
+): S {
+  return { ...schema, marks: [...((schema as Parts).marks ?? []), { rules, isNew }] };
+}
+
+/** The earliest rules under which the schema accepts this value. The value must have passed the schema. */
+export function rulesNeeded(schema: Schema, value: unknown): number {
+  if (!isMarked(schema)) return 1;
+  const { type, marks = [], entries, wrapped, item, items, value: ofRecord, options, key } = schema as Parts;
+  let needed = 1;
+  const need = (part: Schema, itsValue: unknown): void => {
+    needed = Math.max(needed, rulesNeeded(part, itsValue));
+  };
+  for (const { rules, isNew } of marks) {
+    // An earlier release refuses an unknown field even if its value is undefined.
+    if (!isNew || (value !== undefined && isNew(value as never))) needed = Math.max(needed, rules);
+  }
+  if (value === null || value === undefined) return needed;
+  const fields = value as Readonly<Record<string, unknown>>;
+  if (wrapped) need(wrapped, value);
+  else if (entries) for (const name in fields) need(entries[name]!, fields[name]);
+  else if (item) for (const each of value as unknown[]) need(item, each);
+  else if (items) for (const [at, part] of items.entries()) need(part, fields[at]);
+  else if (ofRecord) for (const each of Object.values(fields)) need(ofRecord, each);
+  else if (options && type !== 'picklist') need(optionOf(options, key, fields), value);
+  return needed;
+}
+
+function optionOf(options: readonly Schema[], key: unknown, fields: Readonly<Record<string, unknown>>): Schema {
+  const tagOf = (option: Schema): unknown => ((option as Parts).entries?.[key as string] as Parts | undefined)?.literal;
+  const tagged = typeof key === 'string' ? options.find((option) => tagOf(option) === fields[key]) : undefined;
+  return tagged ?? options.find((option) => v.is(option, fields))!;
+}
+
+const markedSchemas = new WeakMap<Schema, boolean>();
+
+/** Whether the schema or any part of it has a mark. Most have none, and their values need no visit. */
+function isMarked(schema: Schema): boolean {
+  let known = markedSchemas.get(schema);
+  if (known === undefined) {
+    const { type, marks, entries = {}, wrapped, item, items = [], value, options = [] } = schema as Parts;
+    const choices = type === 'variant' || type === 'union' ? options : [];
+    const parts = [...Object.values(entries), wrapped, item, value, ...items, ...choices];
+    known = marks !== undefined || parts.some((part) => part !== undefined && isMarked(part));
+    markedSchemas.set(schema, known);
+  }
+  return known;
+}
