@@ -22,6 +22,7 @@ import {
 } from '../ids.ts';
 import { MANIFEST_BYTES_MAX, OTHER_ADDRESSES_MAX, PAGE_ITEMS_MAX } from '../limits.ts';
 import type { Api } from '../wire/rpc.ts';
+import { batchReads } from './batch.ts';
 import {
   gatewayUrlSchema,
   linkIdSchema,
@@ -30,7 +31,7 @@ import {
   linkPasswordSchema,
   newLinkEntries,
 } from './link-api.ts';
-import { pathReads } from './path-rpc.ts';
+import { detailedEntry, pathReads } from './path-rpc.ts';
 import { callSchema, meetingSchema, peerSchema, reachSchema } from './reach.ts';
 import { since } from './since.ts';
 import { BATCH_ITEMS_MAX, commitEntries, ignoreRulesSchema } from './tree-rpc.ts';
@@ -77,13 +78,19 @@ export type LinkView = v.InferOutput<typeof linkViewSchema>;
 
 /** Where peers fetch an upload. */
 export const holderSchema = v.strictObject({ fingerprint: fingerprintSchema, address: addressSchema });
-/** `expect`: the revision of the file that the upload replaces; 0 if there must be none. */
+/** The log rules under which an upload follows a directory's move, keeps a visitor's date, and avoids a name that differs only in case. */
+export const UPLOAD_NAMES_SINCE = 5;
+/**
+ * `expect`: the revision of the file that the upload replaces; 0 if there must be none. `as_of`: the revision at which `path` was meant,
+ * as in `follow_path`.
+ */
 export const uploadEntries = {
   group_id: idSchema,
   path: groupPathSchema,
   expect: countSchema,
   mtime_ms: countSchema,
   holder: holderSchema,
+  as_of: since(UPLOAD_NAMES_SINCE, v.optional(countSchema)),
 };
 
 const hashesSchema = v.pipe(v.array(sha256Schema), v.maxLength(BATCH_ITEMS_MAX));
@@ -116,7 +123,7 @@ const manifestSchema = v.pipe(
   v.check((bytes) => bytes.length <= MANIFEST_BYTES_MAX, 'a manifest'),
 );
 const nothing = v.strictObject({});
-const ofLinkPath = { pass: passSchema, path: pathTextSchema, revision: v.nullable(countSchema) };
+const ofLinkPath = { pass: passSchema, path: pathTextSchema, revision: v.nullable(countSchema), ...detailedEntry };
 const ofLinkContent = { pass: passSchema, file_name: fileNameSchema, manifest_hash: sha256Schema };
 /** As `call_peer`. `addresses`: where the gateway listens for peers. */
 const callEntries = {
@@ -174,6 +181,10 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
       result: pathReads.list_directory.result,
     },
     link_locate_file: { params: v.strictObject(ofLinkContent), result: located },
+    link_locate_batch: {
+      params: v.strictObject({ pass: passSchema, items: batchReads.locate_batch.params.entries.items }),
+      result: batchReads.locate_batch.result,
+    },
     link_get_manifest: {
       params: v.strictObject(ofLinkContent),
       result: v.strictObject({ manifest: v.instance(Uint8Array) }),
@@ -189,7 +200,7 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
     link_upload: {
       params: v.strictObject({
         ...{ request, pass: passSchema, name: fileNameSchema },
-        ...{ manifest: manifestSchema, address: addressSchema },
+        ...{ manifest: manifestSchema, address: addressSchema, mtime_ms: v.optional(countSchema) },
       }),
       result: nothing,
     },

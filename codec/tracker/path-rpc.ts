@@ -3,13 +3,20 @@
 import * as v from 'valibot';
 import { pathTextSchema } from '../entry-order.ts';
 import { groupPathSchema } from '../group-path.ts';
-import { countSchema, fileNameSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
+import { bytesSchema, countSchema, fileNameSchema, idSchema, sha256Schema, tokenSchema } from '../ids.ts';
 import type { Api } from '../wire/rpc.ts';
 import { directoryTotalsSchema } from './browse-rpc.ts';
 import { ofVersion } from './tracker-events.ts';
 
 /** The most holders in one answer. They are only named in a message. */
 export const HOLDERS_TOLD_MAX = 100;
+
+/** The protocol version that brought `detailed` rows, `follow_path`, `link_locate_batch`, and an upload's `as_of` and date. */
+export const DETAILS_PROTOCOL = 6;
+
+/** Whether a computer with a complete copy is online, all of them are offline, or there is none. */
+export const availabilitySchema = v.picklist(['online', 'offline', 'gone']);
+export type Availability = v.InferOutput<typeof availabilitySchema>;
 
 /** What a path held at a revision. */
 const pathRowSchema = v.strictObject({
@@ -29,6 +36,9 @@ const pathRowSchema = v.strictObject({
   /** At the newest revision only: a file's complete copies, and a directory's totals. */
   copies: v.optional(countSchema),
   totals: v.optional(directoryTotalsSchema),
+  /** Of a file or bundle, if the read is `detailed`. A content that is gone may have no `sha1`. */
+  availability: v.optional(availabilitySchema),
+  sha1: v.optional(bytesSchema(20)),
 });
 export type PathRow = v.InferOutput<typeof pathRowSchema>;
 
@@ -39,20 +49,27 @@ export type Holder = v.InferOutput<typeof holderSchema>;
 /** `path` '' is the top. `revision` null is the newest, which the result then names. */
 const ofPath = { session: tokenSchema, group_id: idSchema, path: pathTextSchema, revision: v.nullable(countSchema) };
 
+export const detailedEntry = { detailed: v.optional(v.boolean()) };
+
 export const pathReads = {
   /** The entry at `path`, or else the file, bundle or link among its ancestors. Null if there is neither, and for the top. */
   find_entry: {
-    params: v.strictObject(ofPath),
+    params: v.strictObject({ ...ofPath, ...detailedEntry }),
     result: v.strictObject({ revision: countSchema, entry: v.nullable(pathRowSchema) }),
   },
   /** A directory's children, sorted by path. Pass `next` as `from`, with the first page's revision, until it is null. */
   list_directory: {
-    params: v.strictObject({ ...ofPath, from: v.nullable(pathTextSchema) }),
+    params: v.strictObject({ ...ofPath, ...detailedEntry, from: v.nullable(pathTextSchema) }),
     result: v.strictObject({
       revision: countSchema,
       entries: v.array(pathRowSchema),
       next: v.nullable(pathTextSchema),
     }),
+  },
+  /** Where a file that was meant for `path` at `revision` belongs now, after the moves of the directories above it. */
+  follow_path: {
+    params: v.strictObject(ofPath),
+    result: v.strictObject({ revision: countSchema, path: pathTextSchema }),
   },
   /** The users with a complete copy of a content, online or not. */
   list_holders: {

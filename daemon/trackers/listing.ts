@@ -2,6 +2,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type * as v from 'valibot';
 import { TREE_PROTOCOL_MIN } from '../../codec/limits.ts';
+import { DETAILS_PROTOCOL } from '../../codec/tracker/path-rpc.ts';
 import { type TrackerApi, trackerApi } from '../../codec/tracker/tracker-rpc.ts';
 import { type Columns, PACKED_SINCE, type Row, toColumns, toRows } from '../../codec/wire/columns.ts';
 import type { Params } from '../../codec/wire/rpc.ts';
@@ -25,6 +26,10 @@ export type RowsOf<R> = { [K in keyof R]: R[K] extends readonly unknown[] ? R[K]
 export function withShape<P extends object>(method: keyof typeof trackerApi, params: P, version: number): P {
   if (method === 'list_versions' && version < TREE_PROTOCOL_MIN) {
     const { own: _own, ...older } = params as P & { own?: boolean };
+    return older as P;
+  }
+  if ('detailed' in params && version < DETAILS_PROTOCOL) {
+    const { detailed: _detailed, ...older } = params;
     return older as P;
   }
   if (!('columns' in trackerApi[method].params.entries)) return params;

@@ -80,6 +80,39 @@ const send = (world: World, secret: string, name: string, text = name) =>
     ...{ secret_hash: secretHashOf(secret), name, address: ADDRESS, ...realContentOf(text) },
   });
 
+test("an upload follows its directory's move, and does not bring a deleted directory back", () => {
+  const { world, ann } = team();
+  const group = world.state.groups.get('g')!;
+  const at = (path: string) => world.state.entries.at(group, path);
+  const [as_of, seen] = [group.tree!.revision, at('pub/a')!.pathRevision];
+  const late = (path: string, expect = 0) =>
+    world.run('bob', 'upload', { ...G, path, expect, as_of, mtime_ms: 1, holder: HOLDER, ...realContentOf('late') });
+  ok(world.run('ann', 'edit_tree', { ...G, path: 'pub', to: 'moved' }));
+  for (const path of ['pub/new', 'pub/sub/new/deep']) ok(late(path));
+  ok(late('pub/a', seen));
+  assert.equal([at('pub'), at('moved/new')?.kind, at('moved/sub/new/deep')?.kind], [undefined, 'file', 'file']);
+  assert.is(at('moved/a')!.version, 2);
+  refused(late('pub/a', seen), 'VERSION_CONFLICT');
+  ok(world.run('ann', 'edit_tree', { ...G, path: 'secret', to: 'pub/secret' }));
+  ok(late('pub/other'));
+  assert.equal([at('pub/other'), at('moved/other')?.kind], [undefined, 'file']);
+  ann.commit(['pub-secret/c', 'pub-secret'].map((path) => ({ op: 'remove', path, expect: at(path)!.pathRevision })));
+  refused(late('pub-secret/new'), 'NO_SUCH_FILE');
+  checkTree(world.state);
+});
+
+test("an upload takes no name that differs from another only in case, and keeps a visitor's date", () => {
+  const { world } = team();
+  const at = (name: string) => world.state.entries.at(world.state.groups.get('g')!, `pub/${name}`);
+  ok(makeLink(world, 'ann', 'in', { mode: 'upload', files_max: 9 }));
+  for (const name of ['IMG_1.JPG', 'IMG_1.jpg', 'img_1.jpg', 'Ü[1]*', 'ü[1]*', 'ü1x']) ok(send(world, 'in', name));
+  for (const name of ['IMG_1 (2).jpg', 'img_1 (3).jpg', 'ü[1]* (2)', 'ü1x']) assert.ok(at(name), name);
+  refused(upload(world, 'bob', 'pub/img_1.JPG', 'twin'), 'FILE_EXISTS');
+  const dated = { secret_hash: secretHashOf('in'), name: 'old', address: ADDRESS, mtime_ms: 1_000 };
+  ok(world.run('gateway', 'link_upload', { ...dated, ...realContentOf('old') }));
+  assert.is(at('old')!.mtime, 1_000);
+});
+
 test('a browser has a session bound to its own key, which expires', () => {
   const { world } = team();
   const { actor } = logIn(world, 'bob', 'phone');

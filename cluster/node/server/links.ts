@@ -21,6 +21,7 @@ import { delegateOf } from '../../state/rules/accounts/browser-sessions.ts';
 import { placeCall } from './call-peer.ts';
 import { proposeAs, requireMember, requireRules } from './commands.ts';
 import type { Caller, Handler, ServerContext } from './context.ts';
+import { answerBatch } from './locate-batch.ts';
 import { ticketFor } from './reads.ts';
 import { reading } from './tree.ts';
 import { withReach } from './with-reach.ts';
@@ -106,6 +107,12 @@ const locateForLink: Handler<'link_locate_file'> = visiting((context, link, para
   };
 });
 
+const locateBatch: Handler<'link_locate_batch'> = visiting((context, link, { items }, caller) => {
+  const { maker, group, fingerprint } = link.terms;
+  const grantee = { user_id: maker.id, fingerprint, group_id: group.id, epoch: group.epoch };
+  return answerBatch(context, caller, { grantee, items, locate: (item) => locate(context, link, item) });
+});
+
 const manifest: Handler<'link_get_manifest'> = visiting(({ state }, link, { file_name, manifest_hash }) => {
   const { daemon } = delegateOf(link.terms.maker, link.terms.fingerprint).delegate!;
   const file = fileMeant(state(), daemon, linkContent(state(), link, file_name, manifest_hash));
@@ -149,6 +156,7 @@ export const linkHandlers = {
   link_find_entry: find,
   link_list_directory: listDirectory,
   link_locate_file: locateForLink,
+  link_locate_batch: locateBatch,
   link_get_manifest: manifest,
   link_call_peer: callPeer,
 };

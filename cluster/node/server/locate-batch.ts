@@ -7,9 +7,8 @@ import { BATCH_PEERS_MAX, contentsDigest } from '../../../codec/tracker/batch.ts
 import type { PeerInfo } from '../../../codec/tracker/reach.ts';
 import { inOwnTurn } from '../../../codec/turns.ts';
 import { requireGroup, requireMember, requireSession } from '../../state/access/guards.ts';
-import type { Actor } from '../../state/log/types.ts';
-import { type Located, locateFile, type OfContent } from '../../state/queries/locating.ts';
-import type { Handler, ServerContext } from './context.ts';
+import { type Located, locateFile } from '../../state/queries/locating.ts';
+import type { Caller, Handler, ServerContext } from './context.ts';
 import { withReach } from './with-reach.ts';
 
 /** An item with this many sources in the answer brings no further peer into it. */
@@ -21,50 +20,66 @@ export const locateBatch: Handler<'locate_batch'> = async (context, caller, para
   const actor = { fingerprint: caller.fingerprint, session };
   return inOwnTurn(() => {
     const { daemon } = requireSession(context.state(), actor);
-    const { user } = daemon;
     const group = requireGroup(context.state(), group_id);
     requireMember(group, daemon);
-    const piece_shifts = new Uint8Array(items.length);
-    const granted: Uint8Array[] = [];
-    const sources = new SourceTable(items.length);
-    for (const [index, item] of items.entries()) {
-      const located = locateOrNull(context, actor, { group_id, ...item });
-      if (!located || located.file.size > SMALL_FILE_BYTES_MAX) continue;
-      piece_shifts[index] = Math.log2(located.file.piece_size);
-      granted.push(item.manifest_hash);
-      sources.add(index, located.peers);
-    }
-    const nowMs = context.medianClock.nowMs();
-    const ticket = {
-      user_id: user.id,
-      fingerprint: caller.fingerprint,
-      group_id,
-      epoch: group.epoch,
-      contents: contentsDigest(Buffer.concat(granted)),
-      not_before: nowMs - CLOCK_SKEW_MS,
-      expires_at: nowMs + TICKET_LIFE_MS,
-    };
-    const rows = [...sources.rows.values()];
-    const peers = withReach(
-      context,
-      caller,
-      rows.map(({ peer }) => peer),
-    );
-    return {
-      piece_shifts,
-      sources: rows.map((row, at) => ({ peer: peers[at]!, items: row.items })),
-      ticket: Uint8Array.from(signBatchTicket(ticket, context.key.signing)),
-    };
+    const grantee = { user_id: daemon.user.id, fingerprint: caller.fingerprint, group_id, epoch: group.epoch };
+    const locate = (item: Item) =>
+      locateFile(context.state(), actor, { group_id, ...item }, context.leases.shortfallOf);
+    return answerBatch(context, caller, { grantee, items, locate });
   });
 };
 
+interface Item {
+  readonly file_name: string;
+  readonly manifest_hash: Uint8Array;
+}
+
+interface Batch {
+  /** Whom the ticket is for. */
+  readonly grantee: { user_id: string; fingerprint: string; group_id: string; epoch: number };
+  readonly items: readonly Item[];
+  /** @throws MtError NO_SUCH_FILE or NO_SEEDERS for an item that the grantee does not get. */
+  readonly locate: (item: Item) => Located;
+}
+
+export function answerBatch(context: ServerContext, caller: Caller, { grantee, items, locate }: Batch) {
+  const piece_shifts = new Uint8Array(items.length);
+  const granted: Uint8Array[] = [];
+  const sources = new SourceTable(items.length);
+  for (const [index, item] of items.entries()) {
+    const located = locateOrNull(locate, item);
+    if (!located || located.file.size > SMALL_FILE_BYTES_MAX) continue;
+    piece_shifts[index] = Math.log2(located.file.piece_size);
+    granted.push(item.manifest_hash);
+    sources.add(index, located.peers);
+  }
+  const nowMs = context.medianClock.nowMs();
+  const ticket = {
+    ...grantee,
+    contents: contentsDigest(Buffer.concat(granted)),
+    not_before: nowMs - CLOCK_SKEW_MS,
+    expires_at: nowMs + TICKET_LIFE_MS,
+  };
+  const rows = [...sources.rows.values()];
+  const peers = withReach(
+    context,
+    caller,
+    rows.map(({ peer }) => peer),
+  );
+  return {
+    piece_shifts,
+    sources: rows.map((row, at) => ({ peer: peers[at]!, items: row.items })),
+    ticket: Uint8Array.from(signBatchTicket(ticket, context.key.signing)),
+  };
+}
+
 /** null unless the caller may have exactly that content under that name. */
-function locateOrNull(context: ServerContext, actor: Actor, item: OfContent): Located | null {
+function locateOrNull(locate: Batch['locate'], item: Item): Located | null {
   try {
-    const located = locateFile(context.state(), actor, item, context.leases.shortfallOf);
-    return Buffer.compare(located.file.manifest_hash, item.manifest_hash!) === 0 ? located : null;
+    const located = locate(item);
+    return Buffer.compare(located.file.manifest_hash, item.manifest_hash) === 0 ? located : null;
   } catch (error) {
-    if (isMtError(error, 'NO_SUCH_FILE')) return null;
+    if (isMtError(error, 'NO_SUCH_FILE', 'NO_SEEDERS')) return null;
     throw error;
   }
 }

@@ -1,11 +1,12 @@
 // The reads of codec/tracker/path-rpc.ts.
 import type { pathReads } from '../../../codec/tracker/path-rpc.ts';
-import { findEntry, listDirectory, listHolders } from '../../state/queries/path-queries.ts';
+import { findEntry, followPath, listDirectory, listHolders } from '../../state/queries/path-queries.ts';
 import type { HandlerTable } from './context.ts';
 import { reading } from './tree.ts';
 
 export const pathHandlers: HandlerTable<keyof typeof pathReads> = {
   find_entry: reading(({ state }, actor, params) => findEntry(state(), actor, params)),
   list_directory: reading(({ state }, actor, params) => listDirectory(state(), actor, params)),
+  follow_path: reading(({ state }, actor, params) => followPath(state(), actor, params)),
   list_holders: reading(({ state }, actor, params) => listHolders(state(), actor, params)),
 };

@@ -9,6 +9,7 @@ import {
   NO_CONTENT_HASH,
   PROOF_FILE_NAME,
   type spoolPayloads,
+  UPLOAD_NAMES_SINCE,
 } from '../../../codec/tracker/gateway-rpc.ts';
 import type { RequestId } from '../../../codec/tracker/tracker-rpc.ts';
 import { inOwnTurn } from '../../../codec/turns.ts';
@@ -25,25 +26,32 @@ import { runStream, tooSlow } from './watch-stream.ts';
 import { withReach } from './with-reach.ts';
 
 const upload: Handler<'upload'> = async (context, caller, { request, session, ...params }, { timeoutMs }) => {
-  const { manifest: bytes, ...put } = params;
+  const { manifest: bytes, as_of, ...put } = params;
   const { content, manifest } = attach(bytes);
   await requireRules(context, GATEWAY_SINCE, 'An upload', timeoutMs);
   await context.engine.readBarrier(timeoutMs);
   if (!isAnswered(context, request)) await requireMember(context, caller, session, put.group_id, timeoutMs);
   const speaker = { request, session, fingerprint: caller.fingerprint };
-  return proposeAs(context.engine, speaker, 'upload', { ...put, ...content }, { timeoutMs, manifest });
+  const payload = { ...put, ...content, ...(as_of !== undefined && hasUploadNames(context) && { as_of }) };
+  return proposeAs(context.engine, speaker, 'upload', payload, { timeoutMs, manifest });
 };
 
 const linkUpload: Handler<'link_upload'> = async (context, { fingerprint }, params, { timeoutMs }) => {
-  const { request, pass, name, address } = params;
+  const { request, pass, name, address, mtime_ms } = params;
   const { content, manifest } = attach(params.manifest);
   await context.engine.readBarrier(timeoutMs);
   if (!isAnswered(context, request)) requireUnlocked(context, pass);
   await requireRules(context, GATEWAY_SINCE, 'An upload', timeoutMs);
-  const payload = { secret_hash: hashLinkSecret(pass.secret), name, address, ...content };
+  const date = mtime_ms !== undefined && hasUploadNames(context) && { mtime_ms };
+  const payload = { secret_hash: hashLinkSecret(pass.secret), name, address, ...content, ...date };
   const speaker = { request, session: null, fingerprint };
   return proposeAs(context.engine, speaker, 'link_upload', payload, { timeoutMs, manifest });
 };
+
+/** Until then, a tracker of the cluster may not know the fields. */
+function hasUploadNames({ state }: ServerContext): boolean {
+  return state().version >= UPLOAD_NAMES_SINCE;
+}
 
 /** A retry gets its first answer, even if the right has ended since: the gateway deletes an upload that is refused. */
 function isAnswered({ state }: ServerContext, { client_id, seq }: RequestId): boolean {

@@ -135,6 +135,7 @@ export const payloads = {
       secret_hash: sha256Schema,
       name: fileNameSchema,
       address: addressSchema,
+      mtime_ms: since(5, v.optional(countSchema)),
       ...ofContent,
     }),
   ),

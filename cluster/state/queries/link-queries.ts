@@ -60,11 +60,12 @@ export function viewOf(state: State, link: Link): LinkView {
 interface OfPath {
   readonly path: string;
   readonly revision: number | null;
+  readonly detailed?: boolean | undefined;
 }
 
-export function findLinkEntry(state: State, link: Link, { path, revision: wanted }: OfPath) {
+export function findLinkEntry(state: State, link: Link, { path, revision: wanted, detailed }: OfPath) {
   const revision = requireShown(state, link, path, wanted);
-  const entry = entryIn(state, link.terms.group, path, revision);
+  const entry = entryIn(state, link.terms.group, path, revision, detailed);
   return { revision, entry: entry && forVisitors(entry) };
 }
 

@@ -1,13 +1,15 @@
 // Reads of one path or directory at a revision, in the shapes of codec/tracker/path-rpc.ts. Each checks who asks and changes nothing.
 
 import { fileNameOfPath, parentOf } from '../../../codec/group-path.ts';
-import { HOLDERS_TOLD_MAX, type PathRow } from '../../../codec/tracker/path-rpc.ts';
+import { type Availability, HOLDERS_TOLD_MAX, type PathRow } from '../../../codec/tracker/path-rpc.ts';
 import { requireSession } from '../access/guards.ts';
 import { fromHex } from '../base/bytes.ts';
 import type { Actor } from '../log/types.ts';
 import { leafOf } from '../model/entries.ts';
 import type { Group } from '../model/records.ts';
+import type { SharerSet } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
+import { followMoves } from '../tree/follow-moves.ts';
 import type { PathRecords } from '../tree/path-history.ts';
 import { childrenOf, narrow, recordsAt, spanAt, stateAt, wholeTree } from '../tree/path-history.ts';
 import { directoryAt } from '../tree/tree.ts';
@@ -19,25 +21,44 @@ import { syncedGroup } from './tree-queries.ts';
 
 /** What a path that did not exist at the revision counts against a page, which bounds the time of one call. */
 const SKIPPED_BYTES = 64;
+/** What `availability` and `sha1` add to a row. */
+const DETAIL_BYTES = 48;
 
 interface OfPath extends OfGroup {
   readonly path: string;
   readonly revision: number | null;
+  readonly detailed?: boolean | undefined;
 }
+
+/** Of one detailed read. Most files of a directory have the same sharers, of whom there may be thousands. */
+type Availabilities = Map<SharerSet, Availability>;
 
 export function findEntry(state: State, actor: Actor, params: OfPath) {
   const { group, revision } = groupAt(state, actor, params);
-  return { revision, entry: entryIn(state, group, params.path, revision) };
+  return { revision, entry: entryIn(state, group, params.path, revision, params.detailed) };
+}
+
+export function followPath(state: State, actor: Actor, params: OfPath) {
+  const group = syncedGroup(state, actor, params.group_id);
+  const revision = group.tree?.revision ?? 0;
+  return { revision, path: followMoves(state, group, params.path, params.revision ?? revision) };
 }
 
 /** The entry at the path, or else the file, bundle or link among its ancestors. */
-export function entryIn(state: State, group: Group, wanted: string, revision: number): PathRow | null {
+export function entryIn(
+  state: State,
+  group: Group,
+  wanted: string,
+  revision: number,
+  isDetailed = false,
+): PathRow | null {
   for (let path = wanted; group.tree && path !== ''; path = parentOf(path)) {
     const entry = rowAt(
       state,
       group,
       recordsAt(state, wholeTree(state, group), path, { since: revision, until: revision }),
       revision,
+      isDetailed ? new Map() : null,
     );
     if (entry) return path === wanted || entry.kind !== 'directory' ? entry : null;
   }
@@ -52,17 +73,19 @@ export function listDirectory(state: State, actor: Actor, params: OfPath & { rea
 export function directoryIn(
   state: State,
   group: Group,
-  params: { path: string; revision: number; from: string | null },
+  params: { path: string; revision: number; from: string | null; detailed?: boolean | undefined },
 ) {
   const { revision } = params;
+  const known: Availabilities | null = params.detailed ? new Map() : null;
   const entries: PathRow[] = [];
   let bytes = 0;
   const window = { since: revision, until: revision };
   const scope = narrow(state, wholeTree(state, group), params.path, window);
   for (const records of childrenOf(state, scope, window, leafOf(params.from ?? ''))) {
     if (bytes > PAGE_BYTES_MAX) return { revision, entries, next: records.path };
-    const row = rowAt(state, group, records, revision);
+    const row = rowAt(state, group, records, revision, known);
     if (row) entries.push(row);
+    if (row?.availability) bytes += DETAIL_BYTES;
     bytes += row ? ROW_BYTES_MAX + 3 * (row.path.length + (row.source ?? row.target ?? '').length) : SKIPPED_BYTES;
   }
   return { revision, entries, next: null };
@@ -84,7 +107,13 @@ function groupAt(state: State, actor: Actor, { group_id, revision }: OfPath): { 
   return { group, revision: revision ?? group.tree?.revision ?? 0 };
 }
 
-function rowAt(state: State, group: Group, records: PathRecords, revision: number): PathRow | null {
+function rowAt(
+  state: State,
+  group: Group,
+  records: PathRecords,
+  revision: number,
+  known: Availabilities | null,
+): PathRow | null {
   const held = stateAt(records, revision);
   if (held === null) return null;
   const { path, kind, size, content } = held;
@@ -103,5 +132,16 @@ function rowAt(state: State, group: Group, records: PathRecords, revision: numbe
     ...(source !== undefined && source !== fileNameOfPath(path) && { source }),
     ...(held.executable && { executable: true }),
     ...((spanAt(records, revision)?.exactUntil ?? revision + 1) <= revision && { thinned: true }),
+    ...(known && { availability: found ? availabilityOf(found.sharers, known) : 'gone' }),
+    ...(known && found && { sha1: fromHex(found.content.sha1) }),
   };
+}
+
+/** @param sharers of whom at least one is complete. */
+function availabilityOf(sharers: SharerSet, known: Availabilities): Availability {
+  if (!known.has(sharers)) {
+    const isOnline = sharers.values().some(({ complete, daemon }) => complete && daemon.session?.online);
+    known.set(sharers, isOnline ? 'online' : 'offline');
+  }
+  return known.get(sharers)!;
 }

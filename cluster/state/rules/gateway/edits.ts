@@ -3,17 +3,21 @@
 import { type ErrorCode, MtError } from '../../../../codec/errors.ts';
 import { fileNameOfPath, parentOf, pathProblem } from '../../../../codec/group-path.ts';
 import { isValidFileName } from '../../../../codec/ids.ts';
+import { UPLOAD_NAMES_SINCE } from '../../../../codec/tracker/gateway-rpc.ts';
 import type { Refusal } from '../../../../codec/tracker/tree-rpc.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { fromHex, toHex } from '../../base/bytes.ts';
 import type { LoggedStep } from '../../log/commit-payload.ts';
 import type { Payloads } from '../../log/types.ts';
-import type { File } from '../../model/entry.ts';
+import type { Entry, File } from '../../model/entry.ts';
 import { Daemon, type Group, type User } from '../../model/records.ts';
 import type { State } from '../../model/state.ts';
 import { requireLink, requireTarget } from '../../queries/link-queries.ts';
+import { storedName } from '../../storage/database.ts';
 import { isInFolder } from '../../tree/folders.ts';
+import { followMoves } from '../../tree/follow-moves.ts';
 import { inheritFrom, inheritHolders, shareLimitOf, shareWhole } from '../../tree/holding.ts';
+import { stateOfPath } from '../../tree/path-history.ts';
 import { treeOf } from '../../tree/tree.ts';
 import { applyStep, putVersion } from '../files/commit.ts';
 import { refusalsOf } from '../files/commit-plan.ts';
@@ -24,6 +28,9 @@ type Put = Extract<LoggedStep, { op: 'put' }>;
 
 /** Beyond this many files of one name, a visitor's file is numbered by the log index. */
 const NUMBERED_MAX = 20;
+
+/** Latin, Greek and Cyrillic letters whose other case is the same in every version of Unicode, so that all trackers agree. */
+const CASED = /[A-Za-z\u00c0-\u017e\u0386-\u03ce\u0400-\u04ff\u1e00-\u1eff]/;
 
 const CODE_OF: Readonly<Record<Refusal['reason'], ErrorCode>> = {
   stale: 'VERSION_CONFLICT',
@@ -52,15 +59,17 @@ export const editRules = {
     return {};
   },
 
-  upload(tx, { group_id, holder, ...put }) {
+  upload(tx, { group_id, holder, as_of, ...sent }) {
     const { group, daemon } = memberOf(tx, group_id);
-    if (put.expect === 0 && tx.state.entries.at(group, put.path)) throw exists(put.path);
+    const put = as_of === undefined ? sent : { ...sent, ...afterMoves(tx.state, group, sent, as_of) };
+    const taken = put.expect === 0 && entryLike(tx.state, group, put.path);
+    if (taken) throw exists(taken.path);
     requireRoomForSpool(tx.state, daemon.user, holder.fingerprint, 'member');
     publishSpooled(tx, group, daemon.user, holder, { op: 'put', executable: false, ...put });
     return {};
   },
 
-  link_upload(tx, { secret_hash, name, address, ...content }) {
+  link_upload(tx, { secret_hash, name, address, mtime_ms = tx.now, ...content }) {
     const { state } = tx;
     const link = requireLink(state, toHex(secret_hash), tx.elapsed);
     const { group, maker, mode, path: directory, filesMax, bytesMax } = link.terms;
@@ -73,7 +82,7 @@ export const editRules = {
     const holder = { fingerprint: tx.actor.fingerprint!, address };
     requireRoomForSpool(state, maker, holder.fingerprint, 'visitor');
     state.stamp = { by: maker.id, at: tx.now };
-    const put = { op: 'put', path, expect: 0, mtime_ms: tx.now, executable: false, ...content } as const;
+    const put = { op: 'put', path, expect: 0, mtime_ms, executable: false, ...content } as const;
     publishSpooled(tx, group, maker, holder, put);
     tx.by = maker.id;
     state.records.update(link);
@@ -104,6 +113,41 @@ function publishSpooled(
   tellCommitted(tx, group, daemon);
 }
 
+/** A directory's move changes the revision of every path below it, but not the version that the sender has seen. */
+function afterMoves(
+  state: State,
+  group: Group,
+  { path: meant, expect }: Pick<Put, 'path' | 'expect'>,
+  revision: number,
+) {
+  const path = followMoves(state, group, meant, revision);
+  const entry = state.entries.at(group, path);
+  const isSeen =
+    entry &&
+    entry.revision <= expect &&
+    expect <= revision &&
+    stateOfPath(state, group, meant, revision)?.id === entry.id;
+  return { path, expect: isSeen ? entry.pathRevision : expect };
+}
+
+/** The entry at the path, or else one beside it whose name differs only in case: most disks cannot hold both. */
+function entryLike(state: State, group: Group, path: string): Entry | undefined {
+  const { entries } = state;
+  const [entry, place] = [entries.at(group, path), entries.place(group, path)];
+  if (entry || !place || state.version < UPLOAD_NAMES_SINCE) return entry;
+  const classOf = (sign: string): string => {
+    const cases = CASED.test(sign) ? [sign.toLowerCase(), sign.toUpperCase()].filter(({ length }) => length === 1) : [];
+    return cases.length > 0 || '*?['.includes(sign) ? `[${sign}${cases.join('')}]` : sign;
+  };
+  const pattern = [...storedName(place.leaf)].map(classOf).join('');
+  return entries.select(
+    'place',
+    'dir = ? AND stage = 0 AND name GLOB +? ORDER BY name LIMIT 1',
+    place.dir.id,
+    pattern,
+  )[0];
+}
+
 /** As a folder does when a move is refused: most often a deleted file of the new name can still be restored. */
 function copyAndRemove(tx: Transaction, daemon: Daemon, file: File, to: string): void {
   const { group, path, content, mtime, executable } = file;
@@ -128,7 +172,7 @@ function freePath(tx: Transaction, group: Group, directory: string, name: string
     const path = directory === '' ? numbered : `${directory}/${numbered}`;
     const isPlain = isValidFileName(numbered) && !name.startsWith('.') && !name.includes(fileNameOfPath('/'));
     if (!isPlain || pathProblem(path) !== null || parentOf(path) !== directory) break;
-    if (!entries.at(group, path) && entries.versions(entries.place(group, path)).length === 0) return path;
+    if (entries.versions(entries.place(group, path)).length === 0 && !entryLike(tx.state, group, path)) return path;
   }
   throw new MtError('INVALID_NAME', 'A file cannot have this name here', 'Rename it, and send it again.');
 }
