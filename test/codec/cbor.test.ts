@@ -189,7 +189,7 @@ test('a leading U+FEFF is kept, with and without the native addon', () => {
   const program = `
     import { deepStrictEqual } from 'node:assert';
     import * as v from 'valibot';
-    import { decodeCbor, encodeCbor } from './codec/cbor.ts';
+    import { decodeCbor, encodeCbor } from './codec/wire/cbor.ts';
     const texts = [0, 20, 70, 300, 70_000].map((length) => '\\uFEFF' + 'é'.repeat(length));
     const value = { texts, [texts[2]]: [1, -2, 0.5, 2 ** 40, null, true, '', { bytes: Buffer.of(1, 2) }] };
     deepStrictEqual(decodeCbor(encodeCbor(value), v.unknown(), 'test'), value);`;

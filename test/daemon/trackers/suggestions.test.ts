@@ -1,6 +1,6 @@
 import { suite } from 'uvu';
 import * as assert from 'uvu/assert';
-import { shellWord as trackersWord } from '../../../cluster/state/base/quoting.ts';
+import { quotedName as trackersWord } from '../../../cluster/state/base/quoting.ts';
 import { MtError } from '../../../codec/errors.ts';
 import type { System } from '../../../codec/system/kind.ts';
 import { withLocalSuggestion } from '../../../daemon/trackers/suggestions.ts';
