@@ -3,6 +3,7 @@
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
+import { shownSelection } from '../folder/core/selection.ts';
 import type { FolderStatus } from '../folder/engine/engine.ts';
 import { rowOf } from '../folder/engine/engine.ts';
 import type { Devices } from '../folder/ports/trackers.ts';
@@ -57,7 +58,7 @@ export function folderHandlers({ client, folders, modes }: ControlContext): Pick
         undo_limited: folder.view.undo.isLimited,
         history_since: group?.history_since ?? null,
       };
-      return { ...rowOf(status), ...folder.record.selection, ...details, devices };
+      return { ...rowOf(status), ...shownSelection(folder.record.selection), ...details, devices };
     },
     wait_for_folder: async ({ group_id, user_id, everyone, timeout_ms }, { signal }) => {
       const meant = (await folders.active()).filter(({ record }) => record.groupId === group_id);

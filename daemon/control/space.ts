@@ -5,7 +5,7 @@ import { MtError } from '../../codec/errors.ts';
 import { isBelow, parentOf } from '../../codec/group-path.ts';
 import { formatSize } from '../../codec/text/size-text.ts';
 import type { Handlers } from '../../codec/wire/rpc.ts';
-import { EVERYTHING, withDeselected, withSelected } from '../folder/core/selection.ts';
+import { EVERYTHING, shownSelection, withDeselected, withFreedFile, withSelected } from '../folder/core/selection.ts';
 import type { Engine } from '../folder/engine/engine.ts';
 import { PRIVATE_DIRECTORY } from '../folder/rules/ignore.ts';
 import { previewFetch, roomAt } from '../space/fit.ts';
@@ -69,7 +69,13 @@ export function spaceHandlers(context: ControlContext): Pick<Handlers<ControlApi
     free: async (request, { signal }) => {
       const { engine, paths, waiting } = await prepare(request, signal);
       const freeing = new Freeing(engine, paths, waiting);
-      await modes.select(request.group_id, (before) => paths.reduce(withDeselected, before));
+      const isFile = (path: string): boolean => {
+        const { local, remote } = engine.view.rows.get(path);
+        return (remote ?? local)?.kind === 'file';
+      };
+      await modes.select(request.group_id, (before) =>
+        paths.reduce((rest, path) => (isFile(path) ? withFreedFile : withDeselected)(rest, path), before),
+      );
       await engine.letLeave(paths);
       await freeing.untilDecided();
       return freeing.report();
@@ -83,7 +89,7 @@ export function spaceHandlers(context: ControlContext): Pick<Handlers<ControlApi
       client.read('directory_totals', { group_id, path: '' }, waitOf(rest, signal)),
     preview_fetch: async ({ group_id, path, selection, ...rest }, { signal }) => {
       await folders.active();
-      const wanted = selection ?? folders.receiver(group_id)?.record.selection ?? EVERYTHING;
+      const wanted = selection ?? shownSelection(folders.receiver(group_id)?.record.selection ?? EVERYTHING);
       return await previewFetch(client, { group_id, path, selection: wanted }, waitOf(rest, signal));
     },
   };

@@ -140,6 +140,15 @@ export function lastingMarks({ spelling, deselected, replacedWhileOpen }: Marks)
   return { spelling, deselected, ...(replacedWhileOpen && { replacedWhileOpen }) };
 }
 
+/** The marks that describe the entry and not its path. They stay with its base while it is missing, and follow it to a new path. */
+export function entryMarks({ stopped, deselected, replacedWhileOpen }: Marks): Marks {
+  return {
+    ...(stopped && { stopped }),
+    ...(deselected === 'stays' && { deselected }),
+    ...(replacedWhileOpen && { replacedWhileOpen }),
+  };
+}
+
 /** Whether two local entries are one file, directory or link of the disk, perhaps renamed. An edited file is known by its birth time. */
 export function isSameFile(a: Local, b: Local): boolean {
   if (a.inode !== b.inode || a.inode === '') return false;

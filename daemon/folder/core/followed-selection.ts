@@ -1,20 +1,13 @@
 // Rewrites a selection after the group has moved entries, so that it keeps naming the same files and directories.
-import type { Selection } from '../../../codec/control/folder-api.ts';
 import { parentOf, pathProblem } from '../../../codec/group-path.ts';
-
-/** The paths whose move changes the selection: its own, and their ancestors. */
-export function anchorPathsOf({ only, skip, pinned = [] }: Selection): Set<string> {
-  const paths = new Set<string>();
-  for (let path of [...only, ...skip, ...pinned]) for (; path !== ''; path = parentOf(path)) paths.add(path);
-  return paths;
-}
+import type { OwnSelection } from './selection.ts';
 
 /**
  * A path follows its own entry, or its nearest ancestor if the group has no entry there. If it arrives at a path that the selection names
  * already, it overrides that one, which described another entry.
  * @param places by the path that an entry had, the one that it has now.
  */
-export function followed(selection: Selection, places: ReadonlyMap<string, string>): Selection {
+export function followed(selection: OwnSelection, places: ReadonlyMap<string, string>): OwnSelection {
   const follow = (path: string): string => {
     let anchor = path;
     while (anchor !== '' && !places.has(anchor)) anchor = parentOf(anchor);
@@ -28,5 +21,11 @@ export function followed(selection: Selection, places: ReadonlyMap<string, strin
   const followAll = (paths: readonly string[]): string[] => [...new Set(paths.map(follow))];
   // In a tie `skip` decides, so `only` keeps all its paths: an emptied `only` would mean everything.
   const skipped = followAll(skip.filter((path) => follow(path) !== path || !selected.has(path)));
-  return { only: followAll(only), skip: skipped, ...(pinned && { pinned: followAll(pinned) }) };
+  const freed = followAll(selection.freed ?? []).filter((path) => skipped.includes(path));
+  return {
+    only: followAll(only),
+    skip: skipped,
+    ...(pinned && { pinned: followAll(pinned) }),
+    ...(freed.length > 0 && { freed }),
+  };
 }

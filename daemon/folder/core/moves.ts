@@ -18,6 +18,8 @@ export function localMove(row: Row, local: Local, view: TreeView, policy: Policy
   if (isMovedInGroup) return { op: 'rebase', from: source.path };
   if (row.remote) return null;
   const { remote } = source;
+  // The group has dropped a file whose last holder stopped sharing it. Under its new name it stays unshared.
+  if (!remote && source.marks.stopped) return { op: 'rebase', from: source.path };
   // The base of a new entry has no id until the change feed has been reconciled with it.
   const isKnown = base.remote.id === 0 ? remote?.began === base.remote.began : remote?.id === base.remote.id;
   if (policy.mode === 'receive' || policy.isReader || row.marks.unmovable || !remote || !isKnown) return null;
@@ -62,10 +64,10 @@ export function isCurrentElsewhere({ path, local }: Row, view: TreeView): boolea
 }
 
 /** A file may have been edited too. The move then gives it its base, against which the edit is published as the next version. */
-function wasEntry({ base }: Row, local: Local): boolean {
+function wasEntry({ base, remote, marks }: Row, local: Local): boolean {
   return (
     base !== null &&
-    base.remote.began !== UNCONFIRMED &&
+    (base.remote.began !== UNCONFIRMED || (marks.stopped !== undefined && !remote)) &&
     base.local.kind === local.kind &&
     isSameFile(base.local, local)
   );

@@ -38,6 +38,7 @@ export function reconcile(row: Row, view: TreeView, policy: Policy): Step {
   const situation = { row, ancestors: ancestorsOf(row.path, view), view, policy };
   const excluded = exclude(situation);
   if (excluded) return excluded;
+  if (!local && !remote && base && marks.stopped && awaitsDestination(row, view)) return rest('waiting');
   if (!local && !remote) return { op: 'rest', state: 'synced', forget: true };
 
   const moved = local && !base && !marks.unshared ? localMove(row, local, view, policy) : null;
@@ -258,6 +259,8 @@ function directoryKeepsName(situation: Situation, remote: Remote): Step {
 
 function sendOnly(situation: Situation, isLocalChanged: boolean, isRemoteChanged: boolean): Step {
   const { base, local, remote } = situation.row;
+  // Until its new name is published, the group needs a renamed file under its old one.
+  if (!local && base && awaitsDestination(situation.row, situation.view)) return rest('waiting');
   if (!local) return rest(base ? 'synced' : 'unselected');
   if (situation.row.marks.corrupt) return problem('INTEGRITY', MESSAGES.corrupt);
   // New attributes of a replaced version are dropped. They would otherwise be published whenever that version is restored.
@@ -302,14 +305,16 @@ function deleteDirectory(situation: Situation): Step {
       ? directoryKeepsName(situation, remote)
       : problem('FILE_EXISTS', MESSAGES.editedAtKeeper);
   }
-  return remaining.some(isInProgress) ? rest('waiting') : problem('FILE_EXISTS', MESSAGES.ignoredInTheWay);
+  const mayGo = remaining.some((child) => isInProgress(child) || child.local!.kind === 'problem');
+  return mayGo ? rest('waiting') : problem('FILE_EXISTS', MESSAGES.ignoredInTheWay);
 }
 
 /** Whether the user created or edited this entry, or one below it. */
 function hasNewEntry(row: Row, view: TreeView): boolean {
   const { local, base, marks } = row;
   if (!local || row.state === 'ignored' || local.kind === 'unsettled' || marks.unverified) return false;
-  if (!isSame(local, base?.local)) return true;
+  // An entry that cannot be read may be unchanged.
+  if (!isSame(local, base?.local)) return !base || local.kind !== 'problem';
   return local.kind === 'directory' && view.children(row.path).some((child) => hasNewEntry(child, view));
 }
 

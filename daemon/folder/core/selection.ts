@@ -1,6 +1,10 @@
 // Selective sync: which paths this computer holds.
 import { NO_PATH, type Selection } from '../../../codec/control/folder-api.ts';
-import { isBelow } from '../../../codec/group-path.ts';
+import { isBelow, parentOf } from '../../../codec/group-path.ts';
+import type { TreeView } from './entries.ts';
+
+/** As a folder stores it. `freed`: the paths of `skip` that `mt free` added for single files. Each ends when its file is deleted. */
+export type OwnSelection = Selection & { readonly freed?: readonly string[] };
 
 export const EVERYTHING: Selection = { only: [], skip: [] };
 
@@ -19,8 +23,31 @@ export function isSelectedWhole(path: string, { only, skip }: Selection): boolea
   return (only.length === 0 || only.some(covers)) && !skip.some((entry) => covers(entry) || isBelow(entry, path));
 }
 
+/** The selection's own paths and their ancestors. Below any other path, all entries are selected or none is. */
+export function anchorPathsOf({ only, skip, pinned = [] }: Selection): Set<string> {
+  const paths = new Set<string>();
+  for (let path of [...only, ...skip, ...pinned]) for (; path !== ''; path = parentOf(path)) paths.add(path);
+  return paths;
+}
+
+/** The outermost local entries that a change of the selection leaves out. */
+export function rootsLeftOut(before: Selection, after: Selection, view: TreeView): string[] {
+  const mixed = new Set([...anchorPathsOf(before), ...anchorPathsOf(after)]);
+  const search = (directory: string): string[] =>
+    view.children(directory).flatMap(({ path, local }) => {
+      if (local && isSelected(path, before) && !isSelected(path, after)) return path;
+      return mixed.has(path) ? search(path) : [];
+    });
+  return search('');
+}
+
+/** As the control API has it. */
+export function shownSelection({ freed: _, ...selection }: OwnSelection): Selection {
+  return selection;
+}
+
 /** The selection with this path ('' for the top) and everything below it added. Every other file stays as it is. */
-export function withSelected(before: Selection, path: string): Selection {
+export function withSelected(before: OwnSelection, path: string): OwnSelection {
   if (path === '') return EVERYTHING;
   const rest = withoutEntriesAt(before, path);
   if (isSelected(path, rest)) return rest;
@@ -29,16 +56,32 @@ export function withSelected(before: Selection, path: string): Selection {
 }
 
 /** The opposite of `withSelected`. */
-export function withDeselected(before: Selection, path: string): Selection {
+export function withDeselected(before: OwnSelection, path: string): OwnSelection {
   if (path === '') return { only: [NO_PATH], skip: [] };
   const rest = withoutEntriesAt(before, path);
   return isSelected(path, rest) ? { ...rest, skip: [...rest.skip, path] } : rest;
 }
 
-function withoutEntriesAt(before: Selection, path: string): Selection {
+/** As `withDeselected`, for as long as the group has the file that is at this path now. */
+export function withFreedFile(before: OwnSelection, path: string): OwnSelection {
+  if (!isSelected(path, before)) return before;
+  const after = withDeselected(before, path);
+  return after.skip.includes(path) ? { ...after, freed: [...(after.freed ?? []), path] } : after;
+}
+
+/** The selection without the freed files that have been deleted. */
+export function withoutDeleted(before: OwnSelection, isDeleted: (path: string) => boolean): OwnSelection {
+  const { freed = [], ...selection } = before;
+  const { ended = [], lasting } = Object.groupBy(freed, (path) => (isDeleted(path) ? 'ended' : 'lasting'));
+  const skip = selection.skip.filter((path) => !ended.includes(path));
+  return { ...selection, skip, ...(lasting && { freed: lasting }) };
+}
+
+function withoutEntriesAt(before: OwnSelection, path: string): OwnSelection {
   const outside = (entries: readonly string[] = []): string[] =>
     entries.filter((entry) => entry !== path && !isBelow(entry, path));
   const [only, skip, pinned] = [outside(before.only), outside(before.skip), outside(before.pinned)];
   if (only.length === 0 && before.only.length > 0) only.push(NO_PATH);
-  return { only, skip, ...(pinned.length > 0 && { pinned }) };
+  const freed = outside(before.freed);
+  return { only, skip, ...(pinned.length > 0 && { pinned }), ...(freed.length > 0 && { freed }) };
 }

@@ -167,7 +167,8 @@ export class Engine {
     try {
       await this.#turns.change(async () => {
         const mustScan = !isNamed || this.#space.fullScan.isRunning;
-        if (record.selection !== before.record.selection && mustScan) await this.#loop.scanPending();
+        if (record.selection !== before.record.selection && mustScan)
+          await this.#loop.scanBeforeSelecting(record.selection);
         // A selection that the caller has left alone may have followed a move meanwhile.
         if (!isDeepStrictEqual(record.selection, before.record.selection)) this.#loop.select(record.selection);
         this.#loop.configure(settings);

@@ -36,6 +36,36 @@ runSideBySide('renamed directories', [
     },
   },
   {
+    name: 'the only copy of a file that is no longer shared stays when its directory is renamed while the daemon is off',
+    async run(scene) {
+      const [a, b] = await scene.join({ members: [await scene.member('ann'), scene.bob] });
+      a.write({ 'd/m': 'only', 'd/other': 'other' });
+      await settle(await a.sync());
+      await a.ok('stop_share', 'd/m');
+      await settle(a);
+      await a.member.program.stop();
+      a.rename('d', 'e');
+      await a.member.start();
+      await settle(a, await b.sync());
+      assert.equal([a.content(), a.archived()], [{ 'e/m': 'only', 'e/other': 'other' }, []]);
+      assert.equal(b.content(), { 'e/other': 'other' });
+    },
+  },
+  {
+    name: 'mt free of a file ends when the file is deleted, and that of a directory does not',
+    async run(scene) {
+      const [a, b] = await scene.pair({ 'a.txt': 'first', 'big/x': 'x' });
+      await b.ok('free', 'a.txt', 'big');
+      assert.equal(await selectionOf(b), { only: [], skip: ['a.txt', 'big'], pinned: [] });
+      for (const path of ['a.txt', 'big']) a.remove(path);
+      await settle(a, b);
+      a.write({ 'a.txt': 'another', 'big/y': 'y' });
+      await settle(a, b);
+      assert.equal(b.content(), { 'a.txt': 'another' });
+      assert.equal(await selectionOf(b), { only: [], skip: ['big'], pinned: [] });
+    },
+  },
+  {
     name: 'a lock refuses the rename of a directory, which is taken back whole',
     async run(scene) {
       const content = { 'p/plan.odt': 'plan', 'p/sub/b': 'b' };

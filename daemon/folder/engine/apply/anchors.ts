@@ -4,7 +4,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isBelow } from '../../../../codec/group-path.ts';
 import type { Change, DirectoryMove } from '../../../../codec/tracker/tree-rpc.ts';
-import { anchorPathsOf, followed } from '../../core/followed-selection.ts';
+import { followed } from '../../core/followed-selection.ts';
+import { anchorPathsOf, withoutDeleted } from '../../core/selection.ts';
+import { isStored } from '../store/row-codec.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 import { rowPathOf } from './deferred-move.ts';
 
@@ -27,12 +29,16 @@ export function moveAnchors({ db }: Workspace, changes: readonly Change[], move?
   }
 }
 
-/** The remote tree is complete again. A deleted entry anchors nothing: its path stays in its directory. */
+/** The remote tree is complete again. A deleted entry anchors nothing: its path stays in its directory, unless it was a freed file. */
 export function followAnchors(space: Workspace): void {
   const { db, trees, record } = space;
   const anchors = Object.entries(db.progress.anchors ?? {});
   delete db.progress.anchors;
   const present = anchors.filter(([id, { to }]) => trees.get(rowPathOf(space, to)).remote?.id === Number(id));
-  const selection = followed(record.selection, new Map(present.map(([, { from, to }]) => [from, to])));
+  const places = new Map(present.map(([, { from, to }]) => [from, to]));
+  const anchored = new Set(anchors.map(([, { from }]) => from));
+  // A file that was freed before it was published has no anchor.
+  const isDeleted = (path: string): boolean => (anchored.has(path) ? !places.has(path) : !isStored(trees.get(path)));
+  const selection = followed(withoutDeleted(record.selection, isDeleted), places);
   if (!isDeepStrictEqual(selection, record.selection)) db.progress.selection = selection;
 }

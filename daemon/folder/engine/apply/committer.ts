@@ -201,7 +201,7 @@ export class Committer {
       }
       if (isFeedOlder) delete db.progress.isRemoteExact;
       if ('from' in effect) {
-        rebase(trees, effect.from, effect.path, isFeedOlder);
+        rebase(this.#space, effect.from, effect.path, isFeedOlder);
         continue;
       }
       const { path, base, isNewVersion } = effect;

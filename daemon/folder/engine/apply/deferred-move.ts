@@ -35,7 +35,7 @@ export function completeInGroup(space: Workspace, told: GroupMove): boolean {
   if (move?.side !== 'disk' || move.from !== from || move.to !== to || trees.hasBelow(to)) return false;
   disk.unwatch(space.diskPath(from), true);
   complete(space, told);
-  rebase(trees, from, to, true);
+  rebase(space, from, to, true);
   return true;
 }
 
@@ -60,7 +60,7 @@ export async function expand(space: Workspace, scanner: Scanner): Promise<void> 
     scanner.forgetBelow(move.from, null);
     scanner.request(move.to, true);
     if (!move.isCommitted) return;
-    rebase(trees, move.from, move.to, true);
+    rebase(space, move.from, move.to, true);
     delete db.progress.isRemoteExact;
     return;
   }

@@ -1,5 +1,6 @@
 // Updates a folder's rows after a rename: moves a subtree's base and local entries to the new path.
-import type { Base, Row } from '../../core/entries.ts';
+import { type Base, entryMarks, type Row } from '../../core/entries.ts';
+import { isSelected } from '../../core/selection.ts';
 import type { Trees } from '../store/trees.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 
@@ -9,18 +10,22 @@ import type { Workspace } from '../workspace/workspace.ts';
  */
 export function adoptMove(space: Workspace, from: string, to: string): void {
   for (const path of [to, from]) space.relyOn(space.diskPath(path));
-  rebase(space.trees, from, to);
+  rebase(space, from, to);
 }
 
 /**
- * After a move on the disk and in the group: the bases of `from` and its descendants now belong to `to`.
+ * After a move on the disk and in the group: the bases of `from` and its descendants now belong to `to`, with their entries' marks.
  * @param clearsRemote the remote tree still has the entries at their old paths.
  */
-export function rebase(trees: Trees, from: string, to: string, clearsRemote = false): void {
+export function rebase({ trees, record }: Workspace, from: string, to: string, clearsRemote = false): void {
   for (const row of subtree(trees, from)) {
     if (!row.base) continue;
     const left = { base: null, ...(clearsRemote && { remote: null }), state: 'dirty' } as const;
-    trees.move(row.path, left, to + row.path.slice(from.length), { base: row.base, state: 'dirty' });
+    const { path, marks: own } = trees.get(to + row.path.slice(from.length));
+    const marks = { ...own, ...entryMarks(row.marks) };
+    // The scanner has judged an arrival in a deselected place. Elsewhere the selection may still follow the move.
+    if (!isSelected(path, record.selection)) marks.deselected = own.deselected;
+    trees.move(row.path, left, path, { base: row.base, marks, state: 'dirty' });
   }
 }
 

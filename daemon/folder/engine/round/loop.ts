@@ -9,7 +9,7 @@ import type { Problem, Row } from '../../core/entries.ts';
 import { MESSAGES } from '../../core/messages.ts';
 import { hasLeftGroup } from '../../core/moves.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
-import { isSelected } from '../../core/selection.ts';
+import { isSelected, rootsLeftOut } from '../../core/selection.ts';
 import { RESTING, UNDER_WAY, WAITING } from '../../core/states.ts';
 import { FolderCloned, FolderMissing } from '../../rules/failures.ts';
 import { policyOf, rulesOf } from '../../rules/policy.ts';
@@ -147,6 +147,13 @@ export class Loop {
     if (this.#needsRestart || this.space.failure || this.space.record.movingFrom) return;
     await this.#enter();
     if (!this.#needsRestart && this.#policyKey !== '') await this.#scan('all');
+  }
+
+  /** As `scanPending`, with all that a new selection leaves out: no event may have reported a deletion there yet. */
+  async scanBeforeSelecting(after: Selection): Promise<void> {
+    const { trees, record } = this.space;
+    for (const path of rootsLeftOut(record.selection, after, trees)) this.parts.scanner.refresh(path);
+    await this.scanPending();
   }
 
   /** Tries again the steps that failed for a reason of this kind. Call it within `transact`. */

@@ -3,7 +3,7 @@
 
 import { parentOf } from '../../../../codec/group-path.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
-import { isIdentical, isSame, type Local, type Marks, NO_LOCAL, type Row } from '../../core/entries.ts';
+import { entryMarks, isIdentical, isSame, type Local, type Marks, NO_LOCAL, type Row } from '../../core/entries.ts';
 import { isReplaced } from '../../core/moves.ts';
 import { join, lastName } from '../../core/paths.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
@@ -413,6 +413,7 @@ export class Scanner {
   }
 }
 
-function marksOfMissing({ base, marks: { incoming, deselected, rule } }: Row): Marks {
-  return base ? { incoming, rule, deselected: deselected === 'stays' ? deselected : undefined } : { incoming };
+function marksOfMissing({ base, marks }: Row): Marks {
+  const { incoming, rule } = marks;
+  return base ? { incoming, rule, ...entryMarks(marks) } : { incoming };
 }

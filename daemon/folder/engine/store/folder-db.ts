@@ -2,11 +2,11 @@
 // no base is durable before the files that it describes.
 
 import Database from 'better-sqlite3';
-import type { Selection } from '../../../../codec/control/folder-api.ts';
 import { FULL_SYNC } from '../../../../codec/system/durable.ts';
 import type { Cursor, GroupSettings } from '../../../../codec/tracker/tree-rpc.ts';
 import type { Sqlite } from '../../../store/store.ts';
 import type { Base } from '../../core/entries.ts';
+import type { OwnSelection } from '../../core/selection.ts';
 import { migrate } from './schema.ts';
 
 const CACHE_KIB = 8_192;
@@ -118,7 +118,7 @@ export interface Progress {
   /** The group's locks, by entry id. */
   locks?: Record<number, { readonly path: string; readonly holder: string }>;
   /** It overrides that of the folder's record, because it follows the group's moves. */
-  selection?: Selection;
+  selection?: OwnSelection;
   /** While the remote tree is being updated: by entry id, the old and the latest path of each entry that the selection depends on. */
   anchors?: Record<number, { readonly from: string; to: string }>;
   protected?: ProtectedFile[];

@@ -4,6 +4,7 @@ import type { Claim } from '../../../copies/holder.ts';
 import { heldBy } from '../../core/copies.ts';
 import type { Row } from '../../core/entries.ts';
 import { isIntact, isSame, type Local } from '../../core/entries.ts';
+import { successorsOf } from '../../core/moves.ts';
 import { join } from '../../core/paths.ts';
 import { hasStamp } from '../../ports/disk.ts';
 import { bundleStamp } from './bundle-stamp.ts';
@@ -32,11 +33,13 @@ export class Holdings {
     return this.#space.trees.holding(hash).length > 0 || this.#space.archived.withContent(hash).length > 0;
   }
 
-  /** The places that had the content when they were last scanned. Unpublished files are never among them. */
+  /** The places that had the content when they were last scanned. Unpublished contents are never among them. */
   *find(hash: string): Generator<Holding> {
     const space = this.#space;
-    for (const { path, local, base } of space.trees.holding(hash)) {
-      if (isSame(local, base!.local)) yield { diskPath: space.diskPath(path), path, local: local! };
+    for (const row of space.trees.holding(hash)) {
+      // A renamed file is served under its old name until the new one is published.
+      for (const { path, local } of row.local ? [row] : successorsOf(row, space.trees))
+        if (isSame(local, row.base!.local)) yield { diskPath: space.diskPath(path), path, local: local! };
     }
     for (const { name, local } of space.archived.withContent(hash)) {
       yield { diskPath: join(space.archiveDirectory, name), path: null, local };

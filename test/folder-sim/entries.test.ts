@@ -1,0 +1,139 @@
+// Scripted cases of the real engine: what belongs to an entry moves with it and ends with it, whether or not its daemon is running.
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { fileNameOfPath } from '../../codec/group-path.ts';
+import { withFreedFile } from '../../daemon/folder/core/selection.ts';
+import { ok } from '../state/world.ts';
+import { type Desk, type Script, scripted } from './script.ts';
+import { listing, sh } from './shell.ts';
+
+const test = suite('entries');
+
+function play(name: string, body: (script: Script) => Promise<void>): void {
+  if (name.includes(process.env.CASE ?? '')) test(name, scripted({}, body));
+}
+
+const AWAYS = ['online', 'offline', 'stopped'] as const;
+
+/** Runs each of the commands, separated by ` | `, at one desk and lets the world come to rest, while the other desk is away. */
+async function during({ sim }: Script, [absent, away]: [Desk, string], desk: Desk, commands: string): Promise<void> {
+  if (away === 'stopped') absent.computer.kill();
+  if (away === 'offline') absent.computer.isOnline = false;
+  for (const some of commands.split(' | ')) {
+    sh(desk, some);
+    await sim.rest();
+  }
+  if (away === 'offline') absent.computer.engine!.onGap();
+  absent.computer.isOnline = true;
+  absent.computer.start();
+  await sim.rest();
+}
+
+async function stopShare({ sim }: Script, { computer }: Desk, path: string): Promise<void> {
+  computer.command((engine) => engine.stopSharing(path));
+  await sim.drain();
+  ok(sim.trackers.world.run(computer.name, 'stop_share', { group_id: 'g', file_name: fileNameOfPath(path) }));
+  sim.trackers.onChanged();
+  await sim.rest();
+}
+
+// The last columns are the folders of Ann, who had the only copy of d/m, and of Bob.
+for (const [commands, atAnn, atBob] of [
+  ['mv d e', 'e/m e/x', 'e/x'],
+  ['mv d e; put d/m', 'd/m e/m e/x', 'd/m e/x'],
+  ['mv d/m z/n', 'd/x z/n', 'd/x z/'],
+  ['mv d/m d/n | mv d a/e', 'a/e/n a/e/x', 'a/e/x'],
+  ['mv d e; put e/m', 'e/m e/x', 'e/m e/x'],
+] as const) {
+  for (const away of AWAYS) {
+    play(`stop_share and ${commands} (${away})`, async (script) => {
+      const { sim, ann, bob } = script;
+      await during(script, [bob, 'online'], ann, 'put d/x');
+      bob.computer.kill();
+      sh(ann, 'put d/m');
+      await sim.rest();
+      await stopShare(script, ann, 'd/m');
+      bob.computer.start();
+      await during(script, [ann, away], ann, commands);
+      assert.equal([listing(ann), listing(bob), ann.archived()], [atAnn, atBob, []]);
+      assert.is(ann.status().status, 'up_to_date');
+    });
+  }
+}
+
+for (const away of AWAYS) {
+  for (const [commands, path] of [
+    ['mv d e', 'e/m'],
+    ['mv d/m d/n', 'd/n'],
+  ] as const) {
+    play(`${commands} is published, and a stopped file that others hold stays stopped (${away})`, async (script) => {
+      const { ann, bob } = script;
+      await during(script, [bob, 'online'], ann, 'put d/m');
+      await stopShare(script, ann, 'd/m');
+      await during(script, [ann, away], ann, commands);
+      assert.equal([listing(ann), listing(bob)], [path, path]);
+      assert.ok(ann.computer.engine!.view.rows.get(path).marks.stopped);
+    });
+  }
+
+  play(`a file made in a deselected place stays when a directory above it is renamed (${away})`, async (script) => {
+    const { ann, bob } = script;
+    await during(script, [bob, 'online'], ann, 'put d/a; put d/v/big');
+    await bob.configure({ selection: { only: [], skip: ['d/v'] } });
+    await during(script, [bob, 'online'], bob, 'put d/v/mine');
+    await during(script, [bob, away], bob, 'mv d e');
+    assert.equal([listing(bob), bob.computer.selection.skip], ['e/a e/v/mine', ['e/v']]);
+  });
+
+  // Bob has freed d/a, and skips d/b.
+  for (const [commands, expected, skip] of [
+    ['rm d/a; rm d/b | put d/a; put d/b', 'd/a', ['d/b']],
+    ['rm d | put d/a; put d/b', 'd/a', ['d/b']],
+    ['put d/a', 'd/', ['d/b', 'd/a']],
+    ['mv d/a d/c | put d/a', 'd/a', ['d/b', 'd/c']],
+    ['mv d e | rm e/a | put e/a', 'e/a', ['e/b']],
+  ] as const) {
+    play(`mt free of a file, and ${commands} (${away})`, async (script) => {
+      const { ann, bob } = script;
+      await during(script, [bob, 'online'], ann, 'put d/a; put d/b');
+      await bob.configure({ selection: withFreedFile({ only: [], skip: ['d/b'] }, 'd/a') });
+      assert.is(listing(bob), 'd/');
+      await during(script, [bob, away], ann, commands);
+      assert.equal([listing(bob), bob.computer.selection.skip], [expected, skip]);
+    });
+  }
+}
+
+play('a deletion that no event has reported is published, though its path is then deselected', async (script) => {
+  const { ann, bob } = script;
+  await during(script, [bob, 'online'], ann, 'put c/a; put d/s/b; put d/s/c; put d/t');
+  sh(ann, 'rm d/s/b; rm c');
+  ann.computer.running!.events.length = 0;
+  await ann.configure({ selection: { only: ['d/t'], skip: [] } });
+  assert.equal([listing(ann), listing(bob)], ['d/t', 'd/s/c d/t']);
+});
+
+play('a watch serves a renamed file under its old name while the new one is taken', async (script) => {
+  const { sim, ann, bob } = script;
+  await ann.configure({ mode: 'send' });
+  await during(script, [bob, 'online'], bob, 'put b');
+  bob.computer.kill();
+  await during(script, [ann, 'online'], ann, 'put a | mv a b');
+  bob.computer.start();
+  await sim.rest();
+  assert.equal([bob.content().a, ann.status().status], ['ann a', 'attention']);
+});
+
+play('an unreadable file is no change that keeps its directory against a file of that name', async (script) => {
+  const { sim, ann, bob } = script;
+  await during(script, [bob, 'online'], ann, 'put d/a');
+  const { fs } = bob.computer;
+  fs.modify(fs.find('d/a')!, { isUnreadable: true });
+  await during(script, [ann, 'stopped'], ann, 'rm d; put d');
+  assert.equal([listing(ann), listing(bob), bob.status().status], ['d', 'd/a', 'attention']);
+  fs.modify(fs.find('d/a')!, { isUnreadable: false });
+  await sim.rest();
+  assert.equal([listing(ann), listing(bob)], ['d', 'd']);
+});
+
+test.run();
