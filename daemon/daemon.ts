@@ -1,5 +1,6 @@
 // The composition root. It builds one daemon bottom-up: data directory, identity, trust, tracker client, outbox,
 // shares, data plane, session, control socket. A lower part reaches a higher one only through a callback.
+
 import { realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Logger } from 'pino';
@@ -9,6 +10,7 @@ import packageJson from '../package.json' with { type: 'json' };
 import type { ControlContext } from './control/context.ts';
 import { ControlServer } from './control/server.ts';
 import { limitsAtStart } from './control/transfers.ts';
+import { Copies } from './copies/copies.ts';
 import { startDataPlane } from './data-plane.ts';
 import { FileHasher } from './disk/hash.ts';
 import { HashPool } from './disk/hash-pool.ts';
@@ -22,6 +24,7 @@ import { OwnReads } from './reader/own-reads.ts';
 import { makePathPort } from './reader/path-port.ts';
 import { trackReachability } from './session/reachability.ts';
 import { Session } from './session/session.ts';
+import { shareHolder } from './shares/holder.ts';
 import { PieceChecker } from './shares/integrity/check-pieces.ts';
 import { ShareMaintenance } from './shares/integrity/share-maintenance.ts';
 import { LostVersions } from './shares/lost-versions.ts';
@@ -99,12 +102,14 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
       hasher: new FileHasher(pool),
     });
     shares.folders = folders;
+    const copies = new Copies([shareHolder(shares), folders.contents]);
 
     const { dataPlane, listenPort, fetching } = await startDataPlane({
       ports: {
         trackers: makeTrackerPort(client, log, (): boolean => place.portCheck.isOpen === true),
         shares,
         folders: folders.contents,
+        copies,
         identity: identityPort(identity, trust, client, () => session),
       },
       listen: args.listen,
@@ -133,7 +138,20 @@ export async function startDaemon(args: DaemonArguments, log: Logger): Promise<R
     const about = { ...place, version: VERSION, ...placesOf(args), startedAtMs, canMove: () => canMove(args, db) };
     const sharing = startSharing({ args, pool, client, shares, folders, dataPlane, log }, closers);
     const modes = new Modes(folders, client);
-    const context = { client, trust, session, ...sharing, folders, modes, outbox, dataPlane, reads, settings, about };
+    const context = {
+      client,
+      trust,
+      session,
+      ...sharing,
+      copies,
+      folders,
+      modes,
+      outbox,
+      dataPlane,
+      reads,
+      settings,
+      about,
+    };
     const stopAsked = Promise.withResolvers<void>();
     const control = new ControlServer(context, log, stopAsked.resolve);
     await control.listen();

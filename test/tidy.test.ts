@@ -123,12 +123,8 @@ test('every directory of the source has a layer', () => {
 });
 
 test('imports go only to lower layers', () => {
-  const pending =
-    /^daemon\/(fetch\/.* daemon\/download|(transfer|peer)\/.* daemon\/proof|copies\/.* daemon\/transfer)\//;
   assert.equal(
-    wrongImports((file, target) => !isExempt(target) && importsUpward(LAYERS, file, target)).filter(
-      (line) => !pending.test(line),
-    ),
+    wrongImports((file, target) => !isExempt(target) && importsUpward(LAYERS, file, target)),
     [],
   );
 });

@@ -1,5 +1,7 @@
 // The dependencies of the control API's handlers.
+
 import type { FileRef } from '../../codec/ids.ts';
+import type { Copies } from '../copies/copies.ts';
 import type { FolderScrubber } from '../folder/scrub/scrubber.ts';
 import type { Folders } from '../folder/service/folders.ts';
 import type { Modes } from '../folder/service/modes.ts';
@@ -20,6 +22,7 @@ export interface ControlContext {
   readonly trust: ClusterTrust;
   readonly session: Session;
   readonly shares: Shares;
+  readonly copies: Copies;
   readonly maintenance: ShareMaintenance;
   readonly uploads: Uploads;
   readonly folders: Folders;

@@ -17,6 +17,7 @@ import { type ControlContext, waitOf } from './context.ts';
 
 export function rewindHandlers({
   client,
+  copies,
   folders,
   modes,
   dataPlane,
@@ -90,7 +91,7 @@ export function rewindHandlers({
       const ports: SnapshotPorts = {
         groupId: group_id,
         transfers: dataPlane,
-        findLocal: (hash) => folders.contents.findOwn(group_id, hash),
+        copies,
         hashOf: async (path) => {
           const request = {
             path,

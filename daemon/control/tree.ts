@@ -1,17 +1,15 @@
 // Control methods about a group's tree, directories and links included. `list_tree` and `download_subdirectory` need no folder.
+
 import type { browseApi } from '../../codec/control/browse-api.ts';
 import type { ControlApi } from '../../codec/control/control-api.ts';
 import { isMtError } from '../../codec/errors.ts';
-import { parentOf } from '../../codec/group-path.ts';
-import type { Handlers, Params, Result } from '../../codec/wire/rpc.ts';
+import type { Handlers } from '../../codec/wire/rpc.ts';
 import { downloadSubdirectory, type SubdirectoryPorts } from '../subtree/download-subdirectory.ts';
+import { listTree } from '../subtree/list-tree.ts';
 import { fileError, isErrno } from '../system/disk-error.ts';
-import type { CallSettings } from '../trackers/client.ts';
 import { browseHandlers } from './browse.ts';
 import { type ControlContext, waitOf } from './context.ts';
 import { isCopyOutdated, pathOfCopy } from './local-copy.ts';
-
-type Entry = Result<ControlApi, 'list_tree'>['entries'][number];
 
 export function treeHandlers(
   context: ControlContext,
@@ -28,11 +26,13 @@ export function treeHandlers(
         folders: active.map(({ record }) => ({ group_id: record.groupId, path: record.path, mode: record.mode })),
       };
     },
-    list_tree: async (params, { signal }) => ({ entries: await listTree(context, params, waitOf(params, signal)) }),
+    list_tree: async (params, { signal }) => ({
+      entries: await listTree(context.client, params, waitOf(params, signal)),
+    }),
     download_subdirectory: async (request, { signal, emit }) => {
       const { group_id: groupId, path } = request;
       const query = { group_id: groupId, paths: [path], descendants: true };
-      const [top, ...below] = await listTree(context, query, waitOf(request, signal)).catch((error: unknown) => {
+      const [top, ...below] = await listTree(context.client, query, waitOf(request, signal)).catch((error: unknown) => {
         // Trackers of earlier releases know no tree.
         if (isMtError(error, 'PROTOCOL', 'PROTOCOL_VERSION')) return [];
         throw error;
@@ -55,27 +55,4 @@ export function treeHandlers(
       return { fetched };
     },
   };
-}
-
-/** Sorted by path. */
-async function listTree(
-  { client }: ControlContext,
-  { group_id, paths, descendants }: Params<ControlApi, 'list_tree'>,
-  wait: CallSettings,
-): Promise<Entry[]> {
-  const wanted = new Set(paths);
-  const isWanted = (path: string): boolean =>
-    wanted.has(path) || (descendants && path !== '' && isWanted(parentOf(path)));
-  const entries = new Map<string, Entry>();
-  let after: string | null = null;
-  do {
-    const params: { group_id: string; since: number; after: string | null } = { group_id, since: 0, after };
-    const page = await client.read('changes', params, wait);
-    for (const { path, kind, size, executable, target } of page.changes) {
-      if (kind === 'removed') entries.delete(path);
-      else if (isWanted(path)) entries.set(path, { path, kind, size, executable, target });
-    }
-    after = page.next;
-  } while (after !== null);
-  return [...entries.values()].sort((a, b) => (a.path < b.path ? -1 : 1));
 }

@@ -11,7 +11,7 @@ import type { DownloadRow } from '../../codec/control/control-api.ts';
 import { isMtError, MtError, toMtError } from '../../codec/errors.ts';
 import type { PieceFile } from '../disk/piece-file.ts';
 import type { DownloadContext } from '../fetch/context.ts';
-import { findCopy } from '../fetch/delta/delta-transfer.ts';
+import { findSame } from '../fetch/delta/delta-transfer.ts';
 import { removePart } from '../fetch/directory.ts';
 import { askAgain, type Reason, reasonOf } from '../fetch/reasons.ts';
 import { downloadRow } from '../fetch/row.ts';
@@ -211,6 +211,7 @@ export class Download {
   }
 
   async #openFile(takesAnything: boolean): Promise<OpenDownload> {
+    const { ports } = this.#context;
     this.#opening = new AbortController();
     const events = {
       takesAnything,
@@ -227,7 +228,7 @@ export class Download {
     const open = await OpenDownload.open(this.#context, this.record, this.manifest, events, {
       signal: this.#opening.signal,
       located: this.#located,
-      basis: findCopy(this.#context.ports.shares, this.record, this.record.manifestHash),
+      basis: (await findSame(ports, this.record, this.#located)) ?? ports.shares.copyOf(this.record),
     });
     this.#mustReopen = false;
     return open;

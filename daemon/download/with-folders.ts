@@ -15,7 +15,6 @@ export function withFolders({ shares, folders }: DataPlanePorts): SharePort {
       ...shares.copiesAt(file, path),
       ...folders.copiesOf(file, 'all').filter((copy) => copy.path === path),
     ],
-    namesOf: (groupId, hash) => shares.namesOf(groupId, hash),
     newerVersion: (file) => shares.newerVersion(file),
     reportChanged: (file, state, hash) => shares.reportChanged(file, state, hash),
     prepare: () => shares.prepare(),

@@ -4,11 +4,11 @@ import type { Dialler } from '../peer/dial.ts';
 import type { Serving } from '../peer/serve/serving.ts';
 import type { SwarmResources } from '../peer/swarm/resources.ts';
 import type { DownloadRecord, DownloadStore } from '../store/download-store.ts';
-import type { DataPlanePorts, VersionRef } from '../transfer/ports.ts';
+import type { DataPlanePorts, PeerPorts, VersionRef } from '../transfer/ports.ts';
 
 /** The dependencies of everything that fetches content. */
 export interface FetchContext {
-  readonly ports: DataPlanePorts;
+  readonly ports: PeerPorts;
   readonly resources: SwarmResources;
   readonly dialler: Dialler;
   readonly log: Logger;
@@ -20,6 +20,7 @@ export interface OpenContext extends FetchContext {
 }
 
 export interface DownloadContext extends OpenContext {
+  readonly ports: DataPlanePorts;
   readonly store: DownloadStore;
 }
 

@@ -32,6 +32,11 @@ export async function locate(
   return { located, manifest };
 }
 
+/** Whether the trackers have named a source other than this daemon. */
+export function hasPeers({ peers }: LocatedFile, own: { readonly fingerprint: string }): boolean {
+  return peers.some(({ fingerprint }) => fingerprint !== own.fingerprint);
+}
+
 export function waitOf(timeoutMs: number | undefined): { timeoutMs?: number } {
   return timeoutMs === undefined ? {} : { timeoutMs };
 }

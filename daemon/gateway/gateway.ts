@@ -3,12 +3,14 @@
 //   http/ ──▶ access/ ──▶ trackers            a browser's session or a link's pass: the trackers decide every request
 //     ├─────▶ reader ──▶ peers/ ──▶ holders   downloads
 //     └─────▶ spool/ ◀── peers/ ◀── members   uploads, until another computer has them
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { isLoopback } from '../../codec/auth/tracker-info.ts';
 import { GATEWAY_PEER_PORT_DEFAULT, GATEWAY_PORT_DEFAULT } from '../../codec/control/gateway-options.ts';
 import { toMtError } from '../../codec/errors.ts';
 import { formatAddress } from '../../codec/ids.ts';
+import { Copies } from '../copies/copies.ts';
 import { loadIdentity } from '../process/data-dir.ts';
 import { readTrackerInfo } from '../process/tracker-info-file.ts';
 import { Bundles } from '../reader/bundles.ts';
@@ -66,7 +68,7 @@ export async function startGateway(args: GatewayArguments, log: Logger): Promise
   const client = new TrackerClient({ ...trackers, identity });
   const spool = new Spool({ db: dataDir.db, directory: files.spool, sizeBytesMax: args.spoolBytes, log });
   const peers = new PeerPort({
-    ...{ client, trust: trackers.trust, contents: spool.contents, log },
+    ...{ client, trust: trackers.trust, copies: new Copies([spool]), log },
     // Nobody else is meant to reach a gateway whose address is loopback.
     listen: args.peerListen ?? (isLoopback(host) ? { host, port: 0 } : null),
     keptPort: {

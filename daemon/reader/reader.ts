@@ -8,7 +8,6 @@ import { decodeManifest, type Manifest } from '../../codec/content/manifest.ts';
 import { MtError } from '../../codec/errors.ts';
 import { locate } from '../fetch/locating.ts';
 import { hexOf } from '../system/hex.ts';
-import { LocalContents } from '../transfer/local-contents.ts';
 import { Bans } from './bans.ts';
 import { OpenContent } from './open-content.ts';
 import { type ContentRef, type ReadAccess, versionRefOf, type Wait } from './ports.ts';
@@ -85,15 +84,14 @@ export class Reader {
   }
 
   async #stream({ content, loader }: Opened, { first, length }: ByteRange, sink: ByteSink, wait: Wait): Promise<void> {
-    const file = versionRefOf(content.ref);
-    const local = (await new LocalContents(content.access.fetching.ports).open(file, file.manifestHash))?.pieceFile;
+    const local = await content.openLocal();
     const done = new AbortController();
     const signal = AbortSignal.any([wait.signal, content.signal, done.signal]);
     const sliceSize = sliceSizeOf(content.manifest);
     const halfCache = this.cache.sizeBytesMax / 2;
     const cachedEnd = first + (length <= halfCache ? length : Math.min(halfCache, SCAN_CACHED_BYTES));
     const isCached = (index: number) => halfCache > 0 && index * sliceSize < cachedEnd;
-    const plan = { local: local ?? null, patienceMs: PATIENCE_SHARE * wait.timeoutMs, signal, isCached };
+    const plan = { local, patienceMs: PATIENCE_SHARE * wait.timeoutMs, signal, isCached };
     try {
       await this.#memory.run({
         ...slicesOf(content.manifest, { start: first, end: first + length }),

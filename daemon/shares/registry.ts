@@ -7,7 +7,7 @@ import { SHORTFALLS_MAX } from '../../codec/limits.ts';
 import { type EarlierCopy, EarlierStore } from '../store/earlier-store.ts';
 import type { OutboxRow } from '../store/outbox-store.ts';
 import type { StoredSession } from '../store/settings-store.ts';
-import type { ServableShare, ShareChange, ShareRecord, ShareStore } from '../store/share-store.ts';
+import type { LocalVersion, ServableShare, ShareChange, ShareRecord, ShareStore } from '../store/share-store.ts';
 import { type Sqlite, withoutFsync } from '../store/store.ts';
 import type { FileIdentity } from '../system/file-identity.ts';
 import { sameBytes } from '../system/same-bytes.ts';
@@ -65,8 +65,14 @@ export class Shares implements SharePort, OutboxOwner, VersionsOwner {
     return manifest && { ...record, manifest };
   }
 
+  /** The names in this group under which this daemon has, or had, that content. */
   namesOf(groupId: string, manifestHash: Uint8Array): string[] {
     return this.#parts.store.namesOf(this.session?.userId ?? '', groupId, manifestHash);
+  }
+
+  /** The group's directories among the shares and earlier copies. */
+  bundles(groupId: string): LocalVersion[] {
+    return [...this.records(), ...this.versions.of(groupId)].filter((one) => one.tree && one.groupId === groupId);
   }
 
   copiesAt(file: FileRef, path: string): ServableShare[] {

@@ -1,14 +1,14 @@
 // Writes a named snapshot into an empty directory, or compares a directory with it. The files are not shared from there.
 
 import { writeFileSync } from 'node:fs';
-import { chmod, cp, lstat, mkdir, readdir, readFile, rename, rm, utimes } from 'node:fs/promises';
+import { chmod, cp, lstat, mkdir, readdir, rename, rm, utimes } from 'node:fs/promises';
 import { join } from 'node:path';
 import { MtError } from '../../codec/errors.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../codec/limits.ts';
 import { HAS_MODES } from '../../codec/system/users.ts';
 import type { SnapshotEntry } from '../../codec/tracker/rewind-rpc.ts';
-import { hashBytes } from '../folder/disk/hash-bytes.ts';
+import type { Copies } from '../copies/copies.ts';
 import { hexOf } from '../system/hex.ts';
 import type { FolderTransfers, WantedContent } from '../transfer/folder-ports.ts';
 import { hasTarget, screen, writeSubtree } from './write-subtree.ts';
@@ -21,8 +21,7 @@ const STAGING = '.mt-tmp-snapshot';
 export interface SnapshotPorts {
   readonly groupId: string;
   readonly transfers: FolderTransfers;
-  /** Where this computer may have a content. The caller verifies it. */
-  readonly findLocal: (hash: string) => string | null;
+  readonly copies: Copies;
   /** The manifest hash, in hex, of a file or directory on this disk. */
   readonly hashOf: (path: string) => Promise<string>;
   readonly signal: AbortSignal;
@@ -34,8 +33,9 @@ export async function writeSnapshot(
   directory: string,
   ports: SnapshotPorts,
 ): Promise<void> {
+  const isHere = (manifestHash: Uint8Array) => ports.copies.has({ groupId: ports.groupId, manifestHash }, 'own');
   const lost = entries.filter(
-    ({ hash, size, source }) => hash !== null && size > 0 && source === null && !ports.findLocal(hexOf(hash)),
+    ({ hash, size, source }) => hash !== null && size > 0 && source === null && !isHere(hash),
   );
   if (lost.length > 0) {
     const paths = named(lost.map(({ path }) => path));
@@ -91,17 +91,14 @@ async function fill(
   const write = (twins: readonly SnapshotEntry[], bytes: Uint8Array): void => {
     for (const { path } of twins) writeFileSync(join(root, path), bytes, { flag: 'wx' });
   };
-  const missing: SnapshotEntry[][] = [];
-  for (const [hash, twins] of Map.groupBy(small, (entry) => hexOf(entry.hash!))) {
-    signal.throwIfAborted();
-    const local = ports.findLocal(hash);
-    const bytes = twins[0]!.size === 0 ? new Uint8Array() : local && (await readFile(local).catch(() => null));
-    if (bytes && bytes.length === twins[0]!.size && (bytes.length === 0 || hashBytes(bytes).hash === hash))
-      write(twins, bytes);
-    else missing.push(twins);
-  }
-  for (let start = 0; start < missing.length; start += BATCH_FILES_MAX) {
-    const batch = missing.slice(start, start + BATCH_FILES_MAX);
+  write(
+    small.filter(({ size }) => size === 0),
+    new Uint8Array(),
+  );
+  const filled = small.filter(({ size }) => size > 0);
+  const contents = [...Map.groupBy(filled, (entry) => hexOf(entry.hash!)).values()];
+  for (let start = 0; start < contents.length; start += BATCH_FILES_MAX) {
+    const batch = contents.slice(start, start + BATCH_FILES_MAX);
     const items = batch.map(([first]) => wantedOf(first!));
     const onContent = (index: number, bytes: Uint8Array): void => write(batch[index]!, bytes);
     const [error] = (await transfers.fetchBatch({ groupId, items, signal, onContent })).values();
@@ -110,7 +107,7 @@ async function fill(
   for (const entry of [...ofKind('file').filter(({ size }) => size > SMALL_FILE_BYTES_MAX), ...ofKind('bundle')]) {
     const wanted = wantedOf(entry);
     const [destination, final] = [join(staging, wanted.hash), join(root, entry.path)];
-    if (!(await copyLocal(wanted.hash, destination, ports)))
+    if (!(await copyLocal(entry.hash!, destination, ports)))
       await transfers.fetchToStaging({ ...wanted, groupId, destination, signal });
     if (await lstat(final).catch(() => null))
       throw new MtError('FILE_EXISTS', `This disk confuses "${entry.path}" with another name`);
@@ -123,13 +120,15 @@ async function fill(
   return entries;
 }
 
-/** @returns false if this computer has no such content. */
-async function copyLocal(hash: string, destination: string, { findLocal, hashOf }: SnapshotPorts): Promise<boolean> {
-  const local = findLocal(hash);
-  if (local === null) return false;
-  const copied = cp(local, destination, { recursive: true, verbatimSymlinks: true }).then(() => hashOf(destination));
-  if ((await copied.catch(() => null)) === hash) return true;
-  await rm(destination, { recursive: true, force: true });
+/** Needs no manifest, which the trackers may have forgotten. @returns false if this computer has no such content. */
+async function copyLocal(manifestHash: Uint8Array, destination: string, ports: SnapshotPorts): Promise<boolean> {
+  for (const { path } of ports.copies.find({ groupId: ports.groupId, manifestHash }, 'own')) {
+    const copied = cp(path, destination, { recursive: true, verbatimSymlinks: true }).then(() =>
+      ports.hashOf(destination),
+    );
+    if ((await copied.catch(() => null)) === hexOf(manifestHash)) return true;
+    await rm(destination, { recursive: true, force: true });
+  }
   return false;
 }
 

@@ -8,7 +8,6 @@ import type { Result } from '../../codec/wire/rpc.ts';
 import type { Claim } from '../copies/holder.ts';
 import type { ServableShare } from '../store/share-store.ts';
 import type { FileAttributes } from '../system/attributes.ts';
-import type { FileIdentity } from '../system/file-identity.ts';
 
 /** One version of a group's file. */
 export interface WantedContent {
@@ -54,7 +53,7 @@ export interface StagedContent extends FetchedContent {
 }
 
 export interface FolderTransfers {
-  /** @returns the error of each item that did not arrive, by index. @throws MtError if the trackers cannot be asked. */
+  /** Copies on this computer are used first. @returns the error of each item that did not arrive, by index. @throws MtError if the trackers cannot be asked. */
   fetchBatch(request: BatchRequest): Promise<ReadonlyMap<number, MtError>>;
   /** Resolves when the verified content is durable at `destination`. @throws MtError NO_SEEDERS, DISK_FULL, CANCELLED, INTEGRITY … */
   fetchToStaging(request: StagingRequest): Promise<StagedContent>;
@@ -75,25 +74,10 @@ export interface ProofTransfers {
   ): Promise<readonly boolean[] | 'older'>;
 }
 
-/** A file that held a content when it was last scanned. */
-export interface ContentFile extends FileIdentity {
-  /** The folder's root: absolute, without links. */
-  readonly root: string;
-  /** Below `root`, as the disk spells it, with `/` between the names. No link on the way may be followed. */
-  readonly relative: string;
-}
-
-/** What the logged-in user's folders can serve, by content and under any name. */
-export interface FolderContents {
-  /** Without the manifest, for batches. null for a directory content. @param hash in hex */
-  findFile(groupId: string, hash: string): ContentFile | null;
-  findShare(groupId: string, fileName: string, hash: string): ServableShare | null;
+/** The files of the logged-in user's folders by name, for downloads. */
+export interface NamedFolderFiles {
   /** The versions that folders have under this name, the best first. `all` includes files that have changed since. */
   copiesOf(file: FileRef, which: 'intact' | 'all'): ServableShare[];
   /** Whether a folder that receives files has bytes at this absolute path that its group does not have. */
   isUnpublished(path: string): boolean;
-  /** Fresh proof for another daemon: whether a folder has each copy on its disk now. */
-  confirm(groupId: string, copies: readonly Claim[]): boolean[];
-  /** The file was not as `findFile` or `findShare` described it. */
-  reportChanged(groupId: string, hash: string): void;
 }

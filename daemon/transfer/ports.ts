@@ -8,10 +8,11 @@ import type { Address, FileRef } from '../../codec/ids.ts';
 import type { PeerCall } from '../../codec/tracker/reach.ts';
 import type { TrackerApi } from '../../codec/tracker/tracker-rpc.ts';
 import type { EventOf, Params, Result } from '../../codec/wire/rpc.ts';
+import type { Copies } from '../copies/copies.ts';
 import type { PieceFile } from '../disk/piece-file.ts';
 import type { BanReason } from '../pieces/types.ts';
 import type { ServableShare } from '../store/share-store.ts';
-import type { FolderContents, FolderTransfers, ProofTransfers } from './folder-ports.ts';
+import type { FolderTransfers, NamedFolderFiles, ProofTransfers } from './folder-ports.ts';
 
 export type DownloadRequest = Params<ControlApi, 'download_file'>;
 export type DownloadAnswer = Result<ControlApi, 'download_file'>;
@@ -180,14 +181,12 @@ export interface TrackerPort {
 }
 export type WatchFileEvent = EventOf<TrackerApi, 'watch_file'>;
 
-/** What the data plane needs of the share registry. */
+/** What downloads need of the share registry: its shares by name. */
 export interface SharePort {
   /** @param manifestHash selects a version. Without it, the one that is shared under that name. */
   find(file: FileRef, manifestHash?: Uint8Array): ServableShare | null;
   /** The last share under this name, even if its file has changed. It may still serve as a basis. */
   copyOf(file: FileRef): ServableShare | null;
-  /** The names in this group under which this daemon has, or had, that content. */
-  namesOf(groupId: string, manifestHash: Uint8Array): readonly string[];
   /** Versions that were recorded at this path. The file there may be one of them, or none. */
   copiesAt(file: FileRef, path: string): readonly ServableShare[];
   /** The group's newest version, when what is shared from here is an earlier one; else null. */
@@ -222,9 +221,14 @@ export interface IdentityPort {
   groupEpoch(groupId: string): number | null;
 }
 
-export interface DataPlanePorts {
+/** What serving and fetching need. */
+export interface PeerPorts {
   readonly trackers: TrackerPort;
-  readonly shares: SharePort;
-  readonly folders: FolderContents;
+  readonly copies: Copies;
   readonly identity: IdentityPort;
+}
+
+export interface DataPlanePorts extends PeerPorts {
+  readonly shares: SharePort;
+  readonly folders: NamedFolderFiles;
 }

@@ -4,6 +4,7 @@
 //
 // Prints MB/s (10^6 bytes) from the call to its answer, CPU seconds and peak memory of both sides. The programs are bundled as
 // for a release, so that memory and start are those of the real ones. What a tracker would say is told by the parent.
+
 import { type ChildProcess, fork } from 'node:child_process';
 import { createHash, createPrivateKey, createPublicKey, randomFillSync } from 'node:crypto';
 import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, statSync, writeSync } from 'node:fs';
@@ -18,8 +19,10 @@ import { makeClusterKeyPem, makeDaemonIdentity } from '../../codec/auth/identity
 import { signTicket } from '../../codec/auth/ticket.ts';
 import { decodeManifest, encodeManifest, manifestHash } from '../../codec/content/manifest.ts';
 import type { Address } from '../../codec/ids.ts';
+import { Copies } from '../../daemon/copies/copies.ts';
 import { startDataPlane } from '../../daemon/data-plane.ts';
 import { pieceSizeFor } from '../../daemon/pieces/geometry.ts';
+import { shareHolder } from '../../daemon/shares/holder.ts';
 import type { ServableShare } from '../../daemon/store/share-store.ts';
 import type { DataPlanePorts } from '../../daemon/transfer/ports.ts';
 
@@ -216,6 +219,7 @@ function portsOf(
   const stat = statSync(path, { bigint: true });
   const file = { inode: stat.ino, sizeBytes: size, mtimeNs: stat.mtimeNs };
   const share: ServableShare = { ...FILE, path, manifest, manifestHash: hash, ...file };
+  const find = () => (seeder ? null : share);
   const expiresAt = Date.now() + 600_000;
   const ticket = signTicket(
     {
@@ -261,9 +265,8 @@ function portsOf(
       linkError: () => null,
     },
     shares: {
-      find: () => (seeder ? null : share),
+      find,
       copyOf: () => null,
-      namesOf: () => [],
       copiesAt: () => [],
       newerVersion: () => null,
       prepare: () => {},
@@ -271,13 +274,8 @@ function portsOf(
       addDownloaded: async () => null,
       giveUp: () => {},
     },
-    folders: {
-      findFile: () => null,
-      findShare: () => null,
-      copiesOf: () => [],
-      isUnpublished: () => false,
-      reportChanged: () => {},
-    },
+    copies: new Copies([shareHolder({ find, namesOf: () => [], reportChanged: () => {}, bundles: () => [] })]),
+    folders: { copiesOf: () => [], isUnpublished: () => false },
     identity: {
       ...identity,
       userId: () => user,

@@ -1,5 +1,6 @@
 // Data planes of several daemons in one process: real TLS on loopback, real files, real tickets. What trackers would say comes
 // from a small directory here that implements the same port as the tracker client.
+
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,12 +12,15 @@ import { MtError } from '../../codec/errors.ts';
 import type { Address, FileRef } from '../../codec/ids.ts';
 import { contentsDigest } from '../../codec/tracker/batch.ts';
 import type { PeerInfo } from '../../codec/tracker/reach.ts';
+import { Copies } from '../../daemon/copies/copies.ts';
 import { Bitfield } from '../../daemon/pieces/bitfield.ts';
+import { shareHolder } from '../../daemon/shares/holder.ts';
 import { sameBytes } from '../../daemon/system/same-bytes.ts';
 import type {
   DataPlanePorts,
   LocatedBatch,
   LocatedFile,
+  SharePort,
   TrackerPort,
   WatchFileEvent,
 } from '../../daemon/transfer/ports.ts';
@@ -151,32 +155,35 @@ export class World {
 
   portsOf(daemon: TestDaemon): DataPlanePorts {
     const { keyPem, certPem, fingerprint } = daemon.identity;
+    const shares: SharePort & Parameters<typeof shareHolder>[0] = {
+      bundles: (groupId) => [...daemon.shares.values()].filter((share) => share.tree && share.groupId === groupId),
+      find: ({ fileName }: FileRef, manifestHash) => {
+        const share = daemon.shares.get(fileName);
+        return share && (!manifestHash || Buffer.compare(share.manifestHash, manifestHash) === 0) ? share : null;
+      },
+      namesOf: (_groupId, hash) =>
+        [...daemon.shares].filter(([, share]) => sameBytes(share.manifestHash, hash)).map(([name]) => name),
+      copyOf: ({ fileName }: FileRef) => daemon.shares.get(fileName) ?? null,
+      copiesAt: (_file, path) => {
+        this.onWhole();
+        return [...daemon.shares.values()].filter((share) => share.path === path);
+      },
+      newerVersion: () => null,
+      prepare: () => {},
+      reportChanged: ({ fileName }) => void daemon.shares.delete(fileName),
+      addDownloaded: async (share) => {
+        if (this.noteError) throw this.noteError;
+        daemon.shares.set(share.fileName, share);
+        this.hold(daemon, share.fileName, true);
+        return this.trackerError ? `not recorded: ${this.trackerError.message}` : null;
+      },
+      giveUp: ({ fileName }) => void this.files.get(fileName)?.holders.delete(fingerprint),
+    };
     return {
       trackers: this.#trackersOf(daemon),
-      shares: {
-        find: ({ fileName }: FileRef, manifestHash) => {
-          const share = daemon.shares.get(fileName);
-          return share && (!manifestHash || Buffer.compare(share.manifestHash, manifestHash) === 0) ? share : null;
-        },
-        namesOf: (_groupId, hash) =>
-          [...daemon.shares].filter(([, share]) => sameBytes(share.manifestHash, hash)).map(([name]) => name),
-        copyOf: ({ fileName }: FileRef) => daemon.shares.get(fileName) ?? null,
-        copiesAt: (_file, path) => {
-          this.onWhole();
-          return [...daemon.shares.values()].filter((share) => share.path === path);
-        },
-        newerVersion: () => null,
-        prepare: () => {},
-        reportChanged: ({ fileName }) => void daemon.shares.delete(fileName),
-        addDownloaded: async (share) => {
-          if (this.noteError) throw this.noteError;
-          daemon.shares.set(share.fileName, share);
-          this.hold(daemon, share.fileName, true);
-          return this.trackerError ? `not recorded: ${this.trackerError.message}` : null;
-        },
-        giveUp: ({ fileName }) => void this.files.get(fileName)?.holders.delete(fingerprint),
-      },
-      folders: daemon.folder,
+      shares,
+      copies: new Copies([shareHolder(shares), daemon.folder]),
+      folders: { copiesOf: () => [], isUnpublished: () => false },
       identity: {
         keyPem,
         certPem,

@@ -1,15 +1,15 @@
 // What a synced folder offers to the data plane, over real files: a table of contents that tests fill.
+
 import { lstatSync, mkdirSync, realpathSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { encodeManifest, type Manifest, manifestHash } from '../../codec/content/manifest.ts';
-import type { ServableShare } from '../../daemon/store/share-store.ts';
-import { identityOf } from '../../daemon/system/file-identity.ts';
-import type { ContentFile, FolderContents } from '../../daemon/transfer/folder-ports.ts';
+import type { ContentKey, Holder, LocalCopy } from '../../daemon/copies/holder.ts';
+import { type FileIdentity, identityOf } from '../../daemon/system/file-identity.ts';
 
-export class TestFolder implements FolderContents {
+export class TestFolder implements Holder {
   readonly root: string;
   /** By hash. */
-  readonly contents = new Map<string, ContentFile & { manifest: Uint8Array; tree?: Uint8Array }>();
+  readonly contents = new Map<string, FileIdentity & { relative: string; manifest: Uint8Array; tree?: Uint8Array }>();
   /** Hashes that were reported as changed. */
   readonly reported: string[] = [];
 
@@ -25,7 +25,7 @@ export class TestFolder implements FolderContents {
     const encoded = encodeManifest(manifest);
     const hash = Buffer.from(manifestHash(encoded)).toString('hex');
     const identity = identityOf(lstatSync(path, { bigint: true }));
-    this.contents.set(hash, { root: this.root, relative, manifest: encoded, ...identity });
+    this.contents.set(hash, { relative, manifest: encoded, ...identity });
     return { hash, path };
   }
 
@@ -35,25 +35,13 @@ export class TestFolder implements FolderContents {
     this.contents.set(hash, { ...file, relative });
   }
 
-  findFile(_groupId: string, hash: string): ContentFile | null {
-    return this.contents.get(hash) ?? null;
-  }
-
-  copiesOf(): ServableShare[] {
-    return [];
-  }
-
-  isUnpublished(): boolean {
-    return false;
-  }
-
-  findShare(groupId: string, fileName: string, hash: string): ServableShare | null {
+  *find({ manifestHash }: ContentKey): Generator<LocalCopy> {
+    const hash = Buffer.from(manifestHash).toString('hex');
     const file = this.contents.get(hash);
-    if (!file) return null;
-    return { ...file, groupId, fileName, path: join(this.root, file.relative), manifestHash: Buffer.from(hash, 'hex') };
-  }
-
-  reportChanged(_groupId: string, hash: string): void {
-    this.reported.push(hash);
+    if (!file) return;
+    const { root } = this;
+    const { relative, manifest } = file;
+    const report = () => void this.reported.push(hash);
+    yield { ...file, path: join(root, relative), within: { root, relative }, manifest: () => manifest, report };
   }
 }

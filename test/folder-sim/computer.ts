@@ -132,7 +132,6 @@ export class Computer {
         guardWeight: sim.scenario.guardWeight,
         scanStepEntries: this.scanStepEntries,
         isHeldElsewhere: () => false,
-        readElsewhere: () => null,
       },
     );
     const tick = () => {

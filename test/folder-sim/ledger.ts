@@ -3,8 +3,8 @@
 
 import { RETIRED_MS } from '../../codec/limits.ts';
 import type { Claim } from '../../daemon/copies/holder.ts';
+import { hashBytes } from '../../daemon/disk/hash-bytes.ts';
 import { isSelected } from '../../daemon/folder/core/selection.ts';
-import { hashBytes } from '../../daemon/folder/disk/hash-bytes.ts';
 import { isInBundle } from './bundles.ts';
 import type { Computer } from './computer.ts';
 import type { Node } from './file-system.ts';

@@ -1,6 +1,6 @@
 // The data plane between the simulated computers.
 import { MtError } from '../../codec/errors.ts';
-import { hashBytes } from '../../daemon/folder/disk/hash-bytes.ts';
+import { hashBytes } from '../../daemon/disk/hash-bytes.ts';
 import type { EnginePorts } from '../../daemon/folder/engine/workspace/engine-ports.ts';
 import { unpack } from './bundles.ts';
 import type { Computer } from './computer.ts';

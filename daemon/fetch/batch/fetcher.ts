@@ -1,5 +1,5 @@
-// Fetches many small files for a folder, in batch streams (round.ts). A file that only peers of a release without batches have is fetched
-// by a swarm download.
+// Fetches many small files for a folder or a snapshot: from this computer, or else in batch streams (round.ts). A file that only peers of a
+// release without batches have is fetched by a swarm download.
 //
 // One tracker read, one ticket and one stream carry hundreds of files. Each travels whole: a delta would save little, and cost a ticket and
 // round trips of its own.
@@ -9,6 +9,7 @@ import type { BatchRequest } from '../../transfer/folder-ports.ts';
 import type { FetchContext } from '../context.ts';
 import type { StagedDownloads } from '../staged/staged-downloads.ts';
 import { BatchLinks } from './batch-links.ts';
+import { deliverFrom } from './local.ts';
 import { type BatchItem, type Missed, Round } from './round.ts';
 
 /** Files that are fetched one by one at the same time. Each holds up to 1 MiB. */
@@ -67,10 +68,19 @@ export class BatchFetcher {
 
   async #fetch(request: BatchRequest): Promise<ReadonlyMap<number, MtError>> {
     const items = request.items.map((item, index) => ({ ...item, index, manifestHash: Buffer.from(item.hash, 'hex') }));
+    const { groupId, signal } = request;
+    const { copies } = this.#context.ports;
+    const remote: BatchItem[] = [];
+    for (const item of items) {
+      signal.throwIfAborted();
+      if (!(await deliverFrom(copies.find({ ...item, groupId }, 'own'), item, request))) remote.push(item);
+    }
     const errors = new Map<number, MtError>();
-    await forEachConcurrently(await this.#stream(request, items), SINGLES_AT_ONCE, async ({ item, error, next }) => {
+    const bundles = copies.searchBundles(groupId);
+    await forEachConcurrently(await this.#stream(request, remote), SINGLES_AT_ONCE, async ({ item, error, next }) => {
       const failure = next === 'older' ? await this.#fetchFromOlder(request, item) : error;
-      if (failure) errors.set(item.index, failure);
+      if (failure && !(await deliverFrom(await bundles.candidates(item.fileName, item.sizeBytes), item, request)))
+        errors.set(item.index, failure);
     });
     return errors;
   }

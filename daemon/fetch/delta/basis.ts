@@ -15,6 +15,8 @@ const NEAR_BYTES = 8 * SEARCH_BYTES;
 /** Above this size, searching the whole basis takes longer than fetching a piece. */
 const SEARCHED_BYTES_MAX = 2 * 1024 * SEARCH_BYTES;
 
+export type BasisFile = Pick<ServableShare, 'path' | 'inode' | 'tree' | 'manifest'>;
+
 export class Basis {
   readonly sizeBytes: number;
   readonly #source: HashSource;
@@ -30,7 +32,7 @@ export class Basis {
   }
 
   /** null if there is nothing to read, or another file replaced it in a directory that other users can write. */
-  static async open({ path, inode, tree }: ServableShare): Promise<Basis | null> {
+  static async open({ path, inode, tree }: BasisFile): Promise<Basis | null> {
     if (tree) {
       const directory = await DirectoryHandle.again({ path, inode }).catch(() => null);
       const index = readTreeIndex(tree);

@@ -3,15 +3,14 @@
 
 import { decodeManifest } from '../../../codec/content/manifest.ts';
 import { isMtError } from '../../../codec/errors.ts';
-import type { FileRef } from '../../../codec/ids.ts';
 import type { PieceFile } from '../../disk/piece-file.ts';
 import type { DownloadRecord } from '../../store/download-store.ts';
-import type { ServableShare } from '../../store/share-store.ts';
 import { fileError } from '../../system/disk-error.ts';
-import type { LocatedFile, SharePort } from '../../transfer/ports.ts';
+import type { LocatedFile, PeerPorts } from '../../transfer/ports.ts';
 import { type OpenContext, versionRef } from '../context.ts';
+import { hasPeers } from '../locating.ts';
 import { fetchInto } from '../piece-fetch.ts';
-import { Basis } from './basis.ts';
+import { Basis, type BasisFile } from './basis.ts';
 import { BasisReferences } from './basis-references.ts';
 import { DeltaLinks } from './delta-links.ts';
 import { Patcher } from './patcher.ts';
@@ -23,7 +22,7 @@ const STALL_MS_MAX = 5_000;
 
 interface ReuseCall {
   /** The local copy to search, if any. */
-  readonly basis: ServableShare | null;
+  readonly basis: BasisFile | null;
   /** Called for each newly verified piece. */
   readonly onGained: OnGained;
   readonly signal: AbortSignal;
@@ -82,12 +81,18 @@ export async function reuseEarlier(
   }
 }
 
-/** The local copy that is most likely to resemble the content. */
-export function findCopy(shares: SharePort, file: FileRef, manifestHash: Uint8Array): ServableShare | null {
-  const { groupId } = file;
-  for (const fileName of [file.fileName, ...shares.namesOf(groupId, manifestHash)]) {
-    const same = shares.find({ groupId, fileName }, manifestHash);
-    if (same) return same;
-  }
-  return shares.copyOf(file);
+/**
+ * A local copy of the wanted content itself. Bundles are searched only if no peer is known to have it.
+ * @param located null if the trackers were not asked.
+ */
+export async function findSame(
+  { copies, identity }: PeerPorts,
+  record: DownloadRecord,
+  located: LocatedFile | null,
+): Promise<BasisFile | null> {
+  const { groupId, fileName, manifest } = record;
+  const isLastResort = !located || !hasPeers(located, identity);
+  const copy =
+    (await copies.best(record)) ?? (isLastResort ? await copies.searchBundles(groupId).find(fileName, manifest) : null);
+  return copy && { ...copy, manifest };
 }

@@ -8,13 +8,13 @@ import type { DownloadRow } from '../../../codec/control/control-api.ts';
 import { isMtError, MtError } from '../../../codec/errors.ts';
 import { BasisChanged } from '../../disk/referenced-content.ts';
 import type { DownloadRecord } from '../../store/download-store.ts';
-import type { ServableShare } from '../../store/share-store.ts';
 import { fileError, isErrno } from '../../system/disk-error.ts';
 import type { StagedContent, StagingRequest } from '../../transfer/folder-ports.ts';
-import { LocalContents } from '../../transfer/local-contents.ts';
 import type { LocatedFile } from '../../transfer/ports.ts';
 import type { OpenContext } from '../context.ts';
-import { type Found, locate } from '../locating.ts';
+import type { BasisFile } from '../delta/basis.ts';
+import { findSame } from '../delta/delta-transfer.ts';
+import { type Found, hasPeers, locate } from '../locating.ts';
 import { noSeeders } from '../reasons.ts';
 import { downloadRow } from '../row.ts';
 import { findSpaceProblem } from '../space.ts';
@@ -42,7 +42,6 @@ export class StagedDownload {
   readonly result: Promise<StagedContent>;
   readonly #context: OpenContext;
   readonly #files: StagingFiles;
-  readonly #contents: LocalContents;
   readonly #stop = new AbortController();
   /** null until the trackers have answered. It is never stored. */
   #record: DownloadRecord | null = null;
@@ -62,7 +61,6 @@ export class StagedDownload {
   ) {
     this.#context = context;
     this.#files = files;
-    this.#contents = new LocalContents(context.ports);
     this.userId = userId;
     this.request = request;
     const onAbort = () => this.stop(new MtError('CANCELLED', 'The download was stopped'));
@@ -151,10 +149,11 @@ export class StagedDownload {
   async #pass(record: DownloadRecord, located: LocatedFile): Promise<StagedContent | null> {
     const { signal } = this.#stop;
     const manifest = decodeManifest(record.manifest);
-    const { fingerprint } = this.#context.ports.identity;
-    const hasPeers = located.peers.some((peer) => peer.fingerprint !== fingerprint);
-    const basis = this.#findBasis(record, hasPeers);
-    const isHopeless = !hasPeers && !basis && manifest.size > 0 && !(await this.#files.hasContent(record.destination));
+    const { ports } = this.#context;
+    const isAlone = !hasPeers(located, ports.identity);
+    // A similar content is useful only with a peer.
+    const basis = (await findSame(ports, record, located)) ?? (isAlone ? null : await this.#findSimilar());
+    const isHopeless = isAlone && !basis && manifest.size > 0 && !(await this.#files.hasContent(record.destination));
     if (isHopeless) throw noSeeders(record.fileName);
     this.#context.resources.disk.warmUp(manifest.size, { hashesWhole: false });
     await this.#files.inherit(record.destination, this.request.predecessors ?? [], manifest);
@@ -166,7 +165,7 @@ export class StagedDownload {
     const open = await OpenDownload.open(this.#context, record, manifest, this.#events(), { signal, located, basis });
     this.#open = open;
     try {
-      if (!open.isWhole && !hasPeers) throw noSeeders(record.fileName);
+      if (!open.isWhole && isAlone) throw noSeeders(record.fileName);
       await this.#transfer(record, open, located);
       if (!(await areKeptPiecesIntact(open, this.#context.resources.disk))) return null;
       signal.throwIfAborted();
@@ -224,14 +223,12 @@ export class StagedDownload {
     };
   }
 
-  /**
-   * A local copy of the same content if there is one. Otherwise a similar content, which is useful only with a peer.
-   */
-  #findBasis(record: DownloadRecord, hasPeers: boolean): ServableShare | null {
-    const { basis } = this.request;
-    const same = this.#contents.find(record, record.manifestHash);
-    const similar = same || !basis || !hasPeers ? null : this.#contents.find(record, Buffer.from(basis, 'hex'));
-    return (same ?? similar)?.share ?? null;
+  async #findSimilar(): Promise<BasisFile | null> {
+    const { groupId, basis } = this.request;
+    if (!basis) return null;
+    const copy = await this.#context.ports.copies.best({ groupId, manifestHash: Buffer.from(basis, 'hex') });
+    const manifest = copy?.manifest();
+    return copy && manifest ? { ...copy, manifest } : null;
   }
 
   /**

@@ -10,11 +10,11 @@ import type { PeerLink } from '../../peer/link/peer-link.ts';
 import { Swarm } from '../../peer/swarm/swarm.ts';
 import { Bitfield } from '../../pieces/bitfield.ts';
 import type { DownloadRecord } from '../../store/download-store.ts';
-import type { ServableShare } from '../../store/share-store.ts';
 import type { FileAttributes } from '../../system/attributes.ts';
 import { fileError } from '../../system/disk-error.ts';
 import type { LocatedFile } from '../../transfer/ports.ts';
 import { type OpenContext, versionRef } from '../context.ts';
+import type { BasisFile } from '../delta/basis.ts';
 import type { BasisReferences } from '../delta/basis-references.ts';
 import { reuseEarlier } from '../delta/delta-transfer.ts';
 import type { OnGained } from '../delta/piece-pipeline.ts';
@@ -114,7 +114,7 @@ export class OpenDownload {
     record: DownloadRecord,
     manifest: Manifest,
     events: OpenDownloadEvents,
-    { signal, located, basis }: { signal: AbortSignal; located: LocatedFile | null; basis: ServableShare | null },
+    { signal, located, basis }: { signal: AbortSignal; located: LocatedFile | null; basis: BasisFile | null },
   ): Promise<OpenDownload> {
     const content = { manifest, manifestHash: record.manifestHash };
     const paths = { partPath: record.partPath, mapPath: context.mapPath(record) };

@@ -34,7 +34,6 @@ export { type FolderStatus, rowOf } from './status.ts';
 export type { OfficeDocument, ScrubCursor } from './store/folder-db.ts';
 export { type FolderView, readRows } from './view.ts';
 export type { EnginePorts, MovePorts } from './workspace/engine-ports.ts';
-export type { Holding } from './workspace/holdings.ts';
 
 /** The pause before a round that finds out what has taken the root's place. */
 const ROOT_CHANGED_MS = 200;
@@ -228,7 +227,7 @@ export class Engine {
     }
   }
 
-  /** Fresh proof for another daemon. A folder that is missing, paused or not yet scanned confirms nothing, and its answer is empty. */
+  /** Fresh proof for another daemon. The answer is empty if the folder confirms nothing at present. */
   confirm(copies: readonly Claim[]): boolean[] {
     return this.signal.aborted ? [] : this.#parts.holdings.confirm(copies);
   }

@@ -46,7 +46,7 @@ export class FolderView {
   readonly rows: Pick<Trees, TreeReads> & { readonly changeCount: number };
   readonly holdings: Pick<Holdings, 'counts' | 'find' | 'read' | 'isUnchanged'>;
   /** Manifests by hash. */
-  readonly contents: Pick<Contents, 'get' | 'hashes'>;
+  readonly contents: Pick<Contents, 'get' | 'hashes' | 'bundles'>;
   readonly guard: Pick<Guard, 'isOn' | 'isHolding' | 'hold'>;
   /** For a reader of many rows, which lets other work run in between. */
   readonly clock: Pick<Clock, 'isSliceOver' | 'pause'>;

@@ -7,6 +7,7 @@ import { isMtError } from '../../../codec/errors.ts';
 import { fileNameOfPath, pathOfFileName } from '../../../codec/group-path.ts';
 import type { FileRef } from '../../../codec/ids.ts';
 import type { LocalVersion, ServableShare } from '../../store/share-store.ts';
+import type { FileIdentity } from '../../system/file-identity.ts';
 import { hexOf } from '../../system/hex.ts';
 import { hasContent, isIntact, isSame, type Local, type Row } from '../core/entries.ts';
 import { hashBytesOf } from '../ports/trackers.ts';
@@ -124,14 +125,14 @@ export function placeOf({ folder, row }: FolderFile): string {
 export function versionOf(file: FolderFile): LocalVersion {
   const { folder, row } = file;
   const ref = { groupId: folder.record.groupId, fileName: fileNameOfPath(row.path) };
-  return describe(folder, ref, placeOf(file), isIntact(row) ? row.local! : row.base!.local);
+  const local = isIntact(row) ? row.local! : row.base!.local;
+  return { ...ref, path: placeOf(file), manifestHash: hashBytesOf(local.content), ...identityIn(folder, local) };
 }
 
-export function describe({ view }: Folder, file: FileRef, path: string, local: Local): LocalVersion {
+export function identityIn({ view }: Folder, local: Local): FileIdentity & { tree: Uint8Array | null } {
   const isFile = local.kind === 'file';
   const tree = isFile ? null : (view.contents.get(local.content)?.tree ?? null);
-  const identity = { inode: BigInt(local.inode), sizeBytes: local.size, mtimeNs: isFile ? BigInt(local.mtime) : 0n };
-  return { ...file, path, manifestHash: hashBytesOf(local.content), tree, ...identity };
+  return { inode: BigInt(local.inode), sizeBytes: local.size, mtimeNs: isFile ? BigInt(local.mtime) : 0n, tree };
 }
 
 export function withManifest({ view }: Folder, version: LocalVersion): ServableShare | null {

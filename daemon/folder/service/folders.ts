@@ -1,7 +1,7 @@
 // The folders of the user who is logged in: starts and stops them, and stores their settings. modes.ts has the commands that change them.
 
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, rmSync } from 'node:fs';
+import { mkdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import * as fastq from 'fastq';
 import type { Logger } from 'pino';
@@ -9,15 +9,19 @@ import type { ShareRow } from '../../../codec/control/control-api.ts';
 import { notLoggedIn } from '../../../codec/errors.ts';
 import type { FileRef } from '../../../codec/ids.ts';
 import type { GroupSettings } from '../../../codec/tracker/tree-rpc.ts';
+import type { LocalCopy } from '../../copies/holder.ts';
 import type { FileHasher } from '../../disk/hash.ts';
 import type { FolderPort } from '../../shares/folder-port.ts';
+import { shareHolder } from '../../shares/holder.ts';
 import type { Shares } from '../../shares/registry.ts';
 import type { Sqlite } from '../../store/store.ts';
+import { attributesOf, type FileAttributes } from '../../system/attributes.ts';
 import { hexOf } from '../../system/hex.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
 import type { FolderTransfers, ProofTransfers } from '../../transfer/folder-ports.ts';
 import { diskPathWithin, pathWithin } from '../disk/root.ts';
 import { readRows } from '../engine/engine.ts';
+import { hashBytesOf } from '../ports/trackers.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
 import { DEFAULT_SETTINGS } from '../rules/settings.ts';
 import { FolderFiles, listStopped } from './files.ts';
@@ -57,7 +61,7 @@ export class Folders implements FolderPort {
     this.#parts = parts;
     this.#records = new FolderRecords(parts.db);
     this.files = new FolderFiles(() => this.#folders);
-    this.contents = new ServedContents(() => this.#folders, this.files, parts.shares);
+    this.contents = new ServedContents(() => this.#folders, this.files);
     mkdirSync(parts.directory, { recursive: true, mode: 0o700 });
   }
 
@@ -92,8 +96,9 @@ export class Folders implements FolderPort {
     });
   }
 
-  holds(groupId: string, manifestHash: Uint8Array): boolean {
-    return this.of(groupId).some(({ view, signal }) => !signal.aborted && view.holdings.counts(hexOf(manifestHash)));
+  holds(groupId: string, manifestHash: Uint8Array, except?: Folder): boolean {
+    const folders = this.of(groupId).filter((folder) => folder !== except && !folder.signal.aborted);
+    return folders.some(({ view }) => view.holdings.counts(hexOf(manifestHash)));
   }
 
   has(file: FileRef): boolean {
@@ -217,9 +222,9 @@ export class Folders implements FolderPort {
         stopped: () => this.#records.stoppedIn(record),
         forgetStopped: () => this.#records.forgetStopped(record),
       },
-      isHeldElsewhere: (hash) => this.contents.isHeldBeside(record, hash),
-      attributesElsewhere: (hash) => this.contents.attributesBeside(record, hash),
-      readElsewhere: (hash) => this.contents.readBeside(record, hash),
+      isHeldElsewhere: (hash) =>
+        this.holds(record.groupId, hashBytesOf(hash), folder) || this.#shared(record, hash) !== undefined,
+      attributesElsewhere: (hash) => attributesAt(this.#shared(record, hash)),
       onMoved: (from) =>
         this.inTurn(async () => {
           if (folder.record.movingFrom === from) await this.update(folder, { movingFrom: null });
@@ -227,6 +232,12 @@ export class Folders implements FolderPort {
     });
     if (this.#isSuperseded) folder.engine.setSuperseded(true);
     return folder;
+  }
+
+  /** A single share with this content. */
+  #shared({ groupId }: FolderRecord, hash: string): LocalCopy | undefined {
+    const [copy] = shareHolder(this.#parts.shares).find({ groupId, manifestHash: hashBytesOf(hash) }, 'own');
+    return copy;
   }
 
   /** The active folders of a group that contain an absolute path. */
@@ -242,6 +253,14 @@ export class Folders implements FolderPort {
     const folders = this.#folders;
     this.#folders = [];
     await Promise.all(folders.map((folder) => folder.close()));
+  }
+}
+
+function attributesAt(copy: LocalCopy | undefined): FileAttributes | null {
+  try {
+    return copy ? attributesOf(statSync(copy.path, { bigint: true })) : null;
+  } catch {
+    return null;
   }
 }
 

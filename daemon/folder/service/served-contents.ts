@@ -1,56 +1,38 @@
-// Finds a group's content on this computer, for the data plane to serve and for a folder to copy instead of fetching it.
+// What the data plane sees of the user's folders: their files and archives by content, and their files by name.
 
-import { lstatSync, readFileSync, statSync } from 'node:fs';
+import { lstatSync } from 'node:fs';
 import { join } from 'node:path';
 import type { FileRef } from '../../../codec/ids.ts';
-import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
-import type { Claim } from '../../copies/holder.ts';
-import type { Shares } from '../../shares/registry.ts';
+import type { Claim, ContentKey, Holder, LocalCopy, Purpose } from '../../copies/holder.ts';
 import type { ServableShare } from '../../store/share-store.ts';
-import type { FileAttributes } from '../../system/attributes.ts';
-import { attributesOf } from '../../system/attributes.ts';
-import type { ContentFile, FolderContents } from '../../transfer/folder-ports.ts';
+import { hexOf } from '../../system/hex.ts';
+import type { NamedFolderFiles } from '../../transfer/folder-ports.ts';
 import { diskPathWithin } from '../disk/root.ts';
-import type { Holding } from '../engine/engine.ts';
-import { hashBytesOf } from '../ports/trackers.ts';
-import type { FolderRecord } from '../rules/settings.ts';
-import { describe, type FolderFiles, versionOf, withManifest } from './files.ts';
+import { type FolderFiles, identityIn, versionOf, withManifest } from './files.ts';
 import type { Folder } from './folder.ts';
 
-export class ServedContents implements FolderContents {
+export class ServedContents implements Holder, NamedFolderFiles {
   readonly #all: () => readonly Folder[];
   readonly #files: FolderFiles;
-  readonly #shares: Shares;
 
-  constructor(all: () => readonly Folder[], files: FolderFiles, shares: Shares) {
-    this.#all = all;
+  constructor(all: () => readonly Folder[], files: FolderFiles) {
+    this.#all = () => all().filter(({ signal }) => !signal.aborted);
     this.#files = files;
-    this.#shares = shares;
   }
 
-  findFile(groupId: string, hash: string): ContentFile | null {
-    for (const [{ disk }, { diskPath, local }] of this.#find(groupId, hash)) {
-      if (local.kind !== 'file') return null;
-      return {
-        root: disk.root,
-        relative: diskPath,
-        inode: BigInt(local.inode),
-        sizeBytes: local.size,
-        mtimeNs: BigInt(local.mtime),
-      };
-    }
-    return null;
+  *find({ groupId, manifestHash }: ContentKey, purpose: Purpose): Generator<LocalCopy> {
+    for (const folder of this.#offering(groupId, purpose)) yield* copiesIn(folder, hexOf(manifestHash));
   }
 
-  findShare(groupId: string, fileName: string, hash: string): ServableShare | null {
-    for (const [folder, { diskPath, local }] of this.#find(groupId, hash)) {
-      const share = withManifest(
-        folder,
-        describe(folder, { groupId, fileName }, join(folder.disk.root, diskPath), local),
-      );
-      if (share) return share;
+  *bundles(groupId: string): Generator<LocalCopy> {
+    for (const folder of this.#offering(groupId, 'own')) {
+      for (const hash of folder.signal.aborted ? [] : folder.view.contents.bundles()) yield* copiesIn(folder, hash);
     }
-    return null;
+  }
+
+  confirm(groupId: string, claims: readonly Claim[]): boolean[] {
+    const answers = this.#offering(groupId, 'peer').map(({ engine }) => engine.confirm(claims));
+    return claims.map((_, index) => answers.some((answer) => answer[index] === true));
   }
 
   copiesOf(file: FileRef, which: 'intact' | 'all'): ServableShare[] {
@@ -60,9 +42,8 @@ export class ServedContents implements FolderContents {
   }
 
   isUnpublished(absolute: string): boolean {
-    return this.#all().some((folder) => {
-      const { record, view, signal } = folder;
-      const receives = record.isActive && record.mode !== 'send' && !signal.aborted;
+    return this.#all().some(({ record, view }) => {
+      const receives = record.isActive && record.mode !== 'send';
       const path = receives ? diskPathWithin(record.path, absolute)?.normalize() : undefined;
       if (!path || view.rules().ignoredBy(path, false)) return false;
       const stats = lstatSync(absolute, { bigint: true, throwIfNoEntry: false });
@@ -72,79 +53,28 @@ export class ServedContents implements FolderContents {
     });
   }
 
-  reportChanged(groupId: string, hash: string): void {
-    for (const { engine } of this.#foldersOf(groupId)) engine.reportChanged(hash);
-  }
-
-  confirm(groupId: string, copies: readonly Claim[]): boolean[] {
-    const answers = this.#foldersOf(groupId).map(({ engine }) => engine.confirm(copies));
-    return copies.map((_, index) => answers.some((answer) => answer[index] === true));
-  }
-
-  /** For this user's own commands, so also from a paused folder: an absolute path that has the content. The caller verifies it. */
-  findOwn(groupId: string, hash: string): string | null {
-    for (const { view, disk } of this.#foldersOf(groupId).filter(({ view }) => !view.failure)) {
-      for (const { diskPath, local } of view.holdings.find(hash)) {
-        if (orNull(() => view.holdings.isUnchanged(diskPath, local))) return join(disk.root, diskPath);
-      }
-    }
-    return this.#findSingle(groupId, hash)?.path ?? null;
-  }
-
-  attributesBeside({ groupId }: FolderRecord, hash: string): FileAttributes | null {
-    const share = this.#findSingle(groupId, hash);
-    return share && orNull(() => attributesOf(statSync(share.path, { bigint: true })));
-  }
-
-  /** Whether another folder of the group, or a single share, has the content. */
-  isHeldBeside({ id, groupId }: FolderRecord, hash: string): boolean {
-    const isInFolder = this.#foldersOf(groupId).some(
-      ({ record, view }) => record.id !== id && view.holdings.counts(hash),
+  /** A paused folder sends nothing to peers. A missing one may not be the directory that its rows describe. */
+  #offering(groupId: string, purpose: Purpose): Folder[] {
+    return this.#all().filter(
+      ({ record, view }) =>
+        record.groupId === groupId &&
+        view.failure?.code !== 'PATH_NOT_FOUND' &&
+        (purpose === 'own' || !record.isPaused),
     );
-    return isInFolder || this.#findSingle(groupId, hash) !== null;
-  }
-
-  /** The unverified bytes of a small content from there. */
-  readBeside({ id, groupId }: FolderRecord, hash: string): Uint8Array | null {
-    for (const { record, view } of this.#foldersOf(groupId)) {
-      const bytes = record.id === id || view.failure ? null : view.holdings.read(hash);
-      if (bytes) return bytes;
-    }
-    const share = this.#findSingle(groupId, hash);
-    try {
-      const stats = share && statSync(share.path);
-      return stats?.isFile() && stats.size <= SMALL_FILE_BYTES_MAX ? readFileSync(share!.path) : null;
-    } catch {
-      return null; // a peer has it
-    }
-  }
-
-  #foldersOf(groupId: string): Folder[] {
-    return this.#all().filter(({ record, signal }) => record.groupId === groupId && !signal.aborted);
-  }
-
-  #findSingle(groupId: string, hash: string): ServableShare | null {
-    const manifestHash = hashBytesOf(hash);
-    for (const fileName of this.#shares.namesOf(groupId, manifestHash)) {
-      const share = this.#shares.find({ groupId, fileName }, manifestHash);
-      if (share) return share;
-    }
-    return null;
-  }
-
-  /** A paused folder sends nothing, and one that has failed may not be the directory that its rows describe. */
-  *#find(groupId: string, hash: string): Generator<[Folder, Holding]> {
-    for (const folder of this.#foldersOf(groupId)) {
-      if (folder.record.isPaused || folder.view.failure?.code === 'PATH_NOT_FOUND') continue;
-      for (const holding of folder.view.holdings.find(hash)) yield [folder, holding];
-    }
   }
 }
 
-function orNull<T>(read: () => T): T | null {
-  try {
-    return read();
-  } catch {
-    return null;
+function* copiesIn(folder: Folder, hash: string): Generator<LocalCopy> {
+  const { view, disk, engine, signal } = folder;
+  // The caller may wait between two copies, and a folder that has closed meanwhile has no database.
+  for (const { diskPath, local } of signal.aborted ? [] : view.holdings.find(hash)) {
+    yield {
+      ...identityIn(folder, local),
+      path: join(disk.root, diskPath),
+      within: { root: disk.root, relative: diskPath },
+      manifest: () => (signal.aborted ? null : (view.contents.get(hash)?.manifest ?? null)),
+      report: () => void (signal.aborted || engine.reportChanged(hash)),
+    };
+    if (signal.aborted) return;
   }
 }

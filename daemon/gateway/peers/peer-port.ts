@@ -1,5 +1,6 @@
 // The gateway among the peers. It serves the spool under its own key, and fetches under the key of each session or link, since a ticket
 // is bound to that. All share one port: a holder that dials back names its call in the TLS handshake, which selects the key.
+
 import { createPrivateKey } from 'node:crypto';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import type { Logger } from 'pino';
@@ -7,6 +8,7 @@ import type { TlsIdentity } from '../../../codec/auth/identity.ts';
 import { MtError } from '../../../codec/errors.ts';
 import type { Address } from '../../../codec/ids.ts';
 import type { WantHello } from '../../../codec/peer/peer-messages.ts';
+import type { Copies } from '../../copies/copies.ts';
 import type { FetchContext } from '../../fetch/context.ts';
 import { peerTlsOptions } from '../../peer/auth/tls.ts';
 import { type KeptPort, ListenPort } from '../../peer/listen-port.ts';
@@ -21,29 +23,16 @@ import { every, type Ticker } from '../../system/ticks.ts';
 import type { TrackerClient } from '../../trackers/client.ts';
 import { makeTrackerPort } from '../../trackers/tracker-port.ts';
 import type { ClusterTrust } from '../../trackers/trust.ts';
-import type { FolderContents } from '../../transfer/folder-ports.ts';
-import type { DataPlanePorts, SharePort, TrackerPort } from '../../transfer/ports.ts';
+import type { PeerPorts, TrackerPort } from '../../transfer/ports.ts';
 
 /** The spool follows no event stream. It asks about its connected peers this often, so that a removal ends a transfer within 5 s. */
 const RECHECK_MS = 2_000;
-
-const NO_SHARES: SharePort = {
-  find: () => null,
-  copyOf: () => null,
-  namesOf: () => [],
-  copiesAt: () => [],
-  newerVersion: () => null,
-  reportChanged: () => {},
-  prepare: () => {},
-  addDownloaded: async () => null,
-  giveUp: () => {},
-};
 
 interface PeerPortParts {
   /** Under the gateway's own key. */
   readonly client: TrackerClient;
   readonly trust: ClusterTrust;
-  readonly contents: FolderContents;
+  readonly copies: Copies;
   readonly listen: Address | null;
   readonly keptPort: KeptPort;
   readonly log: Logger;
@@ -163,14 +152,14 @@ export class PeerPort {
     throw new MtError('FORBIDDEN', 'The ticket is no longer valid');
   }
 
-  #portsOf(identity: TlsIdentity, trackers: TrackerPort): DataPlanePorts {
-    const { client, trust, contents } = this.#parts;
+  #portsOf(identity: TlsIdentity, trackers: TrackerPort): PeerPorts {
+    const { client, trust, copies } = this.#parts;
     const rest = {
       userId: () => '',
       clusterKeys: () => trust.keys,
       nowMs: () => client.clock.nowMs(),
       groupEpoch: () => null,
     };
-    return { trackers, shares: NO_SHARES, folders: contents, identity: { ...identity, ...rest } };
+    return { trackers, copies, identity: { ...identity, ...rest } };
   }
 }

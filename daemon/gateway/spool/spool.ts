@@ -3,6 +3,7 @@
 //   reserve ──▶ incoming/<id> ──fsync, hash──▶ row ──rename──▶ <id> ──publish──▶ acknowledged
 //
 // A start empties incoming/. A file outside it is deleted only by `destroy`, for a stated reason, and never because it has no row.
+
 import { randomBytes } from 'node:crypto';
 import { realpathSync, rmSync, statfsSync, statSync } from 'node:fs';
 import { type FileHandle, open, rename, rm } from 'node:fs/promises';
@@ -13,6 +14,7 @@ import { isMtError, MtError } from '../../../codec/errors.ts';
 import { freeBytes } from '../../../codec/system/disks.ts';
 import { syncDirectory, syncDirectorySync } from '../../../codec/system/durable.ts';
 import { makePrivateDirectory } from '../../../codec/system/private.ts';
+import type { ContentKey, Holder, LocalCopy } from '../../copies/holder.ts';
 import { FileHasher } from '../../disk/hash.ts';
 import { HashPool } from '../../disk/hash-pool.ts';
 import { type DestroyReason, reserveOf } from '../../folder/core/retention.ts';
@@ -20,7 +22,6 @@ import { type Sqlite, withoutFsync } from '../../store/store.ts';
 import { isDiskFull } from '../../system/disk-error.ts';
 import { type FileIdentity, identityOf } from '../../system/file-identity.ts';
 import { hexOf } from '../../system/hex.ts';
-import type { FolderContents } from '../../transfer/folder-ports.ts';
 
 /** What a file counts at least, so that empty ones are bounded too. */
 const FILE_BYTES_MIN = 64 * 1024;
@@ -53,10 +54,8 @@ export interface Incoming {
   readonly signal: AbortSignal;
 }
 
-export class Spool {
+export class Spool implements Holder {
   readonly sizeBytesMax: number;
-  /** For the reader, and for peers. */
-  readonly contents: FolderContents;
   fileCount: number;
   receivedBytes = 0;
   readonly #db: Sqlite;
@@ -82,7 +81,6 @@ export class Spool {
     this.#directory = realpathSync.native(directory);
     const totals = db.prepare('SELECT count(*), total(max(size_bytes, ?)) FROM uploads').raw().get(FILE_BYTES_MIN);
     [this.fileCount, this.#storedBytes] = totals as [number, number];
-    this.contents = this.#makeContents();
   }
 
   get usedBytes(): number {
@@ -238,33 +236,23 @@ export class Spool {
     return stats ? identityOf(stats) : null;
   }
 
-  #makeContents(): FolderContents {
-    const find = (groupId: string, hash: string) => {
-      for (const upload of this.withContent(groupId, hash)) {
-        const identity = this.#identityOf(upload);
-        if (identity?.sizeBytes === upload.size_bytes)
-          return { ...identity, root: this.#directory, relative: upload.id };
-      }
-      return null;
-    };
-    return {
-      findFile: find,
-      findShare: (groupId, fileName, hash) => {
-        const file = find(groupId, hash);
-        if (!file) return null;
-        const manifest = this.#db
-          .prepare('SELECT manifest FROM uploads WHERE id = ?')
-          .pluck()
-          .get(file.relative) as Buffer;
-        const path = join(file.root, file.relative);
-        return { ...file, groupId, fileName, path, manifest, manifestHash: Buffer.from(hash, 'hex') };
-      },
-      copiesOf: () => [],
-      isUnpublished: () => false,
-      // No computer may give up its copy because the gateway has one, which it is about to give up itself.
-      confirm: (_groupId, copies) => copies.map(() => false),
-      reportChanged: () => {},
-    };
+  /** For the reader, and for peers. The spool confirms nothing, since it is about to give up its own copy. */
+  *find({ groupId, manifestHash }: ContentKey): Generator<LocalCopy> {
+    const root = this.#directory;
+    for (const upload of this.withContent(groupId, hexOf(manifestHash))) {
+      const identity = this.#identityOf(upload);
+      if (identity?.sizeBytes !== upload.size_bytes) continue;
+      const manifest = () =>
+        (this.#db.prepare('SELECT manifest FROM uploads WHERE id = ?').pluck().get(upload.id) as Buffer | undefined) ??
+        null;
+      yield {
+        ...identity,
+        path: join(root, upload.id),
+        within: { root, relative: upload.id },
+        manifest,
+        report: () => {},
+      };
+    }
   }
 }
 

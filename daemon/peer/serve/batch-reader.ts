@@ -6,22 +6,16 @@ import { isMtError } from '../../../codec/errors.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
 import { AS_PLACE, CAN_HOLD, rootOf } from '../../../codec/system/open-files.ts';
 import { RECORD_HEADER_SIZE, type RecordHeader, writeRecordHeader } from '../../../codec/tracker/batch.ts';
+import type { Copies } from '../../copies/copies.ts';
+import type { LocalCopy } from '../../copies/holder.ts';
 import { attributesOf } from '../../system/attributes.ts';
 import { Descent } from '../../system/directory-handle.ts';
 import { isErrno, transientError } from '../../system/disk-error.ts';
 import { type FileIdentity, identityOf, sameFile } from '../../system/file-identity.ts';
-import { hexOf } from '../../system/hex.ts';
-import type { ContentFile, FolderContents } from '../../transfer/folder-ports.ts';
-import type { LocalContents } from '../../transfer/local-contents.ts';
 
 /** Commands and other transfers wait at most this long, plus one file. */
 const SLICE_MS = 4;
 const ABSENT: RecordHeader = { sizeBytes: 0, modifiedAtMs: 0, isExecutable: false };
-
-export interface BatchSources {
-  readonly folders: FolderContents;
-  readonly contents: LocalContents;
-}
 
 interface OpenFile {
   readonly fd: number;
@@ -30,7 +24,7 @@ interface OpenFile {
 }
 
 export class BatchReader {
-  readonly #sources: BatchSources;
+  readonly #copies: Copies;
   readonly #groupId: string;
   readonly #hashes: readonly Uint8Array[];
   #next = 0;
@@ -39,8 +33,8 @@ export class BatchReader {
   /** Open during one slice only, so that reading stops when a directory is moved out of the folder. */
   #root: { readonly path: string; readonly fd: number; readonly descent: Descent } | null = null;
 
-  constructor(sources: BatchSources, groupId: string, hashes: readonly Uint8Array[]) {
-    this.#sources = sources;
+  constructor(copies: Copies, groupId: string, hashes: readonly Uint8Array[]) {
+    this.#copies = copies;
     this.#groupId = groupId;
     this.#hashes = hashes;
   }
@@ -92,25 +86,19 @@ export class BatchReader {
     return size;
   }
 
-  #open(hash: Uint8Array): OpenFile | null {
-    const { folders, contents } = this.#sources;
-    const hex = hexOf(hash);
-    const file = folders.findFile(this.#groupId, hex);
-    if (file) {
-      const opened = openSmall(() => this.#pathOf(file), file);
+  #open(manifestHash: Uint8Array): OpenFile | null {
+    for (const copy of this.#copies.find({ groupId: this.#groupId, manifestHash }, 'peer')) {
+      const opened = copy.tree || copy.corrupt ? 'skipped' : openSmall(() => this.#pathOf(copy), copy);
       if (typeof opened === 'object') return opened;
-      if (opened !== 'skipped') folders.reportChanged(this.#groupId, hex);
-    }
-    for (const share of contents.registryCopies(this.#groupId, hash)) {
-      const opened = share.tree || share.corrupt ? 'skipped' : openSmall(() => share.path, share);
-      if (typeof opened === 'object') return opened;
-      if (opened !== 'skipped') contents.report({ share, isInFolder: false }, opened);
+      if (opened !== 'skipped') copy.report(opened);
     }
     return null;
   }
 
-  /** @returns null if a link leads to the root. @throws as Descent.at */
-  #pathOf({ root, relative }: ContentFile): string | null {
+  /** @returns null if a symlink leads to the root. @throws as Descent.at */
+  #pathOf({ path, within }: LocalCopy): string | null {
+    if (!within) return path;
+    const { root, relative } = within;
     if (this.#root?.path !== root) {
       this.#closeRoot();
       const fd = openSync(root, AS_PLACE);

@@ -1,13 +1,10 @@
-// The answering side of fresh proof: checks each copy on the disk now, in a folder or among the single shares.
+// The answering side of fresh proof: checks each copy on the disk now.
 
-import { access, constants } from 'node:fs/promises';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { MtError } from '../../../codec/errors.ts';
-import { fileNameOfPath } from '../../../codec/group-path.ts';
+import type { Copies } from '../../copies/copies.ts';
 import type { Claim } from '../../copies/holder.ts';
-import { compareShare } from '../../disk/tree/tree-index.ts';
 import { hexOf } from '../../system/hex.ts';
-import type { DataPlanePorts } from '../../transfer/ports.ts';
 import type { Detail } from '../link/link-messages.ts';
 import type { PeerLink } from '../link/peer-link.ts';
 
@@ -15,12 +12,12 @@ import type { PeerLink } from '../link/peer-link.ts';
 const SLICE_COPIES = 100;
 
 export class Confirmer {
-  readonly #ports: Pick<DataPlanePorts, 'folders' | 'shares'>;
+  readonly #copies: Copies;
   /** A link has one question at a time. */
   readonly #busy = new WeakSet<PeerLink>();
 
-  constructor(ports: Pick<DataPlanePorts, 'folders' | 'shares'>) {
-    this.#ports = ports;
+  constructor(copies: Copies) {
+    this.#copies = copies;
   }
 
   /** The link's ticket has shown that its peer is a member of the group. */
@@ -39,27 +36,12 @@ export class Confirmer {
     );
   }
 
-  async #check(groupId: string, copies: readonly Claim[]): Promise<boolean[]> {
+  async #check(groupId: string, claims: readonly Claim[]): Promise<boolean[]> {
     const answers: boolean[] = [];
-    for (let start = 0; start < copies.length; start += SLICE_COPIES) {
-      const slice = copies.slice(start, start + SLICE_COPIES);
-      const inFolders = this.#ports.folders.confirm(groupId, slice);
-      for (const [index, copy] of slice.entries())
-        answers.push(inFolders[index] || (await this.#isShared(groupId, copy)));
+    for (let start = 0; start < claims.length; start += SLICE_COPIES) {
+      answers.push(...this.#copies.confirm(groupId, claims.slice(start, start + SLICE_COPIES)));
       await nextTurn();
     }
     return answers;
-  }
-
-  async #isShared(groupId: string, { hash, path }: Claim): Promise<boolean> {
-    const { shares } = this.#ports;
-    const manifestHash = Buffer.from(hash, 'hex');
-    for (const fileName of path === null ? shares.namesOf(groupId, manifestHash) : [fileNameOfPath(path)]) {
-      const share = shares.find({ groupId, fileName }, manifestHash);
-      if (!share || share.corrupt) continue;
-      const isIntact = access(share.path, constants.R_OK).then(async () => (await compareShare(share)) === 'intact');
-      if (await isIntact.catch(() => false)) return true;
-    }
-    return false;
   }
 }

@@ -4,6 +4,7 @@
 import type { Grant } from '../../../codec/auth/ticket.ts';
 import { MtError } from '../../../codec/errors.ts';
 import { HASH_SIZE } from '../../../codec/tracker/batch.ts';
+import type { Copies } from '../../copies/copies.ts';
 import { Bitfield } from '../../pieces/bitfield.ts';
 import type { PieceMessage } from '../../pieces/messages.ts';
 import type { TicketCheck } from '../auth/ticket-check.ts';
@@ -11,11 +12,12 @@ import type { TicketHolders } from '../auth/ticket-holders.ts';
 import type { Detail } from '../link/link-messages.ts';
 import type { LinkOwner, PeerLink } from '../link/peer-link.ts';
 import type { SwarmResources } from '../swarm/resources.ts';
-import { BatchReader, type BatchSources } from './batch-reader.ts';
+import { BatchReader } from './batch-reader.ts';
 import { BatchSender } from './batch-sender.ts';
 import type { Confirmer } from './confirmer.ts';
 
-export interface GroupLinksParts extends BatchSources {
+export interface GroupLinksParts {
+  readonly copies: Copies;
   readonly tickets: TicketCheck;
   readonly holders: TicketHolders;
   readonly resources: SwarmResources;
@@ -67,7 +69,7 @@ export class GroupLinks implements LinkOwner {
     if (!indexes?.count) throw new MtError('PROTOCOL', 'batch: expected one bit for each hash, at least one set');
     await this.#accept(link, this.#parts.tickets.readBatch(ticket, { groupId, fingerprint: link.fingerprint, hashes }));
     const chosen = [...indexes.pieces()].map((index) => hashes.subarray(index * HASH_SIZE, (index + 1) * HASH_SIZE));
-    return new BatchReader(this.#parts, groupId, chosen);
+    return new BatchReader(this.#parts.copies, groupId, chosen);
   }
 
   /** A valid ticket keeps the link open until it expires. @throws MtError FORBIDDEN */

@@ -9,6 +9,7 @@ import type { FileRef } from '../../../codec/ids.ts';
 import type { WantHello } from '../../../codec/peer/peer-messages.ts';
 import { NO_CONTENT_HASH } from '../../../codec/tracker/gateway-rpc.ts';
 import type { PeerCall } from '../../../codec/tracker/reach.ts';
+import type { Place } from '../../copies/holder.ts';
 import { pieceIoFor } from '../../disk/piece-io.ts';
 import { compareShare } from '../../disk/tree/tree-index.ts';
 import { Bitfield } from '../../pieces/bitfield.ts';
@@ -16,8 +17,7 @@ import type { ServableShare } from '../../store/share-store.ts';
 import { hexOf } from '../../system/hex.ts';
 import { sameBytes } from '../../system/same-bytes.ts';
 import { every, type Ticker } from '../../system/ticks.ts';
-import { type LocalContent, LocalContents } from '../../transfer/local-contents.ts';
-import type { DataPlanePorts } from '../../transfer/ports.ts';
+import type { PeerPorts } from '../../transfer/ports.ts';
 import { isMatch, type Revocation } from '../auth/revocations.ts';
 import { TicketCheck } from '../auth/ticket-check.ts';
 import { TicketHolders } from '../auth/ticket-holders.ts';
@@ -39,17 +39,16 @@ interface Served extends FileRef {
   readonly swarm: Swarm;
   readonly manifestHash: Uint8Array;
   /** The complete file that is served; null while it is a download. */
-  content: LocalContent | null;
+  content: Place | null;
   idleWatches: number;
   /** By performance.now(). */
   checkAtMs: number;
 }
 
 export class Serving implements Gate {
-  readonly #ports: DataPlanePorts;
+  readonly #ports: PeerPorts;
   readonly #resources: SwarmResources;
   readonly #log: Logger;
-  readonly #contents: LocalContents;
   /** By `keyOf`. A user and a folder may download the same version at once: a finished copy answers, else the first one. */
   readonly #served = new Map<string, Served[]>();
   /** Shares being opened, so that concurrent requests open one only once. */
@@ -59,22 +58,19 @@ export class Serving implements Gate {
   readonly #groupLinks: GroupLinks;
   readonly #timer: Ticker;
 
-  constructor(ports: DataPlanePorts, resources: SwarmResources, log: Logger) {
+  constructor(ports: PeerPorts, resources: SwarmResources, log: Logger) {
     this.#ports = ports;
     this.#resources = resources;
     this.#log = log;
-    const { folders, trackers, identity } = ports;
-    const contents = new LocalContents(ports);
-    this.#contents = contents;
+    const { copies, trackers, identity } = ports;
     this.#tickets = new TicketCheck(identity);
     this.#holders = new TicketHolders(trackers, this.#tickets.revocations, (revocation) => this.revoke(revocation));
     this.#groupLinks = new GroupLinks({
-      folders,
-      contents,
+      copies,
       tickets: this.#tickets,
       holders: this.#holders,
       resources,
-      confirmer: new Confirmer(ports),
+      confirmer: new Confirmer(copies),
     });
     this.#timer = every(WATCH_MS, () => this.#watch());
   }
@@ -120,7 +116,7 @@ export class Serving implements Gate {
 
   /** Whether all or a part of that content can be served. */
   has(file: FileRef, manifestHash: Uint8Array): boolean {
-    return this.#find(file, manifestHash) !== undefined || this.#contents.find(file, manifestHash) !== null;
+    return this.#find(file, manifestHash) !== undefined || this.#ports.copies.has({ ...file, manifestHash }, 'peer');
   }
 
   /** Registers a download's swarm, which serves its verified pieces. */
@@ -133,7 +129,7 @@ export class Serving implements Gate {
   /** The download has become a share. From now on this class closes its swarm and file. */
   becomeShare(file: FileRef, swarm: Swarm, share: ServableShare): void {
     const served = this.#entries(file, share.manifestHash).find((entry) => entry.swarm === swarm);
-    if (served) served.content = { share, isInFolder: false };
+    if (served) served.content = share;
   }
 
   /** The download ended without becoming a share. Its owner closes the swarm. */
@@ -187,7 +183,7 @@ export class Serving implements Gate {
     for (const served of this.#all()) {
       if (!served.content || (but && sameBytes(but, served.manifestHash))) continue;
       const isOfGroup = which === null || served.groupId === which.groupId;
-      const names = [served.fileName, served.content.share.fileName];
+      const names = [served.fileName, served.content.fileName];
       if (isOfGroup && (!which?.fileName || names.includes(which.fileName))) this.#close(served);
     }
     if (!which?.fileName)
@@ -215,13 +211,15 @@ export class Serving implements Gate {
   }
 
   async #open(file: FileRef, wanted: Uint8Array): Promise<Served> {
-    const opened = await this.#contents.open(file, wanted);
+    const { copies } = this.#ports;
+    const key = { ...file, manifestHash: wanted };
+    const opened = await copies.open(key, 'peer');
     if (!opened) throw notShared();
-    const { pieceFile } = opened;
-    pieceFile.io = await pieceIoFor(opened.content.share.path);
+    const { copy, file: pieceFile } = opened;
+    pieceFile.io = await pieceIoFor(copy.path);
     // While the file was being opened, the share may have stopped or a download of it may have begun.
     const other = this.#find(file, wanted);
-    const content = this.#contents.current(opened.content);
+    const content = copies.current(key, 'peer', copy);
     if (other || !content) {
       await pieceFile.close();
       if (other) return other;
@@ -231,7 +229,7 @@ export class Serving implements Gate {
     const swarm = new Swarm({
       ...this.#resources,
       file: pieceFile,
-      have: servablePieces(pieceFile.content.manifest.pieceCount, content.share.corrupt),
+      have: servablePieces(pieceFile.content.manifest.pieceCount, content.corrupt),
       hash: null,
       events: {
         onComplete: () => {},
@@ -260,20 +258,20 @@ export class Serving implements Gate {
   }
 
   /** Detects a changed file within a second, or a little later in a large directory. */
-  async #checkFile(served: Served, content: LocalContent): Promise<void> {
+  async #checkFile(served: Served, content: Place): Promise<void> {
     const beganMs = performance.now();
     served.checkAtMs = Number.POSITIVE_INFINITY;
-    const found = await compareShare(content.share);
+    const found = await compareShare(content);
     const tookMs = performance.now() - beganMs;
     served.checkAtMs = beganMs + tookMs / CHECK_TIME_FRACTION;
     if (!this.#isServed(served)) return;
     // A folder renames and releases files without notice. The descriptor follows a rename, and the next check uses the new path.
-    const current = content.isInFolder ? this.#contents.current(content) : content;
-    if (current && (found === 'intact' || current.share.path !== content.share.path)) {
+    const current = this.#ports.copies.current(served, 'peer', content);
+    if (current && (found === 'intact' || current.path !== content.path)) {
       served.content = current;
       return;
     }
-    if (current && found !== 'intact') this.#contents.report(content, found);
+    if (found !== 'intact') current?.report(found);
     this.#close(served);
   }
 

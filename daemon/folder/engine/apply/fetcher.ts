@@ -5,6 +5,7 @@ import { decodeTree } from '../../../../codec/content/tree.ts';
 import { isMtError, MtError, toMtError } from '../../../../codec/errors.ts';
 import { fileNameOfPath } from '../../../../codec/group-path.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
+import { hashBytes } from '../../../disk/hash-bytes.ts';
 import { readTreeIndex } from '../../../disk/tree/tree-index.ts';
 import { PART_SUFFIX } from '../../../fetch/staged/staging-files.ts';
 import { fileError, isDiskFull, isErrno } from '../../../system/disk-error.ts';
@@ -12,7 +13,6 @@ import type { FetchedContent, StagedContent, StagingRequest, WantedContent } fro
 import { hasContent, isSame, type Problem, type Remote, type Row } from '../../core/entries.ts';
 import { join } from '../../core/paths.ts';
 import { UNDER_WAY } from '../../core/states.ts';
-import { hashBytes } from '../../disk/hash-bytes.ts';
 import type { Attributes } from '../../ports/disk.ts';
 import { fixedRuleOf } from '../../rules/ignore.ts';
 import type { Holdings } from '../workspace/holdings.ts';
@@ -271,7 +271,7 @@ export class Fetcher {
     try {
       const missing: WantedContent[] = [];
       for (const item of items) {
-        const bytes = item.sizeBytes === 0 ? new Uint8Array() : this.#readLocal(item.hash);
+        const bytes = item.sizeBytes === 0 ? new Uint8Array() : this.#holdings.read(item.hash);
         const hashed = bytes && hashBytes(bytes);
         if (bytes && hashed?.hash === item.hash)
           stage(item.hash, bytes, { manifest: hashed.manifest, attributes: null });
@@ -342,11 +342,6 @@ export class Fetcher {
   #described<T extends FetchedContent>({ remote }: Fetch, content: T): T {
     if (remote.mtimeMs !== null || content.attributes) return content;
     return { ...content, attributes: this.#space.ports.attributesElsewhere?.(remote.content) ?? null };
-  }
-
-  /** The unverified bytes of a small content that this computer may have. */
-  #readLocal(hash: string): Uint8Array | null {
-    return this.#holdings.read(hash) ?? this.#space.ports.readElsewhere(hash);
   }
 
   #wanted({ path, remote }: Fetch): WantedContent {

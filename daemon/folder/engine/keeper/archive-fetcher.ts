@@ -2,10 +2,10 @@
 
 import { MtError, toMtError } from '../../../../codec/errors.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
+import { hashBytes } from '../../../disk/hash-bytes.ts';
 import type { FetchedContent, StagedContent, WantedContent } from '../../../transfer/folder-ports.ts';
 import { NO_LOCAL } from '../../core/entries.ts';
 import { join } from '../../core/paths.ts';
-import { hashBytes } from '../../disk/hash-bytes.ts';
 import { fileEntry } from '../../ports/disk.ts';
 import { explainFailure } from '../../rules/failures.ts';
 import type { Archive } from '../archive/archive.ts';

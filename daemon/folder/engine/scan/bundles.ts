@@ -2,11 +2,11 @@
 // while it is unchanged. When both sides have changed the bundle, those hashes tell whose change each difference is.
 
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
+import { hashBytes, hashedFrom } from '../../../disk/hash-bytes.ts';
 import { SYSTEM_FILES } from '../../../disk/tree/system-files.ts';
 import type { Base, Local, Row } from '../../core/entries.ts';
 import { assumedRemote, BUNDLED, IMPORTED, NO_LOCAL, UNCONFIRMED } from '../../core/entries.ts';
 import { join } from '../../core/paths.ts';
-import { hashBytes, hashedFrom } from '../../disk/hash-bytes.ts';
 import type { Member } from '../store/contents.ts';
 import { bundleStamp } from '../workspace/bundle-stamp.ts';
 import type { Workspace } from '../workspace/workspace.ts';

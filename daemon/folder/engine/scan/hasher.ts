@@ -2,8 +2,8 @@
 
 import { decodeManifest, describeSameBytes } from '../../../../codec/content/manifest.ts';
 import { SMALL_FILE_BYTES_MAX } from '../../../../codec/limits.ts';
-import type { Hashed } from '../../disk/hash-bytes.ts';
-import { hashBytes, hashedFrom } from '../../disk/hash-bytes.ts';
+import type { Hashed } from '../../../disk/hash-bytes.ts';
+import { hashBytes, hashedFrom } from '../../../disk/hash-bytes.ts';
 import { hasStamp, type Stat } from '../../ports/disk.ts';
 import type { Workspace } from '../workspace/workspace.ts';
 

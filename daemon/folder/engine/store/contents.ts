@@ -24,6 +24,8 @@ export class Contents {
   readonly #claim: Statement<unknown[]>;
   readonly #claims: Statement<unknown[]>;
   readonly #unclaim: Statement<unknown[]>;
+  /** Read once, since it takes a scan of the table. */
+  #bundles: Set<string> | null = null;
 
   constructor(db: FolderDb) {
     const { sql } = db;
@@ -44,6 +46,14 @@ export class Contents {
   put(hash: string, manifest: Uint8Array, tree: Uint8Array | null = null): void {
     this.#db.begin();
     this.#put.run(Buffer.from(hash, 'hex'), manifest, tree);
+    if (tree) this.#bundles?.add(hash);
+  }
+
+  /** The hashes of all bundles, and of some that were deleted. */
+  bundles(): string[] {
+    const query = 'SELECT lower(hex(hash)) FROM manifests WHERE tree IS NOT NULL';
+    this.#bundles ??= new Set(this.#db.sql.prepare(query).pluck().all() as string[]);
+    return [...this.#bundles];
   }
 
   get(hash: string): StoredContent | null {

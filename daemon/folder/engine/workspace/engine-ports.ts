@@ -43,8 +43,6 @@ export interface EnginePorts {
   newToken(): number;
   /** Whether another folder or a single share of this daemon has a content of the group. */
   isHeldElsewhere(hash: string): boolean;
-  /** The unverified bytes of a small content from there. */
-  readElsewhere(hash: string): Uint8Array | null;
   /** The attributes of a single share with that content. */
   attributesElsewhere?(hash: string): FileAttributes | null;
   readonly singles?: SingleShares;

@@ -10,7 +10,7 @@ import { hasStamp } from '../../ports/disk.ts';
 import { bundleStamp } from './bundle-stamp.ts';
 import type { Workspace } from './workspace.ts';
 
-export interface Holding {
+interface Holding {
   readonly diskPath: string;
   /** Its path in the trees; null if it is archived. */
   readonly path: string | null;
@@ -49,6 +49,8 @@ export class Holdings {
   /** Fresh proof for another daemon: whether the disk has each copy now, readable and with its stamp. */
   confirm(copies: readonly Claim[]): boolean[] {
     const { record, failure, fullScanCount, hasMarker, marker, db, disk, evicting } = this.#space;
+    // The user may delete the files of a watch or an ended folder without telling the group.
+    if (!record.isActive || record.mode === 'send') return [];
     try {
       disk.release();
       const isProven = !hasMarker || marker.compare(db.progress.generation) === 'same';

@@ -97,8 +97,8 @@ test('what one source lacks comes from another, and each other item gets its rea
 test('bytes that changed without a trace are not delivered', async ({ alice, bob }) => {
   const [bad, good] = syncMany([alice], 2, 100) as [WantedContent, WantedContent];
   const file = alice.folder.contents.get(bad.hash)!;
-  writeFileSync(join(file.root, file.relative), randomBytes(100));
-  utimesSync(join(file.root, file.relative), 1, 1);
+  writeFileSync(join(alice.folder.root, file.relative), randomBytes(100));
+  utimesSync(join(alice.folder.root, file.relative), 1, 1);
   alice.folder.contents.set(bad.hash, { ...file, mtimeNs: 1_000_000_000n });
   assert.equal((await bob.batch([bad, good])).errors, { 'file-0': 'NO_SEEDERS' });
 });

@@ -119,7 +119,7 @@ test('whether the copy here is an earlier version is asked together with what th
       return true;
     },
   };
-  const shares = { copyOf: () => copy, find: () => null, namesOf: () => [], copiesAt: () => [] };
+  const shares = { copyOf: () => copy, find: () => null, copiesAt: () => [] };
   const choosing = chooseVersion({ trackers, shares } as never, copy, { destination: '/nowhere' } as never);
   let path: string | undefined;
   void choosing.then(({ earlier }) => (path = earlier?.path));

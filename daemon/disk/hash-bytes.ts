@@ -1,8 +1,8 @@
 // The manifest of a content that is in memory.
 
 import { hash as digest } from 'node:crypto';
-import { encodeManifest, ROW_SIZE, SHA1_SIZE } from '../../../codec/content/manifest.ts';
-import { pieceSizeFor } from '../../pieces/geometry.ts';
+import { encodeManifest, ROW_SIZE, SHA1_SIZE } from '../../codec/content/manifest.ts';
+import { pieceSizeFor } from '../pieces/geometry.ts';
 
 export interface Hashed {
   /** Hex. */

@@ -1,0 +1,15 @@
+// Reads a part of a local file whose caller verifies the bytes.
+import { constants, open } from 'node:fs/promises';
+
+/** @returns null if it is no regular file, is shorter, or cannot be read. */
+export async function readRange(path: string, position: number, size: number): Promise<Buffer | null> {
+  try {
+    // O_NONBLOCK: a named pipe may have taken the file's place.
+    const file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+    const read = file.read(Buffer.allocUnsafe(size), 0, size, position);
+    const { buffer, bytesRead } = await read.finally(() => file.close());
+    return bytesRead === size ? buffer : null;
+  } catch {
+    return null;
+  }
+}

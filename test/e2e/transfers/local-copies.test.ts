@@ -1,0 +1,210 @@
+// Every kind of copy on this computer, with every reader. Bob has published the files and is off, and Ann has their bytes under other names.
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { SMALL_FILE_BYTES_MAX } from '../../../codec/limits.ts';
+import { contentOf, Folder, manyFiles, settle } from '../../harness/folders.ts';
+import { type Relay, trackerBehindWire } from '../../harness/relay.ts';
+import { type Daemon, World } from '../../harness/world.ts';
+
+/** Each reader has contents of its own, since a download makes another copy. */
+const READERS = ['cat', 'file', 'version', 'directory', 'sync'];
+/** One travels in a batch, and one in a swarm. */
+const SIZES = { small: 1_000, large: SMALL_FILE_BYTES_MAX + 1 };
+const FILES = READERS.flatMap((reader) =>
+  Object.keys(SIZES).map((size) => ({ reader, size, name: `${reader}-${size}` })),
+);
+
+const textOf = (group: string, reader: string, size: string): string =>
+  ''.padEnd(SIZES[size as keyof typeof SIZES], `${group} ${reader}\n`);
+/** The files of `have/`, which has the bytes of `want/`. */
+const bytesOf = (group: string) =>
+  Object.fromEntries(FILES.map(({ reader, size, name }) => [name, textOf(group, reader, size)]));
+const wantedBy = (group: string, reader: string) =>
+  Object.fromEntries(Object.keys(SIZES).map((size) => [size, textOf(group, reader, size)]));
+
+interface Kind {
+  /** Gives Ann the bytes. */
+  readonly make: (ann: Folder, bob: Folder) => Promise<unknown>;
+  /** The name under which another member reads `cat-large` from her. The trackers count a single share under its own name only. */
+  readonly served: readonly string[] | null;
+}
+
+/** A directory outside any folder, with the bytes. */
+function loose({ member, group }: Folder): Folder {
+  const directory = new Folder(member, group, member.path(`loose-${group}`));
+  directory.write(bytesOf(group));
+  return directory;
+}
+
+async function share(ann: Folder): Promise<void> {
+  const directory = loose(ann);
+  for (const { name } of FILES) await ann.upload(directory.path(name));
+}
+
+const ANY_NAME = ['want/cat/large'];
+const follow = async (ann: Folder) => await (await ann.sync('--skip', 'want')).ok('wait');
+
+const KINDS: Record<string, Kind> = {
+  share: { make: share, served: ['cat-large'] },
+  earlier: {
+    served: ['cat-large', '--version', '1'],
+    async make(ann) {
+      await share(ann);
+      const newer = new Folder(ann.member, ann.group, ann.member.path('newer'));
+      for (const { name } of FILES) {
+        newer.write({ [name]: 'newer' });
+        await ann.upload(newer.path(name), '--replace');
+      }
+    },
+  },
+  download: {
+    make: (ann) => ann.ok('download_file', 'have/', ann.member.path('downloaded')),
+    served: ['have/cat-large'],
+  },
+  bundle: { make: (ann) => ann.upload(loose(ann).root), served: null },
+  'synced-bundle': {
+    served: null,
+    async make(ann, bob) {
+      await bob.upload(loose(bob).root);
+      await (await ann.sync('--skip', 'want', '--skip', 'have')).ok('wait');
+    },
+  },
+  watch: {
+    make: (ann) => ann.member.ok('watch', loose(ann).root, ann.group).then(() => ann.ok('wait')),
+    served: ANY_NAME,
+  },
+  folder: { make: follow, served: ANY_NAME },
+  paused: { make: (ann) => follow(ann).then(() => ann.ok('sync', '--pause')), served: null },
+  ended: { make: (ann) => follow(ann).then(() => ann.ok('unsync')), served: ANY_NAME },
+  archive: {
+    served: ANY_NAME,
+    async make(ann, bob) {
+      await follow(ann);
+      bob.write(Object.fromEntries(FILES.map(({ name }) => [`have/${name}`, 'newer'])));
+      await settle(bob, ann);
+    },
+  },
+};
+const kinds = Object.entries(KINDS).filter(([kind]) => kind.includes(process.env.CASE ?? ''));
+
+const test = suite('local copies');
+const world = new World({ trackerCount: 1 });
+let people: Record<'ann' | 'bob' | 'cy', Daemon>;
+let wire: Relay;
+
+async function prepare(group: string, { make }: Kind): Promise<void> {
+  const [ann, bob] = [new Folder(people.ann, group), new Folder(people.bob, group)];
+  await people.bob.ok('create_group', group, '--team');
+  for (const member of [people.ann, people.cy]) {
+    await member.ok('join_group', group);
+    await bob.ok('accept_request', member.name);
+  }
+  for (const { reader, size, name } of FILES) {
+    const text = textOf(group, reader, size);
+    bob.write({ [`want/${reader}/${size}`]: text, [`have/${name}`]: text });
+  }
+  await (await bob.sync()).ok('wait');
+  await bob.ok('snapshot', 'first');
+  await make(ann, bob);
+  bob.write({ 'want/version/small': 'newer', 'want/version/large': 'newer' });
+  await bob.ok('wait');
+}
+
+test.before(async () => {
+  try {
+    wire = (await trackerBehindWire(world)).relay;
+    people = await world.people('ann', 'bob', 'cy');
+    await Promise.all(kinds.map(([group, kind]) => prepare(group, kind)));
+    await people.bob.program.stop();
+  } catch (error) {
+    await world.close();
+    throw error;
+  }
+});
+
+test.after(async () => {
+  wire.close();
+  await world.close();
+});
+
+/** The kinds run side by side, each in its group. */
+function testKinds(name: string, check: (group: string, kind: Kind) => Promise<void>): void {
+  test(name, async () => {
+    const failures: string[] = [];
+    const note = (group: string) => (error: Error) => failures.push(`${group}: ${error.message}`);
+    await Promise.all(kinds.map(([group, kind]) => check(group, kind).catch(note(group))));
+    assert.equal(failures, []);
+  });
+}
+
+const out = (group: string, name: string, who = people.ann) => who.path(`${name}-${group}`);
+
+testKinds('peers get every copy, except from a paused folder or from inside a bundle', async (group, { served }) => {
+  const { cy } = people;
+  const { stdout, stderr } = await cy.mt('cat', group, ...(served ?? [...ANY_NAME, '--timeout', '2']));
+  assert.ok(stdout === (served ? textOf(group, 'cat', 'large') : ''), stderr);
+  if (served === ANY_NAME) await cy.ok('download_snapshot', group, 'first', out(group, 'snapshot', cy));
+  if (served === null) await cy.fails('NO_SEEDERS', 'download_snapshot', group, 'first', out(group, 'snapshot', cy));
+});
+
+testKinds('cat', async (group) => {
+  const { stdout, stderr } = await people.ann.mt('cat', group, 'want/cat/large');
+  assert.ok(stdout === textOf(group, 'cat', 'large'), stderr);
+});
+
+testKinds('a snapshot', async (group) => {
+  await people.ann.ok('download_snapshot', group, 'first', out(group, 'snapshot'));
+  assert.equal(contentOf(join(out(group, 'snapshot'), 'have')), bytesOf(group));
+});
+
+testKinds('a file, a version and a subdirectory', async (group) => {
+  for (const [reader, ...flags] of [['file'], ['version', '--version', '1']] as const) {
+    for (const size of Object.keys(SIZES))
+      await people.ann.ok('download_file', group, `want/${reader}/${size}`, `${out(group, reader)}/`, ...flags);
+    assert.equal(contentOf(out(group, reader)), wantedBy(group, reader));
+  }
+  await people.ann.ok('download_file', group, 'want/directory/', out(group, 'directory'));
+  assert.equal(contentOf(out(group, 'directory')), wantedBy(group, 'directory'));
+});
+
+testKinds('a folder', async (group) => {
+  // A computer has one receiving folder for a group.
+  if (group === 'paused') return;
+  const ann = await new Folder(people.ann, group).sync('--only', 'want/sync');
+  for (const [size, text] of Object.entries(wantedBy(group, 'sync'))) await ann.untilHas(`want/sync/${size}`, text);
+});
+
+test('a paused folder, and a version in its archive, by their own names', async () => {
+  const [ann, cy] = [new Folder(people.ann, 'own'), new Folder(people.cy, 'own')];
+  await people.cy.ok('create_group', 'own', '--team');
+  await ann.ok('join_group');
+  await cy.ok('accept_request', 'ann');
+  cy.write({ f: 'one' });
+  await settle(await cy.sync(), await ann.sync());
+  cy.write({ f: 'two' });
+  await settle(cy, ann);
+  await people.cy.program.stop();
+  await ann.ok('download_file', 'f', people.ann.path('old'), '--version', '1');
+  assert.is(readFileSync(people.ann.path('old'), 'utf8'), 'one');
+  await ann.ok('sync', '--pause');
+  assert.is((await people.ann.mt('cat', 'own', 'f')).stdout, 'two');
+});
+
+test("a subdirectory costs its own entries, not the group's change feed", async () => {
+  await people.ann.ok('create_group', 'wide', '--team');
+  const ann = new Folder(people.ann, 'wide');
+  const wanted = { one: '1', 'deep/er/two': '2', empty: null };
+  ann.write({
+    ...manyFiles('many', 600),
+    ...Object.fromEntries(Object.entries(wanted).map(([path, text]) => [`few/${path}`, text])),
+  });
+  await (await ann.sync()).ok('wait');
+  const before = wire.bytes;
+  await ann.ok('download_file', 'few/', people.ann.path('few'));
+  assert.equal(contentOf(people.ann.path('few')), wanted);
+  assert.ok(wire.bytes - before < 50_000, `${wire.bytes - before} bytes`);
+});
+
+test.run();
