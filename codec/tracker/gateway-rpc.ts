@@ -32,7 +32,8 @@ import {
   newLinkEntries,
 } from './link-api.ts';
 import { detailedEntry, pathReads } from './path-rpc.ts';
-import { callSchema, meetingSchema, peerSchema, reachSchema } from './reach.ts';
+import { confirmerEntries } from './proof.ts';
+import { callSchema, meetingSchema, reachSchema } from './reach.ts';
 import { since } from './since.ts';
 import { BATCH_ITEMS_MAX, commitEntries, ignoreRulesSchema } from './tree-rpc.ts';
 
@@ -240,7 +241,7 @@ export function gatewayMethods<R extends v.GenericSchema, L extends v.GenericSch
             paths: v.array(groupPathSchema),
           }),
         ),
-        holders: v.array(v.strictObject({ peer: peerSchema, items: v.array(countSchema) })),
+        holders: v.array(v.strictObject(confirmerEntries)),
         /** For NO_CONTENT_HASH under the name PROOF_FILE_NAME. Empty if there is no holder to ask. */
         ticket: v.instance(Uint8Array),
       }),

@@ -15,6 +15,14 @@ export const PROOF_PROTOCOL = 5;
 export const CONFIRM_ITEM_BYTES = 40;
 export const CONFIRM_BYTES_MAX = 16 * 1024;
 
+/** A daemon with a receiving folder, and the contents that it may confirm, as indexes in `hashes`. */
+export const confirmerEntries = {
+  peer: peerSchema,
+  items: v.array(countSchema),
+  /** Since protocol 6: versions of a snapshot, for which only its archive counts. An older daemon does not ask about them. */
+  archived_items: v.optional(v.array(countSchema)),
+};
+
 export const proofReads = {
   locate_holders: {
     params: v.strictObject({
@@ -27,12 +35,12 @@ export const proofReads = {
       index: countSchema,
       /** For each content, how many other daemons are listed with a complete copy, online or not. */
       copies: v.array(countSchema),
+      /** Since protocol 6. For each content, the name of a snapshot that has it. */
+      snapshots: v.optional(v.array(v.nullable(v.string()))),
       /** At most CONFIRMERS_MAX online ones, those with the most contents first. */
       holders: v.array(
         v.strictObject({
-          peer: peerSchema,
-          /** Indexes in `hashes`. */
-          items: v.array(countSchema),
+          ...confirmerEntries,
           /** One version that it has. Its ticket opens a link to the peer. */
           file_name: fileNameSchema,
           manifest_hash: sha256Schema,

@@ -32,12 +32,16 @@ export interface Proof {
   readonly commit: NonNullable<Commit['proof']>;
   /** By hash: the field `by` of its eviction, or why there is no proof. */
   readonly verdicts: ReadonlyMap<string, number[] | NoProof>;
+  /** By hash, the name of a snapshot that has the content. Only an archive or a keeper has then been asked. */
+  readonly snapshots: ReadonlyMap<string, string>;
   /** False once the oldest confirmation is too old to act on. Check it again after the commit. */
   isFresh(): boolean;
 }
 
 /** The log guards against other daemons; this only bounds how long ago their disks were checked. */
 const PROOF_MS_MAX = 60_000;
+/** No folder has a file at this path, so a daemon of any release answers from its archive alone. */
+const ONLY_ARCHIVE = '.mt-kept';
 
 /** @param needs at most BATCH_ITEMS_MAX, each content once. @throws MtError if the trackers cannot be asked. */
 export async function gatherProof(ports: ProofPorts, needs: readonly Need[]): Promise<Proof> {
@@ -46,6 +50,7 @@ export async function gatherProof(ports: ProofPorts, needs: readonly Need[]): Pr
     return {
       commit: { asked_at: 0, confirmers: [] },
       verdicts: new Map(needs.map(({ hash }) => [hash, 'older_trackers'])),
+      snapshots: new Map(),
       isFresh: () => true,
     };
   }
@@ -58,7 +63,9 @@ export async function gatherProof(ports: ProofPorts, needs: readonly Need[]): Pr
   const confirmers: string[] = [];
   let oldestMs: number | undefined;
   for (const holder of located.holders) {
-    const open = holder.items
+    const archivedItems = holder.archived_items ?? [];
+    const archived = new Set(archivedItems.map((item) => tallies[item]));
+    const open = [...holder.items, ...archivedItems]
       .flatMap((item) => tallies[item] ?? [])
       .flatMap((tally) =>
         tally.paths.flatMap((path, at) => (tally.counts[at]! < tally.others ? { tally, path, at } : [])),
@@ -67,7 +74,7 @@ export async function gatherProof(ports: ProofPorts, needs: readonly Need[]): Pr
     const askedAtMs = ports.nowMs();
     const answer = await ports.ask(
       holder,
-      open.map(({ tally, path }) => ({ hash: tally.hash, path })),
+      open.map(({ tally, path }) => ({ hash: tally.hash, path: archived.has(tally) ? ONLY_ARCHIVE : path })),
     );
     if (answer === 'older') for (const tally of new Set(open.map((one) => one.tally))) tally.olderCount++;
     if (answer === 'older' || !answer.includes(true)) continue;
@@ -89,6 +96,9 @@ export async function gatherProof(ports: ProofPorts, needs: readonly Need[]): Pr
   return {
     commit: { asked_at: located.index, confirmers },
     verdicts: new Map(tallies.map((tally, index) => [tally.hash, verdictOf(tally, index)])),
+    snapshots: new Map(
+      needs.flatMap(({ hash }, index) => (located.snapshots?.[index] ? [[hash, located.snapshots[index]]] : [])),
+    ),
     isFresh: () => oldestMs === undefined || Math.abs(ports.nowMs() - oldestMs) <= PROOF_MS_MAX,
   };
 }

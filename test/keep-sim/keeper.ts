@@ -62,6 +62,7 @@ export class SimKeeper {
       retiredAtMs: row.retired_at,
       copies: row.copies,
       seeders: row.seeders,
+      keepersOnline: row.keepers_online,
       keepers: row.keepers_online,
       here: this.held.has(key) ? 'kept' : this.coming.has(key) ? 'fetching' : null,
     };

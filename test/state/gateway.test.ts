@@ -415,6 +415,8 @@ test('a content stays in the spool until a computer has it under each of its nam
   assert.equal(evict(), [0]);
   assert.is(checkSpooled(world.state, HOLDER.fingerprint, { ...of, hashes: [hash] }).contents[0]!.paths[0], 'three');
   fetch('three');
+  assert.equal(evict(), [0], 'its user may delete a download');
+  new TestFolder(world, 'computer').commit([]);
   assert.equal(evict(), []);
   checkTree(world.state);
 });

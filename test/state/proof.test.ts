@@ -131,6 +131,52 @@ test('the online holders of contents are located, with a version that opens a li
   assert.equal([locate().copies, shown()], [[1, 2, 0], ['bob 1 b']]);
 });
 
+function confirmersOf(world: World, text: string): string[] {
+  const { holders } = locateHolders(world.state, world.actor('alice'), { ...G, hashes: [hashOf(text)] });
+  return holders.map(({ peer, items }) => `${peer.user_id}${items.length > 0 ? '' : ' (archive)'}`);
+}
+
+test('only a folder that receives is offered as a confirmer, and since rules 5 only such a one is accepted', () => {
+  for (const version of [4, 5]) {
+    for (const kind of ['download', 'send', 'off', 'two-way', 'receive'] as const) {
+      for (const hasProof of [true, false]) {
+        const { world, alice, bob } = team(version);
+        alice.commit([alice.put('a')]);
+        if (kind === 'download')
+          ok(world.run('bob', 'record_share', { ...G, file_name: 'a', manifest_hash: hashOf('a') }));
+        else Object.assign(bob, { mode: kind }).commit([], { hold: ['a'] });
+        const receives = kind === 'two-way' || kind === 'receive';
+        assert.equal(confirmersOf(world, 'a'), receives ? ['bob'] : [], kind);
+        const isGone = hasProof
+          ? evicts(world, alice, 'a', [bob])
+          : alice.commit([], { evict: [['a', 1]] }).kept.length === 0;
+        assert.is(isGone, receives || version === 4, `${kind} under rules ${version}`);
+      }
+    }
+  }
+});
+
+test("a snapshot's version is confirmed by a keeper, or from an archive", () => {
+  const { world, alice, bob, carol } = team(5);
+  carol.mode = 'receive';
+  alice.commit([alice.put('a'), alice.put('b')]);
+  ok(world.run('alice', 'create_snapshot', { ...G, name: 's' }));
+  alice.commit([alice.put('later'), alice.move('b', 'c')]);
+  bob.commit([], { hold: ['a', 'b', 'later'] });
+  assert.equal(alice.commit([], { evict: [['a', 1]] }).kept, [0], 'an older daemon cannot ask for the archive');
+  carol.commit([], { hold: ['a'] });
+  const texts = ['a', 'b', 'later'];
+  const snapshots = () =>
+    locateHolders(world.state, world.actor('alice'), { ...G, hashes: texts.map(hashOf) }).snapshots;
+  assert.equal(snapshots(), ['s', 's', null]);
+  assert.equal(
+    texts.map((text) => confirmersOf(world, text)),
+    [['carol', 'bob (archive)'], ['bob (archive)'], ['bob']],
+  );
+  ok(world.run('alice', 'remove_snapshot', { ...G, name: 's' }));
+  assert.equal([snapshots(), confirmersOf(world, 'b')], [[null, null, null], ['bob']]);
+});
+
 test('a cursor is refused by a copy of the log from before it, however far that has gone on', () => {
   const { world, alice } = team();
   alice.commit([alice.put('a')]);

@@ -13,6 +13,9 @@ export const BOUNDED_SINCE = 4;
 /** The rules that brought admins, removals that hold against earlier invitations, retired computers and purges. */
 export const PEOPLE_SINCE = 4;
 
+/** The rules under which only a receiving folder confirms a copy, and the history names what is lost with a member. */
+export const CONFIRMERS_SINCE = 5;
+
 /** Whether the state follows the rules of releases 0.1.0 to 0.3.0. What only those do is in old-rules/. */
 export function hasOldRules({ version }: { readonly version: number }): boolean {
   return version < BOUNDED_SINCE;

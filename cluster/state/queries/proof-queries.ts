@@ -8,8 +8,16 @@ import type { Actor } from '../log/types.ts';
 import type { File } from '../model/entry.ts';
 import type { Daemon } from '../model/records.ts';
 import type { State } from '../model/state.ts';
+import { editsInPlace, mayConfirm, snapshotWith } from '../tree/confirmers.ts';
 import { otherHolders } from '../tree/holding.ts';
 import { membersGroup, type OfGroup, peerInfo } from './queries.ts';
+
+interface Confirmer {
+  readonly peer: PeerInfo;
+  readonly items: number[];
+  readonly archived_items: number[];
+  file: File;
+}
 
 export function locateHolders(
   state: State,
@@ -18,26 +26,35 @@ export function locateHolders(
 ) {
   const group = membersGroup(state, actor, params.group_id);
   const { daemon: caller } = requireSession(state, actor);
-  const found = new Map<Daemon, { peer: PeerInfo; items: number[]; file: File }>();
+  const found = new Map<Daemon, Confirmer>();
   const hashes = params.hashes.map(toHex);
-  const byHash = new Map([...new Set(hashes)].map((hash) => [hash, otherHolders(state, group, caller, hash)]));
-  for (const [index, hash] of hashes.entries()) {
-    for (const [daemon, file] of byHash.get(hash)!) {
+  const standingOf = (hash: string) => ({
+    holders: otherHolders(state, group, caller, hash),
+    snapshot: snapshotWith(state, group, hash)?.name ?? null,
+  });
+  const byHash = new Map([...new Set(hashes)].map((hash) => [hash, standingOf(hash)]));
+  const standings = hashes.map((hash) => byHash.get(hash)!);
+  for (const [index, { holders, snapshot }] of standings.entries()) {
+    for (const [daemon, file] of holders) {
+      if (!found.has(daemon) && !mayConfirm(state, group, daemon)) continue;
       const peer = found.get(daemon)?.peer ?? peerInfo(file, { daemon, complete: true });
       if (peer === null) continue;
-      const holder = found.get(daemon) ?? { peer, items: [], file };
-      holder.items.push(index);
+      const holder = found.get(daemon) ?? { peer, items: [], archived_items: [], file };
+      (snapshot !== null && editsInPlace(daemon, group) ? holder.archived_items : holder.items).push(index);
       // Every member may locate a current version.
       if (holder.file.retired > 0) holder.file = file;
       found.set(daemon, holder);
     }
   }
-  const best = [...found.values()].sort((a, b) => b.items.length - a.items.length).slice(0, CONFIRMERS_MAX);
+  const best = [...found.values()].sort(
+    (a, b) => b.items.length - a.items.length || b.archived_items.length - a.archived_items.length,
+  );
   return {
     index: state.index,
-    copies: hashes.map((hash) => byHash.get(hash)!.size),
-    holders: best.map(({ peer, items, file }) => {
-      return { peer, items, file_name: file.name, manifest_hash: fromHex(file.content.manifestHash) };
+    copies: standings.map(({ holders }) => holders.size),
+    snapshots: standings.map(({ snapshot }) => snapshot),
+    holders: best.slice(0, CONFIRMERS_MAX).map(({ file, ...holder }) => {
+      return { ...holder, file_name: file.name, manifest_hash: fromHex(file.content.manifestHash) };
     }),
   };
 }

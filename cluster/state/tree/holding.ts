@@ -3,14 +3,15 @@
 
 import type { Transaction } from '../access/transaction.ts';
 import { fromHex } from '../base/bytes.ts';
-import { KEPT_FACTOR } from '../base/limits.ts';
+import { CONFIRMERS_SINCE, KEPT_FACTOR } from '../base/limits.ts';
 import { byNameAndAge } from '../model/entries.ts';
 import type { File } from '../model/entry.ts';
 import type { Daemon, Group, User } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { filesWith } from '../model/state.ts';
 import { TREE_SINCE } from '../model/tree-records.ts';
-import { hasFolder, isFolderMissing } from './folders.ts';
+import { countsForEviction, editsInPlace, snapshotWith } from './confirmers.ts';
+import { hasFolder } from './folders.ts';
 import { forgetLost, makeRoom, ownEarlier, placeOf, succeed } from './versions.ts';
 
 /** How many current versions the user's daemons may share in all. */
@@ -119,7 +120,7 @@ export function isProven(
   if (named.size < Math.max(others, Number(needsCopy(state, [...filesWith(state, group, hash)])))) return false;
   const isValid = (holder: Daemon): boolean =>
     named.has(holder.fingerprint) &&
-    !isFolderMissing(holder, group) &&
+    countsForEviction(state, group, holder) &&
     holder.folders.every((folder) => folder.group !== group || folder.evictedAt <= proof.asked_at);
   const valid = [...otherHolders(state, group, daemon, hash).keys()].filter(isValid);
   return new Set(valid.map(({ fingerprint }) => fingerprint)).size === named.size;
@@ -136,10 +137,14 @@ export function needsCopy(state: State, files: readonly File[]): boolean {
 export function mayEvict(state: State, group: Group, daemon: Daemon, hash: string, others: number): boolean {
   const files = [...filesWith(state, group, hash)];
   const held = files.filter(({ sharers }) => sharers.get(daemon)?.complete);
+  // Without proof, nobody knows whether a copy is in an archive.
+  const needsKeeper = state.version >= CONFIRMERS_SINCE && snapshotWith(state, group, hash) !== undefined;
+  const counts = (holder: Daemon): boolean =>
+    holder !== daemon && countsForEviction(state, group, holder) && !(needsKeeper && editsInPlace(holder, group));
   const areEnough = (versions: readonly File[], needed: number) => {
     const shares = versions.flatMap(({ sharers }) => sharers.values());
     const holders = new Set(shares.filter((share) => share.complete).map((share) => share.daemon));
-    for (const holder of holders) if (holder === daemon || isFolderMissing(holder, group)) holders.delete(holder);
+    for (const holder of holders) if (!counts(holder)) holders.delete(holder);
     return needed === 0 || (holders.size >= needed && [...holders].some(({ session }) => session?.online));
   };
   if (held.length === 0) return true;

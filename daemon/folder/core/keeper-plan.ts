@@ -8,7 +8,7 @@
 import { RETIRED_MS } from '../../../codec/limits.ts';
 import { costOf, peakOf, type Sized } from './room.ts';
 
-/** A current version is evicted only while this many other daemons have it and are online: an offline one may never return. */
+/** A current version is evicted only while this many other keepers have it and are online: an offline one may never return. */
 export const OTHERS_MIN = 2;
 /** Retired versions are fetched only while this fraction of the quota stays free, since new files would evict them again. */
 const RESERVE_FOR_NEW = 1 / 10;
@@ -38,6 +38,8 @@ export interface Content extends Sized {
   readonly copies: number;
   readonly keepers: number;
   readonly seeders: number;
+  /** Only these can confirm a copy. A two-way folder is a keeper too. */
+  readonly keepersOnline: number;
   /** `kept` may be evicted, `pinned` may not. null: it is not on this computer. */
   readonly here: 'kept' | 'pinned' | 'fetching' | null;
 }
@@ -158,7 +160,7 @@ class Budget<C extends Content> {
     const updated = new Set(this.#downloads.map(({ fileName }) => fileName));
     const rank = ({ fileName, retiredAtMs }: C): number => (updated.has(fileName) ? Number.MAX_VALUE : retiredAtMs!);
     const retired = kept
-      .filter(({ isCurrent, inSnapshot, seeders }) => !isCurrent && !(inSnapshot && seeders === 0))
+      .filter(({ isCurrent, inSnapshot, keepersOnline }) => !isCurrent && !(inSnapshot && keepersOnline === 0))
       .sort((a, b) => Number(a.inSnapshot ?? false) - Number(b.inSnapshot ?? false) || rank(a) - rank(b));
     this.#candidates = [...retired, ...kept.filter(({ isCurrent }) => isCurrent).sort((a, b) => b.copies - a.copies)];
   }
@@ -183,7 +185,9 @@ class Budget<C extends Content> {
   shrink(): void {
     for (const others of [this.#othersMin, 1]) {
       if (this.freeBytes >= 0) return;
-      const evictable = this.#candidates.filter(({ isCurrent, seeders }) => !isCurrent || seeders >= others);
+      const evictable = this.#candidates.filter(
+        ({ isCurrent, keepersOnline }) => !isCurrent || keepersOnline >= others,
+      );
       this.#evict(minimalSubset(evictable, -this.freeBytes), others);
     }
   }
@@ -200,7 +204,9 @@ class Budget<C extends Content> {
   }
 
   #evictableFor(copies: number): C[] {
-    return this.#candidates.filter((one) => !one.isCurrent || (one.seeders >= this.#othersMin && one.copies > copies));
+    return this.#candidates.filter(
+      (one) => !one.isCurrent || (one.keepersOnline >= this.#othersMin && one.copies > copies),
+    );
   }
 
   #evictableBytesFor(copies: number): number {

@@ -65,7 +65,10 @@ export const MESSAGES = {
 /** Why a file that is to leave this computer stays. */
 export const STAYS = {
   last_copy: 'It stays on this computer until another one has a copy',
-  unconfirmed: 'It stays on this computer until another one that is online confirms its copy',
+  unconfirmed:
+    'It stays on this computer until another one that syncs or keeps the group is online and confirms its copy',
+  snapshot: (name: string): string =>
+    `It stays on this computer, because the snapshot ${name} has this version, and a copy in a synced folder may be edited. It leaves once a keeper (mt keep) confirms its copy, or the snapshot is removed`,
   older_daemon:
     'It stays on this computer, because the others that have it run an older release, which cannot confirm a copy. Upgrade one of them',
   older_trackers:

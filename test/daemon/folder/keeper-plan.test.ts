@@ -11,7 +11,8 @@ const ALL: KeepOptions = { roomBytes: null, copies: null, versions: 0 };
 
 const BLANK = { version: 1, sizeBytes: MB, treeBytes: 0, isCurrent: true, retiredAtMs: null, keepers: 0 };
 function file(fileName: string, more: Partial<Content> = {}): Content {
-  return { ...BLANK, fileName, copies: 1, seeders: more.copies ?? 1, here: null, ...more };
+  const seeders = more.seeders ?? more.copies ?? 1;
+  return { ...BLANK, fileName, copies: 1, seeders, keepersOnline: seeders, here: null, ...more };
 }
 /** An earlier version, or a version of a removed file. */
 function retired(fileName: string, days: number, more: Partial<Content> = {}): Content {
@@ -93,6 +94,13 @@ test('a smaller room than what is taken: the last copies stay', () => {
   assert.equal(plan(contents, { roomBytes: 3 * MB }).evict, ['old: 0']);
   assert.equal(plan(contents, { roomBytes: 2 * MB }).evict, ['old: 0', 'two: 2']);
   assert.equal(plan(contents, { roomBytes: 1 }).evict, ['old: 0', 'two: 2', 'other: 1']);
+});
+
+test('copies that cannot be confirmed, such as downloads, make no room', () => {
+  const downloaded = { here: 'kept', copies: 3, keepersOnline: 0 } as const;
+  const held = [file('common', downloaded), retired('old', 3, { ...downloaded, inSnapshot: true })];
+  assert.equal(plan([...held, file('new')], { roomBytes: 2 * MB }), { ...NOTHING, short: 1 });
+  assert.equal(plan(held, { roomBytes: 1 }), NOTHING);
 });
 
 test('a smaller room while files come: those that most others have are not fetched any more', () => {

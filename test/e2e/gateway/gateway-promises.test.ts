@@ -296,7 +296,7 @@ runSideBySide('the promises of the gateway', [
       c.member.program.thaw();
       // Once a later upload has left the spool, the earlier one has been considered too.
       await browser.upload(c.group, 'later.txt', 'later');
-      await c.ok('download_file', 'later.txt', c.root);
+      await new Folder(c.member, c.group, c.member.path('synced')).sync('--only', 'later.txt');
       await until('the later upload has left', () => !gateway.filesIn('spool').includes(5));
       assert.equal(gateway.filesIn('spool'), [1_000]);
     },

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import * as assert from 'uvu/assert';
 import { sha1Of } from '../../harness/files.ts';
-import { runSideBySide } from '../../harness/folders.ts';
+import { runSideBySide, settle } from '../../harness/folders.ts';
 import { copiesIn, untilKept } from '../../harness/keepers.ts';
 import { mountRefusal, withMount } from '../../harness/mount.ts';
 import { until } from '../../harness/until.ts';
@@ -17,7 +17,10 @@ runSideBySide('keeper limits', [
       const isKept = (name: string): boolean => existsSync(kim.path(`kept/${name}`));
       const share = (name: string) => ann.upload(ann.file(name, MB, name).path);
       for (const name of ['removed', 'common', 'rare']) await share(name);
-      await bob.ok('download_file', 'common', bob.root);
+      // Only a folder that receives confirms a copy.
+      await ann.ok('keep', ann.path('kept'));
+      await bob.sync('--only', 'common');
+      for (const one of [ann, bob]) await one.ok('wait');
       await kim.ok('keep', kim.path('kept'), '--room', '3M');
       await kim.ok('wait');
       await ann.ok('remove_file', 'removed');
@@ -25,12 +28,14 @@ runSideBySide('keeper limits', [
       await share('first');
       await untilKept(kim, { state: 'complete', files: 3, used: 3 * MB });
       await share('second');
+      await ann.ok('wait');
       await until('the rarer file has replaced the common one', () => isKept('second'));
       const full = await untilKept(kim, { state: 'full', files: 3, missing: 1, used: 3 * MB });
       assert.is(full.reason, 'There is no room for 1 file');
       assert.equal(await copiesIn(ann), { common: 2, first: 2, rare: 2, second: 2 });
       await kim.ok('wait', '--everyone', '--timeout', '30');
 
+      await ann.ok('sync', ann.path('kept'), '--skip', 'rare');
       await ann.ok('stop_share', 'rare');
       await kim.ok('keep', kim.path('kept'), '--room', '4K');
       await untilKept(kim, { state: 'full', files: 1, missing: 3 });
@@ -60,11 +65,11 @@ runSideBySide('keeper limits', [
     name: 'a keeper never evicts a file that its user uploaded from its directory',
     async run(scene) {
       const { ann, bob } = await scene.lab(['ann', 'bob']);
-      await ann.upload(ann.file('theirs', MB, 'theirs').path);
+      ann.file('theirs', MB, 'theirs');
+      await settle(await ann.sync());
       await bob.ok('keep', bob.path('kept'));
       await bob.upload(bob.file('kept/own', MB, 'own').path);
-      await ann.ok('download_file', 'own', ann.root);
-      await bob.ok('wait');
+      await settle(ann, bob);
       await bob.ok('keep', bob.path('kept'), '--room', '4K');
       await untilKept(bob, { state: 'full', files: 1, missing: 1 });
       assert.equal(await copiesIn(ann), { own: 2, theirs: 1 });

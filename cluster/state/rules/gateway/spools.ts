@@ -214,9 +214,10 @@ export function checkSpooled(state: State, fingerprint: string, params: OfSpool 
       paths,
     };
   });
+  const told = (items: readonly number[]): number[] => items.filter((at) => isTold[at]);
   const computers = holders
-    .map(({ peer, items }) => ({ peer, items: items.filter((at) => isTold[at]) }))
-    .filter(({ peer, items }) => items.length > 0 && !findSpool(state, peer.fingerprint, peer.user_id));
+    .map(({ peer, items, archived_items }) => ({ peer, items: told(items), archived_items: told(archived_items) }))
+    .filter(({ items, archived_items }) => items.length + archived_items.length > 0);
   return { index, contents, holders: computers, epoch: group.epoch };
 }
 

@@ -7,7 +7,7 @@
 // A file that cannot be deleted at once, because it is large or in use, stays in the archive until a collection gets new proof for it.
 
 import { BATCH_ITEMS_MAX } from '../../../../codec/tracker/tree-rpc.ts';
-import type { Need, Proof } from '../../../proof/gather.ts';
+import type { Need, NoProof, Proof } from '../../../proof/gather.ts';
 import { gatherProof } from '../../../proof/gather.ts';
 import { ancestorsOf } from '../../core/ancestors.ts';
 import type { Row } from '../../core/entries.ts';
@@ -155,7 +155,7 @@ export class Evictor {
     return paths.length > 0 ? paths : [null];
   }
 
-  async #apply(job: Job, { commit, verdicts, isFresh }: Proof): Promise<void> {
+  async #apply(job: Job, { commit, verdicts, snapshots, isFresh }: Proof): Promise<void> {
     const { trees, db, inUse } = this.#space;
     const { preconditions } = this.#parts;
     inUse.reset();
@@ -166,7 +166,8 @@ export class Evictor {
       .filter((now, index) => isSameRow(now, job.rows[index]!))) {
       const verdict = verdicts.get(row.base!.local.content)!;
       if (!row.local) this.#onDeleted(row, verdict === 'last_copy');
-      else if (typeof verdict === 'string') this.#keep(row, 'LAST_COPY', STAYS[verdict]);
+      else if (typeof verdict === 'string')
+        this.#keep(row, 'LAST_COPY', whyItStays(verdict, snapshots.get(row.local.content)));
       else if (this.#mayLeave(row)) rows.push(row);
     }
     // A row that is in progress may want the content too, and is not among the paths that were asked for.
@@ -294,6 +295,10 @@ export class Evictor {
     this.#refusedAtMs.set(local.content, this.#space.clock.monotonicMs());
     this.outcomeCount++;
   }
+}
+
+function whyItStays(verdict: NoProof, snapshot: string | undefined): string {
+  return verdict === 'unconfirmed' && snapshot !== undefined ? STAYS.snapshot(snapshot) : STAYS[verdict];
 }
 
 function isSameRow(now: Row, asked: Row): boolean {

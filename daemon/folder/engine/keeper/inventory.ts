@@ -87,7 +87,7 @@ function* leftoversOf(listing: readonly Listed[], items: readonly Item[], parts:
       // Content that the group never received only expires.
       if (seen.has(hash) || !isVerified || (!listed && fate === 'unreceived')) continue;
       seen.add(hash);
-      const counts = { copies: 0, keepers: 0, seeders: 0, ...listed };
+      const counts = { copies: 0, keepers: 0, keepersOnline: 0, seeders: 0, ...listed };
       const version = {
         fileName: fileNameOfPath(path),
         version: 0,
