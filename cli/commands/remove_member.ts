@@ -1,28 +1,32 @@
 import { requireId } from '../../codec/ids.ts';
 import { unanswered } from '../client/unanswered.ts';
-import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { LeavingCommand } from '../common/leaving-command.ts';
 import { openInvitationsWarning } from '../common/open-invitations.ts';
 import { explicitGroupArg, userArg } from '../input/arguments.ts';
 
-export default class RemoveMember extends BaseCommand {
+export default class RemoveMember extends LeavingCommand {
   static override description =
     `Removes a member from a group. The owner and admins can do this; only the owner removes an admin.
 
-The member's shares and transfers in this group end at once. An invitation made before now no longer admits that account. The codes that still work for others are listed.`;
+The member's shares and transfers in this group end at once. An invitation made before now no longer admits that account. The codes that still work for others are listed.
+
+The files that no other computer has are named, and at a terminal it asks first.`;
   static override examples = ['mt remove_member lab bob'];
   static override args = { group_id: explicitGroupArg, user_id: userArg };
   static override errors = [...CHANGE_ERRORS, 'INVALID_NAME', 'NO_SUCH_GROUP', 'NO_SUCH_MEMBER', 'NOT_OWNER'] as const;
   static override subject = 'GROUPS' as const;
 
   override async run(): Promise<void> {
-    const { args } = await this.parseLine(RemoveMember);
+    const { args, flags } = await this.parseLine(RemoveMember);
     const group_id = requireId('group', args.group_id);
     const user_id = requireId('user', args.user_id);
-    await this.ask('remove_member', { group_id, user_id });
+    if (!flags.yes) await this.confirmLeaving({ group_id, user_id }, `Remove ${user_id}?`);
+    const { only_copies } = await this.ask('remove_member', { group_id, user_id }, { unbounded: true });
     const listing = await this.ask('list_invitations', { group_id }).catch(unanswered);
     const open_invitations = listing?.invitations ?? null;
-    this.done({ group_id, user_id, open_invitations }, `Removed ${user_id} from ${group_id}.`);
+    const result = { group_id, user_id, open_invitations, only_copies };
+    this.left(result, `Removed ${user_id} from ${group_id}.`, { isMember: true, yes: flags.yes });
     const warning = openInvitationsWarning(group_id, user_id, listing);
     if (warning !== null && !this.globals.json) this.warning(warning);
   }

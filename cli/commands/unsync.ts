@@ -1,25 +1,26 @@
 import { requireId } from '../../codec/ids.ts';
-import { BaseCommand } from '../common/base-command.ts';
 import { CHANGE_ERRORS } from '../common/error-sets.ts';
+import { LeavingCommand } from '../common/leaving-command.ts';
 import { groupArg } from '../input/arguments.ts';
 import { escapeForTerminal } from '../render/escape.ts';
 
-export default class Unsync extends BaseCommand {
+export default class Unsync extends LeavingCommand {
   static override description = `Stops syncing a group's folder. Changes are no longer sent or received.
 
-The files stay on this computer, and members can still fetch them from it. mt stop_share ends that.`;
+The files stay on this computer, and members can still fetch them from it. mt stop_share ends that.
+
+The files that no other computer has are named, and at a terminal it asks first.`;
   static override examples = ['mt unsync lab'];
   static override args = { group_id: groupArg };
   static override errors = [...CHANGE_ERRORS, 'INVALID_NAME', 'NO_SUCH_GROUP', 'NO_SUCH_SHARE'] as const;
   static override subject = 'FOLDERS' as const;
 
   override async run(): Promise<void> {
-    const { args } = await this.parseLine(Unsync);
+    const { args, flags } = await this.parseLine(Unsync);
     const group_id = requireId('group', args.group_id);
-    const { path } = await this.ask('unsync', { group_id });
-    this.done(
-      { group_id, path },
-      `${group_id} is no longer synced here. Its files stay in ${escapeForTerminal(path)}.`,
-    );
+    if (!flags.yes) await this.confirmLeaving({ group_id, user_id: null }, 'Stop syncing?');
+    const ended = await this.ask('unsync', { group_id }, { unbounded: true });
+    const sentence = `${group_id} is no longer synced here. Its files stay in ${escapeForTerminal(ended.path)}.`;
+    this.left(ended, sentence, { isMember: false, yes: flags.yes });
   }
 }

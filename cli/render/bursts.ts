@@ -97,13 +97,14 @@ export function describeBurst({ type, count, path, from, version }: Burst): stri
 }
 
 const VERBS: Partial<Record<Burst['type'], string>> = {
+  lost: 'left with the last copy of',
   owner_changed: 'owns the group now',
   linked: 'made a link to',
   unlinked: 'revoked a link to',
   received: 'received through a link',
   publisher_changed: 'now looks after',
 };
-const CHANGES: ReadonlySet<HistoryType> = new Set(['published', 'replaced', 'restored', 'removed', 'received']);
+const CHANGES: ReadonlySet<HistoryType> = new Set(['published', 'replaced', 'restored', 'removed', 'received', 'lost']);
 
 function singlesOf(rows: readonly HistoryRow[]): Burst[] {
   const singles: Burst[] = [];

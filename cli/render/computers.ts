@@ -27,3 +27,11 @@ export function untilReturn(computer: Retired | undefined, otherwise: string): s
 export function onlyCopiesSentence(count: number, computer?: Retired): string {
   return `No other computer has the newest version of ${plural(count, 'file')}. Such a file stays in the group, and arrives if ${untilReturn(computer, 'somebody logs in on that computer again')}. Until then, an edit or a restore replaces that version.`;
 }
+
+/** @param isMember a member's computers leave the group. Otherwise this computer only ends its folder. */
+export function lastCopiesSentence(count: number, isMember: boolean): string {
+  const outcome = isMember
+    ? 'Such a file leaves the group with the member, or goes back to an earlier version that somebody has.'
+    : 'Such a file stays in the group only while this computer keeps it unchanged.';
+  return `No other computer has the newest version of ${plural(count, 'file')}. ${outcome}`;
+}

@@ -6,7 +6,7 @@ import { formatSize, plural } from './numbers.ts';
 const NAMED_MAX = 5;
 
 /** A summary, then each reason with its paths. */
-export function freedText({ freed, files, kept, kept_more = 0 }: Freed): string[] {
+export function freedText({ freed, files, kept, kept_more = 0, single_copy }: Freed): string[] {
   const count = kept.length + kept_more;
   const stay = count === 0 ? '' : ` ${plural(count, 'path stays', 'paths stay')} on this computer.`;
   const summary =
@@ -18,5 +18,7 @@ export function freedText({ freed, files, kept, kept_more = 0 }: Freed): string[
     const paths = rows.slice(0, NAMED_MAX).map(({ path }) => path);
     return `${paths.join(', ')}${more}: ${reason}.`;
   });
-  return [summary + stay, ...reasons];
+  const singles = single_copy?.files ?? 0;
+  const which = singles === files ? (files === 1 ? 'it' : 'each') : `${singles} of them`;
+  return [summary + stay, ...(singles > 0 ? [`Only one copy of ${which} remains.`] : []), ...reasons];
 }

@@ -24,6 +24,7 @@ import { change, pathSchema, rate, read, wait } from './control-method.ts';
 import { ofKind, versionMethods } from './control-versions.ts';
 import { folderApi } from './folder-api.ts';
 import { keepApi } from './keep-api.ts';
+import { leavingApi } from './leaving-api.ts';
 import { previewApi } from './preview-api.ts';
 import { purgeApi } from './purge-api.ts';
 import { readApi } from './read-api.ts';
@@ -249,6 +250,7 @@ export const controlApi = {
     }),
   ),
   ...computerApi,
+  ...leavingApi,
 
   /** Streams the hashing progress, and answers once the trackers have recorded the file. */
   upload_file: {

@@ -137,7 +137,6 @@ export const folderApi = {
   /** Without `force`, it first publishes this computer's last edit. */
   unlock: change({ ...ofPath, force: v.boolean() }, v.strictObject({ ...ofPath, ...unlockedSchema.entries })),
   list_locks: read(ofGroup, v.strictObject({ locks: v.array(lockRowSchema) })),
-  unsync: change(ofGroup, v.strictObject({ ...ofGroup, path: v.string() })),
   /** Folders of all three modes. Empty if nobody is logged in and `or_none` is set. */
   list_folders: read({ or_none: v.optional(v.boolean()) }, v.strictObject({ folders: v.array(folderRowSchema) })),
   /** Where the folders are, without their status and so without a tracker. Empty if nobody is logged in. */

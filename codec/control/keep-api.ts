@@ -20,7 +20,6 @@ export const keepApi = {
     { ...ofGroup, path: pathSchema, ...how },
     v.strictObject({ ...ofGroup, directory: v.string(), ...how, new_keep: v.boolean() }),
   ),
-  unkeep: change(ofGroup, v.strictObject({ ...ofGroup, directory: v.string() })),
   show_kept: read(
     {},
     v.strictObject({

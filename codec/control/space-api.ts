@@ -24,6 +24,8 @@ const freedSchema = v.strictObject({
   kept: v.array(v.strictObject({ path: v.string(), reason: v.string() })),
   /** How many more have stayed than `kept` names. */
   kept_more: v.optional(countSchema),
+  /** Of the freed files, those that only one computer has now. Left out if the trackers did not answer. */
+  single_copy: v.optional(v.strictObject(amountEntries)),
 });
 export type Freed = v.InferOutput<typeof freedSchema>;
 

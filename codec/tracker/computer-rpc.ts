@@ -35,4 +35,12 @@ export const computerReads = {
     { group_id: v.nullable(idSchema), user_id: idSchema, fingerprint: fingerprintSchema },
     { files: v.array(onlyCopySchema) },
   ),
+  /**
+   * Since protocol 6: the current files that only this computer has or, with `fingerprint` null, only the member's computers. A folder that
+   * is missing has no copy.
+   */
+  list_last_copies: listing(
+    { group_id: idSchema, user_id: idSchema, fingerprint: v.nullable(fingerprintSchema) },
+    { files: v.array(onlyCopySchema) },
+  ),
 } as const satisfies Api;

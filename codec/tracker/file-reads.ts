@@ -72,6 +72,7 @@ export const historyTypeSchema = v.picklist([
   'unlinked',
   'received',
   'purged',
+  'lost',
 ]);
 export type HistoryType = v.InferOutput<typeof historyTypeSchema>;
 

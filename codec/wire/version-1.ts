@@ -8,6 +8,8 @@ const ADDED: Readonly<Record<string, readonly string[]>> = {
   list_groups: ['admin'],
   list_members: ['created_at', 'everyone_edits', 'reader', 'admin', 'role'],
   revoke_session: ['only_copies'],
+  leave_group: ['only_copies'],
+  remove_member: ['only_copies'],
   locate_file: ['version'],
   watch_session: ['changed_files', 'changed_groups', 'purged_groups'],
   upload_file: ['version'],

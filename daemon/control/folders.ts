@@ -13,7 +13,7 @@ import type { TrackerClient } from '../trackers/client.ts';
 import { noTracker } from '../trackers/errors.ts';
 import { type ControlContext, waitOf } from './context.ts';
 
-type Methods = 'sync' | 'unsync' | 'list_folders' | 'show_folder' | 'wait_for_folder';
+type Methods = 'sync' | 'list_folders' | 'show_folder' | 'wait_for_folder';
 
 /** A status must be current, so it asks the trackers and has the folder check its marker. This bounds each wait. */
 const PROBE_MS_MAX = 2_000;
@@ -25,7 +25,6 @@ export function folderHandlers({ client, folders, modes }: ControlContext): Pick
       const { folder, isNew } = await modes.sync(group_id, path, { selection, isPaused: paused }, waitOf(rest, signal));
       return { group_id, path: folder.record.path, new_sync: isNew };
     },
-    unsync: async ({ group_id }) => ({ group_id, path: (await modes.unsync(group_id)).record.path }),
     list_folders: async ({ or_none }, { signal }) => {
       const active = await folders.active().catch((error: unknown) => {
         if (or_none && isMtError(error, 'NOT_LOGGED_IN')) return [];

@@ -6,7 +6,7 @@ import type { Handlers } from '../../codec/wire/rpc.ts';
 import { type ControlContext, waitOf } from './context.ts';
 import { currentStatus } from './folders.ts';
 
-type Methods = 'keep' | 'unkeep' | 'show_kept';
+type Methods = 'keep' | 'show_kept';
 
 /** A move within one disk is usually done by then. A longer one continues in the background. */
 const MOVE_MS_MAX = 3_000;
@@ -24,7 +24,6 @@ export function keepHandlers({ client, folders, modes }: ControlContext): Pick<H
       while (folder.engine.isMoving && !folder.view.failure && !deadline.aborted) await sleep(20);
       return { group_id, directory: folder.record.path, room, copies, versions, new_keep: isNew };
     },
-    unkeep: async ({ group_id }) => ({ group_id, directory: (await modes.unkeep(group_id)).record.path }),
     show_kept: async (_params, { signal }) => {
       const receivers = (await folders.active()).filter(({ record }) => record.mode !== 'send');
       const rows = receivers.map(async (folder) => {

@@ -21,6 +21,7 @@ import { guardHandlers } from './guard.ts';
 import { ignoreHandlers } from './ignore.ts';
 import { invitationHandlers } from './invitations.ts';
 import { keepHandlers } from './keeps.ts';
+import { leavingHandlers } from './leaving.ts';
 import { linkHandlers } from './links.ts';
 import { listenPrivately } from './listen.ts';
 import { lockHandlers } from './locks.ts';
@@ -63,6 +64,7 @@ export class ControlServer {
       ...accountHandlers(context),
       ...commandHandlers(context),
       ...computerHandlers(context),
+      ...leavingHandlers(context),
       ...groupHandlers(context),
       ...invitationHandlers(context),
       ...fileHandlers(context),

@@ -78,7 +78,7 @@ export function spaceHandlers(context: ControlContext): Pick<Handlers<ControlApi
       );
       await engine.letLeave(paths);
       await freeing.untilDecided();
-      return freeing.report();
+      return await freeing.report(client);
     },
     list_sizes: ({ timeout_ms, ...request }, { signal }) => {
       const timeoutMs = timeout_ms ?? COMMAND_MS_DEFAULT;

@@ -1,6 +1,7 @@
 // Gathers fresh proof (codec/tracker/proof.ts): asks the listed holders, in batches, to check their copies. It deletes nothing. The caller sends
 // the result with a commit, and may delete a content once the log has accepted its eviction.
 
+import { NO_PATH } from '../../codec/control/folder-api.ts';
 import type { TrackerApi } from '../../codec/tracker/tracker-rpc.ts';
 import type { Commit } from '../../codec/tracker/tree-rpc.ts';
 import type { Result } from '../../codec/wire/rpc.ts';
@@ -40,8 +41,6 @@ export interface Proof {
 
 /** The log guards against other daemons; this only bounds how long ago their disks were checked. */
 const PROOF_MS_MAX = 60_000;
-/** No folder has a file at this path, so a daemon of any release answers from its archive alone. */
-const ONLY_ARCHIVE = '.mt-kept';
 
 /** @param needs at most BATCH_ITEMS_MAX, each content once. @throws MtError if the trackers cannot be asked. */
 export async function gatherProof(ports: ProofPorts, needs: readonly Need[]): Promise<Proof> {
@@ -72,9 +71,10 @@ export async function gatherProof(ports: ProofPorts, needs: readonly Need[]): Pr
       );
     if (open.length === 0) continue;
     const askedAtMs = ports.nowMs();
+    // No folder has a file at NO_PATH, so a daemon of any release answers from its archive alone.
     const answer = await ports.ask(
       holder,
-      open.map(({ tally, path }) => ({ hash: tally.hash, path: archived.has(tally) ? ONLY_ARCHIVE : path })),
+      open.map(({ tally, path }) => ({ hash: tally.hash, path: archived.has(tally) ? NO_PATH : path })),
     );
     if (answer === 'older') for (const tally of new Set(open.map((one) => one.tally))) tally.olderCount++;
     if (answer === 'older' || !answer.includes(true)) continue;

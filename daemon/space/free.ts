@@ -2,12 +2,16 @@
 // them on fresh proof, like any deselected file, and goes on trying after the answer.
 
 import type { Freed } from '../../codec/control/space-api.ts';
+import { isMtError } from '../../codec/errors.ts';
 import { parentOf } from '../../codec/group-path.ts';
-import { hasContent, type Row } from '../folder/core/entries.ts';
+import { BATCH_ITEMS_MAX } from '../../codec/tracker/tree-rpc.ts';
+import { hasContent, type Remote, type Row } from '../folder/core/entries.ts';
 import { isSelected } from '../folder/core/selection.ts';
 import { IN_PROGRESS, PENDING } from '../folder/core/states.ts';
 import type { Engine } from '../folder/engine/engine.ts';
+import { hashBytesOf } from '../folder/ports/trackers.ts';
 import { PRIVATE_DIRECTORY } from '../folder/rules/ignore.ts';
+import type { TrackerClient } from '../trackers/client.ts';
 import { nextCheck, rowsAt, Standstill, type Waiting } from './progress.ts';
 
 /** As many as a folder's status names. */
@@ -55,10 +59,11 @@ export class Freeing {
     }
   }
 
-  report(): Freed {
+  async report(client: TrackerClient): Promise<Freed> {
     const { view } = this.#engine;
     const kept: Freed['kept'] = [];
-    let [freed, files] = [0, 0];
+    const gone: Remote[] = [];
+    let freed = 0;
     for (const row of rowsAt(this.#engine, this.#paths)) {
       const reason = this.#whyKept(row);
       if (reason !== null) kept.push({ path: row.path, reason });
@@ -69,10 +74,38 @@ export class Freeing {
       const fate = view.archivedFate(path, content);
       if (fate !== null) kept.push({ path, reason: fate === 'evicted' ? REASONS.evicted : REASONS.earlier });
       // Without a remote entry, somebody has moved or deleted it.
-      else if (remote) [freed, files] = [freed + size, files + 1];
+      if (fate !== null || !remote) continue;
+      gone.push(remote);
+      freed += size;
     }
     const more = kept.length - KEPT_NAMED_MAX;
-    return { freed, files, kept: kept.slice(0, KEPT_NAMED_MAX), ...(more > 0 && { kept_more: more }) };
+    const single_copy = await this.#withOneCopy(gone, client);
+    return {
+      ...{ freed, files: gone.length, kept: kept.slice(0, KEPT_NAMED_MAX) },
+      ...(more > 0 && { kept_more: more }),
+      ...(single_copy && { single_copy }),
+    };
+  }
+
+  /** @returns null if the trackers do not answer. */
+  async #withOneCopy(files: readonly Remote[], client: TrackerClient): Promise<Freed['single_copy'] | null> {
+    const { signal, timeoutMs } = this.#waiting;
+    const single: Remote[] = [];
+    try {
+      for (let start = 0; start < files.length; start += BATCH_ITEMS_MAX) {
+        const batch = files.slice(start, start + BATCH_ITEMS_MAX);
+        const params = {
+          group_id: this.#engine.record.groupId,
+          hashes: batch.map(({ content }) => hashBytesOf(content)),
+        };
+        const { copies } = await client.read('locate_holders', params, { signal, timeoutMs });
+        single.push(...batch.filter((_, index) => copies[index] === 1));
+      }
+    } catch (error) {
+      if (isMtError(error)) return null;
+      throw error;
+    }
+    return { files: single.length, size: single.reduce((sum, { size }) => sum + size, 0) };
   }
 
   #addUnhashed(path: string): void {

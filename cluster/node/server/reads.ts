@@ -12,7 +12,7 @@ import { requireSession } from '../../state/access/guards.ts';
 import type { Actor, Reader } from '../../state/log/types.ts';
 import { requireSessionInfo, sessionInfo } from '../../state/lookups.ts';
 import type { State } from '../../state/model/state.ts';
-import { listComputers, listOnlyCopies } from '../../state/queries/computer-queries.ts';
+import { listComputers, listLastCopies, listOnlyCopies } from '../../state/queries/computer-queries.ts';
 import type { DamagedIn } from '../../state/queries/copy-queries.ts';
 import { countCopies, listContents, listOnlyHere, overview } from '../../state/queries/copy-queries.ts';
 import { fileMeant, locateFile } from '../../state/queries/locating.ts';
@@ -163,6 +163,7 @@ type ReadMethod =
   | 'list_locks'
   | 'list_computers'
   | 'list_only_copies'
+  | 'list_last_copies'
   | 'locate_file'
   | 'get_manifest'
   | 'heartbeat'
@@ -191,6 +192,7 @@ export const readHandlers: HandlerTable<ReadMethod | keyof typeof browseHandlers
       listComputers(state, actor, params, context.medianClock.nowMs()),
     )(context, ...call),
   list_only_copies: counting(listOnlyCopies),
+  list_last_copies: counting(listLastCopies),
   locate_file: locate,
   get_manifest: manifest,
   heartbeat,

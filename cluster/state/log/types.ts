@@ -190,6 +190,8 @@ export type StateEvent =
       readonly manifest_hash: Uint8Array;
       readonly version?: number;
     } & OfFile)
+  /** Since rules 5: the last copy of this version left with that member. `file_removed` or `file_restored` follows. */
+  | ({ readonly type: 'file_lost'; readonly version: number } & OfFile & OfUser)
   /** This daemon keeps the group's files for everybody; it ends with the membership too, without an event of its own. */
   | ({ readonly type: 'keeping_began' | 'keeping_ended' } & OfGroup & OfDaemon)
   /** Without a group: into the network only. `user_id` made it. */

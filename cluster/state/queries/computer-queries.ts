@@ -16,8 +16,8 @@ import { behind } from '../model/entries.ts';
 import type { File } from '../model/entry.ts';
 import { type Daemon, type Group, keyOfDaemon } from '../model/records.ts';
 import type { State } from '../model/state.ts';
-import { receives } from '../tree/folders.ts';
-import { aloneByGroup } from './copy-queries.ts';
+import { isFolderMissing, receives } from '../tree/folders.ts';
+import { aloneByGroup, aloneIn, type DamagedIn } from './copy-queries.ts';
 import { FilePage } from './file-pages.ts';
 import { membersGroup, nextOf, noShortfall, type PageParams } from './queries.ts';
 
@@ -116,8 +116,41 @@ export function listOnlyCopies(
       page.add(file, file.name);
     }
   }
-  const files = page.rows.map(
-    (file): OnlyCopy => ({ group_id: file.group.id, path: file.path, version: file.version }),
-  );
-  return { files, next: page.next((file) => `${file.group.id}/${file.name}`) };
+  return { files: page.rows.map(onlyCopyOf), next: page.next((file) => `${file.group.id}/${file.name}`) };
+}
+
+interface Leavers extends PageParams {
+  readonly group_id: string;
+  readonly user_id: string;
+  readonly fingerprint: string | null;
+}
+
+/** By name. It is refused to a caller who is not that member, and could not remove that member. */
+export function listLastCopies(
+  state: State,
+  actor: Actor,
+  { group_id, user_id, fingerprint, after, limit }: Leavers,
+  shortfallOf = noShortfall,
+  damagedIn: DamagedIn = () => [],
+) {
+  const { user: caller } = requireSession(state, actor).daemon;
+  const group = membersGroup(state, actor, group_id);
+  const user = user_id === caller.id ? caller : requireManaged(group, caller, user_id).user;
+  // A spool passes to the group's owner, and so stays while the group does.
+  const stays = ({ session }: Daemon): boolean => session?.gateway?.kind === 'spool' && group.members.size > 1;
+  const own = user.daemons
+    .items()
+    .filter((one) => (fingerprint === null ? !stays(one) : one.fingerprint === fingerprint));
+  const keepers = state.keepers.of(group).map(({ daemon }) => daemon);
+  const absent = keepers.filter((one) => !own.includes(one) && isFolderMissing(one, group));
+  const page = new FilePage<File>(actor, limit);
+  for (const file of aloneIn(state, group, { own, absent }, shortfallOf, damagedIn).files(after ? behind(after) : '')) {
+    if (page.isFull) break;
+    page.add(file, file.name);
+  }
+  return { files: page.rows.map(onlyCopyOf), next: page.next(({ name }) => name) };
+}
+
+function onlyCopyOf({ group, path, version }: File): OnlyCopy {
+  return { group_id: group.id, path, version };
 }

@@ -12,7 +12,7 @@ import { behind } from '../model/entries.ts';
 import type { File } from '../model/entry.ts';
 import { type Entry, isReachable } from '../model/entry.ts';
 import type { Daemon, Group } from '../model/records.ts';
-import type { SharerSet } from '../model/sharers.ts';
+import type { Sharer, SharerSet } from '../model/sharers.ts';
 import type { State } from '../model/state.ts';
 import { LIMIT, storedName } from '../storage/database.ts';
 import { grouped, mapped, paged } from '../storage/sequences.ts';
@@ -177,21 +177,28 @@ function holdersOf(file: File, shortfallOf: ShortfallOf): Daemon[] {
   return holders;
 }
 
-/** The daemon has something of it, and nobody else has all. */
-function isAlone(file: File, daemon: Daemon, shortfallOf: ShortfallOf): boolean {
-  const { sharers } = file;
-  const own = sharers.get(daemon);
-  if (!own?.complete || leftOf(file, own, shortfallOf) === 0) return false;
-  return !sharers
-    .values()
-    .some((other) => other !== own && other.complete && leftOf(file, other, shortfallOf) === null);
+/** Some daemons, whose copies are compared with those of all others. */
+interface Holders {
+  readonly own: readonly Daemon[];
+  /** Others whose copies do not count. */
+  readonly absent: readonly Daemon[];
+}
+
+/** One of the daemons has something of it, and nobody else has all. */
+function isAlone(file: File, { own, absent }: Holders, shortfallOf: ShortfallOf): boolean {
+  const shares = file.sharers.values().filter(({ complete, daemon }) => complete && !absent.includes(daemon));
+  const isOwn = ({ daemon }: Sharer): boolean => own.includes(daemon);
+  return (
+    shares.some((share) => isOwn(share) && leftOf(file, share, shortfallOf) !== 0) &&
+    !shares.some((share) => !isOwn(share) && leftOf(file, share, shortfallOf) === null)
+  );
 }
 
 function placeOf({ group, name }: File): { group_id: string; file_name: string } {
   return { group_id: group.id, file_name: name };
 }
 
-/** The files of one group that only a daemon has. */
+/** The files of one group that only certain daemons have. */
 interface Alone {
   readonly groupId: string;
   readonly count: number;
@@ -199,7 +206,6 @@ interface Alone {
   files(from: string): Iterable<File>;
 }
 
-/** The tallies say which sets of sharers have only this complete copy. Shortfalls are few, and make exceptions. */
 export function* aloneByGroup(
   state: State,
   daemon: Daemon,
@@ -207,47 +213,59 @@ export function* aloneByGroup(
   damagedIn: DamagedIn,
 ): Generator<Alone> {
   const groups = daemon.shareCount === 0 ? [] : [...daemon.user.groups].filter(({ counts }) => counts.files > 0);
-  for (const group of groups.sort((a, b) => compareText(a.id, b.id))) {
-    const isOnlyCopy = (sharers: SharerSet): boolean =>
-      sharers.completeCount === 1 && sharers.get(daemon)?.complete === true;
-    const talliesIn = (directory: Directory) =>
-      fileTallies(state, directory).filter(({ sharers }) => isOnlyCopy(state.sharerSets.get(sharers)));
-    const top = state.directories.topOf(group);
-    const damaged = [...new Set(damagedIn(group.id))]
-      .sort(compareText)
-      .flatMap((name) => state.entries.file(group, name) ?? []);
-    const exceptions = damaged.filter((file) => isAlone(file, daemon, shortfallOf) !== isOnlyCopy(file.sharers));
-    const counted = talliesIn(top).reduce((sum, { count }) => sum + count, 0);
-    const source: Walk<Directory, File> = {
-      separator: '\u2215',
-      items: (directory, _prefix, from) => {
-        const sets = [...new Set(talliesIn(directory).map(({ sharers }) => sharers))];
-        return mapped(
-          grouped(
-            sets.map((set) => sharedIn(state, directory, set, from)),
-            ({ leaf }) => leaf,
-          ),
-          ([file]) => file!,
-        );
-      },
-      *branches(directory, from) {
-        for (const branch of flatBranches(state, directory, from)) if (talliesIn(branch[1]).length > 0) yield branch;
-      },
-      keyOf: ({ name }) => name,
-    };
-    yield {
-      groupId: group.id,
-      count: exceptions.reduce((sum, { sharers }) => sum + (isOnlyCopy(sharers) ? -1 : 1), counted),
-      *files(from) {
-        const sequences = [
-          counted === 0 ? [] : walk(source, top, '', from),
-          exceptions.filter(({ name }) => name >= from),
-        ];
-        for (const [file, exception] of grouped(sequences, ({ name }) => name))
-          if (exception === undefined) yield file!;
-      },
-    };
-  }
+  for (const group of groups.sort((a, b) => compareText(a.id, b.id)))
+    yield aloneIn(state, group, { own: [daemon], absent: [] }, shortfallOf, damagedIn);
+}
+
+/** The tallies say which sets of sharers have no other complete copy. Shortfalls are few, and make exceptions. */
+export function aloneIn(
+  state: State,
+  group: Group,
+  holders: Holders,
+  shortfallOf: ShortfallOf,
+  damagedIn: DamagedIn,
+): Alone {
+  const isOnlyCopy = (sharers: SharerSet): boolean => {
+    const countOf = (daemons: readonly Daemon[]): number => daemons.filter((one) => sharers.get(one)?.complete).length;
+    const ownCount = countOf(holders.own);
+    return ownCount > 0 && ownCount + countOf(holders.absent) === sharers.completeCount;
+  };
+  const talliesIn = (directory: Directory) =>
+    fileTallies(state, directory).filter(({ sharers }) => isOnlyCopy(state.sharerSets.get(sharers)));
+  const top = state.directories.topOf(group);
+  const damaged = [...new Set(damagedIn(group.id))]
+    .sort(compareText)
+    .flatMap((name) => state.entries.file(group, name) ?? []);
+  const exceptions = damaged.filter((file) => isAlone(file, holders, shortfallOf) !== isOnlyCopy(file.sharers));
+  const counted = talliesIn(top).reduce((sum, { count }) => sum + count, 0);
+  const source: Walk<Directory, File> = {
+    separator: '\u2215',
+    items: (directory, _prefix, from) => {
+      const sets = [...new Set(talliesIn(directory).map(({ sharers }) => sharers))];
+      return mapped(
+        grouped(
+          sets.map((set) => sharedIn(state, directory, set, from)),
+          ({ leaf }) => leaf,
+        ),
+        ([file]) => file!,
+      );
+    },
+    *branches(directory, from) {
+      for (const branch of flatBranches(state, directory, from)) if (talliesIn(branch[1]).length > 0) yield branch;
+    },
+    keyOf: ({ name }) => name,
+  };
+  return {
+    groupId: group.id,
+    count: exceptions.reduce((sum, { sharers }) => sum + (isOnlyCopy(sharers) ? -1 : 1), counted),
+    *files(from) {
+      const sequences = [
+        counted === 0 ? [] : walk(source, top, '', from),
+        exceptions.filter(({ name }) => name >= from),
+      ];
+      for (const [file, exception] of grouped(sequences, ({ name }) => name)) if (exception === undefined) yield file!;
+    },
+  };
 }
 
 function sharedIn(state: State, { id }: Directory, sharers: number, from: string): Generator<File> {

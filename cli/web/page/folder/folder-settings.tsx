@@ -5,6 +5,7 @@ import { matchesText, noMatchText, withSeparators } from '../../../render/ignore
 import { lastNameOf, parentOf } from '../../../render/paths.ts';
 import { ask } from '../api/server.ts';
 import { free, pin } from '../files/space.tsx';
+import { LastCopies } from '../state/last-copies.tsx';
 import { childrenOf, useListing } from '../state/listing.ts';
 import { Loading, useAnswer } from '../state/live.tsx';
 import { shortPath } from '../transfers/fetching.ts';
@@ -48,7 +49,9 @@ export function FolderSettings({ groupId, folder, isManager, onChanged }: Settin
             of={`syncing ${shortPath(folder.path)}`}
             onYes={stop}
             question={`Stop syncing ${shortPath(folder.path)} with ${groupId}? Its files stay on this computer, but changes no longer travel.`}
-          />
+          >
+            <LastCopies groupId={groupId} userId={null} />
+          </ConfirmButton>
         </section>
       )}
     </div>

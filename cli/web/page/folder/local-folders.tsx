@@ -6,6 +6,7 @@ import { statusSummary } from '../../../render/folder-status.ts';
 import { formatSize, plural } from '../../../render/numbers.ts';
 import { ask } from '../api/server.ts';
 import { withoutCommands } from '../api/words.ts';
+import { LastCopies } from '../state/last-copies.tsx';
 import { useAnswer } from '../state/live.tsx';
 import { hrefTo } from '../state/store.ts';
 import { shortPath } from '../transfers/fetching.ts';
@@ -73,7 +74,9 @@ function StopButton({
           : `Stop sending new files from ${shortPath(path)} to ${group_id}? Those that were sent stay shared.`
       }
       onYes={() => attempt(stop, `The files stay in ${path}.`).then(onStopped)}
-    />
+    >
+      {isKept && <LastCopies groupId={group_id} userId={null} />}
+    </ConfirmButton>
   );
 }
 

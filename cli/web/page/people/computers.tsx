@@ -1,8 +1,9 @@
 // The user's computers, or a group's, and retiring one.
 import { useState } from 'preact/hooks';
 import type { ComputerRow } from '../../../../codec/control/computer-api.ts';
-import { describeOnlyCopy, nameOf, onlyCopiesSentence, presenceOf, untilReturn } from '../../../render/computers.ts';
+import { nameOf, onlyCopiesSentence, presenceOf, untilReturn } from '../../../render/computers.ts';
 import { ask } from '../api/server.ts';
+import { CopyList } from '../state/last-copies.tsx';
 import { Loading, useAnswer } from '../state/live.tsx';
 import { userId } from '../state/store.ts';
 import { Dialog } from '../widgets/dialog.tsx';
@@ -12,7 +13,6 @@ import { Some } from '../widgets/some.tsx';
 import { formatWhen } from '../widgets/when.ts';
 
 const COMPUTERS_MS = 5_000;
-const NAMED_MAX = 10;
 
 interface ComputersProps {
   /** Null: the user's own. */
@@ -89,17 +89,7 @@ function ForgetDialog({ groupId, computer, onClose, onDone }: ForgetProps) {
         stay there.
       </p>
       {answer === null && <Loading problem={problem} />}
-      {copies.length > 0 && (
-        <>
-          <p>{onlyCopiesSentence(copies.length, computer)}</p>
-          <ul>
-            {copies.slice(0, NAMED_MAX).map((copy) => (
-              <li key={`${copy.group_id}/${copy.path}`}>{describeOnlyCopy(copy)}</li>
-            ))}
-            {copies.length > NAMED_MAX && <li>and {copies.length - NAMED_MAX} more</li>}
-          </ul>
-        </>
-      )}
+      <CopyList copies={copies} sentence={onlyCopiesSentence(copies.length, computer)} />
       <footer>
         <button type="button" class="quiet-button" onClick={onClose}>
           Go back

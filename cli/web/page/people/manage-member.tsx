@@ -2,6 +2,7 @@
 import { useState } from 'preact/hooks';
 import { plural } from '../../../render/numbers.ts';
 import { ask } from '../api/server.ts';
+import { LastCopies } from '../state/last-copies.tsx';
 import { useAnswer } from '../state/live.tsx';
 import { refreshGroups } from '../state/store.ts';
 import { Dialog } from '../widgets/dialog.tsx';
@@ -81,6 +82,7 @@ function ManageDialog({ groupId, member, isOwner, onDone, onClose }: ManageProps
         {codes > 0 &&
           ` ${plural(codes, 'invitation')} can still be used afterwards, ${answer?.removals_hold ? 'under another name' : `also by ${user_id}`}. Revoke any whose code ${user_id} has.`}
       </p>
+      <LastCopies groupId={groupId} userId={user_id} />
       <footer>
         <button type="button" class="danger-button" onClick={() => act('remove_member', `Removed ${user_id}.`)}>
           Remove {user_id}

@@ -2,6 +2,7 @@
 import { plural } from '../../../render/numbers.ts';
 import { ask } from '../api/server.ts';
 import { Edits } from '../files/edits.tsx';
+import { LastCopies } from '../state/last-copies.tsx';
 import { Loading, useAnswer } from '../state/live.tsx';
 import { go, refreshGroups, userId } from '../state/store.ts';
 import { ConfirmButton } from '../widgets/dialog.tsx';
@@ -61,7 +62,9 @@ export function PeopleView({ groupId, isManager }: { groupId: string; isManager:
         action="Leave group"
         question={`Leave ${groupId}? What you share there is no longer available to the others.`}
         onYes={leave}
-      />
+      >
+        <LastCopies groupId={groupId} userId={userId.value} />
+      </ConfirmButton>
     </div>
   );
 }

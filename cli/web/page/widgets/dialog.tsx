@@ -48,10 +48,12 @@ interface ConfirmProps {
   /** The confirmation question. */
   readonly question: string;
   readonly onYes: () => void;
+  /** Shown below the question. */
+  readonly children?: ComponentChildren;
 }
 
 /** A button that asks for confirmation before an irreversible action. */
-export function ConfirmButton({ action, of, question, onYes }: ConfirmProps) {
+export function ConfirmButton({ action, of, question, onYes, children }: ConfirmProps) {
   const [asks, setAsks] = useState(false);
   const name = of === undefined ? action : `${action} ${of}`;
   return (
@@ -62,6 +64,7 @@ export function ConfirmButton({ action, of, question, onYes }: ConfirmProps) {
       {asks && (
         <Dialog title={name} onClose={() => setAsks(false)}>
           <p>{question}</p>
+          {children}
           <footer>
             <button type="button" class="quiet-button" onClick={() => setAsks(false)}>
               Go back

@@ -9,6 +9,7 @@ import { isProtectedFrom } from '../../access/access.ts';
 import { requireFile, requireGroup, requireMember, requireMemberNamed } from '../../access/guards.ts';
 import type { Rules, Transaction } from '../../access/transaction.ts';
 import { fromHex, toHex } from '../../base/bytes.ts';
+import { CONFIRMERS_SINCE } from '../../base/limits.ts';
 import { quotedName } from '../../base/quoting.ts';
 import type { Payloads } from '../../log/types.ts';
 import type { Entry, File } from '../../model/entry.ts';
@@ -255,7 +256,10 @@ export function endShare(tx: Transaction, file: File, daemon: Daemon, how: 'stop
 
 /** The user has taken the last copy of a current version away. */
 export function loseFile(tx: Transaction, file: File, user: Pick<User, 'id'>, hasLeft: boolean): void {
-  if (isProtectedFrom(file, user) || (hasLeft && fallBack(tx, file, user))) return;
+  if (isProtectedFrom(file, user)) return;
+  const isTold = hasLeft && tx.state.version >= CONFIRMERS_SINCE;
+  if (isTold) tx.emit({ type: 'file_lost', ...placeOf(file), user_id: user.id, version: file.version });
+  if (hasLeft && fallBack(tx, file, user)) return;
   // Nobody deleted what leaves with a member, so that member's folder may publish it again.
   dropAndPrune(tx, file, 'last_share', hasLeft);
 }

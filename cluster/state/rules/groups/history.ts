@@ -16,6 +16,7 @@ const TYPE_OF: Partial<Record<StateEvent['type'], HistoryType>> = {
   file_replaced: 'replaced',
   file_restored: 'restored',
   file_removed: 'removed',
+  file_lost: 'lost',
   share_started: 'fetched',
   share_completed: 'fetched',
   directory_removed: 'removed',
@@ -38,6 +39,7 @@ export function rememberEvents({ state, events, by, causes }: Transaction, comma
   const doer = command.type === 'remove_user' ? command.payload.user_id : by;
   for (const [position, event] of events.entries()) {
     const type = command.type === 'link_upload' && event.type === 'file_added' ? 'received' : TYPE_OF[event.type];
+    if (event.type === 'file_removed' && events[position - 1]?.type === 'file_lost') continue;
     if (event.type === 'link_ended' && event.reason !== 'revoked') continue;
     if (type === undefined || (event.type.startsWith('share_') && command.type !== 'record_share')) continue;
     const fetched = command.type === 'record_share' ? contentOf(state, command.payload) : undefined;

@@ -1,0 +1,51 @@
+// What remove_member, leave_group, unsync and unkeep share: they name the files that only the leaving computers have, and ask first.
+import * as Flags from '@oclif/core/flags';
+import type { OnlyCopy } from '../../codec/tracker/computer-rpc.ts';
+import { unlessTooOld } from '../client/folders.ts';
+import { lastCopiesSentence } from '../render/computers.ts';
+import { plural } from '../render/numbers.ts';
+import { BaseCommand } from './base-command.ts';
+import { copyLines } from './only-copies.ts';
+
+interface Departure {
+  readonly group_id: string;
+  /** The member whose computers leave; null: this computer, which stays in the group. */
+  readonly user_id: string | null;
+}
+
+export abstract class LeavingCommand extends BaseCommand {
+  static override flags = {
+    yes: Flags.boolean({ description: 'Do not ask about files that no other computer has' }),
+  };
+
+  /** The lines that the question has shown. */
+  #previewed: readonly string[] = [];
+
+  /** At a terminal, asks before last copies are taken away. @throws MtError INTERRUPTED unless the answer is yes. */
+  protected async confirmLeaving(departure: Departure, question: string): Promise<void> {
+    if (!this.canAsk) return;
+    const preview = await unlessTooOld(this.ask('list_last_copies', departure, { unbounded: true }));
+    this.#previewed = linesOf(preview?.only_copies ?? [], departure.user_id !== null);
+    await this.confirm(this.#previewed, question);
+  }
+
+  /** Prints the answer. Files that nobody was asked about also cause a warning. */
+  protected left<T extends { only_copies?: readonly OnlyCopy[] | null | undefined }>(
+    result: T,
+    sentence: string,
+    { isMember, yes }: { isMember: boolean; yes: boolean },
+  ): void {
+    const lines = linesOf(result.only_copies ?? [], isMember);
+    const isNew = lines.length > 0 && lines.join() !== this.#previewed.join();
+    this.done(result, [sentence, ...(isNew ? lines : [])].join('\n'));
+    if (result.only_copies === null) this.warning('The trackers could not tell which files no other computer has.');
+    else if (isNew && !yes)
+      this.warning(`${plural(result.only_copies!.length, 'file')} had no other copy. The answer names each.`);
+  }
+}
+
+function linesOf(copies: readonly OnlyCopy[], isMember: boolean): string[] {
+  return copies.length === 0
+    ? []
+    : [lastCopiesSentence(copies.length, isMember), ...copyLines(copies, 'which --json names')];
+}

@@ -1,0 +1,105 @@
+// Control methods with which computers leave a group or stop keeping it. Each answer names the files that only those computers have.
+import type { ControlApi } from '../../codec/control/control-api.ts';
+import type { leavingApi } from '../../codec/control/leaving-api.ts';
+import { EXIT_OF, isMtError, notLoggedIn } from '../../codec/errors.ts';
+import type { OnlyCopy } from '../../codec/tracker/computer-rpc.ts';
+import type { Handlers } from '../../codec/wire/rpc.ts';
+import { type ControlContext, waitOf } from './context.ts';
+
+/** For a million files from a busy tracker. */
+const LISTING_MS_MAX = 300_000;
+
+type Wait = ReturnType<typeof waitOf>;
+
+interface Leavers {
+  readonly group_id: string;
+  /** All computers of this member; null: this computer. */
+  readonly user_id: string | null;
+}
+
+export function leavingHandlers(context: ControlContext): Pick<Handlers<ControlApi>, keyof typeof leavingApi> {
+  const { client, session, modes } = context;
+
+  /** A folder can be ended without the trackers. */
+  const ofThisComputer = async (group_id: string, wait: Wait): Promise<OnlyCopy[] | null> => {
+    if (!client.tracker && client.linkError) return null;
+    return await lastCopies(context, { group_id, user_id: null }, wait).catch(unlessUnanswered);
+  };
+
+  return {
+    list_last_copies: async ({ group_id, user_id, ...rest }, { signal }) => {
+      const wait = waitOf(rest, signal);
+      const listing =
+        user_id === null ? ofThisComputer(group_id, wait) : lastCopies(context, { group_id, user_id }, wait);
+      return { only_copies: await listing };
+    },
+    remove_member: async ({ group_id, user_id, ...rest }) => {
+      const only_copies = await lastCopies(context, { group_id, user_id }, waitOf(rest));
+      await client.command('remove_member', { group_id, user_id }, waitOf(rest));
+      return { only_copies };
+    },
+    leave_group: async ({ group_id, ...rest }) => {
+      const only_copies = await lastCopies(context, { group_id, user_id: session.userId }, waitOf(rest));
+      await client.command('leave_group', { group_id }, waitOf(rest));
+      return { only_copies };
+    },
+    unsync: async ({ group_id, ...rest }) => {
+      const { path } = (await modes.unsync(group_id)).record;
+      return { group_id, path, only_copies: await ofThisComputer(group_id, waitOf(rest)) };
+    },
+    unkeep: async ({ group_id, ...rest }) => {
+      const { path } = (await modes.unkeep(group_id)).record;
+      return { group_id, directory: path, only_copies: await ofThisComputer(group_id, waitOf(rest)) };
+    },
+  };
+}
+
+/**
+ * A caller whom the trackers refuse takes nothing away: the command that follows fails, or only withdraws a request.
+ * @returns null if the trackers are too old to tell. @throws MtError if they do not answer.
+ */
+async function lastCopies(context: ControlContext, leavers: Leavers, wait: Wait): Promise<OnlyCopy[] | null> {
+  for (const list of [listTogether, listSingly]) {
+    try {
+      return await list(context, leavers, wait);
+    } catch (error) {
+      if (isMtError(error, 'PROTOCOL', 'PROTOCOL_VERSION')) continue;
+      if (isUnanswered(error) || !isMtError(error)) throw error;
+      return [];
+    }
+  }
+  return null;
+}
+
+/** The caller's time limit applies to the first page, so that a member with many files can leave. */
+async function listTogether({ client, session }: ControlContext, leavers: Leavers, wait: Wait): Promise<OnlyCopy[]> {
+  const user_id = leavers.user_id ?? session.userId;
+  if (user_id === null) throw notLoggedIn();
+  const fingerprint = leavers.user_id === null ? client.identity.fingerprint : null;
+  const params = { group_id: leavers.group_id, user_id, fingerprint };
+  const { files, next } = (await client.pages('list_last_copies', params, wait).next()).value;
+  if (next === null) return files;
+  return [
+    ...files,
+    ...(await client.listAll('list_last_copies', params, { ...wait, timeoutMs: LISTING_MS_MAX }, next)),
+  ];
+}
+
+/** Trackers of release 0.4.0 tell of one computer at a time, and so miss a file that two of the leaving ones have. */
+async function listSingly({ client }: ControlContext, { group_id, user_id }: Leavers, wait: Wait): Promise<OnlyCopy[]> {
+  const copies: OnlyCopy[][] = [];
+  for (const { user_id: owner, fingerprint } of await client.listAll('list_computers', { group_id }, wait)) {
+    if (user_id === null ? fingerprint === client.identity.fingerprint : owner === user_id)
+      copies.push(await client.listAll('list_only_copies', { group_id, user_id: owner, fingerprint }, wait));
+  }
+  return copies.flat();
+}
+
+function isUnanswered(error: unknown): boolean {
+  return isMtError(error) && EXIT_OF[error.code] === EXIT_OF.NO_QUORUM;
+}
+
+function unlessUnanswered(error: unknown): null {
+  if (isUnanswered(error)) return null;
+  throw error;
+}
