@@ -173,20 +173,13 @@ export const FAULTS = {
     sim.passive.has(computer) && sim.scenario.isAlone && !computer.unplugged && computer.reinstall(),
   /** Removes the member, or admits it again. */
   membership: resurrecting((sim, computer) => {
-    const { trackers, ledger } = sim;
+    const { trackers } = sim;
     if (sim.scenario.isAlone) return false;
     const isMember = trackers.isMember(computer.name);
-    const before = trackers.tree();
-    if (isMember) trackers.remove(computer.name);
+    if (isMember) sim.lastCopies.removeMember(computer);
     else {
       logIn(sim, computer);
       trackers.admit(computer.name);
-    }
-    // A version that only this member had leaves the group with it. Whoever has such a file may publish it again.
-    for (const text of ledger.live) {
-      const isIn = (tree: typeof before) =>
-        tree.some(({ hash }) => hash && Buffer.from(hash).toString('hex') === hashOf(text));
-      if (isIn(before) && !isIn(trackers.tree())) ledger.live.delete(text);
     }
     sim.passive.clear();
     computer.engine?.onGap();
@@ -194,7 +187,7 @@ export const FAULTS = {
   }),
   removeAndAdd: (sim, computer) => {
     if (!sim.passive.has(computer) || !sim.scenario.isAlone) return false;
-    sim.trackers.remove(computer.name);
+    sim.lastCopies.removeMember(computer);
     sim.trackers.admit(computer.name);
     computer.engine?.onGap();
     return true;

@@ -84,7 +84,8 @@ export function groupPicture({ trackers, bundles }: Sim): string[] {
 }
 
 /** A current version that no user destroyed is on some disk. */
-export function requireCopies({ trackers, computers, ledger }: Sim): void {
+export function requireCopies({ trackers, computers, ledger, lastCopies }: Sim): void {
+  lastCopies.requireSnapshots();
   const present = new Set(computers.flatMap((computer) => filesOn(computer).map(([, { text }]) => hashOf(text))));
   for (const { path, kind, hash, id } of trackers.tree()) {
     const hex = kind === 'file' ? Buffer.from(hash!).toString('hex') : null;

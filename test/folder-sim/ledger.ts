@@ -91,7 +91,13 @@ export class Ledger {
     const isTrue =
       !confirmer || this.#sim.bundles.has(hash) || (!confirmer.unplugged && filesOn(confirmer).some(isThere));
     if (!isTrue) this.#sim.fail(`invariant 9: ${confirmer.name} confirmed ${path}, which it has not`);
-    this.#provenAtMs.set(`${asker.name} ${hash}`, this.#sim.nowMs);
+    if (this.#sim.lastCopies.isProof(asker, confirmer, hash))
+      this.#provenAtMs.set(`${asker.name} ${hash}`, this.#sim.nowMs);
+    else this.#provenAtMs.delete(`${asker.name} ${hash}`);
+  }
+
+  wasDestroyedByUser(hash: string): boolean {
+    return this.#destroyedAtMs.has(hash);
   }
 
   /** Whether a user's action explains that no disk has this version. */

@@ -16,9 +16,13 @@ const hexOf = (hash: Uint8Array | null) => (hash ? Buffer.from(hash).toString('h
 const lineOf = ({ path, kind, hash, target, executable, mtime_ms }: Change) =>
   `${path} ${kind} ${hexOf(hash).slice(0, 8)}${target} ${executable} ${mtime_ms}`;
 
-export function takeSnapshot(sim: Sim): void {
+/** @returns its name. */
+export function takeSnapshot(sim: Sim): string {
   const { world } = sim.trackers;
-  ok(world.run('owner', 'create_snapshot', { ...G, name: `s${world.index}` }));
+  const name = `s${world.index}`;
+  ok(world.run('owner', 'create_snapshot', { ...G, name }));
+  sim.lastCopies.onSnapshot(name);
+  return name;
 }
 
 /** Whether any disk has the content, in its folder or its archive. */

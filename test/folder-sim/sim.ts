@@ -4,6 +4,7 @@ import { Prng } from '../sim/prng.ts';
 import { START_MS } from '../state/world.ts';
 import type { Bundle } from './bundles.ts';
 import { Computer } from './computer.ts';
+import { LastCopies } from './last-copies.ts';
 import { Ledger } from './ledger.ts';
 import { Purges } from './people.ts';
 import type { Scenario } from './scenario.ts';
@@ -26,6 +27,7 @@ export class Sim {
   readonly trackers: Trackers;
   readonly ledger = new Ledger(this);
   readonly purges = new Purges(this);
+  readonly lastCopies = new LastCopies(this);
   /** By hash. */
   readonly bundles = new Map<string, Bundle>();
   /** Computers whose users have changed nothing since everything was last in sync. */

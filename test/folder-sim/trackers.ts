@@ -248,9 +248,10 @@ export class Trackers {
 
   locate(computer: Computer, process: Process, hashes: readonly string[]) {
     const params = { ...G, hashes: hashes.map((hash) => Buffer.from(hash, 'hex')) };
-    return this.#call(computer, process, () =>
-      locateHolders(this.world.state, this.world.actor(computer.name), params),
-    );
+    return this.#call(computer, process, () => {
+      this.#sim.lastCopies.onLocated(computer, hashes);
+      return locateHolders(this.world.state, this.world.actor(computer.name), params);
+    });
   }
 
   async #call<T>(computer: Computer, process: Process, run: () => T, mayComeLate = false): Promise<T> {

@@ -9,6 +9,7 @@ import { hasOldRules } from '../base/limits.ts';
 import { hasPast, NO_CONTENT } from '../base/past-contents.ts';
 import type { Actor } from '../log/types.ts';
 import { leafOf } from '../model/entries.ts';
+import type { File } from '../model/entry.ts';
 import { type Group, keyOfDaemon } from '../model/records.ts';
 import type { State } from '../model/state.ts';
 import { filesWith } from '../model/state.ts';
@@ -71,19 +72,25 @@ export function checkPast(state: State, actor: Actor, params: OfGroup & { readon
       const entry = state.entries.current(place);
       // The content returned to the path after this entry was made, in commits that the trackers have lost.
       if (superseded > 0 && entry?.path === path && entry.revision <= superseded) return false;
-      if (hasPast(entry?.past ?? '', hex)) return true;
+      const version = state.entries.versions(place).findLast(({ content }) => content.manifestHash === hex);
+      if (version && wasLost(state, version)) return false;
+      if (version || hasPast(entry?.past ?? '', hex)) return true;
       // It has left the path with its directory.
-      if (
-        entry &&
-        entry.kind !== 'removed' &&
-        entry.path !== path &&
-        (entry.content.manifestHash || NO_CONTENT) === hex
-      )
-        return true;
-      return state.entries.versions(place).some(({ content }) => content.manifestHash === hex);
+      return (
+        !!entry && entry.kind !== 'removed' && entry.path !== path && (entry.content.manifestHash || NO_CONTENT) === hex
+      );
     });
   });
   return { past };
+}
+
+/** Whether the version ended because its last copy left with a member. Nobody replaced or deleted it, so that copy is no old one. */
+function wasLost(state: State, { group, name, began, retired }: File): boolean {
+  for (const event of state.events.after(group, { log_index: began + 1, position: -1 }, name)) {
+    if (event.log_index > retired) break;
+    if (event.type === 'lost') return true;
+  }
+  return false;
 }
 
 export function checkContents(

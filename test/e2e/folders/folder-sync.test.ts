@@ -27,7 +27,7 @@ test(
     });
 
     assert.equal(await b.ok('sync', b.root), { group_id: 'lab', path: b.root, new_sync: false });
-    assert.equal(await b.ok('unsync'), { group_id: 'lab', path: b.root });
+    assert.equal(await b.ok('unsync'), { group_id: 'lab', path: b.root, only_copies: [] });
     assert.equal(await b.member.ok('sync'), { synced: [] });
     await b.member.fails('NO_SUCH_SHARE', 'unsync', 'lab');
     assert.equal(b.content(), content);

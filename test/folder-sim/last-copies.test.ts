@@ -1,0 +1,96 @@
+// Scripted cases about last copies: who confirms one, snapshots, members who leave, and the safeguards of an eviction.
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { ok } from '../state/world.ts';
+import { takeSnapshot } from './rewinds.ts';
+import { type Desk, type Script, scripted } from './script.ts';
+
+const test = suite('last copies');
+
+function play(name: string, content: Record<string, string>, body: (script: Script) => Promise<void>): void {
+  test(name, scripted(content, body));
+}
+
+const skip = (desk: Desk, ...paths: string[]) => desk.configure({ selection: { only: [], skip: paths } });
+const troublesOf = (desk: Desk) => desk.status().troubles.map(({ file, message }) => `${file}: ${message}`);
+
+for (const change of [{ isActive: false }, { mode: 'send' }] as const) {
+  play(`a folder with ${JSON.stringify(change)} is no proof`, { f: 'text' }, async ({ sim, ann, bob }) => {
+    await bob.configure(change);
+    await skip(ann, 'f');
+    assert.match(troublesOf(ann).join(), /^f: .* syncs or keeps the group/);
+    bob.computer.fs.remove('f');
+    await sim.rest();
+    assert.equal(ann.content(), { f: 'text' });
+  });
+}
+
+play("a snapshot's version stays while the other copy may be edited", { f: 'pinned' }, async ({ sim, ann, bob }) => {
+  takeSnapshot(sim);
+  ann.write({ later: 'later' });
+  await sim.rest();
+  await skip(ann, 'f', 'later');
+  assert.equal(ann.content(), { f: 'pinned' });
+  assert.match(troublesOf(ann).join(), /^f: .* the snapshot s\d+ has this version/);
+  bob.write({ f: 'edited' });
+  await sim.rest();
+  await ann.limitArchive();
+  assert.equal([ann.content(), ann.archived()], [{}, ['pinned']]);
+});
+
+play("a keeper confirms a snapshot's version", { f: 'pinned' }, async ({ sim, ann, bob }) => {
+  takeSnapshot(sim);
+  await bob.configure({ mode: 'receive' });
+  await skip(ann, 'f');
+  assert.equal([ann.content(), ann.archived()], [{}, []]);
+});
+
+play('so does an archive', { f: 'pinned', twin: 'pinned' }, async ({ sim, ann, bob }) => {
+  takeSnapshot(sim);
+  ann.computer.fs.remove('twin');
+  await sim.rest();
+  await skip(ann, 'f');
+  assert.equal([ann.content(), ann.archived(), bob.archived()], [{}, [], ['pinned']]);
+});
+
+play('the file leaves once the snapshot is removed', { f: 'pinned' }, async ({ sim, ann }) => {
+  const name = takeSnapshot(sim);
+  await skip(ann, 'f');
+  ok(sim.trackers.world.run('owner', 'remove_snapshot', { group_id: 'g', name }));
+  await sim.rest();
+  assert.equal([ann.content(), ann.archived()], [{}, []]);
+});
+
+const PASTS: Record<string, (script: Script) => Promise<unknown>> = {
+  'a file': async () => {},
+  "a snapshot's file": async ({ sim }) => takeSnapshot(sim),
+  'the newest version of a file': ({ sim, bob }) => {
+    bob.write({ f: 'newest' });
+    return sim.rest();
+  },
+};
+
+for (const [what, prepare] of Object.entries(PASTS)) {
+  play(
+    `${what} that leaves with a member is named, and returns with the member`,
+    { f: 'text', g: 'both' },
+    async (script) => {
+      const { sim, ann, bob } = script;
+      if (what.includes('snapshot')) await skip(ann, 'f');
+      await prepare(script);
+      await skip(ann, 'f');
+      const { f } = bob.content();
+      assert.equal(sim.lastCopies.removeMember(bob.computer), ['f']);
+      bob.computer.engine!.onGap();
+      await skip(ann);
+      assert.not(Object.values(ann.content()).includes(f));
+      sim.trackers.admit('bob');
+      bob.computer.engine!.onGap();
+      await sim.rest();
+      assert.ok(Object.values(ann.content()).includes(f));
+      assert.equal(ann.content(), bob.content());
+    },
+  );
+}
+
+test.run();

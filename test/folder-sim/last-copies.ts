@@ -1,0 +1,78 @@
+// The oracles about last copies: who may confirm one, what a snapshot needs, and what may leave with a member.
+import { listLastCopies } from '../../cluster/state/queries/computer-queries.ts';
+import { history } from '../../cluster/state/queries/version-queries.ts';
+import { pathOfFileName } from '../../codec/group-path.ts';
+import type { Change } from '../../codec/tracker/tree-rpc.ts';
+import type { Computer } from './computer.ts';
+import { filesOn, hashOf } from './ledger.ts';
+import { type Sim, Violation } from './sim.ts';
+import { visibleEntries } from './users.ts';
+
+const PAGE = { group_id: 'g', after: null, limit: 1_000 };
+
+const hexOf = (hash: Change['hash']) => (hash ? Buffer.from(hash).toString('hex') : '');
+
+export class LastCopies {
+  /** By name, the contents of each snapshot that was ever taken. */
+  readonly #snapshots = new Map<string, Set<string>>();
+  /** `<computer> <hash>`: a snapshot had the content when that computer last asked who has it. */
+  readonly #askedInSnapshot = new Set<string>();
+  readonly #sim: Sim;
+
+  constructor(sim: Sim) {
+    this.#sim = sim;
+  }
+
+  onSnapshot(name: string): void {
+    const files = this.#sim.trackers.tree().filter(({ kind }) => kind === 'file');
+    this.#snapshots.set(name, new Set(files.map(({ hash }) => hexOf(hash))));
+  }
+
+  onLocated({ name }: Computer, hashes: readonly string[]): void {
+    const inSnapshots = this.#inSnapshots();
+    for (const hash of hashes) this.#askedInSnapshot[inSnapshots.has(hash) ? 'add' : 'delete'](`${name} ${hash}`);
+  }
+
+  /** Whether the asker may delete its copy on this confirmation. @param confirmer undefined: the owner, who has only single shares. */
+  isProof(asker: Computer, confirmer: Computer | undefined, hash: string): boolean {
+    const { mode, isActive } = confirmer?.engine?.record ?? {};
+    if (!confirmer || !isActive || mode === 'send') return false;
+    if (mode === 'receive' || !this.#askedInSnapshot.has(`${asker.name} ${hash}`)) return true;
+    return filesOn(confirmer).some(([path, { text }]) => path.startsWith('.mt-kept/') && hashOf(text) === hash);
+  }
+
+  /** A snapshot's version is on some disk, unless a user has destroyed a copy that no daemon may have relied on. */
+  requireSnapshots(): void {
+    const { computers, ledger } = this.#sim;
+    const present = new Set(computers.flatMap((computer) => filesOn(computer).map(([, { text }]) => hashOf(text))));
+    const lost = [...this.#inSnapshots()].find((hash) => !present.has(hash) && !ledger.wasDestroyedByUser(hash));
+    if (lost) throw new Violation(`invariant 9: no disk has ${lost.slice(0, 8)}, which a snapshot has`);
+  }
+
+  /** A last copy leaves with a member only if the answer names it, and the history then has it as lost. @returns the named paths. */
+  removeMember(computer: Computer): string[] {
+    const { trackers, ledger } = this.#sim;
+    const { world } = trackers;
+    const leavers = { ...PAGE, user_id: computer.name, fingerprint: null };
+    const named = listLastCopies(world.state, world.actor('owner'), leavers).files.map(({ path }) => path);
+    const [before, index] = [trackers.tree(), world.index];
+    trackers.remove(computer.name);
+    const after = { ...PAGE, file_name: null, after: `${index + 1}.0` };
+    const events = history(world.state, world.actor('owner'), after).events;
+    const lost = events.flatMap(({ type, file_name }) => (type === 'lost' ? pathOfFileName(file_name!) : []));
+    const visible = new Set(visibleEntries(computer).map(([, { text }]) => text));
+    for (const { path, hash } of before) {
+      if (!hash || trackers.entryAt(path)?.hash === hexOf(hash)) continue;
+      if (!named.includes(path)) this.#sim.fail(`${path} left with ${computer.name}, and the answer did not name it`);
+      if (!lost.includes(path)) this.#sim.fail(`${path} left with ${computer.name}, and is not in the history as lost`);
+      // What the member's folder shows returns with the member.
+      for (const text of ledger.live) if (hashOf(text) === hexOf(hash) && !visible.has(text)) ledger.live.delete(text);
+    }
+    return named;
+  }
+
+  #inSnapshots(): Set<string> {
+    const { snapshots } = this.#sim.trackers.world.state.groups.get('g')!.tree!;
+    return new Set(snapshots.flatMap(({ name }) => [...(this.#snapshots.get(name) ?? [])]));
+  }
+}
