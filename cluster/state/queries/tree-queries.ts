@@ -72,7 +72,10 @@ export function checkPast(state: State, actor: Actor, params: OfGroup & { readon
       const entry = state.entries.current(place);
       // The content returned to the path after this entry was made, in commits that the trackers have lost.
       if (superseded > 0 && entry?.path === path && entry.revision <= superseded) return false;
-      const version = state.entries.versions(place).findLast(({ content }) => content.manifestHash === hex);
+      const version = state.entries
+        .versions(place)
+        .filter(({ content }) => content.manifestHash === hex)
+        .at(-1);
       if (version && wasLost(state, version)) return false;
       if (version || hasPast(entry?.past ?? '', hex)) return true;
       // It has left the path with its directory.
