@@ -60,8 +60,9 @@ A rule has one of five sources. fixed: always applies (.git, our own files and d
     const typed = args.pattern ?? [];
     const { remove, local, why } = flags;
     if (flags.gitignore) {
-      if (typed.length === 0 && !remove && !local && why === undefined)
-        return await this.#useGitignore(group_id, flags.gitignore === 'on');
+      const on = flags.gitignore === 'on';
+      if (typed.length === 0 && !remove && !(local && on) && why === undefined)
+        return await (local ? this.#dropKeptGitignore(group_id) : this.#useGitignore(group_id, on));
       throw new MtError(
         'USAGE',
         '--gitignore takes only the group',
@@ -101,6 +102,21 @@ A rule has one of five sources. fixed: always applies (.git, our own files and d
       ? 'count as rules now, for every member. What is in the group already stays there'
       : "no longer count as rules. What they list is published from every member's folder";
     this.done({ rules, gitignore: on }, `The .gitignore files of ${group_id} ${effect}.`);
+  }
+
+  async #dropKeptGitignore(group_id: string): Promise<void> {
+    const { rules, gitignore } = await this.ask('use_gitignore', { group_id, on: false, local: true });
+    if (gitignore) {
+      throw new MtError(
+        'INVALID_ARGUMENT',
+        `The .gitignore files of ${group_id} count as rules for every member`,
+        `Its owner can change that: mt ignore ${group_id} --gitignore off`,
+      );
+    }
+    this.done(
+      { rules, gitignore: false },
+      `The .gitignore files of ${group_id} do not count as rules on this computer.`,
+    );
   }
 
   async #rulesOf(group_id: string, typed: readonly string[], isRemoval: boolean): Promise<string[]> {

@@ -179,8 +179,8 @@ export const folderApi = {
   ),
   /** Adds and removes rules, and lists all that apply. With nothing to add or remove it only lists. */
   ignore: change({ ...ofGroup, add: ignoreRulesSchema, remove: ignoreRulesSchema, local: v.boolean() }, rulesSchema),
-  /** The group's setting: whether .gitignore files count as rules. */
-  use_gitignore: change({ ...ofGroup, on: v.boolean() }, rulesSchema),
+  /** The group's setting: whether .gitignore files count as rules. `local` turns off only what this computer has kept over a restore. */
+  use_gitignore: change({ ...ofGroup, on: v.boolean(), local: v.optional(v.literal(true)) }, rulesSchema),
   /** `path`: in the group, or absolute in its folder. */
   explain_ignore: read(
     { ...ofGroup, path: v.union([groupPathSchema, pathSchema]) },

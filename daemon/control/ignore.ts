@@ -60,15 +60,20 @@ export function ignoreHandlers({
           await folders.inTurn(() =>
             folders.update(folder, { localRules: applyChange(folder.record.localRules, change) }),
           );
+          await folder.engine.removeKeptRules(change.remove);
         }
       }
       return listingOf(await rulesFor(group_id, own[0], wait));
     },
-    use_gitignore: async ({ group_id, on, ...rest }, { signal }) => {
+    use_gitignore: async ({ group_id, on, local, ...rest }, { signal }) => {
       const wait = waitOf(rest, signal);
       const [add, remove] = on ? [[GITIGNORE_DIRECTIVE], []] : [[], [GITIGNORE_DIRECTIVE]];
-      await client.command('change_ignore_rules', { group_id, add, remove }, wait);
-      return listingOf(await rulesFor(group_id, (await foldersOf(group_id))[0], wait));
+      if (local && on) throw new MtError('INVALID_ARGUMENT', '--gitignore on is a setting of the whole group');
+      if (!local) await client.command('change_ignore_rules', { group_id, add, remove }, wait);
+      const own = await foldersOf(group_id);
+      if (local && own.length === 0) modes.requireReceiver(group_id);
+      for (const { engine } of on ? [] : own) await engine.removeKeptRules(remove);
+      return listingOf(await rulesFor(group_id, own[0], wait));
     },
     explain_ignore: async ({ group_id, path: typed, ...rest }, { signal }) => {
       const { folder, path } = await locate(await foldersOf(group_id), typed, group_id);

@@ -48,7 +48,8 @@ export function previewHandlers({
       const members = await client.listAll('list_members', { group_id }, wait);
       const { team, rules: group, owner, admin } = await modes.settingsOf(group_id, wait);
       const local = records.find((record) => record.path === path)?.localRules ?? [];
-      const sources = { isTeam: team, group, local, nested: [], data: folders.dataIn(path) };
+      const kept = folders.of(group_id).find(({ record }) => record.path === path)?.view.progress.keptRules;
+      const sources = { isTeam: team, group, local, kept, nested: [], data: folders.dataIn(path) };
       const rules = new IgnoreRules({ ...sources, mode: 'two-way', isDeep: true });
       const first: FirstSync = { files: 0, size: 0, is_complete: true, others: members.length - 1 };
       const gitignores = new Map<string, string[]>();

@@ -46,10 +46,9 @@ const resurrecting =
   };
 
 function goBack(sim: Sim, isFoundedAnew: boolean): boolean {
-  if (sim.scenario.isAlone || sim.scenario.third !== 'two-way' || !sim.trackers.recover(isFoundedAnew)) return false;
-  // Every computer may now publish what the group has lost, and the rules are those of the backup.
+  if (sim.scenario.isAlone || !sim.trackers.recover(isFoundedAnew)) return false;
+  // Every computer may now publish what the group has lost.
   sim.passive.clear();
-  sim.ledger.secrets.clear();
   return true;
 }
 
@@ -126,6 +125,7 @@ export const FAULTS = {
     const localRules = computer.record.localRules.length > 0 ? [] : [RULED_NAME];
     if (!computer.configure({ localRules })) return false;
     if (localRules.length === 0) sim.ledger.secrets.clear();
+    if (localRules.length === 0) sim.privacy.release();
     return JSON.stringify(localRules);
   }),
   ignoreInGroup: resurrecting(({ trackers, ledger }) => {
@@ -134,6 +134,8 @@ export const FAULTS = {
     if (had) ledger.secrets.clear();
     return String(!had);
   }),
+  keepPrivate: resurrecting((sim, computer) => sim.privacy.keepPrivate(computer)),
+  changeGroupRule: resurrecting((sim) => sim.privacy.changeGroupRule()),
   limitArchive: (_, computer) => {
     computer.hasArchiveLimit = true;
     return computer.command((engine) => engine.store({ archiveLimitBytes: 0 }));
@@ -235,8 +237,10 @@ export function heal(sim: Sim): void {
   const { trackers, ledger } = sim;
   ledger.secrets.clear();
   ledger.misnamed.clear();
+  sim.privacy.release();
+  sim.privacy.removeKeptRules();
   trackers.limitEntries(0);
-  if (trackers.hasRules) trackers.setRules([], [RULED_NAME]);
+  if (trackers.rules.length > 0) trackers.setRules([], trackers.rules);
   trackers.allowEdits(true);
   trackers.endLocks();
   for (const computer of sim.computers) {

@@ -5,7 +5,8 @@ import { mayUse } from '../../cluster/state/lookups.ts';
 import { fileNameOfPath } from '../../codec/group-path.ts';
 import { fingerprintOf, ok } from '../state/world.ts';
 import type { Computer } from './computer.ts';
-import { hashOf } from './ledger.ts';
+import type { Node } from './file-system.ts';
+import { filesOn, hashOf } from './ledger.ts';
 import { type Sim, Violation } from './sim.ts';
 
 const G = { group_id: 'g' };
@@ -82,6 +83,8 @@ export class Purges {
   versions = new Set<string>();
   /** Texts, by hash, that a user has copied, renamed or otherwise put somewhere. Publishing them is that user's action. */
   readonly handled = new Set<string>();
+  /** The files, on any disk, that had a content when a purge ended the group's last use of it, with that text. */
+  barred = new Map<Node, string>();
   /** Marks of the contents that some purge has named, and those of them that the group had no use for at some time since. */
   readonly #named = new Set<string>();
   readonly #unused = new Set<string>();
@@ -105,6 +108,10 @@ export class Purges {
     if (JSON.stringify([versionsOf(sim), sim.trackers.tree()]) !== `[${JSON.stringify(others)},${tree}]`)
       sim.fail(`purging ${path} left one of its versions, or changed another path`);
     for (const version of before) if (!others.includes(version)) this.versions.add(`${version.hash} ${version.path}`);
+    const isPurged = (hash: string) =>
+      before.some((version) => version.hash === hash) && !others.some((version) => version.hash === hash);
+    for (const [, node] of sim.computers.flatMap(filesOn))
+      if (isPurged(hashOf(node.text))) this.barred.set(node, node.text);
     return true;
   }
 
@@ -119,7 +126,12 @@ export class Purges {
     return this.#unused.has(pastMarkOf(hash));
   }
 
-  onPublished({ name }: Computer, path: string, hash: string): void {
+  onPublished({ name, fs }: Computer, path: string, hash: string): void {
+    const text = this.barred.get(fs.find(path)!);
+    if (text !== undefined && hashOf(text) === hash)
+      this.#sim.fail(`invariant 10: ${name} published the purged ${text} as ${path}`);
+    // The group uses the content again.
+    for (const [node, other] of this.barred) if (hashOf(other) === hash) this.barred.delete(node);
     const wasPurged = this.versions.delete(`${hash} ${path}`);
     if (wasPurged && !this.handled.has(hash)) this.#sim.fail(`purge: ${name} published ${path} again`);
   }

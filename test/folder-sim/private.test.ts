@@ -102,6 +102,34 @@ play("it stays ignored after the user's own rename of its directory, until a ! r
   assert.equal(published(script), ['web/sub/.env', 'web/sub/page']);
 });
 
+const GROUP_CHANGES = [
+  { name: 'adds a ! rule', local: RULE, before: [], add: ['!*.env'], remove: [] },
+  { name: 'removes a rule for it', local: RULE, before: ['.env'], add: [], remove: ['.env'] },
+  { name: 'removes a rule for its directory', local: RULE, before: ['sub/'], add: [], remove: ['sub/'] },
+  { name: 'overrides the default', local: 'site/sub/a.tmp', before: [], add: ['!*.tmp'], remove: [] },
+];
+for (const { name, local, before, add, remove } of GROUP_CHANGES) {
+  play(`a local rule holds after renames if the owner ${name}`, { 'site/page': 'page' }, async (script) => {
+    const { sim, ann, bob } = script;
+    sim.trackers.setRules(before, []);
+    await bob.configure({ localRules: [local] });
+    put(bob, { [local]: 'secret' });
+    await sim.rest();
+    for (const [from, to] of [
+      ['site', 'web'],
+      ['web', 'www'],
+    ] as const) {
+      ann.computer.fs.rename(from, to);
+      await sim.rest();
+    }
+    sim.trackers.setRules(add, remove);
+    await sim.rest();
+    assert.equal([published(script), bob.status().status], [['www/page'], 'up_to_date']);
+    await bob.configure({ localRules: [] });
+    assert.ok(texts(ann).includes('secret'));
+  });
+}
+
 play('it stays ignored whatever takes the name of its directory', SITE, async (script) => {
   const { sim, ann, bob } = script;
   await withSecret(script, 'local', RULE);

@@ -66,7 +66,36 @@ const PLANTING = kinds('mkdir mkdir mkdir create create create create');
 export const SCANS_FROM_SEED = 2_000_000;
 const SCANS = kinds('kill start start rescan rescan renameDirectory rotate rename edit edit create remove');
 
+/** A million seeds from here on go back to a backup of the trackers, beside every mode, while users keep files private and the owner purges. */
+export const RESTORES_FROM_SEED = 7_000_000;
+const RESTORES = [
+  kinds('edit edit edit kill start rest rest select'),
+  kinds('ignoreInGroup ignoreInGroup edit editAll create rest rest'),
+  kinds('keepPrivate keepPrivate renameDirectory renameDirectory changeGroupRule changeGroupRule rest rest'),
+  kinds('purge purge renameDirectory rename copy kill kill start rest'),
+];
+
+function restoreScenarioOf(seed: number): Scenario {
+  const prng = new Prng(~seed >>> 0);
+  const scenario = themedScenarioOf(seed);
+  const mixed = RESTORES[seed % RESTORES.length]!;
+  const actionOf = (kind: ActionKind): Action => ({ kind, computer: 0, seed: prng.uint32(), steps: 0 });
+  const work = scenario.actions.map((action) => (prng.chance(0.7) ? { ...action, kind: prng.pick(mixed) } : action));
+  const restore = actionOf(prng.pick(kinds('recoverTrackers rollBackTrackers')));
+  const actions = work
+    .toSpliced(prng.int(work.length >> 1, work.length), 0, restore)
+    .toSpliced(prng.int(0, 4), 0, actionOf('backUpTrackers'));
+  return {
+    ...scenario,
+    theme: `restores ${scenario.theme}`,
+    isAlone: false,
+    third: prng.pick<Mode>(['two-way', 'receive', 'receive', 'send']),
+    actions: [...[...PLANTING, 'rest' as const].map(actionOf), ...actions],
+  };
+}
+
 export function scenarioOf(seed: number): Scenario {
+  if (seed >= RESTORES_FROM_SEED && seed < RESTORES_FROM_SEED + 1_000_000) return restoreScenarioOf(seed);
   const scenario = themedScenarioOf(seed);
   if (seed < MOVES_FROM_SEED) return scenario;
   const prng = new Prng(~seed >>> 0);

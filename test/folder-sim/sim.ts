@@ -7,9 +7,10 @@ import { Computer } from './computer.ts';
 import { LastCopies } from './last-copies.ts';
 import { Ledger } from './ledger.ts';
 import { Purges } from './people.ts';
+import { Privacy } from './privacy.ts';
 import type { Scenario } from './scenario.ts';
 import { Trackers } from './trackers.ts';
-import { visibleEntries } from './users.ts';
+import { RULED_NAME, visibleEntries } from './users.ts';
 
 const SETTLE_STEPS_MAX = 20_000;
 const SETTLE_ROUNDS_MAX = 80;
@@ -28,6 +29,7 @@ export class Sim {
   readonly ledger = new Ledger(this);
   readonly purges = new Purges(this);
   readonly lastCopies = new LastCopies(this);
+  readonly privacy = new Privacy(this);
   /** By hash. */
   readonly bundles = new Map<string, Bundle>();
   /** Computers whose users have changed nothing since everything was last in sync. */
@@ -60,7 +62,7 @@ export class Sim {
 
   /** Whether a rule of its own or of the group ignores RULED_NAME, and no command is changing that. */
   isRuled({ record, isCommanded }: Computer): boolean {
-    return !isCommanded && (record.localRules.length > 0 || this.trackers.hasRules);
+    return !isCommanded && (record.localRules.includes(RULED_NAME) || this.trackers.hasRules);
   }
 
   trace(line: string): void {

@@ -7,9 +7,10 @@ import type { State } from '../../cluster/state/model/state.ts';
 import { listContents } from '../../cluster/state/queries/copy-queries.ts';
 import { locateHolders } from '../../cluster/state/queries/proof-queries.ts';
 import { checkPurged } from '../../cluster/state/queries/purge-plan.ts';
+import { resolveMoment } from '../../cluster/state/queries/timeline-queries.ts';
 import { changes, checkContents, checkPast, listDevices } from '../../cluster/state/queries/tree-queries.ts';
 import { allWith, forgetVersion } from '../../cluster/state/tree/versions.ts';
-import { MtError } from '../../codec/errors.ts';
+import { isMtError, MtError } from '../../codec/errors.ts';
 import type { Change, Commit, CommitResult } from '../../codec/tracker/tree-rpc.ts';
 import { isMass } from '../../daemon/folder/core/guard.ts';
 import type { Devices, FolderTrackers, Listed } from '../../daemon/folder/ports/trackers.ts';
@@ -18,8 +19,10 @@ import { retiredOf } from '../state/rows.ts';
 import { ok, restoreFrom, snapshotOf, tokenOf, World } from '../state/world.ts';
 import type { Computer } from './computer.ts';
 import { hashOf } from './ledger.ts';
+import type { Purges } from './people.ts';
 import type { Sim } from './sim.ts';
 import type { Process } from './sim-disk.ts';
+import { RULED_NAME } from './users.ts';
 
 const G = { group_id: 'g' };
 /** Small pages, so that the tree changes between two of them. */
@@ -57,7 +60,7 @@ export class Trackers {
   readonly #unneeded = new Set<string>();
   #tree: Change[] | null = null;
   #epoch = 0;
-  #backup: { image: Uint8Array; index: number; purged: Set<string> } | null = null;
+  #backup: { image: Uint8Array; index: number; purged: Set<string>; barred: Purges['barred'] } | null = null;
 
   constructor(sim: Sim, members: readonly string[]) {
     this.#sim = sim;
@@ -116,6 +119,7 @@ export class Trackers {
       image: snapshotOf(this.world.state),
       index: this.world.index,
       purged: new Set(this.#sim.purges.versions),
+      barred: new Map(this.#sim.purges.barred),
     };
   }
 
@@ -128,6 +132,7 @@ export class Trackers {
     this.world.state = restoreFrom(this.#backup.image);
     this.world.index = this.#backup.index;
     this.#sim.purges.versions = new Set(this.#backup.purged);
+    this.#sim.purges.barred = new Map([...this.#sim.purges.barred].filter(([node]) => this.#backup!.barred.has(node)));
     if (isFoundedAnew) this.#epoch++;
     this.trees.clear();
     this.onChanged();
@@ -196,8 +201,13 @@ export class Trackers {
     if (first.outcome === 'other_token') send(first.token);
   }
 
+  get rules(): string[] {
+    return this.#changes(this.#owner, { since: this.revision, after: null }).settings!.rules;
+  }
+
+  /** Whether the group ignores RULED_NAME. */
   get hasRules(): boolean {
-    return this.#changes(this.#owner, { since: this.revision, after: null }).settings!.rules.length > 0;
+    return this.rules.includes(RULED_NAME);
   }
 
   setRules(add: string[], remove: string[]): void {
@@ -241,6 +251,7 @@ export class Trackers {
       changes: (position) => call(() => this.#page(computer, position)),
       commit: (commit) => call(() => this.#commit(computer, { ...G, ...commit }), true),
       checkPast: (items) => call(() => checkPast(world.state, actor(), { ...G, items }).past),
+      revisionAt: (at) => call(() => this.#revisionAt(computer, at)),
       checkPurged: (items) => call(() => checkPurged(world.state, actor(), { ...G, items }).verdicts),
       checkContents: (hashes) => call(() => checkContents(world.state, actor(), { ...G, hashes })),
     };
@@ -265,6 +276,16 @@ export class Trackers {
     await process.gate();
     if (isLost()) throw new MtError('OUTCOME_UNKNOWN', 'the answer was lost');
     return result;
+  }
+
+  #revisionAt({ name }: Computer, at: number): number {
+    try {
+      return resolveMoment(this.world.state, this.world.actor(name), { ...G, moment: { at } }, this.#sim.nowMs)
+        .revision;
+    } catch (error) {
+      if (isMtError(error, 'INVALID_ARGUMENT')) return 0;
+      throw error;
+    }
   }
 
   #page({ name }: Computer, position: Parameters<FolderTrackers['changes']>[0]) {
@@ -306,6 +327,7 @@ export class Trackers {
     const puts = steps.flatMap((step) =>
       step.op === 'put' ? { path: step.path, hash: hexOf(step.manifest_hash) } : [],
     );
+    for (const { path, hash } of puts) sim.privacy.onPublished(computer, path, hash);
     for (const { hash } of puts) this.received.add(hash);
     for (const { path, hash } of puts) sim.purges.onPublished(computer, path, hash);
     const secret = puts.find(({ hash }) => sim.ledger.secrets.has(hash));

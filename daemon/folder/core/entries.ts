@@ -77,6 +77,8 @@ export interface Marks {
   readonly preexisting?: true | undefined;
   /** With `unverified`: Unix ms, by the trackers' clock, at which the group still had the base's content at this path. */
   readonly listedAtMs?: number | undefined;
+  /** The base's entry when the group may have lost it, in a restore or with a member. While the local entry equals it, even a keeper publishes it. */
+  readonly lost?: Pick<Remote, 'kind' | 'content' | 'publisher'> | undefined;
   /** The trackers confirmed that it is an old copy, or the user has undone the change. */
   readonly outdated?: true | undefined;
   /** Superseded remote entries. A run that crashed may have installed one without recording it. */
@@ -159,6 +161,11 @@ export function isSameFile(a: Local, b: Local): boolean {
 /** The row is in sync, and only waits to leave this disk. */
 export function isDelayedEviction({ code }: Problem): boolean {
   return code === 'LAST_COPY' || code === 'IN_USE';
+}
+
+/** Whether the local entry is unchanged since the group had it, before a restore or a member's leaving. */
+export function isLostCopy({ local, marks }: Row): boolean {
+  return marks.lost !== undefined && isSame(local, marks.lost);
 }
 
 export function isLitter({ local }: Row): boolean {

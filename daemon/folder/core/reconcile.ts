@@ -12,6 +12,7 @@ import {
   IMPORTED,
   isIdentical,
   isLitter,
+  isLostCopy,
   isSame,
   type Local,
   mtimeMsOf,
@@ -58,21 +59,25 @@ export function reconcile(row: Row, view: TreeView, policy: Policy): Step {
   if (!local) return missingHere(situation, remote!, isRemoteChanged);
   if (marks.corrupt && remote) return pull(situation, 'unshared');
   if (!isLocalChanged) return changedThere(situation, local);
-  if (policy.mode === 'receive') return receiveOnly(situation);
+  if (policy.mode === 'receive')
+    return isLostCopy(row) ? giveBack(situation, local, isRemoteChanged) : receiveOnly(situation);
   if (marks.corrupt) return problem('INTEGRITY', MESSAGES.corrupt);
   const isSavedOver = marks.replacedWhileOpen && local.kind === 'file';
   if (!remote || !(isRemoteChanged || isSavedOver)) return changedHere(situation, local);
   return changedOnBoth(situation, local, remote);
 }
 
-/** The base after the trackers answered whether an unverified local entry is an old copy. */
-export function baseAfterAsking({ base, local, remote }: Row, isPast: boolean): Base | null {
+/**
+ * The base after the trackers answered whether an unverified local entry is an old copy.
+ * @param listedRevision the revision that their present log had when this folder last saw its base listed; 0 if that is not known.
+ */
+export function baseAfterAsking({ base, local, remote }: Row, isPast: boolean, listedRevision: number): Base | null {
   if (isPast) return { local: local!, remote: assumedRemote(local!) };
   if (!remote || !base) return null;
   if (isSame(base.remote, remote)) return base;
-  // Only a base from another epoch gets here. If the group went back to an earlier version of this entry, it has lost the local one.
-  const isLost = base.remote.id === remote.id && base.remote.version > remote.version;
-  return isLost ? baseOfEdit(remote) : null;
+  // The group went back to an entry that the base had replaced. A later one may be a newer text that somebody has published again.
+  const isOlder = remote.kind === base.remote.kind && remote.revision <= listedRevision;
+  return isOlder ? baseOfEdit(remote) : null;
 }
 
 /** The base against which a local entry with another content is an edit of this remote one. */
@@ -274,6 +279,16 @@ function sendOnly(situation: Situation, isLocalChanged: boolean, isRemoteChanged
 
 function hasAttributesOf(known: Local, local: Local): boolean {
   return known.executable === local.executable && mtimeMsOf(known) === mtimeMsOf(local);
+}
+
+/** A keeper publishes an entry again that the group has lost. */
+function giveBack(situation: Situation, local: Local, isRemoteChanged: boolean): Step {
+  const { row, policy } = situation;
+  const { remote } = row;
+  if (policy.isReader) return problem('FORBIDDEN', MESSAGES.lostAtKeeper);
+  if (remote && (isRemoteChanged || remote.kind !== local.kind)) return pull(situation, 'conflict');
+  if (remote && !policy.mayEdit(remote)) return problem('FORBIDDEN', MESSAGES.lostAtKeeper);
+  return changedHere(situation, local);
 }
 
 function receiveOnly({ row }: Situation): Step {

@@ -12,6 +12,7 @@ import type { Claim } from '../../copies/holder.ts';
 import type { Row } from '../core/entries.ts';
 import { RootChanged } from '../ports/disk.ts';
 import { CLONED, explainFailure, FolderCloned } from '../rules/failures.ts';
+import { withoutRules } from '../rules/kept-rules.ts';
 import type { FolderRecord, FolderSettings } from '../rules/settings.ts';
 import { Edits } from './commands/edits.ts';
 import { Importer } from './commands/import.ts';
@@ -285,6 +286,14 @@ export class Engine {
       const paths = this.#space.exclusions.confirm();
       for (const path of paths) this.#parts.scanner.request(path, true);
       return paths.length;
+    });
+  }
+
+  /** Removes rules that the folder has kept over a restore of the trackers. */
+  removeKeptRules(rules: readonly string[]): Promise<void> {
+    return this.#turns.change(() => {
+      const { progress } = this.#space.db;
+      progress.keptRules = withoutRules(progress.keptRules ?? [], rules);
     });
   }
 

@@ -11,6 +11,7 @@ import type { RowState } from '../core/states.ts';
 import { IN_PROGRESS, PENDING } from '../core/states.ts';
 import { explainFailure, isTemporary, sentenceOf } from '../rules/failures.ts';
 import { PRIVATE_DIRECTORY } from '../rules/ignore.ts';
+import { describeKeptRules } from '../rules/kept-rules.ts';
 import { isNoSpace } from './apply/space-budget.ts';
 import type { Keeper } from './keeper/keeper.ts';
 import { describeShortfall } from './keeper/report.ts';
@@ -99,15 +100,19 @@ export function statusOf({ space, guard, budget }: Parts, { probe, isWorking, ke
       })),
       ...troublesOf(problems),
     ],
-    notes: space.disk.isAtWatchLimit
-      ? [`The kernel refuses more watches, so changes are found later, by scanning. ${WATCH_LIMIT_ADVICE}`]
-      : [],
+    notes: notesOf(space),
     failure,
     shortfall,
     problems,
     archiveTroubles: keeper.troubles,
     isProgressing,
   };
+}
+
+function notesOf({ disk, db, groupId }: Workspace): string[] {
+  const watchLimit = `The kernel refuses more watches, so changes are found later, by scanning. ${WATCH_LIMIT_ADVICE}`;
+  const notes = [disk.isAtWatchLimit ? watchLimit : null, describeKeptRules(db.progress.keptRules ?? [], groupId)];
+  return notes.filter((note) => note !== null);
 }
 
 /** The files that do not fit on the disk share one message. */

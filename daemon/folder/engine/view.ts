@@ -69,7 +69,7 @@ export class FolderView {
   }
 
   /** `settings` are the group's; null until the feed has been read once. */
-  get progress(): Readonly<Pick<Progress, 'revision' | 'settings' | 'locks' | 'scrub' | 'documents'>> {
+  get progress(): Readonly<Pick<Progress, 'revision' | 'settings' | 'locks' | 'scrub' | 'documents' | 'keptRules'>> {
     return this.#space.db.progress;
   }
 

@@ -34,6 +34,8 @@ export interface FolderTrackers {
   checkPast(
     items: { path: string; hash: Uint8Array<ArrayBuffer> | null; listed_at?: number }[],
   ): Promise<readonly boolean[]>;
+  /** The group's revision at a time of the trackers' clock; 0 if their history does not cover that time. */
+  revisionAt(atMs: number): Promise<number>;
   /** Only for a group that has had a purge. */
   checkPurged(items: readonly PurgeItem[]): Promise<readonly PurgeVerdict[]>;
   checkContents(hashes: Uint8Array<ArrayBuffer>[]): Promise<Result<typeof treeReads, 'check_contents'>>;

@@ -7,6 +7,7 @@ import { MESSAGES } from '../core/messages.ts';
 import { lastName } from '../core/paths.ts';
 import type { Mode } from '../core/steps.ts';
 import { type GitignoreLookup, gitignoreRuleOf } from './gitignore.ts';
+import { type KeptRules, patternsOf } from './kept-rules.ts';
 import { firstOfLevels, Matcher, type Verdict } from './matcher.ts';
 
 /** The folder's private directory. It holds a marker, a staging area and an archive for each group. */
@@ -58,6 +59,7 @@ export interface RuleSources {
   readonly isTeam: boolean;
   readonly group: readonly string[];
   readonly local: readonly string[];
+  readonly kept?: KeptRules | undefined;
   /** Subdirectories that are folders of their own. */
   readonly nested: readonly string[];
   /** The directories with the daemon's own data; '' if the folder is one. */
@@ -71,15 +73,19 @@ export type Rules = Pick<IgnoreRules, 'rules' | 'usesGitignore' | 'ignoredBy'>;
 
 export class IgnoreRules {
   readonly rules: readonly IgnoreRule[];
-  /** The group's setting. */
+  /** The group's setting, or the one that was kept over a restore. */
   readonly usesGitignore: boolean;
+  /** Whether a local rule names a directory above what it matches, so that a rename can take an entry away from it. */
+  readonly hasLocalPathRule: boolean;
   readonly #sources: RuleSources;
   /** Matches every path that a default rule may concern. One expression is much faster than the matcher's forty. */
   readonly #mayMatchDefault: RegExp;
   /** The defaults for temporary and system files, and the `!` rules that are specific enough to override them. */
   readonly #junk: Matcher;
   readonly #hidden: Matcher;
-  readonly #custom: Matcher;
+  readonly #group: Matcher;
+  readonly #local: Matcher;
+  readonly #kept: readonly Matcher[];
   readonly #hasCustom: boolean;
   /** The verdicts on directories without .gitignore files, which every path below them needs. */
   readonly #directories = new Map<string, Verdict>();
@@ -90,12 +96,14 @@ export class IgnoreRules {
     const group = sources.group.filter((pattern) => pattern !== GITIGNORE_DIRECTIVE);
     const [junk, hidden, custom] = [junkOf(sources), hiddenOf(sources), [...group, ...sources.local]];
     this.#sources = sources;
-    this.usesGitignore = group.length < sources.group.length;
+    const { kept = [] } = sources;
+    this.usesGitignore = [sources.group, ...kept].some((list) => list.includes(GITIGNORE_DIRECTIVE));
+    this.hasLocalPathRule = [...sources.local, ...kept.flat()].some((pattern) => /^[^!].*\/./.test(pattern));
     this.rules = [
       ...from('fixed', FIXED),
       ...from('default', [...junk, ...hidden]),
       ...from('group', group),
-      ...from('local', sources.local),
+      ...from('local', [...patternsOf(kept), ...sources.local]),
     ];
     this.#mayMatchDefault = new RegExp([...junk, ...hidden].map(expressionOf).join('|') || '(?!)');
     this.#junk = new Matcher([
@@ -103,8 +111,25 @@ export class IgnoreRules {
       ...custom.filter((pattern) => isExceptionTo(junk, pattern)),
     ]);
     this.#hidden = new Matcher(hidden);
-    this.#custom = new Matcher(custom);
-    this.#hasCustom = custom.length > 0;
+    this.#group = new Matcher(group);
+    this.#local = new Matcher(sources.local);
+    this.#kept = kept.map((list) => new Matcher(patternsOf([list])));
+    this.#hasCustom = custom.length + kept.length > 0;
+  }
+
+  /** The patterns of the `!` rules that the owner or this computer's user has set, without the `!`. */
+  negationsOf(source: 'group' | 'local'): string[] {
+    return this.#sources[source].flatMap((pattern) => (pattern.startsWith('!') ? pattern.slice(1) : []));
+  }
+
+  /** As `ignoredBy`, by this computer's rules alone. */
+  ignoredLocallyBy(path: string, isDirectory: boolean, depth?: number): string | null {
+    return firstOfLevels(
+      path,
+      isDirectory,
+      (level, isLevelDirectory) =>
+        (isWithinDepth(level, path, depth) && this.#judgeLocally(level, isLevelDirectory)) || null,
+    );
   }
 
   /** The rule that excludes the path or one of its ancestors. @param depth only patterns count, and only on this many of its last levels. */
@@ -137,8 +162,14 @@ export class IgnoreRules {
     return this.#directories.get(path)!;
   }
 
+  #judgeLocally(path: string, isDirectory: boolean): Verdict {
+    let verdict = this.#local.judge(path, isDirectory);
+    for (const list of this.#kept) verdict ??= list.judge(path, isDirectory) || null;
+    return verdict;
+  }
+
   #judge(path: string, isDirectory: boolean): Verdict {
-    const custom = this.#custom.judge(path, isDirectory);
+    const custom = this.#judgeLocally(path, isDirectory) ?? this.#group.judge(path, isDirectory);
     if (!this.#mayMatchDefault.test(path)) return custom;
     return this.#junk.judge(path, isDirectory) || (custom ?? this.#hidden.judge(path, isDirectory));
   }

@@ -9,6 +9,7 @@ import { isSelected } from '../core/selection.ts';
 import type { Policy } from '../core/steps.ts';
 import { GITIGNORE } from './gitignore.ts';
 import { IgnoreRules, type Rules } from './ignore.ts';
+import type { KeptRules } from './kept-rules.ts';
 import type { FolderSettings } from './settings.ts';
 
 /** Limits what a keeper holds. */
@@ -25,9 +26,10 @@ export interface Quota {
 export function rulesOf(
   { record, nested, data }: FolderSettings,
   group: Pick<GroupSettings, 'team' | 'rules'>,
+  kept?: KeptRules,
 ): IgnoreRules {
   const { mode, localRules: local, isDeep } = record;
-  return new IgnoreRules({ mode, isTeam: group.team, group: group.rules, local, nested, data, isDeep });
+  return new IgnoreRules({ mode, isTeam: group.team, group: group.rules, local, kept, nested, data, isDeep });
 }
 
 export function policyOf(

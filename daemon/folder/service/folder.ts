@@ -3,7 +3,7 @@
 import { randomInt } from 'node:crypto';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
-import { toMtError } from '../../../codec/errors.ts';
+import { isMtError, toMtError } from '../../../codec/errors.ts';
 import { PROOF_PROTOCOL } from '../../../codec/tracker/proof.ts';
 import type { FileHasher } from '../../disk/hash.ts';
 import { proofPortsOf } from '../../proof/ports.ts';
@@ -125,6 +125,14 @@ function trackersOf(client: TrackerClient, group_id: string, signal: AbortSignal
     },
     commit: (commit) => client.command('commit', { group_id, ...commit }, call),
     checkPast: async (items) => (await client.read('check_past', { group_id, items }, call)).past,
+    revisionAt: async (at) => {
+      try {
+        return (await client.read('resolve_moment', { group_id, moment: { at } }, call)).revision;
+      } catch (error) {
+        if (isMtError(error, 'INVALID_ARGUMENT')) return 0;
+        throw error;
+      }
+    },
     checkPurged: (items) => checkPurged(client, group_id, items, call),
     checkContents: (hashes) => client.read('check_contents', { group_id, hashes }, call),
   };

@@ -303,19 +303,22 @@ const SEVERAL: readonly (readonly [string, Record<string, Entry>, string])[] = [
 for (const [name, entries, expected] of SEVERAL)
   test(`${name} → ${expected}`, () => assert.is(decide(entries), expected));
 
-const ASKED: readonly (readonly [Entry, isPast: boolean, string])[] = [
+const ASKED: readonly (readonly [Entry, isPast: boolean, string, isGroupOlder?: boolean])[] = [
   [['-', 'v1', 'v2'], true, 'pull f'],
   [['-', 'v1', '-'], true, 'delete'],
   [['-', 'v1', 'v2'], false, 'pull f (conflict)'],
   [['-', 'v1', '-'], false, 'put'],
-  [['v3?', 'v3', 'v1'], false, 'put'],
+  [['v3?', 'v3', 'v1'], false, 'put', true],
+  [['v3?', 'v3', 'v2'], false, 'pull f (conflict)'],
+  [['v3?', 'v3', 'dir'], false, 'pull f (conflict)', true],
   [['v3?', 'v3', '-'], false, 'put'],
   [['v3?', 'v3', 'v4'], false, 'pull f (conflict)'],
   [['v1?', 'v2', 'v1'], false, 'put'],
 ];
-for (const [[base, local, remote], isPast, expected] of ASKED) {
+for (const [[base, local, remote], isPast, expected, isGroupOlder] of ASKED) {
   test(`safe first sync: ${base} | ${local} | ${remote}, ${isPast ? 'an old copy' : 'unknown to the group'} → ${expected}`, () => {
-    const asked = baseAfterAsking(rowOf('f', [base, local, remote]), isPast);
+    const row = rowOf('f', [base, local, remote]);
+    const asked = baseAfterAsking(row, isPast, (row.remote?.revision ?? 0) - (isGroupOlder ? 0 : 1));
     assert.is(decide({ f: [base, local, remote, { base: asked }] }), expected);
   });
 }

@@ -8,6 +8,7 @@ import { GITIGNORE_DIRECTIVE } from '../../../codec/tracker/tree-rpc.ts';
 import { isSelected, withDeselected, withSelected } from '../../../daemon/folder/core/selection.ts';
 import { parseGitignore } from '../../../daemon/folder/rules/gitignore.ts';
 import { IgnoreRules, type RuleSources } from '../../../daemon/folder/rules/ignore.ts';
+import { type KeptRules, keepLostRules } from '../../../daemon/folder/rules/kept-rules.ts';
 import { conflictName, originalOf } from '../../../daemon/system/conflict-name.ts';
 import { fc } from '../../harness/fast-check.ts';
 
@@ -110,6 +111,36 @@ test(".gitignore files apply as in git, below the group's rules, and include not
   assert.equal(paths.map(under([GITIGNORE_DIRECTIVE])), [log, null, build, null, key, null, '.*', '*.tmp']);
   assert.equal(paths.map(under([])), [null, null, null, null, null, null, '.*', '*.tmp']);
   assert.equal(['build/x', 'build/x.log'].map(under([GITIGNORE_DIRECTIVE, '!build/'])), [null, log]);
+});
+
+test('the rules that are kept over restores ignore all that was ignored before', () => {
+  const patterns = ['*.env', 'a.env', 'd/', 'd/a.env', '*', '*.tmp', '.*', '*/'];
+  const list = fc.uniqueArray(fc.constantFrom(...patterns, ...patterns.map((one) => `!${one}`), GITIGNORE_DIRECTIVE));
+  const names = ['a.env', 'b.env', 'x.tmp', '.hidden', 'key', 'plain'];
+  const paths = ['', 'd/', 'e/d/'].flatMap((directory) => names.map((name) => directory + name));
+  const gitignore = ['key'];
+  const ignored = (group: string[], kept: KeptRules) => {
+    const rules = new IgnoreRules({ mode: 'two-way', isTeam: false, group, kept, local: [], nested: [], isDeep: true });
+    return paths.filter((path) => rules.ignoredBy(path, false, () => gitignore));
+  };
+  fc.assert(
+    fc.property(list, list, list, (...logs) => {
+      let kept: KeptRules = [];
+      for (const index of [0, 1]) {
+        const before = ignored(logs[index]!, kept);
+        kept = keepLostRules(kept, logs[index]!, logs[index + 1]!);
+        const after = ignored(logs[index + 1]!, kept);
+        assert.equal(
+          before.filter((path) => !after.includes(path)),
+          [],
+        );
+      }
+      assert.equal(keepLostRules([], logs[0], logs[0]), []);
+    }),
+    { numRuns: 300 },
+  );
+  assert.equal(keepLostRules([], ['*.env', '!example.env'], []), [['*.env', '!example.env']]);
+  assert.equal(keepLostRules([], ['!a.env', '*.env'], ['*.env', '!a.env']), [['*.env']]);
 });
 
 test('a keeper takes what members shared on purpose, but no hidden path in a subdirectory', () => {

@@ -210,16 +210,29 @@ class Batch {
     space.disk.release();
     const past = [...(await space.trackers.checkPast(items))];
     if (space.policy.mode === 'send' && space.db.progress.purged !== undefined) await this.#keepOnlyPurged(items, past);
+    const revisions = await this.#revisionsWhenListed();
     for (const [index, { path }] of this.#asked.entries()) {
       const row = space.trees.get(path);
       if (!row.local) continue;
       past[index] &&= !isCurrentElsewhere(row, space.trees);
       const outdated = past[index] ? true : undefined;
       if (outdated) space.relyOn(space.diskPath(path), row.local.kind === 'file');
-      const marks = { ...row.marks, unverified: undefined, listedAtMs: undefined, outdated } as const;
-      space.trees.update(path, { base: baseAfterAsking(row, past[index]!), marks, state: 'dirty' });
+      const lost = outdated ? undefined : row.marks.lost;
+      const marks = { ...row.marks, unverified: undefined, listedAtMs: undefined, outdated, lost } as const;
+      const base = baseAfterAsking(row, past[index]!, revisions.get(row.marks.listedAtMs) ?? 0);
+      space.trees.update(path, { base, marks, state: 'dirty' });
     }
     this.#parts.guard.invalidate();
+  }
+
+  /** By the times at which the asked rows were last seen listed, the revisions that the trackers' present log had then. */
+  async #revisionsWhenListed(): Promise<Map<number | undefined, number>> {
+    const revisions = new Map<number | undefined, number>();
+    for (const { remote, marks } of this.#asked) {
+      if (remote && marks.listedAtMs && !revisions.has(marks.listedAtMs))
+        revisions.set(marks.listedAtMs, await this.#parts.space.trackers.revisionAt(marks.listedAtMs));
+    }
+    return revisions;
   }
 
   /** For a watch, a file without a base is an old copy only if it was purged. */

@@ -1,11 +1,12 @@
 // Keeps the remote tree equal to the group's tree, from the trackers' change feed.
 
 import { isBelow } from '../../../../codec/group-path.ts';
-import type { Change, DirectoryMove } from '../../../../codec/tracker/tree-rpc.ts';
+import type { Change, DirectoryMove, GroupSettings } from '../../../../codec/tracker/tree-rpc.ts';
 import { hexOf } from '../../../system/hex.ts';
-import { isSame, type Remote } from '../../core/entries.ts';
+import { isLostCopy, isSame, type Marks, type Remote, type Row } from '../../core/entries.ts';
 import { unconfirmed } from '../../core/reconcile.ts';
 import { GroupReplaced } from '../../rules/failures.ts';
+import { keepLostRules } from '../../rules/kept-rules.ts';
 import { anchorSelection, followAnchors, moveAnchors } from '../apply/anchors.ts';
 import { completeInGroup, expand, rowPathOf } from '../apply/deferred-move.ts';
 import type { Scanner } from '../scan/scanner.ts';
@@ -57,7 +58,7 @@ export async function readFeed(space: Workspace, scanner: Scanner): Promise<void
       needed = page.revision;
       await forgetRemote(space);
     }
-    db.progress.settings = page.settings ?? db.progress.settings;
+    if (page.settings) adoptSettings(space, page.settings);
     delete db.progress.isRemoteExact;
     for (const change of page.changes) setRemote(space, rowPathOf(space, change.path), remoteOf(change));
     recordLocks(space, page.changes, move);
@@ -70,6 +71,13 @@ export async function readFeed(space: Workspace, scanner: Scanner): Promise<void
     }
     if (pageCount % PAGES_PER_CHECKPOINT === 0) await space.checkpoint();
   }
+}
+
+function adoptSettings({ db: { progress } }: Workspace, settings: GroupSettings): void {
+  if (progress.hasOlderLogSettings && progress.settings)
+    progress.keptRules = keepLostRules(progress.keptRules ?? [], progress.settings.rules, settings.rules);
+  delete progress.hasOlderLogSettings;
+  progress.settings = settings;
 }
 
 /** A whole move is of use only to a folder that may rename the directory in this round. */
@@ -130,7 +138,8 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
   delete db.progress.isForgotten;
   delete db.progress.cleanAfter;
   space.purgeBacklog.reset();
-  if (isOtherLog) Object.assign(db.progress, { hasStaleClaims: true, isCorrectingClaims: true });
+  if (isOtherLog)
+    Object.assign(db.progress, { hasStaleClaims: true, isCorrectingClaims: true, hasOlderLogSettings: true });
   // Another log may have given the same ids to other entries.
   if (isOtherLog) delete db.progress.anchors;
   else anchorSelection(space);
@@ -138,7 +147,11 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
   db.progress.firstScan ??= 'new';
   for (const row of trees.below('')) {
     const isListed = row.remote !== null && isSame(row.remote, row.base?.local);
-    const doubt = { unverified: true as const, ...(isListed && { listedAtMs: db.progress.revisionAtMs }) };
+    const doubt = {
+      unverified: true as const,
+      lost: isLostCopy(row) ? row.marks.lost : lostOf(row),
+      ...(isListed && { listedAtMs: db.progress.revisionAtMs }),
+    };
     const marks = { ...row.marks, incoming: undefined, ...(row.local && doubt) };
     trees.update(row.path, {
       base: row.base && isOtherLog ? unconfirmed(row.base) : row.base,
@@ -152,6 +165,12 @@ async function distrustGroup(space: Workspace, isOtherLog: boolean): Promise<voi
     for (const file of page) archived.put({ ...file, fate: 'unreceived' });
   }
   space.contents.claimAll();
+}
+
+function lostOf({ base, marks }: Row): Marks['lost'] {
+  if (!base || marks.outdated || marks.corrupt || marks.stopped) return undefined;
+  const { kind, content, publisher } = base.remote;
+  return { kind, content, publisher };
 }
 
 /** Has every content declared again for which the trackers count this daemon. @throws MtError */

@@ -319,13 +319,14 @@ export class Loop {
     const { db, trees, settings } = this.space;
     const group = db.progress.settings!;
     const { mode, localRules, isDeep, selection } = settings.record;
-    const key = JSON.stringify([group, settings.nested, { ...settings.record, inode: null }]);
+    const { keptRules = [] } = db.progress;
+    const key = JSON.stringify([group, keptRules, settings.nested, { ...settings.record, inode: null }]);
     if (key === this.#policyKey) return;
     this.#policyKey = key;
     const policy = policyOf(
       settings,
       group,
-      this.space.exclusions.adopt(rulesOf(settings, group)),
+      this.space.exclusions.adopt(rulesOf(settings, group, keptRules)),
       () => this.space.quota,
       (id) => db.progress.locks?.[id]?.holder,
       (directory) => trees.below(directory),
@@ -333,7 +334,7 @@ export class Loop {
     this.space.policy = policy;
     this.parts.guard.invalidate();
     trees.wake([...WAITING, ...RESTING]);
-    const rulesKey = JSON.stringify([group.team, group.rules, mode, localRules, settings.nested, isDeep]);
+    const rulesKey = JSON.stringify([group.team, group.rules, mode, localRules, keptRules, settings.nested, isDeep]);
     if (rulesKey !== this.#rulesKey) this.parts.scanner.request('', true);
     this.#rulesKey = rulesKey;
     if (selection.only.length + selection.skip.length === 0) return;

@@ -7,6 +7,7 @@ import type { Cursor, GroupSettings } from '../../../../codec/tracker/tree-rpc.t
 import type { Sqlite } from '../../../store/store.ts';
 import type { Base } from '../../core/entries.ts';
 import type { OwnSelection } from '../../core/selection.ts';
+import type { KeptRules } from '../../rules/kept-rules.ts';
 import { migrate } from './schema.ts';
 
 const CACHE_KIB = 8_192;
@@ -112,8 +113,12 @@ export interface Progress {
   isGuarded?: boolean;
   /** Unix ms: since when the guard has stopped publishing. */
   heldAtMs?: number;
-  /** The `!` rules that were last in force, without the `!`. */
+  /** The `!` rules that were last in force, without the `!`: the group's, and this computer's. Before 0.5.0, the first list had both. */
   negations?: string[];
+  localNegations?: string[];
+  keptRules?: KeptRules;
+  /** `settings` are from a log that the trackers have left, and have not been compared with the present ones. */
+  hasOlderLogSettings?: true;
   scrub?: ScrubCursor;
   /** The group's locks, by entry id. */
   locks?: Record<number, { readonly path: string; readonly holder: string }>;

@@ -76,19 +76,22 @@ export class Exclusions {
     };
   }
 
-  /** Only people change these rules. That releases an entry whose rule has gone, or that a new `!` rule matches. */
+  /** Only people change these rules. That releases an entry whose rule has gone, or that a new `!` rule matches. The group's `!` rules release nothing that a local rule has ignored. */
   adopt(rules: IgnoreRules): Rules {
     const { progress } = this.#space.db;
-    const negations = rules.rules.flatMap(({ pattern, source }) =>
-      source !== 'default' && pattern.startsWith('!') ? pattern.slice(1) : [],
-    );
-    const added = new Matcher(negations.filter((pattern) => !progress.negations?.includes(pattern)));
-    progress.negations = negations;
+    const added = (source: 'group' | 'local', known: readonly string[] = []): Matcher =>
+      new Matcher(rules.negationsOf(source).filter((pattern) => !known.includes(pattern)));
+    const byGroup = added('group', progress.negations);
+    const byUser = added('local', progress.localNegations ?? progress.negations);
+    Object.assign(progress, { negations: rules.negationsOf('group'), localNegations: rules.negationsOf('local') });
     this.#rules = rules;
     if (!rules.usesGitignore) this.gitignores.clear();
     this.#unread.records.deleteIf(() => !rules.usesGitignore);
-    this.#retained.deleteIf(({ cause, origin, isDirectory, depth }, path) => {
-      if (added.judge(path, isDirectory)) return true;
+    this.#retained.deleteIf((retained, path) => {
+      const { cause, origin, isDirectory, depth } = retained;
+      if (byUser.judge(path, isDirectory)) return true;
+      if (isLocal(rules, retained)) return false;
+      if (byGroup.judge(path, isDirectory)) return true;
       return cause === 'rules'
         ? rules.ignoredBy(origin, isDirectory, undefined, depth) === null
         : cause !== 'link' && !rules.usesGitignore;
@@ -125,7 +128,8 @@ export class Exclusions {
     // The row of an ignored entry does not tell its kind.
     const isUncovered = (path: string, isDirectory: boolean): boolean =>
       policy.ignoredBy(path, isDirectory) !== null &&
-      this.#rules.ignoredBy(to + path.slice(from.length), isDirectory, moved) === null;
+      (this.#rules.hasLocalPathRule ||
+        this.#rules.ignoredBy(to + path.slice(from.length), isDirectory, moved) === null);
     return trees.ignoredBelow(from).some((path) => isUncovered(path, false) || isUncovered(path, true));
   }
 
@@ -135,6 +139,7 @@ export class Exclusions {
     // After a new rule or a deferred move, the row of an unchanged entry is still synced.
     const { state, base } = trees.get(path);
     if (state === 'synced' && base) trees.setState(path, 'dirty');
+    if (isDirectory && this.#rules.hasLocalPathRule) this.#keepFormerPaths(path);
     const retained = this.#retained.all.get(path);
     const inherited = this.#inherited(this.#rules, path, isDirectory);
     if (retained?.cause !== 'uncovered' && (retained || !inherited)) return;
@@ -143,8 +148,12 @@ export class Exclusions {
       if (rule || isSynced) this.#retained.delete(path);
       return;
     }
-    const isCovered = rule !== null && (rule === inherited.rule || inherited.cause !== 'rules');
-    if (isCovered || this.#retainedAt(path) || (isSynced && inherited.cause === 'uncovered')) return;
+    const isByLocalRule = isLocal(this.#rules, inherited);
+    const isCovered = isByLocalRule
+      ? this.#rules.ignoredLocallyBy(path, isDirectory) === inherited.rule
+      : rule !== null && (rule === inherited.rule || inherited.cause !== 'rules');
+    if (isCovered || (!isByLocalRule && this.#retainedAt(path)) || (isSynced && inherited.cause === 'uncovered'))
+      return;
     this.#retained.set(path, inherited);
   }
 
@@ -209,6 +218,7 @@ export class Exclusions {
     // What this scan could not read has no problem until it is reconciled.
     const isRead = (to: string): boolean =>
       trees.get(to).local?.kind !== 'unsettled' &&
+      !(trees.get(to).local?.kind === 'ignored' && this.#rules.hasLocalPathRule) &&
       !unread.some(({ path }) => path === to || isBelow(path, to)) &&
       ![trees.get(to), ...trees.unscannedBelow(to)].some(isUnreadable);
     const finished = [...this.#moves.all].filter(([to]) => isRead(to));
@@ -248,6 +258,23 @@ export class Exclusions {
     for (const records of [this.gitignores, this.#retained, this.#moves, this.#unread.records]) records.reload();
   }
 
+  /** An ignored directory is not read, so its renames count until it is: a local rule may name an entry in it by a former path. */
+  #keepFormerPaths(path: string): void {
+    const known = this.#moves.all.get(path) ?? [];
+    const chain = (at: string, before?: number): Move[] =>
+      this.#formerPaths(at, before).flatMap(({ from, order, wasIgnored }) => [
+        { from, order, wasIgnored },
+        ...chain(from, order),
+      ]);
+    const added = new Map(chain(path).map((move) => [move.from, move]));
+    for (const { from } of known) added.delete(from);
+    if (added.size > 0)
+      this.#moves.set(
+        path,
+        [...known, ...added.values()].sort((a, b) => a.order - b.order),
+      );
+  }
+
   #retainedAt(path: string, depth?: number): Retained | null {
     const { all } = this.#retained;
     if (all.size === 0) return null;
@@ -266,16 +293,22 @@ export class Exclusions {
     depthMax?: number,
   ): Retained | null {
     const { gitignores } = this;
+    const found: Retained[] = [];
     for (const { from: origin, root, order, wasIgnored } of this.#formerPaths(path, before)) {
       const below = wasIgnored ? origin.split('/').length - root.split('/').length : null;
       const depth = below === null ? depthMax : Math.min(below, depthMax ?? below);
-      const rule = rules.ignoredBy(origin, isDirectory, gitignores.current, depth);
-      const found = rule
-        ? { rule, origin, isDirectory, depth, cause: this.#causeOf(rules, origin, isDirectory, root, depth) }
-        : (this.#retainedAt(origin, depth) ?? this.#inherited(rules, origin, isDirectory, order, depth));
-      this.#hasInherited ||= found !== null;
-      if (found) return found;
+      const rule =
+        rules.ignoredLocallyBy(origin, isDirectory, depth) ??
+        rules.ignoredBy(origin, isDirectory, gitignores.current, depth);
+      if (rule)
+        found.push({ rule, origin, isDirectory, depth, cause: this.#causeOf(rules, origin, isDirectory, root, depth) });
+      if (found.length > 0 && !rules.hasLocalPathRule) break;
+      const earlier = this.#retainedAt(origin, depth) ?? this.#inherited(rules, origin, isDirectory, order, depth);
+      if (earlier) found.push(earlier);
     }
+    this.#hasInherited ||= found.length > 0;
+    // A local rule outlasts the others, which the owner may change.
+    if (found.length > 0) return found.find((one) => isLocal(rules, one)) ?? found[0]!;
     const judge = (lookup: GitignoreLookup): string | null => rules.ignoredBy(path, isDirectory, lookup, depthMax);
     const rule = (gitignores.hasChanges ? judge(gitignores.beforeOthers) : null) ?? this.#unread.ruleOf(path, judge);
     return rule === null ? null : { rule, origin: path, isDirectory, cause: 'uncovered' };
@@ -303,6 +336,10 @@ export class Exclusions {
     add(path);
     return formers;
   }
+}
+
+function isLocal(rules: IgnoreRules, { origin, isDirectory, depth }: Retained): boolean {
+  return rules.ignoredLocallyBy(origin, isDirectory, depth) !== null;
 }
 
 /** Innermost first, with the root. */

@@ -123,7 +123,9 @@ export class Workspace {
 
   /** Without the group's settings, the rules are those of release 0.2.0. */
   rules(group = this.db.progress.settings ?? this.ports.firstGroup): Rules {
-    return this.exclusions.over(rulesOf(this.settings, group ?? { team: false, rules: [] }));
+    return this.exclusions.over(
+      rulesOf(this.settings, group ?? { team: false, rules: [] }, this.db.progress.keptRules),
+    );
   }
 
   /** A path of the trees as the disk spells it. */

@@ -1,0 +1,71 @@
+// What users keep to themselves while directories are renamed, rules change and the trackers go back in time, with the oracles for it.
+import { lastName } from '../../daemon/folder/core/paths.ts';
+import type { Computer } from './computer.ts';
+import { hashOf } from './ledger.ts';
+import type { Sim } from './sim.ts';
+import { User } from './users.ts';
+
+/** No other action makes this name. A user who renames or copies such a file gives it another one. */
+const PRIVATE_NAME = 'p.env';
+const NEGATION = '!*.env';
+const WILDCARD = '*.env';
+
+export class Privacy {
+  /** By hash, the texts that were written to a path which a local rule names. */
+  readonly #texts = new Set<string>();
+  readonly #sim: Sim;
+
+  constructor(sim: Sim) {
+    this.#sim = sim;
+  }
+
+  /** The user adds a local rule for one path in a directory, and then writes that file. */
+  keepPrivate(computer: Computer): string | false {
+    const user = new User(this.#sim, computer);
+    const [directory, node] = user.pick('directory') ?? [];
+    if (!node || computer.record.mode === 'receive' || !/^[a-zA-Z/]+$/.test(directory!)) return false;
+    const path = `${directory}/${PRIVATE_NAME}`;
+    const record = { ...computer.record, localRules: [...new Set([...computer.record.localRules, path])] };
+    const work = computer.command(async (engine) => {
+      await engine.configure({ record: { ...record, selection: computer.selection }, nested: [] }, false);
+      if (computer.engine !== engine) return;
+      computer.record = record;
+      // The daemon follows a directory from the scan that has found it.
+      const isKnown = engine.view.rows.get(directory!).base?.local.inode === String(node.inode);
+      if (!isKnown || computer.fs.find(directory!) !== node || computer.fs.find(path)) return;
+      this.#texts.add(hashOf(user.create(path)));
+      computer.fs.flushNames();
+    });
+    return work && path;
+  }
+
+  /** The owner adds or removes a rule that matches every private file. */
+  changeGroupRule(): string {
+    const { trackers, prng } = this.#sim;
+    const rule = prng.pick([NEGATION, NEGATION, WILDCARD]);
+    const isRemoval = trackers.rules.includes(rule);
+    trackers.setRules(isRemoval ? [] : [rule], isRemoval ? [rule] : []);
+    return `${isRemoval ? 'removes' : 'adds'} ${rule}`;
+  }
+
+  /** Users have removed their local rules. */
+  release(): void {
+    this.#texts.clear();
+  }
+
+  /** The users remove the rules that their folders have kept over a restore. */
+  removeKeptRules(): void {
+    for (const { engine } of this.#sim.computers) {
+      const kept = engine?.view.progress.keptRules?.flat() ?? [];
+      if (kept.length > 0) engine!.removeKeptRules(kept).catch(() => {});
+    }
+  }
+
+  onPublished({ name, record }: Computer, path: string, hash: string): void {
+    const { trackers } = this.#sim;
+    if (this.#texts.has(hash) && lastName(path) === PRIVATE_NAME)
+      this.#sim.fail(`invariant 10: ${name} published ${path}, which a local rule had named`);
+    if (record.mode === 'receive' && !trackers.received.has(hash))
+      this.#sim.fail(`invariant 2: the keeper ${name} published ${path}, which the group never had`);
+  }
+}

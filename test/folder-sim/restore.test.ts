@@ -1,0 +1,178 @@
+// Scripted cases in which the trackers go back in time beside every mode: no rule, no file and no newer text is lost.
+import { suite } from 'uvu';
+import * as assert from 'uvu/assert';
+import { GITIGNORE_DIRECTIVE } from '../../codec/tracker/tree-rpc.ts';
+import { MESSAGES } from '../../daemon/folder/core/messages.ts';
+import { type Desk, type Script, scripted } from './script.ts';
+
+const test = suite('folders after a restore');
+
+function play(name: string, content: Record<string, string>, body: (script: Script) => Promise<void>): void {
+  test(name, scripted(content, body));
+}
+
+async function restore({ sim }: Script, isFoundedAnew = true): Promise<void> {
+  sim.nowMs += 1_000;
+  assert.ok(sim.trackers.recover(isFoundedAnew));
+  await sim.rest();
+}
+
+async function write({ sim }: Script, desk: Desk, content: Record<string, string>): Promise<void> {
+  desk.write(content);
+  await sim.rest();
+}
+
+async function start({ sim }: Script, { computer }: Desk): Promise<void> {
+  computer.start();
+  await sim.rest();
+}
+
+const published = ({ sim }: Script) =>
+  sim.trackers
+    .tree()
+    .flatMap(({ path, kind }) => (kind === 'directory' ? [] : path))
+    .sort();
+const texts = (desk: Desk) => Object.values(desk.content()).filter(Boolean).sort();
+
+const NARROWINGS = [
+  { name: 'a lost rule', before: [], add: ['keys.env'], remove: [], command: '--local --remove keys.env' },
+  { name: 'a lost --gitignore on', before: [], add: [GITIGNORE_DIRECTIVE], remove: [], command: '--gitignore off' },
+  { name: 'a revived ! rule', before: ['*.env', '!keys.*'], add: [], remove: ['!keys.*'], command: "'keys.*'" },
+];
+for (const { name, before, add, remove, command } of NARROWINGS) {
+  for (const mode of ['two-way', 'send'] as const) {
+    play(`${name} publishes nothing from a ${mode} folder`, { '.gitignore': 'keys.env' }, async (script) => {
+      const { sim, bob } = script;
+      await bob.configure({ mode });
+      sim.trackers.setRules(before, []);
+      sim.trackers.takeBackup();
+      sim.trackers.setRules(add, remove);
+      await sim.rest();
+      await write(script, bob, { 'keys.env': 'secret' });
+      await restore(script, mode === 'send');
+      bob.computer.kill();
+      await start(script, bob);
+      await restore(script);
+      const { status, notes } = bob.status();
+      assert.equal([published(script), status, notes.length], [['.gitignore'], 'up_to_date', 1]);
+      assert.ok(notes[0]!.endsWith(command), notes[0]);
+      sim.privacy.removeKeptRules();
+      await sim.rest();
+      assert.equal([published(script), bob.status().notes], [['.gitignore', 'keys.env'], []]);
+    });
+  }
+}
+
+play("the owner's change of the rules counts for a member who rejoins", {}, async (script) => {
+  const { sim, bob } = script;
+  sim.trackers.setRules(['draft'], []);
+  await write(script, bob, { draft: 'text' });
+  sim.trackers.remove('bob');
+  sim.trackers.setRules([], ['draft']);
+  sim.trackers.admit('bob');
+  bob.computer.engine!.onGap();
+  await sim.rest();
+  assert.equal([published(script), bob.status().notes], [['draft'], []]);
+});
+
+play('an older text does not replace a newer one that was published again', { f: 'v1' }, async (script) => {
+  const { sim, ann, bob } = script;
+  sim.trackers.takeBackup();
+  for (const f of ['v2', 'v3']) await write(script, ann, { f });
+  bob.computer.kill();
+  await write(script, ann, { f: 'v4' });
+  await restore(script);
+  await start(script, bob);
+  for (const desk of [ann, bob]) assert.equal([desk.content().f, texts(desk)], ['v4', ['v3', 'v4']]);
+});
+
+play("nor does a watch's", { f: 'v1' }, async (script) => {
+  const { sim, ann, bob } = script;
+  await bob.configure({ mode: 'send' });
+  sim.trackers.takeBackup();
+  for (const f of ['v2', 'v3']) await write(script, bob, { f });
+  bob.computer.kill();
+  await write(script, ann, { f: 'v4' });
+  await restore(script);
+  await start(script, bob);
+  assert.equal([ann.content(), bob.status().status], [{ f: 'v4' }, 'attention']);
+});
+
+play('a file that was deleted and made anew replaces the one of the backup', { f: 'old' }, async (script) => {
+  const { sim, ann, bob } = script;
+  sim.trackers.takeBackup();
+  ann.computer.fs.remove('f');
+  await sim.rest();
+  await write(script, ann, { f: 'new' });
+  await restore(script);
+  for (const desk of [ann, bob]) assert.equal(desk.content(), { f: 'new' });
+});
+
+/** Bob is a keeper. After a backup, Ann has added `d/new`, edited `d/old`, and freed both. */
+function playKeeper(name: string, body: (script: Script) => Promise<void>, beforeBackup?: (script: Script) => void) {
+  play(name, { 'd/old': 'v1' }, async (script) => {
+    const { sim, ann, bob } = script;
+    await bob.configure({ mode: 'receive' });
+    beforeBackup?.(script);
+    sim.trackers.takeBackup();
+    await write(script, ann, { 'd/new': 'new', 'd/old': 'v2' });
+    await ann.configure({ selection: { only: [], skip: ['d'] } });
+    assert.equal(ann.content(), {});
+    await body(script);
+  });
+}
+
+const KEPT = { d: '', 'd/new': 'new', 'd/old': 'v2' };
+const EVERYTHING = { selection: { only: [], skip: [] } };
+
+playKeeper('a keeper gives back what a restore has lost, and nothing else', async (script) => {
+  const { ann, bob } = script;
+  await write(script, bob, { stray: 'not of the group' });
+  await restore(script);
+  await ann.configure(EVERYTHING);
+  assert.equal([ann.content(), bob.status().status], [KEPT, 'up_to_date']);
+});
+
+playKeeper('it does not publish a file that was edited at the keeper', async (script) => {
+  await write(script, script.bob, { 'd/new': 'edited' });
+  await restore(script);
+  assert.equal(published(script), ['d/old']);
+});
+
+playKeeper('its text becomes a conflict copy beside one that was written after the restore', async (script) => {
+  const { ann, bob } = script;
+  bob.computer.kill();
+  await restore(script);
+  await write(script, ann, { 'd/new': 'later' });
+  await start(script, bob);
+  await ann.configure(EVERYTHING);
+  assert.equal([ann.content()['d/new'], texts(ann)], ['later', ['later', 'new', 'v2']]);
+});
+
+playKeeper(
+  'a keeper that may not write names the files, and keeps them without any room',
+  async (script) => {
+    const { sim, ann, bob } = script;
+    await restore(script);
+    await bob.configure({ keep: { roomBytes: 1, copies: null, versions: 0 } });
+    await script.daysPass(40);
+    const named = bob.status().troubles.flatMap(({ file, message }) => (message === MESSAGES.lostAtKeeper ? file : []));
+    assert.equal([bob.content(), named, bob.status().status], [KEPT, ['d/new', 'd/old'], 'attention']);
+    sim.trackers.setRole('bob', 'member');
+    await ann.configure(EVERYTHING);
+    assert.equal(ann.content(), KEPT);
+  },
+  ({ sim }) => sim.trackers.setRole('bob', 'reader'),
+);
+
+playKeeper('a keeper that rejoins gives back what left the group with it', async (script) => {
+  const { sim, ann, bob } = script;
+  sim.trackers.remove('bob');
+  assert.not.ok(published(script).includes('d/new'));
+  sim.trackers.admit('bob');
+  bob.computer.engine!.onGap();
+  await ann.configure(EVERYTHING);
+  assert.is(ann.content()['d/new'], 'new');
+});
+
+test.run();
